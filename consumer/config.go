@@ -130,7 +130,8 @@ type Config struct {
 	// a rolling deploy, each stopping member then hands all its partitions to one
 	// new member, so that they move once. A new member waits for that for up to
 	// CloseTimeout, and a stopping one for a third of it, so raise CloseTimeout.
-	// The first new member does not wait, so that a bad image shows itself.
+	// The first new member does not wait, so that a bad image shows itself. If
+	// its handler or OnAssign keeps failing, it hands its partitions back.
 	// Revision needs dynamic members with hand-over, and the classic protocol;
 	// otherwise the member reports [GroupTrouble]. See docs/deploys.md.
 	Revision string
@@ -139,7 +140,8 @@ type Config struct {
 	// removes the member. Brokers allow 6 s to 30 min by default. With
 	// [GroupProtocolConsumer], the broker sets the session timeout. This field
 	// then only limits how long the member keeps its partitions without a
-	// heartbeat response. The default is 45 s.
+	// heartbeat response. A dynamic member of a classic group uses at most 9 s
+	// during its hand-over at shutdown. The default is 45 s.
 	SessionTimeout time.Duration
 	// RebalanceTimeout is how long the group waits for a member to revoke
 	// partitions and rejoin, callbacks included. The default is 60 s.

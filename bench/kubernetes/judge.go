@@ -23,6 +23,11 @@ type limits struct {
 
 const extraDelay = 10 * time.Second
 
+// hasLimits reports whether the scenario's limits apply to a setup.
+func (s setup) hasLimits() bool {
+	return s.control == noControl || s.control == plain && s.limits.plainToo
+}
+
 // judge notes in each result which limits it misses.
 func judge(results []*result) {
 	measured := map[setup]*result{}
@@ -33,7 +38,7 @@ func judge(results []*result) {
 	}
 	for s, r := range measured {
 		r.require(r.Lost == 0, "%d records were lost; want none", r.Lost)
-		if s.control == noControl || s.control == plain && s.limits.plainToo {
+		if s.hasLimits() {
 			r.checkLimits(s.limits)
 		}
 		if s.control == noControl && s.limits.noWorseThanPlain {

@@ -49,8 +49,10 @@ func TestLimits(t *testing.T) {
 		{"restart/franz", result{Figures: figures{Loads: 2, Cold: 48}}, ""},
 		{"restart/franz", result{Figures: figures{Lost: 1}}, "restart/franz: 1 records were lost"},
 		{"sidecar", result{podFigures: podFigures{stop: time.Minute}}, "took 60.0 s to stop"},
-		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 6}, replicaRange: replicaRange{most: 11}}, ""},
-		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 7}}, "7 replicas; want at most 6"},
+		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 4}, replicaRange: replicaRange{most: 11}}, ""},
+		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 5}}, "5 replicas; want at most 4"},
+		{"sigkill/plain", result{Figures: figures{Delay: 16 * time.Second}}, "a delay of 16.0 s; want at most 15.0 s"},
+		{"sigkill/franz", result{Figures: figures{Delay: 16 * time.Second}}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 4, most: 5}}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 3, most: 4}}, "fell to 3; want at least 4"},
 	} {

@@ -81,7 +81,7 @@ func (r *result) verdict() string {
 		return "failed"
 	case len(r.misses) > 0:
 		return "missed"
-	case r.setup.control != noControl:
+	case !r.setup.hasLimits():
 		return "control"
 	default:
 		return "met"

@@ -35,6 +35,9 @@ type sweepApp struct {
 	warmUp  time.Duration // how long OnPrepare takes
 	rules   string        // the path of a rules file
 	echoTo  string        // a topic of two or more partitions, to which the handler writes
+
+	revision string
+	fails    bool // the handler fails, and is retried for ever
 }
 
 // A sweepProcess is one process of an application.
@@ -191,6 +194,10 @@ func (p *sweepProcess) config() (consumer.Config, error) {
 	} else if p.topics == nil {
 		cfg.Topics = []string{orders}
 	}
+	cfg.Revision = p.revision
+	if p.fails {
+		cfg.Failure.Retries = -1
+	}
 	if p.static {
 		cfg.InstanceID = p.role
 	}
@@ -241,7 +248,12 @@ func (p *sweepProcess) process(m *consumer.Message) {
 	}
 }
 
+var errBadImage = errors.New("the image is faulty")
+
 func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
+	if p.fails {
+		return errBadImage
+	}
 	p.process(m)
 	if p.run.mode != modeManual {
 		return nil
@@ -269,6 +281,9 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 		}
 	})
 	return session.Run(ctx, func(_ context.Context, b *consumer.Batch, out *transact.Output) error {
+		if p.fails {
+			return errBadImage
+		}
 		for i := range b.Messages {
 			p.process(&b.Messages[i])
 			value := sarama.ByteEncoder(slices.Clone(b.Messages[i].Value))

@@ -37,6 +37,7 @@ var sweepStories = []sweepStory{
 	{name: "warm-up", play: playWarmUp, handOver: true},
 	{name: "stop", play: playStop},
 	{name: "deploy", play: playDeploy},
+	{name: "failed-trial", play: playFailedTrial, classicOnly: true, without: []sweepMode{modeDropIn}},
 	{name: "new-topic", play: playNewTopic, without: patternless, noticing: usualPace.refresh},
 	{name: "added-partitions", play: playAddedPartitions, noticing: usualPace.refresh},
 	{name: "static-restart", play: playStaticRestart},
@@ -117,6 +118,23 @@ func playDeploy(r *sweepRun) {
 	time.Sleep(settled)
 	r.scene("")
 	r.write()
+}
+
+// The new revision fails every record, and hands its partitions back.
+func playFailedTrial(r *sweepRun) {
+	r.readTopic(orders, 4)
+	r.start("a", sweepApp{revision: "1"})
+	time.Sleep(2 * settled)
+	r.start("b", sweepApp{revision: "2", fails: true})
+	time.Sleep(settled / 2)
+	r.write()
+	time.Sleep(settled)
+	r.scene("hand-back")
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+	time.Sleep(settled)
+	r.stop("b")
 }
 
 func playNewTopic(r *sweepRun) {

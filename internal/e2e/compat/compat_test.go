@@ -28,6 +28,7 @@ var checks = []struct {
 	run  func(*trial)
 }{
 	{"cooperative", cooperative},
+	{"stopping", shortSession},
 	{"eager", eager},
 	{"resume", resume},
 	{"static", static},

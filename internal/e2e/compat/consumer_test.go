@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -26,6 +27,32 @@ func cooperative(t *trial) {
 	t.must(a.Close())
 	t.settle(b)
 	t.equal("partitions revoked from the member that stays", b.revoked.Load(), 0)
+}
+
+// shortSession cuts a member off during its hand-over.
+func shortSession(t *trial) {
+	stays := t.join(t.config())
+	t.settle(stays)
+	cfg := t.config()
+	cfg.SessionTimeout = 25 * time.Second
+	cfg.Sarama = sarama.NewConfig()
+	gate := conn.NewGate(conn.DialerOf(cfg.Sarama))
+	cfg.Sarama.Net.Proxy.Enable = true
+	cfg.Sarama.Net.Proxy.Dialer = gate
+	stops, err := consumer.New(cfg)
+	t.must(err)
+	ended := make(chan error, 1)
+	go func() { ended <- stops.Run(t.Context(), t.handle) }()
+	t.await("its share", func() bool { return len(stops.Owned()) > 0 })
+	stops.Stop()
+	time.Sleep(200 * time.Millisecond) // its JoinGroup has arrived, and the second round has not begun
+	gate.Shut(errors.New("cut off"))
+	began := time.Now()
+	t.await("the others to take over", func() bool { return stays.owned.Load() == partitions })
+	took := time.Since(began)
+	t.Logf("took %v", took)
+	t.equal("the session was short", took < 20*time.Second, t.version.IsAtLeast(sarama.V3_3_2_0))
+	t.equal("Run has failed", <-ended != nil, true)
 }
 
 func eager(t *trial) {

@@ -41,3 +41,21 @@ func TestTrialFlagsExtendTheirItems(t *testing.T) {
 		t.Errorf("decoded %+v, %v", got, err)
 	}
 }
+
+func TestHealthFollowsTheTrialFlags(t *testing.T) {
+	u := UserData{
+		Rollout:    Rollout{Revision: "b", Size: 3, Health: HealthFailing},
+		Succession: Succession{Role: RoleHandsBack, Size: 2, HasOlder: true},
+	}
+	const want = "ffffffff616b697401" + "00000024" +
+		"13" + "00000011" + "000162" + "00000000" + "00000000" + "00000003" + "00" + "02" +
+		"14" + "00000009" + "06" + "0000" + "00000002" + "00" + "01" + "ffffffff"
+	data, err := u.AppendBinary(nil)
+	if got := hex.EncodeToString(data); err != nil || got != want {
+		t.Fatalf("got  %s, %v\nwant %s", got, err, want)
+	}
+	got, _, err := DecodeUserData(data)
+	if err != nil || !reflect.DeepEqual(got, u) {
+		t.Errorf("decoded %+v, %v; want %+v", got, err, u)
+	}
+}

@@ -29,7 +29,10 @@ func newBroker(w *World, node int) *broker {
 }
 
 func (b *broker) restart() {
-	cfg := coordinator.Config{}
+	cfg := coordinator.Config{SessionMin: stoppingSession, KeepsTimeouts: b.w.opts.Seed%5 == 3}
+	if b.w.opts.Seed%5 == 4 {
+		cfg.SessionMin = sessionTimeout
+	}
 	if f := b.w.opts.Faulty.Coordinator; f != nil {
 		f(&cfg)
 	}

@@ -42,6 +42,7 @@ type Spec struct {
 const (
 	rebalanceTimeout = 4 * time.Second
 	leaveTimeout     = 5 * time.Second
+	stoppingSession  = 4 * time.Second
 )
 
 // config returns the member's configuration. Timeouts are short, so that a
@@ -52,7 +53,7 @@ func (s *Spec) config() membership.Config {
 		offers = []string{"cooperative-sticky"}
 	}
 	cfg := membership.Config{Group: groupName, ClientID: s.Name, InstanceID: s.Instance, Rack: s.Rack,
-		Session: sessionTimeout, Rebalance: rebalanceTimeout,
+		Session: sessionTimeout, StoppingSession: stoppingSession, Rebalance: rebalanceTimeout,
 		Heartbeat: heartbeatInterval,
 		Request:   2 * time.Second, Leave: leaveTimeout,
 		Seed: s.Seed, HandOver: s.HandOver, Gather: s.Gather, RefreshWait: s.First}
