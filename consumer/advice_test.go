@@ -22,8 +22,6 @@ func TestAdviceFitsItsCause(t *testing.T) {
 		{broker, wire.GroupMaxSizeReached, ErrGroupFull, "group.consumer.max.size", "group.max.size"},
 		{classic, wire.GroupMaxSizeReached, ErrGroupFull, "group.max.size", ""},
 		{classic, wire.GroupMaxSizeReached, ErrGroupFull, "group.consumer.max.size", ""},
-		{classic, wire.InconsistentGroupProtocol, ErrNoCommonAssignor, "group.consumer.migration.policy", ""},
-		{classic, wire.InconsistentGroupProtocol, ErrNoCommonAssignor, "another Group", ""},
 		{broker, notFound("online upgrade is disabled"), ErrConversionRefused, "migration.policy", "allow"},
 		{broker, notFound("an unsupported custom assignor"), ErrConversionRefused, "allow", "migration.policy"},
 		{broker, notFound("the consumer group maximum size"), ErrConversionRefused, "consumer.max.size", "allow"},

@@ -188,9 +188,6 @@ func (c *Config) advice(code wire.Code, message string) string {
 	)
 	says := func(words string) bool { return code == wire.GroupIDNotFound && strings.Contains(message, words) }
 	switch {
-	case code == wire.InconsistentGroupProtocol:
-		return "; give the members one assignor in common. If some use the consumer protocol, check " + policy +
-			". If " + otherKind
 	case code == wire.GroupMaxSizeReached && !c.brokerAssigns():
 		return "; see the brokers' group.max.size, or group.consumer.max.size if the group has been converted"
 	case !c.brokerAssigns():

@@ -197,8 +197,10 @@ func refusals(t *testing.T, c *realCluster) {
 	a := start(t, "a", cfg, nil)
 	a.WaitOwned(1)
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
-	if err := runs(t, cfg); !errors.Is(err, consumer.ErrNoCommonAssignor) {
-		t.Errorf("no assignor in common: %v", err)
+	err := runs(t, cfg)
+	const both = `it offers ["roundrobin"], and the group uses "range"`
+	if !errors.Is(err, consumer.ErrNoCommonAssignor) || !strings.Contains(err.Error(), both) {
+		t.Errorf("no assignor in common: %v, want ErrNoCommonAssignor with %s", err, both)
 	}
 	c.produce(t, topic, 0, 1)
 	a.WaitRecords(1)

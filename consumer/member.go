@@ -337,6 +337,7 @@ func (m *member) run(ctx context.Context) error {
 	m.failed = result.Failure != nil
 	m.closeLoop() // close the event loop before the connections, whose goroutines may be posting to the loop
 	m.shutdown.CancelHandlers()
+	refusal := m.explainRefusal(ctx, result.Refusal)
 	ended := errors.Join(m.delivery.end(m), m.assignments.AwaitPreparations())
 	unwatch()
 	m.disconnect()
@@ -347,7 +348,7 @@ func (m *member) run(ctx context.Context) error {
 	if !m.cfg.dropIn { // Sarama's Close returns no errors of commits
 		uncommitted = m.committer.Err()
 	}
-	err = errors.Join(result.Failure, m.cfg.explain(result.Refusal), uncommitted, m.shutdown.Err(), result.Leave, ended)
+	err = errors.Join(result.Failure, refusal, uncommitted, m.shutdown.Err(), result.Leave, ended)
 	if result.Late && !errors.Is(err, ErrUnclean) {
 		return errors.Join(err, ErrUnclean)
 	}

@@ -30,6 +30,9 @@ type Stats struct {
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
 	Load       *LoadStats                 // nil unless the member measures its load
 	Policy     *PolicyStats               // nil unless the group's assignor is a rules file or a plugin
+	// Unread lists the member's other partitions, sorted. They wait for a callback, as
+	// for an OnAssign that is slow or is retried, or for their committed offsets.
+	Unread []strategy.TopicPartition
 }
 
 // PolicyStats says which version of a rules file or plugin a member has. The
@@ -69,6 +72,10 @@ type PartitionStats struct {
 	// finished: waiting, in a handler, or deferred. It is 0 without Workers.
 	// With Workers, Position is the offset of the first of these records.
 	Pending int
+	// Oldest is the timestamp of the record at Position, to about a second. The
+	// producer's clock has set it, unless the topic uses LogAppendTime. It is zero
+	// if no record waits, or if that record is not fetched yet or has no timestamp.
+	Oldest time.Time
 }
 
 // Lag returns End minus Position, but never less than 0. It also reports
@@ -110,10 +117,17 @@ func (c *Consumer) Stats() Stats {
 	s.Load = m.load.stats()
 	s.Policy = (*PolicyStats)(m.planner.Policy())
 	failures := m.retriedFailures()
+	read := map[strategy.TopicPartition]bool{}
 	for _, w := range m.table.Workers() {
+		read[w.At] = true
 		p := c.statsOf(w)
 		p.addFailure(failures[w.At])
 		s.Partitions = append(s.Partitions, p)
+	}
+	for _, p := range status.Held() {
+		if !read[p] {
+			s.Unread = append(s.Unread, p)
+		}
 	}
 	return s
 }
@@ -131,5 +145,6 @@ func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
 			s.Position = min(s.Position, first)
 		}
 	}
+	s.Oldest = w.TimeAt(s.Position)
 	return s
 }

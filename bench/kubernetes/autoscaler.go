@@ -59,11 +59,11 @@ func (t *trial) awaitAutoscaler(ctx context.Context) error {
 // A gauge supplies a trial's HPA with the result of the page's query.
 type gauge struct{ trial *trial }
 
-func (g gauge) Targets() []string {
-	var addresses []string
+func (g gauge) Targets() map[string]string {
+	addresses := map[string]string{}
 	for _, p := range g.trial.kubelet.Pods() {
 		if p.Address != "" {
-			addresses = append(addresses, p.Address)
+			addresses[p.Name] = p.Address
 		}
 	}
 	return addresses

@@ -7,7 +7,8 @@ import (
 )
 
 // limits say what must hold in a scenario. A zero field sets no limit. Besides,
-// no trial may lose a record, which is usually the only limit for a control.
+// no trial may lose a record or have the wrong alerts. Most controls have no other
+// limit.
 type limits struct {
 	loads         float64       // the most state loads per partition
 	warm          bool          // no move is cold
@@ -38,6 +39,7 @@ func judge(results []*result) {
 	}
 	for s, r := range measured {
 		r.require(r.Lost == 0, "%d records were lost; want none", r.Lost)
+		r.checkAlerts()
 		if s.hasLimits() {
 			r.checkLimits(s.limits)
 		}
@@ -58,6 +60,15 @@ func (r *result) checkLimits(l limits) {
 	r.require(l.replicas == 0 || r.peak() <= l.replicas, "%d replicas; want at most %d", r.peak(), l.replicas)
 	r.require(!l.keepsReplicas || replicas.fewest >= replicas.first,
 		"the replicas fell to %d; want at least %d, as before", replicas.fewest, replicas.first)
+}
+
+// checkAlerts applies to controls too. Scenarios in which moves must be warm are
+// the healthy ones.
+func (r *result) checkAlerts() {
+	silent := len(r.alerts) == 0
+	r.require(silent || !r.setup.limits.warm, "the alerts %v fired; want none", r.alerts)
+	r.require(!silent || r.Delay < outageDelay || r.setup.control == franz,
+		"no alert fired for a delay of %s s; want one", inSeconds(r.Delay))
 }
 
 func (r *result) compareWith(control *result) {

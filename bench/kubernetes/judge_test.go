@@ -52,6 +52,9 @@ func TestLimits(t *testing.T) {
 		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 4}, replicaRange: replicaRange{most: 11}}, ""},
 		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 5}}, "5 replicas; want at most 4"},
 		{"sigkill/plain", result{Figures: figures{Delay: 16 * time.Second}}, "a delay of 16.0 s; want at most 15.0 s"},
+		{"restart/plain", result{alerts: []string{"GroupDown"}}, "the alerts [GroupDown] fired; want none"},
+		{"crash-loop", result{Figures: figures{Delay: 2 * time.Minute}}, "no alert fired for a delay of 120.0 s"},
+		{"crash-loop", result{Figures: figures{Delay: 2 * time.Minute}, alerts: []string{"GroupDown"}}, ""},
 		{"sigkill/franz", result{Figures: figures{Delay: 16 * time.Second}}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 4, most: 5}}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 3, most: 4}}, "fell to 3; want at least 4"},
@@ -74,7 +77,7 @@ func TestBadImageAgainstItsControl(t *testing.T) {
 		{0, 13 * time.Second, "a delay of 13.0 s; want at most 12.0 s"},
 	} {
 		checkFailure(t, c.want, outcome("bad-oom", c.stopped, c.delay), outcome("bad-oom/plain", 1, 2*time.Second),
-			outcome("bad-oom/franz", 4, time.Hour), outcome("bad-fails/plain", 4, time.Hour))
+			outcome("bad-oom/franz", 4, time.Hour), outcome("bad-fails/plain", 4, time.Minute))
 	}
 	checkFailure(t, "control has no figures", outcome("bad-oom", 0, 0))
 }

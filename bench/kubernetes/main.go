@@ -24,7 +24,7 @@ const (
 
 type options struct {
 	list, controls, markdown bool
-	manual, keep             string
+	manual, alerts, keep     string
 	parallel                 int
 	seed                     uint64
 }
@@ -83,6 +83,7 @@ func (o *options) flags(output io.Writer) *flag.FlagSet {
 	flags.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
 	flags.StringVar(&o.manual, "manual", "docs/guide/production.md,docs/kubernetes.md",
 		"the `pages` that have the manifests, separated by commas")
+	flags.StringVar(&o.alerts, "alerts", "examples/alerts/assignkit.yaml", "the `file` of alerting rules")
 	flags.StringVar(&o.keep, "keep", "", "keep timelines, journals and logs below this `directory`")
 	flags.IntVar(&o.parallel, "parallel", 8, "how many trials run side by side")
 	flags.Uint64Var(&o.seed, "seed", 1, "the seed for the pods' start-up times")

@@ -12,7 +12,7 @@ import (
 
 func TestCommandWithoutServers(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	missing := "not on PATH: etcd, kube-apiserver, kube-controller-manager, kubectl; run this"
+	missing := "not on PATH: etcd, kube-apiserver, kube-controller-manager, kubectl, prometheus; run this"
 	missingMetrics := "kubectl, prometheus; run this, and add DIR/bin to PATH:\n\tmicromamba create"
 	if runtime.GOOS != "linux" {
 		missing = "this system is " + runtime.GOOS

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -48,6 +49,7 @@ var columns = []column{
 		}
 		return strconv.Itoa(r.replicaRange.most)
 	}},
+	{"alerts", func(r *result) string { return cmp.Or(strings.Join(r.alerts, " "), none) }},
 	{"slowest write", func(r *result) string { return inSeconds(r.slowestWrite) + " s" }},
 }
 

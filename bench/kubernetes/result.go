@@ -18,6 +18,7 @@ type result struct {
 	replicaRange replicaRange // its maximum restarts at an undo
 	undo         *undoFigures // nil without a bad image
 	slowestWrite time.Duration
+	alerts       []string // those that fired
 
 	misses []string // the limits that the figures miss
 }

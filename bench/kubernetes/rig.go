@@ -33,12 +33,11 @@ type rig struct {
 // runAll starts the servers, runs the setups and stops the servers. After an
 // interruption or a server's failure, it returns the trials that had finished.
 func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) (results []*result, err error) {
-	withMetrics := slices.ContainsFunc(setups, func(s setup) bool { return s.autoscaled })
 	err = local.CheckSystem()
 	if err != nil {
 		return nil, err
 	}
-	err = cluster.CheckPrograms(withMetrics)
+	err = cluster.CheckPrograms()
 	if err != nil {
 		return nil, err
 	}
@@ -46,6 +45,10 @@ func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) 
 	r.page, err = readPage(o.manual, setups)
 	if err != nil {
 		return nil, err
+	}
+	alerts, err := os.ReadFile(o.alerts)
+	if err != nil {
+		return nil, fmt.Errorf("%w; run this at the top of the repository, or set -alerts", err)
 	}
 	r.logs, err = createLogDirectory(o.keep)
 	if err != nil {
@@ -64,7 +67,10 @@ func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) 
 	}
 	err = kafkatest.Run(ctx, kafkatest.Config{}, func(kafka *kafkatest.Cluster) error {
 		r.broker = kafka.Addrs()[0]
-		return cluster.Run(ctx, cluster.Options{Logs: r.logs, Metrics: withMetrics}, runTrials)
+		settings := cluster.Options{
+			Logs: r.logs, Alerts: hasten(string(alerts)), AlertScrapes: cluster.ScrapeInterval / haste,
+		}
+		return cluster.Run(ctx, settings, runTrials)
 	})
 	return results, err
 }

@@ -98,6 +98,17 @@ var scenarios = withDefaults([]*scenario{
 	badImage("bad-retries", "new pods retry their first record for ever", app.Retries),
 	badImage("bad-retries-10s", "the same, with minReadySeconds 10", app.Retries,
 		manual.Set("spec.minReadySeconds", "10")),
+	withControls(badImage("bad-assign", "new pods retry OnAssign for ever", app.CannotLoad), plain),
+	{
+		name: "crash-loop", about: "one record makes every pod exit, until an image that skips it is deployed",
+		controls: []control{},
+		steps:    []step{(*trial).writeBadRecord, pause(2 * time.Minute), deployTag(app.Skips), (*trial).awaitRollout},
+	},
+	{
+		name: "no-member", about: "the only pod stops, and none replaces it for 2 minutes",
+		controls: []control{}, replicas: 1, partitions: 6,
+		steps: []step{scale(0), pause(2 * time.Minute), scale(1), (*trial).awaitRollout},
+	},
 	{
 		name: "hpa-stuck-rollout", about: "under an HPA, a rollout halts at pods that retry for ever, and is undone",
 		controls: []control{plain}, autoscaled: true, limits: limits{replicas: 4},
@@ -126,6 +137,11 @@ func badImage(name, about, tag string, changes ...manual.Change) *scenario {
 		name: name, about: about, changes: changes, limits: limits{noWorseThanPlain: true, delay: 30 * time.Second},
 		steps: []step{deployTag(tag), pause(2 * time.Minute), (*trial).undoBadImage, (*trial).awaitRollout},
 	}
+}
+
+func withControls(sc *scenario, controls ...control) *scenario {
+	sc.controls = controls
+	return sc
 }
 
 func withDefaults(list []*scenario) []*scenario {

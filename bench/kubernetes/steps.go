@@ -73,6 +73,12 @@ func (t *trial) undoBadImage(ctx context.Context) error {
 	return t.perform(ctx, rollout("undo"))
 }
 
+func (t *trial) writeBadRecord(context.Context) error {
+	t.timeline.Print("writing a bad record")
+	t.producer.badRecord.Store(true)
+	return nil
+}
+
 // pause returns a step that only watches the workload for the given time.
 func pause(d time.Duration) step {
 	return func(t *trial, ctx context.Context) error {

@@ -7,18 +7,21 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/bench/kubernetes/internal/app"
 	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // A producer writes one record a second to each partition of a new topic.
 type producer struct {
-	client *kgo.Client
+	client    *kgo.Client
+	badRecord atomic.Bool // the next round has one
 
 	mu      sync.Mutex
 	stored  []int64 // the number of records in each partition
@@ -115,6 +118,10 @@ func (p *producer) writeRound(ctx context.Context) error {
 	for i := range records {
 		// Different keys let a member's workers share a partition's backlog.
 		records[i] = &kgo.Record{Partition: int32(i), Key: []byte(rand.Text()), Value: []byte("order")}
+	}
+	bad := p.badRecord.Swap(false)
+	if bad {
+		records[0].Value = []byte(app.BadRecord)
 	}
 	start := time.Now()
 	err := p.client.ProduceSync(ctx, records...).FirstErr()

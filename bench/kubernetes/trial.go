@@ -88,7 +88,7 @@ func (t *trial) run(ctx context.Context) error {
 		Cluster: t.cluster, Namespace: t.namespace, Room: t.room, StartUp: t.startUp, Seed: t.seed,
 		Command: t.podCommand, Logs: t.dir, Timeline: t.timeline,
 	})
-	if t.autoscaled {
+	if t.control != franz { // it has no metrics
 		remove := t.cluster.AddSource(t.namespace, gauge{t})
 		defer remove()
 	}
@@ -115,7 +115,7 @@ func (t *trial) allSteps() []step {
 	}
 	steps = append(steps, (*trial).begin)
 	steps = append(steps, t.steps...)
-	return append(steps, (*trial).awaitStable, (*trial).measure)
+	return append(steps, (*trial).awaitStable, (*trial).measure, (*trial).readAlerts)
 }
 
 // begin starts the time that the figures cover.

@@ -93,6 +93,7 @@ type statements struct {
 	stored, withState      string // statements that update the offset, without and with the state
 	current, rewind, erase string
 	locked, reclaim        string
+	sources                string
 }
 
 const versionSuffix = "_version"
@@ -113,6 +114,8 @@ func newStatements(x syntax, schema, table string) *statements {
 	s.current = "SELECT epoch, next_offset FROM " + s.offsets + row
 	s.locked = "SELECT epoch, coalesce(next_offset, -1), state, CAST(claimed_at AS TEXT) FROM " + s.offsets + row +
 		x.lockRow
+	s.sources = "SELECT DISTINCT topic, member FROM " + s.offsets +
+		s.with(" WHERE consumer_group = #1 AND next_offset > 0")
 	s.reclaim = "INSERT INTO " + s.offsets + claimColumns +
 		s.with("(#1, #2, #3, #4, nullif(CAST(#5 AS BIGINT), -1), #6, #7, CURRENT_TIMESTAMP)") +
 		onClaimed + "member = excluded.member, epoch = excluded.epoch WHERE o.epoch < excluded.epoch"

@@ -56,6 +56,31 @@
 // committed to Kafka automatically. [Config.Topics] restricts the store to some
 // topics; the others use Kafka's offsets.
 //
+// # Moving to a mirror
+//
+// A mirror may have other offsets, and MirrorMaker renames orders to a.orders by
+// default. Run ends with an error if the store has a group's offsets for another
+// cluster, and an assigned partition
+//
+//   - has a row, whose offset is not the group's offset in this cluster; or
+//   - has none, but has a committed offset or the name of such a topic with a
+//     prefix.
+//
+// Do not copy MirrorMaker's translated offset into the store. It lags, so records
+// would be applied twice. Find each partition's exact offset instead:
+//
+//  1. Stop the group, and let the mirror catch up if it can.
+//  2. Identify the last processed record, by its key, timestamp or id. Your
+//     results have it, and so has the old cluster at next_offset minus 1.
+//  3. Read the mirror from the translated offset, or from its beginning, and find
+//     that record. "assignctl consume --partition N -o json" prints offsets, keys and
+//     timestamps.
+//  4. Set next_offset to that record's offset plus 1.
+//  5. Run the statement that the error gives for a mirror.
+//
+// A mirror that has repeated records, as MirrorMaker may after a crash, holds them
+// under new offsets. The store cannot tell those from new records.
+//
 // # Databases
 //
 // This package includes no driver. Use any database/sql driver for PostgreSQL
@@ -65,8 +90,13 @@
 //
 // In PostgreSQL, a process that pauses inside a transaction holds its locks
 // until it resumes or its connection closes. The partition's next owner has to
-// wait. Have the database end such sessions, for example with
-// idle_in_transaction_session_timeout=10s in the data source name.
+// wait. Have the database end such sessions, after a time that your own
+// transactions never spend idle:
+//
+//	ALTER ROLE billing SET idle_in_transaction_session_timeout = '10s';
+//
+// That applies to new connections, so reconnect a pooler such as pgbouncer. Do
+// not put the setting into the data source name: pgbouncer refuses or ignores it.
 //
 // SQLite allows one writer at a time, so a process that pauses inside a
 // transaction blocks all others. Connections should wait for locks and begin

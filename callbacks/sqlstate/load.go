@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/strategy"
@@ -132,9 +133,13 @@ func (s *Store) claim(
 		return err
 	}
 	args := []any{a.Group, a.Generation}
+	foreignTopics := sync.OnceValues(func() (map[string]string, error) { return s.foreignTopics(ctx, tx, a) })
 	for _, p := range list {
 		c := claims[p]
 		err = s.checkClaim(a, p, c)
+		if err == nil && c.Epoch == 1 {
+			err = s.checkNewRow(a, p, c.Next, foreignTopics)
+		}
 		if err != nil {
 			return err
 		}

@@ -2,10 +2,14 @@ package sqlstate
 
 import (
 	"cmp"
+	"context"
+	"database/sql"
 	"encoding/base64"
 	"fmt"
+	"maps"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -64,15 +68,15 @@ func (s *Store) resumeAt(a *callbacks.Assignment, p strategy.TopicPartition, was
 		return next, nil
 	}
 	if differ(is.cluster, was.cluster) {
-		// A mirror may have other offsets. The group's copied offset shows where it
-		// would go on there.
+		// A mirror may have other offsets. A translated one may lag, so it proves
+		// something only if it is equal.
 		copied, ok := a.Committed[p]
 		if next <= 0 || ok && copied.Offset == next {
 			return next, nil
 		}
 		has := "no offset"
 		if ok {
-			has = fmt.Sprint("offset ", copied.Offset)
+			has = fmt.Sprintf("offset %d, which may lag,", copied.Offset)
 		}
 		return 0, s.unknownSource(a.Group, p.Topic, fmt.Sprintf(
 			"offset %d of %s was stored for cluster %s, and the group has %s in cluster %s",
@@ -89,15 +93,71 @@ func (s *Store) resumeAt(a *callbacks.Assignment, p strategy.TopicPartition, was
 	return 0, nil // the topic was recreated
 }
 
+// foreignTopics returns the topics for which the group has stored offsets of
+// another cluster, each with that cluster's id.
+func (s *Store) foreignTopics(ctx context.Context, tx *sql.Tx, a *callbacks.Assignment) (map[string]string, error) {
+	rows, err := tx.QueryContext(ctx, s.sql.sources, a.Group)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }() // rows.Err reports errors
+	foreign := map[string]string{}
+	for rows.Next() {
+		var topic, member string
+		err = rows.Scan(&topic, &member)
+		if err != nil {
+			return nil, err
+		}
+		cluster := parseSource(member).cluster
+		if differ(cluster, assignedSource(a, topic).cluster) {
+			foreign[topic] = cluster
+		}
+	}
+	return foreign, rows.Err()
+}
+
+// checkNewRow fails if a partition that is new to the store may hold records that
+// were stored under another name. next is the offset that its row got from Kafka.
+func (s *Store) checkNewRow(
+	a *callbacks.Assignment, p strategy.TopicPartition, next int64, foreignTopics func() (map[string]string, error),
+) error {
+	foreign, err := foreignTopics()
+	if err != nil {
+		return err
+	}
+	others := slices.Sorted(maps.Keys(foreign))
+	others = slices.DeleteFunc(others, func(topic string) bool { return topic == p.Topic })
+	i := slices.IndexFunc(others, func(topic string) bool { return isRenamed(topic, p.Topic) })
+	if len(others) == 0 || i < 0 && next <= 0 {
+		return nil
+	}
+	old := others[max(i, 0)]
+	rename := s.update(a.Group, old, "member = '', topic = "+literal(p.Topic))
+	// The topic id stays, so those rows still cannot resume in another log.
+	forget := s.update(a.Group, old, "member = replace(member, "+literal(" cluster-id="+foreign[old])+", '')")
+	return fmt.Errorf("%w: %s is new to the store, which has offsets of %s for cluster %s; nothing was changed. "+
+		"Stop the group. If %s is the mirror of %s, %s %s If another topic is, move that one first. "+
+		"If the group reads no mirror of %s, go on with: %s",
+		callbacks.ErrMisconfigured, name(p), old, foreign[old], p.Topic, old, findOffsets, rename, old, forget)
+}
+
+// isRenamed reports whether two topics differ by a prefix, such as MirrorMaker adds.
+func isRenamed(a, b string) bool { return strings.HasSuffix(a, "."+b) || strings.HasSuffix(b, "."+a) }
+
+const findOffsets = "first set each row's next_offset to the mirror's offset of its first unprocessed record. " +
+	"A translated offset is not exact; see \"Moving to a mirror\" in the package comment. Then go on with:"
+
 // unknownSource returns an error that tells an operator how to go on.
 func (s *Store) unknownSource(group, topic, problem string) error {
-	literal := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	update := func(columns string) string {
-		return fmt.Sprintf("UPDATE %s SET %s WHERE consumer_group = %s AND topic = %s;",
-			s.sql.offsets, columns, literal(group), literal(topic))
-	}
 	return fmt.Errorf("%w: %s; nothing was changed. Stop the group. For a recreated topic, start over with: %s "+
-		"For a mirror, first set each row's next_offset to the mirror's offset of that record, if it differs, "+
-		"and then go on with: %s",
-		callbacks.ErrMisconfigured, problem, update("member = '', next_offset = 0"), update("member = ''"))
+		"For a mirror, %s %s", callbacks.ErrMisconfigured, problem,
+		s.update(group, topic, "member = '', next_offset = 0"), findOffsets, s.update(group, topic, "member = ''"))
 }
+
+// update returns a statement for an operator, which changes a topic's rows.
+func (s *Store) update(group, topic, columns string) string {
+	return fmt.Sprintf("UPDATE %s SET %s WHERE consumer_group = %s AND topic = %s;",
+		s.sql.offsets, columns, literal(group), literal(topic))
+}
+
+func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

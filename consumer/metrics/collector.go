@@ -127,11 +127,12 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 // show collects the gauges for s. The states parameter lists the possible
 // values of the state label.
 func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states []string, now time.Time) {
+	s = withUnread(*s)
 	m.mu.Lock()
 	m.progress = follow(m.progress, s, now)
 	moved := m.progress // the map is never modified, so it is safe to read after Unlock
 	m.mu.Unlock()
-	m.gauges.collect(out, s, states, moved)
+	m.gauges.collect(out, s, states, moved, now)
 	m.load.collect(out, s.Load)
 }
 

@@ -18,7 +18,7 @@ import (
 type gauges struct {
 	assigned, state                                                 *prometheus.Desc
 	lag, position, uncommitted, lastProgress, lastFetched, buffered *prometheus.Desc
-	policy, policyRejected                                          *prometheus.Desc
+	policy, policyRejected, oldestAge                               *prometheus.Desc
 }
 
 func newGauges(labels prometheus.Labels) gauges {
@@ -41,6 +41,8 @@ func newGauges(labels prometheus.Labels) gauges {
 			"Time of the last successful fetch response for the partition.", "topic", "partition"),
 		buffered: desc("buffered_bytes", "Size of the partition's prefetched and in-flight records.", "topic",
 			"partition"),
+		oldestAge: desc("oldest_record_age_seconds",
+			"Age of the partition's first waiting record, by its timestamp; 0 if none waits.", "topic", "partition"),
 		policy: desc("policy_info", "1, with the version of the member's rules or plugin. "+
 			"The leader also names the version that decided.", "version", "decided"),
 		policyRejected: desc("policy_rejected",
@@ -52,11 +54,15 @@ func (g *gauges) describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{g.assigned, g.state, g.lag, g.position, g.uncommitted, g.lastProgress, g.lastFetched, g.buffered} {
 		out <- d
 	}
+	out <- g.oldestAge
 	out <- g.policy
 	out <- g.policyRejected
 }
 
-func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states []string, moved map[strategy.TopicPartition]progress) {
+func (g *gauges) collect(
+	out chan<- prometheus.Metric, s *consumer.Stats, states []string, moved map[strategy.TopicPartition]progress,
+	now time.Time,
+) {
 	gauge := func(d *prometheus.Desc, value float64, by ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, by...)
 	}
@@ -85,6 +91,9 @@ func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states
 		if lag, known := p.Lag(); known {
 			gauge(g.lag, float64(lag), topic, partition)
 		}
+		if age, known := oldestAge(p, now); known {
+			gauge(g.oldestAge, age.Seconds(), topic, partition)
+		}
 		if p.Position >= 0 {
 			gauge(g.position, float64(p.Position), topic, partition)
 		}
@@ -99,6 +108,25 @@ func (g *gauges) collect(out chan<- prometheus.Metric, s *consumer.Stats, states
 		}
 		gauge(g.buffered, float64(p.Buffered), topic, partition)
 	}
+}
+
+// oldestAge is never negative, although a producer's clock may be ahead.
+func oldestAge(p *consumer.PartitionStats, now time.Time) (age time.Duration, known bool) {
+	if !p.Oldest.IsZero() {
+		return max(0, now.Sub(p.Oldest)), true
+	}
+	lag, known := p.Lag()
+	return 0, known && lag == 0
+}
+
+// withUnread returns s with the unread partitions among the others, so that they
+// have series too. Their offsets are unknown.
+func withUnread(s consumer.Stats) *consumer.Stats {
+	s.Partitions = slices.Clip(s.Partitions)
+	for _, p := range s.Unread {
+		s.Partitions = append(s.Partitions, consumer.PartitionStats{Partition: p, Position: -1, Committed: -1, End: -1})
+	}
+	return &s
 }
 
 // The values of the state label.

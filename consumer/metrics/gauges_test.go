@@ -160,6 +160,7 @@ func TestProgress(t *testing.T) {
 func TestLint(t *testing.T) {
 	m, reg := shown(consumer.Stats{Topics: []string{"orders"}, Owned: list("orders", 0), Partitions: []consumer.PartitionStats{at(0, 1, 2)}})
 	m.Stats.Partitions[0].Answered, m.Stats.Partitions[0].Committed = time.Unix(1, 0), 0
+	m.Stats.Partitions[0].Oldest = time.Unix(1, 0)
 	m.Stats.Load = &consumer.LoadStats{MembersNeeded: 1, Partitions: make([]consumer.PartitionLoad, 1)}
 	m.Stats.Policy = &consumer.PolicyStats{Version: "1"}
 	problems, err := testutil.GatherAndLint(reg)

@@ -77,7 +77,7 @@ func testLagResumes(t *testing.T) {
 	})
 }
 
-// A partition has no series, rather than a lag of 0, until the member starts to
+// A partition has no lag, rather than a lag of 0, until the member starts to
 // read it.
 func TestLagUnknown(t *testing.T) { embeddedtest.Virtual(t, testLagUnknown) }
 
@@ -94,8 +94,9 @@ func testLagUnknown(t *testing.T) {
 	}}
 	a := start(t, "a", cfg, nil)
 	embeddedtest.Eventually(t, "it has a partition", func() bool { return a.series("assigned_partitions")["topic=orders"] == 1 })
-	if got := a.partitions(); len(got) > 0 {
-		t.Errorf("series of %q, which are not read yet", got)
+	lag, age := a.series("lag_records"), a.series("oldest_record_age_seconds")
+	if progress := a.series("last_progress_timestamp_seconds"); len(lag)+len(age) > 0 || len(progress) != 1 {
+		t.Errorf("lag %v, age %v and last progress %v; want only the last", lag, age, progress)
 	}
 	close(release)
 	embeddedtest.Eventually(t, "all is processed", func() bool {

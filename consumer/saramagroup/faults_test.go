@@ -263,3 +263,56 @@ func TestResetToTheOffsetThatOnAssignReplaced(t *testing.T) {
 			"setup [0]; claim from 10; got 10; cleanup [0]; returned <nil>")
 	})
 }
+
+// The times are Sarama's: six lookups of four attempts, and five backoffs.
+func TestDenialArrivesNoLaterThanWithSarama(t *testing.T) {
+	denied := seededFault{key: kmsg.FindCoordinator, code: sarama.ErrGroupAuthorizationFailed}
+	for _, backoff := range []time.Duration{0, 100 * time.Millisecond, 2 * time.Second} {
+		adjust := func(c *sarama.Config) {
+			c.Consumer.Group.Rebalance.Retry.Backoff = backoff
+			c.Metadata.Retry.Backoff = backoff / 8
+		}
+		withFaults(t, adjust, func(r faultyRig) {
+			r.refuse(denied, time.Hour)
+			began := time.Now()
+			err := r.group("a").Consume(r.Context(), []string{r.name}, &handler{})
+			limit := 6*3*backoff/8 + 5*backoff
+			if took := time.Since(began); !errors.Is(err, denied.code) || took > limit {
+				r.Errorf("Consume = %v after %v, want %v within %v", err, took, denied.code, limit)
+			}
+		})
+	}
+}
+
+// Sarama's Commit makes one attempt.
+func TestCloseDuringAnUnansweredCommitOfTheHandler(t *testing.T) {
+	const readTimeout = 2 * time.Second
+	adjust := func(c *sarama.Config) {
+		c.Net.ReadTimeout = readTimeout
+		c.Consumer.Offsets.AutoCommit.Enable = false
+	}
+	withFaults(t, adjust, func(r faultyRig) {
+		r.produce(0, 1)
+		g, h := r.group("a"), &handler{}
+		h.consume = func(s session, c claim) error {
+			s.MarkMessage(h.take(c), "")
+			r.proxy.SetEdit(func(x *faultnet.Exchange) {
+				if x.Request.Key() == kmsg.OffsetCommit.Int16() {
+					<-x.Closed()
+				}
+			})
+			h.note("commits")
+			s.Commit()
+			return drain(c)
+		}
+		go func() { _ = g.Consume(r.Context(), []string{r.name}, h) }()
+		r.await(h, "commits", 1)
+		began := time.Now()
+		_ = g.Close() // may return the commit's error
+		limit := readTimeout + time.Second
+		if took := time.Since(began); took > limit {
+			r.Errorf("Close took %v, want at most %v", took, limit)
+		}
+		r.proxy.SetEdit(nil)
+	})
+}

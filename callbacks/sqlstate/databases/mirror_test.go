@@ -211,3 +211,59 @@ func (f failover) start(
 		return err
 	}
 }
+
+// The store has offset 50 of orders-0. The member gets a partition without a row.
+func TestNewRowBesideAnotherCluster(t *testing.T) {
+	const refused = -1
+	rename := regexp.MustCompile(`UPDATE \S+ SET member = '', topic = [^;]*;`)
+	forget := regexp.MustCompile(`UPDATE \S+ SET member = replace[^;]*;`)
+	each(t, func(t *testing.T, db *database) {
+		store := db.store(t, sqlstate.Config{})
+		for name, c := range map[string]struct {
+			group, cluster, topic string
+			committed, want       int64
+			remedy                *regexp.Regexp
+			afterRemedy           callbacks.Start
+		}{
+			"a renamed mirror":           {"test", "west", "a.orders", 1, refused, rename, fromOffset(50)},
+			"that, without an offset":    {"test", "west", "a.orders", 0, refused, rename, fromOffset(50)},
+			"a mirror with another name": {"test", "west", "copy", 1, refused, rename, fromOffset(50)},
+			"an old topic of its own":    {"test", "west", "refunds", 7, refused, forget, fromOffset(7)},
+			"a new topic":                {group: "test", cluster: "west", topic: "refunds"},
+			"the same cluster":           {group: "test", cluster: "east", topic: "a.orders", committed: 7, want: 7},
+			"another group's first use":  {group: "other", cluster: "west", topic: "a.orders", committed: 7, want: 7},
+		} {
+			db.exec(t, "DELETE FROM assignkit_offsets")
+			db.exec(t, "INSERT INTO assignkit_offsets"+
+				" VALUES ('test', 'orders', 0, 3, 50, NULL, 'm cluster-id=east', 1, CURRENT_TIMESTAMP, NULL)")
+			p := strategy.TopicPartition{Topic: c.topic}
+			claim := func() (callbacks.Start, error) {
+				a := assignment(p)
+				a.Group = c.group
+				a.ClusterID = c.cluster
+				if c.committed > 0 {
+					a.Committed[p] = callbacks.Offset{Offset: c.committed}
+				}
+				err := store.Member().Assigned(t.Context(), a)
+				return a.End()[p], err
+			}
+			got, err := claim()
+			want := earliest
+			switch {
+			case c.want == refused:
+				rows := db.number(t, "SELECT count(*) FROM assignkit_offsets")
+				if !errors.Is(err, callbacks.ErrMisconfigured) || rows != 1 {
+					t.Fatalf("%s: %v with %d rows, want ErrMisconfigured with 1", name, err, rows)
+				}
+				db.exec(t, c.remedy.FindString(err.Error()))
+				got, err = claim()
+				want = c.afterRemedy
+			case c.want > 0:
+				want = fromOffset(c.want)
+			}
+			if err != nil || got != want {
+				t.Errorf("%s: starts at %+v, %v; want %+v", name, got, err, want)
+			}
+		}
+	})
+}

@@ -31,13 +31,16 @@ func (d *Sessions) commitAtIntervals() {
 
 // commitOnRequest commits for the handler. Sarama makes one attempt. This
 // method also rides out a move of the coordinator, unless commits are failing
-// anyway.
+// anyway, or it has taken as long as that attempt may.
 func (d *Sessions) commitOnRequest(ctx context.Context, feeds []*feed) {
 	if d.commitsFailing.Load() {
 		d.commit(ctx, feeds, never)
 		return
 	}
-	d.commit(ctx, feeds, func(err error) bool { return isSilent(err) || errors.Is(err, sarama.ErrNetworkException) })
+	end := time.Now().Add(d.opts.Config.Net.ReadTimeout)
+	d.commit(ctx, feeds, func(err error) bool {
+		return time.Now().Before(end) && (isSilent(err) || errors.Is(err, sarama.ErrNetworkException))
+	})
 }
 
 // commitFinally commits before partitions are released. As in Sarama, it repeats

@@ -16,9 +16,22 @@ type patience struct{ attempts, seconds float64 }
 // coordinator while __consumer_offsets has no leader.
 const offsetsTopicWait = 2
 
-// patienceFor follows Sarama's nested retries. The parameter joining is true
-// before a session.
+// longestBackoff is the most seconds between two of the member's attempts.
+const longestBackoff = 1.2
+
+// patienceFor returns when to report a failing request. The parameter joining is
+// true before a session. An error that may pass comes no sooner than with Sarama,
+// and a denial no later.
 func patienceFor(config *sarama.Config, key kmsg.Key, err error, joining bool) patience {
+	p := saramaPatience(config, key, err, joining)
+	if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
+		return patience{attempts: 1, seconds: p.seconds - longestBackoff}
+	}
+	return p
+}
+
+// saramaPatience follows Sarama's nested retries.
+func saramaPatience(config *sarama.Config, key kmsg.Key, err error, joining bool) patience {
 	join, metadata := &config.Consumer.Group.Rebalance.Retry, &config.Metadata.Retry
 	lookup := metadataPatience(config)
 	heartbeats := patience{lookup.attempts, float64(metadata.Max) * metadata.Backoff.Seconds()}

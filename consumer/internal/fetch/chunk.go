@@ -27,8 +27,9 @@ type chunk struct {
 	highWatermark    int64
 	rewind, diverged bool // values for [Batch.Rewind] and [Batch.Diverged]
 
-	end    Position     // position after the last batch
-	epochs []epochStart // leader epochs of the batches
+	end      Position     // position after the last batch
+	epochs   []epochStart // leader epochs of the batches
+	timeline timeline
 
 	// aborted lists the aborted transactions that decoding has not reached yet,
 	// sorted by first offset.
@@ -66,10 +67,12 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	raw := a.set.raw[:a.set.valid]
 	start := Position{a.offset, unknown}
 	var epochs []epochStart
+	var times timeline
 	end := start
 	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
 		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
 			epochs = appendEpoch(epochs, epochStart{b.LeaderEpoch(), end.Offset})
+			times = times.add(mark{end.Offset, b.FirstTimestamp()})
 			end = Position{b.LastOffset() + 1, b.LeaderEpoch()}
 		}
 	}
@@ -78,7 +81,7 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	}
 	c := &chunk{
 		raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
-		end: end, epochs: epochs,
+		end: end, epochs: epochs, timeline: times,
 	}
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}

@@ -38,12 +38,13 @@ type Partition struct {
 	first      Position     // where reading began
 	next       Position     // next position to fetch
 	epochs     []epochStart // leader epochs of the fetched records, ascending
-	checked    int32        // the leader epoch in which p.next was last validated against the log
-	confirmed  bool         // a fetch has succeeded since the start or the last reset
-	outOfRange bool         // the leader rejected p.next as out of range
-	recreated  bool         // p.next belongs to a deleted topic
-	wasReset   bool         // p.next has been reset at least once
-	rejected   int64        // the last offset that was out of range
+	timeline   timeline
+	checked    int32 // the leader epoch in which p.next was last validated against the log
+	confirmed  bool  // a fetch has succeeded since the start or the last reset
+	outOfRange bool  // the leader rejected p.next as out of range
+	recreated  bool  // p.next belongs to a deleted topic
+	wasReset   bool  // p.next has been reset at least once
+	rejected   int64 // the last offset that was out of range
 
 	topicID      topicID
 	pinned       bool // true if topicID came from Config.TopicID, not from metadata

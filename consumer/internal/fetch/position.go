@@ -27,6 +27,9 @@ func (p *Partition) advance(c *chunk) {
 	for _, e := range c.epochs {
 		p.epochs = appendEpoch(p.epochs, e)
 	}
+	for _, m := range c.timeline {
+		p.timeline = p.timeline.add(m)
+	}
 	p.next = c.end
 	p.checked = p.leaderEpoch
 	p.confirmed = true
@@ -128,6 +131,7 @@ func (p *Partition) resume(start, end, latest Position) {
 func (p *Partition) reset(to Position) {
 	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
+	p.timeline = p.timeline[:p.timeline.before(to.Offset)]
 	p.next = to
 	p.checked = p.leaderEpoch
 	p.wasReset = true

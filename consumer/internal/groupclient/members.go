@@ -17,6 +17,7 @@ import (
 // A Description lists a group's members. Only a stable classic group has an
 // assignor, and metadata for its members.
 type Description struct {
+	Kind     string // the protocol type: "consumer", or "connect" for example
 	Assignor string
 	Members  []protocol.JoinMember
 }
@@ -73,9 +74,9 @@ func (s socket) classicMembers(ctx context.Context, group string, timeout time.D
 		members[i] = protocol.JoinMember{ID: m.MemberID, InstanceID: text(m.InstanceID), Metadata: m.ProtocolMetadata}
 	}
 	if g.State != "Stable" {
-		return &Description{Members: members}, nil
+		return &Description{Kind: g.ProtocolType, Members: members}, nil
 	}
-	return &Description{Assignor: g.Protocol, Members: members}, nil
+	return &Description{Kind: g.ProtocolType, Assignor: g.Protocol, Members: members}, nil
 }
 
 func (s socket) consumerMembers(ctx context.Context, group string, timeout time.Duration) (*Description, error) {

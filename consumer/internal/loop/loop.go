@@ -133,6 +133,7 @@ type Loop struct {
 	drainers       []chan error
 	rebalances     rebalances
 	outage         outage
+	refusals       refusals
 	unexpected     wait.LogLimit
 	ignored        wait.LogLimit
 }

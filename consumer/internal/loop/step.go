@@ -86,6 +86,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		l.endDrain(nil)
 	}
 	l.trackCoordinator(in)
+	l.trackRefusals(in)
 	if out.Assigned != nil {
 		l.beginUnannounced(previous)
 	}

@@ -160,6 +160,16 @@ type Stats struct {
 	Buffered  int64
 	Err       error
 	Pending   int
+	Oldest    time.Time
+}
+
+// TimeAt is [fetch.Partition.TimeAt]. Pass it the lowest offset that still waits.
+func (p *Partition) TimeAt(offset int64) time.Time {
+	f := p.Fetch.Load()
+	if f == nil {
+		return time.Time{}
+	}
+	return f.TimeAt(offset)
 }
 
 // Unreadable returns the error that the readiness check reports for a partition

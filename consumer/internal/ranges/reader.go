@@ -379,6 +379,9 @@ func (r *reader) progress() Progress {
 		if !errors.Is(s.Err, fetch.ErrClosed) {
 			p.Err = s.Err
 		}
+		if !p.Done {
+			p.Oldest = f.TimeAt(p.Position)
+		}
 	}
 	return p
 }

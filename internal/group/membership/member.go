@@ -119,7 +119,9 @@ type Status struct {
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
 	Unanswered  int   // commits that had no response, and so may reach the coordinator late
-	Deferring   bool  // the member waits for others to start partitions; see [Subscribe.Unstarted]
+	// Assigned and Announced are those of partitionSets. They must not be changed.
+	Assigned, Announced []strategy.TopicPartition
+	Deferring           bool // the member waits for others to start partitions; see [Subscribe.Unstarted]
 	// ByBroker says that the broker assigns, and so watches the subscribed
 	// topics. ByRegex says that it also looks for new matches of the pattern.
 	ByBroker, ByRegex bool
@@ -136,8 +138,14 @@ func (m *member) status(p strategy.Protocol) Status {
 	s := Status{State: m.state, Coordinator: m.node, Protocol: p, Reason: m.reason, LossCode: m.LossCode()}
 	s.MemberID, s.Generation, s.CanCommit = m.Identity()
 	s.Unanswered = m.commits.unanswered
+	s.Assigned = m.assigned
+	s.Announced = m.announced
 	return s
 }
+
+// Held returns the partitions from their assignment until their Revoke or Lost has
+// returned, sorted. The caller must not change the result.
+func (s *Status) Held() []strategy.TopicPartition { return set(s.Assigned).plus(s.Announced) }
 
 // State returns the member's state.
 func (m *member) State() State { return m.state }

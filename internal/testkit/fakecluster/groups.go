@@ -181,6 +181,7 @@ func (c *Cluster) describeGroups(r *kmsg.DescribeGroupsRequest) kmsg.Response {
 		instances := c.groups.machine.Members(name)
 		for _, id := range slices.Sorted(maps.Keys(instances)) {
 			member := kmsg.DescribeGroupsResponseGroupMember{MemberID: id}
+			group.ProtocolType = "consumer"
 			group.Protocol, member.ProtocolMetadata = c.groups.machine.Metadata(name, id)
 			if instances[id] != "" {
 				member.InstanceID = new(instances[id])

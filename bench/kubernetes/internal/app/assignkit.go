@@ -42,6 +42,9 @@ func (a *app) runAssignkit(ctx context.Context) error {
 	a.mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	ctx = c.CloseOn(signal.NotifyContext(ctx, syscall.SIGTERM))
 	return c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+		if string(m.Value) == BadRecord && !a.hasTag(Skips) {
+			return errors.New("no image can decode this record")
+		}
 		return a.handle(m.Partition, m.Offset, m.Timestamp())
 	})
 }
@@ -63,5 +66,6 @@ func (a *app) config(history *health.History) consumer.Config {
 	if a.hasTag(Retries) {
 		cfg.Failure.Retries = -1
 	}
+	cfg.RetryAssign = a.hasTag(CannotLoad)
 	return cfg
 }

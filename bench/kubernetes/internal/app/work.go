@@ -13,9 +13,16 @@ import (
 
 // The tags of bad images. Every other tag is a good image.
 const (
-	OutOfMemory = "oom"     // is killed while it loads state
-	Fails       = "fails"   // exits at its first record
-	Retries     = "retries" // retries its first record for ever
+	OutOfMemory = "oom"         // is killed while it loads state
+	Fails       = "fails"       // exits at its first record
+	Retries     = "retries"     // retries its first record for ever
+	CannotLoad  = "cannot-load" // retries OnAssign for ever
+)
+
+// BadRecord is a value that only an image with the tag Skips can handle.
+const (
+	BadRecord = "bad"
+	Skips     = "skips"
 )
 
 const (
@@ -31,6 +38,9 @@ func (a *app) load(ctx context.Context, needed time.Duration) (time.Duration, er
 	if a.hasTag(OutOfMemory) {
 		time.Sleep(loadTime / 2)
 		return needed, killSelf()
+	}
+	if a.hasTag(CannotLoad) {
+		return needed, errors.New("this image has the wrong password")
 	}
 	end := time.Now().Add(needed)
 	_ = poll.Sleep(ctx, needed) // a partly loaded state is kept

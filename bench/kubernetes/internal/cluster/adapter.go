@@ -23,8 +23,8 @@ const (
 
 // A Source supplies a namespace's metric. Its methods are called concurrently.
 type Source interface {
-	// Targets returns the addresses that Prometheus scrapes.
-	Targets() []string
+	// Targets returns the addresses that Prometheus scrapes, by the pod's name.
+	Targets() map[string]string
 	// Value returns the value of [Metric].
 	Value(ctx context.Context) (float64, error)
 }
@@ -106,12 +106,17 @@ func (c *Cluster) serveMetric(w http.ResponseWriter, r *http.Request) {
 	respond(w, Object{"apiVersion": metricsAPI, "kind": "ExternalMetricValueList", "items": []Object{item}})
 }
 
+// serveTargets names each instance by its pod. A real pod keeps its address when
+// its container restarts, and ours does not.
 func (c *Cluster) serveTargets(w http.ResponseWriter, _ *http.Request) {
-	targets := []string{}
-	for _, source := range c.sources.Range {
-		targets = append(targets, source.(Source).Targets()...)
+	targets := []Object{}
+	for namespace, source := range c.sources.Range {
+		for pod, address := range source.(Source).Targets() {
+			labels := Object{"instance": fmt.Sprint(namespace, "/", pod)}
+			targets = append(targets, Object{"targets": []string{address}, "labels": labels})
+		}
 	}
-	respond(w, []Object{{"targets": targets}})
+	respond(w, targets)
 }
 
 func respond(w http.ResponseWriter, body any) {

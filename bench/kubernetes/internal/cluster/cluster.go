@@ -18,8 +18,9 @@ import (
 
 // Options say what to run.
 type Options struct {
-	Logs    string // the directory for the servers' logs
-	Metrics bool   // also run Prometheus, and serve its results to HPAs
+	Logs         string        // the directory for the servers' logs
+	Alerts       string        // the text of a file of alerting rules
+	AlertScrapes time.Duration // the scrape interval for those
 }
 
 // A Cluster is a running control plane. It is safe for concurrent use.
@@ -33,6 +34,7 @@ type Cluster struct {
 	token      string
 	apiServer  string // its URL
 	prometheus string // its URL
+	alerting   string // the URL of the Prometheus with the alerts
 	sources    sync.Map
 }
 
@@ -54,11 +56,9 @@ func Run(ctx context.Context, options Options, do func(context.Context, *Cluster
 	if err != nil {
 		return err
 	}
-	if options.Metrics {
-		err = c.startMetrics(ctx)
-		if err != nil {
-			return err
-		}
+	err = c.startMetrics(ctx)
+	if err != nil {
+		return err
 	}
 	return do(ctx, c)
 }
@@ -67,12 +67,17 @@ func (c *Cluster) path(name string) string { return filepath.Join(c.dir, name) }
 
 // startServer runs a program in the cluster's directory until ctx ends.
 func (c *Cluster) startServer(ctx context.Context, name string, args ...string) error {
+	return c.startServerAs(ctx, name, name, args...)
+}
+
+// startServerAs is startServer, with another name for the log.
+func (c *Cluster) startServerAs(ctx context.Context, name, program string, args ...string) error {
 	output, err := os.Create(filepath.Join(c.options.Logs, name+".log"))
 	if err != nil {
 		return err
 	}
 	defer func() { _ = output.Close() }() // the child has its own copy
-	cmd := local.Command(ctx, name, args...)
+	cmd := local.Command(ctx, program, args...)
 	cmd.Dir = c.dir
 	cmd.Stdout = output
 	cmd.Stderr = output

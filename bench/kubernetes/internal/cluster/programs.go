@@ -9,11 +9,8 @@ import (
 const installCommand = "micromamba create -y -p DIR -c conda-forge kubernetes-server kubernetes-client etcd prometheus"
 
 // CheckPrograms returns an error that names the programs that PATH lacks.
-func CheckPrograms(withMetrics bool) error {
-	needed := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl"}
-	if withMetrics {
-		needed = append(needed, "prometheus")
-	}
+func CheckPrograms() error {
+	needed := []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl", "prometheus"}
 	var missing []string
 	for _, name := range needed {
 		_, err := exec.LookPath(name)

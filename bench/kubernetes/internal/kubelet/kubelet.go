@@ -48,6 +48,7 @@ type Kubelet struct {
 
 // A Pod is what a kubelet knows about a pod at one moment.
 type Pod struct {
+	Name     string
 	Image    string
 	Node     string // empty until the pod is bound
 	Address  string // empty unless its process runs
@@ -134,6 +135,7 @@ func (k *Kubelet) addPod(object podObject) *pod {
 		startUp: time.Duration((0.5 + random.Float64()) * float64(k.config.StartUp)),
 		deleted: make(chan struct{}),
 	}
+	p.state.Name = object.Metadata.Name
 	p.state.Image = p.container.Image
 	k.pods = append(k.pods, p)
 	return p

@@ -46,6 +46,7 @@ const (
 	appendTimeBit    = 0x08
 	transactionalBit = 0x10
 	controlBit       = 0x20
+	deleteHorizonBit = 0x40 // the first timestamp says when tombstones are removed
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -107,6 +108,20 @@ func (b Batch) LeaderEpoch() int32 {
 		return -1
 	}
 	return int32At(b, epochAt)
+}
+
+// FirstTimestamp returns the timestamp of the batch's first record, or -1. After
+// compaction, and for a compressed message set, it may be that of a later one.
+func (b Batch) FirstTimestamp() int64 {
+	switch {
+	case b[magicAt] == 0:
+		return -1
+	case b.legacy():
+		return int64At(b, magicAt+2)
+	case b.has(appendTimeBit | deleteHorizonBit):
+		return int64At(b, maxTimeAt)
+	}
+	return int64At(b, firstTimeAt)
 }
 
 // Count returns how many records the batch declares. A message of format 0 or 1

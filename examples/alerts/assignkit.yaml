@@ -1,0 +1,126 @@
+# Prometheus alerts for assignkit's consumers. List this file under rule_files.
+groups:
+  - name: assignkit-consumers
+    interval: 30s # GroupDown counts evaluations
+    rules:
+      # Readers have no state "stable". They are left out, as they end by design.
+      - record: group:assignkit_consumer_position:count
+        expr: |
+          count by (group) (assignkit_consumer_position)
+          and on (group) assignkit_consumer_member_state{state="stable"}
+      # A member counts once if it has started or stopped, and up to twice if it has restarted.
+      - record: group:assignkit_consumer_starts_and_stops:1h
+        expr: |
+          sum by (group) (
+            clamp_max(max without (reason) (resets(assignkit_consumer_rebalances_total[1h])), 2)
+              and ignoring (state) assignkit_consumer_member_state{state="stable"}
+              and ignoring (state) assignkit_consumer_member_state{state="stable"} offset 1h
+            or max without (reason) (present_over_time(assignkit_consumer_rebalances_total[1h]))
+          )
+      - record: group_topic:assignkit_consumer_lag_records:sum
+        expr: sum by (group, topic) (max by (group, topic, partition) (assignkit_consumer_lag_records))
+
+      # The series of dead members vanish, so this compares with the day before.
+      # Silence it for a day when you retire a group.
+      - alert: GroupDown
+        expr: |
+          max_over_time(group:assignkit_consumer_position:count[1d] offset 5m)
+          unless count_over_time(group:assignkit_consumer_position:count[5m]) >= 5
+        annotations:
+          summary: "No member of {{ $labels.group }} has read for most of the last 5 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-is-down
+      - alert: NobodyHasPartitions
+        expr: sum by (group, topic) (assignkit_consumer_assigned_partitions) == 0
+        for: 5m
+        annotations:
+          summary: "No member of {{ $labels.group }} owns a partition of {{ $labels.topic }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+      - alert: PartitionsUnassigned
+        expr: assignkit_consumer_unassigned_partitions > 0
+        for: 5m
+        annotations:
+          summary: "The policy of {{ $labels.group }} leaves {{ $value }} partitions without an owner."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+      - alert: PartitionStalled
+        expr: time() - assignkit_consumer_last_progress_timestamp_seconds > 5 * 60
+        annotations:
+          summary: "{{ $labels.group }} has made no progress in {{ $labels.topic }}-{{ $labels.partition }} for 5 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+      - alert: PartitionNotFetched
+        expr: |
+          time() - assignkit_consumer_last_fetch_timestamp_seconds > 2 * 60
+          and assignkit_consumer_buffered_bytes == 0
+        annotations:
+          summary: "{{ $labels.group }} has got no response for {{ $labels.topic }}-{{ $labels.partition }} for 2 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+      # Put your own objective here. The age rests on the producer's clock.
+      - alert: RecordsWaitTooLong
+        expr: max by (group, topic) (assignkit_consumer_oldest_record_age_seconds) > 15 * 60
+        for: 5m
+        annotations:
+          summary: "A record of {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for {{ $labels.group }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-falls-behind
+      - alert: LagGrows
+        expr: |
+          deriv(group_topic:assignkit_consumer_lag_records:sum[15m]) > 0
+          and group_topic:assignkit_consumer_lag_records:sum > 10000
+        for: 30m
+        annotations:
+          summary: "The lag of {{ $labels.group }} in {{ $labels.topic }} has grown for 30 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-falls-behind
+      - alert: MemberNotStable
+        expr: assignkit_consumer_member_state{state="stable"} == 0
+        for: 10m
+        annotations:
+          summary: "{{ $labels.instance }} has not been a stable member of {{ $labels.group }} for 10 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#rebalances-do-not-end
+      # Each start or stop explains six rebalances. Second rounds do not count.
+      - alert: GroupRebalancesTooOften
+        expr: |
+          max by (group) (
+            sum without (reason) (increase(assignkit_consumer_rebalances_total{reason!~"announced|follow_up"}[1h]))
+          )
+          > 10 + 6 * group:assignkit_consumer_starts_and_stops:1h
+        annotations:
+          summary: "{{ $labels.group }} has rebalanced more often than its deploys explain."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#rebalances-do-not-end
+      - alert: CommitsFail
+        expr: increase(assignkit_consumer_commit_failures_total[10m]) > 0
+        annotations:
+          summary: "Commits of {{ $labels.group }} fail on {{ $labels.instance }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#records-came-twice
+      - alert: SentinelsFail
+        expr: increase(assignkit_consumer_sentinel_failures_total[10m]) > 0
+        annotations:
+          summary: "The sentinel of {{ $labels.instance }} fails, so a crash would cost the whole session timeout."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-sentinel-fails
+      - alert: PolicyRejected
+        expr: assignkit_consumer_policy_rejected == 1
+        for: 5m
+        annotations:
+          summary: "The latest rules or plugin of {{ $labels.group }} are not in effect on {{ $labels.instance }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+      - alert: AssignorReplaced
+        expr: assignkit_consumer_assignor_replaced == 1
+        annotations:
+          summary: "The broker assigns the partitions of {{ $labels.group }}, and ignores your assignor."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+
+  - name: assignkit-plugins
+    rules:
+      - alert: PluginFails
+        expr: sum by (plugin, cause) (increase(assignkit_plugin_failures_total[15m])) > 2
+        annotations:
+          summary: "The plugin {{ $labels.plugin }} fails, so a fallback assignor decides."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+      - alert: PluginRefused
+        expr: increase(assignkit_plugin_failures_total{cause="refused"}[15m]) > 0
+        annotations:
+          summary: "The executable of the plugin {{ $labels.plugin }} is refused on {{ $labels.instance }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+      - alert: PluginVersionsDiffer
+        expr: count by (plugin) (count by (plugin, version) (assignkit_plugin_info)) > 1
+        for: 1h
+        annotations:
+          summary: "Members have run different versions of the plugin {{ $labels.plugin }} for an hour."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
