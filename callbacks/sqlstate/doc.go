@@ -63,8 +63,8 @@
 // cluster, and an assigned partition
 //
 //   - has a row, whose offset is not the group's offset in this cluster; or
-//   - has none, but has a committed offset or the name of such a topic with a
-//     prefix.
+//   - has no row, but has a committed offset, or its topic's name differs from a
+//     stored one only by a prefix.
 //
 // Do not copy MirrorMaker's translated offset into the store. It lags, so records
 // would be applied twice. Find each partition's exact offset instead:
@@ -72,11 +72,20 @@
 //  1. Stop the group, and let the mirror catch up if it can.
 //  2. Identify the last processed record, by its key, timestamp or id. Your
 //     results have it, and so has the old cluster at next_offset minus 1.
-//  3. Read the mirror from the translated offset, or from its beginning, and find
-//     that record. "assignctl consume --partition N -o json" prints offsets, keys and
-//     timestamps.
-//  4. Set next_offset to that record's offset plus 1.
-//  5. Run the statement that the error gives for a mirror.
+//  3. Find that record in the mirror, with the first command below. Start one offset
+//     before the translated one, which "assignctl group describe" shows as
+//     CURRENT-OFFSET. The field "timestamp" is the record's.
+//  4. Set next_offset to that record's offset plus 1, as below. The row still has the
+//     old topic's name.
+//  5. Repeat steps 2 to 4 for every partition, unless its next_offset is NULL or 0.
+//     Then run the statement that the error gives for a mirror.
+//
+// For example:
+//
+//	assignctl consume --brokers MIRROR --partition a.orders:0 --from OFFSET --to now -o json
+//
+//	UPDATE assignkit_offsets SET next_offset = 50
+//	WHERE consumer_group = 'billing' AND topic = 'orders' AND kafka_partition = 0;
 //
 // A mirror that has repeated records, as MirrorMaker may after a crash, holds them
 // under new offsets. The store cannot tell those from new records.
@@ -95,8 +104,10 @@
 //
 //	ALTER ROLE billing SET idle_in_transaction_session_timeout = '10s';
 //
-// That applies to new connections, so reconnect a pooler such as pgbouncer. Do
-// not put the setting into the data source name: pgbouncer refuses or ignores it.
+// That applies only to new server connections. With pgbouncer, run RECONNECT in its
+// admin console. Do not put the setting into the data source name: pgbouncer refuses
+// or ignores it. If a pooler in transaction mode does not track prepared statements,
+// add default_query_exec_mode=exec to pgx's data source name.
 //
 // SQLite allows one writer at a time, so a process that pauses inside a
 // transaction blocks all others. Connections should wait for locks and begin

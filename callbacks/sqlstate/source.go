@@ -136,7 +136,8 @@ func (s *Store) checkNewRow(
 	// The topic id stays, so those rows still cannot resume in another log.
 	forget := s.update(a.Group, old, "member = replace(member, "+literal(" cluster-id="+foreign[old])+", '')")
 	return fmt.Errorf("%w: %s is new to the store, which has offsets of %s for cluster %s; nothing was changed. "+
-		"Stop the group. If %s is the mirror of %s, %s %s If another topic is, move that one first. "+
+		"Stop the group. If %s is the mirror of %s, %s %s "+
+		"If its mirror is another topic, move its rows to that topic first. "+
 		"If the group reads no mirror of %s, go on with: %s",
 		callbacks.ErrMisconfigured, name(p), old, foreign[old], p.Topic, old, findOffsets, rename, old, forget)
 }
