@@ -59,7 +59,7 @@ type member struct {
 	guardian    guardian
 	load        loadWiring
 
-	trialFailure atomic.Pointer[error] // what last kept failing before the member was proven
+	trialFailure atomic.Pointer[error] // what last kept failing
 }
 
 // newMember builds a member without connecting to a broker. If it succeeds, the

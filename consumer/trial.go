@@ -8,18 +8,18 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
 // A trialWatch judges whether a member's revision works.
 type trialWatch struct {
-	idleAt     time.Time // when the member last had no partitions
+	idleAt     time.Time // when the member last had no partitions, or was handing them back
 	troubledAt time.Time // when it last had a problem
-	passed     bool      // it has been proven, with no failure in sight
 
 	proven bool
-	health protocol.Health
+	health membership.Health
 }
 
 // watchTrial keeps the event loop informed whether the member is proven, and of
@@ -39,7 +39,7 @@ func (m *member) watchTrial(ctx context.Context) {
 }
 
 func (w *trialWatch) update(m *member) {
-	if len(m.table.Workers()) == 0 {
+	if len(m.table.Workers()) == 0 || m.loop.Status().Succession.Role == protocol.RoleHandsBack {
 		w.idleAt = time.Now()
 	}
 	failures := m.problems.Failures()
@@ -49,16 +49,16 @@ func (w *trialWatch) update(m *member) {
 		w.troubledAt = time.Now()
 	}
 	w.proven = works && time.Since(w.idleAt) > succession.TrialTime
-	w.passed = w.passed || w.proven && len(failures) == 0
+	w.health.Passed = w.proven && len(failures) == 0
 	cause := lastingFailure(failures)
 	switch {
-	case cause != nil && !w.passed:
+	case cause != nil:
 		m.trialFailure.Store(&cause)
-		w.health = protocol.HealthFailing
+		w.health.Is = protocol.HealthFailing
 	case time.Since(w.troubledAt) > succession.TrialTime:
-		w.health = protocol.HealthGood
+		w.health.Is = protocol.HealthGood
 	default:
-		w.health = protocol.HealthUnknown
+		w.health.Is = protocol.HealthUnknown
 	}
 }
 

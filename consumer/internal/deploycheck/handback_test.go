@@ -19,6 +19,7 @@ import (
 
 const (
 	handBackMessage = "handing partitions back"
+	askMessage      = "the new revision keeps failing"
 	// handBackTime is the longest that a failed trial may delay a record.
 	handBackTime = 30 * time.Second
 	// tolerance is how much worse than its control a deploy may be.
@@ -148,61 +149,93 @@ func TestRevisionThatRecoversIsRolledOut(t *testing.T) {
 // An outcome is what a deploy that ends well has cost.
 type outcome struct {
 	took, delay time.Duration
-	handBacks   int
+	asked, gave int // log lines of members that asked to hand back, and that had to
 }
 
-// compareWithControl rolls out an image while meanwhile runs. The deploy must not
-// hand anything back, or be slower than the control.
-func (b badDeploy) compareWithControl(t *testing.T, meanwhile func(*controller)) {
-	run := func(s service) (o outcome) {
-		simulate(t, s, func(w *world) {
-			c := w.control(b.deployment, b.seed, w.settled(b.replicas, "a"))
-			began := time.Now()
-			c.want = &image{revision: "b", fault: b.fault}
-			meanwhile(c)
-			c.finish()
-			o = outcome{time.Since(began), w.reset().delay, w.handBacks()}
-		})
-		return o
-	}
-	want := run(withoutHandBack(t, b.service))
-	got := run(b.service)
-	t.Logf("%+v; the control has %+v", got, want)
-	if got.handBacks > 0 || got.took > want.took+tolerance || got.delay > want.delay+tolerance {
-		t.Errorf("%v: %+v; want no hand-back, and at most %v more than the control's %+v", b, got, tolerance, want)
-	}
+// rollOut rolls out the image while meanwhile runs.
+func (b badDeploy) rollOut(t *testing.T, s service, meanwhile func(*controller)) (o outcome) {
+	simulate(t, s, func(w *world) {
+		c := w.control(b.deployment, b.seed, w.settled(b.replicas, "a"))
+		began := time.Now()
+		c.want = &image{revision: "b", fault: b.fault}
+		meanwhile(c)
+		c.finish()
+		o = outcome{took: time.Since(began), delay: w.reset().delay}
+		for _, p := range w.pods {
+			o.asked += p.logged(askMessage)
+			o.gave += p.logged("leaves its partitions to older members")
+		}
+	})
+	return o
 }
 
-// steadily makes the times of a deploy and its control comparable: a backoff's
-// jitter then shifts them little.
-func steadily(c *consumer.Config) {
-	retryForEver(c)
-	c.Failure.MaxBackoff = 2 * time.Second
-}
-
+// The jitter of retries shifts a single deploy by up to 10 s either way, in the
+// control too. So the times are compared as means.
 func TestOutageIsNoFailedTrial(t *testing.T) {
+	var later, slower, runs time.Duration
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		b := drawRetrying(seed)
-		b.configure = steadily
+		b.surge = min(b.surge, 2) // with more, chance decides the order of the pods
+		b.configure = func(c *consumer.Config) {
+			retryForEver(c)
+			c.Failure.MaxBackoff = 2 * time.Second
+		}
 		r := rand.New(rand.NewPCG(seed, 3))
 		begins := time.Duration(r.IntN(35)) * time.Second
 		lasts := time.Duration(12+r.IntN(120)) * time.Second
-		b.compareWithControl(t, func(c *controller) {
+		outage := func(c *controller) {
 			c.runFor(begins)
 			c.w.locked(func() { c.w.outage = true })
 			c.runFor(lasts)
 			c.w.locked(func() { c.w.outage = false })
-		})
+		}
+		control := b.rollOut(t, withoutHandBack(t, b.service), outage)
+		got := b.rollOut(t, b.service, outage)
+		t.Logf("%+v; the control has %+v", got, control)
+		if got.gave > 0 {
+			t.Errorf("%v: %+v, want no hand-back", b, got)
+		}
+		later += got.took - control.took
+		slower += got.delay - control.delay
+		runs++
+	})
+	if max(later, slower) > runs*tolerance {
+		t.Errorf("rollouts end %v later, with %v more delay; want at most %v", later/runs, slower/runs, tolerance)
+	}
+}
+
+// The outage begins so late that the first member has made the second one ready. A
+// rebalance would take that back, and so slow the rollout.
+func TestOutageAfterTheProofStartsNoRebalance(t *testing.T) {
+	s := small
+	s.configure = retryForEver
+	simulate(t, s, func(w *world) {
+		w.settled(3, "a")
+		first := w.start("b")
+		time.Sleep(time.Second)
+		second := w.start("b")
+		for len(first.consumer.Owned()) == 0 {
+			time.Sleep(time.Second / 4)
+		}
+		time.Sleep(11 * time.Second)
+		w.locked(func() { w.outage = true })
+		time.Sleep(30 * time.Second)
+		if n := first.logged(askMessage); n > 0 || !second.isReady() {
+			t.Errorf("%d lines ask to hand back, and ready is %v; want none, and true", n, second.isReady())
+		}
 	})
 }
 
+// A deploy in which no member asks to hand back is the same as its control.
 func TestSlowStartIsNoFailedTrial(t *testing.T) {
 	eachSeed(t, 2, func(t *testing.T, seed uint64) {
 		b := drawRetrying(seed)
-		b.replicas = 2
 		b.delivery = deliveries[seed%2] // a batch would never pass while it is cold
 		b.fault = startsCold
-		b.compareWithControl(t, func(*controller) {})
+		got := b.rollOut(t, b.service, func(*controller) {})
+		if got.asked > 0 {
+			t.Errorf("%v: %+v, want no member to ask", b, got)
+		}
 	})
 }
 
@@ -286,7 +319,7 @@ func TestFailingMemberKeepsWhatNoOlderOneCanTake(t *testing.T) {
 			bad := w.startImage(image{revision: "b", fault: retries})
 			time.Sleep(2 * time.Minute)
 			w.expectOwned(4, bad)
-			if n := bad.logged("older members"); n > 0 {
+			if n := bad.logged("to older members"); n > 0 {
 				t.Errorf("%d lines tell of a hand-back, want none", n)
 			}
 		})
@@ -327,4 +360,49 @@ func TestHandBackKeepsTheApplicationsCapacity(t *testing.T) {
 			w.expectOwned(want, next)
 		})
 	}
+}
+
+// Each record fails for a while and is then skipped, so the member's health keeps
+// changing.
+func TestRefusedMemberAsksLessAndLess(t *testing.T) {
+	s := small
+	s.partitions = 3
+	s.configure = func(c *consumer.Config) { c.Failure = consumer.FailurePolicy{Retries: 8, Then: consumer.ThenSkip} }
+	simulate(t, s, func(w *world) {
+		w.settled(2, "a")
+		next := w.start("b")
+		time.Sleep(moveTime)
+		w.locked(func() { w.outage = true })
+		time.Sleep(20 * time.Minute)
+		if n := next.logged("keeps its partitions despite failures"); n < 2 || n > 8 {
+			t.Errorf("%d refusals in 20 minutes, want 2 to 8", n)
+		}
+	})
+}
+
+func TestNewcomerDoesNotCondemnAProvenRevision(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.configure = retryForEver
+		w.settled(1, "a")
+		w.startImage(image{revision: "b", fault: failsAtFirst})
+		time.Sleep(time.Minute)
+		w.locked(func() { w.brokenUntil = time.Now().Add(time.Hour) })
+		w.startImage(image{revision: "b", fault: failsAtFirst})
+		time.Sleep(3 * time.Minute)
+		w.expectOwned(4, w.pods...)
+	})
+}
+
+// The revision keeps a topic that only it reads, and that has no records.
+func TestRestProvesNothing(t *testing.T) {
+	simulate(t, small, func(w *world) {
+		w.cluster.CreateTopic("refunds", 1)
+		w.settled(2, "a")
+		w.configure = func(c *consumer.Config) { c.Topics = append(c.Topics, "refunds") }
+		w.startImage(image{revision: "b", fault: retries})
+		time.Sleep(4 * time.Minute)
+		if got := w.reset(); got.delay > handBackTime || w.handBacks() != 2 {
+			t.Errorf("a delay of %v with %d hand-backs, want at most %v with 2", got.delay, w.handBacks(), handBackTime)
+		}
+	})
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -74,7 +73,7 @@ func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
 func (l *Loop) SetProven(is bool) { l.postStep(membership.Proven{Is: is}) }
 
 // SetHealth says whether the member's handler and OnAssign work.
-func (l *Loop) SetHealth(is protocol.Health) { l.postStep(membership.Health{Is: is}) }
+func (l *Loop) SetHealth(h membership.Health) { l.postStep(h) }
 
 // SignalsChanged asks for a rebalance if the group is still stable in the given
 // generation.

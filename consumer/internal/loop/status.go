@@ -121,6 +121,10 @@ func (l *Loop) reportTrouble(out *membership.Output) {
 	if out.Rest > 0 {
 		l.opts.Log.Warn("handing partitions back to older members; the revision will be tried again", "after", out.Rest)
 	}
+	if out.HandBackRefused {
+		l.opts.Log.Warn("the revision keeps its partitions despite failures; " +
+			"it has worked before, or older members have problems too or cannot take them")
+	}
 	if out.ShortSessionRefused {
 		l.opts.Log.Info("the broker refused a short session for the hand-over; using SessionTimeout")
 	}

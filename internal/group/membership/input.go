@@ -171,8 +171,11 @@ type StopWaiting struct{}
 type Proven struct{ Is bool }
 
 // Health sets [protocol.Rollout.Health] for later joins. A failing member starts a
-// rebalance if the group has an older revision.
-type Health struct{ Is protocol.Health }
+// rebalance if the group has an older revision, unless it has ever passed.
+type Health struct {
+	Is     protocol.Health
+	Passed bool // the member is proven, and no failure is being retried
+}
 
 // CutOff reports that no broker can be reached. If that has ended a hand-over,
 // the member fails its commits and ends without leaving the group. Otherwise it

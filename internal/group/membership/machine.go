@@ -142,7 +142,8 @@ func (m *Machine) handleInput(in Input) {
 		m.rollout.proven = in.Is
 		m.judgeTrial()
 	case Health:
-		m.setHealth(in.Is)
+		m.trial.health = in.Is
+		m.trial.passed = m.trial.passed || in.Passed
 	case Nudged:
 		m.nudged()
 	case Prepared:

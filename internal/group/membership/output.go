@@ -116,6 +116,9 @@ type Output struct {
 	// until its revision's next trial.
 	Rest Time
 
+	// HandBackRefused is set when a failing member of a new revision must go on.
+	HandBackRefused bool
+
 	// CutOff is set when a [CutOff] input has shortened the shutdown.
 	CutOff bool
 

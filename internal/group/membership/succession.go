@@ -41,7 +41,8 @@ func (m *Machine) waitsUntil() Time {
 func (m *Machine) describeRollout() protocol.Rollout {
 	return protocol.Rollout{
 		Revision: m.cfg.Revision, Proven: m.rollout.proven, Patience: max(m.waitsUntil()-m.now, 0),
-		Age: m.now - cmp.Or(m.rollout.since, m.now), Size: m.rollout.size.At(m.now), Health: m.health(),
+		Age: m.now - cmp.Or(m.rollout.since, m.now), Size: m.rollout.size.At(m.now),
+		Health: m.health(), Passed: m.trial.passed,
 	}
 }
 

@@ -1,6 +1,8 @@
 package membership
 
 import (
+	"cmp"
+
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
@@ -10,22 +12,14 @@ import (
 // application's own draining and capacity stay as they are.
 type trial struct {
 	health   protocol.Health // see [Health]
-	since    Time            // when that last changed
 	reported protocol.Health // in the last join
+	passed   bool            // see [protocol.Rollout.Passed]
+	askedAt  Time            // when a join of this trial first reported a failure, or 0
 	askAt    Time            // when a failing member may start its next rebalance
-	vouched  bool            // a join has reported the member as proven, so others may be ready for it
 
 	rests     int  // how often the member has handed partitions back
 	restUntil Time // when the next trial is due; 0 unless it has handed some back in this role
 	failed    bool // see [Status.FailedTrial]
-}
-
-func (m *Machine) setHealth(h protocol.Health) {
-	if h != m.trial.health {
-		m.trial.health = h
-		m.trial.since = m.now
-		m.trial.askAt = 0
-	}
 }
 
 // health returns what the next join reports.
@@ -33,7 +27,7 @@ func (m *Machine) health() protocol.Health {
 	switch {
 	case m.now < m.trial.restUntil:
 		return protocol.HealthResting
-	case m.trial.health == protocol.HealthFailing && (!m.rollout.HasOlder || m.trial.vouched):
+	case m.trial.health == protocol.HealthFailing && (!m.rollout.HasOlder || m.trial.passed):
 		return protocol.HealthUnknown
 	}
 	return m.trial.health
@@ -44,8 +38,11 @@ func (m *Machine) health() protocol.Health {
 func (m *Machine) noteHealthReported() {
 	t := &m.trial
 	t.reported = m.health()
-	t.vouched = t.vouched || m.rollout.proven
-	t.askAt = m.now + max(m.now-t.since, succession.TrialTime)
+	t.passed = t.passed || m.rollout.proven // others may become ready for it
+	if t.reported == protocol.HealthFailing {
+		t.askedAt = cmp.Or(t.askedAt, m.now)
+		t.askAt = m.now + max(m.now-t.askedAt, succession.TrialTime)
+	}
 }
 
 // advanceTrial requests a rebalance to hand the partitions back, or to end that.
@@ -54,7 +51,7 @@ func (m *Machine) advanceTrial() {
 	switch {
 	case m.parting != nil:
 	case !handsBack && m.health() == protocol.HealthFailing && m.now >= m.trial.askAt:
-		m.requestRejoin(Reason{MemberChanged, "the revision fails its trial"})
+		m.requestRejoin(Reason{MemberChanged, "the new revision keeps failing"})
 	case handsBack && m.trial.reported.AsksToHandBack() && !m.health().AsksToHandBack():
 		m.requestRejoin(Reason{MemberChanged, "the revision is tried again"})
 	}
@@ -66,12 +63,15 @@ func (m *Machine) followTrial(gives set) {
 	switch {
 	case m.rollout.Role != protocol.RoleHandsBack:
 		t.restUntil = 0
+		m.out.HandBackRefused = t.reported == protocol.HealthFailing
 	case len(gives) > 0:
 		if t.restUntil == 0 {
 			t.rests++
 			m.out.Rest = succession.Rest(t.rests)
 		}
 		t.restUntil = m.now + succession.Rest(t.rests)
+		t.askedAt = 0
+		t.askAt = 0
 	}
 	m.judgeTrial()
 }

@@ -20,6 +20,7 @@ type Rollout struct {
 	// Proven says that the member has had partitions for a while, and works.
 	Proven bool
 	Health Health
+	Passed bool // the member has been proven, now or earlier, so its revision hands nothing back
 }
 
 // Health says whether a member's handler and OnAssign work.
@@ -29,7 +30,7 @@ type Health uint8
 const (
 	HealthUnknown Health = 0
 	HealthGood    Health = 1 // nothing has kept failing of late
-	HealthFailing Health = 2 // the member keeps failing, and has never worked
+	HealthFailing Health = 2 // the member keeps failing, and has not passed
 	HealthResting Health = 3 // it has handed partitions back, and waits for its next trial
 )
 
@@ -96,7 +97,7 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		for _, n := range []int64{r.Patience.Milliseconds(), int64(r.Age / time.Second), int64(r.Size)} {
 			value = binary.BigEndian.AppendUint32(value, uint32(min(max(n, 0), math.MaxInt32)))
 		}
-		value = appendOptional(value, flag(r.Proven), byte(r.Health))
+		value = appendOptional(value, flag(r.Proven), byte(r.Health), flag(r.Passed))
 		b = appendBytes(append(b, tagRollout), value)
 	}
 	if s := u.Succession; s.Role != 0 {
@@ -139,11 +140,12 @@ func (r *reader) rollout() Rollout {
 	size := r.int32("rollout")
 	proven := r.optional("rollout") == 1
 	health := Health(r.optional("rollout"))
+	passed := r.optional("rollout") == 1
 	if revision == "" || min(patience, age, size) < 0 || checkLabel("revision", revision) != nil {
 		r.fail("rollout", at, ErrLimit)
 	}
 	return Rollout{
-		Revision: revision, Size: size, Proven: proven, Health: health,
+		Revision: revision, Size: size, Proven: proven, Health: health, Passed: passed,
 		Patience: time.Duration(patience) * time.Millisecond, Age: time.Duration(age) * time.Second,
 	}
 }

@@ -48,8 +48,9 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 	isInDoubt := func(old int) bool { return d.rollouts[old].Health != protocol.HealthGood }
 	owned := d.numbers(d.members[m].Owned)
 	isEligible := func(old int) bool { return len(d.takes(old, owned)) > 0 }
-	proven := d.proven[d.rollouts[m].Revision]
-	return !proven && !slices.ContainsFunc(olds, isInDoubt) && slices.ContainsFunc(olds, isEligible)
+	vouches := func(r protocol.Rollout) bool { return r.Revision == d.rollouts[m].Revision && (r.Proven || r.Passed) }
+	passed := slices.ContainsFunc(d.rollouts, vouches)
+	return !passed && !slices.ContainsFunc(olds, isInDoubt) && slices.ContainsFunc(olds, isEligible)
 }
 
 // handBack runs the round as if the members of failed revisions were draining.

@@ -43,6 +43,9 @@ func TestHandBack(t *testing.T) {
 		"a waiting member gets no trial": {func(r *round) {
 			r.report(r.add("b", 1).ID, func(rollout *protocol.Rollout) { rollout.Proven = false })
 		}, handedBack, 2},
+		"one that was proven before": {func(r *round) {
+			r.Rollouts[r.add("b", 0).ID] = protocol.Rollout{Revision: "b", Passed: true}
+		}, "001123", 0},
 		"a rest outlasts doubt": {func(r *round) {
 			r.setHealth("2", protocol.HealthResting)
 			r.setHealth("0", protocol.HealthUnknown)
