@@ -16,7 +16,7 @@ import (
 // A trialWatch judges whether a member's revision works.
 type trialWatch struct {
 	idleAt     time.Time // when the member last had no partitions, or was handing them back
-	troubledAt time.Time // when it last had a problem
+	troubledAt time.Time // when it last had partitions and a problem
 
 	proven bool
 	health membership.Health
@@ -45,7 +45,8 @@ func (w *trialWatch) update(m *member) {
 	failures := m.problems.Failures()
 	works := m.isWorking() && m.ready() == nil && m.consumer.writeError() == nil
 	// In an outage, this member must be in doubt before a newer one is failing.
-	if !works || isRetried(failures, failingTime/2) {
+	troubled := !works || isRetried(failures, failingTime/2)
+	if troubled && len(m.loop.Status().Announced) > 0 {
 		w.troubledAt = time.Now()
 	}
 	w.proven = works && time.Since(w.idleAt) > succession.TrialTime

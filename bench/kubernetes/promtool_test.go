@@ -86,6 +86,12 @@ func crashLoop() history {
 	return h.member("b", 21, 22).member("c", 25, 26)
 }
 
+// oneUnread has a member that reads on, while partition 1 loses its reader.
+func oneUnread() history {
+	h := history{}.member("a", 0, 40).add("a", "assigned_partitions", `topic="t"`, "1x40")
+	return h.add("b", "position", `topic="t",partition="1"`, "1+1x19 stale")
+}
+
 // deploy replaces each member in turn, from minute 70. Each replacement causes the
 // given number of first rounds, and two second ones.
 func deploy(members, perMinute, rounds int) history {
@@ -125,6 +131,7 @@ func TestEveryAlertFires(t *testing.T) {
 		minute int
 	}{
 		"GroupDown":            {crashLoop(), 25},
+		"PartitionsNotRead":    {oneUnread(), 25},
 		"NobodyHasPartitions":  {one("assigned_partitions", `topic="t"`, "0x10"), 6},
 		"PartitionsUnassigned": {one("unassigned_partitions", "", "2x10"), 6},
 		"PartitionStalled":     {one("last_progress_timestamp_seconds", inPartition, "0x10"), 6},
@@ -167,6 +174,7 @@ func TestHealthyGroupsAreSilent(t *testing.T) {
 		"a deploy of 6":           deploy(6, 1, 10),
 		"a deploy of 40":          deploy(40, 2, 10),
 		"a restart of 2 minutes":  history{}.member("a", 0, 20).member("b", 22, 200),
+		"a deleted topic":         history{}.member("a", 0, 200).add("a", "position", `topic="u",partition="0"`, "1x20 stale"),
 		"a reader that has ended": history{}.add("a", "position", inPartition, "1+1x20 stale"),
 	} {
 		t.Run(name, func(t *testing.T) { expectAlerts(t, h, 160) })

@@ -1,13 +1,15 @@
 # Prometheus alerts for assignkit's consumers. List this file under rule_files.
 groups:
   - name: assignkit-consumers
-    interval: 30s # GroupDown counts evaluations
+    interval: 30s # GroupDown and PartitionsNotRead count evaluations
     rules:
       # Readers have no state "stable". They are left out, as they end by design.
-      - record: group:assignkit_consumer_position:count
+      - record: group_topic_partition:assignkit_consumer_position:max
         expr: |
-          count by (group) (assignkit_consumer_position)
+          max by (group, topic, partition) (assignkit_consumer_position)
           and on (group) assignkit_consumer_member_state{state="stable"}
+      - record: group:assignkit_consumer_position:count
+        expr: count by (group) (group_topic_partition:assignkit_consumer_position:max)
       # A member counts once if it has started or stopped, and up to twice if it has restarted.
       - record: group:assignkit_consumer_starts_and_stops:1h
         expr: |
@@ -29,6 +31,17 @@ groups:
         annotations:
           summary: "No member of {{ $labels.group }} has read for most of the last 5 minutes."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-is-down
+      # One bad record can end each owner of its partition in turn, while others read on.
+      - alert: PartitionsNotRead
+        expr: |
+          count by (group, topic) (
+            max_over_time(group_topic_partition:assignkit_consumer_position:max[1h] offset 5m)
+            unless count_over_time(group_topic_partition:assignkit_consumer_position:max[5m]) >= 5
+          )
+          and on (group, topic) assignkit_consumer_assigned_partitions
+        annotations:
+          summary: "{{ $labels.group }} has not read {{ $value }} partitions of {{ $labels.topic }} for most of the last 5 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
       - alert: NobodyHasPartitions
         expr: sum by (group, topic) (assignkit_consumer_assigned_partitions) == 0
         for: 5m

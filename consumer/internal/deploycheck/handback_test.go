@@ -406,3 +406,19 @@ func TestRestProvesNothing(t *testing.T) {
 		}
 	})
 }
+
+// As after an undo, a good member starts just before the hand-back or during it.
+func TestStartingMemberDoesNotStopAHandBack(t *testing.T) {
+	for _, after := range []time.Duration{12 * time.Second, 18 * time.Second, 24 * time.Second} {
+		simulate(t, small, func(w *world) {
+			w.settled(2, "a")
+			w.startImage(image{revision: "b", fault: retries})
+			time.Sleep(after)
+			w.start("a")
+			time.Sleep(time.Minute)
+			if got := w.reset(); got.delay > handBackTime {
+				t.Errorf("a start after %v: a delay of %v, want at most %v", after, got.delay, handBackTime)
+			}
+		})
+	}
+}

@@ -29,6 +29,8 @@ func (m *Machine) health() protocol.Health {
 		return protocol.HealthResting
 	case m.trial.health == protocol.HealthFailing && (!m.rollout.HasOlder || m.trial.passed):
 		return protocol.HealthUnknown
+	case m.trial.health == protocol.HealthFailing && m.rollout.Role == protocol.RoleHandsBack:
+		return protocol.HealthResting // the leader judges the older members only once
 	}
 	return m.trial.health
 }
@@ -63,7 +65,7 @@ func (m *Machine) followTrial(gives set) {
 	switch {
 	case m.rollout.Role != protocol.RoleHandsBack:
 		t.restUntil = 0
-		m.out.HandBackRefused = t.reported == protocol.HealthFailing
+		m.out.HandBackRefused = t.reported == protocol.HealthFailing && !m.draining
 	case len(gives) > 0:
 		if t.restUntil == 0 {
 			t.rests++

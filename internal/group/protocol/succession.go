@@ -31,7 +31,7 @@ const (
 	HealthUnknown Health = 0
 	HealthGood    Health = 1 // nothing has kept failing of late
 	HealthFailing Health = 2 // the member keeps failing, and has not passed
-	HealthResting Health = 3 // it has handed partitions back, and waits for its next trial
+	HealthResting Health = 3 // it is handing partitions back, or waits for its next trial
 )
 
 // AsksToHandBack reports whether a member wants its revision to have no work.

@@ -45,7 +45,9 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 	if d.rollouts[m].Health == protocol.HealthResting {
 		return len(olds) > 0
 	}
-	isInDoubt := func(old int) bool { return d.rollouts[old].Health != protocol.HealthGood }
+	isInDoubt := func(old int) bool {
+		return len(d.members[old].Owned) > 0 && d.rollouts[old].Health != protocol.HealthGood
+	}
 	owned := d.numbers(d.members[m].Owned)
 	isEligible := func(old int) bool { return len(d.takes(old, owned)) > 0 }
 	vouches := func(r protocol.Rollout) bool { return r.Revision == d.rollouts[m].Revision && (r.Proven || r.Passed) }
