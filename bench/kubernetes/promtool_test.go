@@ -41,7 +41,8 @@ func evaluate(t *testing.T, h history, minute int, query string, want map[string
 	rules, err := filepath.Abs(alertsFile)
 	check := object{"expr": query, "eval_time": fmt.Sprint(minute, "m"), "exp_samples": samples}
 	test := object{"interval": "1m", "input_series": series, "promql_expr_test": []object{check}}
-	text, _ := json.Marshal(object{"rule_files": []string{rules}, "evaluation_interval": "30s", "tests": []object{test}})
+	suite := object{"rule_files": []string{rules}, "evaluation_interval": "30s", "tests": []object{test}}
+	text, _ := json.Marshal(suite) // it has only text and numbers
 	file := filepath.Join(t.TempDir(), "test.yaml")
 	if err == nil {
 		err = os.WriteFile(file, text, 0o600)
@@ -149,7 +150,8 @@ func TestEveryAlertFires(t *testing.T) {
 		"PluginFails":             {history{`assignkit_plugin_failures_total{plugin="p",cause="crash"}`: "0+1x5"}, 5},
 		"PluginRefused":           {history{`assignkit_plugin_failures_total{plugin="p",cause="refused"}`: "0 1"}, 2},
 		"PluginVersionsDiffer": {history{
-			`assignkit_plugin_info{plugin="p",version="1"}`: "1x70", `assignkit_plugin_info{plugin="p",version="2"}`: "1x70",
+			`assignkit_plugin_info{plugin="p",version="1"}`: "1x70",
+			`assignkit_plugin_info{plugin="p",version="2"}`: "1x70",
 		}, 61},
 	}
 	for _, r := range alertRules(t) {
@@ -165,16 +167,18 @@ func TestKilledMemberAlertsAndStaysSo(t *testing.T) {
 
 func TestExpiringSessionsAlert(t *testing.T) {
 	h := history{}.member("a", 0, 200)
-	h.add("a", "rebalances_total", `reason="session_expired"`, during(0, 200, func(m int) int { return max(m-70, 0) / 2 }))
+	count := func(minute int) int { return max(minute-70, 0) / 2 }
+	h.add("a", "rebalances_total", `reason="session_expired"`, during(0, 200, count))
 	expectAlerts(t, h, 95, "GroupRebalancesTooOften")
 }
 
 func TestHealthyGroupsAreSilent(t *testing.T) {
+	deleted := history{}.member("a", 0, 200).add("a", "position", `topic="u",partition="0"`, "1x20 stale")
 	for name, h := range map[string]history{
 		"a deploy of 6":           deploy(6, 1, 10),
 		"a deploy of 40":          deploy(40, 2, 10),
 		"a restart of 2 minutes":  history{}.member("a", 0, 20).member("b", 22, 200),
-		"a deleted topic":         history{}.member("a", 0, 200).add("a", "position", `topic="u",partition="0"`, "1x20 stale"),
+		"a deleted topic":         deleted,
 		"a reader that has ended": history{}.add("a", "position", inPartition, "1+1x20 stale"),
 	} {
 		t.Run(name, func(t *testing.T) { expectAlerts(t, h, 160) })

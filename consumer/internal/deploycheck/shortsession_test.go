@@ -147,7 +147,8 @@ func TestOneFaultDoesNotEndTheShortSession(t *testing.T) {
 		for _, fault := range []fakecluster.Fault{{Silence: true}, {Delay: 6 * time.Second}} {
 			for n := int32(1); n <= 3; n++ {
 				if losesTo(t, small, fault, key, n) && !losesTo(t, control, fault, key, n) {
-					t.Errorf("%s %d with %+v: partitions are lost, want them kept as in the control", key.Name(), n, fault)
+					t.Errorf("%s %d with %+v: partitions are lost; want none, as in the control",
+						key.Name(), n, fault)
 				}
 			}
 		}

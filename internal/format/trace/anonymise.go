@@ -50,7 +50,9 @@ var public = map[string][]string{
 	"source":   {SourceRecords, SourceLog},
 	"protocol": {ProtocolConsumer},
 	"mode":     {"eager", "cooperative"},
-	"role":     {deploy.AwaitsPredecessor, deploy.AwaitsSuccessor, deploy.Successor, deploy.Predecessor, deploy.HandsBack},
+	"role": {
+		deploy.AwaitsPredecessor, deploy.AwaitsSuccessor, deploy.Successor, deploy.Predecessor, deploy.HandsBack,
+	},
 	"callback": {"assign", "revoke", "lost"},
 	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
 	"reason":   {string(strategy.ReasonWithheld), string(strategy.ReasonIneligible), string(strategy.ReasonLimit), string(strategy.ReasonDraining)},
