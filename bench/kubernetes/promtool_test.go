@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -76,7 +77,7 @@ func (h history) member(instance string, from, to int) history {
 func during(from, to int, value func(minute int) int) string {
 	values := slices.Repeat([]string{"_"}, from)
 	for minute := from; minute < to; minute++ {
-		values = append(values, fmt.Sprint(value(minute)))
+		values = append(values, strconv.Itoa(value(minute)))
 	}
 	return strings.Join(append(values, "stale"), " ")
 }
@@ -119,7 +120,8 @@ func flapping(members int) history {
 	h := history{}
 	for i := range members {
 		count := func(minute int) int { return max(minute-70, 0) / 4 * 2 }
-		h.member(fmt.Sprint(i), 0, 200).add(fmt.Sprint(i), "rebalances_total", `reason="group"`, during(0, 200, count))
+		name := strconv.Itoa(i)
+		h.member(name, 0, 200).add(name, "rebalances_total", `reason="group"`, during(0, 200, count))
 	}
 	age := func(minute int) int { return max(minute-70, 0) % 4 }
 	return h.member("flaps", 0, 200).add("flaps", "rebalances_total", `reason="group"`, during(0, 200, age))

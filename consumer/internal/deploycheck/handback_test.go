@@ -3,8 +3,8 @@ package deploycheck
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -75,7 +75,7 @@ func drawRetrying(seed uint64) badDeploy {
 // eachSeed runs a test for the number of seeds that -seeds gives, or else n.
 func eachSeed(t *testing.T, n int, test func(*testing.T, uint64)) {
 	for seed := range uint64(cmp.Or(*seeds, n)) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, seed) })
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { test(t, seed) })
 	}
 }
 

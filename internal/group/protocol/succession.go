@@ -129,7 +129,7 @@ func (r *reader) optional(what string) byte {
 	if r.left() == 0 {
 		return 0
 	}
-	return byte(r.int8(what))
+	return r.int8(what)
 }
 
 func (r *reader) rollout() Rollout {
