@@ -115,8 +115,9 @@ func testMemberThatCannotJoin(t *testing.T) {
 	run(t, c.Prepare(billing(t)))
 	c.Settle(t, 1)
 	got := failing(t, func(t testing.TB) { c.Join(t) })
-	if !strings.Contains(got, "a member that was added with Join has ended: consumer: the group's other members offer none") {
-		t.Errorf("it says %q", got)
+	const want = `a member that was added with Join has ended: consumer: group "billing" rejects this member`
+	if !strings.Contains(got, want) {
+		t.Errorf("it says %q, want %q", got, want)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -31,20 +32,9 @@ func TestMain(m *testing.M) {
 	// The first go-metrics meter starts a goroutine that waits for a real
 	// ticker. Inside a synctest bubble, that goroutine would stop virtual time.
 	startMeters()
-	sarama.DebugLogger = settlingLogger{sarama.DebugLogger}
+	embeddedtest.SettleProducers()
 	tune.LessGC()
 	m.Run()
-}
-
-// A settlingLogger lets Sarama's producer come to rest before a transaction ends.
-// Sarama then holds a mutex until the broker responds. A goroutine that is still
-// handling the last Produce response would wait for it, and stop virtual time.
-type settlingLogger struct{ sarama.StdLogger }
-
-func (settlingLogger) Printf(format string, _ ...any) {
-	if strings.Contains(format, "committing transaction") || strings.Contains(format, "aborting transaction") {
-		time.Sleep(time.Nanosecond)
-	}
 }
 
 // startMeters makes Sarama create a meter, without any connection.

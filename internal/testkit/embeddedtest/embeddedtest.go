@@ -25,6 +25,7 @@ const Patience = 30 * time.Second
 
 // Main runs the tests of a package and fails if they leave goroutines behind.
 func Main(m *testing.M) {
+	SettleProducers()
 	code := m.Run()
 	ignored := slices.Concat(left, []goleak.Option{
 		// All Sarama clients of a process share this goroutine.
