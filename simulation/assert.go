@@ -37,7 +37,7 @@ func ParseAssertion(source string) (*Assertion, error) {
 func compileAssertion(source string, at expression.Position) (*Assertion, error) {
 	p, err := expression.Compile(source, expression.Options{
 		Env: &variables{}, Want: expression.Bool, At: at, Functions: []expression.Function{ownerFunction},
-		Checks: unknownChecks(),
+		Checks: unknownChecks(), Counterexample: noteCounterexample,
 	})
 	var known *expression.Error
 	if errors.As(err, &known) {
@@ -166,6 +166,7 @@ func (f *Failure) check(
 	run *expression.Evaluator, p *expression.Program, v *variables, detailed bool,
 ) (fails bool, err error) {
 	v.asked = v.asked[:0]
+	v.counterexample = nil
 	holds, err := run.Bool(p, v)
 	var known *expression.Error
 	switch {

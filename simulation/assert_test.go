@@ -114,15 +114,15 @@ func TestAssertionsFail(t *testing.T) {
 	}
 	want := []string{
 		`step 0 (start): skew <= 4 && max < 100 does not hold: max is 6, skew is 5`,
-		`step 0 (start): all(members, .load < 6) does not hold: members has 3 entries (b has load 6 with 3 ` +
-			`partitions, a-9 has load 1, a-10 has load 1)`,
+		`step 0 (start): all(members, .load < 6) does not hold: it fails first for member "b"; ` +
+			`members has 3 entries (b has load 6 with 3 partitions, a-9 has load 1, a-10 has load 1)`,
 		`step 0 (start): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 0 (start): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 0 (start): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
 		`step 1 (set a-9: capacity 0): skew <= 4 && max < 100 does not hold: max is 6.5, skew is 5.5`,
 		`step 1 (set a-9: capacity 0): moved.voluntary < 1 does not hold: moved.voluntary is 1`,
-		`step 1 (set a-9: capacity 0): all(members, .load < 6) does not hold: members has 3 entries (b has load ` +
-			`6.5 with 4 partitions, a-10 has load 1, a-9 has load 0)`,
+		`step 1 (set a-9: capacity 0): all(members, .load < 6) does not hold: it fails first for member "b"; ` +
+			`members has 3 entries (b has load 6.5 with 4 partitions, a-10 has load 1, a-9 has load 0)`,
 		`step 1 (set a-9: capacity 0): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 1 (set a-9: capacity 0): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 1 (set a-9: capacity 0): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
@@ -137,6 +137,27 @@ func TestAssertionsFail(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestAssertionNamesTheFirstPartitionThatFails(t *testing.T) {
+	r := runAsserted(t)
+	const unassigned, none = "it fails first for orders:0, which is unassigned", "partitions has"
+	for source, want := range map[string]string{
+		`all(partitions, .owner != "")`:                                    unassigned,
+		`none(partitions, .owner == "")`:                                   unassigned,
+		`all(partitions, .number >= 0) && all(partitions, .owner != "")`:   unassigned,
+		`let n = len(partitions); n == 0 or all(partitions, .owner != "")`: unassigned,
+		`all(partitions, let o = .owner; any(members, .id == o))`:          unassigned,
+		`all(partitions, .topic != "payments")`:                            `for payments:0, whose owner is "b"`,
+		// These fail for another cause than their loops.
+		`(all(partitions, .owner != "") || true) && false`: none,
+		`!all(partitions, .owner != "") && false`:          none,
+	} {
+		failures, err := Assert(t.Context(), r, parseAll(t, source))
+		if err != nil || len(failures) == 0 || !strings.Contains(failures[0].Problem, want) {
+			t.Errorf("%s: failures, error = %v, %v, want %q in the first", source, failures, err, want)
+		}
 	}
 }
 

@@ -47,6 +47,8 @@ type variables struct {
 	owners  []int32                // the member index of each partition's owner
 	topics  func() map[string]bool // topics that exist in at least one step
 	asked   []string               // results of the assertion's owner() calls, for failure messages
+
+	counterexample any // the element for which all or none has failed the assertion
 }
 
 type movedVariable struct {

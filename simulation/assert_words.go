@@ -84,9 +84,21 @@ func (v *variables) membersInWords() string {
 	if more := len(list) - maxShown; more > 0 {
 		parts = append(parts, fmt.Sprintf("%d more have no larger load", more))
 	}
-	return fmt.Sprintf("members has %d entries (%s)", len(list), strings.Join(parts, ", "))
+	text := fmt.Sprintf("members has %d entries (%s)", len(list), strings.Join(parts, ", "))
+	if m, fails := v.counterexample.(memberVariable); fails {
+		return fmt.Sprintf("it fails first for member %s; %s", shown(m.ID), text)
+	}
+	return text
 }
 
+func noteCounterexample(env, element any) { env.(*variables).counterexample = element }
+
 func (v *variables) partitionsInWords() string {
+	switch p, fails := v.counterexample.(partitionVariable); {
+	case fails && p.Owner == "":
+		return fmt.Sprintf("it fails first for %s:%d, which is unassigned", clip(p.Topic), p.Number)
+	case fails:
+		return fmt.Sprintf("it fails first for %s:%d, whose owner is %s", clip(p.Topic), p.Number, shown(p.Owner))
+	}
 	return fmt.Sprintf("partitions has %d entries, %d of them unassigned", len(v.Partitions), v.Unassigned)
 }

@@ -84,6 +84,10 @@ type Options struct {
 	// Checks holds functions that run before a variable or one of its fields is
 	// read, by path. An error ends the evaluation.
 	Checks map[string]func(env any) error
+
+	// Counterexample, if not nil, gets the element for which a call of all or none
+	// fails, if that makes the whole expression false.
+	Counterexample func(env, element any)
 }
 
 func (o Options) fromText() string { return cmp.Or(o.FromText, "float(...)") }
@@ -136,6 +140,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 	checked, err := expr.Compile(lowered, options(o, nil)...)
 	if err == nil { // the second pass relies on the types that the first pass has checked
 		g.root = checked.Node().Location()
+		g.decisive = decisiveLoops(checked.Node())
 		compiled, err = expr.Compile(lowered, options(o, g)...)
 	}
 	var known *file.Error

@@ -28,6 +28,7 @@ var unlisted = []string{"findIndex", "findLast", "findLastIndex", "groupBy", "re
 // expressions. They are not valid identifiers, so users cannot call them.
 const (
 	stepName = "·step"
+	testName = "·test"
 
 	hostPrefix = "·host·" // marks the variant of a Function that also takes the environment
 )
@@ -45,6 +46,7 @@ type guard struct {
 	declared map[string]bool     // names of let variables
 	seen     map[ast.Node]bool   // visited nodes; in a < b < c, the walk reaches b twice
 	root     file.Location       // location of the outermost node
+	decisive []file.Location     // see [decisiveLoops]
 	fromText string              // see Options
 	hosts    map[string]Function // the caller's functions, by name
 }
@@ -71,10 +73,11 @@ func options(o Options, g *guard) []expr.Option {
 	}
 	return append(slices.Concat(options, arithmeticFunctions(o), characterFunctions()),
 		expr.Function(stepName, step, (func(any) bool)(nil)),
+		expr.Function(testName, o.tested, (func(any, bool, any, bool) bool)(nil)),
 		expr.Function(lookupName, o.lookup, (func(any, any, any) any)(nil)),
 		expr.Function(checkName, o.check, (func(any, string) bool)(nil)),
 		expr.Patch(g), expr.Patch(checks{g, o}), expr.Patch(missing{g, map[string]bool{}}),
-		expr.Patch(arithmetic{g.root}), expr.Patch(characters{}))
+		expr.Patch(arithmetic{g.root}), expr.Patch(characters{}), expr.Patch(counterexamples{g, o}))
 }
 
 // withEnv adds the environment as the first parameter of each signature.
