@@ -160,6 +160,29 @@ func TestEditAndRollBack(t *testing.T) {
 	}
 }
 
+func TestEditOfAFunctionsConstraints(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		modulo := func(c strategy.Choice) *strategy.Member { return c.Members[int(c.Partition)%len(c.Members)] }
+		g := startRuled(t, false, func(cfg *consumer.Config) {
+			cfg.Assignors[0] = strategy.ChooseWithin("modulo", cfg.Assignors[0].(*rules.File), modulo)
+		})
+		const gold = "name: p\neligible: member.labels.tier == 'gold'"
+		g.edit(gold, 0, 1)
+		g.wantAfter(applyTime, 12, 2)
+
+		const unread = gold + " && partition.number > 0"
+		g.edit(unread, 0, 1)
+		g.wantAfter(time.Minute, 12, 0)
+		g.wantPolicy(0, unread, gold, "allow_unread")
+
+		g.edit(unread+"\nallow_unread: partition.number == 0", 0, 1)
+		time.Sleep(applyTime)
+		if n := strategy.Count(g.members[0].Owned()); n != 11 {
+			t.Errorf("with allow_unread, the gold member owns %d partitions, want 11", n)
+		}
+	})
+}
+
 func TestEditThatMovesNothing(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		g := startRuled(t, true, nil)

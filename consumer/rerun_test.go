@@ -110,7 +110,7 @@ func init() {
 			TestWild07and08MixedLists,
 			TestBadEditStartsNoRebalance, TestEditAndRollBack, TestEditThatAddsASignal, TestEditThatMovesNothing,
 			TestEditWarmsUp, TestHalfWrittenFileMovesNothing, TestNegativeHoldDownWaitsForARebalance,
-			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts,
+			TestEditThatNeedsLoadReports, TestOnlyTheLeadersFileCounts, TestEditOfAFunctionsConstraints,
 			TestRejectedEditNeverDecides, TestNewLeaderKeepsAnAcceptedConstraint, TestNegativeHoldDownUsesAnyEdit,
 			TestMemberThatStartsWithBadRulesSaysSo, TestEditThatMeansToStopReading, TestRollBackCancelsAnnouncedMoves,
 			TestRejectionOutlastsARestartOfTheEligibleMember, TestRollBackEndsHeadStarts,

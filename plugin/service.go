@@ -133,7 +133,11 @@ const stackSize = 4 << 10
 
 // statusOf converts an assignor's error to a gRPC status.
 func statusOf(err error) error {
+	var panicked *strategy.PanicError
 	switch {
+	case errors.As(err, &panicked): // as from the function of strategy.Choose
+		logPanic(panicked.Value, panicked.Stack)
+		return status.Error(codes.Internal, printable(err.Error(), messageSize))
 	case errors.Is(err, context.DeadlineExceeded):
 		return status.Error(codes.DeadlineExceeded, err.Error())
 	case errors.Is(err, context.Canceled):
@@ -146,8 +150,12 @@ func statusOf(err error) error {
 // stack.
 func answerPanic(err *error) {
 	if v := recover(); v != nil {
-		text := printable(fmt.Sprint(v), messageSize)
-		slog.Error("the assignor panicked", "panic", text, "stack", printable(string(debug.Stack()), stackSize))
-		*err = status.Error(codes.Internal, "panic: "+text)
+		logPanic(v, debug.Stack())
+		*err = status.Error(codes.Internal, "panic: "+printable(fmt.Sprint(v), messageSize))
 	}
+}
+
+func logPanic(value any, stack []byte) {
+	slog.Error("the assignor panicked",
+		"panic", printable(fmt.Sprint(value), messageSize), "stack", printable(string(stack), stackSize))
 }

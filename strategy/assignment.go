@@ -17,7 +17,8 @@ type Assignment struct {
 	Unassigned []Unassigned
 	// Stopped names the objective that the assignor was optimizing when its
 	// work budget ran out. It is "" if the assignor finished. The assignment is
-	// valid either way.
+	// valid either way. For another cause, the objective is followed by ": " and
+	// that cause.
 	Stopped string
 	// UserData is sent to members along with their partitions; see [Notifier].
 	// It may be nil or omit members.

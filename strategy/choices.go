@@ -3,220 +3,215 @@ package strategy
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"unsafe"
+
+	"github.com/assignkit/assignkit/internal/balance/weighted"
 )
 
-// maxPasses limits each of the loops that wait for a function to settle.
-const maxPasses = 10
+// maxChanges is how often one partition may change hands before its function
+// counts as unsettled. A limit on passes would not do: evening out a large group
+// can take a hundred, in each of which a few other partitions move.
+const maxChanges = 20
 
 // choices runs the function of [Choose] on one group, and holds the owners that
 // it has chosen so far.
 type choices struct {
 	table   *Table
 	choose  func(Choice) *Member
-	readers [][]int32        // by topic
+	problem *weighted.Problem
 	indexes map[string]int32 // by member id
-	owner   []int32          // by partition number; a reader or NoOwner
-	counts  []int            // by member
-	offered []*Member        // the memory of Choice.Members
+
+	units   []chosenUnit
+	counts  []int // by member
+	inTopic map[topicMember]int
+
+	offered []int32   // the members of the present choice, ascending
+	members []*Member // the memory of Choice.Members
 }
 
-// newChoices starts from the present owners that may keep their partitions.
-func newChoices(t *Table, choose func(Choice) *Member) *choices {
+type topicMember struct{ topic, member int32 }
+
+// A chosenUnit is what one choice decides: a partition, or those that must stay
+// together. Its Members include the draining ones.
+type chosenUnit struct {
+	weighted.Unit
+	owner    int32
+	declined bool // the function returned nil for the members that it was offered
+}
+
+func newChoices(t *Table, choose func(Choice) *Member, within Constraints) *choices {
 	c := &choices{
 		table:   t,
 		choose:  choose,
-		readers: make([][]int32, len(t.Group.Topics)),
+		problem: t.problem(within),
 		indexes: make(map[string]int32, len(t.Group.Members)),
-		owner:   t.Unowned(),
-		counts:  make([]int, len(t.Group.Members)),
 	}
 	for m := range t.Group.Members {
 		c.indexes[t.Group.Members[m].ID] = int32(m)
 	}
-	for topic := range c.readers {
-		c.readers[topic] = t.Readers(topic)
-		for i := t.Base(topic); i < t.Base(topic+1); i++ {
-			keeper := int32(t.Keeper(i))
-			if c.reads(keeper, topic) {
-				c.set(i, keeper)
-			}
-		}
-	}
 	return c
 }
 
-// count implements [Choice.Count]. Functions call it for each pair of member and
-// partition, so it finds a member by its address where it can.
-func (c *choices) count(m *Member) int {
-	if c == nil || m == nil {
-		return 0
+// index finds a member or a copy of one. A [Choice] made by hand has a nil c.
+func (c *choices) index(m *Member) (member int32, found bool) {
+	if c != nil && m != nil {
+		member, found = c.indexes[m.ID]
 	}
-	members := c.table.Group.Members
-	at := (uintptr(unsafe.Pointer(m)) - uintptr(unsafe.Pointer(unsafe.SliceData(members)))) / unsafe.Sizeof(*m)
-	if at < uintptr(len(members)) && &members[at] == m {
-		return c.counts[at]
-	}
-	index, found := c.indexes[m.ID] // a copy of a member
-	if !found {
-		return 0
-	}
-	return c.counts[index]
-}
-
-func (c *choices) reads(member int32, topic int) bool {
-	_, found := slices.BinarySearch(c.readers[topic], member)
-	return found
-}
-
-// set gives partition number i to a member or to NoOwner.
-func (c *choices) set(i int, member int32) {
-	if c.owner[i] != NoOwner {
-		c.counts[c.owner[i]]--
-	}
-	c.owner[i] = member
-	if member != NoOwner {
-		c.counts[member]++
-	}
-}
-
-// order returns the partition numbers in the order in which to ask for them.
-// Unowned partitions come first, as placing them moves nothing. The fullest
-// members then take turns, so that no member gives up a partition while another
-// has more to spare.
-func (c *choices) order() []int {
-	order := make([]int, len(c.owner))
-	rank := make([]int, len(c.owner))
-	seen := make([]int, len(c.counts))
-	for i, member := range c.owner {
-		order[i] = i
-		rank[i] = len(c.owner) + 1
-		if member != NoOwner {
-			seen[member]++
-			rank[i] = seen[member]
-		}
-	}
-	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(rank[j], rank[i]) })
-	return order
+	return member, found
 }
 
 // plan returns each partition's owner. It rehearses the second cooperative
 // round, in which the function may place the revoked partitions differently and
 // then move others. The plan takes in those moves, so no third round follows.
 func (c *choices) plan(ctx context.Context) (owner []int32, settled bool, err error) {
-	settled, err = c.settle(ctx)
-	for pass := 0; settled && pass < maxPasses; pass++ {
-		owner = slices.Clone(c.owner)
-		revoked := c.revokeMoved()
-		if revoked == 0 {
-			return owner, true, nil
+	owner, settled, err = c.round(ctx, c.table.Keepers())
+	changes := make([]int, len(owner))
+	for settled {
+		kept := c.withoutWithheld(owner)
+		if slices.Equal(kept, owner) {
+			break
 		}
-		kept := slices.Clone(c.owner)
-		settled, err = c.settle(ctx)
-		if settled && slices.EqualFunc(kept, c.owner, func(was, is int32) bool { return was == NoOwner || was == is }) {
-			return owner, true, nil
+		var second []int32
+		second, settled, err = c.round(ctx, kept)
+		again := false
+		for i := range second {
+			if kept[i] != NoOwner && kept[i] != second[i] {
+				changes[i]++
+				again = true
+			}
 		}
+		if settled && (!again || slices.Max(changes) > maxChanges) {
+			break
+		}
+		owner = second
 	}
-	return c.owner, false, err
+	return owner, settled, err
 }
 
-// revokeMoved removes the owners of the partitions that [Cooperative] would
-// withhold, and counts them.
-func (c *choices) revokeMoved() (revoked int) {
-	first := c.table.Assignment(c.owner)
-	withhold(c.table, &first, numberUnits{})
-	for i, member := range c.table.Owners(&first) {
-		if member != c.owner[i] {
-			c.set(i, NoOwner)
-			revoked++
-		}
+// withoutWithheld returns the owners after the first round of [Cooperative].
+func (c *choices) withoutWithheld(owner []int32) []int32 {
+	var units UnitProvider = numberUnits{}
+	if c.problem.Together != nil {
+		units = unitsOf(c.table, Constraints(c.problem.Constraints()))
 	}
-	return revoked
+	first := c.table.Assignment(owner)
+	withhold(c.table, &first, units)
+	return c.table.Owners(&first)
 }
 
-// settle places the unowned partitions, and then decides all of them.
-func (c *choices) settle(ctx context.Context) (settled bool, err error) {
-	order := c.order()
-	unowned := slices.IndexFunc(order, func(i int) bool { return c.owner[i] != NoOwner })
-	if unowned > 0 {
-		_, err = c.repeat(ctx, order[:unowned])
-	}
+// round starts from the given owners, and returns those that the function
+// settles on.
+func (c *choices) round(ctx context.Context, keepers []int32) (owner []int32, settled bool, err error) {
+	c.start(keepers)
+	order, homeless := c.order()
+	_, err = c.settle(ctx, order[:homeless])
 	if err != nil {
-		return false, err
+		return nil, false, err
 	}
-	return c.repeat(ctx, order)
+	settled, err = c.settle(ctx, order)
+	if !settled || !c.lacksRoom() {
+		return c.owners(), settled, err
+	}
+	err = c.makeRoom(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	settled, err = c.settle(ctx, order)
+	return c.owners(), settled, err
 }
 
-// repeat makes passes until one changes nothing, and reports whether one did so
-// in time.
-func (c *choices) repeat(ctx context.Context, partitions []int) (bool, error) {
-	for range maxPasses {
-		changed, err := c.pass(ctx, partitions)
-		if err != nil || !changed {
-			return err == nil, err
+func (c *choices) start(keepers []int32) {
+	p := *c.problem
+	p.Owner = keepers
+	p.Capacity = nil // so that units list their draining members too
+	units := p.Units()
+	c.units = make([]chosenUnit, len(units))
+	c.counts = make([]int, p.Members)
+	c.inTopic = map[topicMember]int{}
+	for k, u := range units {
+		c.units[k] = chosenUnit{Unit: u, owner: NoOwner}
+		c.set(&c.units[k], u.Home)
+	}
+}
+
+// set gives a unit to a member or to NoOwner.
+func (c *choices) set(u *chosenUnit, member int32) {
+	c.count(u, -1)
+	u.owner = member
+	c.count(u, 1)
+}
+
+func (c *choices) count(u *chosenUnit, change int) {
+	if u.owner == NoOwner {
+		return
+	}
+	for _, i := range u.Partitions {
+		topic, _ := c.table.Locate(int(i))
+		c.counts[u.owner] += change
+		c.inTopic[topicMember{int32(topic), u.owner}] += change
+	}
+}
+
+// owners returns each partition's owner.
+func (c *choices) owners() []int32 {
+	owner := c.table.Unowned()
+	for _, u := range c.units {
+		for _, i := range u.Partitions {
+			owner[i] = u.owner
 		}
 	}
-	return false, nil
+	return owner
 }
 
-// pass asks about each partition once, and reports whether an owner changed.
-func (c *choices) pass(ctx context.Context, partitions []int) (changed bool, err error) {
-	for _, i := range partitions {
-		if ctx.Err() != nil {
-			return false, ctx.Err()
+func (c *choices) stays(member int32) bool { return !c.table.Group.Members[member].Draining }
+
+// isHomeless reports whether a unit has no owner, or a draining one in whose place
+// another member is eligible.
+func (c *choices) isHomeless(u *chosenUnit) bool {
+	return u.owner == NoOwner || !c.stays(u.owner) && slices.ContainsFunc(u.Members, c.stays)
+}
+
+// order returns the units in the order in which to ask for them. The homeless
+// ones come first, as placing them adds no move. The fullest members then take
+// turns, so that no member gives up a partition while another has more to spare.
+func (c *choices) order() (order []int, homeless int) {
+	order = make([]int, len(c.units))
+	rank := make([]int, len(c.units))
+	seen := make([]int, len(c.counts))
+	for k := range c.units {
+		u := &c.units[k]
+		order[k] = k
+		if c.isHomeless(u) {
+			rank[k] = c.table.Len() + 1
+			homeless++
+			continue
 		}
-		before := c.owner[i]
-		err = c.ask(i)
-		if err != nil {
-			return false, err
+		seen[u.owner] += len(u.Partitions)
+		rank[k] = seen[u.owner]
+	}
+	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(rank[j], rank[i]) })
+	return order, homeless
+}
+
+// settle asks about the units in passes, until one changes nothing. It reports
+// false if a unit keeps changing hands.
+func (c *choices) settle(ctx context.Context, units []int) (bool, error) {
+	changes := make([]int, len(c.units))
+	for {
+		changed := false
+		for _, k := range units {
+			before := c.units[k].owner
+			err := c.decide(ctx, &c.units[k])
+			if err != nil {
+				return false, err
+			}
+			if c.units[k].owner != before {
+				changes[k]++
+				changed = true
+			}
 		}
-		changed = changed || c.owner[i] != before
+		if !changed || slices.Max(changes) > maxChanges {
+			return !changed, nil
+		}
 	}
-	return changed, nil
-}
-
-// ask has the function choose the owner of partition number i.
-func (c *choices) ask(i int) error {
-	g := c.table.Group
-	topic, partition := c.table.Locate(i)
-	if len(c.readers[topic]) == 0 {
-		return nil
-	}
-	c.offered = c.offered[:0]
-	for _, m := range c.readers[topic] {
-		c.offered = append(c.offered, &g.Members[m])
-	}
-	choice := Choice{Topic: g.Topics[topic].Name, Partition: partition, Members: c.offered, Group: g, choices: c}
-	if len(g.Topics[topic].Racks) > 0 {
-		choice.Racks = g.Topics[topic].Racks[partition]
-	}
-	if c.owner[i] != NoOwner {
-		choice.Owner = &g.Members[c.owner[i]]
-	}
-	c.set(i, NoOwner) // Count leaves this partition out
-	chosen := c.choose(choice)
-	if chosen == nil {
-		return nil
-	}
-	member, found := c.indexes[chosen.ID]
-	if !found || !c.reads(member, topic) {
-		return fmt.Errorf("for %s:%d, the function chose member %q, which %s; return one of Choice.Members, or nil",
-			choice.Topic, partition, chosen.ID, c.whyNot(chosen.ID, topic))
-	}
-	c.set(i, member)
-	return nil
-}
-
-// whyNot says why a member is not among a topic's readers.
-func (c *choices) whyNot(id string, topic int) string {
-	member, found := c.indexes[id]
-	switch {
-	case !found:
-		return "is not in the group"
-	case !c.table.Subscribed(int(member), topic):
-		return "does not subscribe to that topic"
-	}
-	return "is draining"
 }

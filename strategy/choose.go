@@ -3,6 +3,9 @@ package strategy
 import (
 	"context"
 	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/optional"
 )
 
 // Choose returns a cooperative assignor that asks a function for the owner of
@@ -12,13 +15,14 @@ import (
 // missing.
 //
 // The function gets partitions without an owner first. It is then asked again,
-// with its own choices as the owners, until it changes nothing. So a function
-// that compares counts leaves nothing for the next rebalance to move. If it
-// keeps changing its choices, the last ones apply and [Assignment.Stopped] says
-// so.
+// with its own choices as the owners, until it changes nothing. So it runs
+// several times for each partition, and one that compares counts leaves nothing
+// for the next rebalance to move. If it keeps changing its choices, the last ones
+// apply and [Assignment.Stopped] says so.
 //
-// If the function panics, a fallback assigns without it. State a condition that
-// must hold even then as [Constraints].
+// If the function panics, Assign's error wraps a [*PanicError], and a fallback
+// assigns without it. Use [ChooseWithin] for a condition that must hold even
+// then.
 //
 // The function must depend only on its argument, and must not modify the
 // members or the group. For an algorithm that needs all partitions at once,
@@ -30,6 +34,21 @@ func Choose(name string, choose func(Choice) *Member) Assignor {
 	return Cooperative(&chooser{name: name, choose: choose})
 }
 
+// ChooseWithin is [Choose] with constraints, which a fallback keeps too. They may
+// come from a [ConstraintsFunc] or from a rules file, and do not change the
+// protocol name. ChooseWithin panics if an argument is missing.
+//
+// [Choice.Members] has only members that are eligible and have room within their
+// limits. If none has room, other partitions move to make some: the function is
+// then offered one member for each, and may decline. For partitions that stay
+// together, it is asked about the first, by topic and number.
+func ChooseWithin(name string, within Constrainer, choose func(Choice) *Member) Assignor {
+	if name == "" || within == nil || choose == nil {
+		panic("strategy: ChooseWithin needs a name, constraints and a function")
+	}
+	return Cooperative(&chooser{name: name, within: within, choose: choose})
+}
+
 // A Choice asks for the owner of one partition; see [Choose]. It is valid only
 // during the call that receives it.
 type Choice struct {
@@ -38,23 +57,39 @@ type Choice struct {
 	// Racks lists the racks of the partition's replicas, if they are known.
 	Racks []string
 	// Members lists the members that may read the partition, in the order of
-	// [Member.Compare]; see [Table.Readers]. It is never empty. The function may
-	// sort or filter the slice in place.
+	// [Member.Compare]. It is never empty. The function may sort or filter the
+	// slice in place. Draining members are offered apart, and only if there is
+	// no other member or the function has returned nil for the others.
 	Members []*Member
 	// Owner is the partition's present owner, or nil if it has none among
 	// Members.
 	Owner *Member
-	// Group is the whole group, in canonical order.
+	// Group is the whole group, in canonical order. Here and above, a member's
+	// Capacity is at least 1.
 	Group *Group
 
 	choices *choices
+	topic   int32
 }
 
 // Count returns how many other partitions a member has so far, in all topics.
 // That is those it was chosen for, and those it owns that are still to be
 // decided. The count of nil is 0.
 func (c Choice) Count(m *Member) int {
-	return c.choices.count(m)
+	member, found := c.choices.index(m)
+	if !found {
+		return 0
+	}
+	return c.choices.counts[member]
+}
+
+// CountInTopic is like [Choice.Count], but counts only in this partition's topic.
+func (c Choice) CountInTopic(m *Member) int {
+	member, found := c.choices.index(m)
+	if !found {
+		return 0
+	}
+	return c.choices.inTopic[topicMember{c.topic, member}]
 }
 
 // stoppedUnsettled is the [Assignment.Stopped] of a function that never settles.
@@ -62,30 +97,80 @@ const stoppedUnsettled = "stickiness: the function keeps changing its own choice
 
 type chooser struct {
 	name   string
+	within Constrainer // may be nil
 	choose func(Choice) *Member
 }
 
-func (c *chooser) Name() string { return c.name }
+var (
+	_ optional.Function                         = (*chooser)(nil)
+	_ optional.ConstraintDelegator[Constrainer] = (*chooser)(nil)
+)
+
+func (c *chooser) Name() string               { return c.name }
+func (c *chooser) CallsFunction()             {}
+func (c *chooser) ConstrainedBy() Constrainer { return c.within }
+
+func (c *chooser) Signals() []string {
+	if user, ok := c.within.(SignalUser); ok {
+		return user.Signals()
+	}
+	return nil
+}
+
+func (c *chooser) Inputs() []string {
+	if user, ok := c.within.(InputUser); ok {
+		return user.Inputs()
+	}
+	return nil
+}
 
 func (c *chooser) Assign(ctx context.Context, g *Group) (Assignment, error) {
-	t, err := Tabulate(g)
+	t, within, err := c.prepare(ctx, g)
 	if err != nil {
 		return Assignment{}, err
 	}
-	owner, settled, err := newChoices(t, c.choose).plan(ctx)
+	owner, settled, err := newChoices(t, c.choose, within).plan(ctx)
 	if err != nil {
 		return Assignment{}, fmt.Errorf("%s: %w", c.name, err)
 	}
-	a := t.AssignmentWithin(owner, Constraints{})
+	a := t.AssignmentWithin(owner, within)
 	if !settled {
 		a.Stopped = stoppedUnsettled
+	}
+	err = optional.MarkIntended(ctx, c.within, g, a.Unassigned)
+	if err != nil {
+		return Assignment{}, err
 	}
 	return a, ctx.Err()
 }
 
+// prepare returns the group as the function sees it, and the constraints. Those
+// read the original group, as they do for a fallback.
+func (c *chooser) prepare(ctx context.Context, g *Group) (*Table, Constraints, error) {
+	t, err := Tabulate(g)
+	if err != nil {
+		return nil, Constraints{}, err
+	}
+	within, err := ConstraintsOf(ctx, c, t)
+	if err != nil {
+		return nil, Constraints{}, fmt.Errorf("%s: reading the constraints: %w", c.name, err)
+	}
+	shown := *t.Group
+	shown.Members = slices.Clone(shown.Members)
+	for m := range shown.Members {
+		shown.Members[m].Capacity = max(shown.Members[m].Capacity, 1)
+	}
+	t, err = Tabulate(&shown)
+	return t, within, err
+}
+
 // Explain says what the function chose. It cannot know the function's reasons.
-func (c *chooser) Explain(_ context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
-	e, err := Derive(g, answer, of, Terms{Assignor: c.name, Count: true})
+func (c *chooser) Explain(ctx context.Context, g *Group, answer *Assignment, of TopicPartition) (Explanation, error) {
+	_, within, err := c.prepare(ctx, g)
+	if err != nil {
+		return Explanation{}, err
+	}
+	e, err := Derive(g, answer, of, Terms{Assignor: c.name, Count: true, Within: within})
 	if err != nil {
 		return e, err
 	}
@@ -100,6 +185,12 @@ func (c *chooser) Explain(_ context.Context, g *Group, answer *Assignment, of To
 		"counts as eligible")
 	holder := e.Holder()
 	switch {
+	case holder != nil && holder.Barred == ObjectiveDraining:
+		holder.Barred = ""
+		e.Decided = ObjectivePreference
+		e.Why = fmt.Sprintf("The function of %s chose no member that stays, and then %s, which is draining.",
+			c.name, holder.Member)
+		holder.Says = e.Why
 	case holder != nil:
 		e.Decided = ObjectivePreference
 		e.Why = fmt.Sprintf("The function of %s chose %s; it had %d to choose from.", c.name, holder.Member, offered)

@@ -1,16 +1,19 @@
 package strategy_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
@@ -164,6 +167,95 @@ func TestChooseByCountIsOptimal(t *testing.T) {
 	}
 }
 
+func TestChooseSettlesWithUnequalSubscriptions(t *testing.T) {
+	firstFit := func(c strategy.Choice) *strategy.Member { // takes many small steps
+		owner := cmp.Or(c.Owner, c.Members[0])
+		k := slices.IndexFunc(c.Members, func(m *strategy.Member) bool { return c.Count(m) < c.Count(owner) })
+		if k >= 0 {
+			return c.Members[k]
+		}
+		return owner
+	}
+	for seed := range uint64(tune.Cases(400)) {
+		a := strategy.Choose("x", []func(strategy.Choice) *strategy.Member{fewest, firstFit}[seed%2])
+		g := drawUnequal(rand.New(rand.NewPCG(seed, 1)))
+		joining := g.Members[0]
+		g.Members = g.Members[1:]
+		g, start := round(t, a, g)
+		g.Members = append(g.Members, joining)
+		g, first := round(t, a, g)
+		for m := range g.Members {
+			g.Members[m].Expecting = nil // as in other clients
+		}
+		_, second := round(t, a, g)
+		if stopped := start.Stopped + first.Stopped; stopped != "" || second.Withholds() {
+			t.Fatalf("seed %d: Stopped, a third round = %q, %t, want neither", seed, stopped, second.Withholds())
+		}
+	}
+}
+
+func drawUnequal(r *rand.Rand) *strategy.Group {
+	g := &strategy.Group{Members: make([]strategy.Member, 2+r.IntN(6))}
+	for m := range g.Members {
+		g.Members[m].ID = fmt.Sprint("m", m)
+	}
+	for topic := range 4 + r.IntN(7) {
+		name := strconv.Itoa(topic)
+		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: 6 << r.IntN(6)})
+		for m := range g.Members {
+			if r.IntN(2) == 0 {
+				g.Members[m].Topics = append(g.Members[m].Topics, name)
+			}
+		}
+	}
+	return g
+}
+
+func TestChooseShowsTheDefaultCapacity(t *testing.T) {
+	g := billing()
+	round(t, strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		for m := range c.Members {
+			if c.Members[m].Capacity != 1 || c.Members[m] != &c.Group.Members[m] {
+				t.Errorf("member = %+v, want that of Choice.Group, with Capacity 1", c.Members[m])
+			}
+		}
+		return fewest(c)
+	}), g)
+	if g.Members[0].Capacity != 0 {
+		t.Errorf("the caller's Capacity = %d, want 0 as before", g.Members[0].Capacity)
+	}
+}
+
+func TestChooseOffersDrainingMembersLast(t *testing.T) {
+	g := billing()
+	g.Members[0].Labels = map[string]string{"topic": "orders"}
+	g.Members[0].Draining = true
+	a := strategy.Choose("by-label", byLabel)
+	g, _ = round(t, a, g)
+	g, answer := round(t, a, g)
+	if n := answer.Count(g.Members[0].ID); n != int(g.Topics[0].Partitions) {
+		t.Errorf("the only member that the function takes has %d partitions, want all", n)
+	}
+	e, err := strategy.Explain(t.Context(), a, g, &answer, strategy.TopicPartition{Topic: "orders"})
+	if err != nil || !strings.Contains(e.Why, "which is draining") {
+		t.Errorf("Why, error = %q, %v, want it to say that the owner is draining", e.Why, err)
+	}
+}
+
+func TestChooseNamesThePanickingLineAndItsChoice(t *testing.T) {
+	var line int
+	_, err := strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		c.Members = slices.Delete(c.Members, 0, len(c.Members))
+		_, _, line, _ = runtime.Caller(0)
+		return slices.MinFunc(c.Members, (*strategy.Member).Compare)
+	}).Assign(t.Context(), billing())
+	want := fmt.Sprintf(`at choose_test.go:%d, for Choice{Topic: "orders", Partition: `, line+1)
+	_, isPanic := errors.AsType[*strategy.PanicError](err)
+	if !isPanic || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "[billing-1, billing-2]") {
+		t.Errorf("error = %v, want a PanicError with %q and both members", err, want)
+	}
+}
+
 func TestChooseReportsAFunctionThatNeverSettles(t *testing.T) {
 	restless := func(c strategy.Choice) *strategy.Member {
 		return c.Members[(slices.Index(c.Members, c.Owner)+1)%len(c.Members)]
@@ -198,7 +290,7 @@ func TestChooseCountsCopiesOfMembers(t *testing.T) {
 				t.Errorf("Count of a copy of %s = %d, want %d", m.ID, c.Count(&same), c.Count(m))
 			}
 		}
-		if n := c.Count(nil) + c.Count(&strategy.Member{ID: "stranger"}); n != 0 {
+		if n := c.Count(nil) + c.CountInTopic(nil) + c.Count(&strategy.Member{ID: "stranger"}); n != 0 {
 			t.Errorf("Count of nil and of a stranger = %d, want 0", n)
 		}
 		return fewest(c)

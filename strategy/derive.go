@@ -2,6 +2,7 @@ package strategy
 
 import (
 	"slices"
+	"strings"
 )
 
 // Terms describes an assignor's criteria to [Derive]. Its slices are indexed as
@@ -70,7 +71,9 @@ func Derive(g *Group, answer *Assignment, of TopicPartition, terms Terms) (Expla
 	if e.Intended {
 		e.Notes = append(e.Notes, "the policy means to leave this partition unread")
 	}
-	if answer.Stopped != "" {
+	if _, cause, other := strings.Cut(answer.Stopped, ": "); other {
+		e.Notes = append(e.Notes, cause)
+	} else if answer.Stopped != "" {
 		e.Notes = append(e.Notes, "the work budget ran out while optimizing "+answer.Stopped)
 	}
 	return e, nil

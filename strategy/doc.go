@@ -1,22 +1,37 @@
 // Package strategy defines the interface for partition assignors in a Kafka
 // consumer group. An [Assignor] turns a [Group] into an [Assignment].
 //
-// The package also provides:
-//
-//   - functions that analyze any group or assignment: [Tabulate], [Validate]
-//     and [Measure]
-//   - wrappers for any assignor: [Cooperative] and [Fallback]
-//   - a registry that creates an assignor from a specification string:
-//     [Register] and [Parse]
-//
 // The built-in assignors are in the packages under strategies. This package
 // does no I/O and depends only on the standard library, so importing it does
 // not pull in a Kafka client.
 //
-// # Writing an assignor
+// # Index by task
 //
-// Most policies only pick a member for each partition. Pass that function to
-// [Choose]. For an algorithm that needs the whole group:
+// Most authors need only the first two entries.
+//
+//   - Pick a member for each partition: [Choose], [Choice], [Member].
+//   - Say what must never happen: [ChooseWithin], [ConstraintsFunc],
+//     [Constraints].
+//   - Assign the whole group at once: [Assignor], [Group], [Tabulate], [Table],
+//     [Assignment], [Cooperative].
+//   - Give such an assignor more abilities: the interfaces that [Assignor]
+//     lists, and [Wrapper].
+//   - Explain its decisions: [Explainer], [Derive], [Explanation].
+//   - Choose what assigns after a failure: [Fallback].
+//   - Give it a name for assignctl: [Register], [Definition], [Spec], [Parse].
+//   - Test it: package strategy/strategytest, [Validate], [Measure].
+//
+// An assignor's author can skip the rest, which is for hosts. A host is a program
+// that runs assignors, such as a consumer or a simulator:
+//
+//   - Ask an assignor through its wrappers: [As], [ProtocolOf], [ConstrainerOf],
+//     [ConstraintsOf], [UnitsOf], [SignalsOf], [InputsOf], [Explain].
+//   - Call its hooks: [UserDataFor], [Notify], [Close], [Recover].
+//   - List the registered ones: [Names], [Lookup].
+//   - Tell failures apart: [Failure], [InvalidError], [GroupError],
+//     [PanicError], [SpecError].
+//
+// # Assigning the whole group
 //
 //   - Implement Name and Assign. [Assignor] lists the rules for Assign.
 //   - Start with [Tabulate]. It numbers members, topics and partitions in

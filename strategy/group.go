@@ -69,7 +69,8 @@ type Member struct {
 	Releasing, Expecting []TopicPartitions
 
 	// Capacity is how much load the member should get relative to other
-	// members. The default is 1.
+	// members. It is 0 if the member sets none, which counts as 1, so call
+	// [Member.Share] for it. The function of [Choose] sees 1 instead.
 	Capacity int32
 	// Draining marks a member that is about to leave. Such a member keeps only
 	// partitions that no other member can take, and its Capacity is ignored.

@@ -18,6 +18,7 @@ import (
 
 var byCount = strategy.Cooperative(sticky.Assignor{Within: GoldOnly})
 var byLoad = strategy.Cooperative(load.Assignor{Within: GoldOnly})
+var byFunction = strategy.ChooseWithin("gold", GoldOnly, fewest)
 
 func TestGoldOnly(t *testing.T) {
 	like := &strategy.Group{
@@ -31,7 +32,7 @@ func TestGoldOnly(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
-	for _, a := range []strategy.Assignor{WholeTopics{}, PerTopic{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
+	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
 		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
 	}
 }
@@ -100,20 +101,22 @@ func TestManualShowsThisCode(t *testing.T) {
 	}
 }
 
-func TestPerTopicStaysEven(t *testing.T) {
-	const text = "topics: {a: 12, b: 7, c: 2}\nmembers: [x, y, z]\nevents: [{join: w}, {leave: x}, {grow: {c: 9}}]"
+func TestFewestKeepsEachTopicEven(t *testing.T) {
+	const text = "topics: {a: 6, b: 6}\nmembers: [x, y]\nevents: [{join: w}, {grow: {b: 13}}, {join: z}, {leave: x}]"
 	s, err := simulation.Read("scenario.yaml", strings.NewReader(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := simulation.Run(t.Context(), s, "per-topic", strategy.Cooperative(PerTopic{}))
+	r, err := simulation.Run(t.Context(), s, "fewest", byFunction)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, moves := range []int{0, 4, 0, 0} {
-		if m := r.Steps[i].Metrics; m.TopicSkew > 1 || m.Voluntary != moves {
-			t.Errorf("%s: topic skew %v, %d moves; want at most 1, and %d",
-				r.Steps[i].Event, m.TopicSkew, m.Voluntary, moves)
+	for _, step := range r.Steps {
+		if m := step.Metrics; m.TopicSkew > 1 || m.Skew > 1 {
+			t.Errorf("%s: topic skew, skew = %v, %v, want at most 1", step.Event, m.TopicSkew, m.Skew)
 		}
+	}
+	if moves := r.Steps[1].Metrics.Voluntary; moves != 4 {
+		t.Errorf("moves for the join = %d, want 4", moves)
 	}
 }

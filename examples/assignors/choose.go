@@ -1,6 +1,7 @@
 package assignors
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -15,10 +16,13 @@ var Pinned = strategy.Choose("pinned", func(c strategy.Choice) *strategy.Member 
 	return fewest(c)
 })
 
-// fewest keeps the owner, unless another member has fewer partitions.
+// fewest evens out each topic, and then the totals. The owner wins a tie.
 func fewest(c strategy.Choice) *strategy.Member {
-	least := slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })
-	if slices.Contains(c.Members, c.Owner) && c.Count(c.Owner) <= c.Count(least) {
+	compare := func(a, b *strategy.Member) int {
+		return cmp.Or(c.CountInTopic(a)-c.CountInTopic(b), c.Count(a)-c.Count(b))
+	}
+	least := slices.MinFunc(c.Members, compare)
+	if slices.Contains(c.Members, c.Owner) && compare(c.Owner, least) == 0 {
 		return c.Owner
 	}
 	return least

@@ -33,3 +33,24 @@ type LoggerSetter interface {
 type PolicyPinner interface {
 	PinPolicy() (version string, signals []string, pin func(context.Context) context.Context)
 }
+
+// A Function is the assignor that strategy.Choose makes of a function. Advice for
+// its author cannot speak of Assign.
+type Function interface {
+	CallsFunction()
+}
+
+// An IntentMarker is a strategy.Constrainer that knows which partitions it means
+// to leave unread. G is always *strategy.Group, and U strategy.Unassigned.
+type IntentMarker[G, U any] interface {
+	MarkIntended(ctx context.Context, g G, unassigned []U) error
+}
+
+// MarkIntended calls that method of the constrainer, if it has one.
+func MarkIntended[G, U any](ctx context.Context, constrainer any, g G, unassigned []U) error {
+	marker, ok := constrainer.(IntentMarker[G, U])
+	if !ok {
+		return nil
+	}
+	return marker.MarkIntended(ctx, g, unassigned)
+}

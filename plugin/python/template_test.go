@@ -60,6 +60,7 @@ func TestTemplate(t *testing.T) {
 		t.Errorf("Name, Protocol = %q, %v, want cooperative-little-one, cooperative", a.Name(), a.Protocol())
 	}
 	checkJoin(t, a)
+	checkSettles(t, a)
 	strategytest.Options{Patience: time.Minute}.Run(t,
 		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }
@@ -89,5 +90,28 @@ func checkJoin(t *testing.T, a strategy.Assignor) {
 	}
 	if !slices.Equal(got.Unassigned, want) {
 		t.Errorf("Unassigned = %v, want %v", got.Unassigned, want)
+	}
+}
+
+// checkSettles checks a group that takes more than ten passes to even out.
+func checkSettles(t *testing.T, a strategy.Assignor) {
+	t.Helper()
+	g := &strategy.Group{Generation: 2}
+	for i := range 20 { // a chain in which each member shares a topic with the next
+		name := string(rune('a' + i))
+		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: int32(20 + 40*i)})
+		g.Members = append(g.Members, strategy.Member{ID: name, Topics: []string{name, string(rune('b' + i))}})
+	}
+	first, err := a.Assign(t.Context(), g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range g.Members {
+		g.Members[i].Owned = first.Members[g.Members[i].ID]
+	}
+	second, err := a.Assign(t.Context(), g)
+	if err != nil || first.Stopped != "" || second.Withholds() {
+		t.Errorf("error, Stopped, moves in the next rebalance = %v, %q, %d, want none",
+			err, first.Stopped, len(second.Unassigned))
 	}
 }

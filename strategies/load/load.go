@@ -75,7 +75,12 @@ func (a Assignor) Balance(_ context.Context, t *strategy.Table) (strategy.Balanc
 
 // Assign returns an assignment by the steps listed at [Assignor].
 func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	return loadplan.Assign(ctx, a.sticky(), g)
+	answer, err := loadplan.Assign(ctx, a.sticky(), g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	err = optional.MarkIntended(ctx, a.Within, g, answer.Unassigned)
+	return answer, err
 }
 
 // Explain says which of the steps listed at [Assignor] placed a partition. It

@@ -87,7 +87,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 		answer, err = a.assign(ctx, g)
 	}
 	if err == nil {
-		err = a.markIntended(ctx, g, answer.Unassigned)
+		err = a.MarkIntended(ctx, g, answer.Unassigned)
 	}
 	if err != nil {
 		return strategy.Assignment{}, err

@@ -2,10 +2,14 @@ package rules_test
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -40,6 +44,32 @@ func TestAllowUnread(t *testing.T) {
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("with %q, Intended = %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestAllowUnreadHoldsWhereRulesAreTheConstraints(t *testing.T) {
+	const text = "name: p\neligible: partition.topic != 'audit'\nallow_unread: partition.number == 1"
+	path := filepath.Join(t.TempDir(), "p.yaml")
+	err := os.WriteFile(path, []byte(text), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	file, err := rules.Open(path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "audit", Partitions: 2}, {Name: "orders", Partitions: 2}},
+		Members: []strategy.Member{{ID: "a", Topics: []string{"audit", "orders"}}},
+	}
+	first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
+	for _, a := range []strategy.Assignor{
+		sticky.Assignor{Within: file}, load.Assignor{Within: file}, strategy.ChooseWithin("first", file, first),
+	} {
+		result, err := a.Assign(t.Context(), g)
+		if u := result.Unassigned; err != nil || len(u) != 2 || u[0].Intended || !u[1].Intended {
+			t.Errorf("%s: unassigned, error = %+v, %v, want two, and only the second intended", a.Name(), u, err)
 		}
 	}
 }

@@ -50,5 +50,6 @@ func (a Assignor) solveWithin(
 	}
 	answer = t.AssignmentWithin(r.Owner, c)
 	answer.Stopped = r.Stopped
-	return answer, localized, nil
+	err = optional.MarkIntended(ctx, a.Within, t.Group, answer.Unassigned)
+	return answer, localized, err
 }

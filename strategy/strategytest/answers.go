@@ -54,6 +54,9 @@ func describe(err error) string {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%w; %s", err, fixPatience)
 	}
+	if _, recovered := errors.AsType[*strategy.PanicError](err); recovered {
+		return err.Error() // it says where
+	}
 	return "Assign returns the error: " + err.Error()
 }
 

@@ -1,6 +1,7 @@
 package strategytest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,9 +24,10 @@ type checker struct {
 	made        []strategy.Assignor // every assignor created so far, to be closed at the end
 	shared      strategy.Assignor   // the assignor used by rules that need no fresh instance
 	baselines   map[string]result   // the first result of Assign for each test group, by name
-	faults      []*Fault            // violations of the current rule, at most maxFaults
-	fix         string              // the default advice for fixing a violation of the current rule
-	more        int                 // number of faults beyond maxFaults
+	faults      []*Fault            // violations of the current rule, at most mostFaults
+	mostFaults  int
+	fix         string // the default advice for fixing a violation of the current rule
+	more        int    // number of faults beyond mostFaults
 
 	timeout atomic.Pointer[timeout]
 	ended   bool // the timeout has been reported
@@ -75,6 +77,11 @@ func (c *checker) apply(r rule) []*Fault {
 		detail := "creating the assignor failed: newAssignor panics or returns nil"
 		return []*Fault{{Rule: r.name, Detail: detail + "\nfix: return one from newAssignor"}}
 	}
+	c.mostFaults = maxFaults
+	if c.isFunction() {
+		c.mostFaults = 1 // a few lines of code have one bug at a time
+		c.fix = cmp.Or(functionFixes[r.name], r.fix)
+	}
 	r.check(c)
 	faults := c.faults
 	if c.more > 0 {
@@ -96,7 +103,7 @@ func (c *checker) fault(format string, args ...any) {
 	if c.timeout.Load() != nil {
 		return
 	}
-	if len(c.faults) == maxFaults {
+	if len(c.faults) == c.mostFaults {
 		c.more++
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,10 +29,30 @@ var violationFixes = map[strategy.Rule]string{
 		"(plugin test: --ineligible, --limit)",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
-	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own",
-	strategy.RuleOrder:      "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
+	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own, " +
+		"and a function gets them from strategy.ChooseWithin",
+	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
 	strategy.RuleOwned: "wrap the assignor in strategy.Cooperative, or list the partition in Assignment.Unassigned " +
 		"with ReasonWithheld until its owner has revoked it",
+}
+
+const fixStatelessFunction = "keep no state in the function, and use no map order, clock or random numbers"
+
+// functionFixes replaces the rules' advice for the function of [strategy.Choose].
+var functionFixes = map[string]string{
+	"answers":       "have the function return one of Choice.Members, or nil, for every Choice",
+	"deterministic": fixStatelessFunction,
+	"input":         "change neither the members nor Choice.Group; the function may only sort or filter Choice.Members",
+	"state":         fixStatelessFunction,
+	"concurrent":    fixStatelessFunction,
+	"cooperative":   "have the function return Choice.Owner where no other member is better, and keep no state in it",
+	"userdata":      "have the function ignore a Member.UserData that does not parse",
+}
+
+// isFunction reports whether the assignor calls the function of [strategy.Choose].
+func (c *checker) isFunction() (is bool) {
+	_ = guard(func() { _, is = strategy.As[optional.Function](c.shared) }) // other rules report a panic in Unwrap
+	return is
 }
 
 // fixFor returns advice on how to fix a violation. It looks for known errors

@@ -17,11 +17,10 @@ var rules = []rule{{
 	fix:   "return constants from Name and Protocol, and a new assignor from each call of newAssignor",
 	check: checkName,
 }, {
-	name: "answers",
-	explanation: "Assign must return an assignment for every group: one member's unusual metadata must not keep the " +
-		"others from getting partitions.",
-	fix:   "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned",
-	check: checkAnswers,
+	name:        "answers",
+	explanation: "Every group must get an assignment: after an error or a panic, a fallback assigns instead.",
+	fix:         "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned",
+	check:       checkAnswers,
 }, {
 	name:        "valid",
 	explanation: "An assignment must be complete and pass strategy.Validate: the consumer rejects any other.",

@@ -48,6 +48,9 @@ type Options struct {
 // Run checks an assignor with the zero [Options], using one subtest per rule.
 // It calls newAssignor several times, and each call must return an assignor
 // that shares no state with the others. Run closes them all at the end.
+//
+// Run also logs what may be a mistake but breaks no rule, such as a new member
+// that stays idle. "go test -v" shows those notes.
 func Run(t *testing.T, newAssignor func() strategy.Assignor) {
 	t.Helper()
 	Options{}.Run(t, newAssignor)
@@ -71,13 +74,21 @@ func (o Options) Run(t *testing.T, newAssignor func() strategy.Assignor) {
 	}()
 	for _, r := range rules {
 		t.Run(r.name, func(t *testing.T) {
+			t.Helper()
+			lines := []string{r.explanation}
 			for _, f := range c.apply(r) {
-				t.Errorf("%s\n%s", r.explanation, f.Detail)
+				lines = append(lines, f.Detail)
+			}
+			if len(lines) > 1 {
+				t.Error(strings.Join(lines, "\n"))
 			}
 		})
 		if c.ended {
 			return
 		}
+	}
+	if note := c.idleNewcomer(); note != "" {
+		t.Log(note)
 	}
 	if o.Like != nil {
 		return // a missing label was a fault

@@ -67,8 +67,8 @@ func faults(r *simulation.Result) (list []string) {
 	return list
 }
 
-// stopped describes the steps in which the assignor stopped early because it
-// reached its work limit.
+// stopped describes the steps in which the assignor stopped early; see
+// [strategy.Assignment.Stopped].
 func stopped(steps []simulation.Step) string {
 	n, at := 0, ""
 	for i := range steps {
@@ -77,9 +77,14 @@ func stopped(steps []simulation.Step) string {
 			at = s
 		}
 	}
+	_, cause, other := strings.Cut(at, ": ")
 	switch {
 	case n == 0:
 		return ""
+	case other && len(steps) == 1:
+		return cause
+	case other:
+		return fmt.Sprintf("%s in %d of %d steps", cause, n, len(steps))
 	case len(steps) == 1:
 		return "work budget ran out at " + at
 	}

@@ -30,6 +30,8 @@ func policies(t *testing.T) []policy {
 		return policy{name: a.Name(), create: func() strategy.Assignor { return a }}
 	}
 	ofRules := func(text string) policy { return stateless(rules.Parse("rules.yaml", []byte(text))) }
+	joinedGold := ofRules("name: p\ntogether: partition.number\nlimit: \"member.labels.tier == 'gold' ? 12 : 6\"").
+		create().(strategy.Constrainer)
 	saramaSticky := repeatable(sarama.NewBalanceStrategySticky())
 	return []policy{
 		stateless(strategy.Parse("range")),
@@ -41,6 +43,7 @@ func policies(t *testing.T) []policy {
 		ofRules("name: limited\nlimit: \"member.labels.tier == 'gold' ? 8 : 3\"\noptions: {max_moves: 3}"),
 		stateless(gradual{}, nil),
 		stateless(strategy.Choose("fewest", fewest), nil),
+		stateless(strategy.ChooseWithin("within", joinedGold, fewest), nil),
 		ofRules("name: per-topic\noptions: {per_topic: true}"),
 		stateless(modulo{}, nil),
 		stateless(restless{}, nil),

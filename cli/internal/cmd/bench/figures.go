@@ -79,7 +79,7 @@ var figures = []figure{
 		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.LeaderRackMisses) }},
 	{name: "misplaced", title: "MISPLACED", help: "partitions on a draining member, in the worst step", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Misplaced) }},
-	{name: "stopped", title: "STOPPED", help: "steps in which the strategy ran out of its work budget", kind: wide,
+	{name: "stopped", title: "STOPPED", help: "steps in which a work budget ran out, or a function never settled", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Stopped) }},
 	{name: "ns", title: "TIME", help: "time spent in the strategy, over all steps", kind: cost, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.Nanoseconds) }, text: duration},

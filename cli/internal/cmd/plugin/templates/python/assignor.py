@@ -2,7 +2,10 @@
 
 from collections import Counter
 
-from assignkit_plugin import Group, Member
+from assignkit_plugin import Answer, Group, Member
+
+# A partition that changes hands more often shows that choose never settles.
+MAX_CHANGES = 20
 
 
 def choose(readers: list[Member], owner: Member | None, counts: Counter[str]) -> Member:
@@ -38,7 +41,7 @@ class Assignor:
     # your policy has another aim.
     balances_partitions = True
 
-    def assign(self, group: Group) -> dict[str, dict[str, list[int]]]:
+    def assign(self, group: Group) -> Answer:
         # A draining member gets only the topics that no other member reads.
         readers = {
             topic: [m for m in members if not m.draining] or members for topic, members in group.subscribers().items()
@@ -57,25 +60,29 @@ class Assignor:
                 elif by_id:
                     unowned.append((topic, partition))
 
-        def settle(partitions: list[tuple[str, int]]) -> None:
-            for _ in range(10):  # in case choose keeps changing its choices
-                before = dict(owners)
+        def settle(partitions: list[tuple[str, int]]) -> bool:
+            changes: Counter[tuple[str, int]] = Counter()
+            while max(changes.values(), default=0) <= MAX_CHANGES:
+                total = changes.total()
                 for topic, partition in partitions:
-                    owner = owners.get((topic, partition))
-                    if owner is not None:
-                        counts[owner.id] -= 1
-                    owner = choose(readers[topic], owner, counts)
+                    before = owners.get((topic, partition))
+                    if before is not None:
+                        counts[before.id] -= 1
+                    owner = choose(readers[topic], before, counts)
                     owners[topic, partition] = owner
                     counts[owner.id] += 1
-                if owners == before:
-                    return
+                    if owner is not before:
+                        changes[topic, partition] += 1
+                if changes.total() == total:
+                    return True
+            return False
 
         # For the fewest moves, place the unowned partitions first, and then let
         # the members with the most partitions give some up.
         settle(unowned)
-        settle(unowned + [(topic, partition) for _, topic, partition in sorted(owned, reverse=True)])
+        settled = settle(unowned + [(topic, partition) for _, topic, partition in sorted(owned, reverse=True)])
 
         assignment: dict[str, dict[str, list[int]]] = {m.id: {} for m in group.members}
         for topic, partition in sorted(owners):
             assignment[owners[topic, partition].id].setdefault(topic, []).append(partition)
-        return assignment
+        return Answer(assignment, stopped="" if settled else "stickiness: the function keeps changing its own choices")

@@ -5,7 +5,7 @@ from assignor import Assignor
 
 
 def assign(*members):
-    return Assignor().assign(Group("group", 2, "a", [Topic("orders", 6)], list(members)))
+    return Assignor().assign(Group("group", 2, "a", [Topic("orders", 6)], list(members))).members
 
 
 class AssignorTest(unittest.TestCase):

@@ -1,0 +1,149 @@
+package strategy
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"strings"
+)
+
+// decide has the function choose a unit's owner. Draining members are offered
+// only if it takes no other.
+func (c *choices) decide(ctx context.Context, u *chosenUnit) error {
+	before := u.owner
+	c.set(u, NoOwner) // Count leaves this unit out
+	u.declined = false
+	for _, stays := range []bool{true, false} {
+		c.offered = c.offered[:0]
+		for _, m := range u.Members {
+			if c.stays(m) == stays && c.hasRoom(m, u) {
+				c.offered = append(c.offered, m)
+			}
+		}
+		if len(c.offered) == 0 {
+			continue
+		}
+		err := c.ask(ctx, u, before)
+		if err != nil || u.owner != NoOwner {
+			return err
+		}
+		u.declined = true
+	}
+	return nil
+}
+
+// ask gives a unit without an owner to the function's choice among c.offered.
+func (c *choices) ask(ctx context.Context, u *chosenUnit, before int32) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	choice := c.choice(u, before)
+	chosen, err := c.call(choice)
+	if chosen == nil {
+		return err
+	}
+	member, found := c.indexes[chosen.ID]
+	if !found || !c.isOffered(member) {
+		return fmt.Errorf("for %s:%d, the function chose member %q, which %s; return one of Choice.Members, or nil",
+			choice.Topic, choice.Partition, chosen.ID, c.whyNot(chosen.ID, u))
+	}
+	c.set(u, member)
+	return nil
+}
+
+func (c *choices) isOffered(member int32) bool {
+	_, found := slices.BinarySearch(c.offered, member)
+	return found
+}
+
+func (c *choices) choice(u *chosenUnit, owner int32) Choice {
+	g := c.table.Group
+	topic, partition := c.table.Locate(int(u.Partitions[0]))
+	c.members = c.members[:0]
+	for _, m := range c.offered {
+		c.members = append(c.members, &g.Members[m])
+	}
+	choice := Choice{
+		Topic: g.Topics[topic].Name, Partition: partition, Members: c.members, Group: g,
+		choices: c, topic: int32(topic),
+	}
+	if len(g.Topics[topic].Racks) > 0 {
+		choice.Racks = g.Topics[topic].Racks[partition]
+	}
+	if c.isOffered(owner) {
+		choice.Owner = &g.Members[owner]
+	}
+	return choice
+}
+
+// whyNot says why a member was not offered.
+func (c *choices) whyNot(id string, u *chosenUnit) string {
+	member, found := c.indexes[id]
+	topic, _ := c.table.Locate(int(u.Partitions[0]))
+	switch {
+	case !found:
+		return "is not in the group"
+	case !c.table.Subscribed(int(member), topic):
+		return "does not subscribe to that topic"
+	case !u.Admits(member):
+		return "is not eligible"
+	case !c.hasRoom(member, u):
+		return "is at its limit"
+	case !c.stays(member):
+		return "is draining"
+	}
+	return "was not offered"
+}
+
+// call runs the function. The error for a panic wraps a [*PanicError], and names
+// the choice and the author's line.
+func (c *choices) call(choice Choice) (_ *Member, err error) {
+	defer func() {
+		value := recover()
+		if value != nil {
+			err = fmt.Errorf("the function failed at %s, for %s: %w",
+				authorsLine(), c.describe(choice), &PanicError{Value: value, Stack: debug.Stack()})
+		}
+	}()
+	return c.choose(choice), nil
+}
+
+// describe shows a choice as it was before the function changed its Members.
+func (c *choices) describe(choice Choice) string {
+	const shown = 5
+	var ids []string
+	for _, m := range c.offered[:min(len(c.offered), shown)] {
+		ids = append(ids, c.table.Group.Members[m].ID)
+	}
+	if len(c.offered) > shown {
+		ids = append(ids, fmt.Sprintf("and %d more", len(c.offered)-shown))
+	}
+	owner := "nil"
+	if choice.Owner != nil {
+		owner = choice.Owner.ID
+	}
+	return fmt.Sprintf("Choice{Topic: %q, Partition: %d, Members: [%s], Owner: %s}",
+		choice.Topic, choice.Partition, strings.Join(ids, ", "), owner)
+}
+
+// authorsLine returns the innermost line of a panic that is in the function's own
+// folder. Only the deferred function of [choices.call] may call it.
+func authorsLine() string {
+	counters := make([]uintptr, 100)
+	frames := runtime.CallersFrames(counters[:runtime.Callers(3, counters)])
+	var stack []runtime.Frame
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if strings.HasSuffix(frame.Function, "strategy.(*choices).call") {
+			break
+		}
+		stack = append(stack, frame)
+	}
+	folder := path.Dir(stack[len(stack)-1].File)
+	own := stack[slices.IndexFunc(stack, func(f runtime.Frame) bool { return path.Dir(f.File) == folder })]
+	return fmt.Sprintf("%s:%d", path.Base(own.File), own.Line)
+}

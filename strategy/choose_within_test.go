@@ -1,0 +1,129 @@
+package strategy_test
+
+import (
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/strategy/strategytest"
+)
+
+// someConstraints has those of Eligible, Together and Limit whose bits are set.
+func someConstraints(bits uint64) strategy.ConstraintsFunc {
+	return func(t *strategy.Table) (c strategy.Constraints) {
+		if bits&1 != 0 {
+			c.Eligible = func(m, i int) bool {
+				return crc32.ChecksumIEEE([]byte(t.Group.Members[m].ID+t.Name(i).Topic))%3 > 0
+			}
+		}
+		if bits&2 != 0 {
+			c.Together = func(i int) string { return strconv.Itoa(int(t.Name(i).Partition)) }
+		}
+		if bits&4 != 0 {
+			c.Limit = func(int) int { return 5 }
+		}
+		return c
+	}
+}
+
+func TestChooseWithinKeepsTheContract(t *testing.T) {
+	strategytest.Options{Ineligible: true, Limit: true}.Run(t, func() strategy.Assignor {
+		return strategy.ChooseWithin("fewest", someConstraints(7), fewest)
+	})
+}
+
+func TestChooseWithinKeepsConstraintsAndSettles(t *testing.T) {
+	for name, policy := range policies {
+		for seed := range uint64(tune.Cases(1600)) {
+			a := strategy.ChooseWithin(name, someConstraints(seed), policy)
+			r := rand.New(rand.NewPCG(seed, 0))
+			g := drawOwned(r, false)
+			g.Members[0].Draining = r.IntN(2) == 0
+			table, _ := strategy.Tabulate(g)
+			g, first := round(t, a, g)
+			err := table.ValidateConstraints(&first, someConstraints(seed)(table))
+			if err == nil && name == "modulo" && seed&4 != 0 {
+				continue // it picks by position, which changes as members fill up
+			}
+			if err != nil || first.Stopped != "" {
+				t.Fatalf("%s, seed %d: error, Stopped = %v, %q, want neither", name, seed, err, first.Stopped)
+			}
+			g, second := round(t, a, g)
+			_, third := round(t, a, g)
+			if second.Withholds() || fmt.Sprint(third.Members) != fmt.Sprint(second.Members) {
+				t.Fatalf("%s, seed %d: rounds = %+v, %+v, %+v, want no change after the second",
+					name, seed, first, second, third)
+			}
+		}
+	}
+}
+
+// goldAndTrial has room for both partitions only if orders leaves the gold member.
+func goldAndTrial() (*strategy.Group, strategy.ConstraintsFunc) {
+	both := []string{"orders", "payments"}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "orders", Partitions: 1}, {Name: "payments", Partitions: 1}},
+		Members: []strategy.Member{{ID: "gold", Topics: both}, {ID: "trial", Topics: both}},
+	}
+	return g, func(*strategy.Table) strategy.Constraints {
+		return strategy.Constraints{
+			Eligible: func(m, i int) bool { return m == 0 || i == 0 },
+			Limit:    func(int) int { return 1 },
+		}
+	}
+}
+
+func TestChooseWithinMakesRoomIfTheFunctionAgrees(t *testing.T) {
+	for want, function := range map[string]func(strategy.Choice) *strategy.Member{
+		"map[gold:[{payments [0]}] trial:[{orders [0]}]]": modulo,
+		"map[gold:[{orders [0]}] trial:[]]": func(c strategy.Choice) *strategy.Member {
+			if c.Members[0].ID == "trial" {
+				return nil
+			}
+			return c.Members[0]
+		},
+	} {
+		g, within := goldAndTrial()
+		_, answer := round(t, strategy.ChooseWithin("x", within, function), g)
+		if got := fmt.Sprint(answer.Members); got != want {
+			t.Errorf("assignment = %s, want %s", got, want)
+		}
+	}
+}
+
+func TestChooseWithinBindsTheFallback(t *testing.T) {
+	g, within := goldAndTrial()
+	a := strategy.Fallback(strategy.ChooseWithin("x", within, func(strategy.Choice) *strategy.Member { panic("bug") }))
+	a.Logger = slog.New(slog.DiscardHandler)
+	var cause strategy.Cause
+	a.OnFailure = func(f strategy.Failure) { cause = f.Cause }
+	_, answer := round(t, a, g)
+	const want = "map[gold:[{payments [0]}] trial:[{orders [0]}]]"
+	if got := fmt.Sprint(answer.Members); got != want || cause != strategy.CausePanic {
+		t.Errorf("assignment, cause = %s, %s, want %s after a panic", got, cause, want)
+	}
+}
+
+func TestChooseWithinSaysWhyAMemberWasNotOffered(t *testing.T) {
+	g, within := goldAndTrial()
+	g.Members = append(g.Members, strategy.Member{ID: "other", Topics: []string{"orders"}})
+	g.Topics[0].Partitions = 2
+	for m, want := range []string{"is at its limit", "is not eligible"} {
+		within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+			c := within(t)
+			c.Eligible = func(m, _ int) bool { return m != 1 }
+			return c
+		})
+		a := strategy.ChooseWithin("x", within, func(c strategy.Choice) *strategy.Member { return &c.Group.Members[m] })
+		_, err := a.Assign(t.Context(), g)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %v, want %q", err, want)
+		}
+	}
+}
