@@ -19,7 +19,7 @@ import (
 )
 
 func kafkaApplication(t *testing.T, c *realCluster) {
-	c.tryAtOnce(t, []trial{
+	c.tryAtOnce(t, []sharedTest{
 		{"pause and seek", func(t *testing.T, c *realCluster) { kafkaPauseAndSeek(t, c, "reread") }},
 		{"pause and seek with the consumer protocol", func(t *testing.T, c *realCluster) {
 			kafkaPauseAndSeek(t, c.consumerProtocol(), "reread-848")

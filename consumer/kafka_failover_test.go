@@ -24,7 +24,7 @@ func TestKafkaFailover(t *testing.T) {
 	// A long broker session gives a busy machine time to show progress during
 	// the outage.
 	c := startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"broker.session.timeout.ms": "12000"}})
-	c.try(t, []trial{
+	c.try(t, []sharedTest{
 		{"coordinator", coordinatorKilled}, {"partition leader", leaderKilled},
 		{"coordinator in a rebalance", killedInRebalance}, // must run last, because it leaves one broker down
 	})

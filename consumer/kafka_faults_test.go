@@ -35,7 +35,7 @@ func TestKafkaFaults(t *testing.T) {
 			"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice",
 		},
 	})
-	c.try(t, []trial{
+	c.try(t, []sharedTest{
 		{"logins and listeners", logins}, {"rights", rights}, {"rights of a pattern", patternRights}, {"refused by the coordinator", refusals}, {"fenced", fenced},
 		{"static restart", staticRestart}, {"topic created late", createdLate}, {"topic deleted", deleted}, {"partitions added", grown},
 		{"assignors that fail", badAssignors}, {"consumer protocol", kafkaConsumerACLs},

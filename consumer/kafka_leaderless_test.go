@@ -18,7 +18,7 @@ import (
 // kafkaLeaderless tests features that rely on the broker or on committed
 // offsets, because the consumer protocol has no group leader.
 func kafkaLeaderless(t *testing.T, c *realCluster) {
-	c.consumerProtocol().tryAtOnce(t, []trial{
+	c.consumerProtocol().tryAtOnce(t, []sharedTest{
 		{"newcomer", newcomerReadsWhatIsNew}, {"inherited", inheritedFields}, {"regex", newTopicMovesNothing},
 		{"large", largeDescription},
 	})

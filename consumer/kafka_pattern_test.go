@@ -20,7 +20,7 @@ import (
 // kafkaPattern creates and deletes topics that match a pattern, and changes
 // members' subscriptions, on a real broker.
 func kafkaPattern(t *testing.T, c *realCluster) {
-	c.try(t, []trial{
+	c.try(t, []sharedTest{
 		{"topics come, grow and go", patternFollows}, {"asked to look", patternRefreshed}, {"subscribe", subscribesAmongOthers},
 		{"capacity", capacityChanges}, {"static and changed", staticChanged},
 	})

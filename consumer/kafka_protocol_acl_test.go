@@ -18,7 +18,7 @@ import (
 // kafkaConsumerACLs tests the consumer protocol over TLS and SCRAM, as a user
 // with few permissions.
 func kafkaConsumerACLs(t *testing.T, c *realCluster) {
-	c.consumerProtocol().tryAtOnce(t, []trial{
+	c.consumerProtocol().tryAtOnce(t, []sharedTest{
 		{"group denied", groupDenied}, {"describe denied", describeDenied},
 		{"topic denied at first", topicDeniedAtFirst}, {"topic denied later", topicDeniedLater},
 	})

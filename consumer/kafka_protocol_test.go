@@ -22,7 +22,7 @@ import (
 // kafkaConsumerProtocol has the tests of the consumer protocol that need only
 // one plain broker.
 func kafkaConsumerProtocol(t *testing.T, c *realCluster) {
-	trials := []trial{
+	tests := []sharedTest{
 		{"other clients", besideOtherClients}, {"server assignors", serverAssignors},
 		{"removed", removedMember}, {"rebalance timeout", rebalanceTimeoutExceeded}, {"stale epoch", staleEpoch},
 		{"commit after a move", commitAfterMove},
@@ -32,9 +32,9 @@ func kafkaConsumerProtocol(t *testing.T, c *realCluster) {
 		{"first start together", firstStartTogether},
 	}
 	if !testing.Short() { // each request is throttled for up to a second
-		trials = append(trials, trial{"request quota", requestQuota})
+		tests = append(tests, sharedTest{"request quota", requestQuota})
 	}
-	c.consumerProtocol().tryAtOnce(t, trials)
+	c.consumerProtocol().tryAtOnce(t, tests)
 }
 
 // A liveGroup is a group and a topic of the same name, to which records are

@@ -12,8 +12,8 @@ import (
 )
 
 func kafkaRecreated(t *testing.T, c *realCluster) {
-	c.tryAtOnce(t, []trial{{"classic", lateCommit}})
-	c.consumerProtocol().tryAtOnce(t, []trial{{"consumer", lateCommit}})
+	c.tryAtOnce(t, []sharedTest{{"classic", lateCommit}})
+	c.consumerProtocol().tryAtOnce(t, []sharedTest{{"consumer", lateCommit}})
 }
 
 // In lateCommit, a member commits and closes before it notices that its topic

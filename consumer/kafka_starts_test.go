@@ -23,7 +23,7 @@ import (
 // TestKafkaOneFault checks that a single fault neither skips nor holds up
 // records.
 func TestKafkaOneFault(t *testing.T) {
-	startKafka(t, kafkatest.Config{}).tryAtOnce(t, []trial{
+	startKafka(t, kafkatest.Config{}).tryAtOnce(t, []sharedTest{
 		{"leader dies after the first sync", leaderDiesAfterFirstSync},
 		{"topic appears while the static leader restarts", topicAppearsDuringRestart},
 		{"commit stalls", commitStalls},

@@ -8,32 +8,32 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// A trial is a test on a shared cluster. Tests share clusters because starting
+// A sharedTest is a test on a shared cluster. Tests share clusters because starting
 // a broker takes longer than most tests.
-type trial struct {
+type sharedTest struct {
 	name string
 	run  func(*testing.T, *realCluster)
 }
 
-func (c *realCluster) try(t *testing.T, trials []trial) {
-	for _, trial := range trials {
-		t.Run(trial.name, func(t *testing.T) { trial.run(t, c) })
+func (c *realCluster) try(t *testing.T, sharedTests []sharedTest) {
+	for _, sharedTest := range sharedTests {
+		t.Run(sharedTest.name, func(t *testing.T) { sharedTest.run(t, c) })
 	}
 }
 
-// tryAtOnce runs trials in parallel.
-func (c *realCluster) tryAtOnce(t *testing.T, trials []trial) {
-	for _, trial := range trials {
-		t.Run(trial.name, func(t *testing.T) {
+// tryAtOnce runs tests in parallel.
+func (c *realCluster) tryAtOnce(t *testing.T, sharedTests []sharedTest) {
+	for _, sharedTest := range sharedTests {
+		t.Run(sharedTest.name, func(t *testing.T) {
 			t.Parallel()
-			trial.run(t, c)
+			sharedTest.run(t, c)
 		})
 	}
 }
 
 // TestKafka runs the tests that need one broker and never stop it.
 func TestKafka(t *testing.T) {
-	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []trial{
+	startKafka(t, kafkatest.Config{Properties: map[string]string{"log.cleaner.backoff.ms": "100"}}).try(t, []sharedTest{
 		{"accept", kafkaAccept}, {"balance strategy", kafkaBalanceStrategy}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
 		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol}, {"application", kafkaApplication},
@@ -44,5 +44,5 @@ func TestKafka(t *testing.T) {
 // TestKafkaBrokers runs the longer tests on three brokers. Each test must leave
 // all brokers running.
 func TestKafkaBrokers(t *testing.T) {
-	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []trial{{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak}})
+	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []sharedTest{{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak}})
 }

@@ -14,7 +14,7 @@ import (
 // These scenarios have broken other clients, and need a real broker. Each
 // comment describes the other client's bug.
 func kafkaWild(t *testing.T, c *realCluster) {
-	c.try(t, []trial{
+	c.try(t, []sharedTest{
 		// A commit was rejected during the second join of a rebalance, and all
 		// partitions were declared lost.
 		{"14 commits race rebalances", commitsRaceRebalances},

@@ -303,7 +303,7 @@ func TestNegativeHoldDownWaitsForARebalance(t *testing.T) {
 	})
 }
 
-// The trial measures the signals that only the new rules name.
+// The dry run measures the signals that only the new rules name.
 func TestEditThatAddsASignal(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		g := startRuled(t, true, func(cfg *consumer.Config) {

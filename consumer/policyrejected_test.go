@@ -33,7 +33,7 @@ func TestRejectedEditNeverDecides(t *testing.T) {
 		"limit": {"name: p\nlimit: 5\n", "without an owner"},
 		"fails": {"name: p\nweight: 1 / (partition.number - 3)\n", "it fails"},
 	} {
-		for _, after := range []time.Duration{0, 3 * time.Second, time.Minute} { // before and after its trial
+		for _, after := range []time.Duration{0, 3 * time.Second, time.Minute} { // before and after its dry run
 			embeddedtest.RunVirtual(t, fmt.Sprint(name, "/", after), func(t *testing.T) {
 				g := startRuled(t, true, nil)
 				g.edit(c.text, 0, 1)

@@ -86,7 +86,7 @@ func TestSignalsAfterACorrectionThatMovesNothing(t *testing.T) {
 		g := startRuled(t, true, cpu.configure)
 		cpu.raised.Store(true)
 		time.Sleep(time.Minute)
-		// These rules pass their trial, and divide by zero once the signal has fallen.
+		// These rules pass their dry run, and divide by zero once the signal has fallen.
 		g.edit("name: p\ncapacity: 'member.labels.tier == \"gold\" ? 2 / (member.signals.cpu - 1) : 1'\n", 0, 1)
 		time.Sleep(applyTime)
 		cpu.raised.Store(false)

@@ -68,7 +68,7 @@ func testRoundsSeeTheSame(t *testing.T) {
 
 // A member joins while the leader measures signals for the old membership. The
 // leader cancels that measurement, and measures again for the new assignment.
-// No trial run of the assignor may delay the assignment.
+// No dry run of the assignor may delay the assignment.
 func TestNoTryBeforeAPlan(t *testing.T) { embeddedtest.Virtual(t, testNoTryBeforeAPlan) }
 
 func testNoTryBeforeAPlan(t *testing.T) {
@@ -115,8 +115,8 @@ func (w *watched) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 }
 
 // The first assignor always hangs, so its fallback computes the assignment. The
-// leader must stop its periodic trial runs of the assignors after the first
-// trial.
+// leader must stop its periodic dry runs of the assignors after the first
+// dry run.
 func TestTriesOfAChainThatHangs(t *testing.T) { embeddedtest.Virtual(t, testTriesOfAChainThatHangs) }
 
 func testTriesOfAChainThatHangs(t *testing.T) {

@@ -32,11 +32,11 @@ import (
 // without the missing values, which is reported as [SignalMissing]. All rounds of
 // one rebalance see the same values, unless they are older than MaxAge.
 //
-// While the group is stable, the leader does a trial run of the assignor after
-// each measurement, without applying the result. If two trials in a row would
+// While the group is stable, the leader does a dry run of the assignor after
+// each measurement, without applying the result. If two dry runs in a row would
 // move partitions, the leader triggers a rebalance. After a change of
-// [strategy.SignalActive], one such trial is enough. While a member has slowed
-// down, it takes four. If a trial times out, the leader runs no more trials until
+// [strategy.SignalActive], one such dry run is enough. While a member has slowed
+// down, it takes four. If a dry run times out, the leader runs no more dry runs until
 // the next assignment.
 type Signals struct {
 	// Measure lists the application's own signals. A signal named "lag" or
@@ -55,9 +55,9 @@ type Signals struct {
 	// HoldDown is the minimum time between two rebalances that signals trigger.
 	// The time doubles after each such rebalance that does not stabilize the
 	// assignment, up to 64 times HoldDown. The doubling does not apply once the
-	// highest lag of any member has grown by 50%. With load signals, trials must
+	// highest lag of any member has grown by 50%. With load signals, dry runs must
 	// propose moves for all that time, and it halves only after two minutes
-	// without such a trial. If HoldDown is negative, neither signals nor a change
+	// without such a dry run. If HoldDown is negative, neither signals nor a change
 	// of rules or a plugin trigger a rebalance, but other rebalances still use
 	// them. The default is 5 min, or 3 s if an assignor uses load signals.
 	HoldDown time.Duration

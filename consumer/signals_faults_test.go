@@ -280,8 +280,8 @@ func testCommittedOffsetsAreSilent(t *testing.T) {
 	}
 }
 
-// If the assignor hangs in one of the leader's periodic trial runs, the leader
-// does not start another trial.
+// If the assignor hangs in one of the leader's periodic dry runs, the leader
+// does not start another dry run.
 func TestTriesThatHang(t *testing.T) { embeddedtest.Virtual(t, testTriesThatHang) }
 
 func testTriesThatHang(t *testing.T) {

@@ -129,7 +129,7 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	}
 }
 
-// A change of SignalActive triggers a rebalance after a single trial run of the
+// A change of SignalActive triggers a rebalance after a single dry run of the
 // assignor.
 func TestActive(t *testing.T) { embeddedtest.Virtual(t, testActive) }
 

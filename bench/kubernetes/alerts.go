@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// haste is how many times shorter the alerts' times are in a trial.
+	// haste is how many times shorter the alerts' times are in an experiment.
 	haste = 5
 	// outageDelay is a delay that must fire an alert, after 7.5 minutes at full length.
 	outageDelay = 90 * time.Second
@@ -33,8 +33,8 @@ func hasten(rules string) string {
 	return ruleMinute.ReplaceAllString(rules, fmt.Sprint(" * ", 60/haste))
 }
 
-// readAlerts notes the alerts of the whole trial, including its start.
-func (t *trial) readAlerts(ctx context.Context) (err error) {
+// readAlerts notes the alerts of the whole experiment, including its start.
+func (t *experiment) readAlerts(ctx context.Context) (err error) {
 	if t.control != franz {
 		t.result.alerts, err = t.cluster.FiredAlerts(ctx, t.namespace)
 	}

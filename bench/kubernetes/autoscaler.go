@@ -13,7 +13,7 @@ import (
 const autoscaledWork = 224 * time.Millisecond
 
 // createAutoscaler creates the HPA that KEDA makes from the ScaledObject.
-func (t *trial) createAutoscaler(ctx context.Context) error {
+func (t *experiment) createAutoscaler(ctx context.Context) error {
 	scaler := t.page.Scaler
 	metric := cluster.Object{
 		"metric": cluster.Object{"name": cluster.Metric},
@@ -30,13 +30,13 @@ func (t *trial) createAutoscaler(ctx context.Context) error {
 	})
 }
 
-func (t *trial) autoscalersPath() string {
+func (t *experiment) autoscalersPath() string {
 	return "/apis/autoscaling/v2/namespaces/" + t.namespace + "/horizontalpodautoscalers"
 }
 
 // awaitAutoscaler waits until the HPA has received a value. Without one it
 // would keep the replicas, and so meet every limit.
-func (t *trial) awaitAutoscaler(ctx context.Context) error {
+func (t *experiment) awaitAutoscaler(ctx context.Context) error {
 	return t.await(ctx, "the HPA to get the gauge", func() bool {
 		var hpa struct {
 			Status struct {
@@ -56,12 +56,12 @@ func (t *trial) awaitAutoscaler(ctx context.Context) error {
 	})
 }
 
-// A gauge supplies a trial's HPA with the result of the page's query.
-type gauge struct{ trial *trial }
+// A gauge supplies an experiment's HPA with the result of the page's query.
+type gauge struct{ experiment *experiment }
 
 func (g gauge) Targets() map[string]string {
 	addresses := map[string]string{}
-	for _, p := range g.trial.kubelet.Pods() {
+	for _, p := range g.experiment.kubelet.Pods() {
 		if p.Address != "" {
 			addresses[p.Name] = p.Address
 		}
@@ -70,7 +70,7 @@ func (g gauge) Targets() map[string]string {
 }
 
 func (g gauge) Value(ctx context.Context) (float64, error) {
-	t := g.trial
+	t := g.experiment
 	value, err := t.cluster.Query(ctx, t.page.Scaler.Query(t.namespace))
 	if err != nil {
 		t.timeline.Print("the HPA's query failed: ", err)
@@ -92,9 +92,9 @@ func (g gauge) logReasons(ctx context.Context) {
 				Reason string  `json:"members_needed_reason"`
 			}
 		}
-		err := g.trial.cluster.GetURL(ctx, "http://"+address+"/status", &status)
+		err := g.experiment.cluster.GetURL(ctx, "http://"+address+"/status", &status)
 		if err == nil && status.Load.Needed > 0 { // a starting pod has no status
-			g.trial.timeline.Printf("the gauge is %.2f: %s", status.Load.Needed, status.Load.Reason)
+			g.experiment.timeline.Printf("the gauge is %.2f: %s", status.Load.Needed, status.Load.Reason)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // limits say what must hold in a scenario. A zero field sets no limit. Besides,
-// no trial may lose a record or have the wrong alerts. Most controls have no other
+// no experiment may lose a record or have the wrong alerts. Most controls have no other
 // limit.
 type limits struct {
 	loads         float64       // the most state loads per partition
@@ -89,7 +89,7 @@ func (r *result) require(holds bool, format string, args ...any) {
 	}
 }
 
-// failures returns an error with a line for each failed trial and missed limit.
+// failures returns an error with a line for each failed experiment and missed limit.
 func failures(results []*result) error {
 	var errs []error
 	for _, r := range results {

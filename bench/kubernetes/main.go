@@ -85,7 +85,7 @@ func (o *options) flags(output io.Writer) *flag.FlagSet {
 		"the `pages` that have the manifests, separated by commas")
 	flags.StringVar(&o.alerts, "alerts", "examples/alerts/assignkit.yaml", "the `file` of alerting rules")
 	flags.StringVar(&o.keep, "keep", "", "keep timelines, journals and logs below this `directory`")
-	flags.IntVar(&o.parallel, "parallel", 8, "how many trials run side by side")
+	flags.IntVar(&o.parallel, "parallel", 8, "how many experiments run side by side")
 	flags.Uint64Var(&o.seed, "seed", 1, "the seed for the pods' start-up times")
 	return flags
 }

@@ -50,7 +50,7 @@ func TestMarkdown(t *testing.T) {
 		named(t, "restart/plain", result{err: errors.New("no rollout")}),
 	}
 	const want = `
-| trial | limits | loads | cold | delay | lost | repeated | most owned | rollout | stop | kills | restarts | slowest write |
+| experiment | limits | loads | cold | delay | lost | repeated | most owned | rollout | stop | kills | restarts | slowest write |
 |---|---|---|---|---|---|---|---|---|---|---|---|---|
 | restart | missed | 1.50 | 2 | 3.0 s | 0 | 4 | 5 | 6 s | 7.0 s | 8 | 9 | 0.1 s |
 | restart/plain | failed | - | - | - | - | - | - | - | - | - | - | - |

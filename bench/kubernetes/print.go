@@ -95,7 +95,7 @@ func printResults(w io.Writer, results []*result, markdown bool) error {
 	if len(results) == 0 {
 		return nil
 	}
-	rows := [][]string{{"trial", "limits"}}
+	rows := [][]string{{"experiment", "limits"}}
 	for _, r := range results {
 		rows = append(rows, []string{r.setup.String(), r.verdict()})
 	}

@@ -7,10 +7,10 @@ import (
 	"github.com/assignkit/assignkit/bench/kubernetes/internal/kubelet"
 )
 
-// A result holds the figures of a trial. README.md defines them.
+// A result holds the figures of an experiment. README.md defines them.
 type result struct {
 	setup setup
-	err   error // why the trial has no figures
+	err   error // why the experiment has no figures
 
 	journal.Figures
 	podFigures

@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
-// A rig holds what the trials of a run share.
+// A rig holds what the experiments of a run share.
 type rig struct {
 	page     *manual.Page
 	cluster  *cluster.Cluster
@@ -31,7 +31,7 @@ type rig struct {
 }
 
 // runAll starts the servers, runs the setups and stops the servers. After an
-// interruption or a server's failure, it returns the trials that had finished.
+// interruption or a server's failure, it returns the experiments that had finished.
 func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) (results []*result, err error) {
 	err = local.CheckSystem()
 	if err != nil {
@@ -60,9 +60,9 @@ func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) 
 		r.progress.Print("logs are in ", r.logs)
 	}
 	r.progress.Print("starting the servers")
-	runTrials := func(ctx context.Context, c *cluster.Cluster) error {
+	runExperiments := func(ctx context.Context, c *cluster.Cluster) error {
 		r.cluster = c
-		results = r.runTrials(ctx, setups, o.parallel)
+		results = r.runExperiments(ctx, setups, o.parallel)
 		return context.Cause(ctx)
 	}
 	err = kafkatest.Run(ctx, kafkatest.Config{}, func(kafka *kafkatest.Cluster) error {
@@ -70,7 +70,7 @@ func runAll(ctx context.Context, o options, setups []setup, progress io.Writer) 
 		settings := cluster.Options{
 			Logs: r.logs, Alerts: hasten(string(alerts)), AlertScrapes: cluster.ScrapeInterval / haste,
 		}
-		return cluster.Run(ctx, settings, runTrials)
+		return cluster.Run(ctx, settings, runExperiments)
 	})
 	return results, err
 }
@@ -111,7 +111,7 @@ func createLogDirectory(parent string) (string, error) {
 	return os.MkdirTemp(parent, time.Now().Format("20060102-150405-*"))
 }
 
-func (r *rig) runTrials(ctx context.Context, setups []setup, parallel int) []*result {
+func (r *rig) runExperiments(ctx context.Context, setups []setup, parallel int) []*result {
 	results := make([]*result, len(setups))
 	var group errgroup.Group
 	group.SetLimit(parallel)
@@ -120,7 +120,7 @@ func (r *rig) runTrials(ctx context.Context, setups []setup, parallel int) []*re
 			results[i] = r.runAndReport(ctx, s)
 			return nil
 		})
-		// Starting many pods at once would delay the records of other trials.
+		// Starting many pods at once would delay the records of other experiments.
 		err := poll.Sleep(ctx, 2*time.Second)
 		if err != nil {
 			break
@@ -130,14 +130,14 @@ func (r *rig) runTrials(ctx context.Context, setups []setup, parallel int) []*re
 	return slices.DeleteFunc(results, func(r *result) bool { return r == nil })
 }
 
-// runAndReport returns nil if ctx ends before the trial does.
+// runAndReport returns nil if ctx ends before the experiment does.
 func (r *rig) runAndReport(ctx context.Context, s setup) *result {
 	if ctx.Err() != nil {
 		return nil
 	}
 	r.progress.Print(s, " started")
 	start := time.Now()
-	result := r.runTrial(ctx, s)
+	result := r.runExperiment(ctx, s)
 	if ctx.Err() != nil {
 		return nil
 	}

@@ -26,12 +26,12 @@ type scenario struct {
 	limits limits
 }
 
-// A step does one thing to a trial's workload, or waits.
-type step func(*trial, context.Context) error
+// A step does one thing to an experiment's workload, or waits.
+type step func(*experiment, context.Context) error
 
 var (
 	healthy = limits{loads: 1.1, warm: true}
-	restart = []step{rollout("restart"), (*trial).awaitRollout}
+	restart = []step{rollout("restart"), (*experiment).awaitRollout}
 )
 
 var scenarios = withDefaults([]*scenario{
@@ -61,17 +61,17 @@ var scenarios = withDefaults([]*scenario{
 	},
 	{
 		name: "undo", about: "a rollout is undone midway", limits: healthy,
-		steps: []step{deployTag(nextTag), (*trial).awaitMidway, rollout("undo"), (*trial).awaitRollout},
+		steps: []step{deployTag(nextTag), (*experiment).awaitMidway, rollout("undo"), (*experiment).awaitRollout},
 	},
 	{
 		name: "drain", about: "two of three nodes are drained in turn, with 6 pods and a disruption budget",
 		replicas: 6, limits: healthy,
-		steps: []step{(*trial).createBudget, drain(0), drain(1), (*trial).awaitRollout},
+		steps: []step{(*experiment).createBudget, drain(0), drain(1), (*experiment).awaitRollout},
 	},
 	{
 		name: "scale-in", about: "from 4 pods to 3, with Kubernetes' default grace period of 30 s",
 		changes: []manual.Change{manual.Remove("spec.template.spec.terminationGracePeriodSeconds")},
-		steps:   []step{scale(3), (*trial).awaitRollout}, limits: healthy,
+		steps:   []step{scale(3), (*experiment).awaitRollout}, limits: healthy,
 	},
 	{
 		// A pod stops before its replacement starts, so partitions move twice.
@@ -102,25 +102,25 @@ var scenarios = withDefaults([]*scenario{
 	{
 		name: "crash-loop", about: "one record makes every pod exit, until an image that skips it is deployed",
 		controls: []control{},
-		steps:    []step{(*trial).writeBadRecord, pause(2 * time.Minute), deployTag(app.Skips), (*trial).awaitRollout},
+		steps:    []step{(*experiment).writeBadRecord, pause(2 * time.Minute), deployTag(app.Skips), (*experiment).awaitRollout},
 	},
 	{
 		name: "no-member", about: "the only pod stops, and none replaces it for 2 minutes",
 		controls: []control{}, replicas: 1, partitions: 6,
-		steps: []step{scale(0), pause(2 * time.Minute), scale(1), (*trial).awaitRollout},
+		steps: []step{scale(0), pause(2 * time.Minute), scale(1), (*experiment).awaitRollout},
 	},
 	{
 		name: "hpa-stuck-rollout", about: "under an HPA, a rollout halts at pods that retry for ever, and is undone",
 		controls: []control{plain}, autoscaled: true, limits: limits{replicas: 4},
 		steps: []step{
-			deployTag(app.Retries), pause(150 * time.Second), (*trial).undoBadImage, (*trial).awaitRollout,
+			deployTag(app.Retries), pause(150 * time.Second), (*experiment).undoBadImage, (*experiment).awaitRollout,
 			pause(45 * time.Second), // for the next scrapes to reach the HPA
 		},
 	},
 	{
 		name: "hpa-apply", about: "under an HPA, the manifest is applied with a new image",
 		controls: []control{plain}, autoscaled: true, limits: limits{loads: 1.1, warm: true, keepsReplicas: true},
-		steps: []step{deployTag(nextTag), (*trial).awaitRollout},
+		steps: []step{deployTag(nextTag), (*experiment).awaitRollout},
 	},
 })
 
@@ -135,7 +135,7 @@ func rollingUpdate(settings string) []manual.Change {
 func badImage(name, about, tag string, changes ...manual.Change) *scenario {
 	return &scenario{
 		name: name, about: about, changes: changes, limits: limits{noWorseThanPlain: true, delay: 30 * time.Second},
-		steps: []step{deployTag(tag), pause(2 * time.Minute), (*trial).undoBadImage, (*trial).awaitRollout},
+		steps: []step{deployTag(tag), pause(2 * time.Minute), (*experiment).undoBadImage, (*experiment).awaitRollout},
 	}
 }
 

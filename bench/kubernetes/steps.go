@@ -10,7 +10,7 @@ import (
 )
 
 // perform runs steps until one fails.
-func (t *trial) perform(ctx context.Context, steps ...step) error {
+func (t *experiment) perform(ctx context.Context, steps ...step) error {
 	for _, do := range steps {
 		err := do(t, ctx)
 		if err != nil {
@@ -20,13 +20,13 @@ func (t *trial) perform(ctx context.Context, steps ...step) error {
 	return nil
 }
 
-func (t *trial) kubectl(ctx context.Context, input []byte, args ...string) error {
+func (t *experiment) kubectl(ctx context.Context, input []byte, args ...string) error {
 	t.timeline.Print("kubectl ", strings.Join(args, " "))
 	return t.cluster.Kubectl(ctx, t.namespace, input, args...)
 }
 
 func apply(changes ...manual.Change) step {
-	return func(t *trial, ctx context.Context) error {
+	return func(t *experiment, ctx context.Context) error {
 		manifest, err := t.manifest(t.page, changes...)
 		if err != nil {
 			return err
@@ -39,25 +39,25 @@ func apply(changes ...manual.Change) step {
 func deployTag(tag string) step { return apply(manual.SetTag(tag)) }
 
 func rollout(verb string) step {
-	return func(t *trial, ctx context.Context) error {
+	return func(t *experiment, ctx context.Context) error {
 		return t.kubectl(ctx, nil, "rollout", verb, t.workloadName())
 	}
 }
 
 func scale(replicas int) step {
-	return func(t *trial, ctx context.Context) error {
+	return func(t *experiment, ctx context.Context) error {
 		return t.kubectl(ctx, nil, "scale", t.workloadName(), fmt.Sprint("--replicas=", replicas))
 	}
 }
 
-func (t *trial) createBudget(ctx context.Context) error {
+func (t *experiment) createBudget(ctx context.Context) error {
 	name := t.page.Name
 	return t.kubectl(ctx, nil, "create", "poddisruptionbudget", name, "--selector=app="+name, "--max-unavailable=1")
 }
 
 // drain drains a node, and then lets it take pods again.
 func drain(node int) step {
-	return func(t *trial, ctx context.Context) error {
+	return func(t *experiment, ctx context.Context) error {
 		err := t.kubectl(ctx, nil, "drain", t.kubelet.Node(node), "--timeout="+patience.String())
 		if err != nil {
 			return err
@@ -67,13 +67,13 @@ func drain(node int) step {
 }
 
 // undoBadImage notes what the bad image has done, and undoes its rollout.
-func (t *trial) undoBadImage(ctx context.Context) error {
+func (t *experiment) undoBadImage(ctx context.Context) error {
 	t.result.undo = &undoFigures{stopped: countStoppedGoodPods(t.kubelet.Pods()), peakBefore: t.replicaRange.most}
 	t.replicaRange.most = 0
 	return t.perform(ctx, rollout("undo"))
 }
 
-func (t *trial) writeBadRecord(context.Context) error {
+func (t *experiment) writeBadRecord(context.Context) error {
 	t.timeline.Print("writing a bad record")
 	t.producer.badRecord.Store(true)
 	return nil
@@ -81,14 +81,14 @@ func (t *trial) writeBadRecord(context.Context) error {
 
 // pause returns a step that only watches the workload for the given time.
 func pause(d time.Duration) step {
-	return func(t *trial, ctx context.Context) error {
+	return func(t *experiment, ctx context.Context) error {
 		end := time.Now().Add(d)
 		return t.await(ctx, "the end of a pause", func() bool { return time.Now().After(end) })
 	}
 }
 
 // awaitMidway waits until half of the pods are new and ready.
-func (t *trial) awaitMidway(ctx context.Context) error {
+func (t *experiment) awaitMidway(ctx context.Context) error {
 	return t.await(ctx, "half of the rollout", func() bool {
 		status := t.workload.Status
 		allReady := status.ReadyReplicas == status.Replicas
@@ -98,7 +98,7 @@ func (t *trial) awaitMidway(ctx context.Context) error {
 
 // awaitRollout waits until all pods are up to date and available, and the
 // others have gone.
-func (t *trial) awaitRollout(ctx context.Context) error {
+func (t *experiment) awaitRollout(ctx context.Context) error {
 	err := t.await(ctx, "the end of the rollout", func() bool {
 		return t.workload.isRolledOut() && countPresentPods(t.kubelet.Pods()) == t.workload.Spec.Replicas
 	})

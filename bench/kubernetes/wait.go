@@ -12,12 +12,12 @@ import (
 const (
 	// patience limits each wait for the workload.
 	patience = 8 * time.Minute
-	// lossPatience is how long a record may remain unhandled after the trial.
+	// lossPatience is how long a record may remain unhandled after the experiment.
 	lossPatience = 2 * time.Minute
 )
 
 // await reads the workload and the journal each second, until done holds.
-func (t *trial) await(ctx context.Context, what string, done func() bool) error {
+func (t *experiment) await(ctx context.Context, what string, done func() bool) error {
 	deadline := time.Now().Add(patience)
 	for time.Now().Before(deadline) {
 		err := t.readWorkload(ctx)
@@ -40,7 +40,7 @@ func (t *trial) await(ctx context.Context, what string, done func() bool) error 
 }
 
 // awaitStable waits until partitions have stopped moving and have caught up.
-func (t *trial) awaitStable(ctx context.Context) error {
+func (t *experiment) awaitStable(ctx context.Context) error {
 	return t.await(ctx, "a stable group without a backlog", func() bool {
 		members := t.workload.Spec.Replicas
 		if t.autoscaled {
@@ -51,7 +51,7 @@ func (t *trial) awaitStable(ctx context.Context) error {
 }
 
 // awaitRecords waits until all stored records are handled, or count as lost.
-func (t *trial) awaitRecords(ctx context.Context, stored []int64) error {
+func (t *experiment) awaitRecords(ctx context.Context, stored []int64) error {
 	deadline := time.Now().Add(lossPatience)
 	return t.await(ctx, "the last records", func() bool {
 		return journal.Measure(t.events, t.trigger, stored).Lost == 0 || time.Now().After(deadline)

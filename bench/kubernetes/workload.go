@@ -24,14 +24,14 @@ func (w workload) isRolledOut() bool {
 type replicaRange struct{ first, fewest, most int }
 
 // workloadName returns the name for kubectl and for the API's paths.
-func (t *trial) workloadName() string {
+func (t *experiment) workloadName() string {
 	if t.statefulSet {
 		return "statefulsets/" + t.page.Name
 	}
 	return "deployments/" + t.page.Name
 }
 
-func (t *trial) readWorkload(ctx context.Context) error {
+func (t *experiment) readWorkload(ctx context.Context) error {
 	var w workload
 	err := t.cluster.Get(ctx, "/apis/apps/v1/namespaces/"+t.namespace+"/"+t.workloadName(), &w)
 	if err != nil {

@@ -70,19 +70,19 @@ func (m *runner) protocolRequests(ctx context.Context, brokers []string, inProce
 	small.Every = 250 * time.Millisecond // produce slowly, because all groups run at once
 	large := small
 	large.Members, large.Partitions = largeGroup, 4*largeGroup
-	var trials []trial
+	var experiments []experiment
 	add := func(list []client, s settings) {
 		for i := range list {
-			trials = append(trials, trial{client: &list[i], settings: s})
+			experiments = append(experiments, experiment{client: &list[i], settings: s})
 		}
 	}
 	add(inProcess, small)
 	add(java, small)
 	add(inProcess, large)
-	results := make([]Requests, len(trials))
-	runTrials(ctx, brokers, trials, func(i int, g *stage) error { return results[i].measure(g, cycles) })
-	for i := range trials {
-		t, r := &trials[i], &results[i]
+	results := make([]Requests, len(experiments))
+	runExperiments(ctx, brokers, experiments, func(i int, g *stage) error { return results[i].measure(g, cycles) })
+	for i := range experiments {
+		t, r := &experiments[i], &results[i]
 		r.Client, r.Members = t.client.name, t.settings.Members
 		if t.err != nil {
 			r.Problem = t.err.Error()

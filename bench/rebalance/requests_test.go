@@ -54,7 +54,7 @@ func TestCountExtra(t *testing.T) {
 }
 
 func TestProtocolReport(t *testing.T) {
-	failed := trial{client: &client{name: ours}, err: errors.New("it hangs")}
+	failed := experiment{client: &client{name: ours}, err: errors.New("it hangs")}
 	r := &Report{Rows: failed.rows(), Requests: []Requests{
 		{Client: ours, Members: 3, Stable: Count{Heartbeats: 1}, Joins: []Count{{10, 2, 0}, {30, 4, 0}}},
 		{Client: ours, Members: 50, Stable: Count{Heartbeats: 1, Describes: 0.01}},

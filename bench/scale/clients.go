@@ -19,9 +19,9 @@ import (
 
 // A starter starts a member, which runs until ctx ends. The member reports each
 // change in its number of partitions. The returned function waits for its end.
-type starter func(ctx context.Context, t *trial, change func(partitions int)) (wait func(), err error)
+type starter func(ctx context.Context, t *experiment, change func(partitions int)) (wait func(), err error)
 
-func startAssignkit(ctx context.Context, t *trial, change func(int)) (func(), error) {
+func startAssignkit(ctx context.Context, t *experiment, change func(int)) (func(), error) {
 	conf := sarama.NewConfig()
 	conf.Net.Proxy.Enable = true
 	conf.Net.Proxy.Dialer = &t.traffic
@@ -65,7 +65,7 @@ func startAssignkit(ctx context.Context, t *trial, change func(int)) (func(), er
 	return func() { <-done }, nil
 }
 
-func startFranz(ctx context.Context, t *trial, change func(int)) (func(), error) {
+func startFranz(ctx context.Context, t *experiment, change func(int)) (func(), error) {
 	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
 		return func(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
 			for _, list := range partitions {

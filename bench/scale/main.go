@@ -100,7 +100,7 @@ func compare(ctx context.Context, out io.Writer, brokers []string, s shape, o op
 	var results [2][]result
 	for run := range o.runs {
 		for i, start := range []starter{startFranz, startAssignkit} {
-			t := &trial{shape: s, brokers: brokers, group: fmt.Sprint("scale-", run, "-", i), settle: o.settle}
+			t := &experiment{shape: s, brokers: brokers, group: fmt.Sprint("scale-", run, "-", i), settle: o.settle}
 			if s.idles && run == o.runs-1 {
 				t.idle = o.idle
 			}

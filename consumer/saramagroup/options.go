@@ -152,8 +152,8 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 		c.Logger.Warn("Bridge turns hand-over off", "group", groupID,
 			"fix", "remove Options.Bridge once every member has HandOver or Assignors")
 	}
-	trial := c
-	trial.Brokers, trial.Topics = []string{"localhost:9092"}, []string{"topic"}
-	_, err := consumer.New(trial) // this call only validates the configuration, and opens no connection
+	probe := c
+	probe.Brokers, probe.Topics = []string{"localhost:9092"}, []string{"topic"}
+	_, err := consumer.New(probe) // this call only validates the configuration, and opens no connection
 	return c, err
 }

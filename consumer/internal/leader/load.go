@@ -13,9 +13,9 @@ import (
 
 const (
 	// A slow member without partitions cannot be measured, so its assumed speed
-	// doubles periodically. The period starts at firstRetrial. It doubles, up
-	// to maxRetrial, each time the member loses its partitions again.
-	firstRetrial, maxRetrial = 20 * time.Second, 10 * time.Minute
+	// doubles periodically. The period starts at firstRetry. It doubles, up
+	// to maxRetry, each time the member loses its partitions again.
+	firstRetry, maxRetry = 20 * time.Second, 10 * time.Minute
 	// settleTime is how long members may take to notice, in their reports, that
 	// they have lost partitions.
 	settleTime = 3 * time.Second
@@ -37,9 +37,9 @@ func (p *Planner) SettledTopics() []strategy.Topic {
 // cannot write reports, and would otherwise look like a new member.
 type sighting struct {
 	workload.Member
-	at      time.Time // when a report from the member was last seen
-	absent  bool
-	retrial time.Duration
+	at     time.Time // when a report from the member was last seen
+	absent bool
+	retry  time.Duration
 }
 
 // loadSignals returns the scope's signals that come from load reports.
@@ -109,15 +109,15 @@ func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 		case reports && m.Slowdown < workload.ClearlySlower:
 			continue
 		case reports:
-			last = sighting{Member: m, at: now, retrial: last.retrial}
+			last = sighting{Member: m, at: now, retry: last.retry}
 		case last.at.IsZero():
 			continue
 		default:
 			if !last.absent {
 				last.absent = true
-				last.retrial = min(maxRetrial, max(firstRetrial, 2*last.retrial))
+				last.retry = min(maxRetry, max(firstRetry, 2*last.retry))
 			}
-			s.Members[w] = last.Recovering(now.Sub(last.at).Seconds() / last.retrial.Seconds())
+			s.Members[w] = last.Recovering(now.Sub(last.at).Seconds() / last.retry.Seconds())
 		}
 		sightings[w] = last
 	}

@@ -82,7 +82,7 @@ func (c *collector) addSignals(ctx context.Context, p *Plan) []MissingSignal {
 func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a trial
+	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a dry run
 		return 0, false
 	}
 	c.setScopeLocked(scope)

@@ -52,7 +52,7 @@ func (p *Planner) groupOf(group *groupclient.Description) *strategy.Group {
 	return join.Group(p.opts.Group, 0, "", p.opts.Topics.Known(join.Topics))
 }
 
-// WatchPolicies runs the assignors' trials until ctx ends.
+// WatchPolicies runs the assignors' dry runs until ctx ends.
 // [Planner.Close] waits for that.
 func (p *Planner) WatchPolicies(ctx context.Context) {
 	for _, w := range p.watches {
@@ -74,24 +74,24 @@ func (p *Planner) followPolicy(assignorName string, plan *Plan) {
 		watch.Assigned(nil)
 		return
 	}
-	confirmed := *plan // with the signals that the policy on trial uses
+	confirmed := *plan // with the signals that the edited policy uses
 	lead := &policy.Lead{
 		Decision: &plan.Decision,
 		Next: func(ctx context.Context) *policy.Round {
-			trial := *plan
-			trial.Group = plan.next(time.Now())
-			for _, missing := range p.collector.addSignals(ctx, &trial) {
+			dryRun := *plan
+			dryRun.Group = plan.next(time.Now())
+			for _, missing := range p.collector.addSignals(ctx, &dryRun) {
 				if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
 					p.opts.SignalMissing(missing)
 				}
 			}
-			confirmed.uses, confirmed.missing = trial.uses, trial.missing
-			return plan.round(p.opts, trial.Group)
+			confirmed.uses, confirmed.missing = dryRun.uses, dryRun.missing
+			return plan.round(p.opts, dryRun.Group)
 		},
 		Confirm:   func() { p.collector.assigned(new(confirmed)) },
 		Rebalance: func(reason string) { p.opts.PolicyChanged(plan.Group.Generation, reason) },
 		Recovered: func() { p.opts.Recovered(plan.Group.Generation) },
-		Signals:   p.collector.trial,
+		Signals:   p.collector.dryRun,
 	}
 	watch.Assigned(lead)
 }

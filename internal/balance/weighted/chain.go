@@ -89,7 +89,7 @@ func (s *solver) leastWeight() int64 {
 // false if the chain would exceed a partition limit or a bound on moves, or if
 // beatsNoise rejects it.
 func (s *solver) follow(a, end int32, via []hop) bool {
-	hops := s.trial[:0]
+	hops := s.proposal[:0]
 	more := int32(0) // number of partitions that member b passes to the next member
 	for b := end; b != a; {
 		i := via[b].item
@@ -99,13 +99,13 @@ func (s *solver) follow(a, end int32, via []hop) bool {
 		}
 		hops = append(hops, hop{i, b})
 		if s.count[b] > s.limit[b]-(s.item[i].size-more) {
-			s.trial = hops
+			s.proposal = hops
 			return false
 		}
 		more = s.item[i].size
 		b = giver
 	}
-	s.trial = hops
+	s.proposal = hops
 	if _, allowed := s.price(hops); !allowed ||
 		!s.beatsNoise(s.gainCeiling(a), end, s.item[hops[0].item].weight, hops[:1]) {
 		return false

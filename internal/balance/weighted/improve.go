@@ -72,8 +72,8 @@ func (s *solver) tryMoves(best *proposal, a, b int32, excess float64) {
 	room := min(x, s.goal(b)-float64(s.load[b]))
 	for _, i := range [3]int32{s.pick(a, b, room, false), s.pick(a, b, x, false), s.pick(a, b, x, true)} {
 		if i != None {
-			s.trial = append(s.trial[:0], hop{i, b})
-			s.try(best, Shed, a, b, s.item[i].weight, s.trial)
+			s.proposal = append(s.proposal[:0], hop{i, b})
+			s.try(best, Shed, a, b, s.item[i].weight, s.proposal)
 		}
 	}
 }
@@ -94,8 +94,8 @@ func (s *solver) trySwaps(best *proposal, a, b int32, x float64) {
 			if t < 0 || t >= len(s.given) {
 				continue
 			}
-			s.trial = append(s.trial[:0], hop{s.given[t], b}, hop{j, a})
-			s.try(best, Swapped, a, b, s.item[s.given[t]].weight-w, s.trial)
+			s.proposal = append(s.proposal[:0], hop{s.given[t], b}, hop{j, a})
+			s.try(best, Swapped, a, b, s.item[s.given[t]].weight-w, s.proposal)
 		}
 	}
 }
@@ -139,11 +139,11 @@ func (s *solver) tryDivisions(best *proposal, a, b int32) {
 		if s.sums[mask] <= 0 || s.scoreTransfer(best, a, b, s.sums[mask]) > best.score {
 			continue
 		}
-		s.trial = s.trial[:0]
+		s.proposal = s.proposal[:0]
 		for rest := mask; rest != 0; rest &= rest - 1 {
-			s.trial = append(s.trial, turn(lowestBit(rest)))
+			s.proposal = append(s.proposal, turn(lowestBit(rest)))
 		}
-		s.try(best, Divided, a, b, s.sums[mask], s.trial)
+		s.try(best, Divided, a, b, s.sums[mask], s.proposal)
 	}
 }
 

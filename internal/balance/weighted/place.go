@@ -48,12 +48,12 @@ func (s *solver) place() {
 			next = runQueue(s, i)
 		}
 		if next != nil {
-			s.trial = append(s.trial[:0], hop{i, next.first()})
-			s.apply(Placed, next.first(), s.trial)
+			s.proposal = append(s.proposal[:0], hop{i, next.first()})
+			s.apply(Placed, next.first(), s.proposal)
 			next.sink(0)
 		} else if m := s.choose(i); m != None {
-			s.trial = append(s.trial[:0], hop{i, m})
-			s.apply(Placed, m, s.trial)
+			s.proposal = append(s.proposal[:0], hop{i, m})
+			s.apply(Placed, m, s.proposal)
 		} else if len(s.classes.list(x.class)) > 0 {
 			full = append(full, i)
 		}
@@ -106,8 +106,8 @@ func (s *solver) placeLate() {
 			continue
 		}
 		if m := s.choose(i); m != None {
-			s.trial = append(s.trial[:0], hop{i, m})
-			s.apply(Placed, m, s.trial)
+			s.proposal = append(s.proposal[:0], hop{i, m})
+			s.apply(Placed, m, s.proposal)
 		} else {
 			s.lastResort(i)
 		}
@@ -166,7 +166,7 @@ func (s *solver) lastResort(i int32) {
 		}
 	}
 	if best != None {
-		s.trial = append(s.trial[:0], hop{i, best})
-		s.apply(Placed, best, s.trial)
+		s.proposal = append(s.proposal[:0], hop{i, best})
+		s.apply(Placed, best, s.proposal)
 	}
 }

@@ -70,9 +70,9 @@ func (s *solver) fill(b int32, givers []int32, choose func(a, b int32, room floa
 			if float64(w) > room || s.ratioWith(b, w) >= s.ratio[a] || s.count[b] > s.limit[b]-s.item[i].size {
 				continue
 			}
-			s.trial = append(s.trial[:0], hop{i, b})
-			if _, allowed := s.price(s.trial); allowed {
-				s.apply(Pulled, b, s.trial)
+			s.proposal = append(s.proposal[:0], hop{i, b})
+			if _, allowed := s.price(s.proposal); allowed {
+				s.apply(Pulled, b, s.proposal)
 				more = true
 			}
 		}

@@ -31,17 +31,17 @@ func (s *solver) revertNeedless() {
 		if best == None {
 			continue
 		}
-		s.trial = append(s.trial[:0], hop{i, home}, hop{best, now})
-		if cost, allowed := s.price(s.trial); cost <= 0 && allowed && s.fits(now, home, s.trial) {
-			s.apply(Returned, home, s.trial)
+		s.proposal = append(s.proposal[:0], hop{i, home}, hop{best, now})
+		if cost, allowed := s.price(s.proposal); cost <= 0 && allowed && s.fits(now, home, s.proposal) {
+			s.apply(Returned, home, s.proposal)
 		}
 	}
 }
 
 // goHome returns an item to its previous owner.
 func (s *solver) goHome(h hop) {
-	s.trial = append(s.trial[:0], h)
-	s.apply(0, h.to, s.trial)
+	s.proposal = append(s.proposal[:0], h)
+	s.apply(0, h.to, s.proposal)
 	if x := &s.item[h.item]; x.own < x.size {
 		s.cause[h.item].reason = Joined // the item's partitions that had other owners still move
 	}

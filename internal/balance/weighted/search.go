@@ -43,13 +43,13 @@ func (r *search) makeRoom(i int32) bool {
 		}
 		return false
 	}
-	hops := s.trial[:0]
+	hops := s.proposal[:0]
 	for m := end; m != None; {
 		h := r.via[m]
 		hops = append(hops, h)
 		m = s.item[h.item].owner
 	}
-	s.trial = hops
+	s.proposal = hops
 	for _, h := range hops {
 		s.item[h.item].home = None // the move is forced
 	}

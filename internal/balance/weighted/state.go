@@ -57,7 +57,7 @@ type solver struct {
 	given     []int32
 	got       []int32
 	after     []int32
-	trial     []hop
+	proposal  []hop
 	best      []hop
 	sums      []int64
 }

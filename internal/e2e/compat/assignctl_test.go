@@ -13,7 +13,7 @@ import (
 
 // assignctl runs a command that must succeed, and returns its JSON output. It
 // also decodes the output into result, unless result is nil.
-func (t *trial) assignctl(line string, result any) string {
+func (t *probe) assignctl(line string, result any) string {
 	t.Helper()
 	var out bytes.Buffer
 	args := append(strings.Fields(line), "--brokers", strings.Join(t.brokers, ","), "-o", "json")
@@ -28,14 +28,14 @@ func (t *trial) assignctl(line string, result any) string {
 
 // idleGroup creates a stable group of two static members, which commit offset 4
 // on every partition and then stop. It returns the group's generation.
-func (t *trial) idleGroup() int32 {
+func (t *probe) idleGroup() int32 {
 	a, b := t.pair(t.instance("a"), t.instance("b"))
 	t.must(a.Close())
 	t.must(b.Close())
 	return a.generation.Load()
 }
 
-func groupCommands(t *trial) {
+func groupCommands(t *probe) {
 	t.idleGroup()
 	t.write()
 	var group struct {
@@ -70,7 +70,7 @@ type logSummary struct {
 	Malformed int
 }
 
-func coordinatorCommand(t *trial) {
+func coordinatorCommand(t *probe) {
 	generation := t.idleGroup()
 	var got struct {
 		Groups []struct {
@@ -92,7 +92,7 @@ func coordinatorCommand(t *trial) {
 	t.equal("undecoded records", got.Logs, []logSummary{{}})
 }
 
-func historyCommand(t *trial) {
+func historyCommand(t *probe) {
 	generation := t.idleGroup()
 	var got struct {
 		Summary     struct{ Missing, Voluntary int }

@@ -25,7 +25,7 @@ var releases = flag.String("releases", "2.4.0,2.5.0,3.9.2,4.4.0", "Kafka release
 
 var checks = []struct {
 	name string
-	run  func(*trial)
+	run  func(*probe)
 }{
 	{"cooperative", cooperative},
 	{"stopping", shortSession},
@@ -54,7 +54,7 @@ func TestCompatibility(t *testing.T) {
 			for _, check := range checks {
 				t.Run(check.name, func(t *testing.T) {
 					client.Create(t, check.name, partitions)
-					check.run(&trial{
+					check.run(&probe{
 						T: t, name: check.name, version: version, brokers: cluster.Addrs(), client: client,
 						handled: map[string]int{}, owners: map[strategy.TopicPartition]*member{},
 					})
@@ -69,8 +69,8 @@ const (
 	patience   = 40 * time.Second // below the session timeout, so an expiry is not mistaken for a clean leave
 )
 
-// A trial is one compatibility check against one Kafka release.
-type trial struct {
+// A probe is one compatibility check against one Kafka release.
+type probe struct {
 	*testing.T
 	name    string // names both the topic and the group
 	version sarama.KafkaVersion
@@ -83,14 +83,14 @@ type trial struct {
 	owners  map[strategy.TopicPartition]*member
 }
 
-func (t *trial) must(err error) {
+func (t *probe) must(err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (t *trial) equal(what string, got, want any) {
+func (t *probe) equal(what string, got, want any) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {
 		t.Errorf("%s: got %v, want %v", what, got, want)
@@ -98,7 +98,7 @@ func (t *trial) equal(what string, got, want any) {
 }
 
 // await polls a condition until it is true. It holds t.mu during each poll.
-func (t *trial) await(what string, done func() bool) {
+func (t *probe) await(what string, done func() bool) {
 	t.Helper()
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(50 * time.Millisecond) {
 		t.mu.Lock()
@@ -111,21 +111,21 @@ func (t *trial) await(what string, done func() bool) {
 	t.Fatalf("waited %v for %s", patience, what)
 }
 
-// value returns a new record value, which the trial expects to be handled.
-func (t *trial) value() string {
+// value returns a new record value, which the probe expects to be handled.
+func (t *probe) value() string {
 	v := fmt.Sprint("record-", len(t.written))
 	t.written = append(t.written, v)
 	return v
 }
 
 // write adds two records to each partition.
-func (t *trial) write() {
+func (t *probe) write() {
 	for p := range int32(partitions) {
 		t.client.Produce(t, t.name, p, t.value(), t.value())
 	}
 }
 
-func (t *trial) handle(_ context.Context, m *consumer.Message) error {
+func (t *probe) handle(_ context.Context, m *consumer.Message) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.handled[string(m.Value)]++
@@ -134,7 +134,7 @@ func (t *trial) handle(_ context.Context, m *consumer.Message) error {
 
 // handledOnce waits for all written records, and fails on repeated or
 // unexpected ones.
-func (t *trial) handledOnce() {
+func (t *probe) handledOnce() {
 	t.Helper()
 	t.await("all records", func() bool { return len(t.handled) >= len(t.written) })
 	want := map[string]int{}
@@ -147,7 +147,7 @@ func (t *trial) handledOnce() {
 }
 
 // config returns the default configuration with a test logger.
-func (t *trial) config() consumer.Config {
+func (t *probe) config() consumer.Config {
 	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	return consumer.Config{Brokers: t.brokers, Group: t.name, Topics: []string{t.name}, Logger: logger}
 }
@@ -160,7 +160,7 @@ type member struct {
 
 // join starts a member. The test fails if the member loses a partition, or is
 // assigned a partition that still has an owner.
-func (t *trial) join(cfg consumer.Config) *member {
+func (t *probe) join(cfg consumer.Config) *member {
 	m := &member{}
 	cfg.Callbacks = callbacks.Funcs{
 		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -199,7 +199,7 @@ func (t *trial) join(cfg consumer.Config) *member {
 	return m
 }
 
-func (t *trial) move(list []strategy.TopicPartitions, from, to *member) (n int32) {
+func (t *probe) move(list []strategy.TopicPartitions, from, to *member) (n int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p := range callbacks.Each(list) {
@@ -214,7 +214,7 @@ func (t *trial) move(list []strategy.TopicPartitions, from, to *member) (n int32
 
 // settle waits until the members own equal numbers of partitions in one
 // generation. It then produces records and waits until they are handled.
-func (t *trial) settle(members ...*member) {
+func (t *probe) settle(members ...*member) {
 	t.Helper()
 	t.await("equal shares", func() bool {
 		for _, m := range members {
@@ -229,7 +229,7 @@ func (t *trial) settle(members ...*member) {
 }
 
 // pair starts two members in turn. The first becomes the group leader.
-func (t *trial) pair(first, second consumer.Config) (a, b *member) {
+func (t *probe) pair(first, second consumer.Config) (a, b *member) {
 	t.Helper()
 	a = t.join(first)
 	t.settle(a)

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func cooperative(t *trial) {
+func cooperative(t *probe) {
 	a, b := t.pair(t.config(), t.config())
 	t.equal("partitions revoked", a.revoked.Load(), partitions/2)
 	_, announced := b.causes.Load("announced")
@@ -30,7 +30,7 @@ func cooperative(t *trial) {
 }
 
 // shortSession cuts a member off during its hand-over.
-func shortSession(t *trial) {
+func shortSession(t *probe) {
 	stays := t.join(t.config())
 	t.settle(stays)
 	cfg := t.config()
@@ -55,7 +55,7 @@ func shortSession(t *trial) {
 	t.equal("Run has failed", <-ended != nil, true)
 }
 
-func eager(t *trial) {
+func eager(t *probe) {
 	cfg := t.config()
 	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 	a, b := t.pair(cfg, cfg)
@@ -66,7 +66,7 @@ func eager(t *trial) {
 
 // resume checks that each member starts at its predecessor's commit, automatic
 // or manual.
-func resume(t *trial) {
+func resume(t *probe) {
 	a := t.join(t.config())
 	t.settle(a)
 	t.must(a.Close())
@@ -91,7 +91,7 @@ func resume(t *trial) {
 	t.settle(t.join(t.config()))
 }
 
-func (t *trial) instance(id string) consumer.Config {
+func (t *probe) instance(id string) consumer.Config {
 	cfg := t.config()
 	cfg.InstanceID = id
 	return cfg
@@ -99,7 +99,7 @@ func (t *trial) instance(id string) consumer.Config {
 
 // static restarts two static members. Restarting the follower causes no
 // rebalance. The restarted leader requests a rebalance.
-func static(t *trial) {
+func static(t *probe) {
 	a, b := t.pair(t.instance("a"), t.instance("b"))
 	generation, owned := a.generation.Load(), b.Owned()
 	t.must(b.Close())
@@ -121,7 +121,7 @@ func static(t *trial) {
 	t.await("the partitions of the member that left", func() bool { return b.owned.Load() == partitions+2 })
 }
 
-func pattern(t *trial) {
+func pattern(t *probe) {
 	cfg := t.config()
 	cfg.Topics, cfg.Pattern = nil, consumer.Pattern{Match: []string{t.name + ".*"}}
 	t.settle(t.join(cfg))
@@ -130,7 +130,7 @@ func pattern(t *trial) {
 	t.handledOnce()
 }
 
-func (t *trial) producer(change func(*sarama.Config)) sarama.SyncProducer {
+func (t *probe) producer(change func(*sarama.Config)) sarama.SyncProducer {
 	conf := kafkatest.ClientConfig()
 	change(conf)
 	p, err := sarama.NewSyncProducer(t.brokers, conf)
@@ -139,12 +139,12 @@ func (t *trial) producer(change func(*sarama.Config)) sarama.SyncProducer {
 	return p
 }
 
-func (t *trial) send(p sarama.SyncProducer, value string) {
+func (t *probe) send(p sarama.SyncProducer, value string) {
 	_, _, err := p.SendMessage(&sarama.ProducerMessage{Topic: t.name, Value: sarama.StringEncoder(value)})
 	t.must(err)
 }
 
-func compression(t *trial) {
+func compression(t *probe) {
 	for _, codec := range []sarama.CompressionCodec{sarama.CompressionGZIP, sarama.CompressionSnappy, sarama.CompressionLZ4, sarama.CompressionZSTD} {
 		t.send(t.producer(func(c *sarama.Config) { c.Producer.Compression = codec }), t.value())
 	}
@@ -153,7 +153,7 @@ func compression(t *trial) {
 
 // reader reads from a timestamp to the end, and then resumes from the offsets
 // that it committed.
-func reader(t *trial) {
+func reader(t *probe) {
 	t.client.Produce(t, t.name, 0, "too early")
 	time.Sleep(10 * time.Millisecond) // timestamps count milliseconds
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
@@ -172,7 +172,7 @@ func reader(t *trial) {
 
 // transactions copies a topic with two consecutive transactional sessions. The
 // topic begins with an aborted record.
-func transactions(t *trial) {
+func transactions(t *probe) {
 	results := t.config()
 	results.Group = "results"
 	results.Topics = []string{"results"}
@@ -222,7 +222,7 @@ func copyBatch(_ context.Context, batch *consumer.Batch, out *transact.Output) e
 
 // measureLoad checks that a member of a two-member group reads the load reports
 // and estimates how many members are needed.
-func measureLoad(t *trial) {
+func measureLoad(t *probe) {
 	cfg := t.config()
 	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
 	a, b := t.pair(cfg, cfg)

@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// trialInterval is the time between trials of one version. A trial may fail
+	// dry runInterval is the time between dry runs of one version. A dry run may fail
 	// by accident, and a request for a rebalance may get lost.
-	trialInterval = 10 * time.Second
-	// roundPatience is how long a round waits for the trial of an edit.
+	dryRunInterval = 10 * time.Second
+	// roundPatience is how long a round waits for the dry run of an edit.
 	roundPatience = 5 * time.Second
 )
 
@@ -24,11 +24,11 @@ var ErrNoGroup = errors.New("the group cannot be described")
 
 // isDueLocked reports whether a version is to be tried now.
 func (w *Watch) isDueLocked(name string) bool {
-	again := time.Since(w.triedAt) >= trialInterval
+	again := time.Since(w.triedAt) >= dryRunInterval
 	switch {
 	case w.Unjudged || name == "":
 		return false
-	case w.lead == nil: // a follower's trial costs a request, so a verdict lasts until the next rebalance
+	case w.lead == nil: // a follower's dry run costs a request, so a verdict lasts until the next rebalance
 		return w.pinsLocked() && name != w.accepted.name && (name != w.tried || again && w.rejected == nil)
 	case name == w.decided: // an edit may have been taken back
 		return w.tried != "" && name != w.tried || name != w.accepted.name
@@ -37,7 +37,7 @@ func (w *Watch) isDueLocked(name string) bool {
 }
 
 // tryEdit judges a version, and acts on the result.
-func (w *Watch) tryEdit(ctx context.Context, t *trial, v version) {
+func (w *Watch) tryEdit(ctx context.Context, t *dryRun, v version) {
 	if t.lead == nil {
 		w.tryAsFollower(ctx, t, v)
 		return
@@ -75,7 +75,7 @@ func (w *Watch) tryEdit(ctx context.Context, t *trial, v version) {
 	}
 }
 
-// confirm records that a trial keeps the assignment. d is nil if the policy that
+// confirm records that a dry run keeps the assignment. d is nil if the policy that
 // decided is back.
 func (w *Watch) confirm(l *Lead, d *Decision) {
 	w.mu.Lock()
@@ -94,7 +94,7 @@ func (w *Watch) confirm(l *Lead, d *Decision) {
 // tryAsFollower judges a version now, while the group is as the edit found it. The
 // member may become the leader just when the last eligible member has gone. It
 // must not take that for the edit's fault, and return to older constraints.
-func (w *Watch) tryAsFollower(ctx context.Context, t *trial, v version) {
+func (w *Watch) tryAsFollower(ctx context.Context, t *dryRun, v version) {
 	var g *strategy.Group
 	err := ErrNoGroup
 	if w.Describe != nil {
@@ -114,7 +114,7 @@ func (w *Watch) tryAsFollower(ctx context.Context, t *trial, v version) {
 
 // tryUnmeasured judges a version on a group without signals. If the policy uses
 // some, its failure proves nothing.
-func (w *Watch) tryUnmeasured(ctx context.Context, t *trial, r *Round, v version) {
+func (w *Watch) tryUnmeasured(ctx context.Context, t *dryRun, r *Round, v version) {
 	err := t.run(ctx, func(ctx context.Context) error {
 		_, err := t.judge(ctx, r, v)
 		return err
@@ -125,9 +125,9 @@ func (w *Watch) tryUnmeasured(ctx context.Context, t *trial, r *Round, v version
 	w.conclude(ctx, t, v, err)
 }
 
-// conclude accepts or rejects a version. It returns false if the trial no longer
+// conclude accepts or rejects a version. It returns false if the dry run no longer
 // counts.
-func (w *Watch) conclude(ctx context.Context, t *trial, v version, err error) bool {
+func (w *Watch) conclude(ctx context.Context, t *dryRun, v version, err error) bool {
 	if ctx.Err() != nil || errors.Is(err, errHangs) || w.read().name != v.name {
 		return false
 	}
@@ -179,7 +179,7 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 }
 
 // Prepare makes a round use the accepted policy. It first judges an edit that has
-// had no trial, which may take half of ctx's remaining time.
+// had no dry run, which may take half of ctx's remaining time.
 func (w *Watch) Prepare(ctx context.Context, r *Round) {
 	if w == nil {
 		return
@@ -187,7 +187,7 @@ func (w *Watch) Prepare(ctx context.Context, r *Round) {
 	v, complete := w.look()
 	w.mu.Lock()
 	pinned := w.pinsLocked()
-	doubtful := !w.led && errors.Is(w.rejected, errFails) // a follower's one trial may have failed by accident
+	doubtful := !w.led && errors.Is(w.rejected, errFails) // a follower's one dry run may have failed by accident
 	unjudged := pinned && complete && v.name != w.accepted.name && (w.rejected == nil || doubtful)
 	w.mu.Unlock()
 	if unjudged {
@@ -197,7 +197,7 @@ func (w *Watch) Prepare(ctx context.Context, r *Round) {
 		}
 		judging, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
-		w.tryUnmeasured(judging, w.newTrial(), &Round{Group: r.Group, Rollouts: r.Rollouts}, v)
+		w.tryUnmeasured(judging, w.newDryRun(), &Round{Group: r.Group, Rollouts: r.Rollouts}, v)
 	}
 	used := w.inUse()
 	if pinned {
@@ -217,7 +217,7 @@ func (w *Watch) Prepare(ctx context.Context, r *Round) {
 // judge runs a version in a round. It fails if the assignor does, or if a partition
 // would have no owner although it has one under the accepted policy. A version that
 // was rejected must give every partition an owner.
-func (t *trial) judge(ctx context.Context, r *Round, v version) (*Decision, error) {
+func (t *dryRun) judge(ctx context.Context, r *Round, v version) (*Decision, error) {
 	first := alone(t.chain, t.timeout)
 	d, err := decideQuietly(ctx, r, first, v)
 	if err != nil {

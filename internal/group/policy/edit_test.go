@@ -116,8 +116,8 @@ func TestFollowerOutlastsAnAccidentalFailure(t *testing.T) {
 	})
 }
 
-// A trial without signals cannot show that the leader's verdict was wrong.
-func TestRejectionOutlastsATrialWithoutSignals(t *testing.T) {
+// A dry run without signals cannot show that the leader's verdict was wrong.
+func TestRejectionOutlastsADryRunWithoutSignals(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		r := newRig(t, "name: p\n")
 		r.lead(new(atomic.Int32))

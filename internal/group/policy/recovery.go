@@ -38,7 +38,7 @@ func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 
 // retry runs a failed assignor again, so that the group does not keep the
 // fallback's assignment for ever.
-func (w *Watch) retry(ctx context.Context, t *trial) {
+func (w *Watch) retry(ctx context.Context, t *dryRun) {
 	var differs bool
 	err := t.run(ctx, func(ctx context.Context) (err error) {
 		differs, err = Retry{Chain: t.chain, Decision: t.lead.Decision, Timeout: w.timeout}.Attempt(t.accepted.pin(ctx))

@@ -29,7 +29,7 @@ type Round struct {
 	Join     *protocol.Join              // Decide accepts nil, for members that report nothing
 	Rollouts map[string]protocol.Rollout // nil ignores revisions
 	HandOver *handover.Timing            // nil sends no hints about moves
-	Memory   *Memory                     // nil in a trial run
+	Memory   *Memory                     // nil in a dry run
 
 	// NoTimeouts waits for units and constraints exactly until the context ends.
 	// A preview then does not depend on the machine's speed.

@@ -18,7 +18,7 @@ const watchInterval = 500 * time.Millisecond
 
 // A Watch runs a member's assignor between rebalances: to judge an edited policy,
 // to retry a failed assignor, and to see what new signals would move. It runs one
-// such trial at a time, and none while an earlier call of Assign hangs. Only the
+// such dry run at a time, and none while an earlier call of Assign hangs. Only the
 // leader asks for rebalances, so a group does not flap while a file reaches its
 // members one by one.
 //
@@ -40,25 +40,25 @@ type Watch struct {
 
 	mu       sync.Mutex
 	seen     version // the last complete one
-	accepted version // the last one that passed its trial, or the first
-	rejected error   // by the last trial of seen
-	tried    string  // the version of that trial
+	accepted version // the last one that passed its dry run, or the first
+	rejected error   // by the last dry run of seen
+	tried    string  // the version of that dry run
 	triedAt  time.Time
 
 	previous string // the version in use at the last rebalance, if there was one
 	led      bool   // this member led that rebalance
 
-	// The assignment in effect. Trials that confirm it update these fields.
+	// The assignment in effect. Dry runs that confirm it update these fields.
 	lead     *Lead // nil on a follower, and during a rebalance
 	joining  bool
 	decided  string
 	failures []strategy.Failure // of the assignors before the one that decided
 	unread   error
 
-	calls  *atomic.Int32      // the calls of Assign that trials have not got back
-	cancel context.CancelFunc // ends a running trial
+	calls  *atomic.Int32      // the calls of Assign that dry runs have not got back
+	cancel context.CancelFunc // ends a running dry run
 	// backoff grows with each failed rebalance. That limits the rebalances caused
-	// by an assignor that succeeds only in trials.
+	// by an assignor that succeeds only in dry runs.
 	backoff, pause     time.Duration
 	retryAt, signalsAt time.Time
 	measured           bool
@@ -179,7 +179,7 @@ func (w *Watch) Reported() string {
 	return w.seen.name
 }
 
-// Joining ends the trials. Call it when a rebalance begins.
+// Joining ends the dry runs. Call it when a rebalance begins.
 func (w *Watch) Joining() {
 	if w == nil {
 		return
@@ -286,7 +286,7 @@ func (w *Watch) tick() <-chan time.Time {
 	return time.After(watchInterval)
 }
 
-// Check runs the trials that are due. Calls must not overlap.
+// Check runs the dry runs that are due. Calls must not overlap.
 func (w *Watch) Check(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -296,11 +296,11 @@ func (w *Watch) Check(ctx context.Context) {
 	due := complete && !w.joining && w.isDueLocked(v.name)
 	w.mu.Unlock()
 	if due {
-		w.tryEdit(ctx, w.newTrial(), v)
+		w.tryEdit(ctx, w.newDryRun(), v)
 	}
-	t := w.newTrial()
+	t := w.newDryRun()
 	w.mu.Lock()
-	// An edit that has not decided yet would otherwise skip its own trial.
+	// An edit that has not decided yet would otherwise skip its own dry run.
 	unchanged := t.lead != nil && (w.Unjudged || t.accepted.name == w.decided)
 	retries := unchanged && len(w.failures) > 0 && t.lead.Recovered != nil && !time.Now().Before(w.retryAt)
 	measured := unchanged && w.measured && t.lead.Signals != nil && !time.Now().Before(w.signalsAt)

@@ -58,7 +58,7 @@ func leadWith(t *testing.T, e *editable) *policy.Watch {
 	return w
 }
 
-func TestHungTrialsDoNotPileUp(t *testing.T) {
+func TestHungDryRunsDoNotPileUp(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		e := &editable{}
 		w := leadWith(t, e)
@@ -96,8 +96,8 @@ func TestAnotherLeaderAfterAnUnreadableVersion(t *testing.T) {
 	w.Assigned(nil)
 }
 
-// A trial's result does not count for a version that was replaced meanwhile.
-func TestVersionThatChangesDuringItsTrial(t *testing.T) {
+// A dry run's result does not count for a version that was replaced meanwhile.
+func TestVersionThatChangesDuringItsDryRun(t *testing.T) {
 	e := &editable{}
 	w := leadWith(t, e)
 	e.set(named("2"))

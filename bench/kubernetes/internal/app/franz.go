@@ -36,7 +36,7 @@ type worker struct {
 	done    chan struct{}
 }
 
-// workerQueue holds more records than a partition gets in a trial, so that a
+// workerQueue holds more records than a partition gets in an experiment, so that a
 // stuck worker does not block the others.
 const workerQueue = 4096
 

@@ -1,4 +1,4 @@
-// Package journal records what the pods of a trial do, and derives figures
+// Package journal records what the pods of an experiment do, and derives figures
 // from that. All pods append to one file, so its order is that of the events.
 package journal
 

@@ -52,8 +52,8 @@ func TestParse(t *testing.T) {
 	if p.Name != "shop" || s.MinReplicas != 2 || s.MaxReplicas != 9 || s.Threshold != "1" {
 		t.Errorf("got %s with %+v", p.Name, s)
 	}
-	if s.Query("trial") != `max(needed{group="trial"})` {
-		t.Errorf("the query is %s", s.Query("trial"))
+	if s.Query("experiment") != `max(needed{group="experiment"})` {
+		t.Errorf("the query is %s", s.Query("experiment"))
 	}
 }
 

@@ -42,7 +42,7 @@ func (s *server) leading(q *pipe.Request) *ledGroup {
 	return g
 }
 
-// poll reports whether a group should rebalance. A trial may take long, so it runs
+// poll reports whether a group should rebalance. A dry run may take long, so it runs
 // in the background, and a later poll gets its result.
 func (s *server) poll(ctx context.Context, group string) bool {
 	g := s.led[group]

@@ -13,7 +13,7 @@ const (
 	// has grown by this factor since the last rebalance, the next rebalance waits
 	// only for the initial HoldDown.
 	worsening = 1.5
-	// calmTime is how long no trial by load must propose moves, to undo one
+	// calmTime is how long no dry run by load must propose moves, to undo one
 	// doubling.
 	calmTime = 2 * time.Minute
 	// needless is how many doublings a rebalance adds if it was for a slowdown
@@ -23,27 +23,27 @@ const (
 
 // A Trigger decides when measurements justify a rebalance. It enforces a
 // minimum time between rebalances, the hold-down. The hold-down doubles after
-// each rebalance, because an assignor may propose moves in every [Trial]. It
-// resets when a trial finds nothing to move.
+// each rebalance, because an assignor may propose moves in every [DryRun]. It
+// resets when a dry run finds nothing to move.
 //
-// Load comes and goes, so one calm trial does not show that a rebalance has
+// Load comes and goes, so one calm dry run does not show that a rebalance has
 // helped. With load signals, the hold-down therefore shrinks only slowly, and
-// trials must propose moves for all of it.
+// dry runs must propose moves for all of it.
 type Trigger struct {
 	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
 	asked   bool
 	last    Time    // time of the last rebalance
 	lastLag float64 // the highest lag of any member at the last rebalance
-	showing int     // number of consecutive assignor trial runs that would move partitions
-	since   Time    // time of the first of those trials
-	calm    Time    // time from which the trials without moves count
+	showing int     // number of consecutive assignor dry runs that would move partitions
+	since   Time    // time of the first of those dry runs
+	calm    Time    // time from which the dry runs without moves count
 	slowed  bool    // a member has been slow ever since the last rebalance
 	vain    int     // number of rebalances since the wait was last reset to HoldDown
 }
 
-// A Trial is the result of running the assignor on a stable group.
-type Trial struct {
+// A DryRun is the result of running the assignor on a stable group.
+type DryRun struct {
 	Moves  bool
 	Meant  bool    // a signal was changed deliberately, so the change is not noise
 	ByLoad bool    // the assignor uses load signals
@@ -51,8 +51,8 @@ type Trial struct {
 	Lag    float64 // the highest lag of any member; 0 if it is not measured
 }
 
-// confirmations returns how many trials in a row must propose moves.
-func (t Trial) confirmations() int {
+// confirmations returns how many dry runs in a row must propose moves.
+func (t DryRun) confirmations() int {
 	switch {
 	case t.Meant:
 		return 1
@@ -62,16 +62,16 @@ func (t Trial) confirmations() int {
 	return 2
 }
 
-// Tried records a trial run of the assignor, and reports whether to request a
+// Tried records a dry run of the assignor, and reports whether to request a
 // rebalance.
-func (t *Trigger) Tried(now Time, trial Trial) bool {
-	if t.slowed && !trial.Slowed {
+func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
+	if t.slowed && !dryRun.Slowed {
 		t.slowed = false
 		t.double(needless)
 	}
-	if !trial.Moves {
+	if !dryRun.Moves {
 		t.showing = 0
-		t.relax(now, trial)
+		t.relax(now, dryRun)
 		return false
 	}
 	if t.showing == 0 {
@@ -79,27 +79,27 @@ func (t *Trigger) Tried(now Time, trial Trial) bool {
 	}
 	t.showing++
 	t.calm = now
-	if t.HoldDown < 0 || t.showing < trial.confirmations() {
+	if t.HoldDown < 0 || t.showing < dryRun.confirmations() {
 		return false
 	}
-	if t.asked && !t.waited(now, trial) {
+	if t.asked && !t.waited(now, dryRun) {
 		return false
 	}
 	t.asked = true
 	t.last = now
-	t.lastLag = trial.Lag
+	t.lastLag = dryRun.Lag
 	t.showing = 0
-	t.slowed = trial.Slowed
+	t.slowed = dryRun.Slowed
 	t.double(1)
 	return true
 }
 
 func (t *Trigger) double(times int) { t.vain = min(t.vain+times, maxDoublings+1) }
 
-// relax shortens the wait after a trial without moves.
-func (t *Trigger) relax(now Time, trial Trial) {
+// relax shortens the wait after a dry run without moves.
+func (t *Trigger) relax(now Time, dryRun DryRun) {
 	switch {
-	case !trial.ByLoad:
+	case !dryRun.ByLoad:
 		t.vain = 0
 	case now-t.calm >= calmTime:
 		t.vain = max(0, t.vain-1)
@@ -108,17 +108,17 @@ func (t *Trigger) relax(now Time, trial Trial) {
 }
 
 // waited reports whether the wait after the last rebalance is over.
-func (t *Trigger) waited(now Time, trial Trial) bool {
+func (t *Trigger) waited(now Time, dryRun DryRun) bool {
 	switch {
-	case t.lastLag > 0 && trial.Lag >= worsening*t.lastLag:
+	case t.lastLag > 0 && dryRun.Lag >= worsening*t.lastLag:
 		return now-t.last >= t.HoldDown
-	case trial.ByLoad && !trial.Meant && t.vain > 0:
+	case dryRun.ByLoad && !dryRun.Meant && t.vain > 0:
 		return now-t.since >= t.wait()
 	}
 	return now-t.last >= t.wait()
 }
 
-// Settled discards the results of earlier trials. Call it when the group has a
+// Settled discards the results of earlier dry runs. Call it when the group has a
 // new assignment.
 func (t *Trigger) Settled() { t.showing = 0 }
 

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// TestTrigger simulates one trial run of the assignor per second. In the input,
-// "m" is a trial that proposes moves, and "M" is such a trial after a
-// deliberate signal change. "." is a trial without moves, and "|" is a new
+// TestTrigger simulates one dry run of the assignor per second. In the input,
+// "m" is a dry run that proposes moves, and "M" is such a dry run after a
+// deliberate signal change. "." is a dry run without moves, and "|" is a new
 // assignment. In the result, "A" marks a rebalance request.
 func TestTrigger(t *testing.T) {
 	for _, c := range []struct {
@@ -40,7 +40,7 @@ func TestTrigger(t *testing.T) {
 				continue
 			}
 			now += time.Second
-			if trigger.Tried(now, Trial{Moves: x != '.', Meant: x == 'M'}) {
+			if trigger.Tried(now, DryRun{Moves: x != '.', Meant: x == 'M'}) {
 				answers = append(answers, 'A')
 			} else {
 				answers = append(answers, '.')
@@ -58,7 +58,7 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	now, asked := Time(0), 0
 	for range 12 {
 		for range 2 {
-			if trigger.Tried(now, Trial{Moves: true}) {
+			if trigger.Tried(now, DryRun{Moves: true}) {
 				asked++
 			}
 		}
@@ -71,26 +71,28 @@ func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 
 func TestTriggerWaits(t *testing.T) {
 	const second = time.Second
-	byLoad := func(moves bool) Trial { return Trial{Moves: moves, ByLoad: true} }
+	byLoad := func(moves bool) DryRun { return DryRun{Moves: moves, ByLoad: true} }
 	for name, c := range map[string]struct {
-		trial func(s int) Trial
-		want  []int // times of the expected rebalances, in seconds
+		dryRun func(s int) DryRun
+		want   []int // times of the expected rebalances, in seconds
 	}{
-		"steady": {func(s int) Trial { return Trial{Moves: s < 50, Lag: 100} }, []int{1, 11, 31}},
+		"steady": {func(s int) DryRun { return DryRun{Moves: s < 50, Lag: 100} }, []int{1, 11, 31}},
 		"growing lag": {
-			func(s int) Trial { return Trial{Moves: s < 50, Lag: math.Exp(float64(s) / 10)} },
+			func(s int) DryRun { return DryRun{Moves: s < 50, Lag: math.Exp(float64(s) / 10)} },
 			[]int{1, 11, 21, 31, 41},
 		},
-		"load that comes and goes": {func(s int) Trial { return byLoad(s%60 < 15) }, []int{1, 12}},
-		"load after calm minutes":  {func(s int) Trial { return byLoad(s%300 < 15) }, []int{1, 12, 301, 312}},
+		"load that comes and goes": {func(s int) DryRun { return byLoad(s%60 < 15) }, []int{1, 12}},
+		"load after calm minutes":  {func(s int) DryRun { return byLoad(s%300 < 15) }, []int{1, 12, 301, 312}},
 		"slowdowns that pass": {
-			func(s int) Trial { return Trial{Moves: s < 5 || s >= 100 && s < 200, ByLoad: true, Slowed: s%100 < 50} },
+			func(s int) DryRun {
+				return DryRun{Moves: s < 5 || s >= 100 && s < 200, ByLoad: true, Slowed: s%100 < 50}
+			},
 			[]int{3, 180},
 		},
 	} {
 		trigger, got := Trigger{HoldDown: 10 * second}, []int(nil)
 		for s := range 400 {
-			if trigger.Tried(time.Duration(s)*second, c.trial(s)) {
+			if trigger.Tried(time.Duration(s)*second, c.dryRun(s)) {
 				got = append(got, s)
 			}
 		}

@@ -56,9 +56,9 @@ func alone(chain *strategy.FallbackAssignor, timeout time.Duration) *strategy.Fa
 	return first
 }
 
-// A trial is one use of the assignor outside a rebalance, with the watch's state
+// A dry run is one use of the assignor outside a rebalance, with the watch's state
 // at its beginning.
-type trial struct {
+type dryRun struct {
 	chain    *strategy.FallbackAssignor // counts its calls
 	calls    *atomic.Int32
 	timeout  time.Duration
@@ -68,8 +68,8 @@ type trial struct {
 	rejected error
 }
 
-func (w *Watch) newTrial() *trial {
-	t := &trial{timeout: w.timeout, accepted: w.inUse()}
+func (w *Watch) newDryRun() *dryRun {
+	t := &dryRun{timeout: w.timeout, accepted: w.inUse()}
 	w.mu.Lock()
 	t.lead, t.calls = w.lead, w.calls
 	t.decided, t.rejected = w.decided, w.rejected
@@ -88,7 +88,7 @@ var errHangs = errors.New("an earlier call of the assignor has not returned")
 
 // run calls f, which may run the application's code. It skips f while an earlier
 // call hangs, so that only one goroutine is blocked.
-func (t *trial) run(ctx context.Context, f func(context.Context) error) error {
+func (t *dryRun) run(ctx context.Context, f func(context.Context) error) error {
 	if t.calls.Load() > 0 {
 		return errHangs
 	}
@@ -118,7 +118,7 @@ func decideQuietly(ctx context.Context, r *Round, chain *strategy.FallbackAssign
 }
 
 // trySignals implements the function that [Lead.Signals] gets.
-func (w *Watch) trySignals(ctx context.Context, t *trial, r *Round) (d *Decision) {
+func (w *Watch) trySignals(ctx context.Context, t *dryRun, r *Round) (d *Decision) {
 	err := t.run(ctx, func(ctx context.Context) (err error) {
 		d, err = decideQuietly(ctx, r, t.chain, t.accepted)
 		return err
@@ -136,7 +136,7 @@ func (w *Watch) trySignals(ctx context.Context, t *trial, r *Round) (d *Decision
 	}
 	w.mu.Unlock()
 	if timedOut && first {
-		w.log().Warn("a trial run of the assignor timed out; signals are ignored until one succeeds")
+		w.log().Warn("a dry run of the assignor timed out; signals are ignored until one succeeds")
 	}
 	if worse || ctx.Err() != nil {
 		return nil

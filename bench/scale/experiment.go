@@ -17,11 +17,11 @@ import (
 )
 
 const (
-	patience = 3 * time.Minute // for a trial, without its idle time
+	patience = 3 * time.Minute // for an experiment, without its idle time
 	tick     = 20 * time.Millisecond
 )
 
-// A result holds the figures of one trial. The idle ones are for 10 s.
+// A result holds the figures of one experiment. The idle ones are for 10 s.
 type result struct {
 	bytes, lookups float64
 	first          time.Duration
@@ -29,8 +29,8 @@ type result struct {
 	idleCPU        time.Duration
 }
 
-// A trial runs one client's group once.
-type trial struct {
+// An experiment runs one client's group once.
+type experiment struct {
 	shape
 	brokers []string
 	group   string
@@ -48,7 +48,7 @@ type trial struct {
 	changed time.Time
 }
 
-func (t *trial) run(ctx context.Context, start starter) (result, error) {
+func (t *experiment) run(ctx context.Context, start starter) (result, error) {
 	producer, err := newProducer(t.brokers)
 	if err != nil {
 		return result{}, err
@@ -64,7 +64,7 @@ func (t *trial) run(ctx context.Context, start starter) (result, error) {
 			wait()
 		}
 	}()
-	runtime.GC() // of the trial before
+	runtime.GC() // of the experiment before
 	t.owned = make([]int, t.members)
 	t.began = time.Now()
 	for member := range t.members {
@@ -77,7 +77,7 @@ func (t *trial) run(ctx context.Context, start starter) (result, error) {
 	return t.measure(ctx, producer)
 }
 
-func (t *trial) measure(ctx context.Context, producer *kgo.Client) (r result, err error) {
+func (t *experiment) measure(ctx context.Context, producer *kgo.Client) (r result, err error) {
 	for t.first.Load() == 0 && err == nil {
 		producer.Produce(ctx, &kgo.Record{Topic: topicName(0)}, nil)
 		err = poll.Sleep(ctx, tick)
@@ -103,7 +103,7 @@ func (t *trial) measure(ctx context.Context, producer *kgo.Client) (r result, er
 	return r, err
 }
 
-func (t *trial) measureIdle(ctx context.Context, r *result) error {
+func (t *experiment) measureIdle(ctx context.Context, r *result) error {
 	err := poll.Sleep(ctx, t.settle) // both clients commit in this time
 	if err != nil {
 		return err
@@ -116,21 +116,21 @@ func (t *trial) measureIdle(ctx context.Context, r *result) error {
 	return err
 }
 
-func (t *trial) received(key []byte) {
+func (t *experiment) received(key []byte) {
 	t.first.CompareAndSwap(0, int64(time.Since(t.began)))
 	if string(key) == t.group {
 		t.checked.Add(1)
 	}
 }
 
-func (t *trial) change(member, partitions int) {
+func (t *experiment) change(member, partitions int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.owned[member] += partitions
 	t.changed = time.Now()
 }
 
-func (t *trial) hasSettled() bool {
+func (t *experiment) hasSettled() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	total := 0

@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// measured asks the watch for a trial with the new values.
+// measured asks the watch for a dry run with the new values.
 func (c *collector) measured() {
 	c.mu.Lock()
 	stable := c.stable
@@ -24,11 +24,11 @@ func (c *collector) measured() {
 	}
 }
 
-// trial runs the assignor on a stable group with the latest signals, and asks
+// dry runs the assignor on a stable group with the latest signals, and asks
 // for a rebalance if the result would move partitions. It does nothing while
 // more signals are missing than at the last assignment, as the result would be
 // unreliable.
-func (c *collector) trial(ctx context.Context, try func(context.Context, *policy.Round) *policy.Decision) {
+func (c *collector) dryRun(ctx context.Context, try func(context.Context, *policy.Round) *policy.Decision) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
 	defer cancel()
 	c.mu.Lock()
@@ -48,12 +48,12 @@ func (c *collector) trial(ctx context.Context, try func(context.Context, *policy
 		return
 	}
 	moved := max(countMoved(&was.Assignment, &d.Assignment), countMoved(&d.Assignment, &was.Assignment))
-	trial := signals.Trial{
+	dryRun := signals.DryRun{
 		Moves: moved > 0, Meant: activeChanged(was.Group, g), Lag: highestLag(g),
 		ByLoad: slices.ContainsFunc(was.uses, workload.IsSignal), Slowed: slices.ContainsFunc(g.Members, hasSlowedDown),
 	}
 	c.mu.Lock()
-	rebalance := c.stable == was && c.trigger.Tried(c.now(), trial)
+	rebalance := c.stable == was && c.trigger.Tried(c.now(), dryRun)
 	c.mu.Unlock()
 	if rebalance {
 		c.opts.Rebalance(was.Group.Generation,

@@ -22,8 +22,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/jsonlines"
 )
 
-// A trial is one run of a setup.
-type trial struct {
+// An experiment is one run of a setup.
+type experiment struct {
 	setup
 	*rig
 	namespace string // also the name of the topic and of the group
@@ -41,16 +41,16 @@ type trial struct {
 	result       result
 }
 
-// runTrial runs a setup. All its processes have ended when it returns.
-func (r *rig) runTrial(ctx context.Context, s setup) *result {
-	t := &trial{setup: s, rig: r, namespace: strings.ReplaceAll(s.String(), "/", "-")}
+// runExperiment runs a setup. All its processes have ended when it returns.
+func (r *rig) runExperiment(ctx context.Context, s setup) *result {
+	t := &experiment{setup: s, rig: r, namespace: strings.ReplaceAll(s.String(), "/", "-")}
 	t.dir = filepath.Join(r.logs, t.namespace)
 	t.result.setup = s
 	t.result.err = t.openAndRun(ctx)
 	return &t.result
 }
 
-func (t *trial) openAndRun(ctx context.Context) (err error) {
+func (t *experiment) openAndRun(ctx context.Context) (err error) {
 	err = os.Mkdir(t.dir, 0o755)
 	if err != nil {
 		return err
@@ -70,11 +70,11 @@ func (t *trial) openAndRun(ctx context.Context) (err error) {
 	return t.run(ctx)
 }
 
-func (t *trial) journalPath() string { return filepath.Join(t.dir, "journal") }
+func (t *experiment) journalPath() string { return filepath.Join(t.dir, "journal") }
 
 // run performs the steps beside the producer and the kubelet. The first of the
 // three to return ends the others.
-func (t *trial) run(ctx context.Context) error {
+func (t *experiment) run(ctx context.Context) error {
 	namespace := cluster.Object{"metadata": cluster.Object{"name": t.namespace}}
 	err := t.cluster.Send(ctx, http.MethodPost, "/api/v1/namespaces", namespace)
 	if err != nil {
@@ -106,20 +106,20 @@ func (t *trial) run(ctx context.Context) error {
 }
 
 // allSteps puts the scenario's steps between the setup and the measurement.
-func (t *trial) allSteps() []step {
+func (t *experiment) allSteps() []step {
 	// If the first manifest had replicas, one without would reset them to 1.
-	steps := []step{apply(), scale(t.replicas), (*trial).awaitRollout, (*trial).awaitStable}
+	steps := []step{apply(), scale(t.replicas), (*experiment).awaitRollout, (*experiment).awaitStable}
 	if t.autoscaled {
 		// The query looks back a minute, which must not include the start.
-		steps = append(steps, pause(time.Minute), (*trial).createAutoscaler, (*trial).awaitAutoscaler)
+		steps = append(steps, pause(time.Minute), (*experiment).createAutoscaler, (*experiment).awaitAutoscaler)
 	}
-	steps = append(steps, (*trial).begin)
+	steps = append(steps, (*experiment).begin)
 	steps = append(steps, t.steps...)
-	return append(steps, (*trial).awaitStable, (*trial).measure, (*trial).readAlerts)
+	return append(steps, (*experiment).awaitStable, (*experiment).measure, (*experiment).readAlerts)
 }
 
 // begin starts the time that the figures cover.
-func (t *trial) begin(ctx context.Context) error {
+func (t *experiment) begin(ctx context.Context) error {
 	err := t.readWorkload(ctx)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func (t *trial) begin(ctx context.Context) error {
 	return nil
 }
 
-func (t *trial) measure(ctx context.Context) error {
+func (t *experiment) measure(ctx context.Context) error {
 	stored, slowest := t.producer.take()
 	err := t.awaitRecords(ctx, stored)
 	if err != nil {
@@ -147,7 +147,7 @@ func (t *trial) measure(ctx context.Context) error {
 }
 
 // podCommand runs this executable as a pod's container.
-func (t *trial) podCommand(ctx context.Context, image string, args []string, address string) (*exec.Cmd, error) {
+func (t *experiment) podCommand(ctx context.Context, image string, args []string, address string) (*exec.Cmd, error) {
 	settings := app.Settings{
 		Group: t.namespace, Journal: t.journalPath(), Image: image, Franz: t.control == franz, Sidecar: t.sidecar,
 	}
