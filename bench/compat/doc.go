@@ -1,3 +1,5 @@
-// Package compat is empty, and stays only because it was released. Its tests are in
+// Package compat is empty.
+//
+// Deprecated: It stays only because it was released. Its tests are in
 // internal/e2e/compat.
 package compat

@@ -38,8 +38,7 @@ func TestPlan(t *testing.T) {
 			"deploy-static on one broker, deploy-surge on one broker, crash-nudge on one broker"},
 		{"-scenario crash -client assignkit|java/cons -brokers 1", "crash on one broker, crash-500ms on one broker, crash-sentinel on one broker, " +
 			"crash-sentinel-500ms on one broker, crash-nudge on one broker"},
-		{"-scenario consumer-protocol", "consumer-protocol-gaps on one broker, " +
-			"consumer-protocol-requests on one broker"},
+		{"-scenario consumer-protocol", "consumer-protocol-gaps on one broker"},
 		{"-scenario consumer-protocol|join -client sarama", "join on one broker"},
 		{"-scenario crowd", "crowd on one broker"},
 		{"-scenario signal -brokers 3", "signal on three brokers"},

@@ -1,3 +1,5 @@
-// Package soak is empty, and stays only because it was released. Its tests are in
+// Package soak is empty.
+//
+// Deprecated: It stays only because it was released. Its tests are in
 // internal/e2e/soak.
 package soak

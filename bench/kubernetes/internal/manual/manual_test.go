@@ -53,7 +53,7 @@ func TestParse(t *testing.T) {
 		t.Errorf("got %s with %+v", p.Name, s)
 	}
 	if s.Query("experiment") != `max(needed{group="experiment"})` {
-		t.Errorf("the query is %s", s.Query("experiment"))
+		t.Errorf("the query is %s, want that of the group experiment", s.Query("experiment"))
 	}
 }
 
