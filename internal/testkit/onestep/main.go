@@ -2,10 +2,15 @@
 // checks all files below the current directory, whatever their module or build
 // tags, except generated ones. It exits with 1 if it reports anything.
 //
-//	go run ./internal/testkit/onestep
+// With -since, it also reports the failure messages that tests have gained since
+// that commit, unless they say what was wanted.
+//
+//	go run ./internal/testkit/onestep [-since COMMIT]
 package main
 
 import (
+	"cmp"
+	"flag"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -21,7 +26,9 @@ import (
 const maxValues = 2
 
 func main() {
-	findings, err := checkTree(os.DirFS("."))
+	since := flag.String("since", "", "check the failure messages that this `commit` does not have")
+	flag.Parse()
+	findings, err := check(*since)
 	for _, finding := range findings {
 		fmt.Fprintln(os.Stderr, finding)
 	}
@@ -33,9 +40,20 @@ func main() {
 	}
 }
 
+func check(since string) ([]string, error) {
+	if since == "" {
+		return checkTree(os.DirFS("."), nil)
+	}
+	old, err := messagesAt(since)
+	if err != nil {
+		return nil, err
+	}
+	return checkTree(os.DirFS("."), old)
+}
+
 // checkTree returns the findings in all Go files of a tree. It skips hidden
 // directories, and those that hold downloads or the results of a build.
-func checkTree(tree fs.FS) ([]string, error) {
+func checkTree(tree fs.FS, old messages) ([]string, error) {
 	var findings []string
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -50,15 +68,16 @@ func checkTree(tree fs.FS) ([]string, error) {
 		if err != nil {
 			return err
 		}
-		found, err := checkFile(name, source)
+		found, err := checkFile(name, source, old)
 		findings = append(findings, found...)
 		return err
 	})
 	return findings, err
 }
 
-// checkFile returns a file's findings, each as "file:line:column: advice".
-func checkFile(name string, source []byte) ([]string, error) {
+// checkFile returns a file's findings, each as "file:line:column: advice". If old
+// is nil, it checks no messages.
+func checkFile(name string, source []byte, old messages) ([]string, error) {
 	positions := token.NewFileSet()
 	file, err := parser.ParseFile(positions, name, source, parser.ParseComments|parser.SkipObjectResolution)
 	if err != nil || ast.IsGenerated(file) {
@@ -66,7 +85,11 @@ func checkFile(name string, source []byte) ([]string, error) {
 	}
 	var findings []string
 	for node := range ast.Preorder(file) {
-		if advice := checkNode(node); advice != "" {
+		advice := checkNode(node)
+		if old != nil && strings.HasSuffix(name, "_test.go") {
+			advice = cmp.Or(advice, checkMessage(node, old))
+		}
+		if advice != "" {
 			findings = append(findings, fmt.Sprintf("%s: %s", positions.Position(node.Pos()), advice))
 		}
 	}

@@ -31,7 +31,7 @@ func TestCheckFile(t *testing.T) {
 		"for a, b, c := 1, 2, 3; ; {}":      "these 3 values",
 		"go func() { a, b, c = 1, 2, 3 }()": "these 3 values",
 	} {
-		findings, err := checkFile("p.go", []byte("package p\nfunc _() {\n"+statement+"\n}"))
+		findings, err := checkFile("p.go", []byte("package p\nfunc _() {\n"+statement+"\n}"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,7 +54,7 @@ func TestCheckTree(t *testing.T) {
 		"p/node_modules/p.go": {Data: []byte(dense)},
 		".hidden/p.go":        {Data: []byte(dense)},
 		"dist/p.go":           {Data: []byte(dense)},
-	})
+	}, nil)
 	const advice = "give each of these 3 values a line of its own; at most 2 may share one"
 	want := []string{"p/p_test.go:2:5: " + advice, "p/tagged.go:4:5: " + advice}
 	if err != nil || !slices.Equal(got, want) {
@@ -63,7 +63,7 @@ func TestCheckTree(t *testing.T) {
 }
 
 func TestCheckTreeReportsSyntaxErrors(t *testing.T) {
-	_, err := checkTree(fstest.MapFS{"broken.go": {Data: []byte("package p\nfunc {")}})
+	_, err := checkTree(fstest.MapFS{"broken.go": {Data: []byte("package p\nfunc {")}}, nil)
 	if err == nil || !strings.Contains(err.Error(), "broken.go:2") {
 		t.Errorf("checkTree's error = %v, want one at broken.go:2", err)
 	}
