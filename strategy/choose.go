@@ -36,12 +36,13 @@ func Choose(name string, choose func(Choice) *Member) Assignor {
 
 // ChooseWithin is [Choose] with constraints, which a fallback keeps too. They may
 // come from a [ConstraintsFunc] or from a rules file, and do not change the
-// protocol name. ChooseWithin panics if an argument is missing.
+// protocol name. Of a file, only eligible, together, limit and allow_unread
+// count. ChooseWithin panics if an argument is missing.
 //
 // [Choice.Members] has only members that are eligible and have room within their
-// limits. If none has room, other partitions move to make some: the function is
-// then offered one member for each, and may decline. For partitions that stay
-// together, it is asked about the first, by topic and number.
+// limits. If none has room, other partitions move to make some. The function is
+// asked about each such move, and returning nil for one cancels all. For
+// partitions that stay together, it is asked about the first, by topic and number.
 func ChooseWithin(name string, within Constrainer, choose func(Choice) *Member) Assignor {
 	if name == "" || within == nil || choose == nil {
 		panic("strategy: ChooseWithin needs a name, constraints and a function")
@@ -58,14 +59,14 @@ type Choice struct {
 	Racks []string
 	// Members lists the members that may read the partition, in the order of
 	// [Member.Compare]. It is never empty. The function may sort or filter the
-	// slice in place. Draining members are offered apart, and only if there is
-	// no other member or the function has returned nil for the others.
+	// slice in place. Draining members come in a call of their own, and only if
+	// there is no other member or the function has returned nil for the others.
 	Members []*Member
 	// Owner is the partition's present owner, or nil if it has none among
-	// Members.
+	// Members. Filtering Members does not change it.
 	Owner *Member
 	// Group is the whole group, in canonical order. Here and above, a member's
-	// Capacity is at least 1.
+	// Capacity is at least 1, even if it is Draining.
 	Group *Group
 
 	choices *choices
@@ -174,30 +175,40 @@ func (c *chooser) Explain(ctx context.Context, g *Group, answer *Assignment, of 
 	if err != nil {
 		return e, err
 	}
+	explainChoice(&e, c.name)
+	return e, nil
+}
+
+// explainChoice replaces the reasons that [Derive] has inferred, where the function
+// had a say.
+func explainChoice(e *Explanation, name string) {
 	offered := 0
 	for i := range e.Members {
 		if e.Members[i].Barred == "" {
-			e.Members[i].Says = "It was offered to the function, which did not choose it."
+			e.Members[i].Says = "The function could have chosen this member, and did not."
 			offered++
 		}
 	}
+	if offered == 0 {
+		return
+	}
 	e.Notes = append(e.Notes, "the function's own conditions cannot be seen, so every member that was offered to it "+
 		"counts as eligible")
-	holder := e.Holder()
-	switch {
-	case holder != nil && holder.Barred == ObjectiveDraining:
-		holder.Barred = ""
-		e.Decided = ObjectivePreference
-		e.Why = fmt.Sprintf("The function of %s chose no member that stays, and then %s, which is draining.",
-			c.name, holder.Member)
-		holder.Says = e.Why
-	case holder != nil:
-		e.Decided = ObjectivePreference
-		e.Why = fmt.Sprintf("The function of %s chose %s; it had %d to choose from.", c.name, holder.Member, offered)
-		holder.Says = e.Why
-	case offered > 0:
-		e.Decided = ObjectiveEligibility
-		e.Why = fmt.Sprintf("The function of %s chose no member; it had %d to choose from.", c.name, offered)
+	if len(e.Together) > 0 {
+		e.Notes = append(e.Notes, "the function was asked only about the first of the partitions that stay together")
 	}
-	return e, nil
+	holder := e.Holder()
+	if holder == nil {
+		e.Decided = ObjectiveEligibility
+		e.Why = fmt.Sprintf("The function of %s chose no member; it had %d to choose from.", name, offered)
+		return
+	}
+	e.Decided = ObjectivePreference
+	e.Why = fmt.Sprintf("The function of %s chose %s; it had %d to choose from.", name, holder.Member, offered)
+	if holder.Draining {
+		holder.Barred = ""
+		e.Why = fmt.Sprintf("The function of %s chose %s, which is draining, as no other member was possible.",
+			name, holder.Member)
+	}
+	holder.Says = e.Why
 }

@@ -37,7 +37,8 @@ func checkName(c *checker) {
 
 func checkAnswers(c *checker) {
 	for _, g := range c.groups {
-		if _, err := c.first(g); err != nil {
+		_, err := c.first(g)
+		if err != nil && !c.blamesConstraints(g) {
 			c.faultAt(g, "%s", describe(err))
 		}
 	}
@@ -89,6 +90,9 @@ func checkReasons(c *checker) {
 				c.fix = fixIneligible
 				if u.Reason == strategy.ReasonLimit {
 					c.fix = fixLimit
+				}
+				if u.Reason == strategy.ReasonIneligible && c.isFunction() {
+					c.fix = fixNil + c.fix
 				}
 				c.faultAt(g, "%s-%d is unassigned with reason %q, which the options do not allow",
 					u.Topic, u.Partition, u.Reason)

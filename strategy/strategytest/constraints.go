@@ -2,6 +2,7 @@ package strategytest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -17,6 +18,23 @@ func (c *checker) checkConstraints(g testGroup, a *strategy.Assignment) {
 	if err != nil {
 		c.faultAt(g, "by the assignor's Constraints: %v", err)
 	}
+}
+
+// blamesConstraints reports a panic in the constraints, if they have one for g.
+func (c *checker) blamesConstraints(g testGroup) bool {
+	failed := new(error)
+	err := c.callWithTimeout("Constraints for group "+g.name, func() {
+		*failed = keeps(c.shared, g.Clone(), &strategy.Assignment{})
+	})
+	if err != nil {
+		return false
+	}
+	panicked, blames := errors.AsType[*strategy.PanicError](*failed)
+	if blames {
+		c.fix = "have the constraints work for every group"
+		c.faultAt(g, "the constraints panic: %v\n%s", panicked.Value, trimStack(string(panicked.Stack)))
+	}
+	return blames
 }
 
 func keeps(assignor strategy.Assignor, g *strategy.Group, a *strategy.Assignment) error {

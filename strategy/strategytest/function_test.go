@@ -28,6 +28,17 @@ func TestFaultsSpeakOfTheFunction(t *testing.T) {
 	}
 }
 
+func TestFaultsSpeakOfTheConstraints(t *testing.T) {
+	within := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints { panic("bug") })
+	first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
+	err := Check(always(strategy.ChooseWithin("f", within, first)))
+	for _, want := range []string{"the constraints panic: bug", "function_test.go:", "have the constraints work"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("error = %v, want %q", err, want)
+		}
+	}
+}
+
 func TestIdleNewcomerIsPointedOut(t *testing.T) {
 	fewest := func(c strategy.Choice) *strategy.Member {
 		return slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })

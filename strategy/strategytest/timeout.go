@@ -49,8 +49,12 @@ func (c *checker) await(f func()) error {
 }
 
 func (c *checker) noteAssignTimeout(g testGroup, err error) {
-	detail := fmt.Sprintf("group %q: %s\n%s\nfix: return from Assign sooner, and once its context is done\n%s",
-		g.name, describe(err), checksEnd, groupjson.AppendGroup(nil, g.Group))
+	fix := "return from Assign sooner, and once its context is done"
+	if c.isFunction() {
+		fix = fixSlowFunction
+	}
+	detail := fmt.Sprintf("group %q: %s\n%s\nfix: %s\n%s",
+		g.name, describe(err), checksEnd, fix, groupjson.AppendGroup(nil, g.Group))
 	c.timeout.CompareAndSwap(nil, &timeout{detail: detail, inAssign: true})
 }
 
