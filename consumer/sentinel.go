@@ -26,7 +26,7 @@ type Sentinel interface {
 	Guard(m Guarded) Guard
 }
 
-// Guarded describes a member to its sentinel.
+// Guarded describes a member to its sentinel. Only authors of a [Sentinel] need it.
 type Guarded struct {
 	Group      string
 	InstanceID string         // "" for a dynamic member
@@ -43,7 +43,7 @@ type Guarded struct {
 
 // A Guard is a sentinel's handle for one member. The consumer calls one method
 // at a time. If a method panics or calls runtime.Goexit, the consumer reports
-// [SentinelTrouble] and keeps running.
+// [SentinelTrouble] and keeps running. Only authors of a [Sentinel] need it.
 type Guard interface {
 	// Tell sends the sentinel a [Will], which names the member to remove if the
 	// process dies. Tell blocks until delivery of the Will is guaranteed, but
@@ -54,7 +54,8 @@ type Guard interface {
 	Goodbye()
 }
 
-// A Will tells a sentinel what to do if the member's process dies.
+// A Will tells a sentinel what to do if the member's process dies. Only authors of
+// a [Sentinel] need it.
 type Will struct {
 	MemberID    string   // the member to remove; "" for none
 	Coordinator string   // the coordinator's last known host:port; "" if unknown

@@ -280,6 +280,16 @@ var comparisons = map[string]comparison{
 		more: 1,
 		want: "setup [0 1]; begins; begins; ends, session <nil>; begins",
 	},
+	"offsets in a producer's transaction": {
+		config: func(c *sarama.Config) { c.Consumer.Offsets.AutoCommit.Enable = false },
+		play: func(r *rig, h *handler) {
+			h.consume = func(_ session, c claim) error { return r.commitInTransaction(h.take(c)) }
+			twice(r, h)
+			h.note("committed %d", r.committed())
+		},
+		want: "setup [0]; claim from -2; got 0; cleanup [0]; returned <nil>; " +
+			"setup [0]; claim from 1; got 1; cleanup [0]; returned <nil>; committed 2",
+	},
 	"a fenced member": {
 		config: func(c *sarama.Config) { c.Consumer.Group.InstanceId = "one" },
 		play: func(r *rig, h *handler) {
@@ -296,6 +306,24 @@ var comparisons = map[string]comparison{
 		want: "setup [0]; claim from -2; cleanup [0]; true; returned <nil>; true; true",
 		but:  []string{"consumer"}, // under KIP-848, the new member fails instead of the old member
 	},
+}
+
+func (r *rig) commitInTransaction(m *sarama.ConsumerMessage) error {
+	conf := r.config()
+	conf.Net.MaxOpenRequests = 1
+	conf.Producer.Idempotent = true
+	conf.Producer.RequiredAcks = sarama.WaitForAll
+	conf.Producer.Return.Successes = false
+	conf.Producer.Transaction.ID = r.name
+	p, err := sarama.NewAsyncProducer(r.addrs, conf) // a SyncProducer cannot run on virtual time
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	r.must(p.BeginTxn())
+	p.Input() <- &sarama.ProducerMessage{Topic: r.name}
+	r.must(p.AddMessageToTxn(m, r.name, nil))
+	return p.CommitTxn()
 }
 
 // commitAs commits an offset with a session's member id and generation, as a

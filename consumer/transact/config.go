@@ -98,6 +98,8 @@ func (c *Config) validate() error {
 	if c.Consumer.Workers != 0 {
 		errs = append(errs, errors.New("transact: Consumer.Workers is not supported, "+
 			"as a transaction commits records in offset order"))
+		c.Consumer.Workers = 0 // or consumer.New would blame CommitManual, which the user has not set
+		c.Consumer.Parallel = consumer.Parallel{}
 	}
 	errs = append(errs, c.checkSarama())
 	if c.Consumer.Callbacks == nil {

@@ -55,3 +55,13 @@ func TestConfig(t *testing.T) {
 }
 
 func bury(context.Context, *consumer.Message, error) error { return nil }
+
+func TestWorkersAreRefusedOnce(t *testing.T) {
+	_, err := transact.New(transact.Config{Prefix: "p", Consumer: consumer.Config{
+		Brokers: []string{"localhost:9092"}, Group: "g", Topics: []string{"t"},
+		Workers: 2, Parallel: consumer.Parallel{Unordered: true},
+	}})
+	if err == nil || !strings.Contains(err.Error(), "Workers is not supported") || strings.Contains(err.Error(), "\n") {
+		t.Errorf("error = %v, want only that Workers is not supported", err)
+	}
+}

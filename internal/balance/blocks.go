@@ -244,7 +244,7 @@ func (n *network) deal(classes []int32) (got int64) {
 		if n.left[c] == 0 {
 			continue
 		}
-		moving, _ := n.fromClass(c)
+		moving, _ := n.reachableMembers(c)
 		row := n.row[n.rowStart[c]:n.rowStart[c+1]]
 		for n.left[c] > 0 {
 			able := int32(0)

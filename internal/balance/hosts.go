@@ -93,7 +93,7 @@ func (h *hostSearch) relieve(g int32) bool {
 		}
 		switch v := h.queue[i]; {
 		case v < h.classN:
-			h.fromClass(v)
+			h.visitSubscribers(v)
 		case v < hosts:
 			found = h.fromMember(v-h.classN, h.sum[g]-2)
 		default:
@@ -157,9 +157,9 @@ func (h *hostSearch) fromMember(m int32, wanted int64) int32 {
 	return unreached
 }
 
-// fromClass visits the subscribers of topic class c that are in the same
+// visitSubscribers visits the subscribers of topic class c that are in the same
 // subproblem as c.
-func (h *hostSearch) fromClass(c int32) {
+func (h *hostSearch) visitSubscribers(c int32) {
 	row := h.row[h.rowStart[c]:h.rowStart[c+1]]
 	h.work.spend(2*len(row) + 4)
 	for k := range row {

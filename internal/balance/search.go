@@ -31,10 +31,10 @@ func (n *network) emptyLevel(levels *[][]uint64, k, words int) []uint64 {
 	return level
 }
 
-// fromClass returns the members that a search may visit from topic class c. The
+// reachableMembers returns the members that a search may visit from topic class c. The
 // first set applies to arcs that cost a move, and the second to arcs that cost
 // nothing.
-func (n *network) fromClass(c int32) (moving, free []uint64) {
+func (n *network) reachableMembers(c int32) (moving, free []uint64) {
 	if n.costs {
 		price := n.priceClass[c]
 		return n.membersAt[price+1], n.membersAt[price]
@@ -118,7 +118,7 @@ func (n *network) search(classes []int32, need int64) bool {
 
 func (n *network) classesToMembers(queue []int32, reached []uint64) {
 	for _, c := range queue {
-		moving, free := n.fromClass(c)
+		moving, free := n.reachableMembers(c)
 		row := n.row[n.rowStart[c]:n.rowStart[c+1]]
 		n.work.spend(2*len(row) + 4)
 		for i := range row {
@@ -156,7 +156,7 @@ func (n *network) membersToClasses(reached, further []uint64) {
 // level graph, starting at level k. It returns the number placed. Dead ends are
 // removed from their level.
 func (n *network) push(c int32, k int, want int32) (got int32) {
-	moving, free := n.fromClass(c)
+	moving, free := n.reachableMembers(c)
 	level := n.memberLvl[k]
 	i := n.nextRow[c]
 	n.work.spend(16)

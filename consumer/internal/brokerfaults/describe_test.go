@@ -3,6 +3,7 @@ package brokerfaults_test
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,5 +51,32 @@ func TestLargeDescriptionEndsHandOver(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		w.apps[7].expectOneTrouble("too large")
+	})
+}
+
+func TestStableGroupSendsOnlyItsHeartbeats(t *testing.T) {
+	var mu sync.Mutex
+	counts := map[kmsg.Key]int{}
+	count := func(_ string, key kmsg.Key) {
+		mu.Lock()
+		defer mu.Unlock()
+		counts[key]++
+	}
+	simulate(t, sim.Options{OnRequest: count}, func(w *world) {
+		w.CreateTopic(orders, 6)
+		for range 3 {
+			w.start(setup{config: consumer.Config{GroupProtocol: consumer.GroupProtocolConsumer}})
+		}
+		time.Sleep(time.Minute)
+		mu.Lock()
+		clear(counts)
+		mu.Unlock()
+		time.Sleep(100 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		heartbeats, describes := counts[kmsg.ConsumerGroupHeartbeat], counts[kmsg.ConsumerGroupDescribe]
+		if heartbeats < 57 || heartbeats > 63 || describes > 0 {
+			t.Errorf("heartbeats, describe requests = %d, %d, want 60 and none", heartbeats, describes)
+		}
 	})
 }

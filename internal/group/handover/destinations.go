@@ -9,7 +9,7 @@ func Destinations(t *strategy.Table, a *strategy.Assignment) []int32 {
 	members := memberNumbers(t)
 	for _, u := range a.Unassigned {
 		m, named := members[u.For]
-		i := Number(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+		i := PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		if named && i >= 0 {
 			owners[i] = m
 		}
@@ -17,8 +17,8 @@ func Destinations(t *strategy.Table, a *strategy.Assignment) []int32 {
 	return owners
 }
 
-// Number returns a partition's number in t, or -1.
-func Number(t *strategy.Table, p strategy.TopicPartition) int {
+// PartitionNumber returns a partition's number in t, or -1.
+func PartitionNumber(t *strategy.Table, p strategy.TopicPartition) int {
 	topic, ok := t.Topic(p.Topic)
 	if !ok || p.Partition < 0 || p.Partition >= t.Group.Topics[topic].Partitions {
 		return -1

@@ -90,7 +90,7 @@ func (p *postponer) postpone(
 	next := Destinations(t, a)
 	members := memberNumbers(t)
 	for at, via := range detours {
-		next[Number(t, at)] = members[via]
+		next[PartitionNumber(t, at)] = members[via]
 	}
 	moves := p.unpreparedMoves(a, next)
 	p.keepLimits(moves, next)
@@ -114,7 +114,7 @@ func (p *postponer) unpreparedMoves(a *strategy.Assignment, next []int32) map[mo
 	scattered := p.scatteredUnits(next)
 	for _, u := range a.Unassigned {
 		at := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
-		i := Number(p.table, at)
+		i := PartitionNumber(p.table, at)
 		if u.Reason != strategy.ReasonWithheld || !p.prepares[u.For] || i < 0 {
 			continue
 		}
@@ -175,7 +175,7 @@ func (p *postponer) keepLimits(moves map[move][]strategy.TopicPartition, next []
 	shift := func(parts []strategy.TopicPartition, back int) {
 		for _, at := range parts {
 			counts[ownerOf(t, at)] += back
-			counts[next[Number(t, at)]] -= back
+			counts[next[PartitionNumber(t, at)]] -= back
 		}
 	}
 	for _, parts := range moves {

@@ -136,7 +136,7 @@ func IsPreparing(j *protocol.Join) bool {
 
 // ownerOf returns the index of a partition's owner, or a negative number.
 func ownerOf(t *strategy.Table, p strategy.TopicPartition) int {
-	i := Number(t, p)
+	i := PartitionNumber(t, p)
 	if i < 0 {
 		return strategy.NoOwner
 	}

@@ -110,7 +110,7 @@ func (r *Round) askUnits(
 		if names == nil {
 			return ""
 		}
-		return names[handover.Number(t, strategy.TopicPartition{Topic: topic.Name, Partition: partition})]
+		return names[handover.PartitionNumber(t, strategy.TopicPartition{Topic: topic.Name, Partition: partition})]
 	}), nil
 }
 

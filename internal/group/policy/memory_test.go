@@ -62,3 +62,24 @@ func TestOutsideDataThatRedirectsAMoveIsReported(t *testing.T) {
 		})
 	}
 }
+
+// After an edit, the moves of the old policy are no longer wanted.
+func TestLaterRoundFollowsAnEdit(t *testing.T) {
+	assignor := quietly(strategy.Cooperative(&scripted{results: []string{"aabc", "aacb"}}))
+	memory := &Memory{}
+	g := newGroup()
+	for _, name := range []string{"old", "new"} {
+		r := &Round{
+			Assignor: assignor, Group: g, Join: &protocol.Join{}, Memory: memory, NoTimeouts: true,
+			pinned: version{name: name},
+		}
+		d, err := r.Decide(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		g, _ = apply(g, &d.Assignment)
+	}
+	if got := owners(t, g); got != "aacb" {
+		t.Errorf("owners = %s, want aacb, as the new policy says", got)
+	}
+}

@@ -15,7 +15,7 @@ import (
 // if it only exchanges them.
 func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []strategy.Unassigned {
 	dropped := slices.DeleteFunc(unintended(a), func(u strategy.Unassigned) bool {
-		i := handover.Number(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || !read(i)
 	})
 	gained := 0

@@ -122,7 +122,7 @@ func (d *deploy) view(keep bool) *strategy.Group {
 
 // number returns a partition's number in the table, or -1.
 func (d *deploy) number(name string, partition int32) int {
-	return handover.Number(d.table, strategy.TopicPartition{Topic: name, Partition: partition})
+	return handover.PartitionNumber(d.table, strategy.TopicPartition{Topic: name, Partition: partition})
 }
 
 func (d *deploy) numbers(list []strategy.TopicPartitions) (numbers []int) {

@@ -1,0 +1,35 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+type unreadable struct{}
+
+func (unreadable) Constraints(context.Context, *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{}, errors.New("broken")
+}
+
+// Otherwise an autoscaler would remove members that the constraints need.
+func TestRequiredOutlastsUnreadableConstraints(t *testing.T) {
+	a := sticky.Assignor{Within: unreadable{}}
+	p := New(t.Context(), Options{
+		Assignors: []strategy.Assignor{a}, Log: slog.New(slog.DiscardHandler),
+		Topics: &topics.Watcher{Cache: topics.NewCache(sarama.NewConfig(), nil, nil)},
+		Call:   func(f func() error) error { return f() },
+	})
+	p.required.Store(&requirement{members: 3})
+	if got := p.Required(t.Context(), &groupclient.Description{Assignor: a.Name()}); got != 3 {
+		t.Errorf("Required = %d, want 3 as before", got)
+	}
+}
