@@ -29,7 +29,7 @@ type step struct {
 
 // TestJoinPicture checks that docs/join.svg shows what simulate predicts.
 func TestJoinPicture(t *testing.T) {
-	const command = "simulate --topics orders=12 --members 3 --strategy range,sticky --join 1 -o json"
+	const command = "simulate --topics orders=12 --members 3 --strategy range-even,sticky --join 1 -o json"
 	var out, errOut strings.Builder
 	code := cli.Main(t.Context(), strings.Fields(command), cli.Streams{Out: &out, Err: &errOut})
 	if code != 0 {

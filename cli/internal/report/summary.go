@@ -34,16 +34,10 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 			add(fmt.Sprintf(", and %d at the start", n))
 		}
 	}
-	switch {
-	case len(events) < 2 || total.Rounds == 0:
+	if len(events) > 1 && Worst(events).Skew > last.Metrics.Skew {
+		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(Worst(events).Skew)))
+	} else {
 		add(", ")
-	default:
-		w := Worst(events)
-		add(fmt.Sprintf("; at worst max %s, min %s, skew %s; ",
-			output.Number(w.Max), output.Number(w.Min), output.Number(w.Skew)))
-		if last.Metrics.Members > 0 {
-			add("in the end ")
-		}
 	}
 	pieces = append(pieces, balance(last)...)
 	if text := stopped(r.Steps); text != "" {
@@ -153,6 +147,9 @@ func reasons(steps []simulation.Step) string {
 		text = fmt.Sprintf("%d voluntary, balance needs %d", t.Voluntary, v.VoluntaryMinimum)
 	default:
 		text = all + "needed"
+		if t.Forced > 0 {
+			text = fmt.Sprintf("%d needed for balance", t.Voluntary)
+		}
 	}
 	if t.Forced > 0 {
 		text = fmt.Sprintf("%d forced, %s", t.Forced, text)

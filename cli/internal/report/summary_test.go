@@ -66,13 +66,13 @@ func TestSummary(t *testing.T) {
 			step(2, strategy.Metrics{Max: 4, Min: 4}),
 		},
 			"2 moves in 3 rebalances (all forced), and 3 at the start; " +
-				"at worst max 5, min 1, skew 4; in the end skew 0, balanced"},
+				"skew up to 4 on the way; in the end skew 0, balanced"},
 		{"placed", []simulation.Step{
 			start,
 			step(1, strategy.Metrics{Placed: 4}),
 			step(1, strategy.Metrics{Placed: 4, Max: 8, Min: 8}),
 		},
-			"8 newly placed in 2 rebalances; at worst max 8, min 0, skew 0; in the end skew 0, balanced"},
+			"8 newly placed in 2 rebalances, skew 0, balanced"},
 		{"regret", []simulation.Step{start, step(1, strategy.Metrics{Skew: 2, Regret: 2, RegretRatio: 0.25})},
 			"nothing moves, skew 2, regret 2 (25% above the optimum)"},
 		{"weights", []simulation.Step{

@@ -98,7 +98,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 	if err != nil {
 		return err
 	}
-	r.notes = append(r.notes, ownNote(own, s))
+	r.notes = append(r.notes, accuracyNote(own, s))
 	if own == nil {
 		r.standsIn = true
 		return nil
@@ -161,9 +161,9 @@ func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bo
 	return cmp.Or(cmp.Compare(regret[1], regret[0]), cmp.Compare(moves[1], moves[0])) < 0, nil
 }
 
-// ownNote returns a note on how accurately the simulation models a real group's
+// accuracyNote returns a note on how accurately the simulation models a real group's
 // strategy.
-func ownNote(own *candidate, s *source.Case) string {
+func accuracyNote(own *candidate, s *source.Case) string {
 	const name = "Name it with --strategy, or add the output of --describe --state."
 	protocol := output.Clean(s.Origin.Protocol)
 	switch {
