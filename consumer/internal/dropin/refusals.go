@@ -91,6 +91,20 @@ func (d *Sessions) Outcome(key kmsg.Key, err error) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	if d.refusals == nil {
+		d.early = append(d.early, outcome{key, err})
+		return
+	}
+	d.judgeLocked(key, err)
+}
+
+// An outcome is the result of a request.
+type outcome struct {
+	key kmsg.Key
+	err error
+}
+
+func (d *Sessions) judgeLocked(key kmsg.Key, err error) {
 	joining := d.joining
 	limit := func() patience { return patienceFor(d.opts.Config, key, err, joining != nil) }
 	switch {
@@ -120,4 +134,8 @@ func (d *Sessions) setJoining(j *joining) {
 	defer d.mu.Unlock()
 	d.joining = j
 	d.refusals = refusals{}
+	for _, o := range d.early {
+		d.judgeLocked(o.key, o.err)
+	}
+	d.early = nil
 }

@@ -1,6 +1,7 @@
 package dropin
 
 import (
+	"errors"
 	"io"
 	"testing"
 	"testing/synctest"
@@ -33,5 +34,16 @@ func TestLastingRefusals(t *testing.T) {
 			}
 			(&parttest.Journal{T: t}).Equal(got, want)
 		})
+	}
+}
+
+// The member starts a moment before the Consume that made it waits for it.
+func TestRefusalBeforeTheFirstWaitCounts(t *testing.T) {
+	d := New(Options{Config: sarama.NewConfig(), Group: &Group{}})
+	d.Outcome(kmsg.JoinGroup, sarama.ErrGroupAuthorizationFailed)
+	var got error
+	d.setJoining(&joining{caller: t.Context(), refuse: func(cause error) { got = cause }})
+	if !errors.Is(got, sarama.ErrGroupAuthorizationFailed) {
+		t.Errorf("Consume ends with %v, want the denial", got)
 	}
 }

@@ -71,7 +71,8 @@ type Sessions struct {
 	opts     Options
 	member   Member // set by Bind
 	changed  wait.Signal
-	refusals refusals
+	refusals refusals  // nil until Consume first waits for the member
+	early    []outcome // of the requests until then
 	logLimit wait.LogLimit
 
 	quit, began, restarted atomic.Bool
