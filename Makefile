@@ -4,14 +4,16 @@ PKG ?= ./strategies/sticky
 BENCH ?= Assign/half/topics=100$$
 BASE ?= origin/main
 COUNT ?= 6
-# QUICK selects the packages of the edit loop.
-QUICK ?= ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/...
+# QUICK selects the packages of the edit loop. It leaves out the simulations of
+# whole groups, the tests that wait on real time, and the kits for users' tests.
+QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... | \
+	grep -vE '/(brokerfaults|deploycheck|previewcheck|responses|saramagroup|sentinel|consumertest|strategytest)$$')
 
 .PHONY: quick test e2e lint check bench mutate
 
 # Without debug information, linking is a third faster.
 quick:
-	go test -short -vet=off -ldflags=-w $(QUICK)
+	@go test -short -vet=off -ldflags=-w $(QUICK)
 
 test:
 	go test ./...

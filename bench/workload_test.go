@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -21,6 +22,7 @@ import (
 // In every workload, eager and cooperative sticky reach the best balance with
 // the fewest moves.
 func TestStickyIsExact(t *testing.T) {
+	tune.Slow(t)
 	strategies := []bench.Strategy{
 		{Spec: "sticky", Assignor: sticky.Assignor{}}, {Spec: "cooperative", Assignor: strategy.Cooperative(sticky.Assignor{})},
 	}

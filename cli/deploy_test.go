@@ -37,7 +37,7 @@ func TestToolsDuringADeploy(t *testing.T) {
 	trace := filepath.Join(t.TempDir(), "trace.jsonl")
 	old, stopOld := member(t, cluster, "--explain orders:0 --trace "+trace)
 	awaitOutput(t, "group describe"+live, "REVISION", " v1 ", "orders:0-3")
-	member(t, cluster, "--revision v2")
+	_, stopFirst := member(t, cluster, "--revision v2 --close-timeout 6s")
 	awaitOutput(t, "group describe"+live, " v2 ", "orders:0,1 .*orders:2,3|orders:2,3 .*orders:0,1")
 	member(t, cluster, "--revision v2 --close-timeout 5m")
 
@@ -59,6 +59,7 @@ func TestToolsDuringADeploy(t *testing.T) {
 		t.Errorf("the leader explains:\n%s", old)
 	}
 	awaitOutput(t, "explain --topic orders:0 --trace "+trace, "to its successor", "decided by: deploy", "hands over to")
+	stopFirst() // beside another member, the last one would wait minutes for a successor
 }
 
 func TestConsumeSaysWhatItsRevisionDoes(t *testing.T) {

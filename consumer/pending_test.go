@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -152,6 +153,7 @@ func expectRecords(t *testing.T, m *member, want ...string) {
 }
 
 func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
+	tune.Slow(t)
 	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {
 		t.Run(via, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
@@ -425,6 +427,7 @@ func omitOffset(c *embedded.Cluster) (restore func()) {
 }
 
 func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
+	tune.Slow(t)
 	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler", "Reader"} {
 		t.Run(via, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {

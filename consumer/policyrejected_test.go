@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -154,6 +155,7 @@ func TestSignalsApplyBesideARejectedEdit(t *testing.T) {
 
 // The edit's moves wait 40 s for OnPrepare. They are announced after about 5 s.
 func TestRollBackCancelsAnnouncedMoves(t *testing.T) {
+	tune.Slow(t)
 	for _, after := range []time.Duration{2 * time.Second, 8 * time.Second, 25 * time.Second, 43 * time.Second} {
 		for _, restart := range []bool{false, true} {
 			embeddedtest.RunVirtual(t, fmt.Sprint(after, "/restart=", restart), func(t *testing.T) {

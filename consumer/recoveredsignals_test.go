@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -52,6 +53,7 @@ func (o outage) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 // An assignor fails in one rebalance, and recovers with the fallback's result.
 // Signals must start rebalances again.
 func TestSignalsAfterARecoveryThatMovesNothing(t *testing.T) {
+	tune.Slow(t)
 	for name, fails := range map[string]bool{"control": false, "after a failure": true} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			var cpu goldCPU

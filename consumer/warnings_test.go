@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -84,6 +85,7 @@ func TestEagerAssignorIsLoggedOnce(t *testing.T) {
 const skippedHandOver = "hand-over skipped"
 
 func TestSkippedHandOverIsLogged(t *testing.T) {
+	tune.Slow(t)
 	for _, d := range handlerDeliveries {
 		embeddedtest.RunVirtual(t, d.name, func(t *testing.T) {
 			addrs := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3}).Addrs()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -46,6 +47,7 @@ func collectedAt() uint64 {
 // A plugin runs the garbage collector rarely while its heap is small, and at
 // Go's default rate once its heap is large.
 func TestGarbageWaits(t *testing.T) {
+	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -26,6 +27,7 @@ var (
 // TestKills kills a plugin at random moments: between calls, during calls and
 // during startup.
 func TestKills(t *testing.T) {
+	tune.Slow(t)
 	linuxOnly(t)
 	if ranInSubprocess(t) {
 		return

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
@@ -39,6 +40,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
+	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return
 	}

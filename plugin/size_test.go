@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -47,6 +48,7 @@ func sending(size int, times int32) *strategy.Group {
 // the host and the plugin reject a larger message and report its size. The
 // fallback assignor is then used.
 func TestSizes(t *testing.T) {
+	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return
 	}

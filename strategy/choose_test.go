@@ -72,6 +72,7 @@ var policies = map[string]func(strategy.Choice) *strategy.Member{
 }
 
 func TestChooseKeepsTheContract(t *testing.T) {
+	tune.Slow(t)
 	for _, name := range []string{"modulo", "fewest", "by-label"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -137,7 +138,7 @@ func round(t *testing.T, a strategy.Assignor, g *strategy.Group) (*strategy.Grou
 func TestChooseSettlesInTwoRounds(t *testing.T) {
 	for name, policy := range policies {
 		a := strategy.Choose(name, policy)
-		for seed := range uint64(1000) {
+		for seed := range uint64(tune.Cases(4000)) {
 			g, first := round(t, a, drawOwned(rand.New(rand.NewPCG(seed, 0)), false))
 			for m := range g.Members {
 				if seed%2 == 0 { // other clients do not report what they expect

@@ -33,6 +33,7 @@ func someConstraints(bits uint64) strategy.ConstraintsFunc {
 }
 
 func TestChooseWithinKeepsTheContract(t *testing.T) {
+	tune.Slow(t)
 	strategytest.Options{Ineligible: true, Limit: true}.Run(t, func() strategy.Assignor {
 		return strategy.ChooseWithin("fewest", someConstraints(7), fewest)
 	})

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/consumertest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A shelf is a fake store for each partition's saved state. It can fail every
@@ -135,6 +136,7 @@ func TestRight(t *testing.T) {
 		"topics of the application": {options: options{Topics: []string{"clicks"}}, make: states(0, itself)},
 	} {
 		t.Run(name, func(t *testing.T) {
+			tune.Sample(t)
 			t.Parallel()
 			test.options.Patience = embeddedtest.Patience
 			test.options.Test(t, test.make)

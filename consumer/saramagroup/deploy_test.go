@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -184,4 +185,7 @@ func deploys(t *testing.T, c cluster) {
 	}
 }
 
-func TestDeploys(t *testing.T) { deploys(t, embeddedCluster(t)) }
+func TestDeploys(t *testing.T) {
+	tune.Slow(t)
+	deploys(t, embeddedCluster(t))
+}

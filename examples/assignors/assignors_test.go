@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -32,6 +33,7 @@ func TestGoldOnly(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
+	tune.Slow(t)
 	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
 		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
 	}

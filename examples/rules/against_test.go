@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -20,6 +21,7 @@ const (
 // The rules in lag.yaml balance as well as the byLag assignor, with at most a
 // fifth of its moves. Run with -v for the figures.
 func TestAgainst(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	recipe, err := rules.Load("testdata/lag.yaml")
 	if err != nil {

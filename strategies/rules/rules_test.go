@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -39,6 +40,7 @@ func mustNew(t testing.TB, c rules.Config) *rules.Assignor {
 }
 
 func TestContract(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	for name, c := range map[string]rules.Config{
 		"weights": {Weight: `partition.lag + 1`},

@@ -10,13 +10,14 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-const constrainedSeeds = 1000
+func constrainedSeeds() int { return min(1000, tune.Cases(4000)) }
 
 // drawConstrained returns a measured group of two topics, and constraints for it.
 func drawConstrained(seed uint64, members, partitions int) (*strategy.Table, strategy.Constraints) {
@@ -93,7 +94,7 @@ func afterRound(g *strategy.Group, a *strategy.Assignment, promises bool) *strat
 
 // Every round is valid and keeps the constraints, and the group comes to rest.
 func TestSeededConstraints(t *testing.T) {
-	for seed := range uint64(constrainedSeeds) {
+	for seed := range uint64(constrainedSeeds()) {
 		start, c := drawConstrained(seed, 6, 10)
 		wrap := strategy.Cooperative
 		if seed%3 == 0 {
@@ -124,7 +125,7 @@ func TestLoadCompletesTradeWithoutPromises(t *testing.T) {
 
 // The control for load is sticky: no more partitions may go unread.
 func TestLoadPlacesAsManyAsSticky(t *testing.T) {
-	for seed := range uint64(10 * constrainedSeeds) {
+	for seed := range uint64(10 * constrainedSeeds()) {
 		table, c := drawConstrained(seed, 6, 10)
 		if c.Limit == nil {
 			continue
@@ -187,7 +188,7 @@ func leftNeedlessly(t *strategy.Table, a *strategy.Assignment, c strategy.Constr
 // A known optimum is the one that trying every assignment finds.
 func TestPolicyMetricsMatchBruteForce(t *testing.T) {
 	known := 0
-	for seed := range uint64(constrainedSeeds / 10) {
+	for seed := range uint64(constrainedSeeds() / 10) {
 		table, c := drawConstrained(seed, 3, 3)
 		members := table.Group.Members
 		if c.IsZero() || slices.ContainsFunc(members, func(m strategy.Member) bool { return m.Draining }) {

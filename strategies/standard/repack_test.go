@@ -96,7 +96,7 @@ func drawPackable(seed uint64) (*strategy.Table, strategy.Constraints) {
 // A cooperative group comes to rest with every topic assigned.
 func TestRepackedGroupsSettle(t *testing.T) {
 	const mostRounds = 5
-	for seed := range uint64(constrainedSeeds) {
+	for seed := range uint64(constrainedSeeds()) {
 		start, c := drawPackable(seed)
 		for name, by := range constrainedAssignors(c) {
 			table := start

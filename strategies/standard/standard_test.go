@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	_ "github.com/assignkit/assignkit/strategies/standard"
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
@@ -54,6 +55,7 @@ func TestConformance(t *testing.T) {
 	}
 	for _, spec := range specs {
 		t.Run(spec, func(t *testing.T) {
+			tune.Sample(t)
 			t.Parallel()
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor {
 				a, err := strategy.Parse(spec)

@@ -71,7 +71,7 @@ func TestStableGroupSendsOnlyItsHeartbeats(t *testing.T) {
 		mu.Lock()
 		clear(counts)
 		mu.Unlock()
-		time.Sleep(100 * time.Second)
+		time.Sleep(time.Minute) // twenty intervals
 		mu.Lock()
 		defer mu.Unlock()
 		heartbeats, describes := counts[kmsg.ConsumerGroupHeartbeat], counts[kmsg.ConsumerGroupDescribe]

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -217,6 +218,7 @@ func TestLoadOfHandlersThatOmitMarks(t *testing.T) {
 			"SaramaHandler": startSupervised, "saramagroup": startDropIn,
 		} {
 			t.Run(name+"/"+host, func(t *testing.T) {
+				tune.Sample(t)
 				simulate(t, sim.Options{}, func(w *world) {
 					w.CreateTopic(orders, 1)
 					stats := start(w, c.marks)

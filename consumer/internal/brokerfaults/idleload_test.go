@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -44,6 +45,7 @@ func idleBytes(t *testing.T, a strategy.Assignor, partitions, size int, busy []i
 // the member with the gauge each read it as often. Reading it each second would
 // take 5,000 bytes.
 func TestIdlePartitionsCostFewBytes(t *testing.T) {
+	tune.Slow(t)
 	const partitions, most = 1000, 1000
 	for name, c := range map[string]struct {
 		members int

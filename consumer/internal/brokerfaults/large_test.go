@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -131,6 +132,7 @@ func TestLargeGroupKeepsTheStartsOfADeadLeader(t *testing.T) {
 }
 
 func TestLargeIdleGroupListsTopicsRarely(t *testing.T) {
+	tune.Slow(t)
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		withLargeGroup(t, protocol, func(g *largeGroup) {
 			g.startMembers(4)
@@ -154,6 +156,7 @@ func TestLargeGroupThatRefusesConversionListsTopicsRarely(t *testing.T) {
 }
 
 func TestLargeGroupFindsChanges(t *testing.T) {
+	tune.Slow(t)
 	const limit = 15 * time.Second // TopicInterval, and a rebalance
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		withLargeGroup(t, protocol, func(g *largeGroup) {

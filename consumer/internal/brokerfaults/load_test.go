@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -185,6 +186,7 @@ func TestRefusedLoadReportsAreLogged(t *testing.T) {
 // balanced after its leader leaves, because the next leader reads the same load
 // reports.
 func TestLoadBalancesAndOutlivesItsLeader(t *testing.T) {
+	tune.Slow(t)
 	for _, via := range []api{viaRun, viaBatch, viaPoll, viaSarama} {
 		for _, a := range []strategy.Assignor{strategy.Cooperative(load.Assignor{}), load.Assignor{}} {
 			t.Run(fmt.Sprint(via, "/", a.Name()), func(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -93,6 +94,7 @@ func TestAnotherClusterIsRefused(t *testing.T) {
 		"one of three, during outages": {[]int{0, 1, 2}, []int{1}, true, time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
+			tune.Sample(t)
 			forEachDelivery(t, func(t *testing.T, s setup) {
 				simulate(t, sim.Options{}, func(w *world) {
 					for _, i := range c.seeds {

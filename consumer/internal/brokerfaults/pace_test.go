@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // likeSarama gives franz-go the MaxWait that the consumer has by default.
@@ -91,6 +92,7 @@ func TestTieredReadsKeepPaceWithFranzGo(t *testing.T) {
 // With 100 records a second across 2,000 partitions, requests stay small only
 // if the consumer uses incremental fetch sessions.
 func TestSparseTrafficSendsFewBytes(t *testing.T) {
+	tune.Slow(t)
 	simulate(t, sim.Options{}, func(w *world) {
 		const partitions = 2000
 		w.CreateTopic(orders, partitions)

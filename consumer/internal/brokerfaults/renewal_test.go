@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -166,6 +167,7 @@ func quietSetup(via api, protocol consumer.GroupProtocol) setup {
 }
 
 func TestRenewalIsOneCommitAnHour(t *testing.T) {
+	tune.Slow(t)
 	for via, want := range map[api]kmsg.Key{
 		viaRun: kmsg.OffsetCommit, viaSarama: kmsg.OffsetCommit, viaTransact: kmsg.TxnOffsetCommit,
 	} {

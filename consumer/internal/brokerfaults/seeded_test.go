@@ -23,7 +23,7 @@ import (
 )
 
 var (
-	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 75, with -short 12)")
+	seeds   = flag.Int("seeds", 0, "number of seeds to run (default 75, and fewer in a sample or with -short)")
 	oneSeed = flag.Int("seed", 0, "run only this seed; seeds start at 1")
 )
 

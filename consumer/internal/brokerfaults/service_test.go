@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -64,6 +65,7 @@ func forEachMembership(t *testing.T, test func(t *testing.T, cfg consumer.Config
 func forEachService(t *testing.T, test func(w *world, s *service)) {
 	forEachMembership(t, func(t *testing.T, cfg consumer.Config) {
 		forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "Workers"}, func(t *testing.T, via api) {
+			tune.Sample(t)
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 2)
 				s := &service{api: via, config: cfg}

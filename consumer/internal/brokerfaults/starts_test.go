@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -86,6 +87,7 @@ func TestStartOfOnAssignIsStored(t *testing.T) {
 }
 
 func TestQuietPartitionKeepsItsStart(t *testing.T) {
+	tune.Slow(t)
 	for how, change := range map[string]func(*world, *app){
 		"restart": func(_ *world, a *app) { a.close(); <-a.Done },
 		"crash":   func(_ *world, a *app) { time.Sleep(time.Minute); a.crash() },

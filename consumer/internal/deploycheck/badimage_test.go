@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // An image is a version of the application.
@@ -94,7 +96,7 @@ func (b badDeploy) run(t *testing.T, from, to string) (d damage) {
 }
 
 func TestBadImageIsNoWorseWithRevisions(t *testing.T) {
-	for seed := range uint64(cmp.Or(*seeds, 8)) {
+	for seed := range uint64(cmp.Or(*seeds, min(8, tune.Cases(32)))) {
 		b := drawBadDeploy(seed)
 		control := b.run(t, "", "")
 		got := b.run(t, "a", "b")

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -74,7 +75,7 @@ func drawRetrying(seed uint64) badDeploy {
 
 // eachSeed runs a test for the number of seeds that -seeds gives, or else n.
 func eachSeed(t *testing.T, n int, test func(*testing.T, uint64)) {
-	for seed := range uint64(cmp.Or(*seeds, n)) {
+	for seed := range uint64(cmp.Or(*seeds, min(n, tune.Cases(4*n)))) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { test(t, seed) })
 	}
 }
@@ -264,6 +265,7 @@ func (w *world) poisonNext(partition int32) {
 }
 
 func TestBadRecordDoesNotCircle(t *testing.T) {
+	tune.Slow(t)
 	most := 0
 	eachSeed(t, 2, func(t *testing.T, seed uint64) {
 		b := drawRetrying(seed)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 var (
@@ -73,6 +75,7 @@ var (
 )
 
 func TestRolloutMovesEachPartitionOnce(t *testing.T) {
+	tune.Slow(t)
 	var deployments []deployment
 	for _, n := range []int{12, 100} {
 		for _, surge := range []int{1, n / 4} {
@@ -97,6 +100,7 @@ func TestRolloutWithAFullSurge(t *testing.T) {
 }
 
 func TestRolloutBeatsTheControl(t *testing.T) {
+	tune.Slow(t)
 	control := measure(t, quick, defaults, "", "")
 	got := measure(t, quick, defaults, "f7c9", "5b1d")
 	if got.loads >= control.loads || got.most > control.most || got.cold > control.cold {
@@ -106,6 +110,7 @@ func TestRolloutBeatsTheControl(t *testing.T) {
 
 // The advice of docs/warm-up.md, without revisions.
 func TestRolloutWithTimeForTwoWarmUps(t *testing.T) {
+	tune.Slow(t)
 	s := slow
 	control := measure(t, s, defaults, "", "")
 	s.close = 4 * time.Minute
@@ -116,6 +121,7 @@ func TestRolloutWithTimeForTwoWarmUps(t *testing.T) {
 
 // A pod that joins while another drains must not restart that one's warm-ups.
 func TestRolloutWithoutRevisionsIsWarm(t *testing.T) {
+	tune.Slow(t)
 	d := manifest
 	d.minReady = 10 * time.Second
 	expectSmooth(t, measure(t, service{warmUp: 5 * time.Second}, d, "", ""))
@@ -160,6 +166,7 @@ func TestEveryDelivery(t *testing.T) {
 		for _, s := range []service{quick, {close: time.Minute}} {
 			s.delivery, s.spec = delivery, "sticky"
 			t.Run(fmt.Sprint(delivery, " ", s.warmUp), func(t *testing.T) {
+				tune.Sample(t)
 				expectOnce(t, s, deployment{replicas: 4, surge: 1, unavailable: 1})
 			})
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,6 +17,7 @@ import (
 const stepInterval = 5 * time.Second
 
 func TestDeployWithRevisionsMatchesLiveGroup(t *testing.T) {
+	tune.Slow(t)
 	all := []string{"*"}
 	for _, c := range []struct {
 		name         string

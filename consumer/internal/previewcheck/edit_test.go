@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -35,7 +36,7 @@ var editions = []string{
 // the owners that a preview from its present state showed. If that preview leaves
 // an owned partition unread, nothing moves.
 func TestPreviewMatchesAnEdit(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, 12); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, uint64(tune.Cases(48))); seed++ {
 		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) { compareEdits(t, seed) })
 	}
 }
@@ -93,7 +94,7 @@ var badEditions = []string{
 // A group gets a bad edit, or a good one that is taken back while its moves wait for
 // OnPrepare. Its leader may then leave. It must end as a twin that got no edit.
 func TestUndoneEditLeavesNoTrace(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, 12); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, uint64(tune.Cases(48))); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			var got, want, leader string
 			embeddedtest.RunVirtual(t, "control", func(t *testing.T) { want, leader = playUndoneEdit(t, seed, "") })

@@ -9,24 +9,26 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 var (
 	firstSeed = flag.Uint64("seeded.first", 0, "the first seed")
-	seedCount = flag.Uint64("seeded.count", 0, "the number of seeds; 0 runs each policy twice under both protocols")
+	seedCount = flag.Uint64("seeded.count", 0, "the number of seeds; 0 selects the default")
 )
 
 func TestMain(m *testing.M) {
 	slog.SetDefault(slog.New(slog.DiscardHandler)) // rules warn of partitions that cannot stay together
+	tune.LessGC()
 	embeddedtest.Main(m)
 }
 
 func TestPreviewMatchesLiveGroup(t *testing.T) {
 	count := *seedCount
 	if count == 0 {
-		count = 4 * uint64(len(policies(t)))
+		count = uint64(tune.Cases(16 * len(policies(t))))
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		p := policyOf(t, seed)

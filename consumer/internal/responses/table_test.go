@@ -213,6 +213,7 @@ func (tb table) run(t *testing.T) {
 // bubble runs a subtest on virtual time.
 func bubble(t *testing.T, name string, f func(*testing.T)) {
 	t.Run(name, func(t *testing.T) {
+		tune.Sample(t)
 		t.Parallel()
 		virtually(t, f)
 	})

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // rerunName names the parent test whose subtests use the consumer protocol.
@@ -20,7 +22,10 @@ func Rerun(t *testing.T, tests ...func(*testing.T)) {
 	}
 	for _, test := range tests {
 		name := path.Ext(runtime.FuncForPC(reflect.ValueOf(test).Pointer()).Name())
-		t.Run(strings.TrimPrefix(name, ".Test"), test)
+		t.Run(strings.TrimPrefix(name, ".Test"), func(t *testing.T) {
+			tune.Sample(t)
+			test(t)
+		})
 	}
 }
 

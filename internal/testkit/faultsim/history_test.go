@@ -1,6 +1,7 @@
 package faultsim
 
 import (
+	"cmp"
 	"flag"
 	"strings"
 	"testing"
@@ -10,7 +11,7 @@ import (
 )
 
 var (
-	count = flag.Int("histories", 2000, "how many histories to run")
+	count = flag.Int("histories", 0, "how many histories to run; 0 selects the default")
 	seed  = flag.Uint64("seed", 0, "run the history of this seed only, and print it")
 )
 
@@ -21,7 +22,7 @@ func TestHistories(t *testing.T) {
 		report(t, NewPlan(*seed), Faulty{})
 		return
 	}
-	if bad := FirstBad(*count, Faulty{}); bad != nil {
+	if bad := FirstBad(histories(), Faulty{}); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
 	}
 }
@@ -33,7 +34,7 @@ func TestConsumerHistories(t *testing.T) {
 		report(t, NewConsumerPlan(*seed), Faulty{})
 		return
 	}
-	if bad := FirstBadConsumer(*count/4, Faulty{}); bad != nil {
+	if bad := FirstBadConsumer(histories()/4, Faulty{}); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
 	}
 }
@@ -49,7 +50,7 @@ func TestAssignorHistories(t *testing.T) {
 					report(t, newPlan(*seed), Faulty{})
 					return
 				}
-				if bad := firstBad(newPlan, *count/2, Faulty{}, nil); bad != nil {
+				if bad := firstBad(newPlan, histories()/2, Faulty{}, nil); bad != nil {
 					report(t, bad.Shrink(Faulty{}), Faulty{})
 				}
 			})
@@ -66,3 +67,6 @@ func report(t *testing.T, p *Plan, faulty Faulty) {
 		t.Error(err)
 	}
 }
+
+// histories is at most 2000 by default, as .ci/run --long has a step for more.
+func histories() int { return cmp.Or(*count, min(2000, tune.Cases(8000))) }

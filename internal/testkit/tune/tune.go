@@ -27,13 +27,3 @@ func LessGC() {
 		debug.SetGCPercent(800)
 	}
 }
-
-// Cases returns how many of n random test cases to run. By default, a quarter
-// of the cases run. All of them run if ASSIGNKIT_LONG_TESTS is set, as in
-// ".ci/run --long".
-func Cases(n int) int {
-	if os.Getenv("ASSIGNKIT_LONG_TESTS") != "" {
-		return n
-	}
-	return (n + 3) / 4
-}
