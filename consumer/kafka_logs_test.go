@@ -26,7 +26,8 @@ import (
 // No record is lost to truncation, to added partitions or to a quota.
 func TestKafkaLogs(t *testing.T) {
 	// With three quota windows instead of eleven, throttling begins sooner.
-	startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"quota.window.num": "3"}}).try(t, []sharedTest{
+	properties := map[string]string{"quota.window.num": "3"}
+	startKafka(t, kafkatest.Config{Brokers: 3, Properties: properties}).try(t, []sharedTest{
 		{"commit after the end", committedAfterEnd}, {"added partitions", addedForAnother}, {"quota", throttledByQuota},
 		{"unclean election", uncleanElection}, // must run last, because it leaves one broker down
 	})

@@ -44,5 +44,7 @@ func TestKafka(t *testing.T) {
 // TestKafkaBrokers runs the longer tests on three brokers. Each test must leave
 // all brokers running.
 func TestKafkaBrokers(t *testing.T) {
-	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []sharedTest{{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak}})
+	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []sharedTest{
+		{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak},
+	})
 }

@@ -102,7 +102,9 @@ var scenarios = withDefaults([]*scenario{
 	{
 		name: "crash-loop", about: "one record makes every pod exit, until an image that skips it is deployed",
 		controls: []control{},
-		steps:    []step{(*experiment).writeBadRecord, pause(2 * time.Minute), deployTag(app.Skips), (*experiment).awaitRollout},
+		steps: []step{
+			(*experiment).writeBadRecord, pause(2 * time.Minute), deployTag(app.Skips), (*experiment).awaitRollout,
+		},
 	},
 	{
 		name: "no-member", about: "the only pod stops, and none replaces it for 2 minutes",

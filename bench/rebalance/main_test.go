@@ -29,7 +29,8 @@ func TestUsage(t *testing.T) {
 		{[]string{"-chart", "c.svg", "-scenario", "leave"}, exitUsage, "-chart draws scenario join"},
 		{[]string{"join"}, exitUsage, "only flags are taken"},
 		{[]string{"-nonsense"}, exitUsage, "-nonsense"},
-		{[]string{"-scenario", "flood"}, exitFailed, "there are throughput, coordinator, join, leave, slow, rolling, beside, deploy, deploy-static, deploy-surge, crash, crash-500ms, "},
+		{[]string{"-scenario", "flood"}, exitFailed, "there are throughput, coordinator, join, leave, slow, " +
+			"rolling, beside, deploy, deploy-static, deploy-surge, crash, crash-500ms, "},
 		{[]string{"-scenario", "coordinator", "-brokers", "1"}, exitFailed, "no such scenario for these clients and brokers"},
 		{[]string{"-scenario", "beside", "-client", "franz"}, exitFailed, "no such scenario for these clients and brokers"},
 		{[]string{"-client", "nobody"}, exitFailed, "sarama/cooperative-sticky"},

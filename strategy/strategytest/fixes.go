@@ -39,7 +39,8 @@ var violationFixes = map[strategy.Rule]string{
 const (
 	fixStatelessFunction = "keep no state in the function, and use no map order, clock or random numbers"
 	fixSlowFunction      = "make the function cheaper, as it runs several times for each partition"
-	fixNil               = "no member is eligible, or the function has returned nil, as Choice.Owner is for a new partition; "
+	fixNil               = "no member is eligible, or the function has returned nil, " +
+		"as Choice.Owner is for a new partition; "
 )
 
 // functionFixes replaces the rules' advice for the function of [strategy.Choose].

@@ -139,6 +139,8 @@ func reasons(steps []simulation.Step) string {
 	switch {
 	case t.Voluntary == 0:
 		return " (" + all + "forced)"
+	case v.Wasteful() && t.Forced > 0 && t.Voluntary > v.Excess:
+		text = fmt.Sprintf("%d needed for balance, %d not needed", t.Voluntary-v.Excess, v.Excess)
 	case v.Wasteful():
 		text = fmt.Sprintf("%d not needed", v.Excess)
 	case v.Bound || !v.Frugal():

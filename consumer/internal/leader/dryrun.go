@@ -24,7 +24,7 @@ func (c *collector) measured() {
 	}
 }
 
-// dry runs the assignor on a stable group with the latest signals, and asks
+// dryRun runs the assignor on a stable group with the latest signals, and asks
 // for a rebalance if the result would move partitions. It does nothing while
 // more signals are missing than at the last assignment, as the result would be
 // unreliable.

@@ -53,7 +53,8 @@ func (s *solver) goHome(h hop) {
 func (s *solver) mayReturn(home, now int32, w int64) bool {
 	rh, rn := s.ratioWith(home, w), s.ratioWith(now, -w)
 	t := s.o.tolerance
-	if t > 0 && s.load[now]-w < s.load[now] && float64(s.load[now]-w) < float64(s.target[now]*(1-t)) && rn < s.ratio[home] {
+	if t > 0 && s.load[now]-w < s.load[now] && float64(s.load[now]-w) < float64(s.target[now]*(1-t)) &&
+		rn < s.ratio[home] {
 		return false // the giver would fall too far below its target
 	}
 	if max(rh, rn) <= max(s.ratio[home], s.ratio[now]) {

@@ -56,7 +56,7 @@ func alone(chain *strategy.FallbackAssignor, timeout time.Duration) *strategy.Fa
 	return first
 }
 
-// A dry run is one use of the assignor outside a rebalance, with the watch's state
+// A dryRun is one use of the assignor outside a rebalance, with the watch's state
 // at its beginning.
 type dryRun struct {
 	chain    *strategy.FallbackAssignor // counts its calls

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// dry runInterval is the time between dry runs of one version. A dry run may fail
+	// dryRunInterval is the time between dry runs of one version. A dry run may fail
 	// by accident, and a request for a rebalance may get lost.
 	dryRunInterval = 10 * time.Second
 	// roundPatience is how long a round waits for the dry run of an edit.
