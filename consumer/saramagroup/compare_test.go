@@ -323,7 +323,10 @@ func (r *rig) commitInTransaction(m *sarama.ConsumerMessage) error {
 	r.must(p.BeginTxn())
 	p.Input() <- &sarama.ProducerMessage{Topic: r.name}
 	r.must(p.AddMessageToTxn(m, r.name, nil))
-	return p.CommitTxn()
+	r.must(p.CommitTxn())
+	// A real broker completes the transaction after it has responded.
+	embeddedtest.Eventually(r.T, "the offset is stored", func() bool { return r.committed() == m.Offset+1 })
+	return nil
 }
 
 // commitAs commits an offset with a session's member id and generation, as a
