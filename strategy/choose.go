@@ -130,6 +130,10 @@ func (c *chooser) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err != nil {
 		return Assignment{}, err
 	}
+	t, err = Tabulate(withCapacities(t.Group))
+	if err != nil {
+		return Assignment{}, err
+	}
 	owner, settled, err := newChoices(t, c.choose, within).plan(ctx)
 	if err != nil {
 		return Assignment{}, fmt.Errorf("%s: %w", c.name, err)
@@ -145,8 +149,8 @@ func (c *chooser) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	return a, ctx.Err()
 }
 
-// prepare returns the group as the function sees it, and the constraints. Those
-// read the original group, as they do for a fallback.
+// prepare returns the group's table and constraints. Those read the original
+// group, as they do for a fallback.
 func (c *chooser) prepare(ctx context.Context, g *Group) (*Table, Constraints, error) {
 	t, err := Tabulate(g)
 	if err != nil {
@@ -156,13 +160,17 @@ func (c *chooser) prepare(ctx context.Context, g *Group) (*Table, Constraints, e
 	if err != nil {
 		return nil, Constraints{}, fmt.Errorf("%s: reading the constraints: %w", c.name, err)
 	}
-	shown := *t.Group
-	shown.Members = slices.Clone(shown.Members)
+	return t, within, nil
+}
+
+// withCapacities returns the group as the function sees it.
+func withCapacities(g *Group) *Group {
+	shown := *g
+	shown.Members = slices.Clone(g.Members)
 	for m := range shown.Members {
 		shown.Members[m].Capacity = max(shown.Members[m].Capacity, 1)
 	}
-	t, err = Tabulate(&shown)
-	return t, within, err
+	return &shown
 }
 
 // Explain says what the function chose. It cannot know the function's reasons.

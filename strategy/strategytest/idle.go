@@ -15,7 +15,7 @@ func (c *checker) idleNewcomer() string {
 		Members: []strategy.Member{{ID: "a", Topics: []string{"orders"}}, {ID: "b", Topics: []string{"orders"}}},
 	}
 	if c.Like != nil {
-		g = groupsLike(c.Like)[0].Group
+		g = subscribed(c.Like)
 	}
 	g, stable := c.stabilize(g)
 	if !stable || len(g.Members) == 0 {

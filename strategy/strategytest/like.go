@@ -14,6 +14,20 @@ func groupsLike(model *strategy.Group) []testGroup {
 	if model == nil {
 		return nil
 	}
+	model = subscribed(model)
+	all := []testGroup{{"Options.Like", model}}
+	if model.Check() != nil || len(model.Members) == 0 {
+		return all
+	}
+	for seed := range uint64(30) {
+		g := vary(model, rand.New(rand.NewPCG(seed, 2028)))
+		all = append(all, testGroup{fmt.Sprintf("Options.Like, variation %d", seed), g})
+	}
+	return all
+}
+
+// subscribed returns a copy in which members with nil Topics subscribe to all.
+func subscribed(model *strategy.Group) *strategy.Group {
 	model = model.Clone()
 	for i := range model.Members {
 		m := &model.Members[i]
@@ -24,15 +38,7 @@ func groupsLike(model *strategy.Group) []testGroup {
 			m.Topics = append(m.Topics, t.Name)
 		}
 	}
-	all := []testGroup{{"Options.Like", model}}
-	if model.Check() != nil || len(model.Members) == 0 {
-		return all
-	}
-	for seed := range uint64(30) {
-		g := vary(model, rand.New(rand.NewPCG(seed, 2028)))
-		all = append(all, testGroup{fmt.Sprintf("Options.Like, variation %d", seed), g})
-	}
-	return all
+	return model
 }
 
 // vary draws members from the model, so that some are absent and some have

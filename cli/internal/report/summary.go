@@ -34,8 +34,8 @@ func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byt
 			add(fmt.Sprintf(", and %d at the start", n))
 		}
 	}
-	if len(events) > 1 && Worst(events).Skew > last.Metrics.Skew {
-		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(Worst(events).Skew)))
+	if skew := Worst(events).Skew; len(events) > 1 && skew > last.Metrics.Skew {
+		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(skew)))
 	} else {
 		add(", ")
 	}
