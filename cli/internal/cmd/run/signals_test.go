@@ -29,14 +29,13 @@ func printSignals() {
 	}
 }
 
-// A signal reaches the program once, whether it is sent to the command or to
-// its process group. The test sends SIGUSR2 after each signal as a marker. A
-// duplicate would be printed before the marker.
-func TestSignalledOnce(t *testing.T) {
-	t.Parallel()
-	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), roleVariable+"=counting command")
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+// startProgram starts cmd as the command, and waits for its program. The
+// returned function checks that the program receives a signal once. It sends
+// SIGUSR2 through the command as a marker, which a duplicate would precede. The
+// marker also keeps the next signal from merging with this one.
+func startProgram(t *testing.T, cmd *exec.Cmd) (expectOnce func(syscall.Signal)) {
+	t.Helper()
+	cmd.Env = append(os.Environ(), roleVariable+"=command")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -50,22 +49,42 @@ func TestSignalledOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	kill := func() { _ = unix.Kill(program, unix.SIGKILL) }
-	defer func() { kill(); _ = cmd.Wait() }()
-	defer time.AfterFunc(time.Minute, kill).Stop()
-	send := func(pid int, sig syscall.Signal) {
+	timeout := time.AfterFunc(time.Minute, kill)
+	t.Cleanup(func() {
+		timeout.Stop()
+		kill()
+		_ = cmd.Wait()
+	})
+	expect := func(sig syscall.Signal) {
 		t.Helper()
-		_ = unix.Kill(pid, sig)
-		if line, _ := lines.ReadString('\n'); line != sig.String()+"\n" {
-			t.Fatalf("sent %q, and the program received %q", sig, line)
+		line, _ := lines.ReadString('\n')
+		if line != sig.String()+"\n" {
+			t.Fatalf("the program received %q, want %q", line, sig)
 		}
 	}
+	return func(sig syscall.Signal) {
+		t.Helper()
+		expect(sig)
+		_ = cmd.Process.Signal(unix.SIGUSR2)
+		expect(unix.SIGUSR2)
+	}
+}
+
+// A signal reaches the program once, whether it is sent to the command or to
+// its process group.
+func TestSignalledOnce(t *testing.T) {
+	t.Parallel()
+	cmd := exec.Command(os.Args[0])
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	expectOnce := startProgram(t, cmd)
 	for range 2 { // the program shares the command's process group in the first pass, but not in the second
 		for _, sig := range []syscall.Signal{unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGQUIT, unix.SIGUSR1} {
 			for _, pid := range []int{-cmd.Process.Pid, cmd.Process.Pid} {
-				send(pid, sig)
-				send(cmd.Process.Pid, unix.SIGUSR2)
+				_ = unix.Kill(pid, sig)
+				expectOnce(sig)
 			}
 		}
-		send(cmd.Process.Pid, unix.SIGWINCH)
+		_ = cmd.Process.Signal(unix.SIGWINCH)
+		expectOnce(unix.SIGWINCH)
 	}
 }

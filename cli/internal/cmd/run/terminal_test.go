@@ -3,16 +3,12 @@
 package run_test
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
-	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -28,30 +24,15 @@ func TestMain(m *testing.M) {
 	switch os.Getenv(roleVariable) {
 	case "":
 		os.Exit(m.Run())
-	case "command", "counting command":
-		_ = os.Setenv(roleVariable, strings.Replace(os.Getenv(roleVariable), "command", "program", 1))
+	case "command":
+		_ = os.Setenv(roleVariable, "program")
 		cmd := run.NewCommand(&iostreams.Streams{Err: os.Stderr, Name: "assignctl"})
 		cmd.SetArgs([]string{"--", os.Args[0]})
 		if err := cmd.ExecuteContext(context.Background()); err != nil {
 			os.Exit(1)
 		}
 	case "program":
-		tellSignals()
-	case "counting program":
 		printSignals()
-	}
-}
-
-// tellSignals prints a line for each SIGINT, and returns on SIGTERM.
-func tellSignals() {
-	signals := make(chan os.Signal, 100)
-	signal.Notify(signals, unix.SIGINT, unix.SIGTERM)
-	fmt.Println("ready")
-	for s := range signals {
-		if s == unix.SIGTERM {
-			return
-		}
-		fmt.Println("interrupted")
 	}
 }
 
@@ -82,44 +63,16 @@ func terminal(t *testing.T) (typed, line *os.File) {
 // command must not forward it.
 func TestInterruptedOnce(t *testing.T) {
 	t.Parallel()
-	const times = 10
 	typed, line := terminal(t)
-	out, in, err := os.Pipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = out.Close() }()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), roleVariable+"=command")
-	cmd.Stdout, cmd.Stderr = in, line
+	cmd.Stderr = line
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 2}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	_ = in.Close()
-	defer time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() }).Stop()
-	lines := bufio.NewScanner(out)
-	if !lines.Scan() || lines.Text() != "ready" {
-		t.Fatalf("it begins with %q", lines.Text())
-	}
-	for range times {
-		time.Sleep(30 * time.Millisecond) // keep a late duplicate from merging with the next signal
-		if _, err := typed.WriteString("\x03"); err != nil {
+	expectOnce := startProgram(t, cmd)
+	for range 10 {
+		_, err := typed.WriteString("\x03")
+		if err != nil {
 			t.Fatal(err)
 		}
-		if !lines.Scan() {
-			t.Fatal("it is not interrupted")
-		}
-	}
-	_ = cmd.Process.Signal(unix.SIGTERM)
-	var more []string
-	for lines.Scan() {
-		more = append(more, lines.Text())
-	}
-	if err := cmd.Wait(); err != nil {
-		t.Error(err)
-	}
-	if len(more) > 0 {
-		t.Errorf("it is interrupted %d times more often than somebody has pressed ^C: %s", len(more), strings.Join(more, ", "))
+		expectOnce(unix.SIGINT)
 	}
 }
