@@ -55,7 +55,7 @@ var measures = []measure{
 		number(func(s *simulation.Step) float64 { return s.Metrics.CV })},
 	{"JAIN", "Jain's fairness index of the loads; 1 is perfectly even", evenness, true,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Jain })},
-	{"REGRET", "imbalance: sum of squared loads minus its optimum (0 is best)", evenness, false, regret},
+	{"REGRET", "avoidable imbalance: sum of squared loads, minus the best sum", evenness, false, regret},
 	{"TOPIC SKEW", TopicSkewHelp, evenness, true, count(func(s *simulation.Step) int { return s.Metrics.TopicSkew })},
 	{"VOLUNTARY", VoluntaryHelp, moving, false, voluntary},
 	{"MINIMUM", MinimumHelp, moving, false, minimum},

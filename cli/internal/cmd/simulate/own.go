@@ -68,8 +68,8 @@ func aimNote(own *candidate, g *strategy.Group) string {
 	if own.spec != defaultStrategy {
 		other += "&cooperative"
 	}
-	return unknown + "This preview assumes even totals. If the group uses per_topic, add --strategy " +
-		quoted(other) + "."
+	return unknown + "This preview assumes even totals per member, over all topics. " +
+		"If the group uses per_topic, add --strategy " + quoted(other) + "."
 }
 
 // inexact returns the reason why a simulated sticky assignor may differ from
