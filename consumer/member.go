@@ -206,6 +206,7 @@ func (m *member) wireCommitter() {
 	m.committer.Renewer.OnlyRepairs = m.cfg.dropIn && !m.cfg.brokerAssigns()
 	if w, ok := m.cfg.Callbacks.(resultWriter); ok {
 		m.committer.Renewer.InTransaction = w.Renew
+		w.UsePositions(&m.positions)
 	}
 }
 

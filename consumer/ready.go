@@ -104,4 +104,6 @@ type resultWriter interface {
 	// Renew commits unchanged offsets again in a transaction. It must not block.
 	// They are those that the member has seen, or -1.
 	Renew([]wire.Offset)
+	// UsePositions receives the leader epochs of the records that are read.
+	UsePositions(*partition.Positions)
 }

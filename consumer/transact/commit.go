@@ -205,6 +205,7 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 		s.dropLost(parts, err)
 		return refusedBy, err
 	}
+	s.keepEpochs(parts, list)
 	gate := s.producer.gate
 	if !s.gathered.attempt(parts, func() { gate.Shut(errGone) }) {
 		return refusedBy, errGone

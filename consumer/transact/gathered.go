@@ -18,6 +18,7 @@ type part struct {
 	at          strategy.TopicPartition
 	term        uint64
 	first, next int64 // the batch's first offset, and the offset to commit
+	epoch       int32 // the leader epoch of the record before next, when it was read
 	records     int   // number of input records
 	messages    []*sarama.ProducerMessage
 	bytes       int64
@@ -32,6 +33,7 @@ type part struct {
 type tenure struct {
 	term    uint64
 	next    int64 // the offset after the last handled batch, or 0
+	epoch   int32 // the leader epoch of that batch
 	dropped bool  // some output could not be committed
 }
 
@@ -139,7 +141,8 @@ func (g *gathered) add(p *part) error {
 	case !g.lives(p):
 		return errGone
 	}
-	g.tenures[p.at].next = p.next
+	t := g.tenures[p.at]
+	t.next, t.epoch = p.next, p.epoch
 	g.enqueue(p)
 	return nil
 }

@@ -27,9 +27,10 @@ func (g guard) Renew(known []wire.Offset) {
 		if t == nil || busy[o.TopicPartition] {
 			continue
 		}
-		p := &part{at: o.TopicPartition, term: t.term, next: o.Offset, renewal: true, metadata: o.Metadata}
-		if t.next > 0 {
-			p.next, p.metadata = t.next, ""
+		p := &part{at: o.TopicPartition, term: t.term, next: t.next, epoch: t.epoch, renewal: true}
+		if t.next == 0 {
+			p.next, p.epoch = o.Offset, o.LeaderEpoch
+			p.metadata = o.Metadata
 		}
 		if p.next >= 0 {
 			q.enqueue(p)

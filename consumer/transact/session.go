@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
@@ -32,6 +33,7 @@ type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 type Session struct {
 	cfg        Config
 	consumer   *consumer.Consumer
+	positions  *partition.Positions
 	user       callbacks.Callbacks
 	log        *slog.Logger
 	retries    wait.LogLimit
@@ -166,6 +168,7 @@ func (s *Session) batches(h Handler) consumer.BatchHandler {
 			return context.Cause(ctx)
 		}
 		p := &part{at: at, term: term, first: first, next: next, records: len(b.Messages)}
+		p.epoch = s.positions.EpochBefore(at, next)
 		p.messages, p.bytes = out.end()
 		return s.gathered.add(p)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -288,4 +289,58 @@ func TestCloseOutlastsAFailedRenewal(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The log is truncated, and grows past the committed offset. The handler gets
+// the new records, but fails. A renewal of the old offset with their leader
+// epoch would hide the truncation from the next owner.
+func TestRenewalHidesNoTruncation(t *testing.T) {
+	for how, apis := range map[string][]api{
+		"own offset":       {viaRun, viaBatch, viaSarama, viaTransact},
+		"inherited offset": {viaRun, viaBatch, viaSarama, viaTransact},
+		"after a seek":     {viaRun, viaBatch, viaTransact}, // SaramaHandler has no Seek
+	} {
+		t.Run(how, func(t *testing.T) {
+			forEach(t, apis, func(t *testing.T, via api) {
+				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+					simulate(t, sim.Options{}, func(w *world) {
+						truncateAndFail(w, how, setup{api: via, config: consumer.Config{GroupProtocol: protocol}})
+					})
+				})
+			})
+		})
+	}
+}
+
+func truncateAndFail(w *world, how string, s setup) {
+	var failing atomic.Bool
+	s.config.Failure.Retries = -1
+	s.handle = func(*consumer.Message) {
+		if failing.Load() {
+			panic(errSink)
+		}
+	}
+	a := readHundred(w, s)
+	failing.Store(true)
+	switch how {
+	case "inherited offset":
+		a.stop()
+	case "after a seek": // the member's position is below the truncation, so it sees none
+		w.must(a.consumer.Pause(at(0)))
+		w.must(a.consumer.Seek(at(0), offset(50)))
+	}
+	ids := w.ElectUnclean(at(0), 1, 60, 70)
+	switch how {
+	case "inherited offset":
+		a = w.start(s)
+	case "after a seek":
+		w.must(a.consumer.Resume(at(0)))
+	}
+	time.Sleep(20 * time.Second)
+	a.stop()
+
+	failing.Store(false)
+	w.start(s)
+	w.expectHandled(20*time.Second, ids)
+	w.expectCommitted(at(0), 130)
 }
