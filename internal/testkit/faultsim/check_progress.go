@@ -112,14 +112,16 @@ func (w *World) living() []*Process {
 
 // Settle advances time until the group has stayed settled for about a second.
 // It records a violation if the group does not settle within the given time.
+// A member that is falsely told to hand its partitions back rests as after a
+// failed trial. The time then counts from the end of that rest.
 func (w *World) Settle(within time.Duration) {
 	const step, calm = 250 * time.Millisecond, 4
-	for end, quiet := w.now+within, 0; quiet < calm; {
+	for began, quiet := w.now, 0; quiet < calm; {
 		if w.Unsettled() == "" {
 			quiet++
 		} else {
 			quiet = 0
-			if w.now >= end {
+			if w.now >= max(began, w.restsUntil)+within {
 				w.fault("not settled within %v: %s", within, w.Unsettled())
 			}
 		}

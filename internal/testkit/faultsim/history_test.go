@@ -22,7 +22,8 @@ func TestHistories(t *testing.T) {
 		report(t, NewPlan(*seed), Faulty{})
 		return
 	}
-	if bad := FirstBad(histories(), Faulty{}); bad != nil {
+	const falseHandBack = 12247 // a rare seed, in which a revision rests because of a false hint
+	if bad := FirstBad(histories(), Faulty{}, falseHandBack); bad != nil {
 		report(t, bad.Shrink(Faulty{}), Faulty{})
 	}
 }

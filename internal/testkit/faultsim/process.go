@@ -156,6 +156,9 @@ func (p *Process) step(in membership.Input) {
 			p.lanes[lane] = nil
 		}
 	}
+	if out.Rest > 0 && w.opts.Lies {
+		w.restsUntil = max(w.restsUntil, w.now+out.Rest)
+	}
 	p.refused = out.Refused != nil && w.group == nil
 	if p.refused {
 		p.draining, p.spec.Drain = false, false

@@ -59,6 +59,8 @@ type World struct {
 	lying    bool
 	killNext bool // kill the coordinator when the group next enters state killIn
 
+	restsUntil time.Duration // the end of the last rest that a false hint has caused
+
 	lines         []string // the lines logged since the last call of Lines
 	checks        []checker
 	offsets       *offsetChecker
