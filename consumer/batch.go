@@ -95,8 +95,8 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 // begin waits while the partition is paused, and then marks the messages as in
 // flight. It returns false if the partition was stopped or repositioned.
 func (d batchDispatcher) begin(messages []Message) bool {
-	d.Progress.BeginBatch(messages[0].offset, messages[len(messages)-1].offset)
-	return !d.Stopped() && (!d.Interrupted() || d.resume(d.Reading, messages[0].offset))
+	d.Progress.SetBatchEnd(messages[len(messages)-1].offset + 1)
+	return !d.Stopped() && d.resume(d.Reading, messages[0].offset)
 }
 
 func (d batchDispatcher) advance(messages []Message) {

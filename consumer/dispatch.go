@@ -178,8 +178,8 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 			return false
 		}
 		m, offset := &messages[i], messages[i].offset
-		p.Progress.Begin(offset)
-		if p.Interrupted() {
+		begun := p.TryBegin(offset)
+		if !begun {
 			d.watch.Stop(0)
 			if !d.resume(p.Reading, offset) {
 				return d.reading()

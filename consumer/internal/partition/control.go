@@ -83,14 +83,25 @@ func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func())
 	c.changed.Notify()
 }
 
+// TryBegin marks the record at offset as in flight, and reports whether it may be
+// delivered. It marks none on a partition that is paused already, because the
+// position would then pass that record for a moment.
+func (p *Partition) TryBegin(offset int64) bool {
+	if p.Interrupted() {
+		return false
+	}
+	p.Progress.Begin(offset)
+	return !p.Interrupted()
+}
+
 // AwaitResume blocks while the partition is paused, and runs the given callback
 // before each wait. No record counts as in flight meanwhile. AwaitResume
 // returns true when the record at offset may be delivered. It returns false
 // after a seek, or when ctx ends.
 func (p *Partition) AwaitResume(ctx context.Context, offset int64, waiting func()) bool {
 	for {
-		p.Progress.Begin(offset)
-		if !p.Interrupted() {
+		begun := p.TryBegin(offset)
+		if begun {
 			return true
 		}
 		p.Progress.Idle()

@@ -31,9 +31,12 @@ func (p *Progress) Reset(next int64) {
 // Begin records that the record at offset is in flight.
 func (p *Progress) Begin(offset int64) { p.inFlight.Store(offset) }
 
+// SetBatchEnd makes Begin cover all records below the given offset.
+func (p *Progress) SetBatchEnd(next int64) { p.batchEnd.Store(next) }
+
 // BeginBatch records that the records from first to last are in flight.
 func (p *Progress) BeginBatch(first, last int64) {
-	p.batchEnd.Store(last + 1) // store this first, so that Delivered sees the whole batch
+	p.SetBatchEnd(last + 1) // store this first, so that Delivered sees the whole batch
 	p.inFlight.Store(first)
 }
 
