@@ -95,6 +95,7 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 // begin waits while the partition is paused, and then marks the messages as in
 // flight. It returns false if the partition was stopped or repositioned.
 func (d batchDispatcher) begin(messages []Message) bool {
+	d.Progress.Idle() // the previous part of a split batch has ended
 	d.Progress.SetBatchEnd(messages[len(messages)-1].offset + 1)
 	return !d.Stopped() && d.resume(d.Reading, messages[0].offset)
 }

@@ -131,7 +131,8 @@ func (s *sink) retry(
 		if !s.backOff(delay) {
 			return false
 		}
-		if s.Interrupted() && !s.resume(s.Reading, original[0].offset) {
+		begun := s.resume(s.Reading, original[0].offset)
+		if !begun {
 			return s.Reading.Err() == nil // after a seek the failure no longer matters
 		}
 		s.Progress.Retry()
@@ -168,10 +169,10 @@ func (s *sink) giveUp(err error, attempt int, original []Message) bool {
 // A failed call gets as many retries as a failed handler. If the last retry
 // fails, Run ends.
 func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
-	s.Progress.Begin(r.Next)
 	defer s.Progress.Idle()
 	defer s.problems.Clear(s.Partition)
 	for attempt := 1; ; {
+		s.Progress.Begin(r.Next)
 		err := enterCode(func() error { return f(s.Handlers, r) })
 		if err == nil || s.cancelled() {
 			return err == nil
@@ -206,10 +207,9 @@ func (r *runner) retryOrStop(key any, err *HandlerError, attempt *int) (delay ti
 	return delay, true
 }
 
-// backOff waits before a retry. During the wait, no record counts as in flight.
+// backOff waits before a retry, and leaves no record marked as in flight.
 // A seek ends the wait. backOff returns false if the partition is stopped.
 func (s *sink) backOff(delay time.Duration) bool {
-	defer s.Progress.Begin(s.Progress.InFlight())
 	s.Progress.Idle()
 	timer := time.NewTimer(delay)
 	defer timer.Stop()

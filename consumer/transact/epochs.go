@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// UsePositions gives the session the leader epochs of the records that were read.
-// The consumer calls it once, before it delivers any.
+// UsePositions gives the session the leader epochs of the records that were
+// read. The consumer calls it once, before it delivers any.
 func (g guard) UsePositions(p *partition.Positions) { g.positions = p }
 
 // keepEpochs restores the offset and leader epoch of each partition that the

@@ -83,9 +83,9 @@ func (c *control) setTarget(to callbacks.Start, epoch uint64, closeFetch func())
 	c.changed.Notify()
 }
 
-// TryBegin marks the record at offset as in flight, and reports whether it may be
-// delivered. It marks none on a partition that is paused already, because the
-// position would then pass that record for a moment.
+// TryBegin marks the record at offset as in flight, and reports whether it may
+// be delivered. It marks none on a partition that is paused already, because
+// the position would then pass that record for a moment.
 func (p *Partition) TryBegin(offset int64) bool {
 	if p.Interrupted() {
 		return false
