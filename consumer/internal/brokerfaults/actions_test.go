@@ -196,6 +196,9 @@ func (r *run) recreate() {
 		// has stopped responding.
 		gap = 45 * time.Second
 	}
+	if r.commitsByName() && gap <= topicInterval {
+		r.pass(2*time.Minute + 5*time.Second) // until then, members may renew their offsets every 5 s
+	}
 	r.oracle.stop() // franz-go stops reading a topic whose id changes
 	r.note("%s is deleted", topic)
 	r.DeleteTopic(topic)

@@ -61,9 +61,12 @@ func (r *run) checkCommit(c sim.Commit) {
 // belongs to a recreated topic or to the old topic. The member then starts at
 // offset 0, which loses no records.
 func (r *run) mayGoBack(c sim.Commit) bool {
-	byName := r.ByName || r.Kafka24 || r.Service != sim.Kafka || r.API == viaTransact
-	return r.program.seeks() || byName && c.After.Offset == 0 &&
+	return r.program.seeks() || r.commitsByName() && c.After.Offset == 0 &&
 		slices.ContainsFunc(r.actions, func(a action) bool { return a.is((*run).recreate) })
+}
+
+func (r *run) commitsByName() bool {
+	return r.ByName || r.Kafka24 || r.Service != sim.Kafka || r.API == viaTransact
 }
 
 // A stall is a period in which a partition's first unhandled record does not
