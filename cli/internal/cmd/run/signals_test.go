@@ -15,6 +15,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// exitVariable makes the program exit with code 0 on SIGTERM.
+const exitVariable = "ASSIGNKIT_TEST_RUN_EXITS"
+
 // printSignals prints each signal. After SIGWINCH it leaves its process group.
 func printSignals() {
 	signals := make(chan os.Signal, 100)
@@ -22,6 +25,9 @@ func printSignals() {
 		unix.SIGHUP, unix.SIGINT, unix.SIGQUIT, unix.SIGTERM, unix.SIGUSR1, unix.SIGUSR2, unix.SIGWINCH)
 	fmt.Println(os.Getpid())
 	for s := range signals {
+		if s == unix.SIGTERM && os.Getenv(exitVariable) != "" {
+			return
+		}
 		if s == unix.SIGWINCH {
 			_ = unix.Setpgid(0, 0)
 		}
@@ -35,7 +41,7 @@ func printSignals() {
 // marker also keeps the next signal from merging with this one.
 func startProgram(t *testing.T, cmd *exec.Cmd) (expectOnce func(syscall.Signal)) {
 	t.Helper()
-	cmd.Env = append(os.Environ(), roleVariable+"=command")
+	cmd.Env = append(cmd.Environ(), roleVariable+"=command")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +54,11 @@ func startProgram(t *testing.T, cmd *exec.Cmd) (expectOnce func(syscall.Signal))
 	if _, err := fmt.Fscanln(lines, &program); err != nil {
 		t.Fatal(err)
 	}
-	kill := func() { _ = unix.Kill(program, unix.SIGKILL) }
+	process, err := os.FindProcess(program) // a handle, as the id is free again if the program exits
+	if err != nil {
+		t.Fatal(err)
+	}
+	kill := func() { _ = process.Kill() }
 	timeout := time.AfterFunc(time.Minute, kill)
 	t.Cleanup(func() {
 		timeout.Stop()

@@ -65,6 +65,7 @@ func TestInterruptedOnce(t *testing.T) {
 	t.Parallel()
 	typed, line := terminal(t)
 	cmd := exec.Command(os.Args[0])
+	cmd.Env = append(os.Environ(), exitVariable+"=1")
 	cmd.Stderr = line
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true, Ctty: 2}
 	expectOnce := startProgram(t, cmd)
@@ -74,5 +75,10 @@ func TestInterruptedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		expectOnce(unix.SIGINT)
+	}
+	_ = cmd.Process.Signal(unix.SIGTERM)
+	err := cmd.Wait()
+	if err != nil {
+		t.Errorf("the command ended with %v, want success", err)
 	}
 }
