@@ -79,12 +79,13 @@ func (g *guard) Tell(w consumer.Will) {
 	if !heard && s == g.session && g.stuck != s {
 		g.stuck = s
 		g.tellTrouble(ErrStuck)
-		go g.unstick(s)
+		go g.awaitRecovery(s)
 	}
 }
 
-// unstick waits until a stuck sentinel reads from its socket again, or exits.
-func (g *guard) unstick(s *session) {
+// awaitRecovery ends a reported failure once all queued messages are written.
+// It gives up if the sentinel exits.
+func (g *guard) awaitRecovery(s *session) {
 	heard := s.flushed()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -162,11 +163,7 @@ func (g *guard) watch(s *session) error {
 			if err != nil {
 				return errors.Join(fmt.Errorf("%w: %w", ErrStart, err), s.abandon())
 			}
-			g.mu.Lock()
-			if g.stuck != s { // a stuck sentinel may not have the member's id yet
-				g.tellTrouble(nil)
-			}
-			g.mu.Unlock()
+			go g.awaitRecovery(s) // the sentinel may not have the member's id yet
 		case <-late.C:
 			if ready != nil {
 				return errors.Join(fmt.Errorf("%w: not ready within %v", ErrStart, readyTime), s.abandon())

@@ -48,3 +48,42 @@ func TestStuckUntilTheMemberIsWritten(t *testing.T) {
 		}
 	})
 }
+
+// The same holds for a sentinel that replaces another.
+func TestReplacedUntilTheMemberIsWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sentinels := make(chan net.Conn, 2)
+		reports := make(chan error, 8)
+		member := &consumer.Guarded{Sarama: sarama.NewConfig(), Report: func(err error) { reports <- err }}
+		g := newGuard(member, sentinelproto.Settings{}, func() (*session, error) {
+			near, far := net.Pipe()
+			sentinels <- far
+			return newSession(near, nil, nil), nil
+		})
+		defer g.Goodbye()
+		first := <-sentinels
+		go func() { _, _ = io.Copy(io.Discard, first) }()
+		g.Tell(consumer.Will{MemberID: "m-1"})
+		_ = first.Close()
+		err := <-reports
+		if !errors.Is(err, ErrStart) {
+			t.Fatalf("report = %v, want ErrStart", err)
+		}
+
+		second := <-sentinels
+		defer func() { _ = second.Close() }()
+		in := bufio.NewReader(second)
+		_, _ = in.ReadString('\n') // the Hello
+		_, _ = io.WriteString(second, `{"Ready":true}`+"\n")
+		synctest.Wait()
+		if len(reports) > 0 {
+			t.Fatalf("report before the member's id was written = %v, want none", <-reports)
+		}
+
+		_, _ = in.ReadString('\n')
+		err = <-reports
+		if err != nil {
+			t.Errorf("report = %v, want nil for the recovery", err)
+		}
+	})
+}
