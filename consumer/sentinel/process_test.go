@@ -101,7 +101,7 @@ func (p *plan) run() error {
 	for range max(1, p.Members) {
 		conf := config(p.Brokers, p.Group)
 		conf.InstanceID = p.Instance
-		conf.Sentinel = &sentinel.Sentinel{}
+		conf.Sentinel = &patientSentinel{}
 		conf.GroupProtocol = p.Protocol
 		late := &lateSentinel{}
 		if p.Late {
@@ -151,9 +151,44 @@ func (p *plan) run() error {
 	return nil
 }
 
+// A patientSentinel's guards return from Tell only when the will is written.
+// Others give up after 100 ms, which a busy machine can exceed. A process that
+// the test kills next would then die unguarded.
+type patientSentinel struct{ sentinel.Sentinel }
+
+func (s *patientSentinel) Guard(m consumer.Guarded) consumer.Guard {
+	g := &patientGuard{reported: sync.NewCond(new(sync.Mutex))}
+	report := m.Report
+	m.Report = func(err error) {
+		report(err)
+		g.reported.L.Lock()
+		defer g.reported.L.Unlock()
+		g.stuck = errors.Is(err, sentinel.ErrStuck)
+		g.reported.Broadcast()
+	}
+	g.Guard = s.Sentinel.Guard(m)
+	return g
+}
+
+type patientGuard struct {
+	consumer.Guard
+
+	reported *sync.Cond
+	stuck    bool
+}
+
+func (g *patientGuard) Tell(w consumer.Will) {
+	g.Guard.Tell(w)
+	g.reported.L.Lock()
+	defer g.reported.L.Unlock()
+	for g.stuck {
+		g.reported.Wait()
+	}
+}
+
 // A lateSentinel starts no sentinel process until its strike method is called.
 type lateSentinel struct {
-	sentinel.Sentinel
+	patientSentinel
 
 	mu      sync.Mutex
 	guarded consumer.Guarded
@@ -180,7 +215,7 @@ func (s *lateSentinel) Goodbye() {}
 func (s *lateSentinel) strike() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	g := s.Sentinel.Guard(s.guarded)
+	g := s.patientSentinel.Guard(s.guarded)
 	g.Tell(s.will)
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
@@ -188,18 +223,11 @@ func (s *lateSentinel) strike() {
 // die starts a sentinel for a fake member, and kills this process before the
 // sentinel is ready.
 func (p *plan) die() {
-	reports := make(chan error, 8)
-	g := new(sentinel.Sentinel).Guard(consumer.Guarded{
+	g := new(patientSentinel).Guard(consumer.Guarded{
 		Group: p.Group, Sarama: saramaConfig(), SessionTimeout: cmp.Or(p.Session, embeddedtest.Patience),
-		Report: func(err error) {
-			fmt.Println("trouble", err)
-			reports <- err
-		},
+		Report: func(err error) { fmt.Println("trouble", err) },
 	})
 	g.Tell(consumer.Will{MemberID: "m-1", Brokers: p.Brokers})
-	if len(reports) > 0 && errors.Is(<-reports, sentinel.ErrStuck) {
-		<-reports // on a busy machine, Tell times out, so wait until the message is written
-	}
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 }
 

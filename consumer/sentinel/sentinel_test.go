@@ -347,7 +347,7 @@ func TestSentinelKilled(t *testing.T) {
 	p := spawn(t, "member", g.plan())
 	p.says("assigned")
 	g.owns(here, 2)
-	for range 2 {
+	for kills := 1; kills <= 2; kills++ {
 		first := sentinels(t, p.cmd.Process.Pid, 1)[0]
 		_ = syscall.Kill(first, syscall.SIGKILL)
 		awaitEnd(t, first)
@@ -355,9 +355,12 @@ func TestSentinelKilled(t *testing.T) {
 			now := childrenOf(p.cmd.Process.Pid)
 			return len(now) == 1 && now[0] != first
 		})
+		embeddedtest.Eventually(t, "the recovery", func() bool {
+			periods := strings.Split(strings.Join(p.said(), "\n"), sentinel.ErrEnded.Error())
+			return len(periods) > kills && strings.Contains(periods[kills], "trouble <nil>")
+		})
 	}
 	p.says("trouble sentinel: process exited: signal: killed")
-	p.says("trouble <nil>")
 	if left := g.taken(); len(left) > 0 {
 		t.Fatalf("removed members = %q, want none", left)
 	}
