@@ -54,7 +54,8 @@ type BufferedDispatcher interface {
 // the processed offsets itself.
 type MarkedDispatcher interface {
 	// Delivered returns the offset after the last record that the application
-	// has received, or NoOffset. It must not block.
+	// has received since the latest seek or truncation, or NoOffset. It must not
+	// block.
 	Delivered() int64
 }
 

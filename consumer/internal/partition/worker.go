@@ -352,6 +352,9 @@ func (w *Worker) Stats() Stats {
 	if w.buffered != nil {
 		offered, buffered = w.buffered.Position()
 	}
+	if marked, ok := w.Dispatcher.(MarkedDispatcher); ok && offered == NoOffset {
+		offered = marked.Delivered()
+	}
 	switch first, known := w.first.Load().Start(); {
 	case buffered:
 		s.Position = offered
@@ -359,7 +362,7 @@ func (w *Worker) Stats() Stats {
 		s.Position = state.Next // nothing is buffered or in flight, so offsets without records count as processed
 	case s.Position != NoOffset:
 	case offered != NoOffset:
-		s.Position = offered // A Sarama handler reports progress only by marking offsets, so use the offset in flight.
+		s.Position = offered // a Sarama handler only marks offsets, so use the next one that it receives
 	case w.start.From == callbacks.FromOffset && first.Offset < w.start.Offset:
 		s.Position = w.start.Offset // the prefetch began before the worker's start offset
 	case known:

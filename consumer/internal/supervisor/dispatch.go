@@ -28,7 +28,8 @@ type Dispatcher struct {
 	// partition table is locked while a worker is created.
 	feed       *feed
 	dispatched bool
-	delivered  atomic.Int64 // the offset after the last record that ConsumeClaim received, or 0
+	delivered  atomic.Int64  // the offset after the last record that ConsumeClaim received, or 0
+	seekEpoch  atomic.Uint64 // the seek epoch of that record; stored after delivered
 }
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
@@ -83,6 +84,9 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 
 // Delivered implements [partition.MarkedDispatcher].
 func (d *Dispatcher) Delivered() int64 {
+	if d.seekEpoch.Load() != d.worker.SeekEpoch.Load() {
+		return none
+	}
 	if next := d.delivered.Load(); next > 0 {
 		return next
 	}
@@ -98,8 +102,8 @@ func (d *Dispatcher) offer(record Record) bool {
 	f.handing.Lock()
 	defer f.handing.Unlock()
 	a := f.attempt.Load()
-	w.Progress.Begin(record.Offset)
-	if a == nil || a.ctx.Err() != nil || w.Interrupted() || w.Stopped() {
+	begun := w.TryBegin(record.Offset)
+	if !begun || a == nil || a.ctx.Err() != nil || w.Stopped() {
 		return false
 	}
 	f.offered.Store(record.Offset)
@@ -117,6 +121,7 @@ func (d *Dispatcher) offer(record Record) bool {
 	f.position = partition.AtOffset(record.Offset + 1)
 	f.taken.Store(record.Offset)
 	d.delivered.Store(record.Offset + 1)
+	d.seekEpoch.Store(w.SeekEpoch.Load())
 	f.timer.took(record.Offset)
 	c := a.claim
 	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed {
