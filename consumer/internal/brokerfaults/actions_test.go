@@ -197,7 +197,7 @@ func (r *run) recreate() {
 		gap = 45 * time.Second
 	}
 	if r.commitsByName() && gap <= topicInterval {
-		r.pass(2*time.Minute + 5*time.Second) // until then, members may renew their offsets every 5 s
+		r.pass(2*time.Minute + 5*time.Second) // until then, a renewal may be in flight every 5 s
 	}
 	r.oracle.stop() // franz-go stops reading a topic whose id changes
 	r.note("%s is deleted", topic)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
@@ -100,4 +101,46 @@ func TestLastCommitSkipsNothingOfRecreatedTopic(t *testing.T) {
 			w.expectHandled(time.Minute, ids)
 		})
 	})
+}
+
+// An idle member renews its offsets by topic name, before it knows of the new
+// topic. With one broker, it needs 5 s to confirm a deletion.
+func TestRenewalSkipsNothingOfRecreatedTopic(t *testing.T) {
+	for name, end := range map[string]func(*app){
+		"last": func(a *app) {
+			_ = a.close() // it may report the failed metadata refresh
+			<-a.Done
+		},
+		"periodic": func(a *app) {
+			time.Sleep(time.Minute)
+			a.crash()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
+				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+					simulate(t, sim.Options{Brokers: 1, OffsetsByName: true}, func(w *world) {
+						w.CreateTopic(orders, 1)
+						s := setup{api: via, config: consumer.Config{GroupProtocol: protocol, Start: latest}}
+						a := w.start(s)
+						time.Sleep(10 * time.Second) // a stored start brings a renewal every 5 s
+						w.expectHandled(time.Minute, w.Produce(at(0), 10))
+						w.expectCommitted(at(0), 10)
+
+						w.DeleteTopic(orders)
+						time.Sleep(time.Second)
+						w.Ignore(kmsg.Metadata)
+						w.CreateTopic(orders, 1)
+						ids := w.Produce(at(0), 30)
+						end(a)
+
+						w.Ignore()
+						s.config.Start = callbacks.Start{}
+						w.start(s)
+						w.expectHandled(2*time.Minute, ids)
+					})
+				})
+			})
+		})
+	}
 }

@@ -63,6 +63,22 @@ func TestQuietOffsetsOutliveAStop(t *testing.T) {
 	})
 }
 
+// Renewals stop while a fetch finds no topic, but only for that long.
+func TestQuietOffsetsOutliveABrokerWithoutTopics(t *testing.T) {
+	simulate(t, sim.Options{Brokers: 1}, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 10)
+		a := w.startAndWait(setup{config: brokerAssigned})
+		w.ForgetTopics(0)
+		time.Sleep(2 * time.Second)
+		w.Refresh(0)
+		time.Sleep(3 * shortestRetention)
+		a.stop()
+		w.idle(at(0), 10)
+		a.expectNoLoss()
+	})
+}
+
 func TestQuietOffsetsOfSaramaGroup(t *testing.T) {
 	withOrders(t, 1, 10, func(w *world) {
 		options := saramagroup.Options{GroupProtocol: consumer.GroupProtocolConsumer}

@@ -2,6 +2,7 @@ package commit
 
 import (
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -45,10 +46,12 @@ type Renewer struct {
 func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offset {
 	r := &c.Renewer
 	due := r.advance(c.loop.Unanswered(), last)
-	switch {
-	case !due:
+	if !due {
 		return nil
-	case r.InTransaction != nil:
+	}
+	// A commit that names its topic would be stored for a recreated one.
+	workers = slices.DeleteFunc(slices.Clone(workers), (*partition.Worker).IsMissing)
+	if r.InTransaction != nil {
 		r.InTransaction(c.table.Known(workers))
 		return nil
 	}

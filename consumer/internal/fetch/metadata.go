@@ -160,7 +160,11 @@ func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) 
 		delete(f.lost, p)
 		if failure != nil {
 			f.setback(p, fmt.Errorf("finding the leader: %w", failure))
-		} else if err := f.follow(p, r.Topics[p.at.Topic]); err != nil {
+			continue
+		}
+		err := f.follow(p, r.Topics[p.at.Topic])
+		p.missing = errors.Is(err, ErrMissing)
+		if err != nil {
 			f.setback(p, err)
 		} else {
 			f.route(p)

@@ -61,6 +61,7 @@ type Partition struct {
 	alone    bool  // the partition gets its own request, because it may be making responses too large
 	needs    int32 // fetch size needed for a batch that arrived incomplete
 	failures int   // consecutive failures
+	missing  bool  // see [State.Missing]
 	trouble  error // the current transient error
 	err      error // the permanent error that ended reading
 
@@ -152,6 +153,7 @@ type State struct {
 	Answered      time.Time // time of the last successful response
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
+	Missing       bool      // the last metadata for finding the leader lacked the partition, or had a new topic id
 	Bytes         int64     // bytes that are prefetched or in the last batch handed out
 	Err           error     // the current transient or permanent error
 }
@@ -162,7 +164,7 @@ func (p *Partition) State() State {
 	defer p.fetcher.mu.Unlock()
 	s := State{
 		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart,
-		Rejected: p.rejected, Answered: p.answered, Full: p.full, Bytes: p.bytes, Err: p.trouble,
+		Rejected: p.rejected, Answered: p.answered, Full: p.full, Missing: p.missing, Bytes: p.bytes, Err: p.trouble,
 	}
 	if p.err != nil {
 		s.Err = p.err

@@ -114,3 +114,10 @@ func (w *Worker) soughtOffset() int64 {
 	}
 	return first.Offset
 }
+
+// IsMissing reports whether the worker's fetch has found its topic deleted or
+// recreated. The member may need seconds to confirm that.
+func (w *Worker) IsMissing() bool {
+	f, _ := w.CurrentFetch()
+	return f != nil && f.State().Missing
+}
