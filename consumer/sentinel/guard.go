@@ -86,12 +86,16 @@ func (g *guard) Tell(w consumer.Will) {
 // awaitRecovery ends a reported failure once all queued messages are written.
 // It gives up if the sentinel exits.
 func (g *guard) awaitRecovery(s *session) {
-	heard := s.flushed()
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if heard && s == g.session {
-		g.stuck = nil
-		g.tellTrouble(nil)
+	for done := false; !done; {
+		heard := s.flushed()
+		g.mu.Lock()
+		gone := !heard || s != g.session
+		done = gone || s.isFlushed() // Tell may have queued another message since
+		if done && !gone {
+			g.stuck = nil
+			g.tellTrouble(nil)
+		}
+		g.mu.Unlock()
 	}
 }
 

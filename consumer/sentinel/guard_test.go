@@ -64,10 +64,11 @@ func TestReplacedUntilTheMemberIsWritten(t *testing.T) {
 		first := <-sentinels
 		go func() { _, _ = io.Copy(io.Discard, first) }()
 		g.Tell(consumer.Will{MemberID: "m-1"})
+		_, _ = io.WriteString(first, `{"Ready":true}`+"\n")
 		_ = first.Close()
 		err := <-reports
-		if !errors.Is(err, ErrStart) {
-			t.Fatalf("report = %v, want ErrStart", err)
+		if !errors.Is(err, ErrEnded) {
+			t.Fatalf("report = %v, want ErrEnded", err)
 		}
 
 		second := <-sentinels

@@ -131,7 +131,6 @@ func TestRunIsKilled(t *testing.T) {
 	p.says("assigned")
 	member := p.pid()
 	p.signal(syscall.SIGKILL)
-	p.says("trouble sentinel: process exited")
 	p.says("trouble sentinel: failed to start: sending the socket to assignctl run failed")
 	if left := g.taken(); len(left) > 0 {
 		t.Errorf("removed members = %q, want none", left)

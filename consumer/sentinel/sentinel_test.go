@@ -138,6 +138,7 @@ func TestTakeOverStatic(t *testing.T) {
 	plan := g.plan()
 	plan.Instance = "one"
 	p := spawn(t, "member", plan)
+	p.says("assigned") // a static member learns its id only from the JoinGroup response
 	g.owns(here, 2)
 	p.kill()
 	g.owns(here, 4)
@@ -356,7 +357,7 @@ func TestSentinelKilled(t *testing.T) {
 			return len(now) == 1 && now[0] != first
 		})
 		embeddedtest.Eventually(t, "the recovery", func() bool {
-			periods := strings.Split(strings.Join(p.said(), "\n"), sentinel.ErrEnded.Error())
+			periods := strings.Split(strings.Join(p.said(), "\n"), "signal: killed")
 			return len(periods) > kills && strings.Contains(periods[kills], "trouble <nil>")
 		})
 	}

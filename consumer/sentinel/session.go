@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
 )
 
@@ -50,7 +51,7 @@ func newSession(conn net.Conn, ended chan struct{}, kill func() error) *session 
 
 // send queues a message, and reports whether it was written within the given
 // time. If that time is 0, it returns true immediately.
-func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
+func (s *session) send(m *sentinelproto.Message, timeout time.Duration) bool {
 	s.mu.Lock()
 	if s.broken || s.over {
 		s.mu.Unlock()
@@ -74,10 +75,10 @@ func (s *session) send(m *sentinelproto.Message, wait time.Duration) bool {
 	case s.wake <- struct{}{}:
 	default:
 	}
-	if wait == 0 {
+	if timeout == 0 {
 		return true
 	}
-	timer := time.NewTimer(wait)
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-written:
@@ -97,6 +98,13 @@ func (s *session) flushed() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return !s.broken
+}
+
+// isFlushed reports whether no message waits or is being written.
+func (s *session) isFlushed() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return wait.Closed(s.written)
 }
 
 // write sends the queued messages.
