@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
 
 // Each call of Pause wakes the partition's goroutine, which has a record ready.
@@ -78,5 +79,22 @@ func TestPausedPositionFollowsResetOffset(t *testing.T) {
 		if got != 2 || err != nil {
 			t.Errorf("Position = %d, %v; want 2", got, err)
 		}
+	})
+}
+
+func TestPausedPositionFollowsTruncation(t *testing.T) {
+	forEach(t, memberAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			a := readHundred(w, setup{api: via})
+			w.ElectUnclean(at(0), 1, 60, 0)
+			time.Sleep(10 * time.Second)
+			w.must(a.consumer.Pause(at(0)))
+			w.Produce(at(0), 10)
+			time.Sleep(10 * time.Second)
+			got, err := a.consumer.Position(at(0))
+			if got != 60 || err != nil {
+				t.Errorf("Position = %d, %v; want 60", got, err)
+			}
+		})
 	})
 }

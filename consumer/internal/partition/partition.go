@@ -54,8 +54,8 @@ type BufferedDispatcher interface {
 // the processed offsets itself.
 type MarkedDispatcher interface {
 	// Delivered returns the offset after the last record that the application
-	// has received since the latest seek or truncation, or NoOffset. It must not
-	// block.
+	// has received, or where a later seek or truncation has led. It returns
+	// NoOffset if that is unknown, and must not block.
 	Delivered() int64
 }
 

@@ -28,8 +28,8 @@ type Dispatcher struct {
 	// partition table is locked while a worker is created.
 	feed       *feed
 	dispatched bool
-	delivered  atomic.Int64  // the offset after the last record that ConsumeClaim received, or 0
-	seekEpoch  atomic.Uint64 // the seek epoch of that record; stored after delivered
+	delivered  atomic.Int64  // see Delivered
+	seekEpoch  atomic.Uint64 // the seek epoch that delivered belongs to; stored after it
 }
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
@@ -37,7 +37,9 @@ type Dispatcher struct {
 func (r *Supervisor) Dispatcher(
 	w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record,
 ) *Dispatcher {
-	return &Dispatcher{worker: w, run: r, read: read, watch: watch}
+	d := &Dispatcher{worker: w, run: r, read: read, watch: watch}
+	d.delivered.Store(none)
+	return d
 }
 
 // findFeed looks up the partition's state and stores it in d.feed. It returns
@@ -50,6 +52,10 @@ func (d *Dispatcher) findFeed() bool {
 		if d.feed != nil {
 			d.feed.timer.begin(d.watch)
 		}
+	}
+	if epoch := d.worker.SeekEpoch.Load(); epoch != d.seekEpoch.Load() {
+		d.delivered.Store(d.worker.Progress.Committable())
+		d.seekEpoch.Store(epoch)
 	}
 	d.worker.Progress.Reset(none) // a seek sets Progress, but only marked offsets count as processed
 	return d.feed != nil
@@ -87,10 +93,7 @@ func (d *Dispatcher) Delivered() int64 {
 	if d.seekEpoch.Load() != d.worker.SeekEpoch.Load() {
 		return none
 	}
-	if next := d.delivered.Load(); next > 0 {
-		return next
-	}
-	return none
+	return d.delivered.Load()
 }
 
 func (d *Dispatcher) stopped() bool { return d.worker.Stopped() || d.worker.Reading.Err() != nil }
@@ -121,7 +124,6 @@ func (d *Dispatcher) offer(record Record) bool {
 	f.position = partition.AtOffset(record.Offset + 1)
 	f.taken.Store(record.Offset)
 	d.delivered.Store(record.Offset + 1)
-	d.seekEpoch.Store(w.SeekEpoch.Load())
 	f.timer.took(record.Offset)
 	c := a.claim
 	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed {
