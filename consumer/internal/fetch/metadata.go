@@ -163,7 +163,7 @@ func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) 
 			continue
 		}
 		err := f.follow(p, r.Topics[p.at.Topic])
-		p.missing = errors.Is(err, ErrMissing)
+		p.missing = errors.Is(err, ErrMissing) || p.missing && err != nil
 		if err != nil {
 			f.setback(p, err)
 		} else {

@@ -153,7 +153,7 @@ type State struct {
 	Answered      time.Time // time of the last successful response
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
-	Missing       bool      // the last metadata for finding the leader lacked the partition, or had a new topic id
+	Missing       bool      // the fetch has failed with ErrMissing, and has not found the leader since
 	Bytes         int64     // bytes that are prefetched or in the last batch handed out
 	Err           error     // the current transient or permanent error
 }
