@@ -14,12 +14,17 @@ const retention = time.Minute
 func (w *Watcher) Subscribe(s *Subscription) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !s.pattern.equals(w.subscription.pattern) {
+		w.earlier = nil
+		if w.listed && s.pattern != nil {
+			w.earlier = w.subscription.pattern
+		}
+		w.listed = false
+	}
 	w.subscription = s
-	w.listed = false
 	w.reported = nil
 	w.matchDenied = false
 	clear(w.matched)
-	clear(w.created)
 	for name, topic := range w.known {
 		if !s.has(name) && s.pattern.matches(name, topic.internal) {
 			w.matched[name] = true
@@ -28,6 +33,7 @@ func (w *Watcher) Subscribe(s *Subscription) {
 			}
 		}
 	}
+	maps.DeleteFunc(w.created, func(name string, _ bool) bool { return !w.matched[name] })
 	maps.DeleteFunc(w.missing, func(name string, _ bool) bool { return !s.has(name) })
 	for name := range w.baselines {
 		if !w.isSubscribed(name) {
@@ -160,11 +166,12 @@ func (w *Watcher) isStale(topic Topic) bool {
 func (w *Watcher) applyFound(topic Topic) {
 	name := topic.Name
 	was := w.known[name]
+	named := w.subscription.has(name)
+	wasUnavailable := named && w.unavailable[name] != nil // it may have existed
 	delete(w.absent, name)
 	delete(w.unavailable, name)
 	w.keepIDLocked(&topic)
 	w.known[name] = topic
-	named := w.subscription.has(name)
 	if !named {
 		if !w.subscription.pattern.matches(name, topic.internal) {
 			return
@@ -181,12 +188,23 @@ func (w *Watcher) applyFound(topic Topic) {
 		w.noteCreatedLocked(topic)
 		w.opts.Recreated(name, topic.Partitions)
 	case w.baselines[name] != nil:
-	case !named && w.listed:
+	case !wasUnavailable && w.wasUnlisted(topic):
 		w.noteCreatedLocked(topic)
-		w.created[name] = true
+		if !named {
+			w.created[name] = true
+		}
 	default:
 		w.baselines[name] = baselineOf(topic)
 	}
+}
+
+// wasUnlisted reports whether the last listing would have found a topic, had it
+// existed.
+func (w *Watcher) wasUnlisted(topic Topic) bool {
+	if w.listed {
+		return w.subscription.pattern.matches(topic.Name, topic.internal)
+	}
+	return w.earlier.matches(topic.Name, topic.internal)
 }
 
 // applyDenied handles a topic that the user may not describe. It unsubscribes

@@ -74,6 +74,16 @@ type pattern struct {
 	regex          string // the equivalent regex to send to a broker, or "" if none exists
 }
 
+// equals reports whether two patterns have the same expressions. Either may be
+// nil.
+func (p *pattern) equals(other *pattern) bool {
+	if p == nil || other == nil {
+		return p == other
+	}
+	same := func(a, b *regexp.Regexp) bool { return a.String() == b.String() }
+	return slices.EqualFunc(p.match, other.match, same) && slices.EqualFunc(p.exclude, other.exclude, same)
+}
+
 // compilePattern returns nil if there are no expressions.
 func compilePattern(match, exclude []string) (*pattern, error) {
 	if len(match)+len(exclude) == 0 {

@@ -76,6 +76,7 @@ type Watcher struct {
 	matchDenied bool
 	deleted     map[string]bool      // matched topics that were deleted since the last View
 	listed      bool                 // all topics were listed once, so later matches are new topics
+	earlier     *pattern             // the previous pattern, if it was listed; it counts until this one is
 	reported    []string             // the matching topics in the last notification; nil before the first notification
 	baselines   map[string]*Baseline // for each subscribed topic, which partitions were added later
 	planned     []string             // the topics of the last assignment that this member computed
@@ -116,7 +117,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 	if sub.pattern == nil && len(s.denied) == len(sub.Names) {
 		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
 	}
-	w.apply(s, sub.pattern != nil)
+	w.apply(s, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
 	w.noteRefreshOfAll(s.size)
 	w.opts.Refreshed(ctx)
 	return nil

@@ -150,7 +150,10 @@ func TestSubscribe(t *testing.T) {
 	f.expect(true, []string{"a1", "a2", "named"}, nil) // the change applies before any refresh
 	f.sees(there(is("a1", 2, 1), is("a2", 2, 2), is("named", 2, 9), is("a3", 1, 3)))
 	f.expect(true, []string{"a1", "a2", "a3", "named"}, nil, "TopicsMatched{[a1 a3 named] [a1 a3 named] []}")
-	for _, n := range []string{"a1", "a2", "a3", "named"} {
+	if !f.isAdded(strategy.TopicPartition{Topic: "a3"}) {
+		t.Error("a3 is old, want it new: the earlier pattern would have found it")
+	}
+	for _, n := range []string{"a1", "a2", "named"} {
 		if f.isAdded(strategy.TopicPartition{Topic: n}) {
 			t.Errorf("%s was there before it was subscribed to, and is new", n)
 		}
