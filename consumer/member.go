@@ -174,7 +174,8 @@ func (m *member) wirePartitions() {
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		Marks: m.usesMarks(), NoLeaderEpochs: m.cfg.dropIn, OutlastsDenial: m.cfg.dropIn,
-		Fetcher: m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
+		Transactional: m.transactional(),
+		Fetcher:       m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, Guard: &m.commitGuard,
 		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
@@ -205,7 +206,7 @@ func (m *member) wireCommitter() {
 	// Sarama's classic group renews nothing, and seldom needs to.
 	m.committer.Renewer.OnlyRepairs = m.cfg.dropIn && !m.cfg.brokerAssigns()
 	if w, ok := m.cfg.Callbacks.(resultWriter); ok {
-		m.committer.Renewer.InTransaction = w.Renew
+		m.committer.Transactions = w
 		w.UsePositions(&m.positions)
 	}
 }

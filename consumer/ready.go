@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -37,6 +37,9 @@ func (c *Consumer) writeError() error {
 
 func (m *member) ready() error {
 	errs := append(m.loop.Problems(), m.topics.Problems()...)
+	if m.table.AwaitsEnds(m.loop.Status().Assigned) {
+		errs = append(errs, errors.New("consumer: has not looked up where its partitions start yet"))
+	}
 	stuck, stalled := m.watchdog.Problems()
 	for _, w := range m.table.Abandoned() {
 		stuck = append(stuck, w.At)
@@ -91,6 +94,7 @@ func (e *StuckError) problem() error {
 // A resultWriter is a Config.Callbacks that commits after handlers have
 // returned. Package transact implements it.
 type resultWriter interface {
+	commit.Transactions
 	// WriteError returns the error that prevents the handlers' results from
 	// being committed, or nil.
 	WriteError() error
@@ -101,9 +105,6 @@ type resultWriter interface {
 	// FirstUncommitted returns the offset of p's first record whose handler
 	// results are not committed yet.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
-	// Renew commits unchanged offsets again in a transaction. It must not block.
-	// They are those that the member has seen, or -1.
-	Renew([]wire.Offset)
 	// UsePositions receives the leader epochs of the records that are read.
 	UsePositions(*partition.Positions)
 }

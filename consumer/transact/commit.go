@@ -1,9 +1,7 @@
 package transact
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -121,9 +120,13 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 			s.disconnect()
 		}
 		if s.producer == nil {
-			if err := s.connect(ctx); isLasting(err) {
+			switch err := s.connect(ctx); {
+			case isLasting(err) && onlyRenewals(parts):
+				s.retries.Warn(s.log, "renewing committed offsets failed", "error", err)
+				return nil
+			case isLasting(err):
 				return err
-			} else if err != nil {
+			case err != nil:
 				s.gathered.report(errors.Join(failure, err))
 				s.retries.Warn(s.log, "creating the producer failed; retrying", "error", err)
 				continue
@@ -147,11 +150,11 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 
 // transact tries one transaction, and reports whether it was committed.
 func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
-	mark, p := rand.Text(), s.producer
+	mark, p := commitguard.NewMark(), s.producer
 	p.began, p.written = time.Time{}, 0
 	became, err := s.try(ctx, parts, mark)
 	s.unfinished = became >= broken
-	s.onlyRenews = !slices.ContainsFunc(parts, func(p *part) bool { return !p.renewal })
+	s.onlyRenews = onlyRenewals(parts)
 	took := time.Since(p.began)
 	if became == committed {
 		s.budget.committed(parts, took)
@@ -170,7 +173,7 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	if !p.began.IsZero() && s.budget.failed(parts, p.written, took, err) {
 		s.log.Warn("transaction timed out; adjusting limits", "bytes", s.budget.bytes, "timeout", s.budget.timeout)
 	}
-	if became == doubtful {
+	if became == doubtful && !s.onlyRenews {
 		if done, err := s.wasCommitted(ctx, parts, mark); done || err != nil {
 			return done, err
 		}
@@ -190,7 +193,11 @@ func (s *Session) pause(ctx context.Context, d time.Duration) {
 func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.Offset {
 	next := map[strategy.TopicPartition]callbacks.Offset{}
 	for _, p := range parts {
-		next[p.at] = callbacks.Offset{Offset: p.next, Metadata: cmp.Or(p.metadata, mark)}
+		o := callbacks.Offset{Offset: p.next, Metadata: mark}
+		if p.metadata != nil {
+			o.Metadata = *p.metadata
+		}
+		next[p.at] = o
 	}
 	return next
 }
@@ -287,7 +294,9 @@ func (s *Session) findMark(ctx context.Context, parts []*part, mark string) (boo
 			return false, err
 		}
 	}
-	list := slices.Collect(maps.Keys(offsets(s.gathered.living(parts), mark)))
+	// A renewal may lack the mark, and its topic may be denied by now.
+	parts = slices.DeleteFunc(s.gathered.living(parts), func(p *part) bool { return p.renewal })
+	list := slices.Collect(maps.Keys(offsets(parts, mark)))
 	stored, err := s.consumer.Committed(ctx, list)
 	return slices.ContainsFunc(list, func(p strategy.TopicPartition) bool { return stored[p].Metadata == mark }), err
 }

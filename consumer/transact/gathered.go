@@ -23,8 +23,8 @@ type part struct {
 	messages    []*sarama.ProducerMessage
 	bytes       int64
 
-	renewal  bool   // the part has no records, and repeats the stored offset
-	metadata string // the metadata that a renewal keeps, if any
+	renewal  bool    // the part has no records, and repeats the stored offset
+	metadata *string // replaces the transaction's mark in the renewal of an inherited offset
 }
 
 // A tenure is one period of owning a partition. Output from an earlier tenure
@@ -32,7 +32,7 @@ type part struct {
 // since.
 type tenure struct {
 	term    uint64
-	next    int64 // the offset after the last handled batch, or 0
+	next    int64 // the offset after the last handled batch, or -1
 	epoch   int32 // the leader epoch of that batch
 	dropped bool  // some output could not be committed
 }
@@ -250,7 +250,7 @@ func (g *gathered) enter(list []strategy.TopicPartitions) {
 	defer g.mu.Unlock()
 	for p := range callbacks.Each(list) {
 		g.terms++
-		g.tenures[p] = &tenure{term: g.terms}
+		g.tenures[p] = &tenure{term: g.terms, next: -1}
 	}
 }
 

@@ -28,14 +28,18 @@ func (g guard) Renew(known []wire.Offset) {
 			continue
 		}
 		p := &part{at: o.TopicPartition, term: t.term, next: t.next, epoch: t.epoch, renewal: true}
-		if t.next == 0 {
+		if t.next < 0 {
 			p.next, p.epoch = o.Offset, o.LeaderEpoch
-			p.metadata = o.Metadata
+			p.metadata = &o.Metadata
 		}
 		if p.next >= 0 {
 			q.enqueue(p)
 		}
 	}
+}
+
+func onlyRenewals(parts []*part) bool {
+	return !slices.ContainsFunc(parts, func(p *part) bool { return !p.renewal })
 }
 
 // awaitRenewals gives the renewals of partitions a short time to be committed. The

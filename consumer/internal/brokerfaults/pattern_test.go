@@ -40,3 +40,68 @@ func TestNewTopicOfPatternRevokesNothing(t *testing.T) {
 		}
 	})
 }
+
+// A topic is new if the pattern would have found it before, whatever else
+// Subscribe changes.
+func TestSubscribeJustAfterATopicAppears(t *testing.T) {
+	for change, to := range map[string]struct{ names, match []string }{
+		"none":    {nil, []string{"orders.*"}},
+		"name":    {[]string{"refunds"}, []string{"orders.*"}},
+		"pattern": {nil, []string{"orders.*", "ref.*"}},
+		"named":   {[]string{"orders-eu"}, []string{"orders.*"}},
+	} {
+		t.Run(change, func(t *testing.T) {
+			withHistory(t, []api{viaRun}, func(w *world, s setup) {
+				old := createAndWrite(w, "refunds")
+				s.config.Topics, s.config.Pattern.Match = []string{}, []string{"orders.*"}
+				a := w.startAndWait(s)
+				ids := createAndWrite(w, "orders-eu")
+				w.must(a.consumer.Subscribe(to.names, consumer.Pattern{Match: to.match}))
+				w.expectHandled(time.Minute, ids)
+				w.expectSkipped(old)
+			})
+		})
+	}
+}
+
+// The member's first metadata lacks the topic, as it does without the ACL.
+func TestOldTopicThatSeemsNewIsLogged(t *testing.T) {
+	for age, want := range map[time.Duration]int{time.Minute: 0, 24 * time.Hour: 1} {
+		t.Run(age.String(), func(t *testing.T) {
+			withHistory(t, append(memberAPIs, viaTransact), func(w *world, s setup) {
+				for broker := range int32(3) {
+					w.FreezeMetadata(broker)
+				}
+				ids := createAndWrite(w, "orders-eu")
+				time.Sleep(age)
+				var log logText
+				s.config.Pattern.Match, s.config.Logger = []string{"orders.*"}, log.logger()
+				w.startAndWait(s)
+				for broker := range int32(3) {
+					w.Refresh(broker)
+				}
+				w.expectHandled(time.Minute, ids)
+				if n := log.count("counts as new"); n != want {
+					w.t.Errorf("%d warnings, want %d:\n%s", n, want, &log.text)
+				}
+			})
+		})
+	}
+}
+
+// The topic was new when its start was stored, and the group then stood still.
+func TestBacklogOfANewTopicIsNotLogged(t *testing.T) {
+	withHistory(t, []api{viaRun}, func(w *world, s setup) {
+		w.CreateTopic(europe.Topic, 1)
+		w.SetCommitted(group, europe, 0, "assignkit:first-added=0")
+		ids := w.Produce(europe, 10)
+		time.Sleep(24 * time.Hour)
+		var log logText
+		s.config.Pattern.Match, s.config.Logger = []string{"orders.*"}, log.logger()
+		w.start(s)
+		w.expectHandled(time.Minute, ids)
+		if log.count("level=WARN") > 0 {
+			w.t.Errorf("want no warning:\n%s", &log.text)
+		}
+	})
+}

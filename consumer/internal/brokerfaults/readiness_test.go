@@ -10,12 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -152,5 +154,26 @@ func TestNotReadyUntilACallbackReturns(t *testing.T) {
 			s.stays(20*time.Second, "OnRevoke of orders")
 		}()
 		s.becomes(time.Minute, "")
+	})
+}
+
+func TestRecordsWrittenOnceReadyAreRead(t *testing.T) {
+	const lookup = 300 * time.Millisecond
+	withHistory(t, memberAPIs, func(w *world, s setup) {
+		s.config.Commits = consumer.CommitManual
+		s.wired = func(c *sim.Client) { c.Delay(kmsg.ListOffsets, lookup) }
+		w.within(5*time.Second, w.start(s).consumer.Ready)
+		w.expectHandled(10*time.Second, w.produceAll(2, 1))
+	})
+	t.Run("saramagroup", func(t *testing.T) {
+		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+			withOrders(t, 2, 10, func(w *world) {
+				newest := func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }
+				p := new(saramaProgram).open(w, saramagroup.Options{GroupProtocol: protocol}, newest)
+				p.network.Delay(kmsg.ListOffsets, lookup)
+				w.within(5*time.Second, p.loop().ConsumerGroup.(interface{ Ready() error }).Ready)
+				w.expectHandled(10*time.Second, w.produceAll(2, 1))
+			})
+		})
 	})
 }

@@ -104,25 +104,80 @@ func TestStoredStartOfSaramaGroup(t *testing.T) {
 	})
 }
 
-// The owner is slow to store its start. Another member stores it too, and that
-// commit arrives after the owner's progress.
+// The owner is slow to store the start of an added partition. Another member
+// stores it too, and that commit arrives after the owner's progress.
 func TestLateOverdueStartIsRepaired(t *testing.T) {
 	forEach(t, []api{viaRun, viaTransact}, func(t *testing.T, via api) {
 		forEachProtocol(t, func(t *testing.T, p consumer.GroupProtocol) {
-			withOrders(t, 2, 10, func(w *world) {
+			var fallen atomic.Bool
+			o := sim.Options{OnCommit: func(c sim.Commit) {
+				if c.After.Offset < c.Before.Offset {
+					fallen.Store(true)
+				}
+			}}
+			simulate(t, o, func(w *world) {
+				w.CreateTopic(orders, 2)
 				s := setup{api: via, config: consumer.Config{GroupProtocol: p, Start: latest}}
-				s.wired = func(n *sim.Client) { n.Delay(kmsg.ConsumerGroupHeartbeat, time.Second/10) }
-				owner := w.start(s)
-				failOffsetFetch(0, 21*time.Second)(owner.network)
-				other := w.start(s)
-				time.Sleep(15 * time.Second)
+				owner, other := w.start(s), w.start(s)
+				time.Sleep(55 * time.Second)
+				failOffsetFetch(0, 27*time.Second)(owner.network)
+				ids := growAndWrite(w)
+				time.Sleep(12 * time.Second)
 				other.network.Delay(kmsg.OffsetCommit, 28*time.Second)
-				time.Sleep(6 * time.Second)
+				time.Sleep(15 * time.Second)
 				other.network.Delay(kmsg.OffsetCommit, 0)
-				w.expectHandled(20*time.Second, w.produceAll(2, 10))
-				time.Sleep(time.Minute)
+				w.expectHandled(20*time.Second, ids)
+				time.Sleep(2 * time.Minute)
+				for n := 2; n < 6; n++ {
+					w.expectCommitted(at(n), 10)
+				}
+				if !fallen.Load() {
+					t.Error("no offset has fallen, want the late start to lower one")
+				}
+			})
+		})
+	})
+}
+
+// Burrow takes ten equal commits with lag for a stall.
+func TestStoredStartCostsFewCommits(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		var repeats [6]atomic.Int32
+		o := sim.Options{OnCommit: func(c sim.Commit) {
+			if c.After.Offset == c.Before.Offset {
+				repeats[c.Partition.Partition].Add(1)
+			}
+		}}
+		simulate(t, o, func(w *world) {
+			w.CreateTopic(orders, 2)
+			s := setup{api: viaBatch, config: consumer.Config{GroupProtocol: protocol, Start: latest}}
+			s.config.Batch = consumer.BatchLimits{MaxRecords: 1000, MaxWait: 90 * time.Second}
+			w.start(s)
+			time.Sleep(5 * time.Minute)
+			repeats[0].Store(0)
+			growAndWrite(w)
+			time.Sleep(5 * time.Minute)
+			if old, added := repeats[0].Load(), repeats[5].Load(); old > 0 || added > 2 {
+				t.Errorf("%d equal commits of an old partition and %d of an added one, want 0 and at most 2",
+					old, added)
+			}
+		})
+	})
+}
+
+// The handler only queues its records. The application commits the first through
+// the member, and the others in a transaction that the member cannot see.
+func TestRenewalLeavesAPassedOffset(t *testing.T) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll}, func(t *testing.T, via api) {
+		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+			withOrders(t, 1, 20, func(w *world) {
+				s := setup{api: via, noCommits: true}
+				s.config = consumer.Config{GroupProtocol: protocol, Commits: consumer.CommitManual}
+				a := w.startAndWait(s)
+				w.must(a.consumer.Commit(w.t.Context(), offsetsAt(at(0), 1, "")))
+				w.SetCommitted(group, at(0), 20, "")
+				a.stop()
 				w.expectCommitted(at(0), 20)
-				w.expectCommitted(at(1), 20)
 			})
 		})
 	})
@@ -143,11 +198,11 @@ func TestRenewalKeepsTheWholeCommit(t *testing.T) {
 		s := setup{config: brokerAssigned, noCommits: true}
 		s.config.Commits = consumer.CommitManual
 		a := w.startAndWait(s)
-		w.must(a.consumer.Commit(w.t.Context(), offsetsAt(at(0), 7, "checkpoint")))
+		w.must(a.consumer.Commit(w.t.Context(), offsetsAt(at(0), 10, "checkpoint")))
 		want := w.Committed(group, at(0))
 		time.Sleep(3 * shortestRetention)
 		a.stop()
-		w.idle(at(0), 7)
+		w.idle(at(0), 10)
 		got, metadata := w.Committed(group, at(0)), w.Metadata(group, at(0))
 		if got != want || metadata != "checkpoint" {
 			w.t.Errorf("the commit is %+v with %q, want %+v with its metadata", got, metadata, want)

@@ -82,7 +82,8 @@ func TestNewcomerFindsHalfOfTheStarts(t *testing.T) {
 	})
 }
 
-// The process that replaces the dead owner would look up later starts.
+// A survivor cannot tell a dead owner from one that reads a backlog. So it stores
+// only the starts that it comes to own. The replacement looks up later ones.
 func TestSurvivorStoresTheStartsOfADeadOwner(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		simulate(t, sim.Options{ConsumerSession: 45 * time.Second}, func(w *world) {
@@ -101,21 +102,38 @@ func TestSurvivorStoresTheStartsOfADeadOwner(t *testing.T) {
 			})
 			owner.crash()
 			written := w.produceAll(6, 1)
-			w.start(s)
-			w.expectHandled(2*time.Minute, written)
+			var log logText
+			s.config.Logger = log.logger()
+			replacement := w.start(s)
+			time.Sleep(2 * time.Minute)
+			for p := range 6 {
+				skipped := w.handled.hasAll(written[p:p+1]) != nil
+				if skipped && (!replacement.owns(at(p)) || log.count("partitions start later") == 0) {
+					t.Errorf("a record of orders-%d is skipped, want it handled or the replacement's warning", p)
+				}
+			}
+			w.expectHandled(time.Minute, w.produceAll(6, 1))
 			w.expectSkipped(old)
 		})
 	})
 }
 
+// The last member leaves the other's partitions without an offset. The next
+// one reads their history rather than skip a record, and warns.
 func TestGroupStopsWithHalfOfTheStarts(t *testing.T) {
-	withLongHistory(t, func(w *world, s setup) {
-		s.config.HandOver.Off = true
+	withOrders(t, 6, 10, func(w *world) {
+		s := setup{config: consumer.Config{Start: latest, HandOver: consumer.HandOver{Off: true}}}
 		slow, healthy := startHalf(w, s, time.Hour)
 		slow.close() // it reports the starts that it could not store
 		healthy.stop()
-		time.Sleep(time.Minute)
-		w.startAndWait(s)
+		written := w.produceAll(6, 1)
+		var log logText
+		s.config.Logger = log.logger()
+		w.start(s)
+		w.expectHandled(time.Minute, written)
+		if log.count("partitions have no offset") != 1 || log.count("records=33") != 1 {
+			t.Errorf("want one warning that three partitions are read in full:\n%s", &log.text)
+		}
 	})
 }
 

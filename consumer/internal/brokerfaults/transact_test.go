@@ -1,12 +1,17 @@
 package brokerfaults_test
 
 import (
+	"context"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 )
@@ -64,4 +69,109 @@ func TestRetriedTransactionHidesNoTruncation(t *testing.T) {
 			w.expectHandled(2*time.Minute, ids)
 		})
 	})
+}
+
+// failFrom returns a transactional application that fails every record from an
+// offset on, and retries it for ever.
+func failFrom(protocol consumer.GroupProtocol, bad int64) setup {
+	s := setup{api: viaTransact, config: consumer.Config{GroupProtocol: protocol}}
+	s.config.Failure.Retries = -1
+	s.config.Batch.MaxRecords = 1
+	s.handler = func(_ context.Context, m *consumer.Message) error {
+		if m.Offset >= bad {
+			return errSink
+		}
+		return nil
+	}
+	return s
+}
+
+func TestTransactKeepsASeek(t *testing.T) {
+	for _, to := range []callbacks.Start{offset(10), latest} {
+		for _, pause := range []time.Duration{0, time.Minute} {
+			t.Run(fmt.Sprint(to.From, "/", pause), func(t *testing.T) {
+				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+					withOrders(t, 1, 10, func(w *world) {
+						a := w.startAndWait(failFrom(protocol, 9))
+						w.expectCommitted(at(0), 9)
+						a.network.Delay(kmsg.ListOffsets, 300*time.Millisecond)
+						w.must(a.consumer.Seek(at(0), to))
+						time.Sleep(pause)
+						a.Finish(a.stop)
+						w.expectCommitted(at(0), 10)
+					})
+				})
+			})
+		}
+	}
+}
+
+func TestSeekUndoesNoLaterTransaction(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(failFrom(consumer.GroupProtocolClassic, 9))
+		w.must(a.consumer.Seek(at(0), offset(2)))
+		time.Sleep(time.Minute)
+		a.Finish(a.stop)
+		w.expectCommitted(at(0), 9)
+	})
+}
+
+func TestTransactReportsALostSeek(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(failFrom(consumer.GroupProtocolClassic, 9))
+		w.must(a.consumer.Seek(at(0), offset(10)))
+		w.RefuseCommits(kerr.TopicAuthorizationFailed.Code)
+		err := a.close()
+		if _, failed := errors.AsType[*callbacks.CommitError](err); !failed {
+			t.Errorf("Close = %v, want a CommitError", err)
+		}
+	})
+}
+
+// Sarama's AddMessageToTxn commits leader epoch 0 for any record.
+func TestTransactKeepsAnOffsetWithAFalseEpoch(t *testing.T) {
+	for elections := range 2 {
+		t.Run(fmt.Sprint(elections), func(t *testing.T) {
+			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+				withOrders(t, 1, 5, func(w *world) {
+					for range elections {
+						w.Elect(at(0), 1)
+					}
+					old := w.Produce(at(0), 45)
+					w.SetCommittedEpoch(group, at(0), sim.Offset{Offset: 50}, "")
+					for range 2 { // the first one's renewal must not make the commit its own
+						var log logText
+						cfg := consumer.Config{GroupProtocol: protocol, Logger: log.logger()}
+						w.startAndWait(setup{api: viaTransact, config: cfg}).stop()
+						if n := log.count("leader epoch 0"); n != elections {
+							t.Errorf("%d warnings, want %d:\n%s", n, elections, &log.text)
+						}
+					}
+					w.expectSkipped(old)
+				})
+			})
+		})
+	}
+}
+
+func TestTransactChecksItsOwnEpochOfZero(t *testing.T) {
+	for name, cfg := range map[string]consumer.Config{
+		"batch":        {},
+		"stored start": {Start: latest},
+		"set start":    {Callbacks: setStart(orders, latest)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOrders(t, 1, 100, func(w *world) {
+				s := setup{api: viaTransact, config: cfg}
+				w.startAndWait(s).stop()
+				w.startAndWait(s).stop() // this one only renews
+				if got := w.Committed(group, at(0)); got != (sim.Offset{Offset: 100}) {
+					t.Fatalf("the commit is %+v, want offset 100 with epoch 0", got)
+				}
+				ids := w.ElectUnclean(at(0), 1, 60, 70)
+				w.start(s)
+				w.expectHandled(10*time.Second, ids)
+			})
+		})
+	}
 }

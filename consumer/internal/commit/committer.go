@@ -37,10 +37,21 @@ type Loop interface {
 	Unanswered() int
 }
 
+// Transactions commits offsets in the member's place. Its methods must not block.
+type Transactions interface {
+	// Renew commits unchanged offsets again. They are those that the member has
+	// seen, or -1.
+	Renew([]wire.Offset)
+	// CommitSeeks commits the positions that Seek has set for stopped partitions.
+	CommitSeeks([]wire.Offset)
+}
+
 // A Committer commits a member's offsets. It is safe for concurrent use.
 type Committer struct {
 	*Reporter
-	Renewer Renewer // set its fields before the first commit
+	// Set these before the first commit.
+	Renewer      Renewer
+	Transactions Transactions // nil unless they take the place of automatic commits
 
 	loop    Loop
 	table   *partition.Table
@@ -126,6 +137,9 @@ func (c *Committer) Auto() {
 // this commit and the workers' earlier commits complete, or until ctx ends.
 // Cancelling ctx does not cancel the commit.
 func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
+	if c.Transactions != nil {
+		c.Transactions.CommitSeeks(c.table.Seeks(workers))
+	}
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
 	for again := true; again && c.loop.Post(send); {
@@ -157,7 +171,7 @@ func (c *Committer) StartsLost(failed Failures) {
 // Shutdown stores starts beside its revocations and after them, so it may still
 // store one that a revocation has given up.
 func (c *Committer) StartStored(p strategy.TopicPartition) {
-	c.Renewer.starts.Add(1)
+	c.Renewer.noteStart(p)
 	start := wire.Offset{TopicPartition: p, Offset: partition.NoOffset}
 	c.last.note(start, nil, func(_ lastCommit, same bool) bool { return !same })
 }

@@ -3,6 +3,8 @@ package commit
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -121,7 +123,14 @@ func (c *Committer) Deleted(parts []strategy.TopicPartition) {
 
 // Err returns a [*callbacks.CommitError] for the partitions that could not be
 // committed during shutdown, or nil.
-func (c *Committer) Err() error {
+func (c *Committer) Err() error { return c.lastFailures().Err() }
+
+// Uncommitted returns the partitions of [Committer.Err], sorted.
+func (c *Committer) Uncommitted() []strategy.TopicPartition {
+	return slices.SortedFunc(maps.Keys(c.lastFailures()), strategy.TopicPartition.Compare)
+}
+
+func (c *Committer) lastFailures() Failures {
 	c.last.mu.Lock()
 	defer c.last.mu.Unlock()
 	failed := Failures{}
@@ -130,5 +139,5 @@ func (c *Committer) Err() error {
 			failed[p] = result.err
 		}
 	}
-	return failed.Err()
+	return failed
 }

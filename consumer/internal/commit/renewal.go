@@ -3,7 +3,7 @@ package commit
 import (
 	"log/slog"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 const (
@@ -20,7 +21,8 @@ const (
 	// repairTime is how long a late commit may still arrive and lower an offset:
 	// one without a response, or a second write of a stored start.
 	repairTime = 2 * time.Minute
-	// repairInterval replaces renewInterval during repairTime.
+	// repairInterval replaces renewInterval for repairTime after a commit without
+	// a response.
 	repairInterval = 5 * time.Second
 )
 
@@ -29,42 +31,72 @@ const (
 // an empty classic group counts from the time it emptied. A Renewer runs on the
 // event loop.
 type Renewer struct {
-	// InTransaction, if not nil, commits the offsets in the member's place.
-	InTransaction func([]wire.Offset)
 	// OnlyRepairs renews only during repairTime.
 	OnlyRepairs bool
 	Log         *slog.Logger
 
 	renewedAt    time.Time
 	repairsUntil time.Time
-	doubts       int          // unanswered commits and stored starts, as last counted
-	starts       atomic.Int64 // stored starts; any goroutine may add one
+	unanswered   int // commits without a response, as last counted
 	warnings     wait.LogLimit
+
+	mu     sync.Mutex
+	starts map[strategy.TopicPartition]time.Time // when each recent start was stored or found
+}
+
+// noteStart has a partition renewed once, after repairTime. Another member may
+// have stored its start too. Any goroutine may call noteStart.
+func (r *Renewer) noteStart(p strategy.TopicPartition) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.starts == nil {
+		r.starts = map[strategy.TopicPartition]time.Time{}
+	}
+	r.starts[p] = time.Now()
+}
+
+// takeStarts returns the partitions of noteStart that a commit is to renew.
+func (r *Renewer) takeStarts(last bool) map[strategy.TopicPartition]bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	due := map[strategy.TopicPartition]bool{}
+	for p, at := range r.starts {
+		switch {
+		case last: // it covers only some partitions
+			due[p] = true
+		case time.Since(at) >= repairTime:
+			due[p] = true
+			delete(r.starts, p)
+		}
+	}
+	return due
 }
 
 // renewals returns the unchanged offsets to add to the workers' commit.
 func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offset {
 	r := &c.Renewer
-	due := r.advance(c.loop.Unanswered(), last)
-	if !due {
+	all := r.advance(c.loop.Unanswered(), last)
+	started := r.takeStarts(last)
+	if !all && len(started) == 0 {
 		return nil
 	}
-	// A commit that names its topic would be stored for a recreated one.
-	workers = slices.DeleteFunc(slices.Clone(workers), (*partition.Worker).IsMissing)
-	if r.InTransaction != nil {
-		r.InTransaction(c.table.Known(workers))
+	workers = slices.DeleteFunc(slices.Clone(workers), func(w *partition.Worker) bool {
+		due := all || started[w.At]
+		return !due || w.IsMissing() // a commit that names its topic would be stored for a recreated one
+	})
+	if c.Transactions != nil {
+		c.Transactions.Renew(c.table.Known(workers))
 		return nil
 	}
 	return c.table.Renewable(workers, last)
 }
 
-// advance reports whether a commit is to renew. Unless that is a last commit, which
-// covers only some partitions, the next interval then begins.
+// advance reports whether a commit is to renew all its partitions. Unless that is a
+// last commit, which covers only some partitions, the next interval then begins.
 func (r *Renewer) advance(unanswered int, last bool) bool {
 	now := time.Now()
-	doubts := unanswered + int(r.starts.Load())
-	if doubts != r.doubts {
-		r.doubts = doubts
+	if unanswered != r.unanswered {
+		r.unanswered = unanswered
 		r.repairsUntil = now.Add(repairTime)
 	}
 	interval := renewInterval

@@ -208,7 +208,7 @@ func (l *Loop) Run(ctx context.Context, parts Parts) Result {
 	if l.stopStoring != nil {
 		l.stopStoring()
 	}
-	parts.Starts.StoreAfterLeaving(l.opts.Shutdown.Callbacks)
+	parts.Starts.StoreAfterLeaving(l.opts.Shutdown.Callbacks, parts.Committer.Uncommitted())
 	return result
 }
 

@@ -95,7 +95,7 @@ func (t *Table) Admit(
 		}
 		if e := t.entries[p]; e != nil && e.owned {
 			e.commits.request(c)
-			c.reach = t.reachOf(e, o)
+			c.reach = reach{e.epoch, o.Offset}
 			if c.Rewind && e.worker != nil {
 				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
 			}

@@ -84,7 +84,7 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 		if open || !f.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue
 		}
-		next := prefetch{start: start, leaderEpoch: r.leaderEpoch, topicID: f.opts.Topics.ID(p.Topic)}
+		next := prefetch{start: start, leaderEpoch: r.epochToCheck(), topicID: f.opts.Topics.ID(p.Topic)}
 		next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch)
 		if err == nil {
 			f.fetches[p] = next

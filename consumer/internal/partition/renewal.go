@@ -7,8 +7,8 @@ import "github.com/assignkit/assignkit/internal/group/wire"
 type knownOffset struct {
 	wire.Offset
 	exists bool
-	// reach says which records the application had got when the offset became
-	// known. It may commit later ones in a transaction that the member cannot see.
+	// reach is the end of the records that the commit covers. The application may
+	// commit any later one that it gets in a transaction that the member cannot see.
 	reach reach
 }
 
@@ -35,17 +35,6 @@ func (k *knownOffset) store(c Commit) {
 	if c.Worker == nil {
 		k.reach = c.reach
 	}
-}
-
-// reachOf returns the records that the application's commit speaks for. Between
-// handler calls those are all, even if it commits a lower offset. The caller must
-// hold t.mu.
-func (t *Table) reachOf(e *entry, o wire.Offset) reach {
-	r := reach{e.epoch, o.Offset}
-	if !t.opts.Marks && e.worker != nil && e.worker.Progress.InFlight() == NoOffset {
-		r.next = max(r.next, t.opts.Positions.delivered(o.TopicPartition))
-	}
-	return r
 }
 
 // Known returns the group's offsets of the workers' partitions, as far as the
@@ -94,7 +83,7 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 }
 
 // mayBeReplacedLocked reports whether the application decides what is committed,
-// and has sought elsewhere or got records since the offset became known.
+// and has sought elsewhere or got records that the offset does not cover.
 func (t *Table) mayBeReplacedLocked(w *Worker, offset int64) bool {
 	e := t.entries[w.At]
 	sought := e.epoch != e.known.reach.epoch && w.soughtOffset() != offset

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -77,6 +78,7 @@ func (staleError) Unwrap() error   { return ErrSeeked }
 // reposition applies a seek to a partition. The caller must hold t.mu.
 func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Start) {
 	e.newEpoch()
+	e.sought = true
 	t.opts.Positions.setFloor(p, NoOffset)
 	if e.worker != nil {
 		e.worker.Seek(to, e.epoch)
@@ -210,7 +212,7 @@ func (t *Table) ResolveSeeks(
 	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
 ) []*Worker {
 	workers := t.WorkersOf(parts)
-	if t.opts.ManualCommits {
+	if t.opts.ManualCommits && !t.opts.Transactional {
 		return workers
 	}
 	var lookups sync.WaitGroup
@@ -224,7 +226,7 @@ func (t *Table) ResolveSeeks(
 		}
 	}
 	for _, w := range workers {
-		if _, _, due := w.due(); t.entry(w.At).rewind && !due {
+		if t.entry(w.At).rewind && w.resumeOffset() == NoOffset {
 			lookups.Go(func() {
 				if err := w.resolveSeek(ctx); err != nil {
 					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))
@@ -235,6 +237,24 @@ func (t *Table) ResolveSeeks(
 	t.mu.Unlock()
 	lookups.Wait()
 	return workers
+}
+
+// Seeks returns the positions of the stopped workers that have processed no
+// record since a seek. Call it after [Table.ResolveSeeks].
+func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, w := range workers {
+		if e := t.entries[w.At]; e == nil || e.worker != w || !e.sought || w.IsMissing() {
+			continue
+		}
+		next := w.resumeOffset()
+		processed := !w.Repositioned() && w.Positions.delivered(w.At) != NoOffset && next != w.began()
+		if next != NoOffset && !processed {
+			list = append(list, w.Positions.Offset(w.At, next))
+		}
+	}
+	return list
 }
 
 // resolveSeek looks up the offset that a stopped worker's pending seek refers

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -15,12 +16,20 @@ import (
 // startOf returns where a partition starts unless the application sets a start.
 func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedStart {
 	if c, ok := offsets.Committed[p]; ok {
-		return resolvedStart{Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata}, c.LeaderEpoch}
+		start := Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata, unchecked: o.doubtsEpoch(c)}
+		return resolvedStart{start, c.LeaderEpoch}
 	}
 	if s, ok := offsets.Starts[p]; ok {
-		return resolvedStart{Start{Start: s.Start}, s.LeaderEpoch}
+		return resolvedStart{Start{Start: s.Start, byDefault: true}, s.LeaderEpoch}
 	}
 	return resolvedStart{Start{Start: o.Starts.Default(p)}, NoOffset}
+}
+
+// doubtsEpoch reports whether a commit may be one of Sarama's AddMessageToTxn,
+// which gives every record leader epoch 0. After a change of leader, that looks
+// like a truncation. Only package transact can tell its own commits from those.
+func (o *Options) doubtsEpoch(c groupclient.Offset) bool {
+	return o.Transactional && c.LeaderEpoch == 0 && !commitguard.IsMark(c.Metadata)
 }
 
 // whyUnknown returns why a partition's start is not known yet, or nil.
@@ -72,4 +81,12 @@ func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start
 type resolvedStart struct {
 	Start
 	leaderEpoch int32
+}
+
+// epochToCheck returns the epoch with which to look for a truncation, or -1.
+func (r resolvedStart) epochToCheck() int32 {
+	if r.unchecked {
+		return NoOffset
+	}
+	return r.leaderEpoch
 }

@@ -15,8 +15,8 @@ import (
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
 		t.opts.Positions.TrackTopic(p, t.opts.Topics.ID)
-		if o, ok := offsets.Committed[p]; ok {
-			t.opts.Positions.Begin(p, o.Offset, o.LeaderEpoch)
+		if _, ok := offsets.Committed[p]; ok {
+			t.opts.beginAt(p, t.opts.startOf(p, offsets))
 		} else {
 			t.opts.Positions.Begin(p, NoOffset, NoOffset)
 		}
@@ -51,6 +51,8 @@ func (t *Table) SetStarts(
 			e.refusal = nil
 			if set[p] != AtOffset(o.Offset) { // keep the leader epoch only at the committed offset
 				t.opts.Positions.Begin(p, NoOffset, NoOffset)
+			} else {
+				e.start.unchecked = ok && t.opts.doubtsEpoch(o)
 			}
 			continue
 		}
@@ -74,7 +76,7 @@ func (t *Table) SetStarts(
 // beginAt tracks a partition's position from its start.
 func (o *Options) beginAt(p strategy.TopicPartition, r resolvedStart) {
 	if r.From == callbacks.FromOffset {
-		o.Positions.Begin(p, r.Offset, r.leaderEpoch)
+		o.Positions.Begin(p, r.Offset, r.epochToCheck())
 	} else {
 		o.Positions.Begin(p, NoOffset, NoOffset)
 	}
@@ -124,4 +126,34 @@ func (w *Worker) commitStart() {
 		o.LeaderEpoch = first.Epoch
 	}
 	tracker.Override(w.Reading, o)
+}
+
+// reviewStart warns if the first batches cast doubt on the worker's start.
+func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
+	if w.reviewed {
+		return
+	}
+	opts := &w.table.opts
+	w.reviewed = b.Len() > 0 || !w.start.byDefault
+	switch {
+	case w.start.unchecked && b.LeaderEpoch > 0:
+		opts.Log.Warn("another client has committed leader epoch 0; resuming without a check for log truncation",
+			"partition", Name(w.At), "offset", w.start.Offset)
+	case w.start.byDefault && b.Len() > 0:
+		opts.Starts.WarnOfAge(w.At, f.TimeAt(w.start.Offset))
+	}
+}
+
+// AwaitsEnds reports whether a record that is written now could still precede the
+// start of an assigned partition. A member that reads some partitions answers
+// only for those, so that a rebalance does not make it unready.
+func (t *Table) AwaitsEnds(assigned []strategy.TopicPartition) bool {
+	workers := t.Workers()
+	if len(workers) == 0 {
+		return slices.ContainsFunc(assigned, t.opts.Starts.AwaitsEnd)
+	}
+	return slices.ContainsFunc(workers, func(w *Worker) bool {
+		_, start := w.CurrentFetch()
+		return start.From == callbacks.FromLatest && w.soughtOffset() == NoOffset && t.opts.Starts.AwaitsEnd(w.At)
+	})
 }

@@ -30,6 +30,8 @@ type Options struct {
 	// NoLeaderEpochs ignores the leader epochs of committed offsets. Sarama
 	// repeats an old epoch in its commits, which would look like a truncation.
 	NoLeaderEpochs bool
+	// Transactional means that package transact commits the offsets.
+	Transactional bool
 	// OutlastsDenial counts an offset fetch that is not authorized against its
 	// partitions, so that it does not end Run.
 	OutlastsDenial bool
@@ -90,6 +92,7 @@ type entry struct {
 type ownership struct {
 	owned   bool
 	paused  bool
+	sought  bool    // Seek has repositioned the partition
 	worker  *Worker // nil until OnAssign has returned
 	commits commitHistory
 	known   knownOffset

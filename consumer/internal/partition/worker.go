@@ -45,6 +45,7 @@ type Worker struct {
 	// Only the worker's goroutine uses these fields.
 	position int64 // the offset after the last batch, or NoOffset
 	skip     int64 // prefetched records before this offset are not delivered
+	reviewed bool  // reviewStart is done
 }
 
 // A Start is the position at which a worker begins to read.
@@ -53,6 +54,9 @@ type Start struct {
 	Resumed  bool   // reading starts at the committed offset
 	Metadata string // metadata of the committed offset
 	first    bool   // the application has set the start, and the group has no offset
+
+	byDefault bool // neither a commit nor the application has set the start
+	unchecked bool // the start is a committed offset whose epoch is ignored; see [Options.doubtsEpoch]
 }
 
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
@@ -228,6 +232,7 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 		}
 		if !b.Rewind {
 			w.Positions.Read(w.At, b)
+			w.reviewStart(f, b)
 		} else if !w.followTruncation(b) {
 			w.Stop()
 			break
@@ -303,12 +308,24 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 		o, ok = w.Positions.Gap(w.At)
 		return o, set, ok && w.target == nil
 	}
+	set = w.finishedSet(w.resumeOffsetLocked())
+	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
+}
+
+// resumeOffset returns the offset at which the next owner should resume. It is
+// NoOffset if that is unknown, or still the one that the worker has resumed at.
+func (w *Worker) resumeOffset() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.resumeOffsetLocked()
+}
+
+func (w *Worker) resumeOffsetLocked() int64 {
 	next := w.processedLocked()
 	if next == NoOffset && w.target == nil && !w.start.Resumed {
-		next = w.began()
+		return w.began()
 	}
-	set = w.finishedSet(next)
-	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
+	return next
 }
 
 // began returns the offset at which reading began, or NoOffset.

@@ -49,10 +49,11 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// StoreAfterLeaving stores the starts that the member has resolved, whoever was
-// to store them. The coordinator accepts this commit only if the group is empty.
-// A failure is logged if the next member may skip records.
-func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
+// StoreAfterLeaving stores the starts of added partitions, and of the sorted ones
+// that the member has owned until its shutdown. The coordinator accepts this commit
+// only if the group is empty. A failure is logged if the next member may skip
+// records.
+func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicPartition) {
 	if !t.Active() {
 		return
 	}
@@ -60,6 +61,9 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context) {
 	defer cancel()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
 	parts := t.filter(t.Due(t.unstored()), func(s *topic, p strategy.TopicPartition) bool {
+		if !contains(owned, p) {
+			return s.skipsNothing(p.Partition)
+		}
 		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that it is new
 	})
 	// The application has ended, and the member's earlier commits are void.
@@ -106,7 +110,7 @@ func (t *Tracker) unstored() (parts []strategy.TopicPartition) {
 	return parts
 }
 
-// unstoredAdded is like unstored, for added partitions only.
+// unstoredAdded is like unstored, for the starts that any member may store.
 func (t *Tracker) unstoredAdded() []strategy.TopicPartition {
-	return t.filter(t.unstored(), func(s *topic, p strategy.TopicPartition) bool { return s.isAdded(p.Partition) })
+	return t.filter(t.unstored(), func(s *topic, p strategy.TopicPartition) bool { return s.skipsNothing(p.Partition) })
 }

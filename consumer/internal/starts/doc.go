@@ -17,8 +17,8 @@
 //     member lets running ones go first ([Tracker.Unstarted]). A member that stops
 //     stores what it knows ([Tracker.StoreAfterLeaving]).
 //  4. A start never replaces a commit. Every write follows a fetch that found
-//     none, under the protection of package commitguard. Only the owner writes,
-//     unless it has failed to for a while.
+//     none, under the protection of package commitguard. Only the owner stores a
+//     start that can skip records. Others store at most a first offset.
 //  5. A start is resolved once, and stored before a record is delivered. One
 //     that is due and not stored is a failed commit ([Tracker.Due]).
 //  6. A stored start is an ordinary offset. Its tag only hides it from the

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -124,6 +125,9 @@ func (s *topic) note(tp strategy.TopicPartitions, f fetched, stored func(strateg
 			delete(s.stored, n)
 			delete(f.offsets, p)
 			f.vacant[p] = true
+			if s.unstartedAt.IsZero() {
+				s.unstartedAt = time.Now()
+			}
 		case tagged:
 			if !s.stored[n] {
 				stored(p)

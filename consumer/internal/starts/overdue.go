@@ -22,9 +22,10 @@ type vacancy struct {
 	sender groupclient.Sender
 }
 
-// storeOverdue stores the starts that their owners have left unstored within one
-// generation. A process that replaces a dead owner would look up later ones. If the
-// commit is late, it may lower an owner's offset, which the owner's renewals repair.
+// storeOverdue stores the first offsets of added partitions that their owners have
+// left unstored within one generation. The member may be the only one that knows
+// them to be added. If the commit is late, it may lower an owner's offset, which
+// the owner's renewal repairs.
 func (t *Tracker) storeOverdue(ctx context.Context) {
 	sender, isMember := t.opts.Sender()
 	if !isMember || !t.Active() || t.opts.Waiting() { // running members know earlier starts
@@ -46,13 +47,11 @@ func (t *Tracker) storeOverdue(ctx context.Context) {
 	}
 }
 
-// overdue returns the partitions that have had no offset for ownerPatience, although
-// their owners would store a start before they deliver a record.
+// overdue returns other members' added partitions that have had no offset for
+// ownerPatience.
 func (t *Tracker) overdue(sender groupclient.Sender) []strategy.TopicPartition {
 	owned := slices.Collect(callbacks.Each(t.opts.Owned()))
-	vacant := t.filter(t.unstored(), func(s *topic, p strategy.TopicPartition) bool {
-		return !contains(owned, p) && (!t.opts.Manual || s.isAdded(p.Partition))
-	})
+	vacant := slices.DeleteFunc(t.unstoredAdded(), func(p strategy.TopicPartition) bool { return contains(owned, p) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	before := t.vacancy

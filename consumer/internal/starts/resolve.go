@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -103,42 +104,17 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	return Start{}, cmp.Or(f.refused[p], errUnknown)
 }
 
-// warnOfGuesses logs how many records are read only because their partitions
-// seem to be added. It names each partition once.
-func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
-	var records int64
-	guessed := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
-		at, ok := s.start(p.Partition)
-		if !ok || !s.isGuess(p.Partition) || at.backlog == 0 {
-			return false
-		}
-		records += at.backlog
-		at.backlog = 0
-		s.resolved[p.Partition] = at
-		return true
-	})
-	if len(guessed) > 0 {
-		t.opts.Log.Warn("partitions have no offset, unlike others of their topic; reading them from the beginning",
-			"partitions", t.opts.Names(strategy.ByTopic(guessed)), "records", records)
+// AwaitsEnd reports whether a partition is to start at the end of its log, which
+// has not been looked up yet.
+func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
+	if t.opts.Start.From != callbacks.FromLatest {
+		return false
 	}
-}
-
-// warnOfLateStarts logs the partitions whose start may lie after the group's own.
-// It names each partition once.
-func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
-	late := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
-		at, ok := s.start(p.Partition)
-		if !ok || !at.late {
-			return false
-		}
-		at.late = false
-		s.resolved[p.Partition] = at
-		return true
-	})
-	if len(late) > 0 {
-		t.opts.Log.Warn("partitions start later than others of their topic; records written in between are skipped",
-			"partitions", t.opts.Names(strategy.ByTopic(late)))
-	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.topicLocked(p.Topic)
+	_, resolved := s.start(p.Partition)
+	return !resolved && !s.stored[p.Partition] && !s.isAdded(p.Partition)
 }
 
 // StoresOverrides reports whether [Tracker.Override] does anything.

@@ -168,12 +168,14 @@ func TestTimestampNeedsNoHint(t *testing.T) {
 	})
 }
 
-func TestLastMemberStoresWhatItKnows(t *testing.T) {
+func TestLastMemberStoresOnlyItsOwnStarts(t *testing.T) {
 	withMember(t, false, func(m *member) {
 		m.Refresh(m.T.Context())
 		m.expectStart(first, 10)
 		m.Cluster.Produce(parttest.At(1), 5)
-		m.StoreAfterLeaving(m.T.Context())
+		m.StoreAfterLeaving(m.T.Context(), nil)
+		m.Equal(m.Cluster.Committed(parttest.Group, parttest.At(1)).Offset, -1)
+		m.StoreAfterLeaving(m.T.Context(), second)
 		m.Equal(m.Cluster.Committed(parttest.Group, parttest.At(1)).Offset, 10)
 	})
 }

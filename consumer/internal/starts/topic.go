@@ -1,6 +1,8 @@
 package starts
 
 import (
+	"time"
+
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -16,6 +18,9 @@ type topic struct {
 	firstKnown int32 // the first partition that any member has named as added
 	state      state
 	offsets    offsetKind
+
+	unstartedAt time.Time // when the member first found a partition without an offset
+	warnedOfAge bool
 
 	stored   map[int32]bool        // partitions that have an offset
 	resolved map[int32]position    // starts that this member has looked up
@@ -55,6 +60,12 @@ func (s *topic) firstAdded() int32 {
 }
 
 func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
+
+// skipsNothing reports whether a partition's start is its first offset. Only
+// such a start may be stored for another member, which may be reading a backlog.
+func (s *topic) skipsNothing(partition int32) bool {
+	return s.isAdded(partition) && !s.resolved[partition].chosen
+}
 
 // isGuess reports whether only the group's other offsets suggest that a
 // partition was added.

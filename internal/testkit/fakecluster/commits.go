@@ -40,10 +40,15 @@ func (c *Cluster) Committed(group string, at strategy.TopicPartition) Offset {
 
 // SetCommitted stores an offset, as an earlier member would have.
 func (c *Cluster) SetCommitted(group string, at strategy.TopicPartition, offset int64, metadata string) {
+	c.SetCommittedEpoch(group, at, Offset{Offset: offset, Epoch: -1}, metadata)
+}
+
+// SetCommittedEpoch is like SetCommitted, with a leader epoch.
+func (c *Cluster) SetCommittedEpoch(group string, at strategy.TopicPartition, o Offset, metadata string) {
 	defer c.lock()()
 	c.groups.committedAt[at] = time.Now()
 	c.groups.machine.CompleteTransactional(group,
-		wire.Offset{TopicPartition: at, Offset: offset, LeaderEpoch: -1, Metadata: metadata})
+		wire.Offset{TopicPartition: at, Offset: o.Offset, LeaderEpoch: o.Epoch, Metadata: metadata})
 }
 
 // ExpireOffsets runs the coordinator's check for expired offsets once. In a
