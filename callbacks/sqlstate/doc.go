@@ -66,6 +66,9 @@
 //   - has no row, but has a committed offset, or its topic's name differs from a
 //     stored one only by a prefix.
 //
+// The store never deletes rows, so those of a retired topic can cause this
+// error for an unrelated one. The error has the statement that removes them.
+//
 // Do not copy MirrorMaker's translated offset into the store. It lags, so records
 // would be applied twice. Find each partition's exact offset instead:
 //

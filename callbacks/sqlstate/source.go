@@ -135,11 +135,19 @@ func (s *Store) checkNewRow(
 	rename := s.update(a.Group, old, "member = '', topic = "+literal(p.Topic))
 	// The topic id stays, so those rows still cannot resume in another log.
 	forget := s.update(a.Group, old, "member = replace(member, "+literal(" cluster-id="+foreign[old])+", '')")
+	remove := "DELETE FROM " + s.sql.offsets + whereTopic(a.Group, old)
+	others = slices.DeleteFunc(others, func(topic string) bool { return topic == old })
+	more := ""
+	if len(others) > 0 {
+		more = " The store also has offsets of " + strings.Join(others, ", ") + " for another cluster."
+	}
 	return fmt.Errorf("%w: %s is new to the store, which has offsets of %s for cluster %s; nothing was changed. "+
 		"Stop the group. If %s is the mirror of %s, %s %s "+
 		"If its mirror is another topic, move its rows to that topic first. "+
-		"If the group reads no mirror of %s, go on with: %s",
-		callbacks.ErrMisconfigured, name(p), old, foreign[old], p.Topic, old, findOffsets, rename, old, forget)
+		"If the group reads no mirror of %s, keep its rows and go on with: %s "+
+		"If %s is retired, you can instead remove its offsets and state with: %s%s",
+		callbacks.ErrMisconfigured, name(p), old, foreign[old], p.Topic, old, findOffsets, rename,
+		old, forget, old, remove, more)
 }
 
 // isRenamed reports whether two topics differ by a prefix, such as MirrorMaker adds.
@@ -157,8 +165,12 @@ func (s *Store) unknownSource(group, topic, problem string) error {
 
 // update returns a statement for an operator, which changes a topic's rows.
 func (s *Store) update(group, topic, columns string) string {
-	return fmt.Sprintf("UPDATE %s SET %s WHERE consumer_group = %s AND topic = %s;",
-		s.sql.offsets, columns, literal(group), literal(topic))
+	return "UPDATE " + s.sql.offsets + " SET " + columns + whereTopic(group, topic)
+}
+
+// whereTopic returns the end of a statement about a group's rows of one topic.
+func whereTopic(group, topic string) string {
+	return " WHERE consumer_group = " + literal(group) + " AND topic = " + literal(topic) + ";"
 }
 
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

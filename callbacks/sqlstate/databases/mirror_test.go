@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"regexp"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,11 +24,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// These match the statements that an error suggests, for a mirror and for a
-// recreated topic.
+// These match the statements that an error suggests, for a mirror, a recreated
+// topic and a retired one.
 var (
 	remedy    = regexp.MustCompile(`UPDATE \S+ SET member = '' WHERE [^;]*;`)
 	startOver = regexp.MustCompile(`UPDATE \S+ SET member = '', [^;]*;`)
+	remove    = regexp.MustCompile(`DELETE FROM [^;]*;`)
 )
 
 func TestSourceOfAStoredOffset(t *testing.T) {
@@ -229,6 +231,7 @@ func TestNewRowBesideAnotherCluster(t *testing.T) {
 			"that, without an offset":    {"test", "west", "a.orders", 0, refused, rename, fromOffset(50)},
 			"a mirror with another name": {"test", "west", "copy", 1, refused, rename, fromOffset(50)},
 			"an old topic of its own":    {"test", "west", "refunds", 7, refused, forget, fromOffset(7)},
+			"that, with orders retired":  {"test", "west", "refunds", 7, refused, remove, fromOffset(7)},
 			"a new topic":                {group: "test", cluster: "west", topic: "refunds"},
 			"the same cluster":           {group: "test", cluster: "east", topic: "a.orders", committed: 7, want: 7},
 			"another group's first use":  {group: "other", cluster: "west", topic: "a.orders", committed: 7, want: 7},
@@ -265,5 +268,83 @@ func TestNewRowBesideAnotherCluster(t *testing.T) {
 				t.Errorf("%s: starts at %+v, %v; want %+v", name, got, err, want)
 			}
 		}
+	})
+}
+
+// The store has rows of two topics that the group read in an earlier cluster.
+// An operator removes them with the statements that Run's errors give.
+func TestRetiredTopicsOfAnotherCluster(t *testing.T) {
+	const group = `o'hare\' OR ''='`
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		db := openSQLite(t)
+		db.SetMaxOpenConns(1) // SQLite waits for locks in real time
+		db.results(t)
+		store := db.store(t, sqlstate.Config{})
+		for i, row := range []struct{ group, topic, member string }{
+			{group, "faxes", "m cluster-id=east"},
+			{group, "faxes", "m cluster-id=east"},
+			{group, "telexes", "m cluster-id=east"},
+			{group, "refunds", "kept"},
+			{"other", "faxes", "kept cluster-id=east"},
+		} {
+			_, err := db.Exec("INSERT INTO assignkit_offsets"+
+				" VALUES ($1, $2, $3, 3, 50, NULL, $4, 1, CURRENT_TIMESTAMP, NULL)",
+				row.group, row.topic, i, row.member)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		cluster := sim.New(t, sim.Options{})
+		defer time.Sleep(5 * time.Minute) // let goroutines finish their backoff
+		defer cluster.Close()
+		cluster.CreateTopic("orders", 1)
+		cluster.Produce(orders(0), 8)
+		cluster.SetCommitted(group, orders(0), 7, "")
+
+		for _, want := range []string{"offsets of telexes", "If telexes is retired"} {
+			err := storeOneRecord(t, cluster, store, group)
+			statement := remove.FindString(fmt.Sprint(err))
+			if !errors.Is(err, callbacks.ErrMisconfigured) || statement == "" || !strings.Contains(err.Error(), want) {
+				t.Fatalf("Run: %v, want ErrMisconfigured with a DELETE statement and %q", err, want)
+			}
+			db.exec(t, statement)
+		}
+		err := storeOneRecord(t, cluster, store, group)
+		if err != nil {
+			t.Fatalf("Run after the statements: %v, want nil", err)
+		}
+		for query, want := range map[string]int64{
+			"SELECT next_offset FROM assignkit_offsets WHERE topic = 'orders'": 8,
+			"SELECT count(*) FROM assignkit_offsets WHERE member LIKE 'kept%'": 2,
+			"SELECT count(*) FROM assignkit_offsets":                           3,
+		} {
+			got := db.number(t, query)
+			if got != want {
+				t.Errorf("%s = %d, want %d", query, got, want)
+			}
+		}
+		db.once(t, 1)
+	})
+}
+
+// storeOneRecord runs a consumer of orders until it has stored a record, and
+// returns Run's error.
+func storeOneRecord(t *testing.T, cluster *sim.Cluster, store *sqlstate.Store, group string) error {
+	conf := sarama.NewConfig()
+	conf.Net.Proxy.Enable = true
+	conf.Net.Proxy.Dialer = cluster.NewClient("member")
+	m := store.Member()
+	c, err := consumer.New(consumer.Config{
+		Brokers: []string{sim.Bootstrap}, Group: group, Topics: []string{"orders"},
+		Callbacks: m, Sarama: conf, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithTimeout(t.Context(), embeddedtest.Patience)
+	defer stop()
+	return c.Run(c.CloseOn(ctx, nil), func(ctx context.Context, record *consumer.Message) error {
+		defer stop()
+		return m.Do(ctx, record, func(tx *sql.Tx) error { return insert(tx, "0", record.Offset) })
 	})
 }
