@@ -3,6 +3,7 @@
 package consumer_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,9 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	txn "github.com/assignkit/assignkit/consumer/transact"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
@@ -272,4 +278,169 @@ func (g *migration) drains() {
 		g.t.Fatal(err)
 	}
 	g.settle(other)
+}
+
+// TestKafkaFalseEpochs follows "False leader epochs" in docs/from-sarama.md.
+// Each group commits the end of a log with the epoch of its first records.
+func TestKafkaFalseEpochs(t *testing.T) {
+	c := startKafka(t, kafkatest.Config{})
+	c.Create(t, epochTopic, 1)
+	c.produce(t, epochTopic, 0, firstEpochEnd)
+	for _, way := range []string{"control", "reset", "recommit"} {
+		first := start(t, way, c.config("rollback-"+way, epochTopic), nil) // the first migration
+		first.WaitRecords(firstEpochEnd)
+		first.closes()
+	}
+	c.Stop(0) // a clean restart raises the leader epoch
+	c.Restart(0)
+	c.Client = c.Cluster.Client()
+	c.Await(t, epochTopic, 1)
+	c.produce(t, epochTopic, 0, falseCommit-firstEpochEnd)
+
+	causes := map[string]func(*testing.T, *realCluster, string){
+		"rollback": commitByMarks, "transaction": commitByTransaction, "admin": commitByAdmin,
+	}
+	reset := []string{"--reset-offsets", "--all-topics", "--to-current", "--execute"}
+	for cause, commit := range causes {
+		for _, way := range []string{"control", "reset", "recommit"} {
+			group := cause + "-" + way
+			c.coordinator(t, group)
+			commit(t, c, group)
+			c.waitCommitted(t, group, epochTopic, 1)
+		}
+		recommit(t, c, cause+"-recommit")
+		reset = append(reset, "--group", cause+"-reset")
+	}
+	c.produce(t, epochTopic, 0, 1) // the only record that no group has processed
+	out, err := c.ConsumerGroups(t.Context(), reset...)
+	if err != nil {
+		t.Fatalf("kafka-consumer-groups: %v, want nil; output: %s", err, out)
+	}
+
+	for cause := range causes {
+		for way, offset := range map[string]int64{
+			"control": firstEpochEnd, "reset": falseCommit, "recommit": falseCommit,
+		} {
+			group := cause + "-" + way
+			t.Run(group, func(t *testing.T) {
+				m := start(t, group, c.config(group, epochTopic), nil)
+				m.WaitRecords(1)
+				got := m.Handled()[0]
+				want := recordName(epochTopic, 0, offset)
+				if got != want {
+					t.Errorf("first record = %s, want %s", got, want)
+				}
+			})
+		}
+	}
+	t.Run("transact", func(t *testing.T) { transactAfterSarama(t, c) })
+}
+
+// The log of TestKafkaFalseEpochs.
+const (
+	epochTopic    = "epochs"
+	firstEpochEnd = 5  // the offset after the records of leader epoch 0
+	falseCommit   = 50 // the offset that Sarama commits
+)
+
+// A consumeClaimFunc is a Sarama handler that has only ConsumeClaim.
+type consumeClaimFunc func(session, claim) error
+
+func (consumeClaimFunc) Setup(session) error   { return nil }
+func (consumeClaimFunc) Cleanup(session) error { return nil }
+
+func (f consumeClaimFunc) ConsumeClaim(s session, c claim) error { return f(s, c) }
+
+// commitByMarks runs Sarama's consumer group, which keeps the epoch of the
+// commit that it finds.
+func commitByMarks(t *testing.T, c *realCluster, group string) {
+	conf := sarama.NewConfig()
+	conf.Consumer.Offsets.AutoCommit.Interval = 20 * time.Millisecond
+	mark := func(s sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+		for m := range claim.Messages() {
+			s.MarkMessage(m, "")
+		}
+		return nil
+	}
+	leave := c.Sarama(t, conf, group, []string{epochTopic}, consumeClaimFunc(mark))
+	defer leave()
+	c.waitCommitted(t, group, epochTopic, 1)
+}
+
+func commitByTransaction(t *testing.T, c *realCluster, group string) {
+	p := c.Transactional(t, group)
+	defer p.Close()
+	err := p.BeginTxn()
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = p.AddMessageToTxn(&sarama.ConsumerMessage{Topic: epochTopic, Offset: falseCommit - 1}, group, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = p.CommitTxn()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func commitByAdmin(t *testing.T, c *realCluster, group string) {
+	offsets := map[string]map[int32]sarama.OffsetAndMetadata{epochTopic: {0: {Offset: falseCommit}}}
+	eventually(t, "the admin client's commit", func() (string, bool) { // the coordinator may still be loading
+		response, err := c.Admin.AlterConsumerGroupOffsets(group, offsets, nil)
+		return fmt.Sprint(response, err), err == nil && errors.Is(response.Errors[epochTopic][0], sarama.ErrNoError)
+	})
+}
+
+// recommit runs one session of saramagroup with the lines that the page shows.
+// The partition gets no record meanwhile.
+func recommit(t *testing.T, c *realCluster, group string) {
+	g, err := saramagroup.NewConsumerGroup(c.Addrs(), group, sarama.NewConfig())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Close()
+	handler := func(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+		if claim.InitialOffset() >= 0 {
+			session.ResetOffset(claim.Topic(), claim.Partition(), claim.InitialOffset(), "")
+			session.Commit()
+		}
+		return nil
+	}
+	err = g.Consume(t.Context(), []string{epochTopic}, consumeClaimFunc(handler))
+	if err != nil {
+		t.Fatalf("Consume: %v, want nil", err)
+	}
+}
+
+// transactAfterSarama checks that transact repeats no record that Sarama's
+// AddMessageToTxn has committed.
+func transactAfterSarama(t *testing.T, c *realCluster) {
+	const group = "transact"
+	commitByTransaction(t, c, group)
+	s, err := txn.New(txn.Config{
+		Consumer: consumer.Config{Brokers: c.Addrs(), Group: group, Topics: []string{epochTopic}},
+		Prefix:   group,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithTimeout(t.Context(), embeddedtest.Patience)
+	defer stop()
+	var got []int64
+	err = s.Run(s.CloseOn(ctx, nil), func(_ context.Context, b *consumer.Batch, _ *txn.Output) error {
+		for _, m := range b.Messages {
+			got = append(got, m.Offset)
+		}
+		if slices.Contains(got, falseCommit) {
+			stop()
+		}
+		return nil
+	})
+	if err != nil {
+		t.Errorf("Run: %v, want nil", err)
+	}
+	if !slices.Equal(got, []int64{falseCommit}) {
+		t.Errorf("handled offsets = %v, want only %d", got, falseCommit)
+	}
 }
