@@ -27,6 +27,8 @@ func TestKafkaOneFault(t *testing.T) {
 		{"leader dies after the first sync", leaderDiesAfterFirstSync},
 		{"topic appears while the static leader restarts", topicAppearsDuringRestart},
 		{"commit stalls", commitStalls},
+		{"slow lookup", readyAwaitsStarts},
+		{"slow lookup, KIP-848", func(t *testing.T, c *realCluster) { readyAwaitsStarts(t, c.consumerProtocol()) }},
 	})
 }
 
@@ -136,6 +138,26 @@ func topicAppearsDuringRestart(t *testing.T, c *realCluster) {
 		}
 	}
 	wantHandled(t, want, leader, follower, restarted)
+}
+
+// In readyAwaitsStarts, a record is written as soon as a new group's only member
+// is ready.
+func readyAwaitsStarts(t *testing.T, c *realCluster) {
+	topic := "ready" + string(c.protocol)
+	c.Create(t, topic, 1)
+	c.produce(t, topic, 0, 1) // this record precedes the start
+	cfg := named(c, "a", topic, topic)
+	cfg.Start.From, cfg.Commits = callbacks.FromLatest, consumer.CommitManual
+	faultnet.Through(cfg.Sarama).SetEdit(func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.ListOffsets.Int16() {
+			x.Wait(300 * time.Millisecond)
+		}
+	})
+	a := start(t, "a", cfg, nil)
+	a.polls("readiness", func() bool { return a.Ready() == nil })
+	c.produce(t, topic, 0, 1)
+	a.WaitRecords(1)
+	wantHandled(t, []string{recordName(topic, 0, 1)}, a)
 }
 
 // writeToAll appends one record to each partition. Handlers may call it.

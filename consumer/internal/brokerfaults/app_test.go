@@ -118,7 +118,6 @@ func (a *app) build() (run func(context.Context) error, err error) {
 		cfg.Logger = slog.New(slog.NewTextHandler(a.world.t.Output(), nil)).With("app", a.Name)
 	}
 	if a.config.Sarama != nil {
-		cfg.Sarama.ClientID = a.config.Sarama.ClientID
 		cfg.Sarama.Consumer.Interceptors = a.config.Sarama.Consumer.Interceptors
 	}
 	if a.maxWait > 0 {

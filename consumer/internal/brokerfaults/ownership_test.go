@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -23,16 +22,16 @@ var europe = strategy.TopicPartition{Topic: "orders-eu"}
 func TestCanaryLeavesABacklogToItsOwner(t *testing.T) {
 	forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
 		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
-			withOrders(t, 1, 1000, func(w *world) {
+			simulate(t, sim.Options{ConsumerAssignor: "sticky"}, func(w *world) {
+				w.CreateTopic(orders, 1)
+				w.Produce(at(0), 1000)
 				s := setup{config: consumer.Config{GroupProtocol: protocol, Commits: consumer.CommitManual}}
 				s.noCommits = true
 				owner := w.startAndWait(s)
-				cfg := consumer.Config{GroupProtocol: protocol, Start: latest, Sarama: sarama.NewConfig()}
-				cfg.Sarama.ClientID = "canary" // the simulated broker assigns in the order of member ids
-				canary := w.start(setup{api: via, config: cfg})
+				canary := w.start(setup{api: via, config: consumer.Config{GroupProtocol: protocol, Start: latest}})
 				time.Sleep(time.Minute)
 				if canary.owns(at(0)) {
-					t.Fatal("the canary owns the partition, want it to have none")
+					w.t.Fatal("the canary owns the partition, want it to have none")
 				}
 				canary.stop()
 				owner.stop()

@@ -166,7 +166,7 @@ func TestTransactChecksItsOwnEpochOfZero(t *testing.T) {
 				w.startAndWait(s).stop()
 				w.startAndWait(s).stop() // this one only renews
 				if got := w.Committed(group, at(0)); got != (sim.Offset{Offset: 100}) {
-					t.Fatalf("the commit is %+v, want offset 100 with epoch 0", got)
+					w.t.Fatalf("the commit is %+v, want offset 100 with epoch 0", got)
 				}
 				ids := w.ElectUnclean(at(0), 1, 60, 70)
 				w.start(s)

@@ -54,6 +54,8 @@ type Options struct {
 	// heartbeat interval of the consumer protocol. The defaults are
 	// [ConsumerSessionTimeout] and 3 s.
 	ConsumerSession, ConsumerHeartbeat time.Duration
+	// ConsumerAssignor is the [faultsim.ConsumerConfig] field Assignor.
+	ConsumerAssignor string
 
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder

@@ -15,11 +15,11 @@ import (
 // ConsumerSessionTimeout is the default of group.consumer.session.timeout.ms.
 const ConsumerSessionTimeout = 15 * time.Second
 
-// newConsumerGroup returns the cluster's only KIP-848 group. Its assignor moves
-// many partitions in each rebalance.
+// newConsumerGroup returns the cluster's only KIP-848 group. Its default
+// assignor moves many partitions in each rebalance.
 func (c *Cluster) newConsumerGroup() *faultsim.ConsumerGroup {
 	return faultsim.NewConsumerGroup(faultsim.ConsumerConfig{
-		Assignor:          "roundrobin",
+		Assignor:          cmp.Or(c.options.ConsumerAssignor, "roundrobin"),
 		SessionTimeout:    cmp.Or(c.options.ConsumerSession, ConsumerSessionTimeout),
 		HeartbeatInterval: cmp.Or(c.options.ConsumerHeartbeat, 3*time.Second),
 		Now:               func() time.Duration { return time.Since(c.groups.began) },
