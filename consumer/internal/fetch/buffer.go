@@ -93,7 +93,7 @@ func (p *Partition) take() (*Batch, error) {
 func (p *Partition) decodeNext() (*Batch, error) {
 	f := p.fetcher
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
-	p.timeline = p.timeline.thin(c.next.Offset)
+	p.thinTimeline(c.next.Offset)
 	f.mu.Unlock()
 	b, err := c.decode(budget)
 	f.mu.Lock()

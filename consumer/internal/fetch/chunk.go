@@ -72,7 +72,7 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
 		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
 			epochs = appendEpoch(epochs, epochStart{b.LeaderEpoch(), end.Offset})
-			times = times.add(mark{end.Offset, b.FirstTimestamp()})
+			times = times.add(mark{offset: end.Offset, millis: b.FirstTimestamp()})
 			end = Position{b.LastOffset() + 1, b.LeaderEpoch()}
 		}
 	}

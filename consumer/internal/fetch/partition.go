@@ -39,6 +39,7 @@ type Partition struct {
 	next       Position     // next position to fetch
 	epochs     []epochStart // leader epochs of the fetched records, ascending
 	timeline   timeline
+	thinned    int64 // the offset up to which the timeline was last thinned
 	checked    int32 // the leader epoch in which p.next was last validated against the log
 	confirmed  bool  // a fetch has succeeded since the start or the last reset
 	outOfRange bool  // the leader rejected p.next as out of range

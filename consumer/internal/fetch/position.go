@@ -132,6 +132,7 @@ func (p *Partition) reset(to Position) {
 	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
 	p.timeline = p.timeline[:p.timeline.before(to.Offset)]
+	p.thinned = 0
 	p.next = to
 	p.checked = p.leaderEpoch
 	p.wasReset = true

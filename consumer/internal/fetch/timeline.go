@@ -9,15 +9,21 @@ import (
 // headers of record batches, so it costs nothing for each record.
 type timeline []mark
 
-// A mark gives the timestamp of the records from an offset up to the next mark.
-type mark struct{ offset, millis int64 }
+// A mark gives the timestamps of the records from an offset up to the next mark.
+// They lie between millis and millis+span.
+type mark struct{ offset, millis, span int64 }
 
 const (
 	// markMillis is how much a batch's timestamp must differ to get its own mark.
 	markMillis = 1000
-	// mostPastMarks limits the marks of records that the reader has taken. With
-	// parallel handlers, some of those records may still wait.
-	mostPastMarks = 32
+	// The reader may have taken records that still wait, so their marks are
+	// merged and not dropped. A merged mark spans at most its age divided by
+	// agePerSpan. The marks thus grow with the logarithm of the oldest age.
+	agePerSpan = 12
+	// thinEvery is how many marks the reader takes between two merges.
+	thinEvery = 32
+	// mostPastMarks limits those marks even if timestamps jump back and forth.
+	mostPastMarks = 512
 )
 
 func (t timeline) add(m mark) timeline {
@@ -33,24 +39,43 @@ func (t timeline) before(offset int64) int {
 	return sort.Search(len(t), func(i int) bool { return t[i].offset >= offset })
 }
 
-// thin drops every second mark below an offset, if there are too many of those.
-func (t timeline) thin(offset int64) timeline {
-	past := t.before(offset)
-	if past <= mostPastMarks {
-		return t
+// thinTimeline merges the marks below an offset, now and then. The caller must
+// hold the mutex.
+func (p *Partition) thinTimeline(offset int64) {
+	n := p.timeline.before(offset)
+	if n-p.timeline.before(p.thinned) <= thinEvery {
+		return
 	}
-	kept := make(timeline, 0, len(t))
-	for i, m := range t {
-		if i%2 == 0 || i >= past-1 {
+	now := time.Now().UnixMilli()
+	past := p.timeline[:n-1].merge(now, 0) // add may still extend the last one
+	for span := int64(markMillis); len(past) > mostPastMarks && span > 0; span *= 2 {
+		past = past.merge(now, span)
+	}
+	p.timeline = append(past, p.timeline[n-1:]...)
+	p.thinned = offset
+}
+
+// merge joins neighbours in place, if their age or leastSpan allows it. t must
+// not be empty.
+func (t timeline) merge(now, leastSpan int64) timeline {
+	kept := t[:1]
+	for _, m := range t[1:] {
+		last := &kept[len(kept)-1]
+		from := min(last.millis, m.millis)
+		to := max(last.millis+last.span, m.millis+m.span)
+		if to-from <= max(leastSpan, (now-to)/agePerSpan) {
+			last.millis, last.span = from, to-from
+		} else {
 			kept = append(kept, m)
 		}
 	}
 	return kept
 }
 
-// TimeAt returns the timestamp of the first record at or after an offset, to about
-// a second. It is zero if that record is not fetched yet, or has no timestamp.
-// TimeAt forgets the times of earlier records.
+// TimeAt returns the timestamp of the first record at or after an offset. It may be
+// early by a second, and a twelfth of the record's age. It is zero if that record
+// is not fetched yet, or has no timestamp. TimeAt forgets the times of earlier
+// records.
 func (p *Partition) TimeAt(offset int64) time.Time {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

@@ -1,33 +1,54 @@
 package fetch
 
 import (
+	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
-// Record n was written after n tenths of a second, and has a batch of its own.
-func TestTimeAtFollowsABacklogAndAStuckRecord(t *testing.T) {
-	const records, stuck = 100_000, 1234
-	p := &Partition{fetcher: &Fetcher{}, next: Position{Offset: records}}
-	for n := range int64(records) {
-		p.timeline = p.timeline.add(mark{n, n * 100})
+// takeRecord fetches and takes one record, in a batch of its own.
+func (p *Partition) takeRecord(written time.Time) {
+	p.timeline = p.timeline.add(mark{offset: p.next.Offset, millis: written.UnixMilli()})
+	p.thinTimeline(p.next.Offset)
+	p.next.Offset++
+}
+
+// For a day, a record is written and taken each second.
+func TestTimeAtIsTrueWithinATenth(t *testing.T) {
+	const records = 24 * 60 * 60
+	for name, waiting := range map[string]func(taken int64) int64{
+		"none waits":      func(n int64) int64 { return n },
+		"delayed":         func(n int64) int64 { return max(0, n-120) },
+		"falling behind":  func(n int64) int64 { return n / 2 },
+		"one stuck":       func(n int64) int64 { return min(n, 1234) },
+		"stuck at length": func(n int64) int64 { return max(0, n/10_000*10_000-720) },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := &Partition{fetcher: &Fetcher{}}
+			for n := range int64(records) {
+				p.takeRecord(time.Now())
+				want := time.Duration(n-waiting(n)) * time.Second
+				got := time.Since(p.TimeAt(waiting(n)))
+				if got < want || got > want+want/10 || len(p.timeline) > 250 {
+					t.Fatalf("%s: an age of %v with %d marks, want %v with few", name, got, len(p.timeline), want)
+				}
+				time.Sleep(time.Second)
+			}
+			if got := p.TimeAt(records); !got.IsZero() {
+				t.Errorf("%s: at the end: %v, want no time", name, got)
+			}
+		})
 	}
-	expect := func(offset int64) {
-		t.Helper()
-		early := time.UnixMilli(offset * 100).Sub(p.TimeAt(offset))
-		if early < 0 || early >= time.Second {
-			t.Fatalf("offset %d is %v early, want less than 1 s", offset, early)
+}
+
+func TestTimelineIsBoundedWithAnyTimestamps(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	p := &Partition{fetcher: &Fetcher{}}
+	for range 20_000 {
+		p.takeRecord(time.UnixMilli(r.Int64N(1<<r.IntN(62)) - 1))
+		if n, most := len(p.timeline), mostPastMarks+thinEvery+2; n > most {
+			t.Fatalf("%d marks, want at most %d", n, most)
 		}
-	}
-	for taken := int64(0); taken < records; taken += 7 {
-		p.timeline = p.timeline.thin(taken)
-		expect(min(taken, stuck))
-	}
-	if n := len(p.timeline); n > mostPastMarks+1 {
-		t.Errorf("%d marks, want at most %d", n, mostPastMarks+1)
-	}
-	expect(records - 1)
-	if got := p.TimeAt(records); !got.IsZero() {
-		t.Errorf("at the end: %v, want no time", got)
 	}
 }

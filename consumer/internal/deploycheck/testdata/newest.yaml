@@ -1,2 +1,0 @@
-name: newest
-capacity: 'member.labels.revision == "b" ? 1000 : 1'
