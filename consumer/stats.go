@@ -25,6 +25,9 @@ type Stats struct {
 	// Deploy says in words for whom the member waits in a rolling deploy, such as
 	// "waits for a successor". It is "" at other times.
 	Deploy string
+	// TrialFailed says that the revision has handed its partitions back, and that
+	// the member has not proven itself since.
+	TrialFailed bool
 
 	Owned      []strategy.TopicPartitions // the owned partitions, as returned by [Consumer.Owned]
 	Partitions []PartitionStats           // the owned partitions that are being read, sorted
@@ -72,9 +75,10 @@ type PartitionStats struct {
 	// finished: waiting, in a handler, or deferred. It is 0 without Workers.
 	// With Workers, Position is the offset of the first of these records.
 	Pending int
-	// Oldest is the timestamp of the record at Position, to about a second. The
-	// producer's clock has set it, unless the topic uses LogAppendTime. It is zero
-	// if no record waits, or if that record is not fetched yet or has no timestamp.
+	// Oldest is the timestamp of the record at Position, to about a second or a
+	// tenth of its age. The producer's clock has set it, unless the topic uses
+	// LogAppendTime. It is zero if no record waits, or if that record is not
+	// fetched yet or has no timestamp.
 	Oldest time.Time
 }
 
@@ -114,6 +118,7 @@ func (c *Consumer) Stats() Stats {
 	s.State = m.loop.State()
 	s.Owned = m.table.Owned()
 	s.Deploy = status.Succession.String()
+	s.TrialFailed = status.FailedTrial
 	s.Load = m.load.stats()
 	s.Policy = (*PolicyStats)(m.planner.Policy())
 	failures := m.retriedFailures()

@@ -22,11 +22,11 @@ func readFile(t *testing.T, path string) string {
 }
 
 type alertRule struct {
-	Alert       string
-	Annotations map[string]string
+	Alert, Record, Expr string
+	Annotations         map[string]string
 }
 
-func alertRules(t *testing.T) (rules []alertRule) {
+func allRules(t *testing.T) (rules []alertRule) {
 	var file struct{ Groups []struct{ Rules []alertRule } }
 	err := yaml.Unmarshal([]byte(readFile(t, alertsFile)), &file)
 	if err != nil {
@@ -35,7 +35,11 @@ func alertRules(t *testing.T) (rules []alertRule) {
 	for _, g := range file.Groups {
 		rules = append(rules, g.Rules...)
 	}
-	return slices.DeleteFunc(rules, func(r alertRule) bool { return r.Alert == "" })
+	return rules
+}
+
+func alertRules(t *testing.T) []alertRule {
+	return slices.DeleteFunc(allRules(t), func(r alertRule) bool { return r.Alert == "" })
 }
 
 func TestAlertsLinkToTheManual(t *testing.T) {

@@ -127,6 +127,39 @@ func flapping(members int) history {
 	return h.member("flaps", 0, 200).add("flaps", "rebalances_total", `reason="group"`, during(0, 200, age))
 }
 
+// deadLetters has a member that reads a record each minute.
+func deadLetters(values string) history {
+	return history{}.member("a", 0, 200).add("a", "handler_failures_total", `next="dead_letter"`, values)
+}
+
+// allowedUnread has a topic that the policy leaves unread from minute 20.
+func allowedUnread() history {
+	h := history{}.member("a", 0, 200).add("a", "position", `topic="u",partition="0"`, "1x19 stale")
+	h.add("a", "assigned_partitions", `topic="u"`, "1x19 0x180")
+	return h.add("a", "allowed_unread_partitions", `topic="u"`, during(20, 200, func(int) int { return 1 }))
+}
+
+// promtool cannot pause its rules. So this feeds the alerts' expressions with what
+// Prometheus has recorded just after an outage of four minutes.
+func TestOutageOfPrometheusIsSilent(t *testing.T) {
+	const recorded = "1x20 _x4 1"
+	h := history{
+		`group:fed_position:count{group="g"}`:                                   recorded,
+		`group_topic_partition:fed_position:max{group="g",` + inPartition + "}": recorded,
+		"fed:evaluated": recorded,
+	}.add("a", "assigned_partitions", `topic="t"`, "1x30")
+	const required = "assignkit:required_samples:5m"
+	expressions := map[string]string{}
+	for _, r := range allRules(t) {
+		expressions[r.Alert+r.Record] = r.Expr
+	}
+	fed := strings.NewReplacer(":assignkit_consumer_", ":fed_", "assignkit:", "fed:")
+	for _, alert := range []string{"GroupDown", "PartitionsNotRead"} {
+		query := strings.ReplaceAll(expressions[alert], required, "abs("+expressions[required]+")")
+		evaluate(t, h, 25, fed.Replace(query), nil)
+	}
+}
+
 func TestEveryAlertFires(t *testing.T) {
 	one := func(metric, labels, values string) history { return history{}.add("a", metric, labels, values) }
 	cases := map[string]struct {
@@ -148,6 +181,9 @@ func TestEveryAlertFires(t *testing.T) {
 		"CommitsFail":             {one("commit_failures_total", "", "0 0 1"), 3},
 		"SentinelsFail":           {one("sentinel_failures_total", "", "0 0 1"), 3},
 		"PolicyRejected":          {one("policy_rejected", "", "1x10"), 6},
+		"RecordsAreGivenUp":       {deadLetters("0+1x30"), 13},
+		"TrialFailed":             {one("trial_failed", "", "1x10"), 6},
+		"AssignorFails":           {one("assignor_failures_total", "", "1x10"), 1},
 		"AssignorReplaced":        {one("assignor_replaced", "", "1"), 1},
 		"PluginFails":             {history{`assignkit_plugin_failures_total{plugin="p",cause="crash"}`: "0+1x5"}, 5},
 		"PluginRefused":           {history{`assignkit_plugin_failures_total{plugin="p",cause="refused"}`: "0 1"}, 2},
@@ -180,6 +216,8 @@ func TestHealthyGroupsAreSilent(t *testing.T) {
 		"a deploy of 6":           deploy(6, 1, 10),
 		"a deploy of 40":          deploy(40, 2, 10),
 		"a restart of 2 minutes":  history{}.member("a", 0, 20).member("b", 22, 200),
+		"allow_unread":            allowedUnread(),
+		"a rare dead letter":      deadLetters("0x20 1x20 2x160"),
 		"a deleted topic":         deleted,
 		"a reader that has ended": history{}.add("a", "position", inPartition, "1+1x20 stale"),
 	} {

@@ -52,6 +52,7 @@ type events struct {
 	signalFailures, signalsMissing, sentinelFailures         prometheus.Counter
 
 	unassigned, replaced prometheus.Gauge // these gauges describe the last rebalance
+	allowedUnread        *prometheus.GaugeVec
 }
 
 func newEvents(labels prometheus.Labels) events {
@@ -118,6 +119,10 @@ func newEvents(labels prometheus.Labels) events {
 
 		unassigned: gauge("unassigned_partitions",
 			"Partitions that this member, as the leader, left without an owner."),
+		allowedUnread: prometheus.NewGaugeVec(prometheus.GaugeOpts{
+			Name: prefix + "allowed_unread_partitions", ConstLabels: labels,
+			Help: "Partitions that this member, as the leader, left without an owner as the policy intends.",
+		}, []string{"topic"}),
 		replaced: gauge("assignor_replaced",
 			"1 while the broker assigns the group in place of the members' assignor."),
 	}
@@ -132,7 +137,7 @@ func (e *events) all() []prometheus.Collector {
 		e.rebalances, e.rebalanceSeconds, e.moved, e.callbackSeconds, e.callbackFailures, e.callbackBlocked, e.commitFailures, e.handlerFailures,
 		e.handlerStuck, e.drainTimeouts, e.readFailures, e.fetchRestarts, e.brokerFailures, e.leaderMoves, e.outOfRange, e.topicsRecreated,
 		e.assignorFailures, e.coordinatorLosses, e.signalFailures, e.signalsMissing, e.sentinelFailures,
-		e.truncations, e.throttleSeconds, e.unassigned, e.replaced, e.groupProblems,
+		e.truncations, e.throttleSeconds, e.unassigned, e.replaced, e.groupProblems, e.allowedUnread,
 	}
 }
 
@@ -156,14 +161,11 @@ func (e *events) count(event consumer.Event) {
 		e.rebalances.WithLabelValues(oneOf(v.Cause, causeValues)).Inc()
 		e.rebalanceSeconds.Observe(positive(v.Took))
 		e.unassigned.Set(0) // a PartitionsUnassigned event follows if any partition has no owner
+		e.countAllowedUnread(v.Decision)
 	case consumer.PartitionsUnassigned:
 		e.unassigned.Set(float64(strategy.Count(v.Partitions)))
 	case consumer.AssignorReplaced:
-		if v.Replaced {
-			e.replaced.Set(1)
-		} else {
-			e.replaced.Set(0)
-		}
+		e.replaced.Set(oneIf(v.Replaced))
 	case consumer.CallbackReturned:
 		e.returned(&v)
 	case consumer.CallbackBlocked:
@@ -261,4 +263,17 @@ func oneOf(value string, values []string) string {
 		}
 	}
 	return other
+}
+
+// countAllowedUnread follows a rebalance. d is nil unless the member leads.
+func (e *events) countAllowedUnread(d *consumer.Decision) {
+	e.allowedUnread.Reset()
+	if d == nil {
+		return
+	}
+	for _, u := range d.Assignment.Unassigned {
+		if u.Intended {
+			e.allowedUnread.WithLabelValues(label(u.Topic)).Inc()
+		}
+	}
 }

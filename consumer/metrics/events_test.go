@@ -33,6 +33,13 @@ func failed(n int) *callbacks.CommitError {
 	return e
 }
 
+// allowingUnread returns a rebalance that leaves two partitions of a topic unread,
+// and one of them on purpose.
+func allowingUnread(topic string) consumer.RebalanceEnded {
+	unread := []strategy.Unassigned{{Topic: topic, Intended: true}, {Topic: topic, Partition: 1}}
+	return consumer.RebalanceEnded{Decision: &consumer.Decision{Assignment: &strategy.Assignment{Unassigned: unread}}}
+}
+
 // TestEvents checks the metrics for each kind of event.
 func TestEvents(t *testing.T) {
 	for _, test := range []struct {
@@ -49,6 +56,8 @@ func TestEvents(t *testing.T) {
 			consumer.PartitionsUnassigned{Partitions: list("orders", 0)}, consumer.RebalanceEnded{},
 			consumer.PartitionsUnassigned{Partitions: list("orders", 1, 2)},
 		}, map[string]float64{"": 2}},
+		{"allowed_unread_partitions", []consumer.Event{allowingUnread("orders"), allowingUnread("audit")},
+			map[string]float64{"topic=audit": 1}},
 		{"assignor_replaced", []consumer.Event{consumer.AssignorReplaced{Replaced: true}, consumer.RebalanceEnded{}},
 			map[string]float64{"": 1}},
 		{"rebalance_duration_seconds", []consumer.Event{consumer.RebalanceEnded{Took: time.Second}, consumer.RebalanceEnded{Took: time.Minute}},

@@ -18,7 +18,7 @@ import (
 type gauges struct {
 	assigned, state                                                 *prometheus.Desc
 	lag, position, uncommitted, lastProgress, lastFetched, buffered *prometheus.Desc
-	policy, policyRejected, oldestAge                               *prometheus.Desc
+	policy, policyRejected, oldestAge, trialFailed                  *prometheus.Desc
 }
 
 func newGauges(labels prometheus.Labels) gauges {
@@ -43,6 +43,7 @@ func newGauges(labels prometheus.Labels) gauges {
 			"partition"),
 		oldestAge: desc("oldest_record_age_seconds",
 			"Age of the partition's first waiting record, by its timestamp; 0 if none waits.", "topic", "partition"),
+		trialFailed: desc("trial_failed", "1 from a failed trial of the member's revision until the member is proven."),
 		policy: desc("policy_info", "1, with the version of the member's rules or plugin. "+
 			"The leader also names the version that decided.", "version", "decided"),
 		policyRejected: desc("policy_rejected",
@@ -55,6 +56,7 @@ func (g *gauges) describe(out chan<- *prometheus.Desc) {
 		out <- d
 	}
 	out <- g.oldestAge
+	out <- g.trialFailed
 	out <- g.policy
 	out <- g.policyRejected
 }
@@ -71,19 +73,14 @@ func (g *gauges) collect(
 		gauge(g.assigned, float64(assigned[topic]), topic)
 	}
 	for _, state := range states {
-		value := 0.0
-		if state == s.State {
-			value = 1
-		}
-		gauge(g.state, value, state)
+		gauge(g.state, oneIf(state == s.State), state)
+	}
+	if s.Revision != "" {
+		gauge(g.trialFailed, oneIf(s.TrialFailed))
 	}
 	if p := s.Policy; p != nil {
-		rejected := 0.0
-		if p.Err != nil {
-			rejected = 1
-		}
 		gauge(g.policy, 1, label(p.Version), label(p.Decided))
-		gauge(g.policyRejected, rejected)
+		gauge(g.policyRejected, oneIf(p.Err != nil))
 	}
 	for i := range s.Partitions {
 		p := &s.Partitions[i]
@@ -108,6 +105,13 @@ func (g *gauges) collect(
 		}
 		gauge(g.buffered, float64(p.Buffered), topic, partition)
 	}
+}
+
+func oneIf(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 // oldestAge is never negative, although a producer's clock may be ahead.

@@ -21,13 +21,21 @@ groups:
           )
       - record: group_topic:assignkit_consumer_lag_records:sum
         expr: sum by (group, topic) (max by (group, topic, partition) (assignkit_consumer_lag_records))
+      # The evaluations of the last 5 minutes in which a series must exist: all but five.
+      # There are fewer after Prometheus itself was down.
+      - record: assignkit:evaluated
+        expr: vector(1)
+      - record: assignkit:required_samples:5m
+        expr: count_over_time(assignkit:evaluated[5m]) - 5 > 0
 
       # The series of dead members vanish, so this compares with the day before.
       # Silence it for a day when you retire a group.
       - alert: GroupDown
         expr: |
           max_over_time(group:assignkit_consumer_position:count[1d] offset 5m)
-          unless count_over_time(group:assignkit_consumer_position:count[5m]) >= 5
+          unless count_over_time(group:assignkit_consumer_position:count[5m])
+            >= on () group_left assignkit:required_samples:5m
+          and on () assignkit:required_samples:5m
         annotations:
           summary: "No member of {{ $labels.group }} has read for most of the last 5 minutes."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-is-down
@@ -36,14 +44,22 @@ groups:
         expr: |
           count by (group, topic) (
             max_over_time(group_topic_partition:assignkit_consumer_position:max[1h] offset 5m)
-            unless count_over_time(group_topic_partition:assignkit_consumer_position:max[5m]) >= 5
+            unless count_over_time(group_topic_partition:assignkit_consumer_position:max[5m])
+              >= on () group_left assignkit:required_samples:5m
           )
+          and on () assignkit:required_samples:5m
           and on (group, topic) assignkit_consumer_assigned_partitions
+          unless on (group, topic) (
+            assignkit_consumer_allowed_unread_partitions
+            unless on (group, topic) assignkit_consumer_assigned_partitions > 0
+          )
         annotations:
           summary: "{{ $labels.group }} has not read {{ $value }} partitions of {{ $labels.topic }} for most of the last 5 minutes."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
       - alert: NobodyHasPartitions
-        expr: sum by (group, topic) (assignkit_consumer_assigned_partitions) == 0
+        expr: |
+          sum by (group, topic) (assignkit_consumer_assigned_partitions) == 0
+          unless on (group, topic) assignkit_consumer_allowed_unread_partitions
         for: 5m
         annotations:
           summary: "No member of {{ $labels.group }} owns a partition of {{ $labels.topic }}."
@@ -81,6 +97,21 @@ groups:
         annotations:
           summary: "The lag of {{ $labels.group }} in {{ $labels.topic }} has grown for 30 minutes."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-falls-behind
+      # Transaction markers can be half of all offsets.
+      - alert: RecordsAreGivenUp
+        expr: |
+          sum by (group) (rate(assignkit_consumer_handler_failures_total{next=~"dead_letter|skip"}[5m]))
+          > 0.4 * sum by (group) (clamp_min(deriv(group_topic_partition:assignkit_consumer_position:max[5m]), 0))
+        for: 10m
+        annotations:
+          summary: "{{ $labels.group }} has dead-lettered or skipped much of its input for 10 minutes."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#records-are-given-up
+      - alert: TrialFailed
+        expr: max by (group) (assignkit_consumer_trial_failed) == 1
+        for: 5m
+        annotations:
+          summary: "The new revision of {{ $labels.group }} has failed its trial, so its rollout has halted."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-deploy-is-slow
       - alert: MemberNotStable
         expr: assignkit_consumer_member_state{state="stable"} == 0
         for: 10m
@@ -112,6 +143,18 @@ groups:
         for: 5m
         annotations:
           summary: "The latest rules or plugin of {{ $labels.group }} are not in effect on {{ $labels.instance }}."
+          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+      # The first failure may precede the first scrape. Rules and plugins have their own alerts.
+      - alert: AssignorFails
+        expr: |
+          (
+            increase(assignkit_consumer_assignor_failures_total[1h]) > 0
+            or assignkit_consumer_assignor_failures_total > 0
+              unless present_over_time(assignkit_consumer_assignor_failures_total[1h] offset 1h)
+          )
+          unless ignoring (version, decided) assignkit_consumer_policy_info
+        annotations:
+          summary: "The assignor of {{ $labels.group }} has failed on {{ $labels.instance }}, so a fallback has decided."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
       - alert: AssignorReplaced
         expr: assignkit_consumer_assignor_replaced == 1
