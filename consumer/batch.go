@@ -112,7 +112,8 @@ func (d batchDispatcher) call(messages []Message) error {
 	}
 	d.watch.Start()
 	defer d.watch.Stop(records)
-	return enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
+	err := enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
+	return d.noteResult(err)
 }
 
 // narrow isolates the failing records of a failed batch, so that the failure

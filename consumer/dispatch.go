@@ -42,6 +42,14 @@ func (s *sink) Oldest() partition.Call {
 	return partition.Call{Offset: s.Progress.InFlight(), Attempt: s.Progress.Retries()}
 }
 
+// noteResult notes a handler's success for the trial, and returns its result.
+func (s *sink) noteResult(err error) error {
+	if err == nil {
+		s.recordHandled.set()
+	}
+	return err
+}
+
 // A lease lets a message commit its offset. It holds the seek epoch, a counter
 // of the partition's seeks, so that a commit is rejected after a later seek.
 type lease struct {
@@ -193,6 +201,7 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		d.watch.Start()
 		if err := enterRecord(d.sink, d.handle, m); err == nil {
 			d.watch.Lap()
+			d.recordHandled.set()
 		} else {
 			d.watch.Stop(1)
 			settled := d.settle(err, spare.restore(saved), d.call)
@@ -210,5 +219,5 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 func (d recordDispatcher) call(one []Message) error {
 	d.watch.Start()
 	defer d.watch.Stop(0)
-	return enterRecord(d.sink, d.handle, &one[0])
+	return d.noteResult(enterRecord(d.sink, d.handle, &one[0]))
 }

@@ -260,6 +260,7 @@ func (p *poller) releaseLocked(processed bool) {
 		switch {
 		case processed:
 			o.Progress.Advance(held[len(held)-1].offset + 1)
+			o.recordHandled.set()
 		case !o.withdrawn && !o.Repositioned():
 			o.givenBack = slices.Concat(o.lendAgain(held), o.givenBack)
 			o.listLocked()

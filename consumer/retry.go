@@ -26,6 +26,7 @@ const (
 // shutdown.
 func (s *sink) next(err error, attempt, retries int) (step, time.Duration) {
 	next, delay := s.decide(err, attempt, retries)
+	s.recordFailed.set()
 	measureFailure(s.Account, next, delay)
 	return next, delay
 }

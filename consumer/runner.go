@@ -59,6 +59,8 @@ type runner struct {
 	positions partition.Positions
 	watchdog  partition.Watchdog
 
+	recordHandled, recordFailed latch // for a trial's [evidence]
+
 	connectWarning sync.Once
 	logLimits      sync.Map // maps a log message to its rate limiter, a *wait.LogLimit
 }

@@ -208,7 +208,7 @@ func (d saramaDelivery) bind(m *member) {
 	d.Bind(supervisor.Member{
 		Member: m.sessionParts(d.autoCommit), RetryAssign: m.cfg.RetryAssign, CloseTimeout: m.cfg.CloseTimeout,
 		FailingTime: failingTime, RunContext: m.runContext, Fail: m.fail, Retry: m.retryClaim,
-		FailedLate: m.claimFailedLate,
+		FailedLate: m.claimFailedLate, Handled: m.recordHandled.set,
 	})
 }
 
@@ -223,6 +223,7 @@ func (m *member) retryClaim(ctx context.Context, key any, f supervisor.Failure, 
 			return false
 		}
 	}
+	m.recordFailed.set()
 	delay, again := m.retryOrStop(key, &HandlerError{Partition: f.Partition, Offset: f.Offset, Err: f.Err}, tries)
 	if w := m.table.Worker(f.Partition); w != nil {
 		next, _ := m.cfg.Failure.next(f.Err, 1, -1)

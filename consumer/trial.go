@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -13,54 +15,84 @@ import (
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
+// doubtTime is how long a member may handle nothing before a problem counts. In
+// an outage, older members must be in doubt before a newer one is failing.
+const doubtTime = failingTime / 2
+
 // A trialWatch judges whether a member's revision works.
 type trialWatch struct {
+	evidence
 	idleAt     time.Time // when the member last had no partitions, or was handing them back
 	troubledAt time.Time // when it last had partitions and a problem
-
-	proven bool
-	health membership.Health
 }
 
-// watchTrial keeps the event loop informed whether the member is proven, and of
-// its health.
+// watchTrial keeps the event loop informed of the member's health.
 func (m *member) watchTrial(ctx context.Context) {
 	w := trialWatch{idleAt: time.Now()}
+	var reported membership.Health
 	for wait.Sleep(ctx, time.Second) {
-		was := w
-		w.update(m)
-		if w.proven != was.proven {
-			m.loop.SetProven(w.proven)
-		}
-		if w.health != was.health {
-			m.loop.SetHealth(w.health)
+		w.observe(m)
+		health := w.judge(m)
+		if health != reported {
+			m.loop.SetHealth(health)
+			reported = health
 		}
 	}
 }
 
-func (w *trialWatch) update(m *member) {
-	if len(m.table.Workers()) == 0 || m.loop.Status().Succession.Role == protocol.RoleHandsBack {
+func (w *trialWatch) observe(m *member) {
+	workers := m.table.Workers()
+	if len(workers) == 0 || m.loop.Status().Succession.Role == protocol.RoleHandsBack {
 		w.idleAt = time.Now()
 	}
+	if m.cfg.dropIn { // its buffer hides what the handler has begun
+		return
+	}
+	isBusy := func(w *partition.Worker) bool { return w.Progress.InFlight() != none }
+	began := m.recordFailed.take() || slices.ContainsFunc(workers, isBusy)
+	w.update(m.recordHandled.take(), began, len(workers) > 0)
+}
+
+func (w *trialWatch) judge(m *member) (h membership.Health) {
 	failures := m.problems.Failures()
-	works := m.isWorking() && m.ready() == nil && m.consumer.writeError() == nil
-	// In an outage, this member must be in doubt before a newer one is failing.
-	troubled := !works || isRetried(failures, failingTime/2)
-	if troubled && len(m.loop.Status().Announced) > 0 {
+	writes := m.consumer.writeError() == nil
+	works := writes && m.isWorking() && m.ready() == nil
+	finishes := writes && time.Since(w.handledAt) < doubtTime
+	troubled := !works || isRetried(failures, doubtTime) || w.isOverdue()
+	if troubled && !finishes && len(m.loop.Status().Announced) > 0 {
 		w.troubledAt = time.Now()
 	}
-	w.proven = works && time.Since(w.idleAt) > succession.TrialTime
-	w.health.Passed = w.proven && len(failures) == 0
+	needsRecord := w.isUnfinished() || m.hasFailedByRecords()
+	lacksRecord := needsRecord && !w.handledAt.After(w.idleAt)
+	h.Proven = works && !lacksRecord && time.Since(w.idleAt) > succession.TrialTime
+	// A revision that fails only some records keeps them. Without them, it would
+	// pass its next trial.
+	h.Passed = !w.handledAt.IsZero() || h.Proven && len(failures) == 0
 	cause := lastingFailure(failures)
 	switch {
-	case cause != nil:
+	case cause != nil && !finishes:
 		m.trialFailure.Store(&cause)
-		w.health.Is = protocol.HealthFailing
+		h.Is = protocol.HealthFailing
 	case time.Since(w.troubledAt) > succession.TrialTime:
-		w.health.Is = protocol.HealthGood
+		h.Is = protocol.HealthGood
 	default:
-		w.health.Is = protocol.HealthUnknown
+		h.Is = protocol.HealthUnknown
 	}
+	return h
+}
+
+// hasFailedByRecords reports whether a record may have caused the failed trial.
+// OnAssign needs no record to show that it works again.
+func (m *member) hasFailedByRecords() bool {
+	if !m.loop.Status().FailedTrial || m.cfg.dropIn {
+		return false
+	}
+	cause := m.trialFailure.Load()
+	if cause == nil { // another member has it
+		return true
+	}
+	_, byRecord := errors.AsType[retryProblem](*cause)
+	return byRecord
 }
 
 // isRetried reports whether a failure began at least the given time ago.

@@ -29,7 +29,8 @@ func workersTo(h Handler, cfg *Config) workerDelivery {
 			MaxRecords: cfg.Parallel.MaxPending, MaxBytes: cmp.Or(cfg.PartitionBuffer, defaultPendingBytes),
 			AckTimeout: cfg.RevokeTimeout, RepeatAfter: cfg.Failure.Backoff,
 			Handlers: s.Handlers, InFlight: s.Progress.BeginBatch, Probing: s.logProbing,
-			Open: func() bool { return s.reading() && !s.Interrupted() },
+			Succeeded: s.recordHandled.set,
+			Open:      func() bool { return s.reading() && !s.Interrupted() },
 		})
 		return d
 	}

@@ -15,6 +15,7 @@ import (
 type image struct {
 	revision string
 	fault    fault
+	step     step // may be nil
 }
 
 // A fault is what is wrong with an image.

@@ -19,7 +19,7 @@ func (p *pod) open(cfg consumer.Config) func(context.Context) error {
 	switch delivery {
 	case "saramagroup":
 		return p.openSaramaGroup(cfg)
-	case "Workers":
+	case "Workers", "Defer":
 		cfg.Workers = 1
 	}
 	c, err := consumer.New(cfg)
@@ -32,6 +32,8 @@ func (p *pod) open(cfg consumer.Config) func(context.Context) error {
 	switch delivery {
 	case "RunBatches":
 		return func(ctx context.Context) error { return c.RunBatches(ctx, p.handleBatch) }
+	case "Defer":
+		return func(ctx context.Context) error { return c.Run(ctx, p.handleLater) }
 	case "Poll":
 		return p.poll
 	case "Poll, then Close":
@@ -43,6 +45,12 @@ func (p *pod) open(cfg consumer.Config) func(context.Context) error {
 	}
 	handle := func(ctx context.Context, m *consumer.Message) error { return p.handle(ctx, m.Value) }
 	return func(ctx context.Context) error { return c.Run(ctx, handle) }
+}
+
+func (p *pod) handleLater(ctx context.Context, m *consumer.Message) error {
+	ack := m.Defer()
+	go func() { ack(p.handle(ctx, m.Value)) }()
+	return nil
 }
 
 func (p *pod) handleBatch(ctx context.Context, b *consumer.Batch) (err error) {
@@ -95,7 +103,9 @@ func (p *pod) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerG
 		if err != nil {
 			return err
 		}
-		s.MarkMessage(m, "")
+		if !p.w.neverMarks {
+			s.MarkMessage(m, "")
+		}
 	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -126,10 +127,11 @@ func TestFailedMemberSaysWhyAndTriesAgain(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		for _, rest := range []string{"after=1m0s", "after=8m0s", "after=1h0m0s"} {
-			if bad.logged(rest) != 1 {
-				t.Errorf("want one hand-back with %s in:\n%s", rest, bad.log.String())
-			}
+		if n := bad.logged("after=1m0s"); n < 8 || n != w.handBacks() {
+			t.Errorf("%d of %d rests take a minute, want all of at least 8", n, w.handBacks())
+		}
+		if got := bad.watch()("trial_failed"); !slices.Equal(got, []float64{1}) {
+			t.Errorf("trial_failed = %v, want 1", got)
 		}
 	})
 }
@@ -264,39 +266,6 @@ func (w *world) poisonNext(partition int32) {
 	w.locked(func() { w.poison = map[fakecluster.RecordID]bool{id: true} })
 }
 
-func TestBadRecordDoesNotCircle(t *testing.T) {
-	tune.Slow(t)
-	most := 0
-	eachSeed(t, 2, func(t *testing.T, seed uint64) {
-		b := drawRetrying(seed)
-		b.replicas = min(b.replicas, 3)
-		b.spec = "rules:testdata/newest.yaml"
-		b.partitions = 2 * b.replicas
-		b.configure = func(c *consumer.Config) {
-			retryForEver(c)
-			c.Labels = map[string]string{"revision": c.Revision}
-		}
-		simulate(t, b.service, func(w *world) {
-			c := w.control(b.deployment, seed, w.settled(b.replicas, "a"))
-			c.want = &image{revision: "b"}
-			for moved := false; !moved; c.runFor(200 * time.Millisecond) {
-				w.locked(func() { moved = w.moves[0] > 0 })
-			}
-			w.poisonNext(0)
-			c.runFor(time.Hour)
-			w.locked(func() {
-				most = max(most, w.moves[0])
-				if w.moves[0] > 6 {
-					t.Errorf("%v: the partition moved %d times in an hour, want at most 6", b, w.moves[0])
-				}
-			})
-		})
-	})
-	if most < 4 {
-		t.Errorf("the partition moved at most %d times, want a seed in which it is handed back twice", most)
-	}
-}
-
 func TestFailingMemberKeepsWhatNoOlderOneCanTake(t *testing.T) {
 	t.Run("none is left", func(t *testing.T) {
 		simulate(t, small, func(w *world) {
@@ -372,8 +341,11 @@ func TestRefusedMemberAsksLessAndLess(t *testing.T) {
 	s.configure = func(c *consumer.Config) { c.Failure = consumer.FailurePolicy{Retries: 8, Then: consumer.ThenSkip} }
 	simulate(t, s, func(w *world) {
 		w.settled(2, "a")
-		next := w.start("b")
-		time.Sleep(moveTime)
+		w.locked(func() { w.brokenUntil = time.Now().Add(time.Hour) })
+		next := w.startImage(image{revision: "b", fault: failsAtFirst})
+		for len(next.consumer.Owned()) == 0 {
+			time.Sleep(time.Second / 4)
+		}
 		w.locked(func() { w.outage = true })
 		time.Sleep(20 * time.Minute)
 		if n := next.logged("keeps its partitions despite failures"); n < 2 || n > 8 {
@@ -402,7 +374,7 @@ func TestRestProvesNothing(t *testing.T) {
 		w.settled(2, "a")
 		w.configure = func(c *consumer.Config) { c.Topics = append(c.Topics, "refunds") }
 		w.startImage(image{revision: "b", fault: retries})
-		time.Sleep(4 * time.Minute)
+		time.Sleep(150 * time.Second)
 		if got := w.reset(); got.delay > handBackTime || w.handBacks() != 2 {
 			t.Errorf("a delay of %v with %d hand-backs, want at most %v with 2", got.delay, w.handBacks(), handBackTime)
 		}

@@ -64,6 +64,32 @@ func TestAgeRisesWhileRecordsWait(t *testing.T) {
 	})
 }
 
+// The handler takes two records in three seconds, or delays each by two minutes.
+func TestAgeOfABacklog(t *testing.T) {
+	delayed := func(w *world) { w.work = func(int32) time.Duration { return 2 * time.Minute } }
+	behind := func(w *world) { w.work = func(int32) time.Duration { return 3 * time.Second / 2 } }
+	eachRollout(t, []string{"Workers", "Defer", "Run", "RunBatches", "SaramaHandler", "Poll"}, func(w *world) {
+		slowDown := behind
+		if w.delivery == "Defer" {
+			slowDown = delayed
+		}
+		w.configure = func(c *consumer.Config) { c.StuckAfter = time.Hour }
+		began := time.Now() // record n is written n seconds later
+		p := w.settled(1, "")[0]
+		w.locked(func() { slowDown(w) })
+		for range 30 {
+			time.Sleep(30 * time.Second)
+			for _, s := range p.consumer.Stats().Partitions {
+				want := time.Since(began) - time.Duration(s.Position)*time.Second
+				if got := time.Since(s.Oldest); (got - want).Abs() > want/10 {
+					w.t.Fatalf("an age of %v, want %v", got, want)
+				}
+			}
+		}
+		w.locked(func() { w.work = nil })
+	})
+}
+
 func TestPartitionsHaveSeriesWhileOnAssignFails(t *testing.T) {
 	withProtocols(t, func(w *world) {
 		scrape := w.startImage(image{fault: retriesLoad}).watch()

@@ -52,6 +52,7 @@ type service struct {
 	warmUp, close time.Duration
 	spec          string // "" for sticky
 	delivery      string // one of deliveries; "" for Run
+	neverMarks    bool   // for a Sarama handler
 	configure     func(*consumer.Config)
 	brokers       fakecluster.Options
 }
@@ -74,6 +75,7 @@ type world struct {
 	t       *testing.T
 	cluster *fakecluster.Cluster
 	pods    []*pod
+	quiet   atomic.Bool // no records are written
 
 	mu sync.Mutex
 	tally
@@ -82,12 +84,11 @@ type world struct {
 	outage      bool                                // the database is down, so handlers and OnAssign fail
 	poison      map[fakecluster.RecordID]bool       // the records that fail on every revision
 	brokenUntil time.Time
-	moves       map[int32]int // how often each partition was assigned since the last reset
 }
 
 func simulate(t *testing.T, s service, test func(*world)) {
 	tune.Bubble(t, func(t *testing.T) {
-		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]record{}, moves: map[int32]int{}}
+		w := &world{service: s, t: t, waiting: map[fakecluster.RecordID]record{}}
 		s.brokers.Brokers = 1
 		s.brokers.OnRequest = w.countRequest
 		w.cluster = fakecluster.New(t, s.brokers)
@@ -118,6 +119,9 @@ func (w *world) countRequest(_ string, key kmsg.Key) {
 
 func (w *world) produce() {
 	for ; w.t.Context().Err() == nil; time.Sleep(time.Second) {
+		if w.quiet.Load() {
+			continue
+		}
 		for n := range int32(w.partitions) {
 			id := w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: n}, 1)[0]
 			w.locked(func() { w.waiting[id] = record{n, time.Now()} })
@@ -129,7 +133,6 @@ func (w *world) produce() {
 func (w *world) reset() (t tally) {
 	w.locked(func() {
 		t, w.tally = w.tally, tally{}
-		clear(w.moves)
 		for _, r := range w.waiting {
 			t.delay = max(t.delay, time.Since(r.produced))
 		}
@@ -266,7 +269,6 @@ func (p *pod) assign(ctx context.Context, a *callbacks.Assignment) error {
 		p.w.locked(func() {
 			p.owned++
 			p.assigned[at] = true
-			p.w.moves[at.Partition]++
 			p.w.most = max(p.w.most, p.owned)
 			if left > 0 {
 				p.w.cold++
@@ -304,6 +306,12 @@ func (p *pod) missesCache(id fakecluster.RecordID) bool {
 func (p *pod) handle(ctx context.Context, value []byte) error {
 	if p.fault == failsRecords || p.fault == retries {
 		return errFault
+	}
+	if p.step != nil {
+		err := p.step(ctx)
+		if err != nil {
+			return err
+		}
 	}
 	w := p.w
 	time.Sleep(time.Millisecond) // lets the producer note the record first

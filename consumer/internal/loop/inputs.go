@@ -69,9 +69,6 @@ func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reas
 // StopWaiting makes a stopping member hand over without waiting for a successor.
 func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
 
-// SetProven says whether the member shows that its revision works.
-func (l *Loop) SetProven(is bool) { l.postStep(membership.Proven{Is: is}) }
-
 // SetHealth says whether the member's handler and OnAssign work.
 func (l *Loop) SetHealth(h membership.Health) { l.postStep(h) }
 

@@ -100,6 +100,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 		if c.err == nil || t.failed {
 			q.noteSuccess()
 		}
+		if c.err == nil {
+			q.opts.Succeeded()
+		}
 		t.Job.Finished()
 		q.release(t)
 	case v == Retry:

@@ -34,6 +34,8 @@ type Options struct {
 	// start and the stop may be reported to different queues. The calls are
 	// made in order, on a goroutine of their own.
 	Probing func(bool)
+	// Succeeded is called for each record that finishes without an error.
+	Succeeded func()
 }
 
 // A Record is the unit of work that a queue schedules.

@@ -41,6 +41,7 @@ func newRig(t *testing.T, p *Pool) *rig {
 	ctx, leave := context.WithCancel(t.Context())
 	r.leave = leave
 	r.Queue = p.NewQueue(Options{
+		Succeeded:  func() {},
 		MaxRecords: 100, MaxBytes: 1 << 20, Handlers: ctx, AckTimeout: ackTimeout, RepeatAfter: repeatAfter,
 		Open:     func() bool { return !r.closed.Load() },
 		InFlight: func(oldest, highest int64) { r.locked(func() { r.inFlight = [2]int64{oldest, highest} }) },

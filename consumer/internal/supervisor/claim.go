@@ -130,6 +130,21 @@ type attempt struct {
 	initial    int64
 	messages   chan *sarama.ConsumerMessage
 	firstFetch sync.Once
+
+	// feed.handing guards these fields.
+	firstTook time.Time
+	lasting   bool // the call has taken records for FailingTime
+}
+
+// took notes that the call has received a record. See [Member.Handled].
+func (a *attempt) took(m *Member) {
+	if a.firstTook.IsZero() {
+		a.firstTook = time.Now()
+	}
+	a.lasting = a.lasting || time.Since(a.firstTook) >= m.FailingTime
+	if a.lasting {
+		m.Handled()
+	}
 }
 
 // newAttemptLocked prepares a new ConsumeClaim call, which receives the

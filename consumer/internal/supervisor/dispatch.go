@@ -125,6 +125,7 @@ func (d *Dispatcher) offer(record Record) bool {
 	f.taken.Store(record.Offset)
 	d.delivered.Store(record.Offset + 1)
 	f.timer.took(record.Offset)
+	a.took(&d.run.member)
 	c := a.claim
 	if failed := c.failedAt.Load(); failed != nil && record.Offset > *failed {
 		recovered := c.failedAt.CompareAndSwap(failed, nil)

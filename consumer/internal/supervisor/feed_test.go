@@ -34,7 +34,8 @@ func TestRetryKeepsAStartThatResolvedToZero(t *testing.T) {
 		s := New(Options{Handler: sessiontest.Handler{Journal: r.Journal, Consume: consume}})
 		m := sessiontest.New(r, func(w *partition.Worker) partition.Dispatcher { return s.Dispatcher(w, nil, readOne) })
 		s.Bind(Member{
-			Member: m.Member, CloseTimeout: time.Minute, FailingTime: time.Minute,
+			Handled: func() {},
+			Member:  m.Member, CloseTimeout: time.Minute, FailingTime: time.Minute,
 			RunContext: r.T.Context(), Fail: r.Fail, FailedLate: func(Failure) {},
 			Retry: func(context.Context, any, Failure, *int) bool { return true },
 		})

@@ -37,6 +37,9 @@ func (r *Supervisor) mark(s *groupSession, p strategy.TopicPartition, offset int
 		r.member.Problems.Clear(f.claim) // a newly marked offset shows that a failed ConsumeClaim has recovered
 		f.timer.marked(offset)
 	}
+	if raised && f.offers.Load() > 0 { // a mark in Setup only sets the start
+		r.member.Handled()
+	}
 }
 
 // reset lowers a partition's marked offset. As after a seek, the next commit

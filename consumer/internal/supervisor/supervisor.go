@@ -64,6 +64,10 @@ type Member struct {
 	// FailedLate receives the result of a ConsumeClaim that returned after its
 	// claim was cancelled.
 	FailedLate func(Failure)
+	// Handled is called when a record is marked. For handlers that seldom mark,
+	// it is also called for each record that a ConsumeClaim call takes
+	// FailingTime after its first. It must not block.
+	Handled func()
 }
 
 // A Failure holds an error from ConsumeClaim, and identifies the last record

@@ -175,7 +175,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.endLinger()
 	case CutOff:
 		m.cutOff()
-	case Tick, UserData, PatternRefreshed, Nudged, Prepared, StopWaiting, Proven, Health: // classic only
+	case Tick, UserData, PatternRefreshed, Nudged, Prepared, StopWaiting, Health: // classic only
 	default:
 		panic(fmt.Sprintf("membership: input %T", in))
 	}

@@ -167,14 +167,12 @@ type EndLinger struct{}
 // StopWaiting makes the member wait for no partner in a rolling deploy.
 type StopWaiting struct{}
 
-// Proven sets [protocol.Rollout.Proven] for later joins.
-type Proven struct{ Is bool }
-
 // Health sets [protocol.Rollout.Health] for later joins. A failing member starts a
 // rebalance if the group has an older revision, unless it has ever passed.
 type Health struct {
 	Is     protocol.Health
-	Passed bool // the member is proven, and no failure is being retried
+	Proven bool // see [protocol.Rollout.Proven]
+	Passed bool // the member has handled a record, or is proven and retries no failure
 }
 
 // CutOff reports that no broker can be reached. If that has ended a hand-over,
@@ -215,7 +213,6 @@ func (Leave) input()            {}
 func (Reserve) input()          {}
 func (EndLinger) input()        {}
 func (StopWaiting) input()      {}
-func (Proven) input()           {}
 func (Health) input()           {}
 func (CutOff) input()           {}
 func (Nudged) input()           {}

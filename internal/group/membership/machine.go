@@ -138,12 +138,8 @@ func (m *Machine) handleInput(in Input) {
 		m.cutOff()
 	case StopWaiting:
 		m.rollout.impatient = true
-	case Proven:
-		m.rollout.proven = in.Is
-		m.judgeTrial()
 	case Health:
-		m.trial.health = in.Is
-		m.trial.passed = m.trial.passed || in.Passed
+		m.setHealth(in)
 	case Nudged:
 		m.nudged()
 	case Prepared:

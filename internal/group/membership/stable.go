@@ -22,7 +22,7 @@ func (m *Machine) advanceStable() {
 		// that stopped without leaving.
 		m.requestRejoin(Reason{FollowUpMissing, "the follow-up did not come"})
 	}
-	if m.rollout.Unproven && m.rollout.proven {
+	if m.rollout.Unproven && m.trial.proven {
 		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
 	}
 	if m.rollout.waits() && m.now >= m.waitsUntil() {

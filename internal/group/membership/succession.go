@@ -16,7 +16,6 @@ type rollout struct {
 	since     Time // when the member got its first assignment, or 0
 	started   bool // the member has had partitions, so it is no longer new
 	impatient bool // see [StopWaiting]
-	proven    bool // see [Proven]
 	offered   bool // the last join offered to wait
 }
 
@@ -40,7 +39,7 @@ func (m *Machine) waitsUntil() Time {
 
 func (m *Machine) describeRollout() protocol.Rollout {
 	return protocol.Rollout{
-		Revision: m.cfg.Revision, Proven: m.rollout.proven, Patience: max(m.waitsUntil()-m.now, 0),
+		Revision: m.cfg.Revision, Proven: m.trial.proven, Patience: max(m.waitsUntil()-m.now, 0),
 		Age: m.now - cmp.Or(m.rollout.since, m.now), Size: m.rollout.size.At(m.now),
 		Health: m.health(), Passed: m.trial.passed,
 	}

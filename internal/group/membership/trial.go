@@ -13,13 +13,23 @@ import (
 type trial struct {
 	health   protocol.Health // see [Health]
 	reported protocol.Health // in the last join
+	proven   bool            // see [protocol.Rollout.Proven]
 	passed   bool            // see [protocol.Rollout.Passed]
 	askedAt  Time            // when a join of this trial first reported a failure, or 0
 	askAt    Time            // when a failing member may start its next rebalance
 
-	rests     int  // how often the member has handed partitions back
 	restUntil Time // when the next trial is due; 0 unless it has handed some back in this role
 	failed    bool // see [Status.FailedTrial]
+}
+
+func (m *Machine) setHealth(h Health) {
+	t := &m.trial
+	t.health = h.Is
+	t.passed = t.passed || h.Passed
+	if h.Proven != t.proven {
+		t.proven = h.Proven
+		m.judgeTrial()
+	}
 }
 
 // health returns what the next join reports.
@@ -40,7 +50,7 @@ func (m *Machine) health() protocol.Health {
 func (m *Machine) noteHealthReported() {
 	t := &m.trial
 	t.reported = m.health()
-	t.passed = t.passed || m.rollout.proven // others may become ready for it
+	t.passed = t.passed || t.proven // others may become ready for it
 	if t.reported == protocol.HealthFailing {
 		t.askedAt = cmp.Or(t.askedAt, m.now)
 		t.askAt = m.now + max(m.now-t.askedAt, succession.TrialTime)
@@ -68,10 +78,9 @@ func (m *Machine) followTrial(gives set) {
 		m.out.HandBackRefused = t.reported == protocol.HealthFailing && !m.draining
 	case len(gives) > 0:
 		if t.restUntil == 0 {
-			t.rests++
-			m.out.Rest = succession.Rest(t.rests)
+			m.out.Rest = succession.Rest
 		}
-		t.restUntil = m.now + succession.Rest(t.rests)
+		t.restUntil = m.now + succession.Rest
 		t.askedAt = 0
 		t.askAt = 0
 	}
@@ -85,7 +94,7 @@ func (m *Machine) judgeTrial() {
 	switch {
 	case m.rollout.Role == protocol.RoleHandsBack:
 		m.trial.failed = true
-	case m.rollout.proven || idle:
+	case m.trial.proven || idle:
 		m.trial.failed = false
 	}
 }

@@ -20,7 +20,7 @@ type Rollout struct {
 	// Proven says that the member has had partitions for a while, and works.
 	Proven bool
 	Health Health
-	Passed bool // the member has been proven, now or earlier, so its revision hands nothing back
+	Passed bool // the member has handled a record or been proven, so its revision hands nothing back
 }
 
 // Health says whether a member's handler and OnAssign work.

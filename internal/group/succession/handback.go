@@ -9,13 +9,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 )
 
-// rests holds the waits between a revision's trials. A record that fails on every
-// revision moves twice in each trial, and so at most six times in an hour.
-var rests = []time.Duration{time.Minute, 8 * time.Minute, time.Hour}
-
-// Rest returns how long a member waits after it has handed partitions back for
-// the nth time. The first time is 1.
-func Rest(n int) time.Duration { return rests[min(n, len(rests))-1] }
+// Rest is the wait between a revision's trials. It does not grow, because the
+// older members may break meanwhile, as when a password changes.
+const Rest = time.Minute
 
 // failedRevisions returns the revisions that leave their partitions to older
 // members. It takes them whole, or one member's partitions would go to the next.
