@@ -161,7 +161,9 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 		return true, nil
 	}
 	s.gathered.report(err)
-	if ctx.Err() == nil {
+	if s.onlyRenews {
+		s.retries.Warn(s.log, "renewing committed offsets failed", "error", err)
+	} else if ctx.Err() == nil {
 		s.retries.Warn(s.log, "transaction failed; retrying while the member owns the partitions",
 			"partitions", len(offsets(parts, mark)), "error", err)
 	}

@@ -23,7 +23,7 @@ type part struct {
 	messages    []*sarama.ProducerMessage
 	bytes       int64
 
-	renewal  bool    // the part has no records, and repeats the stored offset
+	renewal  bool    // the part has no records, and repeats the stored offset or a seek
 	metadata *string // replaces the transaction's mark in the renewal of an inherited offset
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -43,20 +42,6 @@ func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 		return err
 	}
 	return g.user.Assigned(ctx, a)
-}
-
-// CommitSeeks adds positions to the last transaction of their partitions, as
-// batches without records.
-func (g guard) CommitSeeks(positions []wire.Offset) {
-	q := g.gathered
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for _, o := range positions {
-		if t := q.tenures[o.TopicPartition]; t != nil {
-			t.next, t.epoch = o.Offset, o.LeaderEpoch
-			q.enqueue(&part{at: o.TopicPartition, term: t.term, first: t.next, next: t.next, epoch: t.epoch})
-		}
-	}
 }
 
 // Revoked spends up to three quarters of its timeout on committing buffered

@@ -38,6 +38,20 @@ func (g guard) Renew(known []wire.Offset) {
 	}
 }
 
+// CommitSeeks adds positions to the last transaction of their partitions. They
+// take the place of renewals, so a failure loses no output.
+func (g guard) CommitSeeks(positions []wire.Offset) {
+	q := g.gathered
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, o := range positions {
+		if t := q.tenures[o.TopicPartition]; t != nil {
+			t.next, t.epoch = o.Offset, o.LeaderEpoch
+			q.enqueue(&part{at: o.TopicPartition, term: t.term, next: t.next, epoch: t.epoch, renewal: true})
+		}
+	}
+}
+
 func onlyRenewals(parts []*part) bool {
 	return !slices.ContainsFunc(parts, func(p *part) bool { return !p.renewal })
 }

@@ -2,14 +2,12 @@ package brokerfaults_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -88,13 +86,12 @@ func failFrom(protocol consumer.GroupProtocol, bad int64) setup {
 
 func TestTransactKeepsASeek(t *testing.T) {
 	for _, to := range []callbacks.Start{offset(10), latest} {
-		for _, pause := range []time.Duration{0, time.Minute} {
+		for _, pause := range []time.Duration{time.Millisecond, time.Minute} {
 			t.Run(fmt.Sprint(to.From, "/", pause), func(t *testing.T) {
 				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 					withOrders(t, 1, 10, func(w *world) {
 						a := w.startAndWait(failFrom(protocol, 9))
 						w.expectCommitted(at(0), 9)
-						a.network.Delay(kmsg.ListOffsets, 300*time.Millisecond)
 						w.must(a.consumer.Seek(at(0), to))
 						time.Sleep(pause)
 						a.Finish(a.stop)
@@ -116,15 +113,53 @@ func TestSeekUndoesNoLaterTransaction(t *testing.T) {
 	})
 }
 
-func TestTransactReportsALostSeek(t *testing.T) {
+func TestTransactOutlastsALostSeek(t *testing.T) {
 	withOrders(t, 1, 10, func(w *world) {
-		a := w.startAndWait(failFrom(consumer.GroupProtocolClassic, 9))
+		var log logText
+		s := failFrom(consumer.GroupProtocolClassic, 9)
+		s.config.Logger = log.logger()
+		a := w.startAndWait(s)
 		w.must(a.consumer.Seek(at(0), offset(10)))
+		time.Sleep(time.Second)
 		w.RefuseCommits(kerr.TopicAuthorizationFailed.Code)
-		err := a.close()
-		if _, failed := errors.AsType[*callbacks.CommitError](err); !failed {
-			t.Errorf("Close = %v, want a CommitError", err)
+		a.Finish(a.stop)
+		if log.count("renewing committed offsets failed") != 1 {
+			t.Errorf("want one warning:\n%s", &log.text)
 		}
+	})
+}
+
+// The handler seeks past its batch, whose results are then discarded.
+func TestTransactForgetsTheSeekOfAFailedBatch(t *testing.T) {
+	for name, end := range map[string]func(context.Context) error{
+		"error":     func(context.Context) error { return errSink },
+		"cancelled": func(ctx context.Context) error { <-ctx.Done(); return nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withOrders(t, 1, 10, func(w *world) {
+				s := setup{api: viaTransact}
+				s.handler = func(ctx context.Context, m *consumer.Message) error {
+					if m.Offset < 9 {
+						return nil
+					}
+					w.must(m.Seek(offset(10)))
+					return end(ctx)
+				}
+				a := w.startAndWait(s)
+				a.Cancel()
+				<-a.Done
+				w.expectCommitted(at(0), -1)
+			})
+		})
+	}
+}
+
+func TestTransactForgetsASeekOutOfRange(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(setup{api: viaTransact, config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}})
+		w.must(a.consumer.Seek(at(0), offset(1000)))
+		<-a.Done
+		w.expectCommitted(at(0), 10)
 	})
 }
 

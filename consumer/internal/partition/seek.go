@@ -203,6 +203,29 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	return true
 }
 
+// Seeks returns the positions of the stopped workers that have followed a seek.
+// It leaves out a seek that is still pending: the batch in flight may have
+// failed, and the seek would skip its results.
+func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, w := range workers {
+		e := t.entries[w.At]
+		followed := e != nil && e.worker == w && e.sought && !w.Repositioned()
+		if !followed || w.readFailed.Load() || w.IsMissing() {
+			continue
+		}
+		next := w.Processed()
+		if next == NoOffset {
+			next = w.began()
+		}
+		if next != NoOffset {
+			list = append(list, w.Positions.Offset(w.At, next))
+		}
+	}
+	return list
+}
+
 // ResolveSeeks prepares the pending seeks of revoked partitions for the final
 // commit. It looks up the offset for each seek to the log start, the log end or
 // a timestamp. It reports failed lookups to the given callback. It returns the
@@ -212,7 +235,7 @@ func (t *Table) ResolveSeeks(
 	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
 ) []*Worker {
 	workers := t.WorkersOf(parts)
-	if t.opts.ManualCommits && !t.opts.Transactional {
+	if t.opts.ManualCommits {
 		return workers
 	}
 	var lookups sync.WaitGroup
@@ -226,7 +249,7 @@ func (t *Table) ResolveSeeks(
 		}
 	}
 	for _, w := range workers {
-		if t.entry(w.At).rewind && w.resumeOffset() == NoOffset {
+		if _, _, due := w.due(); t.entry(w.At).rewind && !due {
 			lookups.Go(func() {
 				if err := w.resolveSeek(ctx); err != nil {
 					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))
@@ -237,24 +260,6 @@ func (t *Table) ResolveSeeks(
 	t.mu.Unlock()
 	lookups.Wait()
 	return workers
-}
-
-// Seeks returns the positions of the stopped workers that have processed no
-// record since a seek. Call it after [Table.ResolveSeeks].
-func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, w := range workers {
-		if e := t.entries[w.At]; e == nil || e.worker != w || !e.sought || w.IsMissing() {
-			continue
-		}
-		next := w.resumeOffset()
-		processed := !w.Repositioned() && w.Positions.delivered(w.At) != NoOffset && next != w.began()
-		if next != NoOffset && !processed {
-			list = append(list, w.Positions.Offset(w.At, next))
-		}
-	}
-	return list
 }
 
 // resolveSeek looks up the offset that a stopped worker's pending seek refers

@@ -40,6 +40,8 @@ type Worker struct {
 	resolved chan resolvedStart              // receives the start position once the committed offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
+	readFailed atomic.Bool // the worker has ended with a read error
+
 	start Start // the start position; the worker's goroutine writes it with control.mu held
 
 	// Only the worker's goroutine uses these fields.
@@ -168,6 +170,7 @@ func (w *Worker) deliver(b *fetch.Batch) bool {
 // Fail makes the consumer's Run return a read error, unless the worker is
 // already stopped.
 func (w *Worker) Fail(err error) {
+	w.readFailed.Store(true)
 	if w.Reading.Err() == nil {
 		w.table.opts.ReadFailed(w.At, err)
 	}
@@ -308,24 +311,12 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 		o, ok = w.Positions.Gap(w.At)
 		return o, set, ok && w.target == nil
 	}
-	set = w.finishedSet(w.resumeOffsetLocked())
-	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
-}
-
-// resumeOffset returns the offset at which the next owner should resume. It is
-// NoOffset if that is unknown, or still the one that the worker has resumed at.
-func (w *Worker) resumeOffset() int64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.resumeOffsetLocked()
-}
-
-func (w *Worker) resumeOffsetLocked() int64 {
 	next := w.processedLocked()
 	if next == NoOffset && w.target == nil && !w.start.Resumed {
-		return w.began()
+		next = w.began()
 	}
-	return next
+	set = w.finishedSet(next)
+	return w.Positions.Offset(w.At, set.Offset), set, set.Offset != NoOffset
 }
 
 // began returns the offset at which reading began, or NoOffset.
