@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 )
@@ -23,6 +24,7 @@ func (l *latch) take() bool { return l.happened.Swap(false) }
 type evidence struct {
 	handledAt time.Time     // when it last handled a record
 	beganAt   time.Time     // when it began the first record after that, or zero
+	triedAt   time.Time     // when it last had such a record in flight, or failed one
 	slowest   time.Duration // the longest time from beganAt to a handled record
 }
 
@@ -33,8 +35,9 @@ func (e *evidence) update(handled, began, ownsPartitions bool) {
 		*e = evidence{handledAt: time.Now(), slowest: max(e.slowest, e.unfinishedFor())}
 	case !ownsPartitions:
 		e.beganAt = time.Time{}
-	case began && !e.isUnfinished():
-		e.beganAt = time.Now()
+	case began:
+		e.triedAt = time.Now()
+		e.beganAt = cmp.Or(e.beganAt, e.triedAt)
 	}
 }
 
@@ -48,5 +51,8 @@ func (e *evidence) unfinishedFor() time.Duration {
 	return time.Since(e.beganAt)
 }
 
-// isOverdue reports whether a record takes much longer than any has before.
-func (e *evidence) isOverdue() bool { return e.unfinishedFor() >= max(doubtTime, 2*e.slowest) }
+// isOverdue reports whether the application keeps trying, for much longer than
+// it has needed before. One skipped record before a lull does not count.
+func (e *evidence) isOverdue() bool {
+	return time.Since(e.triedAt) < failingTime && e.unfinishedFor() >= max(doubtTime, 2*e.slowest)
+}

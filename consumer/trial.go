@@ -81,10 +81,12 @@ func (w *trialWatch) judge(m *member) (h membership.Health) {
 	return h
 }
 
-// hasFailedByRecords reports whether a record may have caused the failed trial.
-// OnAssign needs no record to show that it works again.
+// hasFailedByRecords reports whether a record may have caused a failed trial, and
+// no member has proven the revision since. OnAssign needs no record to show that
+// it works again.
 func (m *member) hasFailedByRecords() bool {
-	if !m.loop.Status().FailedTrial || m.cfg.dropIn {
+	status := m.loop.Status()
+	if !status.FailedTrial || !status.Succession.OnTrial || m.cfg.dropIn {
 		return false
 	}
 	cause := m.trialFailure.Load()

@@ -268,7 +268,7 @@ func oneOf(value string, values []string) string {
 // countAllowedUnread follows a rebalance. d is nil unless the member leads.
 func (e *events) countAllowedUnread(d *consumer.Decision) {
 	e.allowedUnread.Reset()
-	if d == nil {
+	if d == nil || d.Assignment == nil {
 		return
 	}
 	for _, u := range d.Assignment.Unassigned {

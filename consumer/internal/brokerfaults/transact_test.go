@@ -3,6 +3,7 @@ package brokerfaults_test
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestTransactStartsWithoutItsCoordinator(t *testing.T) {
@@ -155,18 +157,23 @@ func TestTransactForgetsTheSeekOfAFailedBatch(t *testing.T) {
 }
 
 func TestTransactForgetsASeekOutOfRange(t *testing.T) {
-	withOrders(t, 1, 10, func(w *world) {
-		a := w.startAndWait(setup{api: viaTransact, config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}})
-		w.must(a.consumer.Seek(at(0), offset(1000)))
-		<-a.Done
-		w.expectCommitted(at(0), 10)
-	})
+	for _, paused := range [][]strategy.TopicPartition{nil, {at(0)}} {
+		withOrders(t, 1, 10, func(w *world) {
+			a := w.startAndWait(setup{api: viaTransact, config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}})
+			w.must(a.consumer.Pause(paused...))
+			w.must(a.consumer.Seek(at(0), offset(1000)))
+			time.Sleep(5 * time.Second)
+			a.Cancel()
+			<-a.Done
+			w.expectCommitted(at(0), 10)
+		})
+	}
 }
 
 // Sarama's AddMessageToTxn commits leader epoch 0 for any record.
 func TestTransactKeepsAnOffsetWithAFalseEpoch(t *testing.T) {
 	for elections := range 2 {
-		t.Run(fmt.Sprint(elections), func(t *testing.T) {
+		t.Run(strconv.Itoa(elections), func(t *testing.T) {
 			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 				withOrders(t, 1, 5, func(w *world) {
 					for range elections {

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // failingDeliveries are those that report a failed record.
@@ -201,6 +202,50 @@ func TestHandlerThatNeverMarksRecovers(t *testing.T) {
 		c := w.deploy(image{}, image{fault: failsAtFirst})
 		w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
 		c.finish()
+		w.expectHandBacks(1)
+	})
+}
+
+// Only one partition has records, and the first member fails them for a while.
+func TestOneMemberProvesAFailedRevision(t *testing.T) {
+	s := small
+	s.configure = retryForEver
+	simulate(t, s, func(w *world) {
+		w.quiet.Store(true)
+		w.settled(1, "a")
+		w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
+		first := w.startImage(image{revision: "b", fault: failsAtFirst})
+		time.Sleep(time.Second)
+		others := []*pod{w.start("b"), w.start("b")}
+		// Partitions may move, so the records follow the first member.
+		for range 4 * time.Minute / time.Second {
+			for _, tp := range first.consumer.Owned() {
+				w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: tp.Partitions[0]}, 1)
+			}
+			time.Sleep(time.Second)
+		}
+		if n := first.logged(handBackMessage); n != 1 {
+			t.Errorf("the first member has handed back %d times, want once", n)
+		}
+		for _, p := range others {
+			if err := p.ready(); err != nil {
+				t.Errorf("Ready = %v, want nil", err)
+			}
+		}
+	})
+}
+
+func TestSkippedRecordBeforeALullDoesNotStopAHandBack(t *testing.T) {
+	s := small
+	s.configure = func(c *consumer.Config) { c.Failure.Then = consumer.ThenSkip }
+	simulate(t, s, func(w *world) {
+		w.quiet.Store(true)
+		w.settled(1, "a")
+		w.poisonNext(0)
+		time.Sleep(time.Minute)
+		w.configure = nil
+		w.startImage(image{revision: "b", fault: retriesLoad})
+		time.Sleep(time.Minute)
 		w.expectHandBacks(1)
 	})
 }

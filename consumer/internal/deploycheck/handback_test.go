@@ -35,18 +35,18 @@ func withoutHandBack(t *testing.T, s service) service {
 		sync, ok := r.Body.(*kmsg.SyncGroupRequest)
 		for i := 0; ok && i < len(sync.GroupAssignment); i++ {
 			encoded := &sync.GroupAssignment[i].MemberAssignment
-			*encoded = dropHasOlder(t, *encoded)
+			*encoded = dropOnTrial(t, *encoded)
 		}
 		return fakecluster.Fault{}
 	}
 	return s
 }
 
-func dropHasOlder(t *testing.T, encoded []byte) []byte {
+func dropOnTrial(t *testing.T, encoded []byte) []byte {
 	a, err := protocol.DecodeAssignment(encoded)
-	u, _, _ := protocol.DecodeUserData(a.UserData) // an error leaves HasOlder false
-	if err == nil && u.Succession.HasOlder {
-		u.Succession.HasOlder = false
+	u, _, _ := protocol.DecodeUserData(a.UserData) // an error leaves OnTrial false
+	if err == nil && u.Succession.OnTrial {
+		u.Succession.OnTrial = false
 		a.UserData, err = u.AppendBinary(nil)
 		if err == nil {
 			encoded, err = a.AppendBinary(nil)

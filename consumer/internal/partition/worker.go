@@ -40,7 +40,7 @@ type Worker struct {
 	resolved chan resolvedStart              // receives the start position once the committed offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
-	readFailed atomic.Bool // the worker has ended with a read error
+	readFailed atomic.Bool // the last fetch has failed for good; set when the worker ends
 
 	start Start // the start position; the worker's goroutine writes it with control.mu held
 
@@ -127,7 +127,7 @@ func (w *Worker) run(previous *Worker) {
 		w.Fail(err)
 		return
 	}
-	defer func() { w.Fetch.Load().Close() }()
+	defer w.closeFetch()
 	w.commitStart()
 	for w.followControl() {
 		b, err := w.Next(w.Reading)
@@ -153,6 +153,13 @@ func (w *Worker) run(previous *Worker) {
 	}
 }
 
+func (w *Worker) closeFetch() {
+	f := w.Fetch.Load()
+	_, failed := errors.AsType[*fetch.PartitionError](f.State().Err)
+	w.readFailed.Store(failed)
+	f.Close()
+}
+
 // deliver dispatches a batch's records until the partition is repositioned. It
 // returns false if the worker must stop.
 func (w *Worker) deliver(b *fetch.Batch) bool {
@@ -170,7 +177,6 @@ func (w *Worker) deliver(b *fetch.Batch) bool {
 // Fail makes the consumer's Run return a read error, unless the worker is
 // already stopped.
 func (w *Worker) Fail(err error) {
-	w.readFailed.Store(true)
 	if w.Reading.Err() == nil {
 		w.table.opts.ReadFailed(w.At, err)
 	}

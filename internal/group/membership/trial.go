@@ -26,6 +26,10 @@ func (m *Machine) setHealth(h Health) {
 	t := &m.trial
 	t.health = h.Is
 	t.passed = t.passed || h.Passed
+	if h.Proven && t.failed && m.rollout.OnTrial && m.parting == nil {
+		// Other members of the revision may get no record to prove themselves with.
+		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
+	}
 	if h.Proven != t.proven {
 		t.proven = h.Proven
 		m.judgeTrial()
@@ -37,7 +41,7 @@ func (m *Machine) health() protocol.Health {
 	switch {
 	case m.now < m.trial.restUntil:
 		return protocol.HealthResting
-	case m.trial.health == protocol.HealthFailing && (!m.rollout.HasOlder || m.trial.passed):
+	case m.trial.health == protocol.HealthFailing && (!m.rollout.OnTrial || m.trial.passed):
 		return protocol.HealthUnknown
 	case m.trial.health == protocol.HealthFailing && m.rollout.Role == protocol.RoleHandsBack:
 		return protocol.HealthResting // the leader judges the older members only once

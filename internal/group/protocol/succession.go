@@ -65,8 +65,9 @@ type Succession struct {
 	// Unproven says that the member's revision has no proven member. If the member
 	// has no partitions, it is not ready. Otherwise it must rejoin once it is proven.
 	Unproven bool
-	// HasOlder says that the group has members of an older revision.
-	HasOlder bool
+	// OnTrial says that the group has members of an older revision, and none that
+	// has proven this member's. Earlier releases check only the former.
+	OnTrial bool
 }
 
 // String continues a sentence that begins with the member's name. It is empty
@@ -106,7 +107,7 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		}
 		value := appendText([]byte{byte(s.Role)}, s.Partner)
 		value = binary.BigEndian.AppendUint32(value, uint32(s.Size))
-		value = appendOptional(value, flag(s.Unproven), flag(s.HasOlder))
+		value = appendOptional(value, flag(s.Unproven), flag(s.OnTrial))
 		b = appendBytes(append(b, tagSuccession), value)
 	}
 	return b, nil
@@ -155,6 +156,6 @@ func (r *reader) succession() Succession {
 	partner := string(r.text("succession"))
 	size := r.int32("succession")
 	unproven := r.optional("succession") == 1
-	hasOlder := r.optional("succession") == 1
-	return Succession{Role: max(role, RoleNone), Partner: partner, Size: size, Unproven: unproven, HasOlder: hasOlder}
+	onTrial := r.optional("succession") == 1
+	return Succession{Role: max(role, RoleNone), Partner: partner, Size: size, Unproven: unproven, OnTrial: onTrial}
 }

@@ -45,7 +45,7 @@ func TestTrialFlagsExtendTheirItems(t *testing.T) {
 func TestHealthFollowsTheTrialFlags(t *testing.T) {
 	u := UserData{
 		Rollout:    Rollout{Revision: "b", Size: 3, Health: HealthFailing},
-		Succession: Succession{Role: RoleHandsBack, Size: 2, HasOlder: true},
+		Succession: Succession{Role: RoleHandsBack, Size: 2, OnTrial: true},
 	}
 	const want = "ffffffff616b697401" + "00000024" +
 		"13" + "00000011" + "000162" + "00000000" + "00000000" + "00000003" + "00" + "02" +

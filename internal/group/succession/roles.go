@@ -56,6 +56,7 @@ func AddRoles(
 		return all
 	}
 	size := SizeOf(a, rollouts)
+	proven := provenRevisions(rollouts)
 	unproven := unprovenMembers(j, a, roles)
 	ages := revisionAges(j.Members, rollouts)
 	oldest := slices.Max(slices.Collect(maps.Values(ages)))
@@ -65,7 +66,7 @@ func AddRoles(
 		u.Succession = roles[id]
 		u.Succession.Size = size
 		u.Succession.Unproven = unproven[id]
-		u.Succession.HasOlder = ages[rollouts[id].Revision] < oldest
+		u.Succession.OnTrial = ages[rollouts[id].Revision] < oldest && !proven[rollouts[id].Revision]
 		// Any user data keeps the broker from converting the group to KIP-848.
 		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
 			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)
