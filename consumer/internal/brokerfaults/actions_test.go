@@ -185,8 +185,6 @@ func (r *run) addPartitions() {
 }
 
 // recreate deletes a topic and creates it again, after the group has caught up.
-// Before Kafka 4.2, a commit in flight would be stored for the new topic, and
-// no client can prevent that.
 func (r *run) recreate() {
 	r.settle()
 	topic, gap := pick(r, topics...), pick(r, 0, time.Second, 3*topicInterval)
@@ -196,10 +194,10 @@ func (r *run) recreate() {
 		// has stopped responding.
 		gap = 45 * time.Second
 	}
-	if r.commitsByName() && gap <= topicInterval {
-		r.pass(2*time.Minute + 5*time.Second) // until then, a renewal may be in flight every 5 s
-	}
 	r.oracle.stop() // franz-go stops reading a topic whose id changes
+	if r.commitsByName() {
+		r.awaitCommits()
+	}
 	r.note("%s is deleted", topic)
 	r.DeleteTopic(topic)
 	r.pass(gap)
@@ -217,6 +215,17 @@ func (r *run) recreate() {
 		// would correctly start at the latest offset and skip records.
 		r.settle()
 	}
+}
+
+// awaitCommits waits until no commit is in flight. One that names its topic
+// would be stored for a recreated one, and no client can prevent that.
+func (r *run) awaitCommits() {
+	r.within(maxRecovery, func() error {
+		if n := r.CommitsInFlight(); n > 0 {
+			return fmt.Errorf("%d commits are in flight, want none in an idle group", n)
+		}
+		return nil
+	})
 }
 
 func (r *run) scaleOut() {

@@ -101,6 +101,7 @@ type Cluster struct {
 	quota       int // bytes per second for each client and broker; 0 is unlimited
 	ignored     []kmsg.Key
 	commitCode  int16 // if not 0, the error code for all commits
+	replicating int   // the commits that wait for commitLatency
 	closed      bool
 
 	memberCodes map[strategy.TopicPartition]int16 // the error codes for members' commits

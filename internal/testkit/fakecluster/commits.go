@@ -111,9 +111,25 @@ func offsetOf(stored map[strategy.TopicPartition]wire.Offset, at strategy.TopicP
 // once it is replicated, so a member does not see a commit of the same instant.
 const commitLatency = time.Millisecond
 
+// CommitsInFlight counts the open transactions, and the commits that the
+// coordinator has received but not stored yet.
+func (c *Cluster) CommitsInFlight() int {
+	defer c.lock()()
+	n := c.replicating
+	for _, p := range c.groups.producers {
+		p.expire()
+		if p.isOpen() {
+			n++
+		}
+	}
+	return n
+}
+
 func (c *Cluster) offsetCommit(conn *connection, r *kmsg.OffsetCommitRequest) kmsg.Response {
 	if c.commitCode == 0 { // a refusal writes nothing
+		c.replicating++
 		c.unlocked(func() { time.Sleep(commitLatency) })
+		c.replicating--
 	}
 	before := c.committed(r.Group)
 	response := kmsg.NewPtrOffsetCommitResponse()
