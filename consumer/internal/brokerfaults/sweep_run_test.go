@@ -44,6 +44,7 @@ type sweepRun struct {
 	requests     requestNamer
 	struck       time.Time // when the fault was injected
 	struckKey    kmsg.Key
+	struckBody   kmsg.Request
 	struckSender *sweepProcess
 	processes    map[string]*sweepProcess // by name
 	roles        map[string]*sweepProcess // the latest process of each role
@@ -91,6 +92,7 @@ func (r *sweepRun) finish() {
 	}
 	r.checkFalls()
 	r.checkRecords()
+	r.checkWaits()
 	r.reportViolations()
 }
 
