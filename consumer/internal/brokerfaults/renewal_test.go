@@ -183,6 +183,23 @@ func TestRenewalLeavesAPassedOffset(t *testing.T) {
 	})
 }
 
+// The commits of Workers have a request of their own. A renewal beside it could
+// arrive later.
+func TestLastCommitNeedsNoRenewal(t *testing.T) {
+	o := sim.Options{OnCommit: func(c sim.Commit) {
+		if c.After.Offset != 10 {
+			t.Errorf("offset %d is committed, want only 10", c.After.Offset)
+		}
+	}}
+	simulate(t, o, func(w *world) {
+		w.CreateTopic(orders, 1)
+		w.Produce(at(0), 10)
+		w.SetCommitted(group, at(0), 5, "")
+		w.startAndWait(setup{config: consumer.Config{Workers: 4, CommitInterval: time.Hour}}).stop()
+		w.expectCommitted(at(0), 10)
+	})
+}
+
 // The abort of a transaction that only renews can fail without a loss.
 func TestRunOutlastsAnUnabortedRenewal(t *testing.T) {
 	withOrders(t, 1, 10, func(w *world) {

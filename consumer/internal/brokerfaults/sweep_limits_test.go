@@ -58,14 +58,6 @@ var kafkaLimits = []kafkaLimit{
 			return !loss.Before(v.when) && loss.Sub(v.when) <= lossNotice
 		})
 	}},
-	// A static member stays in the group when it stops, so the coordinator
-	// accepts a commit that its last one has overtaken.
-	{"a late commit of a stopped static member lowered an offset", func(r *sweepRun, v *sweepViolation) bool {
-		if v.check != noRepeat || r.struckKey != kmsg.OffsetCommit || r.fault.Delay == 0 {
-			return false
-		}
-		return v.former == r.struckSender && v.former.static && r.partition(v.partition).fellAfterStop
-	}},
 	// The response holds the member id, for which the coordinator then waits.
 	// Sending the request again would add or replace a member.
 	{"the response to a first JoinGroup was lost", func(r *sweepRun, v *sweepViolation) bool {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -218,13 +219,17 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 // runs on the event loop.
 func (c *Committer) send(list []partition.Commit, renewals []wire.Offset, done func(Failures)) {
 	var forward, back []partition.Commit
+	overwritten := map[strategy.TopicPartition]bool{}
 	for _, o := range list {
 		if o.Rewind || o.Amend {
 			back = append(back, o)
+			overwritten[o.TopicPartition] = true
 		} else {
 			forward = append(forward, o)
 		}
 	}
+	// A renewal in the other request could arrive late, and undo the commit.
+	renewals = slices.DeleteFunc(renewals, func(o wire.Offset) bool { return overwritten[o.TopicPartition] })
 	failed, waiting := Failures{}, len(list)+len(renewals)
 	if waiting == 0 {
 		done(failed)
