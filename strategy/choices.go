@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"unsafe"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 )
@@ -54,9 +55,17 @@ func newChoices(t *Table, choose func(Choice) *Member, within Constraints) *choi
 
 // index finds a member or a copy of one. A [Choice] made by hand has a nil c.
 func (c *choices) index(m *Member) (member int32, found bool) {
-	if c != nil && m != nil {
-		member, found = c.indexes[m.ID]
+	if c == nil || m == nil {
+		return 0, false
 	}
+	// Most functions count every member for every partition. Hashing the id
+	// would take most of their time, so its address gives a guess, which is checked.
+	members := c.table.Group.Members
+	i := (uintptr(unsafe.Pointer(m)) - uintptr(unsafe.Pointer(&members[0]))) / unsafe.Sizeof(*m)
+	if i < uintptr(len(members)) && &members[i] == m {
+		return int32(i), true
+	}
+	member, found = c.indexes[m.ID]
 	return member, found
 }
 
