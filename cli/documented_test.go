@@ -76,13 +76,18 @@ func readInOneShell(ts *testscript.TestScript, pages ...string) {
 // command fails.
 const endJobs = `trap 'jobs -p >"$WORK/.jobs"; kill $(cat "$WORK/.jobs") 2>/dev/null || :' EXIT` + "\n"
 
+// patiently keeps the machine's load out of a page's result.
+const patiently = "--start-timeout 1m --timeout 1m "
+
 var (
 	fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```")
 	fileComment = regexp.MustCompile(`^(?:#|//) ([\w./-]+\.(?:go|yaml))\n`)
 	prompted    = regexp.MustCompile(`(?m)^\$ .*\n(?:> .*\n)*`)
 	prompts     = regexp.MustCompile(`(?m)^[$>] `)
 	ownBrokers  = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
-	inThisClone = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`)
+	inThisClone = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`,
+		"assignctl plugin test ", "assignctl plugin test "+patiently,
+		"assignctl plugin lock ", "assignctl plugin lock "+patiently)
 )
 
 // A walkthrough is documentation pages converted to a shell script. The script

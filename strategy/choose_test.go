@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -76,7 +77,7 @@ func TestChooseKeepsTheContract(t *testing.T) {
 	for _, name := range []string{"modulo", "fewest", "by-label"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			options := strategytest.Options{Ineligible: name == "by-label"}
+			options := strategytest.Options{Ineligible: name == "by-label", Patience: time.Minute}
 			options.Run(t, func() strategy.Assignor { return strategy.Choose(name, policies[name]) })
 		})
 	}

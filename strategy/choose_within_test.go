@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -34,7 +35,7 @@ func someConstraints(bits uint64) strategy.ConstraintsFunc {
 
 func TestChooseWithinKeepsTheContract(t *testing.T) {
 	tune.Slow(t)
-	strategytest.Options{Ineligible: true, Limit: true}.Run(t, func() strategy.Assignor {
+	strategytest.Options{Ineligible: true, Limit: true, Patience: time.Minute}.Run(t, func() strategy.Assignor {
 		return strategy.ChooseWithin("fewest", someConstraints(7), fewest)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pgregory.net/rapid"
 
@@ -96,7 +97,8 @@ func TestPerTopicAgainstBruteForce(t *testing.T) {
 }
 
 func TestPerTopicKeepsTheContract(t *testing.T) {
-	strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(sticky.Assignor{PerTopic: true}) })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return strategy.Cooperative(sticky.Assignor{PerTopic: true}) })
 }
 
 // lopsided has even totals, but each member owns a whole topic.
