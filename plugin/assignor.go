@@ -207,11 +207,13 @@ func askAssign(
 
 // Signals returns the names of the signals that the plugin uses. They come from
 // the lock file or, for an unlocked plugin, from the plugin itself.
-func (a *Assignor) Signals() []string { return slices.Clone(a.supervisor.says().signals) }
+func (a *Assignor) Signals() []string {
+	return slices.Clone(a.supervisor.says(context.Background()).signals)
+}
 
 // Hooks reports whether the plugin itself implements UserData and OnAssignment.
 func (a *Assignor) Hooks() (userData, onAssignment bool) {
-	said := a.supervisor.says()
+	said := a.supervisor.says(a.pinKept(context.Background()))
 	return said.userData, said.onAssignment
 }
 
@@ -222,10 +224,11 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	if a.closed.Load() {
 		return nil, a.supervisor.fail("user data", ErrClosed)
 	}
-	if !a.supervisor.says().userData {
+	ctx := a.pinKept(context.Background())
+	if !a.supervisor.says(ctx).userData {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), a.timeouts.notice)
+	ctx, cancel := context.WithTimeout(ctx, a.timeouts.notice)
 	defer cancel()
 	if err := a.notices.wait(ctx); err != nil {
 		return nil, a.supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
@@ -245,13 +248,14 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 // delivered in order, each within [Config.NoticeTimeout]. Failed or dropped
 // notifications are logged.
 func (a *Assignor) OnAssignment(r strategy.Received) {
-	if !a.supervisor.says().onAssignment || a.closed.Load() {
+	ctx := a.pinKept(a.supervisor.closed)
+	if !a.supervisor.says(ctx).onAssignment || a.closed.Load() {
 		return
 	}
 	r.UserData = slices.Clone(r.UserData) // the caller may reuse r
 	request := wire.OnAssignmentRequest(r)
 	dropped, queued := a.notices.add(a.supervisor.background, func() {
-		ctx, cancel := context.WithTimeout(a.supervisor.closed, a.timeouts.notice)
+		ctx, cancel := context.WithTimeout(ctx, a.timeouts.notice)
 		defer cancel()
 		err := a.supervisor.call(ctx, "on assignment", func(ctx context.Context, c client) error {
 			_, err := c.OnAssignment(ctx, request)

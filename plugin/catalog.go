@@ -149,7 +149,8 @@ func (h *hosted) leave() error {
 // Reload reads the lock file again and upgrades each plugin in use whose entry
 // has changed. The new executable is started, and must match its entry and pass
 // a self-test. It then replaces the old process, which finishes its calls and
-// exits. A consumer that leads its group then applies the new version.
+// exits. A consumer keeps the old process until the new version has passed a dry
+// run on its group. Reload does not wait for that.
 //
 // The old version stays in use if the new executable fails or is not locked, or
 // if ctx is done first.

@@ -2,6 +2,7 @@ package plugin
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"slices"
 	"sync"
@@ -36,7 +37,7 @@ type groupKey struct {
 	withoutClaims [sha256.Size]byte
 }
 
-func (a *Assignor) keyOf(t *strategy.Table) (groupKey, error) {
+func (a *Assignor) keyOf(ctx context.Context, t *strategy.Table) (groupKey, error) {
 	encoding := proto.MarshalOptions{Deterministic: true}
 	request := wire.AssignRequest(t)
 	whole, wholeErr := encoding.Marshal(request)
@@ -56,7 +57,7 @@ func (a *Assignor) keyOf(t *strategy.Table) (groupKey, error) {
 	withoutClaims, err := encoding.Marshal(wire.AssignRequest(unowned))
 
 	a.supervisor.mu.Lock()
-	version := a.supervisor.image
+	version := a.supervisor.imageFor(ctx)
 	a.supervisor.mu.Unlock()
 	return groupKey{version, sha256.Sum256(whole), sha256.Sum256(withoutClaims)}, cmp.Or(wholeErr, err)
 }

@@ -136,10 +136,10 @@ func pid(t testing.TB, a *Assignor) int {
 	t.Helper()
 	a.supervisor.mu.Lock()
 	defer a.supervisor.mu.Unlock()
-	if a.supervisor.current == nil {
+	if a.supervisor.image.current == nil {
 		t.Fatal("the plugin does not run")
 	}
-	n, _ := strconv.Atoi(a.supervisor.current.runner.ID())
+	n, _ := strconv.Atoi(a.supervisor.image.current.runner.ID())
 	return n
 }
 
@@ -181,7 +181,7 @@ func inFlight(a *Assignor, n int) bool {
 	s := a.supervisor
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.starting != nil || s.current != nil && s.current.calls == n
+	return s.image.starting != nil || s.image.current != nil && s.image.current.calls == n
 }
 
 // lastOutput returns what the starting or running process last wrote.
@@ -190,10 +190,10 @@ func lastOutput(a *Assignor) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
-	case s.starting != nil:
-		return s.starting.out.last()
-	case s.current != nil:
-		return s.current.out.last()
+	case s.image.starting != nil:
+		return s.image.starting.out.last()
+	case s.image.current != nil:
+		return s.image.current.out.last()
 	}
 	return ""
 }

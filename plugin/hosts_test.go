@@ -35,7 +35,7 @@ func playDoomedHost() {
 		fmt.Println("error:", err)
 		os.Exit(1)
 	}
-	fmt.Println(a.supervisor.current.runner.ID())
+	fmt.Println(a.supervisor.image.current.runner.ID())
 	_, _ = a.Assign(context.Background(), smallGroup())
 	time.Sleep(time.Hour)
 }

@@ -29,6 +29,13 @@ type image struct {
 
 	saying sync.Mutex   // guards the description; mu is unsuitable because it is held during file I/O
 	says   *description // nil until the plugin's description is known
+
+	// Guarded by the supervisor's mutex.
+	current    *process // the process that gets new calls, or nil
+	starting   *attempt // the start in progress, or nil
+	restarting bool     // a background restart is pending
+	backoff    backoff
+	cause      error // the most recent failure
 }
 
 // lockedImage returns an image whose executable must match entry.

@@ -34,13 +34,15 @@ func describedPolicy(r *pluginproto.DescribeResponse) policyDescription {
 
 // Inputs returns the inputs that the plugin reads; see [strategy.InputUser].
 // They are known once the plugin has started.
-func (a *Assignor) Inputs() []string { return slices.Clone(a.supervisor.says().policy.inputs) }
+func (a *Assignor) Inputs() []string {
+	return slices.Clone(a.supervisor.says(context.Background()).policy.inputs)
+}
 
 // Balance returns what the plugin balances; see [strategy.Balancer]. That is
 // unknown until the plugin has started.
 func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (strategy.Balance, error) {
 	b := strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesUnknown}
-	if !a.supervisor.says().policy.balance {
+	if !a.supervisor.says(ctx).policy.balance {
 		return b, nil
 	}
 	if a.closed.Load() {
@@ -67,13 +69,13 @@ func (a *Assignor) Balance(ctx context.Context, t *strategy.Table) (strategy.Bal
 // Assign asks for the constraints first and remembers them, so they are known
 // even if the plugin then crashes or hangs.
 func (a *Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-	if !a.supervisor.says().policy.constraints {
+	if !a.supervisor.says(ctx).policy.constraints {
 		return strategy.Constraints{}, nil
 	}
 	if a.closed.Load() {
 		return strategy.Constraints{}, a.supervisor.fail("constraints", ErrClosed)
 	}
-	key, err := a.keyOf(t)
+	key, err := a.keyOf(ctx, t)
 	if err != nil {
 		return strategy.Constraints{}, err
 	}
@@ -93,17 +95,17 @@ func (a *Assignor) Constraints(ctx context.Context, t *strategy.Table) (strategy
 // rememberConstraints precedes a call of Assign. It returns nil if the plugin
 // states no constraints.
 func (a *Assignor) rememberConstraints(ctx context.Context, t *strategy.Table) (*cachedConstraints, error) {
-	if !a.supervisor.says().policy.confirmed {
+	if !a.supervisor.says(ctx).policy.confirmed {
 		p, err := a.supervisor.acquire(ctx)
 		if err != nil {
 			return nil, err
 		}
 		a.supervisor.release(p)
 	}
-	if !a.supervisor.says().policy.constraints {
+	if !a.supervisor.says(ctx).policy.constraints {
 		return nil, nil
 	}
-	key, err := a.keyOf(t)
+	key, err := a.keyOf(ctx, t)
 	if err != nil {
 		return nil, err
 	}
@@ -137,8 +139,11 @@ func askConstraints(ctx context.Context, c client, t *strategy.Table) (strategy.
 
 // awaitBackoff waits until the plugin may restart, if ctx lasts that long.
 func (s *supervisor) awaitBackoff(ctx context.Context) {
+	var until time.Time
 	s.mu.Lock()
-	until := s.backoff.until
+	if i := s.imageFor(ctx); i != nil {
+		until = i.backoff.until
+	}
 	s.mu.Unlock()
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 		return

@@ -175,7 +175,7 @@ func TestSwappedBeforeARestart(t *testing.T) {
 func kill(t testing.TB, a *Assignor) {
 	t.Helper()
 	a.supervisor.mu.Lock()
-	p := a.supervisor.current
+	p := a.supervisor.image.current
 	a.supervisor.mu.Unlock()
 	before := a.Stats().Failures
 	p.runner.kill()

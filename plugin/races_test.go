@@ -228,7 +228,7 @@ func backOffForLong(t *testing.T, a *Assignor) {
 	}
 	a.supervisor.mu.Lock()
 	defer a.supervisor.mu.Unlock()
-	a.supervisor.backoff.until = time.Now().Add(time.Hour)
+	a.supervisor.image.backoff.until = time.Now().Add(time.Hour)
 }
 
 func TestBackoffEnds(t *testing.T) {

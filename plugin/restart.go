@@ -8,14 +8,14 @@ import (
 // restartLater starts a process in the background after the backoff delay.
 // Starting the process during the next call could exceed that call's deadline,
 // and a broker does not retry a failed call. The caller holds s.mu.
-func (s *supervisor) restartLater() {
-	if !s.keepRunning || s.restarting || s.closed.Err() != nil {
+func (s *supervisor) restartLater(i *image) {
+	if !s.keepRunning || i.restarting || s.closed.Err() != nil {
 		return
 	}
-	s.restarting = true
+	i.restarting = true
 	s.clearing.Go(func() {
-		for s.awaitRestart() {
-			p, err := s.acquire(s.closed)
+		for s.awaitRestart(i) {
+			p, err := s.acquire(s.pin(s.closed, i.version()))
 			if err == nil {
 				s.release(p)
 			} else if s.closed.Err() == nil && !errors.Is(err, ErrBackoff) {
@@ -26,11 +26,11 @@ func (s *supervisor) restartLater() {
 }
 
 // awaitRestart waits for the backoff. It reports false if no process is needed.
-func (s *supervisor) awaitRestart() bool {
+func (s *supervisor) awaitRestart(i *image) bool {
 	s.mu.Lock()
-	needed := s.current == nil && s.image != nil && s.closed.Err() == nil
-	s.restarting = needed
-	left := s.backoff.left(time.Now())
+	needed := i.current == nil && s.inUse(i) && s.closed.Err() == nil
+	i.restarting = needed
+	left := i.backoff.left(time.Now())
 	s.mu.Unlock()
 	if !needed {
 		return false

@@ -24,7 +24,7 @@ func (s *supervisor) acquire(ctx context.Context) (*process, error) {
 		if err := ctx.Err(); err != nil {
 			return nil, s.fail("start", err)
 		}
-		p, a, err := s.enter()
+		p, a, err := s.enter(ctx)
 		if err != nil || p != nil {
 			return p, err
 		}
@@ -47,29 +47,30 @@ func (s *supervisor) acquire(ctx context.Context) (*process, error) {
 
 // enter returns the running process or, if there is none, a start attempt to
 // wait for. It begins an attempt unless one is in progress.
-func (s *supervisor) enter() (*process, *attempt, error) {
+func (s *supervisor) enter(ctx context.Context) (*process, *attempt, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed.Err() != nil {
 		return nil, nil, s.fail("start", ErrClosed)
 	}
-	if s.current != nil {
-		s.current.calls++
-		return s.current, nil, nil
-	}
-	if s.image == nil {
+	i := s.imageFor(ctx)
+	if i == nil {
 		return nil, nil, s.fail("start", s.gone)
 	}
-	if s.starting == nil {
-		if left := s.backoff.left(time.Now()); left > 0 {
+	if i.current != nil {
+		i.current.calls++
+		return i.current, nil, nil
+	}
+	if i.starting == nil {
+		if left := i.backoff.left(time.Now()); left > 0 {
 			return nil, nil, s.fail("start", fmt.Errorf("%w by %s after %d failures; the last one was: %w",
-				ErrBackoff, left.Round(time.Millisecond), s.backoff.failures, s.cause))
+				ErrBackoff, left.Round(time.Millisecond), i.backoff.failures, i.cause))
 		}
-		a := &attempt{image: s.image, done: make(chan struct{}), out: newOutput(s.log, &s.spell)}
-		s.starting = a
+		a := &attempt{image: i, done: make(chan struct{}), out: newOutput(s.log, &s.spell)}
+		i.starting = a
 		s.clearing.Go(func() { s.attempt(a) })
 	}
-	return nil, s.starting, nil
+	return nil, i.starting, nil
 }
 
 func (s *supervisor) attempt(a *attempt) {
@@ -79,14 +80,14 @@ func (s *supervisor) attempt(a *attempt) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.starting = nil
+	a.image.starting = nil
 	switch {
 	case s.closed.Err() != nil:
 		a.err = s.fail("start", ErrClosed)
-	case s.image != a.image: // the plugin was upgraded during the start, so waiting callers retry
+	case !s.inUse(a.image): // the plugin was upgraded during the start, so waiting callers retry
 	case err != nil:
 		a.err = err
-		s.failed(err)
+		s.failed(a.image, err)
 	default:
 		s.adopt(p)
 		p = nil

@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Stats holds a plugin's state and counters.
+// Stats holds a plugin's state and counters. The state is that of the latest
+// version. The counters include an earlier one that a member keeps.
 type Stats struct {
 	Plugin  string
 	Version string // the version of the latest process; "" before the first start
@@ -74,7 +75,9 @@ func (s *supervisor) snapshot() Stats {
 	defer s.mu.Unlock()
 	out := s.stats
 	out.Plugin = s.name
-	out.Running = s.current != nil
-	out.Retry = s.backoff.until
+	if s.image != nil {
+		out.Running = s.image.current != nil
+		out.Retry = s.image.backoff.until
+	}
 	return out
 }

@@ -37,28 +37,28 @@ type supervisor struct {
 	clearing sync.WaitGroup // tracks the goroutines that the close method waits for
 
 	mu       sync.Mutex
-	image    *image // the executable to start; nil if the plugin may no longer run
-	gone     error  // why the plugin may no longer run
-	refused  error  // why the last reload or restart could not upgrade the plugin
-	backoff  backoff
-	cause    error             // the most recent failure
-	current  *process          // the process that gets new calls, or nil
+	image    *image   // the latest version; nil if the plugin may no longer run
+	replaced []*image // the earlier versions that hosts keep, oldest first
+	keepers  map[*keeper]bool
+	gone     error             // why the plugin may no longer run
+	refused  error             // why the last reload or restart could not upgrade the plugin
 	running  map[*process]bool // all live processes, including those that an upgrade replaced
-	starting *attempt          // the start in progress, or nil
 	stats    Stats
 
 	keepRunning bool // the plugin has run, or Start was called
-	restarting  bool // a background restart is pending
 }
 
 func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
-	s := &supervisor{name: name, log: log, startProcess: (*launch).start, image: i, running: map[*process]bool{}}
+	s := &supervisor{
+		name: name, log: log, startProcess: (*launch).start, image: i,
+		keepers: map[*keeper]bool{}, running: map[*process]bool{},
+	}
 	s.closed, s.end = context.WithCancel(context.Background())
 	return s
 }
 
-// call runs f against the plugin. If the process has died, it retries once with
-// a new process.
+// call runs f against the version that ctx pins. If the process has died, it
+// retries once with a new process.
 func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, client) error) error {
 	var crash *Error // set if the first process crashed
 	if err := ctx.Err(); err != nil {
@@ -109,10 +109,10 @@ func (s *supervisor) ask(ctx context.Context, p *process, op string, f func(cont
 }
 
 // dropUnused removes the private copy of an executable if no current or future
-// process needs it. The caller must hold s.mu, and the s.clearing wait group
-// must include the caller.
+// process needs it. The caller must hold s.mu. If the supervisor is closed, the
+// s.clearing wait group must include the caller.
 func (s *supervisor) dropUnused(i *image) {
-	if i == nil || i == s.image || s.starting != nil && s.starting.image == i {
+	if s.inUse(i) || i.starting != nil {
 		return
 	}
 	for p := range s.running {
@@ -123,12 +123,14 @@ func (s *supervisor) dropUnused(i *image) {
 	s.clearing.Go(i.drop)
 }
 
-// adopt makes p the current process. The caller holds s.mu.
+// adopt makes p its version's current process. The caller holds s.mu.
 func (s *supervisor) adopt(p *process) {
-	s.current, s.running[p] = p, true
+	p.image.current, s.running[p] = p, true
 	s.keepRunning, p.adopted = true, time.Now()
 	s.stats.Starts++
-	s.stats.Version = p.said.GetVersion()
+	if p.image == s.image {
+		s.stats.Version = p.said.GetVersion()
+	}
 	s.clearing.Go(func() {
 		<-p.runner.exited
 		s.lost(p, nil)
@@ -141,12 +143,17 @@ func (s *supervisor) adopt(p *process) {
 	})
 }
 
-// retire stops p once its calls have finished. The caller holds s.mu.
-func (s *supervisor) retire(p *process) {
-	p.retired = true
-	if p.calls == 0 {
-		go p.runner.end(endTime)
+// retire ends a version that is no longer in use. Its process stops once its
+// calls have finished. The rules of [supervisor.dropUnused] apply.
+func (s *supervisor) retire(i *image) {
+	if p := i.current; p != nil {
+		i.current = nil
+		p.retired = true
+		if p.calls == 0 {
+			go p.runner.end(endTime)
+		}
 	}
+	s.dropUnused(i)
 }
 
 func (s *supervisor) release(p *process) {
@@ -178,7 +185,7 @@ func (s *supervisor) answered(p *process) {
 	s.release(p)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.backoff.answered()
+	p.image.backoff.answered()
 	s.stats.Answers++
 }
 
@@ -191,38 +198,38 @@ func (s *supervisor) lost(p *process, cause error) {
 	if cause != nil {
 		p.unreported = nil
 	}
-	if s.current != p {
+	if p.image.current != p {
 		return
 	}
-	s.current = nil
+	p.image.current = nil
 	if cause == nil {
 		cause = fmt.Errorf("%w: %s", ErrCrashed, p.runner.how())
 		p.unreported = cause
 		if p.calls == 0 && time.Since(p.adopted) > backoffMost {
-			s.backoff = backoff{} // a process that ran this long is not in a crash loop
+			p.image.backoff = backoff{} // a process that ran this long is not in a crash loop
 		}
 	}
-	s.failed(cause)
+	s.failed(p.image, cause)
 }
 
 // failed records a failure and schedules a restart. The caller holds s.mu.
-func (s *supervisor) failed(err error) {
+func (s *supervisor) failed(i *image, err error) {
 	now := time.Now()
-	s.backoff.failed(now)
-	s.cause = err
+	i.backoff.failed(now)
+	i.cause = err
 	if e, ok := err.(*Error); ok { //nolint:errorlint // a wrapped Error is from another operation
-		s.cause = e.Err
+		i.cause = e.Err
 	}
 	s.stats.Failures++
 	s.stats.LastFailure, s.stats.LastFailureTime = err.Error(), now
 	s.stats.Causes.count(err)
-	s.restartLater()
+	s.restartLater(i)
 }
 
-// says returns the plugin's description, if it is known.
-func (s *supervisor) says() description {
+// says returns the description of the version that ctx pins, if it is known.
+func (s *supervisor) says(ctx context.Context) description {
 	s.mu.Lock()
-	i := s.image
+	i := s.imageFor(ctx)
 	s.mu.Unlock()
 	if i == nil {
 		return description{}
@@ -235,10 +242,10 @@ func (s *supervisor) says() description {
 func (s *supervisor) putAside(p *process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.current == p {
-		s.current = nil
+	if p.image.current == p {
+		p.image.current = nil
 		p.retired = true // the process stops later, because the caller has not released it yet
-		s.restartLater()
+		s.restartLater(p.image)
 	}
 }
 
@@ -272,8 +279,8 @@ func (s *supervisor) enterClearing() bool {
 func (s *supervisor) close() {
 	s.mu.Lock()
 	s.end()
-	s.current = nil
 	for p := range s.running {
+		p.image.current = nil
 		go p.runner.end(endTime)
 	}
 	s.mu.Unlock()

@@ -6,7 +6,8 @@ import (
 )
 
 // replace starts a new version of the plugin, and switches to it if it passes
-// the self-test. The old process finishes its calls and exits.
+// the self-test. The old process finishes its calls and exits, unless a host
+// keeps its version.
 func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Duration) error {
 	if !s.enterClearing() {
 		return s.fail("upgrade", ErrClosed)
@@ -32,18 +33,16 @@ func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 		s.dropUnused(next)
 		return err
 	}
-	old, oldImage := s.current, s.image
-	s.image, s.gone = next, nil
-	s.backoff.answered()
-	s.adopt(p)
-	if old != nil {
-		s.retire(old)
+	if s.image != nil {
+		s.replaced = append(s.replaced, s.image)
 	}
-	s.dropUnused(oldImage)
+	s.image, s.gone = next, nil
+	s.adopt(p)
+	s.retireUnkept()
 	return nil
 }
 
-// dismiss stops the process once its calls finish. Later calls fail with err.
+// dismiss stops each version once its calls finish. Later calls fail with err.
 func (s *supervisor) dismiss(err error) {
 	if !s.enterClearing() {
 		return
@@ -51,13 +50,11 @@ func (s *supervisor) dismiss(err error) {
 	defer s.clearing.Done()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := s.image
-	s.image, s.gone = nil, err
-	if p := s.current; p != nil {
-		s.current = nil
-		s.retire(p)
+	if s.image != nil {
+		s.replaced = append(s.replaced, s.image)
 	}
-	s.dropUnused(i)
+	s.image, s.gone = nil, err
+	s.retireUnkept()
 }
 
 // test runs the self-test, with a timeout for each call.

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// PolicyVersion returns the version in use, such as "1.4.0@5c0b1a2f9e01": the
+// PolicyVersion returns the latest version, such as "1.4.0@5c0b1a2f9e01": the
 // plugin's own, and the first 12 digits of its SHA-256. Consumers call it to notice
 // a reload. The time is always zero, because the lock file rules out a
 // half-written executable. The error says why the last reload or start was refused.
@@ -14,18 +14,26 @@ func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused 
 	s := a.supervisor
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	i := s.image
+	version = i.version()
 	switch {
-	case s.image == nil:
-		return "none", complete, s.gone
-	case s.image.entry == nil:
-		version = a.said.version
-	default:
-		version = s.image.entry.policyVersion()
-	}
-	if s.refused == nil && s.current == nil && isAny(s.cause, refusals...) {
-		return version, complete, s.cause
+	case i == nil:
+		return version, complete, s.gone
+	case s.refused == nil && i.current == nil && isAny(i.cause, refusals...):
+		return version, complete, i.cause
 	}
 	return version, complete, s.refused
+}
+
+// version names the image, which is nil for a plugin that may no longer run.
+func (i *image) version() string {
+	switch {
+	case i == nil:
+		return "none"
+	case i.entry == nil:
+		return i.description().version
+	}
+	return i.entry.policyVersion()
 }
 
 func (p *Locked) policyVersion() string {

@@ -29,9 +29,15 @@ type LoggerSetter interface {
 }
 
 // A PolicyPinner is an assignor that can go on using a policy after its file has
-// changed. It logs a file that it refuses.
+// changed. Unless it is a [PolicyKeeper], it logs a file that it refuses.
 type PolicyPinner interface {
 	PinPolicy() (version string, signals []string, pin func(context.Context) context.Context)
+}
+
+// A PolicyKeeper is a [PolicyPinner] whose versions are processes. A pin holds only
+// while a host keeps its version.
+type PolicyKeeper interface {
+	KeepPolicy(version string) (release func(), found bool)
 }
 
 // A Function is the assignor that strategy.Choose makes of a function. Advice for

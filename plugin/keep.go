@@ -1,0 +1,120 @@
+package plugin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/optional"
+)
+
+var (
+	_ optional.PolicyPinner = (*Assignor)(nil)
+	_ optional.PolicyKeeper = (*Assignor)(nil)
+)
+
+// PinPolicy is for the hosts of an assignor. It returns the latest version and its
+// signals. With a context from pin, calls go to that version while it is kept, and
+// afterwards to the latest; see [Assignor.KeepPolicy].
+func (a *Assignor) PinPolicy() (version string, signals []string, pin func(context.Context) context.Context) {
+	version, _, _ = a.PolicyVersion()
+	pin = func(ctx context.Context) context.Context { return a.supervisor.pin(ctx, version) }
+	return version, slices.Clone(a.supervisor.says(pin(context.Background())).signals), pin
+}
+
+// KeepPolicy is for the hosts of an assignor. Until release is called, the version
+// outlasts upgrades, and gets this Assignor's calls of UserData and OnAssignment.
+// found is false if the version has ended already.
+//
+// A version that has never run ends with an upgrade. All versions end when the
+// plugin is removed from the lock file.
+func (a *Assignor) KeepPolicy(version string) (release func(), found bool) {
+	s, k := a.supervisor, &keeper{a, version}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.keepers[k] = true
+	return func() { s.dropKeeper(k) }, s.imageOf(version).version() == version
+}
+
+// A keeper is a call of [Assignor.KeepPolicy] that has not been released.
+type keeper struct {
+	assignor *Assignor
+	version  string
+}
+
+func (s *supervisor) dropKeeper(k *keeper) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.keepers, k)
+	if s.closed.Err() == nil {
+		s.retireUnkept()
+	}
+}
+
+// A pinKey finds a plugin's pinned version in a context.
+type pinKey struct{ supervisor *supervisor }
+
+func (s *supervisor) pin(ctx context.Context, version string) context.Context {
+	return context.WithValue(ctx, pinKey{s}, version)
+}
+
+// pinKept pins the oldest version that the assignor's hosts keep. It is for hooks,
+// which get no context from their caller.
+func (a *Assignor) pinKept(ctx context.Context) context.Context {
+	s := a.supervisor
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, i := range s.replaced {
+		for k := range s.keepers {
+			if k.assignor == a && k.version == i.version() {
+				return s.pin(ctx, k.version)
+			}
+		}
+	}
+	return s.pin(ctx, s.image.version())
+}
+
+// imageFor returns the version that ctx pins, or else the latest. The caller holds
+// s.mu, as for the methods below.
+func (s *supervisor) imageFor(ctx context.Context) *image {
+	version, _ := ctx.Value(pinKey{s}).(string)
+	return s.imageOf(version)
+}
+
+func (s *supervisor) imageOf(version string) *image {
+	for _, i := range s.replaced {
+		if i.version() == version {
+			return i
+		}
+	}
+	return s.image
+}
+
+func (s *supervisor) inUse(i *image) bool { return i == s.image || slices.Contains(s.replaced, i) }
+
+// retireUnkept ends the replaced versions that no host keeps.
+func (s *supervisor) retireUnkept() {
+	all := s.replaced
+	s.replaced = nil
+	for _, i := range all {
+		if s.isKept(i) {
+			s.replaced = append(s.replaced, i)
+		} else {
+			s.retire(i)
+		}
+	}
+}
+
+// isKept reports whether a replaced version stays. An upgrade to the same
+// executable takes its place, as it may have other environment variables.
+func (s *supervisor) isKept(i *image) bool {
+	hasRun := i.description().policy.confirmed
+	if s.image == nil || s.image.version() == i.version() || !hasRun {
+		return false
+	}
+	for k := range s.keepers {
+		if k.version == i.version() {
+			return true
+		}
+	}
+	return false
+}
