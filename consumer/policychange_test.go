@@ -44,7 +44,8 @@ type ruledGroup struct {
 }
 
 func startRuled(t *testing.T, cooperative bool, configure func(*consumer.Config)) *ruledGroup {
-	g := &ruledGroup{t: t, cluster: startCluster(t, embedded.Topic{Name: "orders", Partitions: 12})}
+	topics := []embedded.Topic{{Name: "orders", Partitions: 12}, {Name: "audit", Partitions: 2}}
+	g := &ruledGroup{t: t, cluster: startCluster(t, topics...)}
 	g.cooperative, g.configure = cooperative, configure
 	for i := range g.members {
 		g.files[i] = filepath.Join(t.TempDir(), "p.yaml")

@@ -233,3 +233,96 @@ func slowPrepare(slow *atomic.Bool) func(context.Context, *callbacks.Preparation
 		return nil
 	}
 }
+
+// The rules leave partition 0 unread already, and the edit precedes its member.
+func TestRestrictionAppliesOnceItsMemberJoins(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.restartWith("name: p\neligible: partition.number > 0\n", 1)
+		g.edit("name: p\neligible: partition.number > 0 && member.labels.tier == 'gold'\n", 0, 1)
+		time.Sleep(time.Minute)
+		g.wantShare(1, 11)
+		g.start(0)
+		time.Sleep(time.Minute)
+		g.wantShare(1, 0)
+	})
+}
+
+// restartWith stops both members, and starts the given ones with other rules.
+func (g *ruledGroup) restartWith(text string, members ...int) {
+	g.members[0].closes()
+	g.members[1].closes()
+	g.edit(text, 0, 1)
+	for _, i := range members {
+		g.start(i)
+		time.Sleep(applyTime)
+	}
+}
+
+func TestRollBackMayDropPartitions(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		const half = "name: p\neligible: partition.number < 6\n"
+		g := startRuled(t, true, nil)
+		g.restartWith(half, 0, 1)
+		g.edit(evenRules, 0, 1)
+		time.Sleep(time.Minute)
+		g.wantShare(0, 6)
+		g.edit(half, 0, 1)
+		time.Sleep(time.Minute)
+		g.wantShare(0, 3)
+		g.wantPolicy(1, half, "", "")
+	})
+}
+
+func TestLateFollowerAcceptsARestrictionInEffect(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		const away = "name: p\neligible: partition.number < 6 || member.labels.tier == 'away'\n"
+		g := startRuled(t, true, nil)
+		g.restartWith(away, 0)
+		g.edit(evenRules, 1)
+		g.start(1)
+		time.Sleep(time.Minute)
+		g.edit(away, 1)
+		time.Sleep(time.Minute)
+		g.members[0].closes()
+		time.Sleep(time.Minute)
+		g.wantShare(1, 6)
+	})
+}
+
+// Only the gold member subscribes to the topic that the edit drops.
+func TestRejectionSleepsWhileItsTopicHasNoSubscriber(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startRuled(t, true, nil)
+		g.configure = func(cfg *consumer.Config) {
+			if cfg.Labels["tier"] == "plain" {
+				cfg.Topics = []string{"audit"}
+			}
+		}
+		g.restartWith(evenRules, 0, 1)
+		const drops = "name: p\neligible: partition.topic == 'audit' && member.labels.tier == 'plain'\n"
+		g.edit(drops, 0, 1)
+		time.Sleep(time.Minute)
+		g.wantPolicy(1, drops, "", "would leave")
+		g.members[0].closes()
+		time.Sleep(time.Minute)
+		g.wantPolicy(1, drops, evenRules, "")
+		g.start(0)
+		time.Sleep(time.Minute)
+		g.wantShare(0, 12)
+		g.wantPolicy(1, drops, evenRules, "would leave")
+
+		// The edit applies in the first round in which it matters.
+		g.members[0].closes()
+		time.Sleep(time.Minute)
+		before := g.generation()
+		g.configure = func(cfg *consumer.Config) { cfg.Topics = []string{"audit"} }
+		g.start(0)
+		time.Sleep(time.Minute)
+		g.wantShare(0, 0)
+		g.wantPolicy(1, drops, drops, "")
+		if got := g.generation() - before; got != 1 {
+			t.Errorf("the join took %d rounds, want 1", got)
+		}
+	})
+}

@@ -114,6 +114,8 @@ func init() {
 			TestRejectedEditNeverDecides, TestNewLeaderKeepsAnAcceptedConstraint, TestNegativeHoldDownUsesAnyEdit,
 			TestMemberThatStartsWithBadRulesSaysSo, TestEditThatMeansToStopReading, TestRollBackCancelsAnnouncedMoves,
 			TestRejectionOutlastsARestartOfTheEligibleMember, TestRollBackEndsHeadStarts,
+			TestRestrictionAppliesOnceItsMemberJoins, TestRollBackMayDropPartitions,
+			TestLateFollowerAcceptsARestrictionInEffect, TestRejectionSleepsWhileItsTopicHasNoSubscriber,
 			TestSignalsApplyBesideARejectedEdit, TestSignalsAfterARecoveryThatMovesNothing,
 			TestSignalsAfterACorrectionThatMovesNothing,
 			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,

@@ -65,7 +65,10 @@ func newRig(t *testing.T, text string) *rig {
 	r.chain = strategy.Fallback(r.a, sticky.Assignor{})
 	r.chain.Logger = silent
 	r.w = policy.NewWatch(r.chain, 10*time.Second, func() *slog.Logger { return silent })
-	r.w.Describe = func(context.Context) (*strategy.Group, error) { return tiers(), nil }
+	r.w.Describe = func(context.Context) (*policy.Description, error) {
+		all := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3}}}
+		return &policy.Description{Group: tiers(), Assigned: all}, nil
+	}
 	return r
 }
 

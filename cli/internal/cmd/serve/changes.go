@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"maps"
 	"sync/atomic"
 	"time"
 
@@ -30,13 +29,19 @@ const (
 
 // leading returns the group of an assignment request, without its last assignment.
 func (s *server) leading(q *pipe.Request) *ledGroup {
-	maps.DeleteFunc(s.led, func(_ string, g *ledGroup) bool { return time.Since(g.heard) > forgetAfter })
+	s.ledMu.Lock()
+	defer s.ledMu.Unlock()
 	g := s.led[q.Group]
-	if g == nil || time.Since(g.polled) > trustFor {
+	if g != nil && time.Since(g.polled) > trustFor {
+		g.watch.Release()
+		g = nil
+	}
+	if g == nil {
 		g = &ledGroup{watch: s.host.NewWatch(q.Group, q.Timeout*3/4)}
 		s.led[q.Group] = g
 	}
 	g.heard = time.Now()
+	g.watch.Keep()
 	g.watch.Joining()
 	g.due.Store(false)
 	return g
@@ -45,11 +50,14 @@ func (s *server) leading(q *pipe.Request) *ledGroup {
 // poll reports whether a group should rebalance. A dry run may take long, so it runs
 // in the background, and a later poll gets its result.
 func (s *server) poll(ctx context.Context, group string) bool {
+	s.ledMu.Lock()
+	defer s.ledMu.Unlock()
 	g := s.led[group]
 	if g == nil || g.watch.Status() == nil {
 		return false
 	}
 	g.heard, g.polled = time.Now(), time.Now()
+	g.watch.Keep()
 	due := g.due.Swap(false)
 	busy := g.checking.Swap(true)
 	if !busy {
@@ -59,4 +67,20 @@ func (s *server) poll(ctx context.Context, group string) bool {
 		})
 	}
 	return due
+}
+
+// forgetLeaders lets go of the groups that this process no longer leads, and of
+// the replaced plugins that they keep.
+func (s *server) forgetLeaders() {
+	s.ledMu.Lock()
+	defer s.ledMu.Unlock()
+	for name, g := range s.led {
+		silence := time.Since(g.heard)
+		if silence > trustFor {
+			g.watch.Release()
+		}
+		if silence > forgetAfter {
+			delete(s.led, name)
+		}
+	}
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -139,7 +138,7 @@ func (o *options) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.background.Go(func() { keepReloading(ctx, s.log, plugin.ReloadAll) })
+	s.background.Go(func() { keepReloading(ctx, s.log, s.reload) })
 	return o.exchange(ctx, s, greeting.Encode())
 }
 

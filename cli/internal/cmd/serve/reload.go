@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/assignkit/assignkit/plugin"
 )
 
 const minReloadPause, maxReloadPause = time.Second, 30 * time.Second
@@ -30,4 +32,9 @@ func keepReloading(ctx context.Context, log *slog.Logger, reload func(context.Co
 			log.Warn("reloading plugins failed; retrying", "error", err)
 		}
 	}
+}
+
+func (s *server) reload(ctx context.Context) error {
+	s.forgetLeaders()
+	return plugin.ReloadAll(ctx)
 }

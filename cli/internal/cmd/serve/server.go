@@ -29,6 +29,7 @@ type server struct {
 	log      *slog.Logger
 	oldJar   sync.Once // warns once that the calling Java assignor is outdated
 
+	ledMu      sync.Mutex
 	led        map[string]*ledGroup // by name
 	background sync.WaitGroup
 

@@ -1,0 +1,134 @@
+package policy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// judge runs each changed part of a version in a round. It also returns the first
+// assignor's decision, if that has changed and passes.
+func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decision, rejected rejections) {
+	rejected = rejections{}
+	judged := map[string]bool{} // a file that two assignors use has one version
+	for i, p := range v.parts {
+		if p.name == t.accepted.part(i).name || judged[p.name] {
+			continue
+		}
+		judged[p.name] = true
+		var d *Decision
+		err := guard.Call(func() (err error) {
+			d, err = t.judgePart(ctx, r, rejected.apply(t.accepted, v), i)
+			if err != nil && p.fallback != nil {
+				err = fmt.Errorf("the fallback %s: %w", p.fallback.Name(), err)
+			}
+			return err
+		})
+		if t.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
+			err = t.rejected[p.name] // the failure proves nothing
+		}
+		if err != nil {
+			rejected[p.name] = err
+		} else if p.fallback == nil {
+			first = d
+		}
+	}
+	return first, rejected
+}
+
+// judgePart fails if the part's assignor does, or if it leaves a partition unread
+// that the accepted policy reads. A part that was rejected must also read those
+// that it dropped then: the old policy may do no better only because a member is
+// away. A rollback may drop any.
+func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*Decision, error) {
+	p := v.parts[i]
+	assignor := t.assignorOf(p)
+	d, err := decideQuietly(ctx, r, assignor, v)
+	if err != nil {
+		return nil, err
+	}
+	if len(d.Failures) > 0 {
+		return nil, failureOf(d.Failures)
+	}
+	earlier, again := errors.AsType[dropError](t.rejected[p.name])
+	if len(d.unread()) == 0 && !again || p.name == t.accepted.part(i).replaced {
+		return d, nil
+	}
+	table, err := strategy.Tabulate(r.Group)
+	if err != nil {
+		return nil, err
+	}
+	hints := diagnose.HintInputs(assignor)
+	if !t.accepted.canPin() {
+		dropped := Dropped(table, &d.Assignment, func(i int) bool { return table.Owner(i) != strategy.NoOwner })
+		return d, unreadError("would leave", d, dropped, hints...)
+	}
+	before, err := ownersBy(ctx, r, table, assignor, t.accepted)
+	needed := before
+	if err == nil && p.fallback != nil { // it need not read more than the first assignor does
+		needed, err = ownersBy(ctx, r, table, alone(t.chain, t.timeout), v)
+	}
+	if err != nil {
+		return nil, err
+	}
+	dropped := Dropped(table, &d.Assignment, func(i int) bool {
+		return before[i] >= 0 && needed[i] >= 0 && t.isAssigned(table, i) || earlier.dropped[table.Name(i)]
+	})
+	switch {
+	case len(dropped) > 0:
+		return nil, p.dropError(unreadError("would leave", d, dropped, hints...), dropped)
+	case earlier.lacksPartitions(table) && slices.Equal(before, handover.Destinations(table, &d.Assignment)):
+		earlier.dormant = true
+		return nil, earlier
+	}
+	return d, nil
+}
+
+// assignorOf returns a part's assignor without fallbacks.
+func (t *dryRun) assignorOf(p part) *strategy.FallbackAssignor {
+	a := alone(t.chain, t.timeout)
+	if p.fallback == nil {
+		return a
+	}
+	a.First = counted{p.fallback, t.calls}
+	if t.chain.Protocol() == strategy.ProtocolCooperative {
+		a.First = strategy.Cooperative(a.First)
+	}
+	return a
+}
+
+// ownersBy returns each partition's owner under a version.
+func ownersBy(
+	ctx context.Context, r *Round, table *strategy.Table, a *strategy.FallbackAssignor, v version,
+) ([]int32, error) {
+	d, err := decideQuietly(ctx, r, a, v)
+	if err != nil {
+		return nil, err
+	}
+	return handover.Destinations(table, &d.Assignment), nil
+}
+
+// isAssigned is false if a follower sees that the group does not read a partition.
+// An edit cannot drop that one, and the leader may use the edit already. Between
+// two cooperative rounds, a moving partition has only its earlier owner.
+func (t *dryRun) isAssigned(table *strategy.Table, i int) bool {
+	return t.assigned == nil || t.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
+}
+
+func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
+	advice := "name them in the rule allow_unread"
+	if p.keeper != nil {
+		advice = "restart the members"
+	}
+	e := dropError{error: fmt.Errorf("%w; if that is meant, %s", err, advice), dropped: partitionSet{}}
+	for _, u := range dropped {
+		e.dropped[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = true
+	}
+	return e
+}

@@ -1,0 +1,56 @@
+package policy
+
+// Keep makes the accepted version of each plugin outlast upgrades, until Release.
+// [Watch.Run] calls both.
+func (w *Watch) Keep() { w.setKeeping(true) }
+
+// Release lets replaced versions of plugins end.
+func (w *Watch) Release() { w.setKeeping(false) }
+
+func (w *Watch) setKeeping(keeping bool) {
+	if w == nil {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.keeping = keeping
+	w.keepLocked()
+}
+
+// keepLocked keeps the accepted plugins in place of those kept so far. If one has
+// ended, as when it was withdrawn, the member has only the latest version left.
+func (w *Watch) keepLocked() {
+	defer w.release()
+	w.release = func() {}
+	if !w.keeping || !w.pinsLocked() {
+		return
+	}
+	release, ended := w.accepted.keep()
+	defer release()
+	for _, i := range ended {
+		if w.seen.canPin() {
+			w.accepted = w.accepted.with(i, w.seen.part(i))
+		}
+	}
+	w.release, _ = w.accepted.keep()
+}
+
+// keep keeps the version's plugins, and lists the parts that have ended.
+func (v *version) keep() (release func(), ended []int) {
+	var releases []func()
+	for i, p := range v.parts {
+		if p.keeper == nil {
+			continue
+		}
+		release, found := p.keeper.KeepPolicy(p.name)
+		releases = append(releases, release)
+		if !found {
+			ended = append(ended, i)
+		}
+	}
+	return func() {
+		for _, release := range releases {
+			release()
+		}
+	}, ended
+}
