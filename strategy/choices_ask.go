@@ -35,6 +35,25 @@ func (c *choices) decide(ctx context.Context, u *chosenUnit) error {
 	return nil
 }
 
+// markDeclined corrects the reason of the partitions for which the function
+// returned nil. A member had room for them, so no limit is to blame.
+func (c *choices) markDeclined(unassigned []Unassigned) {
+	declined := map[TopicPartition]bool{}
+	for _, u := range c.units {
+		if !u.declined {
+			continue
+		}
+		for _, i := range u.Partitions {
+			declined[c.table.Name(int(i))] = true
+		}
+	}
+	for k, u := range unassigned {
+		if declined[TopicPartition{u.Topic, u.Partition}] {
+			unassigned[k].Reason = ReasonIneligible
+		}
+	}
+}
+
 // ask gives a unit without an owner to the function's choice among c.offered.
 func (c *choices) ask(ctx context.Context, u *chosenUnit, before int32) error {
 	if ctx.Err() != nil {

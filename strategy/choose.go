@@ -134,11 +134,13 @@ func (c *chooser) Assign(ctx context.Context, g *Group) (Assignment, error) {
 	if err != nil {
 		return Assignment{}, err
 	}
-	owner, settled, err := newChoices(t, c.choose, within).plan(ctx)
+	chosen := newChoices(t, c.choose, within)
+	owner, settled, err := chosen.plan(ctx)
 	if err != nil {
 		return Assignment{}, fmt.Errorf("%s: %w", c.name, err)
 	}
 	a := t.AssignmentWithin(owner, within)
+	chosen.markDeclined(a.Unassigned)
 	if !settled {
 		a.Stopped = stoppedUnsettled
 	}
