@@ -213,8 +213,17 @@ func explainChoice(e *Explanation, name string) {
 		e.Why = fmt.Sprintf("The function of %s chose no member; it had %d to choose from.", name, offered)
 		return
 	}
-	e.Decided = ObjectivePreference
-	e.Why = fmt.Sprintf("The function of %s chose %s; it had %d to choose from.", name, holder.Member, offered)
+	chose := fmt.Sprintf("The function of %s chose %s; it had %d to choose from.", name, holder.Member, offered)
+	switch e.Decided {
+	case ObjectiveSubscription, ObjectiveEligibility, ObjectiveTogether, ObjectiveLimit, ObjectiveDraining:
+		// A constraint left one member, or took the partition from its owner.
+		if offered > 1 {
+			e.Why += " " + chose
+		}
+	default:
+		e.Decided = ObjectivePreference
+		e.Why = chose
+	}
 	if holder.Draining {
 		holder.Barred = ""
 		e.Why = fmt.Sprintf("The function of %s chose %s, which is draining, as no other member was possible.",

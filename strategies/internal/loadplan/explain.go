@@ -51,13 +51,20 @@ func Explain(
 		e.Notes = append(e.Notes, "no member can keep up with this partition; "+workload.HotAdvice)
 	}
 	if to := p.owner[i]; to >= 0 && t.Group.Members[to].ID == holder.Member {
-		e.Decided, e.Why = p.explain(i)
+		e.Decided, e.Why = p.explain(i, &e)
 		holder.Says = e.Why
 	}
 	return e, nil
 }
 
-func (p *plan) explain(i int) (strategy.Objective, string) {
+// isConstraint reports whether a derived objective left no choice. A limit may
+// have left one, as full members can swap partitions.
+func isConstraint(o strategy.Objective) bool {
+	return o == strategy.ObjectiveSubscription || o == strategy.ObjectiveEligibility ||
+		o == strategy.ObjectiveTogether || o == strategy.ObjectiveDraining
+}
+
+func (p *plan) explain(i int, derived *strategy.Explanation) (strategy.Objective, string) {
 	from, to := p.table.Keeper(i), int(p.owner[i])
 	before, after := p.Utilisation(p.table.Keepers()), p.Utilisation(p.owner)
 	change := func(m int) string {
@@ -66,11 +73,8 @@ func (p *plan) explain(i int) (strategy.Objective, string) {
 	var why string
 	objective := strategy.ObjectiveBalance
 	switch c := p.causes[i]; {
-	case from == to && c == causeNone && len(p.unit[i].Members) == 1:
-		objective, why = strategy.ObjectiveSubscription, "No other member can take it."
-		if topic, _ := p.table.Locate(i); len(p.table.Readers(topic)) > 1 {
-			objective = strategy.ObjectiveEligibility
-		}
+	case isConstraint(derived.Decided):
+		objective, why = derived.Decided, derived.Why
 	case from == to:
 		objective, why = strategy.ObjectiveMovement, "It stays, as moving it would help no member to keep up."
 	case c == causeNone:

@@ -79,6 +79,10 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 			x.Left = had
 		}
 	}
+	// The step counts this move, though the assignor saw no previous owner.
+	if x.Left != "" && e.Fate == strategy.FatePlaced {
+		x.Fate = strategy.FateForced
+	}
 	if e.Fate == strategy.FateKept {
 		since := since(r, step, of)
 		x.Since = &since
