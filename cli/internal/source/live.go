@@ -68,7 +68,7 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 			weighNothing(t)
 		}
 		if t.Weights != nil && (o.Weights != "" || !o.Counts) {
-			loads = "; loads are lags, but sticky balances partition counts (--weights none uses counts as loads)"
+			loads = "; loads are lags, which a strategy may not balance (--weights none uses counts as loads)"
 		}
 	}
 	size = fmt.Sprintf("%s of %s, %s", output.Count(partitions, "partition"), output.Count(len(g.Topics), "topic"), output.Count(len(g.Members), "member"))
@@ -104,7 +104,7 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	if g.Load != nil {
 		note += fmt.Sprintf("; %d of the members report their load", len(g.Load.Utilisation))
 		if loads != "" {
-			loads = "; weights are lags, but load balances measured work and sticky balances partition counts"
+			loads = "; weights are lags, not the reported load"
 		}
 	}
 	return note + loads

@@ -31,7 +31,7 @@ func TestLiveNote(t *testing.T) {
 	g.Topics[0].End[0] = 4
 	check("assignctl: group billing read from h:1: 3 partitions of 1 topic, 2 members, strategy range; partitions " +
 		"without an owner: 1; " +
-		"assumed: new members subscribe to all of these topics; loads are lags, but sticky balances partition counts " +
+		"assumed: new members subscribe to all of these topics; loads are lags, which a strategy may not balance " +
 		"(--weights none uses counts as loads)")
 	o.Events = nil
 	g.Type = live.Consumer

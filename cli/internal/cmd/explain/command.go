@@ -143,8 +143,10 @@ func run(ctx context.Context, o *options) (err error) {
 	// For a live or imported group, text output uses the group's current
 	// strategy. JSON and YAML output use the default strategy, because scripts
 	// rely on that behaviour.
-	if s := &inputs[0]; s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
-		o.format != output.JSON && o.format != output.YAML {
+	s := &inputs[0]
+	usesModel := s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
+		o.format != output.JSON && o.format != output.YAML
+	if usesModel {
 		var reproduces bool
 		o.strategy, reproduces = s.Model(ctx)
 		if !reproduces {
@@ -156,8 +158,11 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, strategy.Close(a)) }()
+	defer func(parsed strategy.Assignor) { err = errors.Join(err, strategy.Close(parsed)) }(a)
 	specs.Attend(o.IO, a)
+	if usesModel {
+		a = s.JoinersLast(a)
+	}
 	result, err := simulation.Run(ctx, scenario, spec, a)
 	if err != nil {
 		return err

@@ -56,7 +56,15 @@ func (o *options) tryEdit(ctx context.Context, r *runner, c *candidate, s *sourc
 	if _, ok := policy.Chain(c.assignor)[0].(*rules.File); ok {
 		advice = "If they are meant to stay unread, name them in the rule allow_unread."
 	}
-	r.notes = append(r.notes, verdict+output.Clean(c.rejected)+". They are read now. "+advice)
+	r.rejections = append(r.rejections, verdict+output.Clean(c.rejected)+". They are read now. "+advice)
+}
+
+// appendRejections writes the verdicts of [options.tryEdit].
+func appendRejections(dst []byte, rejections []string, term output.Terminal) []byte {
+	for _, text := range rejections {
+		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+	}
+	return dst
 }
 
 // dropped describes the partitions that have an owner in g, and that a leaves

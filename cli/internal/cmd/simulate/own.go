@@ -110,10 +110,7 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 		r.strategies[0].own = own.own
 		return nil
 	}
-	last := placeJoiners(own, &s.Scenario, len(s.Scenario.Group.Members))
-	if last != nil {
-		own.assignor = last
-	}
+	own.assignor = s.JoinersLast(own.assignor)
 	r.strategies = append(r.strategies, *own)
 	if len(s.Scenario.Assertions) > 0 {
 		r.notes = append(r.notes, "Assertions are checked for sticky only. To check the group's own strategy, "+
@@ -247,7 +244,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 		}
 	}
 	if o.structured() { // keep standard output machine-readable
-		for _, note := range r.notes {
+		for _, note := range slices.Concat(r.rejections, r.notes) {
 			o.Say(o.IO.Name + ": " + note)
 		}
 	}

@@ -37,6 +37,7 @@ func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Te
 	for _, r := range c.results {
 		dst = report.AppendSummary(dst, r, term)
 	}
+	dst = appendRejections(dst, c.rejections, term)
 	if c.standsIn { // advice about sticky would drop the group's policy
 		const note = "sticky only stands in for the group's own strategy, which may move other partitions."
 		return append(term.Wrap(dst, output.Cell{Text: note, Style: output.Changed}), '\n')

@@ -33,6 +33,8 @@ type runner struct {
 	notes  []string // caveats about the accuracy of the preview
 	// standsIn says that sticky takes the place of a real group's strategy.
 	standsIn bool
+	// rejections names the edits that a real group's leader would reject.
+	rejections []string
 
 	say func(note string) // prints a note at once; set only for JSON and YAML
 }
@@ -131,11 +133,13 @@ type outcomes struct {
 	deploys  [][]simulation.DeployMoves // by result
 	lag      bool                       // tables show the members' lags
 	standsIn bool                       // see [runner]
+
+	rejections []string // see [runner]
 }
 
 // run runs a case with every strategy.
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
-	out := &outcomes{name: s.Name, standsIn: r.standsIn}
+	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections}
 	if s.Recorded != nil {
 		account, err := r.question.explain(ctx, s, s.Recorded, nil)
 		if err != nil {
@@ -310,7 +314,9 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 		}
 		return output.Print(o.IO.Out, o.format, doc)
 	}
-	_, err = o.IO.Out.Write(r.appendNotes(appendWhatIf(nil, withoutNoBetter(list), o.term()), o.term()))
+	text := appendRejections(nil, r.rejections, o.term())
+	text = appendWhatIf(text, withoutNoBetter(list), o.term())
+	_, err = o.IO.Out.Write(r.appendNotes(text, o.term()))
 	return err
 }
 
