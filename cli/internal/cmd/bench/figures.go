@@ -116,6 +116,9 @@ func legend() output.Legend {
 		"EVEN":       "runs with everything assigned and the best possible balance in every step",
 		"NO EXCESS":  "runs with everything assigned and without excess moves",
 		"NO VERDICT": "runs in which the strategy's own optimum is not always known",
+
+		"MAX UNASSIGNED": "most partitions without an owner in one step of any run",
+		"MAX VIOLATIONS": "most breaches of its own constraints in one step of any run",
 	}
 	for _, f := range figures {
 		l[f.title] = f.help

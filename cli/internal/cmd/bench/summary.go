@@ -99,8 +99,8 @@ type sumColumn struct {
 func sumColumns(sums []sum) []sumColumn {
 	columns := []sumColumn{
 		{"RUNS", false, func(s sum) tally { return tally{n: s.runs} }},
-		{"UNASSIGNED", true, func(s sum) tally { return faults(s.unassigned) }},
-		{"VIOLATIONS", true, func(s sum) tally { return faults(s.violations) }},
+		{"MAX UNASSIGNED", true, func(s sum) tally { return faults(s.unassigned) }},
+		{"MAX VIOLATIONS", true, func(s sum) tally { return faults(s.violations) }},
 		{"EVEN", false, func(s sum) tally { return s.ofRuns(s.even, s.noBalance) }},
 		{"NO EXCESS", false, func(s sum) tally { return s.ofRuns(s.frugal, s.noMoves) }},
 		{"NO VERDICT", true, func(s sum) tally { return tally{n: s.noVerdict} }},
@@ -115,7 +115,7 @@ func sumColumns(sums []sum) []sumColumn {
 }
 
 // summaryNote explains the first table at once, as the legend comes screens later.
-const summaryNote = "These are totals over all workloads and seeds. EVEN and NO EXCESS count the runs with the best " +
+const summaryNote = "This table covers all workloads and seeds. EVEN and NO EXCESS count the runs with the best " +
 	"balance and without needless moves, so more is better. In the later columns, less is better."
 
 // summary returns a table with each strategy's totals over all runs.

@@ -66,7 +66,7 @@ type sumColumn struct {
 	exact       bool // the value is known only if the strategy's optimum is
 }
 
-const unassigned = "UNASSIGNED"
+const unassigned = "MAX UNASSIGNED"
 
 var sumColumns = []sumColumn{
 	{unassigned, "most partitions without an owner in any step; omitted if 0",
@@ -86,7 +86,13 @@ func columns() string {
 	var b strings.Builder
 	b.WriteString("The totals cover all steps after the start:\n\n")
 	for _, c := range sumColumns {
-		fmt.Fprintf(&b, "  %-10s  %s\n", c.title, c.help)
+		const width = 10
+		title := c.title
+		if len(title) > width {
+			fmt.Fprintf(&b, "  %s\n", title)
+			title = ""
+		}
+		fmt.Fprintf(&b, "  %-*s  %s\n", width, title, c.help)
 	}
 	b.WriteString("\nFor the columns of each step, see 'assignctl simulate --help'.\n")
 	return b.String()
