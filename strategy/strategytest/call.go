@@ -47,12 +47,14 @@ type testGroup struct {
 
 // large reports whether the group is big enough to test cancellation and
 // overlapping calls.
-func (g testGroup) large() bool {
+func (g testGroup) large() bool { return g.partitions() >= 2000 }
+
+func (g testGroup) partitions() int {
 	n := 0
 	for i := range g.Topics {
 		n += int(g.Topics[i].Partitions)
 	}
-	return n >= 2000
+	return n
 }
 
 func newChecker(o Options, newAssignor func() strategy.Assignor) *checker {

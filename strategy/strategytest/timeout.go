@@ -54,8 +54,19 @@ func (c *checker) noteAssignTimeout(g testGroup, err error) {
 		fix = fixSlowFunction
 	}
 	detail := fmt.Sprintf("group %q: %s\n%s\nfix: %s\n%s",
-		g.name, describe(err), checksEnd, fix, groupjson.AppendGroup(nil, g.Group))
+		g.name, describe(err), checksEnd, fix, g.brief())
 	c.timeout.CompareAndSwap(nil, &timeout{detail: detail, inAssign: true})
+}
+
+// brief returns a small group as JSON. Of a large one it gives the size, which
+// is the likely cause of a timeout.
+func (g testGroup) brief() string {
+	const maxBytes = 2000
+	text := groupjson.AppendGroup(nil, g.Group)
+	if len(text) <= maxBytes {
+		return string(text)
+	}
+	return fmt.Sprintf("topics: %d, partitions: %d, members: %d", len(g.Topics), g.partitions(), len(g.Members))
 }
 
 // endOnTimeout ends the checks if a call has timed out, and returns that fault.

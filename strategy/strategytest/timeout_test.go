@@ -2,6 +2,7 @@ package strategytest
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,5 +49,19 @@ func TestOverlappingCallsDoNotUseUpThePatience(t *testing.T) {
 			t.Errorf("got %.200s\nwant no fault for calls that take 2 s of the 5 s allowed", f.Detail)
 		}
 		time.Sleep(hangTime) // for calls that were given up
+	})
+}
+
+func TestTimeoutGivesOnlyTheSizeOfALargeGroup(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		err := Check(always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+			if len(g.Members) > 30 {
+				return hangs(ctx, g)
+			}
+			return good(ctx, g)
+		})))
+		if err == nil || len(err.Error()) > 1000 || !strings.Contains(err.Error(), "members: 40") {
+			t.Errorf("error = %.1200v, want a short one with the group's size", err)
+		}
 	})
 }
