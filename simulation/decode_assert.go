@@ -22,6 +22,10 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 		default:
 			return nil, d.at(item, "an assertion must be an expression, not %s", item)
 		}
+		err := expression.CheckComment(item.text, item.comment)
+		if err != nil {
+			return nil, d.at(item, "assert: %v", err)
+		}
 		at, indent, exact := d.textAt(item)
 		a, err := compileAssertion(item.text, at)
 		var known *expression.Error

@@ -16,6 +16,7 @@ type node struct {
 	line, column int
 	text         string  // a scalar's value
 	quoted       bool    // a quoted or block scalar, which is always a string
+	comment      string  // the comment after an unquoted scalar
 	items        []*node // a list's items
 	pairs        []pair  // a mapping's entries
 }

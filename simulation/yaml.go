@@ -1,10 +1,13 @@
 package simulation
 
 import (
+	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
 )
 
@@ -23,11 +26,33 @@ func (s *source) parse() (*node, error) {
 		return nil, s.whole("has more than %d lines, commas, colons, quotes and brackets", maxDelimiters)
 	}
 	root, err := s.reader().Load([]byte(s.text))
+	if err != nil {
+		return nil, s.blameComment(err)
+	}
 	if root == nil {
-		return nil, err
+		return nil, nil
 	}
 	return s.node(root)
 }
+
+// blameComment replaces a YAML error if a comment has cut an assertion short.
+// In a [...] list, that also hides the closing bracket from YAML.
+func (s *source) blameComment(err error) error {
+	for i, line := range strings.Split(s.text, "\n") {
+		code, comment, _ := strings.Cut(line, " #")
+		// In quotes, in a block and in a comment, " #" does no harm.
+		if !unquotedAssertion.MatchString(code) {
+			continue
+		}
+		cut := expression.CheckComment(code, comment)
+		if cut != nil {
+			return s.fail(i+1, utf8.RuneCountInString(code)+2, "assert: %v", cut)
+		}
+	}
+	return err
+}
+
+var unquotedAssertion = regexp.MustCompile(`^\s*(assert:|-) [^'"]*\([^'"]*$`)
 
 func (s *source) reader() strictyaml.Reader {
 	return strictyaml.Reader{Fail: s.fail, Depth: maxNesting}
@@ -55,6 +80,9 @@ func (s *source) node(y *yaml.Node) (*node, error) {
 	case yaml.ScalarNode:
 		n.text = y.Value
 		n.quoted = y.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
+		if !n.quoted {
+			n.comment = y.LineComment
+		}
 		if y.ShortTag() == "!!null" {
 			n.kind, n.text = null, ""
 		}

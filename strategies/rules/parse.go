@@ -147,6 +147,11 @@ func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 			at.Column = at.Indent + 1
 		case n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0:
 			at.Column++
+		default:
+			err := expression.CheckComment(n.Value, n.LineComment)
+			if err != nil {
+				return p.At(n, "%s: %v", field, err)
+			}
 		}
 		p.at[field] = at
 		*to = n.Value
