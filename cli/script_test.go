@@ -45,6 +45,7 @@ func TestMain(m *testing.M) {
 //	examples COMMAND...     run every example in the help of a command
 //	executable FOLDER NAME [BUILD]
 //	                        put a plugin into a folder, under a name that package testplugin knows
+//	suggested               run the commands that the last standard error shows
 //	nothingleft             fail if something is left of a plugin that has run
 //	documented PAGE...      run every command that a page of the project shows, and compare what it prints
 func TestScripts(t *testing.T) { runScripts(t, scripts(t, false)) }
@@ -71,6 +72,7 @@ func runScripts(t *testing.T, files []string) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "examples": examples, "documented": documented, "executable": executable, "nothingleft": nothingleft,
+			"suggested": suggested,
 		},
 	})
 }
@@ -140,5 +142,16 @@ func examples(ts *testscript.TestScript, neg bool, args []string) {
 	for line := range strings.SplitSeq(continued.ReplaceAllString(block, ""), "\n") {
 		ts.Logf("example: %s", strings.TrimSpace(line))
 		ts.Check(ts.Exec("sh", "-c", ownBrokers.ReplaceAllString(strings.TrimSpace(line), "")))
+	}
+}
+
+func suggested(ts *testscript.TestScript, _ bool, _ []string) {
+	text := ts.ReadFile("stderr")
+	commands := regexp.MustCompile(`(?m)^  assignctl .*`).FindAllString(text, -1)
+	if commands == nil {
+		ts.Fatalf("stderr = %q, want a command in it", text)
+	}
+	for _, command := range commands {
+		ts.Check(ts.Exec("sh", "-c", command))
 	}
 }

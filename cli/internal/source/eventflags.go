@@ -31,6 +31,14 @@ var eventFlags = []struct {
 		"topics (such as a+b), uptime (such as 10m), label.KEY or signal.KEY", set},
 }
 
+// EventFlags returns the names of the flags that add events, with their dashes.
+func EventFlags() (names []string) {
+	for _, f := range eventFlags {
+		names = append(names, "--"+f.name)
+	}
+	return names
+}
+
 // AddEventFlags registers the flags that add events to a scenario.
 func (o *Options) AddEventFlags(cmd *cobra.Command) {
 	for _, f := range eventFlags {

@@ -62,6 +62,9 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		if err := o.checkSubscriptions(s); err != nil {
 			return nil, err
 		}
+		if err := o.checkCounts(ctx, &inputs[i]); err != nil {
+			return nil, fmt.Errorf("%s%w", Prefix(inputs[i].Name), err)
+		}
 		if len(s.Group.Topics) == 0 && len(s.Events) == 0 {
 			return nil, fmt.Errorf("%sthe group has no topics to assign", Prefix(inputs[i].Name))
 		}

@@ -104,7 +104,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		Short:   "Compare strategies on production-like workloads",
 		Long:    long + explain(),
 		Example: example,
-		Args:    noArguments,
+		Args:    opts.noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			opts.empty = emptyFlag(cmd)
 			if err := opts.check(cmd); err != nil {
@@ -115,14 +115,6 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	}
 	opts.addFlags(cmd)
 	return cmd
-}
-
-func noArguments(_ *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	return cmdutil.Usage("unexpected argument %q; select workloads with --workload and strategies with --strategy, "+
-		"and separate several with commas", args[0])
 }
 
 func (o *options) addFlags(cmd *cobra.Command) {

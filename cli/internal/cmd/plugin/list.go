@@ -1,6 +1,8 @@
 package plugin
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -47,6 +49,10 @@ func runList(o *listOptions) error {
 	found, err := host.Find(o.place.config())
 	if err != nil {
 		return err
+	}
+	if advice := lockAdvice(o.io, ""); advice != "" {
+		fmt.Fprintf(o.io.Err, "%s: this list covers only the default lock file, %s%s\n",
+			o.io.Name, host.DefaultLock, output.CleanText(advice))
 	}
 	if o.format == output.JSON || o.format == output.YAML {
 		doc, err := document(found)

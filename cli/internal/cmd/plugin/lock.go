@@ -142,17 +142,12 @@ func runLock(ctx context.Context, o *lockOptions) error {
 // appendSpecs appends the strategy specification that selects each plugin.
 func (o *lockOptions) appendSpecs(dst []byte) []byte {
 	for _, path := range o.paths {
-		spec, next := specName+":"+nameOf(path), byte('?')
-		add := func(name, value string) {
-			spec += string(next) + name + "=" +
-				strings.NewReplacer("%", "%25", "&", "%26", ",", "%2C").Replace(filepath.ToSlash(value))
-			next = '&'
-		}
+		spec := specName + ":" + nameOf(path)
 		if filepath.Clean(o.lock) != host.DefaultLock {
-			add("lock", o.lock)
+			spec = withPath(spec, "lock", o.lock)
 		}
 		if dir := filepath.Dir(path); dir != filepath.Dir(o.lock) {
-			add("folder", dir)
+			spec = withPath(spec, "folder", dir)
 		}
 		if platform, _, err := host.Sum(path); err == nil &&
 			(platform == host.Platform() || platform == host.AnyPlatform) {
@@ -177,7 +172,7 @@ func (o *lockOptions) touched() []string {
 func (o *lockOptions) change(ctx context.Context, l *host.Lock) error {
 	for _, name := range o.remove {
 		if _, ok := l.Find(name); !ok {
-			return fmt.Errorf("%s has no plugin %q", o.lock, name)
+			return fmt.Errorf("%s has no plugin %q%s", o.lock, name, lockAdvice(o.io, name))
 		}
 		l.Plugins = slices.DeleteFunc(l.Plugins, func(p host.Locked) bool { return p.Name == name })
 	}

@@ -108,6 +108,9 @@ func runTest(ctx context.Context, o *testOptions) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if errors.Is(err, host.ErrNotLocked) {
+		return fmt.Errorf("%w%s", err, lockAdvice(o.io, o.what))
+	}
 	if err != nil {
 		return err
 	}

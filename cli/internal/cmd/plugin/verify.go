@@ -1,6 +1,8 @@
 package plugin
 
 import (
+	"fmt"
+
 	"github.com/spf13/cobra"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
@@ -35,7 +37,7 @@ the check, so a deployment script can stop early.`,
 
 func runVerify(o *verifyOptions) error {
 	if _, err := o.place.read(); err != nil {
-		return err
+		return fmt.Errorf("%w%s", err, lockAdvice(o.io, ""))
 	}
 	found, err := host.Find(o.place.config())
 	if err != nil {

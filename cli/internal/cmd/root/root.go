@@ -39,6 +39,9 @@ func Run(ctx context.Context, args []string, io *iostreams.Streams) error {
 	cmd.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	cmd.SetArgs(args)
 	found, err := cmd.ExecuteContextC(ctx)
+	if found.Flags().Lookup("strategy") != nil {
+		err = plugin.Advise(io, err)
+	}
 	var usage *cmdutil.UsageError
 	switch {
 	case err == nil:
@@ -109,7 +112,7 @@ without a cluster.`,
 		exitCodes(),
 	)
 	cmd.SetHelpCommand(helpCommand())
-	cmd.SetFlagErrorFunc(unknownFlag)
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return unknownFlag(io, cmd, err) })
 	cmd.InitDefaultCompletionCmd()
 	for _, c := range cmd.Commands() {
 		if c.Name() == "completion" { // by default, this command accepts any argument

@@ -1,0 +1,44 @@
+package plugin
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	host "github.com/assignkit/assignkit/plugin"
+)
+
+// nearbyLocks returns the lock files in the working directory's folders, where
+// "plugin lock DIR/assignor-NAME" writes them. Given a name, it returns those
+// that list the plugin. They are for messages only: a plugin runs from such a
+// file only if the user names it.
+func nearbyLocks(name string) []string {
+	paths, _ := filepath.Glob(filepath.Join("*", host.DefaultLock)) // the pattern is valid
+	return slices.DeleteFunc(paths, func(path string) bool { return name != "" && !lists(path, name) })
+}
+
+// lists reports whether a lock file has an entry for a plugin.
+func lists(path, name string) bool {
+	l, err := host.ReadLock(path)
+	if err != nil {
+		return false
+	}
+	_, found := l.Find(name)
+	return found
+}
+
+// lockAdvice shows the present command with each of the [nearbyLocks]. It
+// returns "" if the user has named a lock file.
+func lockAdvice(io *iostreams.Streams, name string) (advice string) {
+	named, args := cmdutil.CutFlags(io.Args, "--lock")
+	if named != nil {
+		return ""
+	}
+	for _, path := range nearbyLocks(name) {
+		advice += fmt.Sprintf("\nThere is a lock file at %s. To use it, run:%s",
+			path, io.Suggest(append(args, "--lock", path)...))
+	}
+	return advice
+}
