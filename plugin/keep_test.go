@@ -172,7 +172,7 @@ func (h *watchedHost) wantAtMost(versions int) {
 	processes := h.system.running()
 	copies, _ := filepath.Glob(filepath.Join(h.catalog.private.dir(), "*", FilePrefix+"p"))
 	if processes > len(copies) || len(copies) > versions {
-		h.t.Fatalf("got %d processes and %d copies, want at most %d, each with a copy", processes, len(copies), versions)
+		h.t.Fatalf("%d processes and %d copies, want at most %d, each with a copy", processes, len(copies), versions)
 	}
 }
 
