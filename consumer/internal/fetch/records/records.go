@@ -134,14 +134,14 @@ func (r *Records) Next(record *Record) {
 
 // Skip drops the leading records whose offsets are below the given offset.
 func (r *Records) Skip(before int64) {
-	var record Record
-	for r.left > 0 {
-		next := *r
-		next.Next(&record)
-		if record.Offset >= before {
+	for ; r.left > 0; r.left-- {
+		length, start := varint(r.raw, 0)
+		_, at := varint(r.raw, start+1) // the timestamp
+		delta, _ := varint(r.raw, at)
+		if r.offset+delta >= before {
 			return
 		}
-		*r = next
+		r.raw = r.raw[start+int(length):]
 	}
 }
 
