@@ -31,8 +31,9 @@ type Partition struct {
 	// turn is a counter that increases each time the partition is rescheduled.
 	// Queued requests, responses and timers that carry an older value are
 	// ignored.
-	turn    uint64
-	session *session // the fetch session that includes the partition, or nil
+	turn      uint64
+	session   *session          // the fetch session that includes the partition, or nil
+	inSession *partitionRequest // its entry there
 
 	start      callbacks.Start
 	first      Position     // where reading began

@@ -95,7 +95,7 @@ func (l *requestLoop) collect() *round {
 		l.addTo(r, t.Partition)
 	}
 	if s := l.session; s != nil {
-		s.update(r.request, r.asks)
+		s.update(r.request)
 		r.index = s.asks
 	} else {
 		r.index = make(map[key]*partitionRequest, len(r.asks))
@@ -171,16 +171,20 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 
 // addTo appends a partition to a request.
 func (l *requestLoop) addTo(r *round, p *Partition) {
+	k := key{topic: p.at.Topic, partition: p.at.Partition}
+	if r.request.Version >= firstWithTopicIDs {
+		k.topic, k.id = "", p.topicID
+	}
+	var a *partitionRequest
 	if l.session != nil {
 		p.turn++ // stop the short polls that fetched the partition until now
+		a = l.session.add(p, k)
+	} else {
+		a = &partitionRequest{key: k}
 	}
-	a := &partitionRequest{
-		queueEntry: queueEntry{p, p.turn}, key: key{topic: p.at.Topic, partition: p.at.Partition},
-		offset: p.next.Offset, epoch: p.leaderEpoch, limit: max(p.fetcher.cfg.PartitionBytes, p.needs),
-	}
-	if r.request.Version >= firstWithTopicIDs {
-		a.key.topic, a.key.id = "", p.topicID
-	}
+	a.queueEntry = queueEntry{p, p.turn}
+	a.offset, a.epoch = p.next.Offset, p.leaderEpoch
+	a.limit = max(p.fetcher.cfg.PartitionBytes, p.needs)
 	r.asks = append(r.asks, a)
 	r.request.MaxBytes = max(r.request.MaxBytes, p.needs)
 	topics := r.request.Topics

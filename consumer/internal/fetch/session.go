@@ -20,7 +20,7 @@ type key struct {
 }
 
 // A partitionRequest is one partition of a fetch request, with its state at the
-// time that the request was built.
+// time that the request was built. A session reuses it for the next request.
 type partitionRequest struct {
 	queueEntry
 	key    key
@@ -39,18 +39,16 @@ type session struct {
 	id, epoch int32 // epoch 0 means that the next request is a full fetch
 	byID      bool
 	asks      map[key]*partitionRequest
-	keys      map[*Partition]key
 	forgotten map[key]bool
 	answered  time.Time
 }
 
 func newSession() *session {
-	return &session{asks: map[key]*partitionRequest{}, keys: map[*Partition]key{}, forgotten: map[key]bool{}}
+	return &session{asks: map[key]*partitionRequest{}, forgotten: map[key]bool{}}
 }
 
 func (s *session) remove(p *Partition) {
-	k := s.keys[p]
-	delete(s.keys, p)
+	k := p.inSession.key
 	delete(s.asks, k)
 	s.forgotten[k], p.session = true, nil
 }
@@ -86,18 +84,22 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	return all
 }
 
-// update adds the requested partitions to the session, and fills in the
-// request's session fields.
-func (s *session) update(r *kmsg.FetchRequest, asks []*partitionRequest) {
-	for _, a := range asks {
-		if a.session == s {
-			s.remove(a.Partition)
-		}
-		s.asks[a.key] = a
-		s.keys[a.Partition] = a.key
-		a.session = s
-		delete(s.forgotten, a.key)
+// add returns a partition's entry, and first makes one unless the session has the
+// partition under that key.
+func (s *session) add(p *Partition, k key) *partitionRequest {
+	if p.session == s && p.inSession.key != k {
+		s.remove(p)
 	}
+	if p.session != s {
+		p.session, p.inSession = s, &partitionRequest{key: k}
+		s.asks[k] = p.inSession
+		delete(s.forgotten, k)
+	}
+	return p.inSession
+}
+
+// update fills in a request's session fields.
+func (s *session) update(r *kmsg.FetchRequest) {
 	r.SessionID, r.SessionEpoch = s.id, s.epoch
 	if s.epoch != 0 {
 		topics := map[key][]int32{}
