@@ -20,7 +20,8 @@ type Batch struct {
 	// read, starting at offset Next.
 	Diverged bool
 
-	parts []records.Records
+	part  records.Records // has the next record
+	later []records.Records
 	left  int
 }
 
@@ -34,25 +35,47 @@ func (b *Batch) Len() int { return b.left }
 // Read sets r to the next record. The batch must not be empty.
 func (b *Batch) Read(r *Record) {
 	b.left--
-	b.parts[0].Next(r)
-	if b.parts[0].Len() == 0 {
+	b.part.Next(r)
+	if b.part.Len() == 0 {
 		b.shift()
 	}
 }
 
 // BlockTimestamp returns the timestamp of the next record's outer message, or -1
 // if its format has none. The batch must not be empty.
-func (b *Batch) BlockTimestamp() int64 { return b.parts[0].BlockTimestamp() }
+func (b *Batch) BlockTimestamp() int64 { return b.part.BlockTimestamp() }
 
-func (b *Batch) shift() { b.parts[0], b.parts = records.Records{}, b.parts[1:] }
+// add appends the records of a part.
+func (b *Batch) add(part records.Records) {
+	switch {
+	case part.Len() == 0:
+	case b.left == 0:
+		b.part = part
+	default:
+		b.later = append(b.later, part)
+	}
+	b.left += part.Len()
+}
+
+// shift goes on to the next part, and lets go of the finished one.
+func (b *Batch) shift() {
+	b.part = records.Records{}
+	if len(b.later) > 0 {
+		b.part = b.later[0]
+		b.later[0], b.later = records.Records{}, b.later[1:]
+	}
+}
 
 // Drop drops all records that are left.
-func (b *Batch) Drop() { b.parts, b.left = nil, 0 }
+func (b *Batch) Drop() {
+	b.part = records.Records{}
+	b.later, b.left = nil, 0
+}
 
 // Skip drops the records below an offset.
 func (b *Batch) Skip(before int64) {
 	for b.left > 0 {
-		part := &b.parts[0]
+		part := &b.part
 		n := part.Len()
 		part.Skip(before)
 		b.left -= n - part.Len()

@@ -107,9 +107,19 @@ func (p *Partition) decodeNext() (*Batch, error) {
 	}
 	f.charge(p, b.Bytes)
 	if len(c.raw) == 0 {
-		p.queue[0], p.queue = nil, p.queue[1:]
+		p.queue = dropFirst(p.queue)
 		b.Bytes += c.size
 	}
 	p.held += b.Bytes
 	return b, nil
+}
+
+// dropFirst removes a queue's first element. A queue that empties keeps that place,
+// so one that never holds more allocates only once.
+func dropFirst(queue []*chunk) []*chunk {
+	queue[0] = nil
+	if len(queue) == 1 {
+		return queue[:0]
+	}
+	return queue[1:]
 }

@@ -27,14 +27,17 @@ type chunk struct {
 	highWatermark    int64
 	rewind, diverged bool // values for [Batch.Rewind] and [Batch.Diverged]
 
-	end      Position     // position after the last batch
-	epochs   []epochStart // leader epochs of the batches
-	timeline timeline
-
 	// aborted lists the aborted transactions that decoding has not reached yet,
 	// sorted by first offset.
 	aborted  []kmsg.FetchResponseTopicPartitionAbortedTransaction
 	aborting map[int64]bool // producers in an aborted transaction
+}
+
+// An outline says where a chunk's batches end, and has their epochs and times.
+type outline struct {
+	end    Position
+	epochs []epochStart
+	times  timeline
 }
 
 // A recordSet is the record batches of one partition in a response.
@@ -60,14 +63,13 @@ func checkRecords(raw []byte) recordSet {
 }
 
 // newChunk builds a chunk from a response's valid batches, starting at the
-// requested offset. It returns nil if there are no such batches. The caller
-// need not hold the fetcher's mutex.
+// requested offset. It returns nil if there are no such batches. It also sets
+// a.outline. The caller need not hold the fetcher's mutex.
 func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	r := a.response
 	raw := a.set.raw[:a.set.valid]
 	start := Position{a.offset, unknown}
-	var epochs []epochStart
-	var times timeline
+	epochs, times := a.outline.epochs[:0], a.outline.times[:0]
 	end := start
 	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
 		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
@@ -79,10 +81,8 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	if end.Offset == start.Offset {
 		return nil
 	}
-	c := &chunk{
-		raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
-		end: end, epochs: epochs, timeline: times,
-	}
+	a.outline = outline{end, epochs, times}
+	c := &chunk{raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark}
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
 		slices.SortFunc(c.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
@@ -140,8 +140,7 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 		} else {
 			part.Skip(c.next.Offset)
 			if part.Len() > 0 {
-				out.parts = append(out.parts, part)
-				out.left += part.Len()
+				out.add(part)
 				out.Bytes += int64(allocated)
 			}
 		}

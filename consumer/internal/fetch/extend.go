@@ -41,8 +41,10 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	if err != nil {
 		return false, false
 	}
-	b.parts = append(b.parts, next.parts...)
-	b.left += next.left
+	b.add(next.part)
+	for _, part := range next.later {
+		b.add(part)
+	}
 	b.Next = next.Next
 	b.LeaderEpoch = next.LeaderEpoch
 	b.HighWatermark = next.HighWatermark

@@ -34,6 +34,9 @@ type requestLoop struct {
 	// early counts consecutive empty responses that arrived well before
 	// MaxWait. Only the loop's goroutine uses this field.
 	early int
+	// sets has the records of each partition in the response, in order. Only the
+	// loop's goroutine uses this field.
+	sets []recordSet
 }
 
 // A queueEntry is a partition's place in a loop's queue. The next call of

@@ -23,14 +23,14 @@ func appendEpoch(list []epochStart, e epochStart) []epochStart {
 }
 
 // advance queues a chunk and moves the position past it.
-func (p *Partition) advance(c *chunk) {
-	for _, e := range c.epochs {
+func (p *Partition) advance(c *chunk, o *outline) {
+	for _, e := range o.epochs {
 		p.epochs = appendEpoch(p.epochs, e)
 	}
-	for _, m := range c.timeline {
+	for _, m := range o.times {
 		p.timeline = p.timeline.add(m)
 	}
-	p.next = c.end
+	p.next = o.end
 	p.checked = p.leaderEpoch
 	p.confirmed = true
 	p.recovered()

@@ -27,7 +27,6 @@ type round struct {
 	wait    time.Duration
 	asks    []*partitionRequest       // the partitions in the request, in order
 	index   map[key]*partitionRequest // every partition that the response may contain
-	sets    []recordSet               // the records of each partition in the response, in order
 }
 
 // fetch sends one fetch request and handles the response.
@@ -48,7 +47,8 @@ func (l *requestLoop) fetch() {
 	if r == nil {
 		return
 	}
-	l.link.OnRecords = func(raw []byte) { r.sets = append(r.sets, checkRecords(raw)) }
+	defer func() { l.sets = slices.Delete(l.sets, 0, len(l.sets)) }()
+	l.link.OnRecords = func(raw []byte) { l.sets = append(l.sets, checkRecords(raw)) }
 	l.link.CountBrokerFetch(l.broker.node)
 	began := time.Now()
 	response, err := do[*kmsg.FetchResponse](l, r.request, r.wait)
@@ -91,9 +91,7 @@ func (l *requestLoop) collect() *round {
 	if slices.ContainsFunc(list, lacksID) || l.session != nil && !l.session.byID {
 		r.request.Version = min(r.request.Version, firstWithTopicIDs-1)
 	}
-	for _, t := range list {
-		l.addTo(r, t.Partition)
-	}
+	l.addAll(r, list)
 	if s := l.session; s != nil {
 		s.update(r.request)
 		r.index = s.asks
@@ -153,9 +151,11 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	if l == l.broker.backlog {
 		most = max(8, int(maxBytes/expected))
 	}
-	var list []queueEntry
-	for len(l.queue) > 0 && len(list) < most {
-		switch t := l.queue[0]; {
+	list := make([]queueEntry, 0, min(most, len(l.queue)))
+	taken := 0
+	defer func() { l.queue = slices.Delete(l.queue, 0, taken) }()
+	for ; taken < len(l.queue) && len(list) < most; taken++ {
+		switch t := l.queue[taken]; {
 		case !t.valid():
 		case !f.hasRoom(t.Partition):
 			f.route(t.Partition)
@@ -164,15 +164,14 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 		default:
 			list = append(list, t)
 		}
-		l.queue = l.queue[1:]
 	}
 	return list
 }
 
-// addTo appends a partition to a request.
-func (l *requestLoop) addTo(r *round, p *Partition) {
+// ask returns what a request of the given version asks of a partition.
+func (l *requestLoop) ask(p *Partition, version int16) *partitionRequest {
 	k := key{topic: p.at.Topic, partition: p.at.Partition}
-	if r.request.Version >= firstWithTopicIDs {
+	if version >= firstWithTopicIDs {
 		k.topic, k.id = "", p.topicID
 	}
 	var a *partitionRequest
@@ -185,16 +184,35 @@ func (l *requestLoop) addTo(r *round, p *Partition) {
 	a.queueEntry = queueEntry{p, p.turn}
 	a.offset, a.epoch = p.next.Offset, p.leaderEpoch
 	a.limit = max(p.fetcher.cfg.PartitionBytes, p.needs)
-	r.asks = append(r.asks, a)
-	r.request.MaxBytes = max(r.request.MaxBytes, p.needs)
-	topics := r.request.Topics
-	if n := len(topics); n == 0 || topics[n-1].Topic != p.at.Topic || topics[n-1].TopicID != p.topicID {
-		topics = append(topics, kmsg.FetchRequestTopic{Topic: p.at.Topic, TopicID: p.topicID})
-		l.link.CountFetch(p.at.Topic)
+	return a
+}
+
+// addTopic appends partitions of one topic to a request.
+func (l *requestLoop) addTopic(r *round, list []queueEntry) {
+	topic := kmsg.FetchRequestTopic{Topic: list[0].at.Topic, TopicID: list[0].topicID}
+	topic.Partitions = make([]kmsg.FetchRequestTopicPartition, len(list))
+	for i, t := range list {
+		a := l.ask(t.Partition, r.request.Version)
+		r.asks = append(r.asks, a)
+		r.request.MaxBytes = max(r.request.MaxBytes, t.needs)
+		wire := &topic.Partitions[i]
+		wire.Default()
+		wire.Partition, wire.FetchOffset = t.at.Partition, a.offset
+		wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = a.epoch, a.limit
 	}
-	wire := kmsg.NewFetchRequestTopicPartition()
-	wire.Partition, wire.FetchOffset = p.at.Partition, a.offset
-	wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = a.epoch, a.limit
-	topics[len(topics)-1].Partitions = append(topics[len(topics)-1].Partitions, wire)
-	r.request.Topics = topics
+	r.request.Topics = append(r.request.Topics, topic)
+	l.link.CountFetch(topic.Topic)
+}
+
+// addAll appends partitions to a request, in their order.
+func (l *requestLoop) addAll(r *round, list []queueEntry) {
+	r.asks = make([]*partitionRequest, 0, len(list))
+	for len(list) > 0 {
+		n := 1
+		for n < len(list) && list[n].at.Topic == list[0].at.Topic && list[n].topicID == list[0].topicID {
+			n++
+		}
+		l.addTopic(r, list[:n])
+		list = list[n:]
+	}
 }

@@ -104,7 +104,8 @@ func (l *requestLoop) answered(r *round, response *kmsg.FetchResponse) (news boo
 func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*partitionRequest) {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
-	sets := r.sets
+	sets := l.sets
+	named = make([]*partitionRequest, 0, len(sets))
 	for i := range response.Topics {
 		t := &response.Topics[i]
 		for j := 0; j < len(t.Partitions) && len(sets) > 0; j, sets = j+1, sets[1:] {
@@ -141,7 +142,7 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 // because it is throttled or may have reached MaxBytes.
 func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 	f, now := l.broker.fetcher, time.Now()
-	var served []*Partition
+	served := make([]*Partition, 0, len(asks))
 	for _, a := range asks {
 		switch {
 		case !a.valid():
@@ -159,7 +160,7 @@ func (l *requestLoop) settle(asks []*partitionRequest, excused bool) {
 			l.empty(a, len(served) == 0 && !now.Before(l.broker.mutedUntil))
 		default:
 			l.note(a, now)
-			a.advance(a.chunk)
+			a.advance(a.chunk, &a.outline)
 			a.caughtUp = a.next.Offset >= a.readable && (l.session != nil || a.chunk.size < steady)
 			served = append(served, a.Partition)
 		}

@@ -31,6 +31,7 @@ type partitionRequest struct {
 	response *kmsg.FetchResponseTopicPartition // set while the response is being handled
 	set      recordSet
 	chunk    *chunk
+	outline  outline
 }
 
 // A session mirrors the partitions that a broker remembers for an incremental

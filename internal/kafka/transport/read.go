@@ -58,6 +58,8 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 		b.fields = nil
 	}
 	if request.Key() == kmsg.Fetch.Int16() {
+		b.fields = c.fetchFields[:0]
+		defer func() { c.fetchFields = b.fields }()
 		b.fetchTopics(request.GetVersion(), func(records []byte) {
 			c.meters.fetchSize.Update(int64(len(records)))
 			c.OnRecords(records)
