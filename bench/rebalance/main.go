@@ -64,7 +64,8 @@ const (
 type options struct {
 	liveHeap         uint // in MiB
 	scenario, client *regexp.Regexp
-	times            int // runs per scenario and client; 0 selects the scenario's default
+	reader           *regexp.Regexp // nil selects all readers
+	times            int            // runs per scenario and client; 0 selects the scenario's default
 	// brokers is the cluster size: "1", "3" or "both". If it is empty,
 	// assignkit runs on both sizes and other clients run on one broker.
 	brokers         string
@@ -116,6 +117,11 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	f.SetOutput(stderr)
 	scenario := f.String("scenario", "", "run what matches this `regex`: "+scenarioNames()+"; default: all")
 	chosen := f.String("client", "", "measure clients that match this `regex`, such as assignkit or 'sarama/coop|java'; default: all")
+	f.Func("reader", "in CPU measurements, run the readers that match this `regex`; default: all",
+		func(text string) (err error) {
+			o.reader, err = regexp.Compile(text)
+			return err
+		})
 	f.IntVar(&o.times, "n", 0, "`number` of runs of each scenario with each client; 0: as many as each scenario needs, fewer with other clients than ours")
 	f.StringVar(&o.brokers, "brokers", "", "`1, 3 or both`: on how many; default: assignkit on both, others on 1")
 	f.BoolVar(&o.quick, "quick", false, "one run, few records, fast heartbeats, and unless told otherwise assignkit only, on one broker, without "+strings.Join(tooLong, " and ")+": a minute, to see that everything works")

@@ -23,6 +23,8 @@ func TestUsage(t *testing.T) {
 	}{
 		{[]string{"-client", "("}, exitUsage, "-client: error parsing regexp"},
 		{[]string{"-scenario", "("}, exitUsage, "-scenario: error parsing regexp"},
+		{[]string{"-reader", "("}, exitUsage, "-reader: error parsing regexp"},
+		{[]string{"-reader", "nobody"}, exitFailed, "no such reader in throughput; there are franz-go group, "},
 		{[]string{"-n", "-1"}, exitUsage, "-n must not be negative"},
 		{[]string{"-heartbeat", "-1s"}, exitUsage, "-heartbeat must not be negative"},
 		{[]string{"-brokers", "2"}, exitUsage, "-brokers 2: there are 1, 3 and both"},

@@ -122,6 +122,13 @@ func (o *options) wantedShapes() []shape {
 	return slices.DeleteFunc(slices.Clone(shapes), func(s shape) bool { return !o.wants(s.name) })
 }
 
+// wantedReaders returns the readers of a workload that -reader selects.
+func (o *options) wantedReaders(s *shape) []string {
+	return slices.DeleteFunc(s.readers(), func(name string) bool {
+		return o.reader != nil && !o.reader.MatchString(name)
+	})
+}
+
 // throughput measures the given workloads one after the other.
 func (m *runner) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
 	for i := range list {
@@ -150,7 +157,7 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 
 // takeTurns runs each reader of a throughput workload once per round.
 func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([]Load, error) {
-	names := s.readers()
+	names := m.options.wantedReaders(s)
 	loads := make([]Load, len(names))
 	for round := range rounds {
 		for i, name := range names {
