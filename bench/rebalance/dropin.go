@@ -40,6 +40,10 @@ func readAsService(newGroup groupConstructor) func(context.Context, load, *tally
 	return func(ctx context.Context, l load, t *tally) error {
 		conf := sarama.NewConfig()
 		conf.Consumer.Offsets.Initial = sarama.OffsetOldest
+		if l.Rate > 0 {
+			conf.Consumer.Offsets.Initial = sarama.OffsetNewest
+			t.dialer.install(conf)
+		}
 		group, err := newGroup(l.Brokers, l.Group, conf)
 		if err != nil {
 			return err

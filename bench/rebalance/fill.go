@@ -48,10 +48,12 @@ func fill(ctx context.Context, l load) error {
 // A loadWriter produces the records of a load. It is not safe for concurrent
 // use.
 type loadWriter struct {
-	client *kgo.Client
-	topic  string
-	value  func() []byte
-	failed atomic.Pointer[error]
+	client  *kgo.Client
+	topic   string
+	value   func() []byte
+	stamped bool
+	written uint64 // the number of stamped records
+	failed  atomic.Pointer[error]
 }
 
 func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
@@ -61,14 +63,22 @@ func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
 		random := rand.New(rand.NewPCG(1, 2))
 		w.value, codec = func() []byte { return jsonValue(random, l.Size) }, kgo.ZstdCompression()
 	}
+	opts := []kgo.Opt{
+		kgo.SeedBrokers(l.Brokers...), kgo.ProducerBatchCompression(codec),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100),
+	}
 	var err error
-	w.client, err = kgo.NewClient(append(more, kgo.SeedBrokers(l.Brokers...), kgo.ProducerBatchCompression(codec),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100))...)
+	w.client, err = kgo.NewClient(append(opts, more...)...)
 	return w, err
 }
 
 func (w *loadWriter) write(ctx context.Context, partition int32) {
 	record := &kgo.Record{Topic: w.topic, Partition: partition, Value: w.value()}
+	if w.stamped {
+		record.Key = fmt.Append(nil, w.written)
+		record.Value = stamp(record.Value, w.written)
+		w.written++
+	}
 	w.client.Produce(ctx, record, func(_ *kgo.Record, err error) {
 		if err != nil {
 			failure := err // copied here so that err does not escape to the heap on success
@@ -87,12 +97,17 @@ func (w *loadWriter) flush(ctx context.Context) error {
 }
 
 // startTrickle produces at the load's rate, to one partition after the other,
-// until stop is called.
+// until stop is called. Stamped records go to their keys' partitions instead.
 func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
-	w, err := newLoadWriter(l, kgo.ProducerLinger(0))
+	opts := []kgo.Opt{kgo.ProducerLinger(0)}
+	if l.Stamped {
+		opts = []kgo.Opt{kgo.ProducerLinger(logEndLinger), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil))}
+	}
+	w, err := newLoadWriter(l, opts...)
 	if err != nil {
 		return nil, err
 	}
+	w.stamped = l.Stamped
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)

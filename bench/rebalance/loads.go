@@ -45,6 +45,9 @@ type load struct {
 	Rate   int           `json:"rate"` // records a second
 	WarmUp time.Duration `json:"warm_up"`
 	Window time.Duration `json:"window"`
+	// Stamped records have a key and a [stamp], so that latency and loss can be
+	// measured. It needs a Rate.
+	Stamped bool `json:"stamped"`
 }
 
 const (
@@ -54,7 +57,8 @@ const (
 )
 
 // A reader reads all partitions of a topic until ctx or the process ends. It
-// calls tally.add for each record, never concurrently for one partition.
+// calls tally.add for each record, in a backlog never concurrently for one
+// partition.
 type reader struct {
 	name string
 	read func(ctx context.Context, l load, t *tally) error
@@ -79,10 +83,11 @@ type tally struct {
 	complete   sync.WaitGroup            // counts the partitions that are not fully read
 	first      atomic.Pointer[time.Time] // when the first record arrived
 
-	// If the load has a Rate, only these two fields are used. They can be
+	// If the load has a Rate, only these fields are used. They can be
 	// sampled while the reader runs.
-	dialer  *countingDialer // counts the bytes sent; nil when reading a backlog
-	arrived atomic.Int64
+	dialer   *countingDialer // counts the bytes sent; nil when reading a backlog
+	arrived  atomic.Int64
+	arrivals *arrivals // nil unless records are stamped
 }
 
 type count struct {
@@ -96,10 +101,16 @@ func newTally(l load) *tally {
 	if l.Rate > 0 {
 		t.dialer = &countingDialer{}
 	}
+	if l.Stamped {
+		t.arrivals = newArrivals(l)
+	}
 	return t
 }
 
 func (t *tally) add(partition int32, value []byte) {
+	if t.arrivals != nil {
+		t.arrivals.add(partition, value)
+	}
 	if t.dialer != nil {
 		t.arrived.Add(1)
 		return
@@ -148,32 +159,74 @@ func newAssignkitReader(l load, t *tally) (*consumer.Consumer, error) {
 		conf.Start.From = callbacks.FromLatest
 		conf.Sarama = sarama.NewConfig()
 		conf.Sarama.ClientID = ours
-		conf.Sarama.Net.Proxy.Enable, conf.Sarama.Net.Proxy.Dialer = true, t.dialer
+		t.dialer.install(conf.Sarama)
+	}
+	switch l.Reader {
+	case workersReader:
+		conf.Workers = logEndWorkers
+	case fetchMinReader:
+		conf.Sarama.Consumer.Fetch.Min = largeFetchMin
 	}
 	return consumer.New(conf)
 }
 
-func readFranz(ctx context.Context, l load, t *tally) error {
-	opts := []kgo.Opt{kgo.SeedBrokers(l.Brokers...), kgo.ConsumerGroup(l.Group), kgo.ConsumeTopics(l.Topic)}
+func newFranzReader(l load, t *tally, opts ...kgo.Opt) (*kgo.Client, error) {
+	opts = append(opts, kgo.SeedBrokers(l.Brokers...), kgo.ConsumerGroup(l.Group), kgo.ConsumeTopics(l.Topic))
 	start := kgo.NewOffset().AtStart()
 	if l.Rate > 0 {
 		start, opts = kgo.NewOffset().AtEnd(), append(opts, kgo.Dialer(t.dialer.DialContext))
 	}
-	c, err := kgo.NewClient(append(opts, kgo.ConsumeResetOffset(start))...)
+	return kgo.NewClient(append(opts, kgo.ConsumeResetOffset(start))...)
+}
+
+func readFranz(ctx context.Context, l load, t *tally) error {
+	c, err := newFranzReader(l, t)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	return pollFranz(ctx, c, func(p kgo.FetchTopicPartition) {
+		for _, r := range p.Records {
+			t.add(p.Partition, r.Value)
+		}
+	})
+}
+
+// readFranzPartitions handles each partition on its own goroutine, and commits
+// only handled records, as Run does.
+func readFranzPartitions(ctx context.Context, l load, t *tally) error {
+	c, err := newFranzReader(l, t, kgo.AutoCommitMarks())
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	queues := make([]chan []*kgo.Record, l.Partitions)
+	for p := range l.Partitions {
+		queues[p] = make(chan []*kgo.Record, franzPrefetch)
+		defer close(queues[p])
+		go func() {
+			for records := range queues[p] {
+				for _, r := range records {
+					t.add(p, r.Value)
+				}
+				c.MarkCommitRecords(records[len(records)-1])
+			}
+		}()
+	}
+	return pollFranz(ctx, c, func(p kgo.FetchTopicPartition) {
+		if len(p.Records) > 0 {
+			queues[p.Partition] <- p.Records
+		}
+	})
+}
+
+func pollFranz(ctx context.Context, c *kgo.Client, handle func(kgo.FetchTopicPartition)) error {
 	for ctx.Err() == nil {
 		fetches := c.PollFetches(ctx)
 		if errs := fetches.Errors(); len(errs) > 0 {
 			return errs[0].Err
 		}
-		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-			for _, r := range p.Records {
-				t.add(p.Partition, r.Value)
-			}
-		})
+		fetches.EachPartition(handle)
 	}
 	return ctx.Err()
 }
@@ -251,6 +304,11 @@ func child(text string, out, complaints io.Writer) int {
 		fmt.Fprintln(complaints, "reading the request:", err)
 		return exitUsage
 	}
+	liveHeap := make([]byte, l.LiveHeap)
+	defer runtime.KeepAlive(liveHeap)
+	if l.Stamped {
+		touchHeap(l.LiveHeap * 3 / 4) // more could start a collection
+	}
 	if l.Profile != "" {
 		stop, err := startProfile(l.Profile)
 		if err != nil {
@@ -259,12 +317,10 @@ func child(text string, out, complaints io.Writer) int {
 		}
 		defer func() { _ = stop() }() // pprof rejects an incomplete file
 	}
-	liveHeap := make([]byte, l.LiveHeap)
-	defer runtime.KeepAlive(liveHeap)
 	started := time.Now()
 	t := newTally(l)
 	failed := make(chan error, 1)
-	for _, r := range slices.Concat(readers, dropInReaders) {
+	for _, r := range slices.Concat(readers, dropInReaders, logEndReaders) {
 		if r.name == l.Reader {
 			go func() { failed <- r.read(context.Background(), l, t) }()
 		}
@@ -272,7 +328,9 @@ func child(text string, out, complaints io.Writer) int {
 	done := make(chan usage, 1)
 	go func() {
 		wait := func() (usage, error) { return backlog(l, t, started) }
-		if l.Rate > 0 {
+		if l.Stamped {
+			wait = func() (usage, error) { return measureLogEnd(l, t) }
+		} else if l.Rate > 0 {
 			wait = func() (usage, error) { return steadyState(l, t) }
 		}
 		if u, err := wait(); err != nil {
@@ -317,6 +375,8 @@ type cost struct {
 	cpu  float64 // nanoseconds a record
 	rate float64 // records a second
 	sent float64 // bytes sent per second; 0 when reading a backlog
+
+	latency latency // zero unless records are stamped
 }
 
 // isolate reads the records that l describes in a child process. When reading a
@@ -355,5 +415,5 @@ func isolate(ctx context.Context, l load) (_ cost, err error) {
 		u.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
 	records, seconds := float64(u.Records), u.Took.Seconds()
-	return cost{float64(u.CPU.Nanoseconds()) / records, records / seconds, float64(u.Sent) / seconds}, nil
+	return cost{float64(u.CPU.Nanoseconds()) / records, records / seconds, float64(u.Sent) / seconds, u.Latency}, nil
 }

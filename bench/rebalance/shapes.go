@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -19,13 +20,14 @@ type shape struct {
 	run         int64   // records that are produced to one partition in a row
 	rate        int     // records a second that arrive during the measurement; 0 for a backlog
 	dropIn      bool    // the readers are dropInReaders
+	logEnd      bool    // the results are in logEndTable
 
 	round time.Duration // estimated time to run every reader once
 }
 
 // shapes lists the throughput workloads in the order in which they are
-// measured. The two with 2,000 partitions share a topic, because creating it is
-// slow.
+// measured. The wide and trickle workloads share a topic, because creating it
+// is slow.
 var shapes = []shape{
 	{
 		name: throughputName, title: "100 B, 8 partitions",
@@ -48,6 +50,18 @@ var shapes = []shape{
 		partitions: 2000, size: 200, rate: 100, round: 28 * time.Second,
 	},
 	dropInShape(1), dropInShape(8), dropInShape(64),
+	{
+		name: logEndName + "-500", title: "500 records/s", logEnd: true,
+		partitions: 48, size: 500, rate: 500, round: 38 * time.Second,
+	},
+	{
+		name: fetchMinShape, title: "5,000 records/s", logEnd: true,
+		partitions: 48, size: 500, rate: 5000, round: 44 * time.Second,
+	},
+	{
+		name: logEndName + "-backlog", title: "short backlog", logEnd: true,
+		partitions: 2000, size: 500, share: 1.0 / 3, run: 1, round: 5 * time.Second,
+	},
 }
 
 // Readers that the tables compare.
@@ -81,7 +95,13 @@ func (s *shape) readers() []string {
 	switch {
 	case s.dropIn:
 		return []string{dropInBaseline, dropInReader}
-	case s.rate > 0:
+	case s.logEnd && s.rate > 0:
+		names := []string{franzReader, franzPartitionReader, recordReader, workersReader}
+		if s.name == fetchMinShape {
+			names = append(names, fetchMinReader)
+		}
+		return append(names, dropInBaseline, dropInReader)
+	case s.logEnd || s.rate > 0:
 		return []string{franzReader, recordReader}
 	case s.name != throughputName:
 		return []string{franzReader, batchReader, recordReader}
@@ -106,7 +126,14 @@ func (s *shape) load(o *options, brokers []string) load {
 		l.Topic, l.FromFirst = s.name, true
 	}
 	l.Each = int64(float64(o.records)*s.share+0.5) / int64(l.Partitions)
+	l.Stamped = s.logEnd && s.rate > 0
 	switch {
+	case l.Stamped && o.quick:
+		l.Window = 200 * time.Millisecond
+	case l.Stamped:
+		// The window is a multiple of every client's commit interval.
+		l.WarmUp = 500 * time.Millisecond
+		l.Window = 5 * time.Second
 	case s.rate > 0 && o.quick:
 		l.WarmUp, l.Window = 500*time.Millisecond, time.Second
 	case s.rate > 0:
@@ -167,10 +194,7 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 				continue
 			}
 			l.Reader, l.Group = name, fmt.Sprintf("%s-%d-%d", s.name, round, i)
-			l.Profile = ""
-			if m.options.profiles != "" && (name == dropInReader || name == recordReader) {
-				l.Profile = filepath.Join(m.options.profiles, s.name+".pprof")
-			}
+			l.Profile = m.options.profileFile(s, name)
 			c, err := isolate(ctx, l)
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
@@ -185,11 +209,28 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 			if s.rate > 0 {
 				to.Sent, more = append(to.Sent, c.sent), fmt.Sprintf(", %.0f bytes/s sent", c.sent)
 			}
+			if l.Stamped {
+				to.P50 = append(to.P50, ms(c.latency.P50))
+				to.P99 = append(to.P99, ms(c.latency.P99))
+				more += fmt.Sprintf(", p50 %.1f ms, p99 %.1f ms", ms(c.latency.P50), ms(c.latency.P99))
+			}
 			m.say("%s, %s, %d of %d: %.0f ns a record, %.0f records/s%s",
 				s.name, name, round+1, rounds, c.cpu, c.rate, more)
 		}
 	}
 	return loads, nil
+}
+
+// profileFile returns the file for a reader's CPU profile, or "" for none.
+func (o *options) profileFile(s *shape, reader string) string {
+	switch {
+	case o.profiles == "":
+	case s.logEnd:
+		return filepath.Join(o.profiles, s.name+"-"+strings.ReplaceAll(reader, " ", "-")+".pprof")
+	case reader == dropInReader || reader == recordReader:
+		return filepath.Join(o.profiles, s.name+".pprof")
+	}
+	return ""
 }
 
 // shape returns the results of the named throughput workload. The results are
@@ -207,14 +248,14 @@ func (r *Report) shapeTables() []table {
 	var all []table
 	for _, s := range shapes[1:] {
 		switch {
-		case s.dropIn: // these workloads share one table
+		case s.dropIn, s.logEnd: // each of these kinds shares one table
 		case s.rate > 0:
 			all = append(all, trickleTable(&s, r.shape(s.name)))
 		default:
 			all = append(all, backlogTable(&s, r.shape(s.name)))
 		}
 	}
-	return append(all, r.dropInTable())
+	return append(all, r.dropInTable(), r.logEndTable())
 }
 
 func backlogTable(s *shape, result Shape) table {

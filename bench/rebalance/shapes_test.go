@@ -32,6 +32,9 @@ func TestShapes(t *testing.T) {
 			if l.Problem != "" || l.CPU[0] <= 0 || l.Rate[0] <= 0 || s.rate > 0 && l.Sent[0] <= 0 {
 				t.Errorf("%s: %+v", s.name, l)
 			}
+			if s.logEnd && s.rate > 0 && (len(l.P50) != 1 || len(l.P99) != 1) {
+				t.Errorf("%s: %+v, want the latencies of one round", s.name, l)
+			}
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
 		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),
+		r.logEndTable(),
 	}
 	for _, t := range tables {
 		if len(t.problems) > 0 {
@@ -123,7 +124,7 @@ func (r *Report) costSummary() table {
 		if i > 0 {
 			loads = r.shape(s.name).Loads
 		}
-		if len(loads) == 0 || s.dropIn {
+		if len(loads) == 0 || s.dropIn || s.logEnd {
 			continue
 		}
 		row := []string{s.title}

@@ -6,10 +6,18 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/IBM/sarama"
 )
 
 // A countingDialer counts the bytes that are written to its connections.
 type countingDialer struct{ sent atomic.Int64 }
+
+// install makes a Sarama configuration use the dialer.
+func (d *countingDialer) install(conf *sarama.Config) {
+	conf.Net.Proxy.Enable = true
+	conf.Net.Proxy.Dialer = d
+}
 
 // Dial opens a connection for Sarama.
 func (d *countingDialer) Dial(network, addr string) (net.Conn, error) {
@@ -42,6 +50,7 @@ type usage struct {
 	Records int64         `json:"records"`
 	CPU     time.Duration `json:"cpu"`  // 0 for a backlog, where the parent measures the whole process
 	Sent    int64         `json:"sent"` // bytes
+	Latency latency       `json:"latency"`
 }
 
 // steadyState waits for the first record and the warm-up, and then measures
@@ -51,6 +60,11 @@ func steadyState(l load, t *tally) (usage, error) {
 		time.Sleep(10 * time.Millisecond)
 	}
 	time.Sleep(l.WarmUp)
+	return measureWindow(l, t)
+}
+
+// measureWindow returns the process's usage in the next l.Window.
+func measureWindow(l load, t *tally) (usage, error) {
 	cpu, err := processorTime()
 	if err != nil {
 		return usage{}, err
