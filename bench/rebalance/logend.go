@@ -2,6 +2,8 @@ package main
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"strconv"
@@ -32,6 +34,20 @@ var logEndReaders = []reader{
 	{franzPartitionReader, readFranzPartitions},
 	{workersReader, readAssignkitRecords},
 	{fetchMinReader, readAssignkitRecords},
+}
+
+// warmBroker produces for one window, so that the first reader does not wait
+// for a cold JVM.
+func warmBroker(ctx context.Context, l load) error {
+	stop, err := startTrickle(ctx, l)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-ctx.Done():
+	case <-time.After(l.Window):
+	}
+	return errors.Join(ctx.Err(), stop())
 }
 
 // touchHeap writes to size bytes and frees them. Later allocations then reuse

@@ -164,6 +164,11 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 		if err := fill(ctx, l); err != nil {
 			return err
 		}
+		if l.Stamped {
+			if err := warmBroker(ctx, l); err != nil {
+				return err
+			}
+		}
 		result := Shape{
 			Name: s.name, Partitions: l.Partitions, Size: l.Size,
 			Records: l.Each * int64(l.Partitions), Window: l.Window,
