@@ -239,6 +239,14 @@ func TestKeptVersion(t *testing.T) {
 			h.t.Errorf("the member reports %s, want version 3", got)
 		}
 	})
+	for fault, failure := range map[string]string{"pcl": "would leave", "crash": "it fails", "web": ""} {
+		watched(t, "its successor is still judged/"+fault, func(h *watchedHost) {
+			h.withdraw()
+			h.wantRound("pci", 1)
+			h.upgrade("2", fault, time.Minute)
+			h.wantStatus(failure == "", failure)
+		})
+	}
 	watched(t, "must have run", func(h *watchedHost) {
 		h.lock("2", "web")
 		h.wantRound("web", 0)

@@ -3,9 +3,11 @@ package policy_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -147,6 +149,45 @@ func TestUnjudgedCorrectionEndsTheFallback(t *testing.T) {
 		r.pass(10 * time.Minute)
 		if asked.Load() == 0 {
 			t.Error("rebalances after the file is corrected = 0, want 1")
+		}
+	})
+}
+
+func TestFallbackMayDropWhatTheFirstAssignorDropsLater(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		const drops = "name: p\neligible: partition.number > 0\n"
+		r, fallback := newRig(t, "name: p\n"), newRig(t, "name: p # the fallback\n")
+		r.chain.Then[0] = fallback.a
+		r.w = policy.NewWatch(r.chain, 0, func() *slog.Logger { return silent })
+		r.lead(new(atomic.Int32))
+		fallback.edit(drops)
+		r.pass(time.Minute)
+		if r.w.Status().Err == nil {
+			t.Error("the fallback's edit is accepted, want a rejection")
+		}
+		r.edit(drops + "allow_unread: partition.number == 0\n")
+		r.pass(time.Minute)
+		if err := r.w.Status().Err; err != nil {
+			t.Errorf("Err = %v, want nil", err)
+		}
+	})
+}
+
+func TestDormantEditHidesNoFailure(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, "name: p\neligible: partition.number > 0\n")
+		r.w.Describe = func(context.Context) (*policy.Description, error) {
+			g := tiers()
+			g.Topics[0].Name, g.Members[0].Topics = "retired", []string{"retired"}
+			assigned := []strategy.TopicPartitions{{Topic: "retired", Partitions: []int32{1}}}
+			return &policy.Description{Group: g, Assigned: assigned}, nil
+		}
+		r.edit("name: p\neligible: partition.number > 0 && partition.topic != 'retired'\n")
+		r.pass(time.Minute)
+		r.lead(new(atomic.Int32))
+		r.pass(time.Minute)
+		if s := r.w.Status(); s.Version == s.Decided || !strings.Contains(fmt.Sprint(s.Err), "it leaves") {
+			t.Errorf("Status = %+v, want the old policy's unread partition", s)
 		}
 	})
 }

@@ -18,7 +18,7 @@ func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisio
 	rejected = rejections{}
 	judged := map[string]bool{} // a file that two assignors use has one version
 	for i, p := range v.parts {
-		if p.name == t.accepted.part(i).name || judged[p.name] {
+		if old := t.accepted.part(i); p.name == old.name && !old.forced || judged[p.name] {
 			continue
 		}
 		judged[p.name] = true
@@ -47,7 +47,7 @@ func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisio
 // that it dropped then: the old policy may do no better only because a member is
 // away. A rollback may drop any.
 func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*Decision, error) {
-	p := v.parts[i]
+	p, old := v.parts[i], t.accepted.part(i)
 	assignor := t.assignorOf(p)
 	d, err := decideQuietly(ctx, r, assignor, v)
 	if err != nil {
@@ -57,7 +57,7 @@ func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*De
 		return nil, failureOf(d.Failures)
 	}
 	earlier, again := errors.AsType[dropError](t.rejected[p.name])
-	if len(d.unread()) == 0 && !again || p.name == t.accepted.part(i).replaced {
+	if len(d.unread()) == 0 && !again || p.name == old.replaced && !old.forced {
 		return d, nil
 	}
 	table, err := strategy.Tabulate(r.Group)
@@ -65,7 +65,7 @@ func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*De
 		return nil, err
 	}
 	hints := diagnose.HintInputs(assignor)
-	if !t.accepted.canPin() {
+	if old.pin == nil || old.forced { // there is no accepted version to compare with
 		dropped := Dropped(table, &d.Assignment, func(i int) bool { return table.Owner(i) != strategy.NoOwner })
 		return d, unreadError("would leave", d, dropped, hints...)
 	}
@@ -78,7 +78,10 @@ func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*De
 		return nil, err
 	}
 	dropped := Dropped(table, &d.Assignment, func(i int) bool {
-		return before[i] >= 0 && needed[i] >= 0 && t.isAssigned(table, i) || earlier.dropped[table.Name(i)]
+		if before[i] >= 0 && needed[i] < 0 {
+			return false
+		}
+		return before[i] >= 0 && t.isAssigned(table, i) || earlier.dropped[table.Name(i)]
 	})
 	switch {
 	case len(dropped) > 0:

@@ -1,5 +1,10 @@
 package policy
 
+import (
+	"maps"
+	"slices"
+)
+
 // Keep makes the accepted version of each plugin outlast upgrades, until Release.
 // [Watch.Run] calls both.
 func (w *Watch) Keep() { w.setKeeping(true) }
@@ -29,10 +34,23 @@ func (w *Watch) keepLocked() {
 	defer release()
 	for _, i := range ended {
 		if w.seen.canPin() {
-			w.accepted = w.accepted.with(i, w.seen.part(i))
+			latest := w.seen.part(i)
+			latest.forced = true
+			w.accepted = w.accepted.with(i, latest)
 		}
 	}
 	w.release, _ = w.accepted.keep()
+}
+
+// acceptForcedLocked ends the dry runs of forced parts, once a round has used them.
+func (w *Watch) acceptForcedLocked() {
+	w.accepted.parts, w.rejected = slices.Clone(w.accepted.parts), maps.Clone(w.rejected)
+	for i, p := range w.accepted.parts {
+		if p.forced {
+			w.accepted.parts[i].forced = false
+			delete(w.rejected, p.name)
+		}
+	}
 }
 
 // keep keeps the version's plugins, and lists the parts that have ended.

@@ -41,6 +41,9 @@ type part struct {
 	signals  []string
 	pin      func(context.Context) context.Context
 	keeper   optional.PolicyKeeper // nil except for a plugin
+	// forced is true if the part is in use only because the accepted one has ended.
+	// It must still pass a dry run to start a rebalance.
+	forced bool
 }
 
 // canPin reports whether the version can be used after the policy has changed.
