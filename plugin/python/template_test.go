@@ -4,6 +4,7 @@ package python_test
 
 import (
 	"context"
+	_ "embed"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -18,6 +19,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
+
+//go:embed testdata/large.py
+var largeGroupScript string
 
 // TestTemplate builds a Python project from only the template and embedded
 // files.
@@ -50,6 +54,7 @@ func TestTemplate(t *testing.T) {
 	if out := pythontest.Alone(t, project, "-m", "unittest"); !strings.Contains(out, "\nOK") {
 		t.Errorf("python3 -m unittest printed\n%s", out)
 	}
+	t.Log(pythontest.Alone(t, project, "-c", largeGroupScript))
 	pythontest.Alone(t, project, "-m", "assignkit_plugin.build", path)
 	a, err := plugin.Unlocked(context.Background(), plugin.Config{Private: t.TempDir(), StartTimeout: patience, CallTimeout: patience}, path, pythontest.Environment)
 	if err != nil {
@@ -61,6 +66,9 @@ func TestTemplate(t *testing.T) {
 	}
 	checkJoin(t, a)
 	checkSettles(t, a)
+	for seed := range uint64(10) {
+		compareHistory(t, a, strategy.Choose("little-one", functions["capacity"]), "group", seed)
+	}
 	strategytest.Options{Patience: time.Minute}.Run(t,
 		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
 }

@@ -21,6 +21,9 @@ The assignor is an object with these attributes and methods:
     inputs()              Optional. Returns the optional inputs that assign reads, such as ["member.labels.tier"].
     balances_partitions   Optional. True if assign aims at partition counts in proportion to the members' capacities.
 
+A subclass of Chooser defines choose, which picks the owner of one partition,
+and inherits assign.
+
 assign must be deterministic, independent of the order of members and topics, and keep no state between calls.
 Methods are called concurrently from several threads. An exception fails the call: the host logs the traceback and
 falls back to another assignor.
@@ -32,10 +35,12 @@ host uses standard output for the handshake.
 import os
 import sys
 
+from .choice import Choice
+from .chooser import Chooser
 from .constraints import Constraints
 from .group import Answer, Assignment, Group, Member, Topic
 
-__all__ = ["Answer", "Assignment", "Constraints", "Group", "Member", "Topic", "serve"]
+__all__ = ["Answer", "Assignment", "Choice", "Chooser", "Constraints", "Group", "Member", "Topic", "serve"]
 
 COOKIE = ("ASSIGNKIT_PLUGIN", "b0a1d1c5f8714e0e9d2d5c3f6f0e4a77")
 

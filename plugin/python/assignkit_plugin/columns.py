@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from . import assignor_pb2 as pb
+from ._cooperative import UnitAnswer, find_withheld
 from .group import REASONS, Answer, Assignment, Group, Member, Partitions, Topic
 
 # The largest message in bytes, in either direction.
@@ -122,27 +123,33 @@ def response(g: Group, answer: Answer | dict[str, Partitions], cooperative: bool
     writer = _Writer(g)
     out = pb.AssignResponse(stopped=answer.stopped)
     owners = writer.owners(answer.members)
-    withheld = _withhold(g, owners) if cooperative else {}
+    units = answer.units if isinstance(answer, UnitAnswer) else []
+    withheld = _withhold(g, owners, units) if cooperative else {}
+    has_causes = any(cause for _, cause in withheld.values())
     out.owners.extend(owners)
     for number, reason in sorted(writer.unassigned(answer.unassigned) + [(i, "withheld") for i in withheld]):
         out.unassigned.partitions.append(number)
         out.unassigned.reasons.append(1 + REASONS.index(reason))
+        owner, cause = withheld.get(number, (0, 0))
         if withheld:
-            out.unassigned.for_members.append(withheld.get(number, 0))
+            out.unassigned.for_members.append(owner)
+        if has_causes:
+            out.unassigned.with_partitions.append(cause)
     for member, data in answer.user_data.items():
         out.user_data[writer.member(member)] = data
     return out
 
 
-def _withhold(g: Group, owners: list[int]) -> dict[int, int]:
-    """Clears the entries of owners whose partitions another member still owns, and returns them by index."""
-    best = g._best_claims()
-    claims = [claim for t in g.topics for claim in best[t.name]]
+def _withhold(g: Group, owners: list[int], units: list[int]) -> dict[int, tuple[int, int]]:
+    """Clears the entries of owners whose partitions wait for the next round.
+
+    Returns their entries of for_members and with_partitions, by index.
+    """
+    ids = [g.members[owner - 1].id if owner else None for owner in owners]
     withheld = {}
-    for i, claim in enumerate(claims):
-        if owners[i] and claim is not None and claim[1] != g.members[owners[i] - 1].id:
-            withheld[i] = owners[i]
-            owners[i] = 0
+    for i, cause in find_withheld(g, ids, units).items():
+        withheld[i] = (owners[i], 0 if cause is None else cause + 1)
+        owners[i] = 0
     return withheld
 
 

@@ -1,0 +1,70 @@
+"""An assignor that is one function of a choice, like strategy.Choose in Go."""
+
+from __future__ import annotations
+
+from abc import ABC, abstractmethod
+
+from ._cooperative import UnitAnswer, with_promises
+from ._planner import Planner
+from ._table import Owners, Table
+from .choice import Choice
+from .constraints import Constraints
+from .group import Answer, Group, Member
+
+
+class Chooser(ABC):
+    """A cooperative assignor that asks choose for the owner of each partition.
+
+    A subclass sets name and defines choose. It may have any other attribute
+    that the package docstring lists.
+
+    If it defines constraints(group), choose is offered only members that are
+    eligible and have room within their limits. For partitions that stay
+    together, it is asked about the first, by topic and number. Unlike in Go, no
+    partition moves to make room for another whose eligible members are full.
+    """
+
+    cooperative = True
+
+    @abstractmethod
+    def choose(self, c: Choice, /) -> Member | None:
+        """Returns one of c.members, or None to leave the partition unread.
+
+        It gets partitions without an owner first. It is then asked again, with
+        its own choices as the owners, until it changes nothing. If it keeps
+        changing them, the last ones apply and Answer.stopped says so.
+
+        It must depend only on c, and must not modify the members or the group.
+        """
+
+    def assign(self, group: Group) -> Answer:
+        """Returns the final owners. serve withholds the moving partitions."""
+        # A default method would make every plugin declare constraints.
+        constraints = getattr(self, "constraints", lambda _: Constraints())
+        if not callable(constraints):
+            raise TypeError(f"constraints must be a method that takes the group; got {constraints!r}")
+        group = with_promises(group)
+        table = Table(group, constraints(group))
+        owners, settled = Planner(table, self.choose).plan()
+        answer = _answer(table, owners)
+        if not settled:
+            answer.stopped = "stickiness: the function keeps changing its own choices"
+        return answer
+
+
+def _answer(table: Table, owners: Owners) -> Answer:
+    """Lists each subscribed partition with its owner, or why it has none."""
+    answer = UnitAnswer({m.id: {} for m in table.group.members}, units=table.moves_with)
+    busy = set(owners)
+    # The host rejects the reason "limit" while a subscriber is idle.
+    may_be_full = {
+        topic: bool(table.limits) and all(m.draining or m.id in busy for m in subscribers)
+        for topic, subscribers in table.subscribers.items()
+    }
+    for (topic, partition), owner, eligible in zip(table.partitions, owners, table.eligible):
+        if owner is not None:
+            answer.members[owner].setdefault(topic.name, []).append(partition)
+        elif table.subscribers[topic.name]:
+            reason = "limit" if eligible and may_be_full[topic.name] else "ineligible"
+            answer.unassigned.setdefault(topic.name, {})[partition] = reason
+    return answer

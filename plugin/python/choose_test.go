@@ -1,0 +1,119 @@
+//go:build python
+
+package python_test
+
+import (
+	_ "embed"
+	"fmt"
+	"hash/crc32"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/pythontest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+//go:embed testdata/policies.py
+var policies string
+
+// standalone is an assignor that an earlier "plugin init" generated.
+//
+//go:embed testdata/standalone.py
+var standalone string
+
+func TestChooserEqualsGo(t *testing.T) {
+	a, _ := open(t, plugin.Config{}, policies)
+	for function, choose := range functions {
+		for _, constraints := range []string{
+			"", "eligible", "together", "eligible together",
+			"limit uniform", "limit spare", "eligible together limit spare",
+		} {
+			control := strategy.Choose("test", choose)
+			if constraints != "" {
+				control = strategy.ChooseWithin("test", strategy.ConstraintsFunc(namedConstraints), choose)
+			}
+			name := function + " " + constraints
+			t.Run(name, func(t *testing.T) {
+				first := uint64(crc32.ChecksumIEEE([]byte(name)))
+				for i := range uint64(tune.Cases(16)) {
+					compareHistory(t, a, control, name, first+i)
+				}
+			})
+		}
+	}
+}
+
+// compareHistory checks that two assignors agree in every round of a history.
+func compareHistory(t *testing.T, a, control strategy.Assignor, name string, seed uint64) {
+	t.Helper()
+	h := newHistory(name, seed)
+	for round := range 14 {
+		got := assignValid(t, a, h.group)
+		want := assignValid(t, control, h.group)
+		if assignmentText(got) != assignmentText(want) {
+			t.Fatalf("seed %d, round %d: assignment =\n%s\nwant\n%s\nfor %+v",
+				seed, round, assignmentText(got), assignmentText(want), h.group)
+		}
+		h.apply(&got)
+		if !got.Withholds() || h.random.IntN(4) == 0 { // some events come between the two rounds
+			h.change()
+		}
+	}
+}
+
+func assignValid(t *testing.T, a strategy.Assignor, g *strategy.Group) strategy.Assignment {
+	t.Helper()
+	got, err := a.Assign(t.Context(), g.Clone())
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = strategy.Validate(g, &got, strategy.ProtocolCooperative)
+	if err != nil {
+		t.Fatalf("Validate = %v, want nil from %T for %+v", err, a, g)
+	}
+	return got
+}
+
+func assignmentText(a strategy.Assignment) string {
+	lines := []string{fmt.Sprint(a.Members), a.Stopped}
+	for _, u := range a.Unassigned {
+		lines = append(lines, fmt.Sprintf("%s:%d %s for %q with %v", u.Topic, u.Partition, u.Reason, u.For, u.With))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// This is the difference from Go that docs/plugins.md states.
+func TestChooserMakesNoRoom(t *testing.T) {
+	a, _ := open(t, plugin.Config{}, policies)
+	g := &strategy.Group{
+		Name:   "capacity limit",
+		Topics: []strategy.Topic{{Name: "orders", Partitions: 2}, {Name: "payments", Partitions: 1}},
+		Members: []strategy.Member{
+			{ID: "gold", Topics: []string{"orders", "payments"}, Labels: map[string]string{"limit": "1"}},
+			{ID: "trial", Topics: []string{"orders"}},
+		},
+	}
+	got := assignValid(t, a, g).Unassigned
+	want := strategy.Unassigned{Topic: "payments", Reason: strategy.ReasonLimit}
+	if len(got) != 1 || got[0] != want {
+		t.Errorf("Unassigned in Python = %v, want only %v", got, want)
+	}
+	control := strategy.ChooseWithin("test", strategy.ConstraintsFunc(namedConstraints), functions["capacity"])
+	got = assignValid(t, control, g).Unassigned
+	if len(got) > 0 {
+		t.Errorf("Unassigned in Go = %v, want none", got)
+	}
+}
+
+func TestChooserReportsMistakes(t *testing.T) {
+	pythontest.Use(t)
+	pythontest.Run(t, "testdata", "-m", "unittest", "test_mistakes")
+}
+
+func TestEarlierTemplateStillWorks(t *testing.T) {
+	a, _ := open(t, plugin.Config{}, standalone+"\nfrom assignkit_plugin import serve\nserve(Assignor)\n")
+	checkJoin(t, a)
+	checkSettles(t, a)
+}
