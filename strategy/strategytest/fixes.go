@@ -29,8 +29,9 @@ var violationFixes = map[strategy.Rule]string{
 		"(plugin test: --ineligible, --limit)",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
-	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own, " +
-		"and a function gets them from strategy.ChooseWithin",
+	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own; " +
+		"to have a function keep them, use strategy.ChooseWithin in Go, " +
+		"or subclass assignkit_plugin.Chooser in Python and define choose instead of assign",
 	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
 	strategy.RuleOwned: "wrap the assignor in strategy.Cooperative, or list the partition in Assignment.Unassigned " +
 		"with ReasonWithheld until its owner has revoked it",

@@ -56,3 +56,14 @@ func testFaultsNameTheFix(t *testing.T) {
 		}
 	}
 }
+
+// "plugin test" does not know a plugin's language.
+func TestConstraintFixSuitsGoAndPython(t *testing.T) {
+	broken := &strategy.InvalidError{Violations: []strategy.Violation{{Rule: strategy.RuleConstraint}}}
+	fix := new(checker).fixFor([]any{broken})
+	for _, want := range []string{"strategy.ChooseWithin", "assignkit_plugin.Chooser"} {
+		if !strings.Contains(fix, want) {
+			t.Errorf("fix = %q, want %q", fix, want)
+		}
+	}
+}
