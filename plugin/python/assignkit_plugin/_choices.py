@@ -24,6 +24,10 @@ class Choices:
         self._choose = choose
         self._counts = dict.fromkeys(table.members, 0)
         self._in_topic: dict[str, dict[str, int]] = {t.name: {} for t in table.group.topics}
+        # Checking every limit for every choice is slow, so that starts only
+        # when a member has no room for the largest unit.
+        self._largest_unit = max((len(unit.partitions) for unit in table.units), default=0)
+        self._nearly_full = {member for member, limit in table.limits.items() if limit < self._largest_unit}
 
     def owners(self) -> Owners:
         owners: Owners = [None] * len(self._table.partitions)
@@ -56,11 +60,15 @@ class Choices:
             in_topic = self._in_topic[topic.name]
             in_topic[owner] = in_topic.get(owner, 0) + change
             self._counts[owner] += change
+        if self._table.limits and self._counts[owner] + self._largest_unit > self._table.limits[owner]:
+            self._nearly_full.add(owner)
+        else:
+            self._nearly_full.discard(owner)
 
     def _with_room(self, members: list[Member], unit: Unit) -> list[Member]:
-        limits = self._table.limits
-        if not limits:
+        if not self._nearly_full:
             return members
+        limits = self._table.limits
         size = len(unit.partitions)
         return [m for m in members if self._counts[m.id] + size <= limits[m.id]]
 

@@ -49,7 +49,8 @@ def _eligible(group: Group, allows: Callable[[Member, Topic, int], bool]) -> dic
     sets: dict[tuple[int, ...], int] = {}
     column = []
     for topic in group.topics:
+        numbered = [(indexes[m.id], m) for m in subscribers[topic.name]]
         for p in range(topic.partitions):
-            members = tuple(indexes[m.id] for m in subscribers[topic.name] if allows(m, topic, p))
+            members = tuple([i for i, m in numbered if allows(m, topic, p)])
             column.append(sets.setdefault(members, len(sets)))
     return {"member_sets": [{"members": members} for members in sets], "eligible": column}

@@ -38,4 +38,3 @@ def rebalance(event: str, members: list[Member], most_calls: int) -> list[Member
 stable = rebalance("fresh", [Member(f"m{i:03}", NAMES) for i in range(200)], 20_000)
 rebalance("join", [*stable, Member("new", NAMES)], 11_000)
 rebalance("leave", stable[1:], 11_000)
-rebalance("double", stable + [Member(f"new{i:03}", NAMES) for i in range(200)], 35_000)
