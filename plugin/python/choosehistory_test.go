@@ -43,7 +43,21 @@ func newHistory(name string, seed uint64) *history {
 	for range 1 + h.random.IntN(5) {
 		h.join()
 	}
+	if seed%2 == 0 {
+		h.scatter()
+	}
 	return h
+}
+
+// scatter picks owners that ignore the constraints, as another policy may have.
+func (h *history) scatter() {
+	for _, topic := range h.group.Topics {
+		for p := range topic.Partitions {
+			m := &h.group.Members[h.random.IntN(len(h.group.Members))]
+			m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: topic.Name, Partitions: []int32{p}})
+			m.Generation = h.group.Generation - 1
+		}
+	}
 }
 
 func (h *history) rack() string { return fmt.Sprint("rack", h.random.IntN(3)) }

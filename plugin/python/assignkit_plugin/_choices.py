@@ -111,11 +111,11 @@ class Choices:
         member = self._table.members.get(member_id)
         if member is None:
             return "is not in the group"
+        if not self._with_room([member], unit):
+            return "is at its limit"
         if member_id not in unit.candidates.ids:
             topic, _ = self._table.partitions[unit.partitions[0]]
             return "is not eligible" if topic.name in member.topics else "does not subscribe to that topic"
-        if not self._with_room([member], unit):
-            return "is at its limit"
         if member.draining != draining:
             return "is draining" if member.draining else "was not offered"
         return ""

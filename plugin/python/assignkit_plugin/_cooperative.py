@@ -1,4 +1,4 @@
-"""The two rounds of a cooperative rebalance, as in Go's strategy.Cooperative."""
+"""The two rounds of a cooperative rebalance, as in strategy.Cooperative."""
 
 from __future__ import annotations
 

@@ -53,7 +53,7 @@ class Table:
         self.moves_with: list[int] = fields.get("units", [p + 1 for _, p in self.partitions])
 
     def _gather(self, keys: list[int]) -> list[Unit]:
-        """Returns the units that have an eligible member, in partition order."""
+        """Returns the units with an eligible member, in partition order."""
         units = []
         together: dict[int, list[int]] = {}
         for i, key in enumerate(keys):
@@ -75,6 +75,12 @@ class Table:
         candidates = self._candidates.get(ids)
         if candidates is None:
             members = [m for m in self.group.members if m.id in ids]
-            candidates = Candidates(ids, [m for m in members if not m.draining], [m for m in members if m.draining])
+            # As in Go, what a member with the limit 0 owns counts as unowned.
+            members = [m for m in members if self.limits.get(m.id) != 0] or members
+            candidates = Candidates(
+                ids=frozenset(m.id for m in members),
+                staying=[m for m in members if not m.draining],
+                draining=[m for m in members if m.draining],
+            )
             self._candidates[ids] = candidates
         return Unit(partitions, candidates)
