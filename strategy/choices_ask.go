@@ -37,10 +37,15 @@ func (c *choices) decide(ctx context.Context, u *chosenUnit) error {
 
 // markDeclined corrects the reason of the partitions for which the function
 // returned nil. A member had room for them, so no limit is to blame.
-func (c *choices) markDeclined(unassigned []Unassigned) {
+func (c *choices) markDeclined(owner []int32, unassigned []Unassigned) {
+	if len(unassigned) == 0 {
+		return
+	}
+	c.start(owner) // the last round may have been a rehearsal
 	declined := map[TopicPartition]bool{}
 	for _, u := range c.units {
-		if !u.declined {
+		hasRoom := func(m int32) bool { return c.hasRoom(m, &u) }
+		if u.owner != NoOwner || !slices.ContainsFunc(u.Members, hasRoom) {
 			continue
 		}
 		for _, i := range u.Partitions {

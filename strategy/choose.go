@@ -140,7 +140,7 @@ func (c *chooser) Assign(ctx context.Context, g *Group) (Assignment, error) {
 		return Assignment{}, fmt.Errorf("%s: %w", c.name, err)
 	}
 	a := t.AssignmentWithin(owner, within)
-	chosen.markDeclined(a.Unassigned)
+	chosen.markDeclined(owner, a.Unassigned)
 	if !settled {
 		a.Stopped = stoppedUnsettled
 	}

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
+from collections import Counter
 
 from ._cooperative import UnitAnswer, with_promises
 from ._planner import Planner
@@ -55,16 +56,30 @@ class Chooser(ABC):
 def _answer(table: Table, owners: Owners) -> Answer:
     """Lists each subscribed partition with its owner, or why it has none."""
     answer = UnitAnswer({m.id: {} for m in table.group.members}, units=table.moves_with)
+    declined = _declined(table, owners)
     busy = set(owners)
     # The host rejects the reason "limit" while a subscriber is idle.
     may_be_full = {
         topic: bool(table.limits) and all(m.draining or m.id in busy for m in subscribers)
         for topic, subscribers in table.subscribers.items()
     }
-    for (topic, partition), owner, eligible in zip(table.partitions, owners, table.eligible):
+    for i, (topic, partition) in enumerate(table.partitions):
+        owner = owners[i]
         if owner is not None:
             answer.members[owner].setdefault(topic.name, []).append(partition)
         elif table.subscribers[topic.name]:
-            reason = "limit" if eligible and may_be_full[topic.name] else "ineligible"
+            reason = "limit" if table.eligible[i] and i not in declined and may_be_full[topic.name] else "ineligible"
             answer.unassigned.setdefault(topic.name, {})[partition] = reason
     return answer
+
+
+def _declined(table: Table, owners: Owners) -> set[int]:
+    """Returns the partitions without an owner for which a limit has room."""
+    counts = Counter(owners)
+    room = {member: limit - counts[member] for member, limit in table.limits.items()}
+    declined: set[int] = set()
+    for unit in table.units:
+        size = len(unit.partitions)
+        if owners[unit.partitions[0]] is None and any(room.get(m, size) >= size for m in unit.candidates.ids):
+            declined.update(unit.partitions)
+    return declined
