@@ -46,7 +46,6 @@ type Conn struct {
 
 	correlation int32
 	request     []byte // reused for each request
-	fetchFields []byte // reused for each fetch response, of which only unknown tags refer to it
 	buffered    bufio.Reader
 	reauthAt    time.Time // zero if the SASL session does not expire
 	mutedUntil  time.Time // the broker throttles this connection until this time

@@ -16,10 +16,6 @@ import (
 // firstFetchWithIDs is the first version of Fetch that names topics by id.
 const firstFetchWithIDs = 13
 
-// fetchBuffer lets one system call read the small batches of many partitions. A
-// large batch mostly bypasses the buffer.
-const fetchBuffer = 32 << 10
-
 var errMalformed = errors.New("malformed response: a length exceeds its size")
 
 // A body reads the part of a response that follows the header. After an error,
@@ -37,11 +33,8 @@ type body struct {
 // read reads the response to a request.
 func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	var head [8]byte
-	if request.Key() == kmsg.Fetch.Int16() && c.buffered.Size() < fetchBuffer {
-		c.buffered = *bufio.NewReaderSize(nil, fetchBuffer)
-	}
-	c.buffered.Reset(deadlineReader{c, timeout})
-	_, err := io.ReadFull(&c.buffered, head[:])
+	socket := deadlineReader{c, timeout}
+	_, err := io.ReadFull(socket, head[:])
 	size, correlation := int32(binary.BigEndian.Uint32(head[:])), int32(binary.BigEndian.Uint32(head[4:]))
 	switch {
 	case err != nil:
@@ -53,13 +46,12 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 		return &body{err: fmt.Errorf("%w: %d bytes", ErrTooLarge, size)}
 	}
 	b := &body{size: int(size - 4), left: int(size - 4), from: &c.buffered, flexible: request.IsFlexible()}
+	b.from.Reset(io.LimitReader(socket, int64(b.size)))
 	if request.Key() != kmsg.ApiVersions.Int16() { // the ApiVersions header never has tags
 		b.tags()
 		b.fields = nil
 	}
 	if request.Key() == kmsg.Fetch.Int16() {
-		b.fields = c.fetchFields[:0]
-		defer func() { c.fetchFields = b.fields }()
 		b.fetchTopics(request.GetVersion(), func(records []byte) {
 			c.meters.fetchSize.Update(int64(len(records)))
 			c.OnRecords(records)
