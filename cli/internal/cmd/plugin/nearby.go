@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -31,14 +32,15 @@ func lists(path, name string) bool {
 
 // lockAdvice shows the present command with each of the [nearbyLocks]. It
 // returns "" if the user has named a lock file.
-func lockAdvice(io *iostreams.Streams, name string) (advice string) {
+func lockAdvice(io *iostreams.Streams, name string) string {
 	named, args := cmdutil.CutFlags(io.Args, "--lock")
 	if named != nil {
 		return ""
 	}
+	var advice strings.Builder
 	for _, path := range nearbyLocks(name) {
-		advice += fmt.Sprintf("\nThere is a lock file at %s. To use it, run:%s",
+		fmt.Fprintf(&advice, "\nThere is a lock file at %s. To use it, run:%s",
 			path, io.Suggest(append(args, "--lock", path)...))
 	}
-	return advice
+	return advice.String()
 }

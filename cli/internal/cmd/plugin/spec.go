@@ -69,13 +69,14 @@ func specAdvice(io *iostreams.Streams, spec string) (advice string) {
 	if name == "" || lists(host.DefaultLock, name) {
 		return ""
 	}
+	var nearby strings.Builder
 	for _, lock := range nearbyLocks(name) {
-		advice += fmt.Sprintf("\n%s lists it. If you trust that file, run:%s", lock, command(lock))
+		fmt.Fprintf(&nearby, "\n%s lists it. If you trust that file, run:%s", lock, command(lock))
 	}
-	if advice == "" {
+	if nearby.Len() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%v in the default lock file, %s%s", host.ErrNotLocked, host.DefaultLock, advice)
+	return fmt.Sprintf("%v in the default lock file, %s%s", host.ErrNotLocked, host.DefaultLock, nearby.String())
 }
 
 func strategyFlags(args []string) []cmdutil.Flag {
