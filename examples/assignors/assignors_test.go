@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
@@ -35,7 +36,8 @@ func TestGoldOnly(t *testing.T) {
 func TestContract(t *testing.T) {
 	tune.Slow(t)
 	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}} {
-		strategytest.Run(t, func() strategy.Assignor { return strategy.Cooperative(a) })
+		strategytest.Options{Patience: time.Minute}.Run(t,
+			func() strategy.Assignor { return strategy.Cooperative(a) })
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -32,7 +33,8 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 }
 
 func TestContract(t *testing.T) {
-	strategytest.Run(t, func() strategy.Assignor { return strategy.Choose("modulo", modulo) })
+	strategytest.Options{Patience: time.Minute}.Run(t,
+		func() strategy.Assignor { return strategy.Choose("modulo", modulo) })
 }
 
 func TestConsume(t *testing.T) {
