@@ -43,6 +43,20 @@ func (m *Machine) Metadata(name, id string) (protocol string, metadata []byte) {
 	return g.protocol, metadata
 }
 
+// Assignment returns a member's assignment, or nil unless its group is stable.
+func (m *Machine) Assignment(name, id string) []byte {
+	g := m.groups[name]
+	if g == nil || g.state != Stable {
+		return nil
+	}
+	for _, x := range g.members {
+		if x.id == id {
+			return x.assignment
+		}
+	}
+	return nil
+}
+
 // MayCommit reports whether the coordinator would now accept a commit by this
 // member in this generation. It changes no state.
 func (m *Machine) MayCommit(name, id, instance string, generation int32) bool {

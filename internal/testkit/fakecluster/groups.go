@@ -172,7 +172,7 @@ var stateNames = map[coordinator.State]string{
 	coordinator.Completing: "CompletingRebalance", coordinator.Stable: "Stable",
 }
 
-// describeGroups returns each group's state and members, without assignments.
+// describeGroups returns each group's state and members.
 func (c *Cluster) describeGroups(r *kmsg.DescribeGroupsRequest) kmsg.Response {
 	response := kmsg.NewPtrDescribeGroupsResponse()
 	for _, name := range r.Groups {
@@ -183,6 +183,7 @@ func (c *Cluster) describeGroups(r *kmsg.DescribeGroupsRequest) kmsg.Response {
 			member := kmsg.DescribeGroupsResponseGroupMember{MemberID: id}
 			group.ProtocolType = "consumer"
 			group.Protocol, member.ProtocolMetadata = c.groups.machine.Metadata(name, id)
+			member.MemberAssignment = c.groups.machine.Assignment(name, id)
 			if instances[id] != "" {
 				member.InstanceID = new(instances[id])
 			}
