@@ -7,7 +7,7 @@ COUNT ?= 6
 # QUICK selects the packages of the edit loop. It leaves out the simulations of
 # whole groups, the tests that wait on real time, and the kits for users' tests.
 QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... | \
-	grep -vE '/(brokerfaults|deploycheck|previewcheck|responses|saramagroup|sentinel|consumertest|strategytest)$$')
+	grep -vE '/(suites/.*|saramagroup|sentinel|consumertest|strategytest)$$')
 
 .PHONY: quick test e2e lint check bench mutate
 

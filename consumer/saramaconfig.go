@@ -11,7 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 

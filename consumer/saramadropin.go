@@ -6,10 +6,10 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/session"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 )
 
 // runDropIn runs a member of package saramagroup.

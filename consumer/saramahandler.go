@@ -9,12 +9,12 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/session"
-	"github.com/assignkit/assignkit/consumer/internal/supervisor"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/supervisor"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )

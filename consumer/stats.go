@@ -3,8 +3,8 @@ package consumer
 import (
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 

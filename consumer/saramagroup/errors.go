@@ -7,8 +7,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 )
 
 var errNeedsBridge = errors.New("saramagroup: the group still uses another strategy; deploy with Options.Bridge first")

@@ -10,7 +10,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 

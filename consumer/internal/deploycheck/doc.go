@@ -1,6 +1,0 @@
-// Package deploycheck tests rolling deploys with real consumers, a model of
-// Kubernetes' Deployment controller and a simulated cluster, on virtual time. It
-// has only tests. This prints the figures of docs/benchmarks.md:
-//
-//	go test ./consumer/internal/deploycheck -run TestRollout -v -all -timeout 1h
-package deploycheck

@@ -1,0 +1,197 @@
+package dropin
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A groupSession is a sarama.ConsumerGroupSession.
+type groupSession struct {
+	*session.View
+	parent  *Sessions
+	handler sarama.ConsumerGroupHandler
+	topics  []string
+
+	// feeds holds the claimed partitions. The map is replaced, never changed,
+	// so that marking an offset takes no lock that all claims share.
+	feeds    atomic.Pointer[map[strategy.TopicPartition]*feed]
+	claiming sync.WaitGroup
+
+	broken  chan struct{} // closed after panicErr is set
+	overdue chan struct{} // closed when the member no longer waits for the session
+	done    chan struct{} // closed after Cleanup and the final commit
+
+	timedOut    atomic.Bool // a claim that outlasted its revocation has ended the session
+	skipCleanup atomic.Bool
+	cleanedUp   atomic.Bool // only the final commit is left
+
+	// parent.mu guards these fields.
+	open    bool // Setup has succeeded
+	hurried bool // a rebalance has begun since the session ended
+
+	setupErr, cleanupErr, panicErr error
+}
+
+func (d *Sessions) newSessionLocked(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
+	return &groupSession{
+		View: session.NewView(ctx, &d.member.Member, d.id), parent: d, handler: h, topics: topics,
+		broken: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{}),
+	}
+}
+
+// claimLocked brings the session's partitions in line with the member's. After
+// Setup, it also starts the claims that are missing.
+func (s *groupSession) claimLocked() {
+	feeds := map[strategy.TopicPartition]*feed{}
+	var added []*feed
+	for p, f := range s.parent.feeds {
+		if !s.wants(f) {
+			continue
+		}
+		feeds[p] = f
+		if f.session != s && !f.leaving {
+			f.session = s
+			f.claim = nil
+			f.allowMarks(s)
+		}
+		if s.open && f.claim == nil && !f.leaving {
+			added = append(added, f)
+		}
+	}
+	s.feeds.Store(&feeds)
+	s.SetClaims(slices.Collect(maps.Keys(feeds)))
+	for _, f := range added {
+		f.claim = s.newClaim(f)
+		s.claiming.Go(f.claim.run)
+	}
+}
+
+func (s *groupSession) claimed() []*feed { return slices.Collect(maps.Values(*s.feeds.Load())) }
+
+// run calls Setup, ConsumeClaim for each partition, and Cleanup. It then
+// commits the marked offsets.
+func (s *groupSession) run() {
+	d := s.parent
+	defer s.finish()
+	s.setupErr = s.call("Setup", s.handler.Setup)
+	if s.setupErr == nil {
+		s.startClaims()
+		<-s.Context().Done()
+	}
+	s.End(nil)
+	d.mu.Lock() // no claim starts after this
+	running := wait.Done(&s.claiming)
+	d.mu.Unlock()
+	<-running
+	if s.skipCleanup.Load() {
+		return
+	}
+	s.cleanupErr = s.call("Cleanup", s.handler.Cleanup)
+	s.cleanedUp.Store(true)
+	if s.cleanupErr != nil {
+		d.Report(s.cleanupErr)
+	}
+	if d.member.AutoCommit {
+		ctx, cancel := context.WithTimeout(d.member.Shutdown.Callbacks, d.finalCommitTime())
+		defer cancel()
+		d.commitFinally(ctx, s.claimed())
+	}
+}
+
+func (s *groupSession) startClaims() {
+	s.parent.mu.Lock()
+	defer s.parent.mu.Unlock()
+	s.open = true
+	if !s.Ended() {
+		s.claimLocked()
+	}
+}
+
+// call runs Setup or Cleanup. After a panic, it undoes the call's marks.
+func (s *groupSession) call(name string, f func(sarama.ConsumerGroupSession) error) error {
+	before := map[*feed]session.Mark{}
+	for _, f := range s.claimed() {
+		before[f] = f.Marked()
+	}
+	err := s.parent.member.Call(name, func() error { return f(s) })
+	if isPanic(err) {
+		for f, mark := range before {
+			f.restore(mark)
+		}
+		s.notePanic(err)
+	}
+	return err
+}
+
+func isPanic(err error) bool {
+	_, panicked := errors.AsType[*strategy.PanicError](err)
+	return panicked || errors.Is(err, guard.ErrExited)
+}
+
+// notePanic makes Consume return a panic, which would crash a Sarama program.
+func (s *groupSession) notePanic(err error) {
+	if p, ok := errors.AsType[*strategy.PanicError](err); ok {
+		s.parent.member.Log.Error("the handler panicked", "error", err, "stack", string(p.Stack))
+	}
+	s.parent.mu.Lock()
+	defer s.parent.mu.Unlock()
+	if s.panicErr == nil {
+		s.panicErr = err
+		close(s.broken)
+	}
+}
+
+// finish removes the session.
+func (s *groupSession) finish() {
+	d := s.parent
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s.End(nil)
+	for _, f := range s.claimed() {
+		f.dropMarks()
+	}
+	d.session = nil
+	close(s.done)
+}
+
+func (s *groupSession) feed(topic string, partition int32) *feed {
+	return (*s.feeds.Load())[strategy.TopicPartition{Topic: topic, Partition: partition}]
+}
+
+func (s *groupSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
+	s.MarkOffset(m.Topic, m.Partition, m.Offset+1, metadata)
+}
+
+func (s *groupSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
+	if f := s.feed(topic, partition); f != nil {
+		f.raise(s, offset, metadata)
+	}
+}
+
+func (s *groupSession) ResetOffset(topic string, partition int32, offset int64, metadata string) {
+	if f := s.feed(topic, partition); f != nil {
+		f.lower(s, offset, metadata)
+	}
+}
+
+// Commit commits the marked offsets, and waits for the response.
+func (s *groupSession) Commit() {
+	if wait.Closed(s.done) {
+		return
+	}
+	m := &s.parent.member
+	ctx, done := m.CommitContext(m.Shutdown.Callbacks)
+	defer done()
+	s.parent.commitOnRequest(ctx, s.claimed())
+}

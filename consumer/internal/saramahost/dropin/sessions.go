@@ -1,0 +1,182 @@
+// Package dropin runs the sessions of saramagroup on a group member. As in
+// Sarama, the application starts each session by calling Consume, and a session
+// ends when one of its claims returns.
+//
+// The member's rebalance callbacks add and remove partitions, end the session,
+// and wait for it. A member whose session does not finish leaves the group.
+//
+// These invariants hold:
+//
+//   - There is at most one session. Its Cleanup runs after its claims have ended.
+//   - Only the session that claims a partition can change its marked offset,
+//     except that a log truncation lowers it.
+//   - A claim's start is resolved after Setup and before ConsumeClaim.
+//   - A claim receives its records in order and without gaps.
+//   - A partition is paused unless ConsumeClaim reads it.
+//
+// Locks are taken in this order: Sessions.mu, feed.sending, the feed's own
+// lock, and the partition table's mutex.
+package dropin
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const none = partition.NoOffset
+
+// Options configure [Sessions].
+type Options struct {
+	Config  *sarama.Config // must not change
+	Restart bool           // end the session whenever the member's partitions change
+	// Send puts an error on Sarama's Errors channel without blocking, and
+	// reports whether it did.
+	Send func(error) bool
+	// GetOffset is like the method of sarama.Client, but ends with ctx.
+	GetOffset func(ctx context.Context, p strategy.TopicPartition, which int64) (int64, error)
+	// Group is the same for all members of a sarama.ConsumerGroup.
+	Group *Group
+}
+
+// A Group holds the state that outlasts a member. The zero value is ready to
+// use.
+type Group struct {
+	paused    sync.Map      // the set of partitions that the application has paused
+	abandoned *groupSession // only the caller of Consume uses it
+}
+
+// A Member holds the parts of a group member that [Sessions] use.
+type Member struct {
+	session.Member
+
+	Quit   func(reason string) // leaves the group at once, even as a static member
+	GiveUp func(patient bool)  // ends a shutdown that only waits for an unreachable coordinator
+	// Began records where the log ended when a claim resolved its start.
+	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
+	SetSeeds      func(addrs []string)
+	TopicProblems func() []error
+}
+
+// Sessions runs the sessions of one member.
+type Sessions struct {
+	opts     Options
+	member   Member // set by Bind
+	changed  wait.Signal
+	refusals refusals  // nil until Consume first waits for the member
+	early    []outcome // of the requests until then
+	logLimit wait.LogLimit
+
+	quit, began, restarted atomic.Bool
+	fatal                  atomic.Pointer[error] // the refusal that ends the member
+	latest                 atomic.Pointer[error] // the result of the latest request to the coordinator
+	commitsFailing         atomic.Bool           // the latest commit has failed
+	commitFailed           atomic.Bool           // any commit has failed
+
+	mu      sync.Mutex
+	bound   bool
+	ready   bool             // a session may begin
+	idle    bool             // the last rebalance has assigned nothing
+	id      session.Identity // for the next session
+	session *groupSession    // nil between sessions
+	feeds   map[strategy.TopicPartition]*feed
+	// assignedFor holds the topics of the last rebalance. After a change of
+	// topics, the next session waits until they match, or until resubscribeBy.
+	assignedFor   []string
+	resubscribeBy time.Time
+	joining       *joining // set while Consume waits to call Setup
+	// committing holds the topics for which the group is known to commit.
+	committing map[string]bool
+	// carried holds where partitions without a commit stopped at the last eager
+	// revocation.
+	carried map[strategy.TopicPartition]carry
+}
+
+// New returns [Sessions] that are not yet bound to a group member.
+func New(opts Options) *Sessions {
+	return &Sessions{
+		opts: opts, changed: wait.NewSignal(), feeds: map[strategy.TopicPartition]*feed{},
+		committing: map[string]bool{}, carried: map[strategy.TopicPartition]carry{},
+	}
+}
+
+// Bind attaches d to a member. Call it once, before the member runs.
+func (d *Sessions) Bind(m Member) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.member = m
+	d.bound = true
+	if m.AutoCommit {
+		m.Shutdown.Workers.Go(d.commitAtIntervals)
+	}
+}
+
+// Member returns the member, or nil before Bind.
+func (d *Sessions) Member() *Member {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.bound {
+		return nil
+	}
+	return &d.member
+}
+
+// Quit makes the member leave its group. It does not wait.
+func (d *Sessions) Quit(reason string) {
+	d.quit.Store(true)
+	if m := d.Member(); m != nil {
+		m.Quit(reason)
+	}
+}
+
+// HasQuit reports whether the member was told to leave its group.
+func (d *Sessions) HasQuit() bool { return d.quit.Load() }
+
+// HasBegun reports whether the member has had a session.
+func (d *Sessions) HasBegun() bool { return d.began.Load() }
+
+// Restarted reports whether a rebalance has ended the last session.
+func (d *Sessions) Restarted() bool { return d.restarted.Load() }
+
+// MemberID returns the id with which the member got its last assignment.
+func (d *Sessions) MemberID() string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.id.MemberID
+}
+
+// InSession reports whether a session has passed its Setup and has not ended.
+func (d *Sessions) InSession() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.session != nil && d.session.open && !d.session.Ended()
+}
+
+// End ends the last session, once the member has left its group.
+func (d *Sessions) End() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.session != nil {
+		d.session.End(d.cause())
+	}
+}
+
+// Report sends an error to the Errors channel, or else logs it.
+func (d *Sessions) Report(err error) {
+	sent := d.opts.Send(err)
+	if sent {
+		return
+	}
+	omitted, ok := d.logLimit.Allow()
+	if ok {
+		d.member.Log.Warn("a session had an error", append([]any{"error", err}, omitted...)...)
+	}
+}

@@ -1,0 +1,7 @@
+// Package previewcheck has only tests. They check that package simulation gives
+// each partition the owner that it has in a group of real consumers. A seed
+// draws the policy, the scenario and edits of the policy. To replay one seed, or to
+// run more:
+//
+//	go test ./consumer/internal/suites/previewcheck -seeded.first 7 -seeded.count 1
+package previewcheck
