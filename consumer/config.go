@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/extension"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -277,7 +278,8 @@ type Config struct {
 	defaultAssignors bool // Assignors was nil
 	ownAssignors     bool // the caller has set Assignors
 	usesLoad         bool // an assignor uses a load signal
-	dropIn           bool // set by dropin.Mark
+
+	extension extension.Options // set for packages saramagroup and transact
 }
 
 // HandOver configures how partitions move between members without a pause in
@@ -359,7 +361,7 @@ func (c *Config) validate() error {
 	if c.Group == "" {
 		errs = append(errs, errors.New("consumer: no group name; set Config.Group"))
 	}
-	if c.dropIn { // Sarama checks no address: it skips those that it cannot dial
+	if c.extension.DropIn { // Sarama checks no address: it skips those that it cannot dial
 		c.Brokers = slices.DeleteFunc(slices.Clone(c.Brokers), func(addr string) bool { return addr == "" })
 	} else {
 		c.Brokers = trimBrokers(c.Brokers)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/assignkit/assignkit/consumer/internal/extension"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -29,10 +30,15 @@ type Consumer struct {
 // New validates the configuration and reports all errors in it. It does not
 // connect yet.
 func New(cfg Config) (*Consumer, error) {
-	if err := cfg.validate(); err != nil {
+	c := &Consumer{cfg: cfg, ended: make(chan struct{})}
+	if e, ok := cfg.Callbacks.(*extension.Extension); ok {
+		c.cfg.Callbacks, c.cfg.extension = e.Callbacks, e.Options
+		e.RunSessions = c.runDropIn
+	}
+	if err := c.cfg.validate(); err != nil {
 		return nil, err
 	}
-	return &Consumer{cfg: cfg, ended: make(chan struct{})}, nil
+	return c, nil
 }
 
 // Run joins the group and passes records to h. It returns when ctx ends,
@@ -90,7 +96,7 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, d delivery) error {
 // function.
 func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (run func() error) {
 	var from origin
-	if w, ok := cfg.Callbacks.(resultWriter); ok {
+	if w := cfg.extension.Results; w != nil {
 		from.cluster = w.ClusterID()
 	}
 	m, err := newMember(ctx, c, cfg, d, from)
@@ -116,7 +122,7 @@ func (c *Consumer) Stop() {
 	c.mu.Unlock()
 	if m != nil {
 		m.loop.Stop()
-	} else if w, ok := c.cfg.Callbacks.(resultWriter); ok {
+	} else if w := c.cfg.extension.Results; w != nil {
 		w.StopConnecting()
 	}
 }

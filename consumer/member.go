@@ -131,7 +131,7 @@ func (m *member) wireTopics() {
 	})
 	m.starts = starts.New(starts.Options{
 		Start: m.cfg.Start, Manual: m.cfg.Commits == CommitManual && !m.transactional(),
-		NoGuessing: m.cfg.dropIn, ReaderFindsEnd: m.cfg.dropIn,
+		NoGuessing: m.cfg.extension.DropIn, ReaderFindsEnd: m.cfg.extension.DropIn,
 		Sarama: m.conf, Topics: m.topics, Group: m.client, Log: m.log, Commit: m.loop.CommitStarts,
 		Names: partition.Ranges, Guard: &m.commitGuard, Transactional: m.transactional(),
 		Failed:  func(failed map[strategy.TopicPartition]error) { m.committer.ReportFailures(failed) },
@@ -170,10 +170,10 @@ func (m *member) wirePlanner() {
 }
 
 func (m *member) wirePartitions() {
-	m.positions.ExactCommits = m.cfg.dropIn
+	m.positions.ExactCommits = m.cfg.extension.DropIn
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
-		Marks: m.usesMarks(), NoLeaderEpochs: m.cfg.dropIn, OutlastsDenial: m.cfg.dropIn,
+		Marks: m.usesMarks(), NoLeaderEpochs: m.cfg.extension.DropIn, OutlastsDenial: m.cfg.extension.DropIn,
 		Transactional: m.transactional(),
 		Fetcher:       m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, Guard: &m.commitGuard,
@@ -204,8 +204,8 @@ func (m *member) wireCommitter() {
 	m.committer = commit.New(m.loop, m.table, m.commitReporter(), m.shutdown, m.cfg.Commits == CommitManual)
 	m.committer.Renewer.Log = m.log
 	// Sarama's classic group renews nothing, and seldom needs to.
-	m.committer.Renewer.OnlyRepairs = m.cfg.dropIn && !m.cfg.brokerAssigns()
-	if w, ok := m.cfg.Callbacks.(resultWriter); ok {
+	m.committer.Renewer.OnlyRepairs = m.cfg.extension.DropIn && !m.cfg.brokerAssigns()
+	if w := m.cfg.extension.Results; w != nil {
 		m.committer.Transactions = w
 		w.UsePositions(&m.positions)
 	}
@@ -257,7 +257,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 		HandOver: !cfg.HandOver.Off, Prepares: m.preparer() != nil, Nudge: nudgeAddr, Gather: gatherTime,
 		RefreshWait: min(joinRefreshTime, beforeJoin), UserData: min(leader.HookTimeout, beforeJoin),
 	}
-	if cfg.dropIn {
+	if cfg.extension.DropIn {
 		c.SingleAttempt, c.OutlastsDenial = true, true
 		c.FullRevokeTime, c.RevokesBeforeJoin = true, cfg.HandOver.Off
 		c.Request, c.Reword = m.conf.Net.ReadTimeout, loop.SaramaReason
@@ -347,7 +347,7 @@ func (m *member) run(ctx context.Context) error {
 	m.planner.Close()
 	ended = errors.Join(ended, m.shutdown.AwaitWorkers())
 	var uncommitted error
-	if !m.cfg.dropIn { // Sarama's Close returns no errors of commits
+	if !m.cfg.extension.DropIn { // Sarama's Close returns no errors of commits
 		uncommitted = m.committer.Err()
 	}
 	err = errors.Join(result.Failure, refusal, uncommitted, m.shutdown.Err(), result.Leave, ended)
@@ -407,10 +407,7 @@ func (m *member) newSink(w *partition.Worker) *sink {
 func (m *member) slowCallback() time.Duration { return min(m.cfg.StuckAfter, m.cfg.RebalanceTimeout) }
 
 // transactional reports whether package transact commits the offsets.
-func (m *member) transactional() bool {
-	_, ok := m.cfg.Callbacks.(resultWriter)
-	return ok
-}
+func (m *member) transactional() bool { return m.cfg.extension.Results != nil }
 
 // usesMarks reports whether a Sarama session decides what is committed.
 func (m *member) usesMarks() bool { return m.delivery.properties().marks }

@@ -74,7 +74,7 @@ func (c *Consumer) runMembers(ctx context.Context, m *member) error {
 		}
 		m.log.Info("starting over once the handlers have returned", "reason", ended)
 		m.awaitApplication(ctx)
-		if m.cfg.dropIn { // it starts its next member itself
+		if m.cfg.extension.DropIn { // it starts its next member itself
 			return ended
 		}
 		next, err := c.replace(ctx, m, from)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -29,7 +28,7 @@ func (c *Consumer) Ready() error {
 
 // writeError returns what prevents the handlers' results from being committed.
 func (c *Consumer) writeError() error {
-	if w, ok := c.cfg.Callbacks.(resultWriter); ok {
+	if w := c.cfg.extension.Results; w != nil {
 		return w.WriteError()
 	}
 	return nil
@@ -89,22 +88,4 @@ func (e *StuckError) problem() error {
 		return fmt.Errorf("consumer: records of %s wait for the next Poll", name(e.Partition))
 	}
 	return fmt.Errorf("consumer: the handler of %s does not return", name(e.Partition))
-}
-
-// A resultWriter is a Config.Callbacks that commits after handlers have
-// returned. Package transact implements it.
-type resultWriter interface {
-	commit.Transactions
-	// WriteError returns the error that prevents the handlers' results from
-	// being committed, or nil.
-	WriteError() error
-	// ClusterID returns the id of the cluster that results are written to.
-	ClusterID() string
-	// StopConnecting ends the connection attempt that precedes Run.
-	StopConnecting()
-	// FirstUncommitted returns the offset of p's first record whose handler
-	// results are not committed yet.
-	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
-	// UsePositions receives the leader epochs of the records that are read.
-	UsePositions(*partition.Positions)
 }

@@ -76,7 +76,7 @@ func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err 
 	}
 	r.gate, r.registry = conn.NewGate(conn.DialerOf(r.conf)), &conn.Registry{Registry: r.conf.MetricRegistry}
 	r.origin, r.pin = from, transport.NewPin(r.gate, from.cluster, r.logForeign)
-	r.pin.LenientVersions = cfg.dropIn
+	r.pin.LenientVersions = cfg.extension.DropIn
 	r.conf.Net.Proxy.Enable = true
 	r.conf.Net.Proxy.Dialer = r.pin
 	r.conf.MetricRegistry = r.registry
@@ -129,7 +129,7 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 	// Sarama holds one fetch for each partition, and a fetch may fill only half of
 	// a partition's buffer. Unless Fetch.Default is lowered, the usual buffer stays:
 	// a single partition needs it for its throughput.
-	if cfg.dropIn && cfg.PartitionBuffer == 0 {
+	if cfg.extension.DropIn && cfg.PartitionBuffer == 0 {
 		c.PartitionBuffer = 2 * int64(max(c.PartitionBytes, c.MinBytes))
 		if c.PartitionBytes >= conn.SaramaDefaults().Consumer.Fetch.Default {
 			c.PartitionBuffer = max(c.PartitionBuffer, fetch.DefaultPartitionBuffer)

@@ -11,16 +11,11 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
 // clientID is the default client id, which brokers use in logs and quotas.
 const clientID = "assignkit"
-
-func init() {
-	dropin.Mark = func(config any) { config.(*Config).dropIn = true }
-}
 
 // A SaramaError lists unsupported fields of [Config.Sarama] that were changed
 // from Sarama's defaults.
@@ -64,7 +59,7 @@ func (c *Config) fromSarama() error {
 	if c.Sarama == nil {
 		return nil
 	}
-	if !c.dropIn && c.Sarama.Net.MaxOpenRequests == 0 && c.Sarama.MetricRegistry == nil {
+	if !c.extension.DropIn && c.Sarama.Net.MaxOpenRequests == 0 && c.Sarama.MetricRegistry == nil {
 		return errors.New("consumer: Config.Sarama lacks Sarama's defaults; start from sarama.NewConfig()")
 	}
 	own := *c.Sarama
@@ -92,7 +87,7 @@ func (c *Config) fromSarama() error {
 	if s.Consumer.Offsets.Initial == sarama.OffsetOldest && c.Start.From == callbacks.FromCommitted {
 		c.Start.From = callbacks.FromEarliest
 	}
-	if c.dropIn {
+	if c.extension.DropIn {
 		rest := *s
 		rest.ApiVersionsRequest = true
 		return errors.Join(refused(&rest, zero), c.checkDropIn(), validSarama(s))

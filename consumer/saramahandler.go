@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/supervisor"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -137,9 +136,6 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 	case c.cfg.Failure.DeadLetter != nil || c.cfg.Failure.Then == ThenSkip:
 		return errors.New("consumer: Failure.DeadLetter and ThenSkip do not work with SaramaHandler; " +
 			"handle failed records in ConsumeClaim")
-	}
-	if provided, ok := g.handler.(dropin.Provided); ok {
-		return c.runDropIn(ctx, provided.Sessions)
 	}
 	cfg := c.cfg
 	// If the application chose Sarama's range strategy, that choice cannot be

@@ -145,7 +145,7 @@ func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
 	if ok && s.Err == nil { // the application's own loop retries, not the failure policy
 		s.Err = d.Failure()
 	}
-	if results, ok := c.cfg.Callbacks.(resultWriter); ok {
+	if results := c.cfg.extension.Results; results != nil {
 		if first, pending := results.FirstUncommitted(w.At); pending {
 			s.Position = min(s.Position, first)
 		}

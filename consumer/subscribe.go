@@ -61,7 +61,7 @@ func (m *member) subscribe(s *topics.Subscription) error {
 	if wait.Closed(m.loop.Done()) {
 		return ErrNotRunning
 	}
-	if m.cfg.Start.From == callbacks.FromLatest || m.cfg.dropIn { // the drop-in rejoins at once
+	if m.cfg.Start.From == callbacks.FromLatest || m.cfg.extension.DropIn { // the drop-in rejoins at once
 		ctx, cancel := context.WithTimeout(m.shutdown.Handlers, starts.RefreshTimeout)
 		defer cancel()
 		_ = m.topics.RefreshOnce(ctx) // the next refresh tries again, and logs a failure

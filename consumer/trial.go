@@ -45,7 +45,7 @@ func (w *trialWatch) observe(m *member) {
 	if len(workers) == 0 || m.loop.Status().Succession.Role == protocol.RoleHandsBack {
 		w.idleAt = time.Now()
 	}
-	if m.cfg.dropIn { // its buffer hides what the handler has begun
+	if m.cfg.extension.DropIn { // its buffer hides what the handler has begun
 		return
 	}
 	isBusy := func(w *partition.Worker) bool { return w.Progress.InFlight() != none }
@@ -86,7 +86,7 @@ func (w *trialWatch) judge(m *member) (h membership.Health) {
 // it works again.
 func (m *member) hasFailedByRecords() bool {
 	status := m.loop.Status()
-	if !status.FailedTrial || !status.Succession.OnTrial || m.cfg.dropIn {
+	if !status.FailedTrial || !status.Succession.OnTrial || m.cfg.extension.DropIn {
 		return false
 	}
 	cause := m.trialFailure.Load()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
@@ -19,7 +18,6 @@ import (
 func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	s, zero := new(*config), conn.SaramaDefaults()
 	group, offsets := &s.Consumer.Group, &s.Consumer.Offsets
-	dropin.Mark(c)
 	c.Sarama, c.SessionTimeout = s, group.Session.Timeout
 	// Sarama lacks the consumer protocol, whose versions must be negotiated.
 	// SASL version 0 forbids that, and is then refused.

@@ -10,6 +10,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/extension"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
@@ -26,6 +27,7 @@ const (
 // A member holds a consumer for the duration of its Run call.
 type member struct {
 	consumer      *consumer.Consumer
+	extension     *extension.Extension
 	sessions      *dropin.Sessions
 	brokerAssigns bool
 	topics        []string
@@ -55,11 +57,11 @@ func (g *group) join(topics []string) error {
 			observer.Observe(e)
 		}
 	})
-	c, err := consumer.New(config)
+	m, err := newMember(config)
 	if err != nil {
 		return err
 	}
-	m := &member{consumer: c, topics: topics, brokerAssigns: g.opts.brokerAssigns()}
+	m.brokerAssigns = g.opts.brokerAssigns()
 	m.sessions = dropin.New(dropin.Options{
 		Config: g.settings.sarama, Restart: g.settings.restart, Send: g.errors.send, Group: &g.shared,
 		GetOffset: g.client.offset,
@@ -80,9 +82,20 @@ func (g *group) join(topics []string) error {
 	return nil
 }
 
+// newMember returns a member whose consumer follows Sarama's rules.
+func newMember(config consumer.Config) (*member, error) {
+	e := &extension.Extension{Callbacks: config.Callbacks, Options: extension.Options{DropIn: true}}
+	config.Callbacks = e
+	c, err := consumer.New(config)
+	if err != nil {
+		return nil, err
+	}
+	return &member{consumer: c, extension: e, topics: config.Topics}, nil
+}
+
 // run runs a member until it ends.
 func (g *group) run(m *member, config *consumer.Config) {
-	err := consumer.SaramaHandler(dropin.Provided{Sessions: m.sessions}).Run(m.running, m.consumer)
+	err := m.extension.RunSessions(m.running, m.sessions)
 	if err == nil {
 		return
 	}

@@ -154,6 +154,6 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	probe := c
 	probe.Brokers, probe.Topics = []string{"localhost:9092"}, []string{"topic"}
-	_, err := consumer.New(probe) // this call only validates the configuration, and opens no connection
+	_, err := newMember(probe) // this call only validates the configuration, and opens no connection
 	return c, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/extension"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -63,7 +64,8 @@ func New(cfg Config) (*Session, error) {
 	s.ended = make(chan struct{})
 	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
 	inner := cfg.Consumer
-	inner.Callbacks = newGuard(s)
+	g := newGuard(s)
+	inner.Callbacks = &extension.Extension{Callbacks: g, Options: extension.Options{Results: g}}
 	c, consumerErr := consumer.New(inner)
 	if err := errors.Join(err, consumerErr); err != nil {
 		return nil, err
