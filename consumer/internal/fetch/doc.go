@@ -17,6 +17,9 @@
 // failing or have a full buffer are left out of all requests. Fetcher.route
 // picks the loop for a partition.
 //
+// A waiting record's age comes from the first timestamp of its record batch, so
+// it can be too high by the time that the batch spans.
+//
 // One mutex guards the fetcher and its brokers, loops and partitions.
 // Unexported methods expect it to be held, unless they lock it or say
 // otherwise.
