@@ -181,7 +181,7 @@ type Config struct {
 	// committed offset. The zero value is the earliest record. If a topic gains
 	// a partition while the group reads the topic, the new partition starts at
 	// its earliest record. The group stores each start as an offset; see
-	// "Stored starts and added partitions" in docs/broker-faults.md.
+	// "Stored starts and added partitions" in docs/offsets.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the consumer reports an [OffsetOutOfRange] event.

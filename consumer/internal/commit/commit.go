@@ -1,5 +1,10 @@
 // Package commit commits offsets. A [Committer] does so for a group member,
 // through its event loop. [Standalone] does so for a reader outside the group.
+//
+// A member also commits unchanged offsets again; see [Renewer]. It never renews
+// an offset that the application may have passed. The application's own
+// producer may have committed a later one in a transaction, which the member
+// cannot see and a renewal would undo. docs/offsets.md lists the cases.
 package commit
 
 import (
