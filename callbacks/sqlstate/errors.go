@@ -15,8 +15,9 @@ var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 // partition is no longer valid. Either another member has claimed the
 // partition, or it was revoked or lost. The transaction was rolled back.
 //
-// No action is needed. The consumer stops the partition as soon as it learns of
-// the change, and the new owner processes the records.
+// The consumer stops the partition as soon as it learns of the change, and the
+// new owner processes the records. If the error lasts, restart this member: a
+// process that was paused in OnAssign has claimed the partition after it.
 type FencedError struct {
 	Partition strategy.TopicPartition
 	Epoch     int64 // the epoch of this member's claim; 0 if it has none

@@ -449,3 +449,34 @@ func TestMovesInProcess(t *testing.T) {
 		db.once(t, 500)
 	})
 }
+
+// A member that freezes in OnAssign can claim a partition after its next owner. That
+// owner must say so, and a restart must go on without a loss or a repeat.
+func TestLateClaim(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		db.results(t)
+		store := db.store(t, sqlstate.Config{})
+		c := cluster(t, "orders")
+		m := store.Member()
+		cfg := config(t, c, m, "orders")
+		cfg.StalledAfter = 2 * time.Second
+		owner, err := consumer.New(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer owner.Close()
+		go owner.RunBatches(t.Context(), inserting(m))
+		await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") == 200 })
+		assign(t, store.Member(), orders(0))
+		if err := c.Produce(t.Context(), "orders", 0, 100); err != nil {
+			t.Fatal(err)
+		}
+		await(t, func() bool { return errors.Is(owner.Ready(), sqlstate.ErrFenced) })
+		if err := owner.Close(); err != nil {
+			t.Errorf("Close = %v, want nil", err)
+		}
+		m = store.Member()
+		run(t, db, config(t, c, m, "orders"), inserting(m), 300)
+		db.once(t, 300)
+	})
+}

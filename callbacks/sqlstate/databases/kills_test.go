@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -161,20 +162,23 @@ func (k *kills) processed() int64 {
 	return k.db.number(k.T, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets")
 }
 
-// settle waits until exactly the running workers own the partitions.
+// settle waits until the group has just the running workers, and each has claimed its
+// whole share. So no round suspends a worker before its claim: see TestLateClaim.
 func (k *kills) settle() {
 	k.Helper()
-	k.await("each worker has partitions", func() bool {
-		var of []string
-		total := k.db.number(k.T, "SELECT count(*) FROM assignkit_offsets")
-		for _, w := range k.running {
-			n := k.db.number(k.T, "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '"+w.name+"%'")
-			if n > 0 {
-				of = append(of, w.name)
-			}
-			total -= n
+	k.await("each worker has its share", func() bool {
+		g := k.cluster.Fake().GroupInfo("kills")
+		if g == nil || len(g.Members) != len(k.running) {
+			return false
 		}
-		return total == 0 && len(of) == len(k.running)
+		for _, m := range g.Members {
+			runs := slices.ContainsFunc(k.running, func(w *child) bool { return strings.HasPrefix(m.MemberID, w.name) })
+			claims := k.db.number(k.T, "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '"+m.MemberID+"%'")
+			if !runs || int(claims) != partitions/len(k.running) {
+				return false
+			}
+		}
+		return true
 	})
 }
 

@@ -81,7 +81,7 @@ func process(h *recorder) error {
 		Brokers: t.Brokers, Group: "kills", Topics: []string{"orders"}, Callbacks: m, RetryAssign: true,
 		Failure:        consumer.FailurePolicy{Retries: -1, MaxBackoff: 200 * time.Millisecond},
 		SessionTimeout: session, HeartbeatInterval: session / 10, RebalanceTimeout: 4 * session,
-		Sarama: conf, Logger: slog.New(slog.DiscardHandler),
+		Sarama: conf, Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	if err != nil {
 		return err
