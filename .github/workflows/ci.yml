@@ -12,6 +12,10 @@ permissions:
 
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        lane: [serving, testing, building, analysing]
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 75 }}
     # As root in a container, .ci/run installs Java, Python, PostgreSQL and a browser.
@@ -28,6 +32,18 @@ jobs:
             ~/.cache/assignkit
             ~/.m2/repository
             /go/pkg/mod
-          key: ci-${{ hashFiles('**/go.sum', '**/pom.xml', '.ci/run') }}
-          restore-keys: ci-
-      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }}
+          key: ci-${{ matrix.lane }}-${{ hashFiles('**/go.sum', '**/pom.xml', '.ci/run') }}
+          restore-keys: ci-${{ matrix.lane }}-
+      - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }} --lane ${{ matrix.lane }}
+
+  # This job is untried.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          check-latest: true
+      - run: go test ./...
