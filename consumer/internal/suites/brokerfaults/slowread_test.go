@@ -57,11 +57,22 @@ func timeToRelief(t *testing.T, leads bool, delay time.Duration) (took time.Dura
 	return took
 }
 
+// medianTimeToRelief does not depend on the jitter of a single run, of which about
+// one in 100 is several seconds late.
+func medianTimeToRelief(t *testing.T, leads bool, delay time.Duration) time.Duration {
+	times := make([]time.Duration, 5)
+	for i := range times {
+		times[i] = timeToRelief(t, leads, delay)
+	}
+	slices.Sort(times)
+	return times[len(times)/2]
+}
+
 func TestSlowReadOfLoadReportsCounts(t *testing.T) {
 	for _, delay := range []time.Duration{1500 * time.Millisecond, 4 * time.Second} {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
-			follower := timeToRelief(t, false, delay)
-			leader := timeToRelief(t, true, delay)
+			follower := medianTimeToRelief(t, false, delay)
+			leader := medianTimeToRelief(t, true, delay)
 			if want := follower + delay; leader > want {
 				t.Errorf("time to relief = %v (a follower: %v), want at most %v", leader, follower, want)
 			}
