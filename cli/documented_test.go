@@ -80,15 +80,18 @@ const endJobs = `trap 'jobs -p >"$WORK/.jobs"; kill $(cat "$WORK/.jobs") 2>/dev/
 const patiently = "--start-timeout 1m --timeout 1m "
 
 var (
-	fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```")
-	fileComment = regexp.MustCompile(`^(?:#|//) ([\w./-]+\.(?:go|yaml))\n`)
-	prompted    = regexp.MustCompile(`(?m)^\$ .*\n(?:> .*\n)*`)
-	prompts     = regexp.MustCompile(`(?m)^[$>] `)
-	ownBrokers  = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
-	inThisClone = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`,
+	fencedBlock  = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```")
+	fileComment  = regexp.MustCompile(`^(?:#|//) ([\w./-]+\.(?:go|yaml))\n`)
+	prompted     = regexp.MustCompile(`(?m)^\$ .*\n(?:> .*\n)*`)
+	prompts      = regexp.MustCompile(`(?m)^[$>] `)
+	ownBrokers   = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
+	clonePaths   = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`)
+	withPatience = strings.NewReplacer(
 		"assignctl plugin test ", "assignctl plugin test "+patiently,
 		"assignctl plugin lock ", "assignctl plugin lock "+patiently)
 )
+
+func inThisClone(commands string) string { return withPatience.Replace(clonePaths.Replace(commands)) }
 
 // A walkthrough is documentation pages converted to a shell script. The script
 // writes the output of console command N to $WORK/.outputN.
@@ -122,7 +125,7 @@ func (w *walkthrough) page(name, text string) {
 				w.commands++
 				// Check the status explicitly, because sh -e can ignore
 				// failures of "! command" and "a && b".
-				fmt.Fprintf(&w.script, "%s[ $? = 0 ]\n", ownBrokers.ReplaceAllString(inThisClone.Replace(block), ""))
+				fmt.Fprintf(&w.script, "%s[ $? = 0 ]\n", ownBrokers.ReplaceAllString(inThisClone(block), ""))
 			}
 		case "console":
 			w.console(name, block, at[4])
@@ -141,7 +144,8 @@ func (w *walkthrough) console(page, block string, offset int) {
 		}
 		command := strings.Replace(block[at[0]:at[1]], askStatus, "echo $status\n", 1)
 		file := fmt.Sprintf(`"$WORK/.output%d"`, len(w.outputs))
-		fmt.Fprintf(&w.script, "{ %s} >%s 2>&1 && status=0 || status=$?\n", inThisClone.Replace(prompts.ReplaceAllString(command, "")), file)
+		fmt.Fprintf(&w.script, "{ %s} >%s 2>&1 && status=0 || status=$?\n",
+			inThisClone(prompts.ReplaceAllString(command, "")), file)
 		if !strings.HasPrefix(block[end:], askStatus) {
 			fmt.Fprintf(&w.script, "[ $status = 0 ] || { cat %s >&2; exit $status; }\n", file)
 		}

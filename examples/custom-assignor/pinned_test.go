@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/cli"
 	"github.com/assignkit/assignkit/strategy"
@@ -16,7 +17,7 @@ var update = flag.Bool("update", false, "write the golden file")
 
 // TestRules checks the contract that every assignor must meet.
 func TestRules(t *testing.T) {
-	strategytest.Run(t, func() strategy.Assignor { return pinned{} })
+	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return pinned{} })
 }
 
 // TestScenario simulates scenario.yaml and compares the output with a golden
