@@ -9,8 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A fakeReader delivers 100 records a second from two partitions.
@@ -50,7 +51,7 @@ func TestMeasureLogEnd(t *testing.T) {
 		"low rate":       {fakeReader{every: 11 * time.Millisecond}, "fell behind: 91 records/s"},
 		"high latency":   {fakeReader{slow: 2 * time.Second}, "with a p99 of 2s"},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			l := load{Partitions: 2, Rate: 100, Stamped: true, Window: 5 * time.Second}
 			counts := newTally(l)
 			go test.reader.deliver(counts)

@@ -12,12 +12,13 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/sentinelproto"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A sentinel that is ready cannot remove the member until it has the member's
 // id. So the trouble ends only once that is written.
 func TestStuckUntilTheMemberIsWritten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		reports := make(chan error, 8)
 		member := &consumer.Guarded{Sarama: sarama.NewConfig(), Report: func(err error) { reports <- err }}
@@ -51,7 +52,7 @@ func TestStuckUntilTheMemberIsWritten(t *testing.T) {
 
 // The same holds for a sentinel that replaces another.
 func TestReplacedUntilTheMemberIsWritten(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		sentinels := make(chan net.Conn, 2)
 		reports := make(chan error, 8)
 		member := &consumer.Guarded{Sarama: sarama.NewConfig(), Report: func(err error) { reports <- err }}

@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -93,7 +93,7 @@ func TestUnitsOfTheAnswer(t *testing.T) {
 
 // A file that is written in place is valid at first, and then has an error.
 func TestBeginningOfAnInvalidFileIsNotKept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		path := filepath.Join(t.TempDir(), "r.yaml")
 		write := writer(t, path)
 		write("name: r\nlimit: 1\n")

@@ -3,8 +3,9 @@ package fetch
 import (
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // takeRecord fetches and takes one record, in a batch of its own.
@@ -24,7 +25,7 @@ func TestTimeAtIsTrueWithinATenth(t *testing.T) {
 		"one stuck":       func(n int64) int64 { return min(n, 1234) },
 		"stuck at length": func(n int64) int64 { return max(0, n/10_000*10_000-720) },
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			p := &Partition{fetcher: &Fetcher{}}
 			for n := range int64(records) {
 				p.takeRecord(time.Now())

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A writer is a reporter whose measurements the test sets.
@@ -117,7 +117,7 @@ func TestReportsThatAreDue(t *testing.T) {
 			w.workers = all
 		}, []string{allIdle, idle(1)}},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			w := newWriter(n)
 			c.change(w, &w.results[n-1])
 			got := w.step()

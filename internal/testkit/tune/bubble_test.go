@@ -1,6 +1,9 @@
 package tune
 
 import (
+	"os"
+	"os/exec"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -23,4 +26,24 @@ func TestExpiredTimersInABubble(t *testing.T) {
 			t.Error("the clock is not virtual")
 		}
 	})
+}
+
+func TestHangingBubbleEndsTheProcess(t *testing.T) {
+	const child = "ASSIGNKIT_HANGING_BUBBLE"
+	if os.Getenv(child) != "" {
+		bubbleWithin(t, 50*time.Millisecond, func(*testing.T) {
+			var mu sync.Mutex
+			mu.Lock()
+			defer mu.Unlock()
+			go mu.Lock()
+			time.Sleep(time.Second)
+		})
+		return
+	}
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run", t.Name(), "-test.timeout", "1m")
+	cmd.Env = append(os.Environ(), child+"=1")
+	out, err := cmd.CombinedOutput()
+	if want := t.Name() + " took over 50ms"; err == nil || !strings.Contains(string(out), want) {
+		t.Errorf("the process ended with %v and:\n%s\nwant a failure with %q", err, out, want)
+	}
 }

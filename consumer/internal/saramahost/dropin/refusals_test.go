@@ -4,13 +4,13 @@ import (
 	"errors"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // Each error occurs once a second, and the patience is 2 s and two attempts.
@@ -23,7 +23,7 @@ func TestLastingRefusals(t *testing.T) {
 		"[true]":                         {sarama.ErrGroupAuthorizationFailed},
 		"[false]":                        {sarama.ErrFencedInstancedId}, // the member ends, and reports it
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			r := refusals{}
 			limit := func() patience { return patience{attempts: 2, seconds: 2} }
 			var got []bool

@@ -3,10 +3,10 @@ package dropin
 import (
 	"math"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/meter"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A burst of records arrives each second, and each takes 10 ms. The idle time
@@ -15,7 +15,7 @@ func TestTimerMeasuresTheCost(t *testing.T) {
 	for name, test := range map[string]struct{ burst, markEvery int64 }{
 		"single records": {1, 1}, "bursts": {20, 1}, "late marks": {20, 7}, "no marks": {20, math.MaxInt64},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		tune.Bubble(t, func(t *testing.T) {
 			m := meter.New(meter.Options{})
 			account := m.NewAccount()
 			watch := account.Stopwatch()

@@ -19,6 +19,6 @@
 // Virtual time stands still while any goroutine waits for a sync.Mutex. The
 // test therefore hangs if one goroutine holds a mutex while it waits for an
 // unresponsive broker, and another goroutine needs that mutex. The stack dump
-// of -timeout shows both goroutines. The flag -refuse-silent makes dials to
+// of tune.Bubble shows both goroutines. The flag -refuse-silent makes dials to
 // unresponsive addresses fail, which avoids the most common case.
 package brokerfaults
