@@ -4,6 +4,7 @@ package consumer_test
 
 import (
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,7 +22,8 @@ func TestKafkaOffsetsFollowerKilled(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{Brokers: 3, Properties: map[string]string{"broker.session.timeout.ms": "9000"}})
 	coordinator := c.coordinator(t, topic)
 	c.place(t, topic, []int32{coordinator})
-	readsDespiteSlowCommits(t, c, topic, func(*faultnet.Exchange) {}, func() { c.Kill(int(coordinator+1) % 3) })
+	forward := func(x *faultnet.Exchange) { x.Forward() }
+	readsDespiteSlowCommits(t, c, topic, forward, func() { c.Kill(int(coordinator+1) % 3) })
 }
 
 // commitStalls is like [TestKafkaOffsetsFollowerKilled], on one broker: the
@@ -32,15 +34,15 @@ func commitStalls(t *testing.T, c *realCluster) {
 	readsDespiteSlowCommits(t, c, topic, func(x *faultnet.Exchange) { x.Wait(time.Hour) }, func() {})
 }
 
-// readsDespiteSlowCommits checks that a member delivers records while commits
-// are slow. Its application has not committed yet, so any commit is the
+// readsDespiteSlowCommits checks that a member delivers records before any slow
+// commit ends. Its application has not committed yet, so any commit is the
 // member's own. It calls fault once the member has its partition, and passes
-// each commit to edit after that.
-func readsDespiteSlowCommits(t *testing.T, c *realCluster, topic string, edit func(*faultnet.Exchange), fault func()) {
+// each commit to hold after that. hold must block until the commit has a
+// response or the member gives it up.
+func readsDespiteSlowCommits(t *testing.T, c *realCluster, topic string, hold func(*faultnet.Exchange), fault func()) {
 	const (
-		records  = 10
-		quiet    = 4 * time.Second // how long the member gets to send a commit
-		patience = 10 * time.Second
+		records = 10
+		quiet   = 4 * time.Second // how long the member gets to send a commit
 	)
 	c.produce(t, topic, 0, records)
 	earlier := start(t, "earlier", c.config(topic, topic), nil)
@@ -52,6 +54,7 @@ func readsDespiteSlowCommits(t *testing.T, c *realCluster, topic string, edit fu
 	cfg.CloseTimeout = time.Second // the fault may outlast the test
 	faulty, sent := make(chan struct{}), make(chan struct{})
 	noteSent := sync.OnceFunc(func() { close(sent) })
+	var ended atomic.Int32
 	faultnet.Through(cfg.Sarama).SetEdit(func(x *faultnet.Exchange) {
 		if x.Request.Key() != kmsg.OffsetCommit.Int16() {
 			return
@@ -59,7 +62,8 @@ func readsDespiteSlowCommits(t *testing.T, c *realCluster, topic string, edit fu
 		select {
 		case <-faulty:
 			noteSent()
-			edit(x)
+			hold(x)
+			ended.Add(1)
 		case <-x.Closed():
 		}
 	})
@@ -73,9 +77,8 @@ func readsDespiteSlowCommits(t *testing.T, c *realCluster, topic string, edit fu
 	}
 
 	c.produce(t, topic, 0, records)
-	began := time.Now()
 	m.WaitRecords(records)
-	if waited := time.Since(began); waited > patience {
-		t.Errorf("the records waited %v, want at most %v", waited.Round(time.Second), patience)
+	if n := ended.Load(); n != 0 {
+		t.Errorf("slow commits that ended before the records arrived = %d, want 0", n)
 	}
 }

@@ -50,8 +50,8 @@ func leaderDiesAfterFirstSync(t *testing.T, c *realCluster) {
 		return cfg
 	}
 	cfg := latest("leader")
-	cfg.SessionTimeout = 6 * time.Second // the minimum
-	cfg.CloseTimeout = time.Second       // it cannot reach the broker by then
+	cfg.SessionTimeout = 30 * time.Minute // the maximum: only the test removes it
+	cfg.CloseTimeout = time.Second        // it cannot reach the broker by then
 	proxy := faultnet.Through(cfg.Sarama)
 	bothJoined := make(chan struct{})
 	proxy.SetEdit(func(x *faultnet.Exchange) {
@@ -61,6 +61,7 @@ func leaderDiesAfterFirstSync(t *testing.T, c *realCluster) {
 		select {
 		case <-bothJoined: // the broker refuses an assignment without the follower
 		case <-x.Closed():
+			return
 		}
 		if x.Forward().(*kmsg.SyncGroupResponse).ErrorCode == 0 {
 			proxy.Break(c.Addrs()[0], true)
@@ -79,6 +80,7 @@ func leaderDiesAfterFirstSync(t *testing.T, c *realCluster) {
 	first := follower.Owned()[0].Partitions[0]
 	c.produce(t, topic, first, 1)
 	follower.WaitRecords(1)
+	c.removeMember(t, topic, "leader")
 	follower.WaitOwned(partitions)
 	c.waitCommitted(t, topic, topic, partitions)
 	want := []string{recordName(topic, first, 2)}
@@ -179,6 +181,29 @@ func (c *realCluster) waitJoined(t *testing.T, group string, n int) {
 		}
 		return fmt.Sprint(len(groups[0].Members), " members"), len(groups[0].Members) == n
 	})
+}
+
+// removeMember removes a client from a classic group, as the expiry of its
+// session would.
+func (c *realCluster) removeMember(t *testing.T, group, clientID string) {
+	t.Helper()
+	groups, err := c.Admin.DescribeConsumerGroups([]string{group})
+	if err != nil {
+		t.Fatal(err)
+	}
+	request := &kmsg.LeaveGroupRequest{Version: 3, Group: group}
+	for id, m := range groups[0].Members {
+		if m.ClientId == clientID {
+			request.Members = append(request.Members, kmsg.LeaveGroupRequestMember{MemberID: id})
+		}
+	}
+	resp, err := kafkatest.AskCoordinator[*kmsg.LeaveGroupResponse](t.Context(), c.Client, group, request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if resp.ErrorCode != 0 || len(resp.Members) != 1 || resp.Members[0].ErrorCode != 0 {
+		t.Fatalf("LeaveGroup for %s = %+v, want one member removed", clientID, resp)
+	}
 }
 
 // wantHandled checks that the members have handled these records and no others.

@@ -21,9 +21,8 @@ import (
 // must neither hold the transaction up nor undo it.
 func TestKafkaLateCommit(t *testing.T) {
 	const (
-		records  = 10
-		quiet    = 4 * time.Second // how long the session gets to send a commit
-		patience = 10 * time.Second
+		records = 10
+		quiet   = 4 * time.Second // how long the session gets to send a commit
 	)
 	c := kafkatest.Start(t, kafkatest.Config{})
 	client := c.Client()
@@ -50,7 +49,7 @@ func TestKafkaLateCommit(t *testing.T) {
 
 	cfg := configure("second")
 	delayed := make(chan kmsg.Request, 1)
-	var seen atomic.Bool
+	var seen, givenUp atomic.Bool
 	faultnet.Through(cfg.Consumer.Sarama).SetEdit(func(x *faultnet.Exchange) {
 		if x.Request.Key() != kmsg.OffsetCommit.Int16() {
 			return
@@ -59,6 +58,7 @@ func TestKafkaLateCommit(t *testing.T) {
 		if !again {
 			delayed <- x.Request
 			x.Wait(time.Hour) // until the session gives the connection up
+			givenUp.Store(true)
 		}
 	})
 	second := start(t, cfg, copying)
@@ -68,10 +68,9 @@ func TestKafkaLateCommit(t *testing.T) {
 	case late = <-delayed:
 	case <-time.After(quiet):
 	}
-	began := time.Now()
 	process()
-	if waited := time.Since(began); waited > patience {
-		t.Errorf("the transaction waited %v, want at most %v", waited.Round(time.Second), patience)
+	if givenUp.Load() {
+		t.Error("the transaction committed after the session gave the delayed commit up, want before")
 	}
 
 	if late == nil && seen.Load() {
