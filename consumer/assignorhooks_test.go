@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -171,29 +170,8 @@ func testAssignorThatDoesNotReturn(t *testing.T) {
 	b.WaitOwned(1)
 	onceEach(t, 10, a, b)
 	a.closes()
-	if n := logged.count("hook has not returned"); n != 1 || asked.Load() != 1 {
+	if n := logged.Count("hook has not returned"); n != 1 || asked.Load() != 1 {
 		t.Errorf("it was asked %d times, and %d lines are logged about it", asked.Load(), n)
 	}
 	embeddedtest.Eventually(t, "b has all", func() bool { return len(b.Owned()) == 1 && strategy.Count(b.Owned()) == 2 })
 }
-
-// logged collects log output.
-type logged struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *logged) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-func (l *logged) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-// count returns how often a text occurs in the log.
-func (l *logged) count(what string) int { return strings.Count(l.String(), what) }

@@ -8,13 +8,19 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// TestKafka reruns this package's test bodies on a real broker. All other tests
+// on real brokers are in internal/suites/realbrokers.
+func TestKafka(t *testing.T) { t.Run("balance strategy", kafkaBalanceStrategy) }
+
 // On a real broker, plain Sarama members keep their partitions where possible.
-func kafkaBalanceStrategy(t *testing.T, c *realCluster) {
-	c.Create(t, "t", 12)
+func kafkaBalanceStrategy(t *testing.T) {
+	c := kafkatest.Start(t, kafkatest.Config{})
+	c.Client().Create(t, "t", 12)
 	for _, assignor := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
 		t.Run(assignor.Name(), func(t *testing.T) {
 			a, b, c, _ := balanceJoinAndLeave(t, c.Addrs(), true, func() sarama.BalanceStrategy { return consumer.BalanceStrategy(assignor) })

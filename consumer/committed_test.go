@@ -34,7 +34,7 @@ func testCommittedOffsetsAreWaitedFor(t *testing.T) {
 	time.Sleep(cfg.RebalanceTimeout)
 	fault.Remove()
 	a.WaitRecords(10)
-	a.becomesReady()
+	a.BecomesReady()
 	if err := a.close(); err != nil {
 		t.Error(err)
 	}

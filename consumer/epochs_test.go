@@ -4,7 +4,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -13,25 +12,6 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// stored returns a group's committed offset for a partition, and that offset's
-// leader epoch.
-func stored(t *testing.T, addrs []string, group, topic string, partition int32) (offset int64, epoch int32) {
-	t.Helper()
-	conf := embeddedtest.NewConfig()
-	conf.Version = sarama.MaxVersion
-	admin, err := sarama.NewClusterAdmin(addrs, conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer admin.Close()
-	resp, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {partition}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := resp.GetBlock(topic, partition)
-	return b.Offset, b.LeaderEpoch
-}
 
 // The partition's leader changes between records. Each commit must carry the
 // leader epoch of its last record.
@@ -112,7 +92,7 @@ func testEpochsOfReaders(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	cfg := readerConfig(cluster.Addrs(), consumer.Range{Topic: "orders", To: now})
 	cfg.Group = "copy"
-	read(t, cfg, nil).completes()
+	read(t, cfg, nil).Completes()
 	if offset, epoch := stored(t, cluster.Addrs(), "copy", "orders", 0); offset != 5 || epoch < 0 {
 		t.Errorf("committed is %d with epoch %d", offset, epoch)
 	}

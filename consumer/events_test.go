@@ -62,7 +62,7 @@ func testBrokerTroubleIsTold(t *testing.T) {
 	a.notReady("orders-1 cannot be read")
 	net.Break(away, false)
 	a.Sees("its end", told(false))
-	a.becomesReady()
+	a.BecomesReady()
 }
 
 // The offset is out of range, and the policy forbids a reset.

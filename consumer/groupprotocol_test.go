@@ -112,7 +112,7 @@ func TestGroupProtocolEndsRun(t *testing.T) {
 				t.Errorf("Run returned %v, after callbacks %q", err, a.Noted())
 			}
 			if test.other != nil {
-				log.hasInOrder(t, `level=WARN msg="group membership has a problem".*retrying`)
+				log.HasInOrder(t, `level=WARN msg="group membership has a problem".*retrying`)
 			}
 		})
 	}

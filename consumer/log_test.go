@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -23,19 +22,6 @@ func logTo(cfg *consumer.Config) *logged {
 	return l
 }
 
-// hasInOrder checks that lines match the expressions, in that order.
-func (l *logged) hasInOrder(t *testing.T, lines ...string) {
-	t.Helper()
-	rest := l.String()
-	for _, line := range lines {
-		at := regexp.MustCompile(line).FindStringIndex(rest)
-		if at == nil {
-			t.Fatalf("no further line matches %s:\n%s", line, l)
-		}
-		rest = rest[at[1]:]
-	}
-}
-
 func TestLogFollowsAMember(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		addrs := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6}).Addrs()
@@ -47,7 +33,7 @@ func TestLogFollowsAMember(t *testing.T) {
 		start(t, "b", config(addrs, "g", "orders"), nil).WaitOwned(3)
 		a.closes()
 		const member = ` group=g member=\S{10,} `
-		log.hasInOrder(t,
+		log.HasInOrder(t,
 			`"rebalance began" group=g generation=-1 reason="joining for the first time" member=none`,
 			`"partitions assigned"`+member+`generation=1 partitions=orders:0-5\n`,
 			`"no committed offset; using the default start" group=g partitions=orders:0-5 start=latest\n`,
@@ -80,7 +66,7 @@ func testFirstConnectionIsLogged(t *testing.T) {
 		log := logTo(&cfg)
 		a := start(t, "a", cfg, nil)
 		a.polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
-		log.hasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
+		log.HasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
 		if a.Ended() || strings.Contains(log.String(), "TLS") {
 			t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
 		}

@@ -1,13 +1,10 @@
 package consumer_test
 
 import (
-	"context"
-	"fmt"
-	"slices"
 	"testing"
-	"time"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
@@ -21,12 +18,33 @@ func startCluster(t *testing.T, topics ...embedded.Topic) *embedded.Cluster {
 
 // A member is a consumer under test. It keeps a list of its callbacks, handled
 // records and events.
-type member struct {
-	*consumer.Consumer
-	*membertest.Member
-}
+type member struct{ *apitest.App }
 
 var config, text = membertest.Config, membertest.Names
+
+// Short names for the shared helpers.
+var (
+	at            = apitest.At
+	ended         = apitest.Cancelled
+	expectRecords = apitest.ExpectRecords
+	expectWaiting = apitest.ExpectPending
+	from          = apitest.FromOffset
+	fromOffset    = apitest.FromOffset
+	fromTime      = apitest.FromTime
+	inOrder       = apitest.InOrder
+	newReading    = apitest.NewReading
+	onceEach      = apitest.OnceEach[*member]
+	read          = apitest.Read
+	readerConfig  = apitest.ReaderConfig
+	stored        = apitest.Stored
+	toOffset      = apitest.ToOffset
+	toTime        = apitest.ToTime
+)
+
+type (
+	logged  = apitest.Log
+	reading = apitest.Reading
+)
 
 // newMember makes a member that records each callback and also runs
 // cfg.Callbacks.
@@ -38,8 +56,7 @@ func newMember(t *testing.T, name string, cfg consumer.Config) *member {
 		}
 		cfg.GroupProtocol = consumer.GroupProtocolConsumer
 	}
-	m := membertest.New(t, name)
-	return &member{m.NewConsumer(cfg), m}
+	return &member{apitest.New(t, name, cfg)}
 }
 
 // start runs a member until the test ends, and records the messages that h
@@ -51,54 +68,19 @@ func start(t *testing.T, name string, cfg consumer.Config, h consumer.Handler) *
 	return m
 }
 
-func (m *member) run(h consumer.Handler) {
-	m.Start(func(ctx context.Context) error { return m.Run(ctx, m.Recording(h)) })
-}
+func (m *member) run(h consumer.Handler) { m.StartHandler(h) }
 
-// polls checks condition repeatedly until it is true. Use it for changes that
-// cause no event.
 func (m *member) polls(what string, condition func() bool) {
 	m.T.Helper()
-	for deadline := time.Now().Add(embeddedtest.Patience); !condition(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			m.T.Fatalf("%s: waiting for %s in vain; callbacks %q, ready: %v", m.Name, what, m.Noted(), m.Ready())
-		}
-	}
+	m.Polls(what, condition)
 }
 
-// close closes the member and returns what Run returned.
 func (m *member) close() error {
 	m.T.Helper()
-	closed := m.Close()
-	err := m.Result()
-	if fmt.Sprint(closed) != fmt.Sprint(err) {
-		m.T.Errorf("%s: Close returned %v and Run %v", m.Name, closed, err)
-	}
-	return err
+	return m.CloseResult()
 }
 
-// closes closes the member, and fails the test on an error.
 func (m *member) closes() {
 	m.T.Helper()
-	if err := m.close(); err != nil {
-		m.T.Errorf("%s: Run returned %v", m.Name, err)
-	}
-}
-
-// onceEach waits until the members have handled n records in total, and checks
-// that none was repeated.
-func onceEach(t *testing.T, n int, members ...*member) {
-	t.Helper()
-	var all []string
-	embeddedtest.Eventually(t, fmt.Sprintf("%d records", n), func() bool {
-		all = nil
-		for _, m := range members {
-			all = append(all, m.Handled()...)
-		}
-		return len(all) >= n
-	})
-	slices.Sort(all)
-	if unique := slices.Compact(slices.Clone(all)); len(all) != n || len(unique) != n {
-		t.Errorf("%d records were handled, %d of them different; want %d", len(all), len(unique), n)
-	}
+	m.Closes()
 }

@@ -29,7 +29,7 @@ func TestForeignCommitIsNotSent(t *testing.T) {
 		a.WaitOwned(2)
 		b := start(t, "b", cfg, nil)
 		b.WaitOwned(1)
-		b.becomesReady()
+		b.BecomesReady()
 		sent := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
 		moved := map[strategy.TopicPartition]callbacks.Offset{
 			{Topic: "orders", Partition: b.Owned()[0].Partitions[0]}: {Offset: 7},

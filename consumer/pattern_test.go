@@ -135,7 +135,7 @@ func testPatternMatchesNothing(t *testing.T) {
 			matched, ok := e.(consumer.TopicsMatched)
 			return ok && len(matched.Topics) == 0
 		})
-		m.becomesReady()
+		m.BecomesReady()
 		if s := m.Stats(); s.State != "stable" || len(s.Topics) > 0 || len(s.Owned) > 0 {
 			t.Errorf("%+v", s)
 		}

@@ -217,11 +217,11 @@ func testShownOnce(t *testing.T) {
 	cfg.Sarama.Consumer.Interceptors = []sarama.ConsumerInterceptor{&shown}
 	m := readAhead(t, cluster, cfg, 10)
 	for range 3 {
-		m.pollOnce(4)
+		m.PollOnce(4)
 		m.GiveBack()
 	}
 	for n := 0; n < 10; {
-		for _, b := range m.pollOnce(3) {
+		for _, b := range m.PollOnce(3) {
 			n += len(b.Messages)
 		}
 	}
@@ -231,7 +231,7 @@ func testShownOnce(t *testing.T) {
 			t.Errorf("offset %d was shown %d times", offset, n)
 		}
 	}
-	m.closePolled()
+	m.ClosePolled()
 }
 
 // A Poll right after a Seek returns no record from the old position, even if a
@@ -250,7 +250,7 @@ func testSeekIsHeededAtOnce(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		b := m.pollOnce(2)[0]
+		b := m.PollOnce(2)[0]
 		if got := b.Messages[0].Offset; got != to {
 			t.Fatalf("after a seek to %d comes %d", to, got)
 		}
@@ -259,7 +259,7 @@ func testSeekIsHeededAtOnce(t *testing.T) {
 		}
 	}
 	m.Processed()
-	m.closePolled()
+	m.ClosePolled()
 }
 
 // The application calls Seek while it holds polled records. GiveBack must not
@@ -269,14 +269,14 @@ func TestGiveBackAfterSeek(t *testing.T) { embeddedtest.Virtual(t, testGiveBackA
 func testGiveBackAfterSeek(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{20}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
-	m.pollOnce(5)
+	m.PollOnce(5)
 	if err := m.Seek(at(0), from(15)); err != nil {
 		t.Fatal(err)
 	}
 	m.GiveBack()
 	var got []int64
 	for len(got) < 5 {
-		for _, r := range m.pollOnce(3)[0].Messages {
+		for _, r := range m.PollOnce(3)[0].Messages {
 			got = append(got, r.Offset)
 		}
 	}
@@ -284,5 +284,5 @@ func testGiveBackAfterSeek(t *testing.T) {
 		t.Errorf("after the seek come %v", got)
 	}
 	m.Processed()
-	m.closePolled()
+	m.ClosePolled()
 }

@@ -117,7 +117,7 @@ func testPauseBetweenRecords(t *testing.T) {
 	if got := a.Handled(); len(got) != 2 {
 		t.Errorf("handled %q", got)
 	}
-	a.becomesReady()
+	a.BecomesReady()
 	if err := a.Resume(at(0)); err != nil {
 		t.Fatal(err)
 	}
@@ -183,13 +183,13 @@ func seekers() []seeker {
 		{"RunBatches", func(m *member) {
 			m.Go(func(ctx context.Context) error {
 				return m.RunBatches(ctx, func(_ context.Context, b *consumer.Batch) error {
-					m.took([]*consumer.Batch{b})
+					m.NoteBatches([]*consumer.Batch{b})
 					return nil
 				})
 			})
 			m.T.Cleanup(func() { _ = m.Close() })
 		}},
-		{"Poll", func(m *member) { m.pollLoop(3) }},
+		{"Poll", func(m *member) { m.PollLoop(3) }},
 	}
 }
 
@@ -390,10 +390,10 @@ func testSeekOvertakesCommits(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	committing, release := hold(cluster.Fake(), kmsg.OffsetCommit)
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 10)
-	m.pollOnce(5)
+	m.PollOnce(5)
 	m.Processed()
 	<-committing
-	m.pollOnce(5)
+	m.PollOnce(5)
 	m.Processed()
 	asked := make(chan error, 1)
 	m.CommitAsync(map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 9}}, func(err error) { asked <- err })
@@ -407,7 +407,7 @@ func testSeekOvertakesCommits(t *testing.T) {
 		t.Error(err)
 	}
 	m.polls("the new place to be committed", func() bool { return m.Stats().Partitions[0].Committed == 3 })
-	m.closePolled()
+	m.ClosePolled()
 	nextBegins(t, cluster, "orders-0@3")
 }
 
@@ -420,7 +420,7 @@ func testSeekAndManualCommits(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.Commits = consumer.CommitManual
 	m := readAhead(t, cluster, cfg, 10)
-	before := m.pollOnce(10)[0]
+	before := m.PollOnce(10)[0]
 	if err := before.Commit(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -431,7 +431,7 @@ func testSeekAndManualCommits(t *testing.T) {
 	if err := before.Commit(t.Context()); !errors.As(err, &failed) || !errors.Is(failed.Failed[at(0)], consumer.ErrSought) {
 		t.Errorf("a commit of what is before the seek: %v", err)
 	}
-	after := m.pollOnce(2)[0]
+	after := m.PollOnce(2)[0]
 	if after.Messages[0].Offset != 3 {
 		t.Errorf("after the seek comes offset %d", after.Messages[0].Offset)
 	}
@@ -447,7 +447,7 @@ func testSeekAndManualCommits(t *testing.T) {
 		t.Error(err)
 	}
 	m.GiveBack()
-	m.closePolled()
+	m.ClosePolled()
 	nextBegins(t, cluster, "orders-0@5")
 }
 

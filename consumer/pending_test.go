@@ -136,22 +136,6 @@ func needsOffsets(t *testing.T) callbacks.Callbacks {
 	}}
 }
 
-func expectWaiting(t *testing.T, ready func() error) {
-	t.Helper()
-	embeddedtest.Eventually(t, "Ready names only held-0", func() bool {
-		err := ready()
-		return errors.Is(err, sarama.ErrUnstableOffsetCommit) && strings.Contains(err.Error(), "held-0") &&
-			!strings.Contains(err.Error(), "\n")
-	})
-}
-
-func expectRecords(t *testing.T, m *member, want ...string) {
-	t.Helper()
-	if got := slices.Sorted(slices.Values(m.Handled())); !slices.Equal(got, want) {
-		t.Errorf("handled %q, want %q", got, want)
-	}
-}
-
 func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 	tune.Slow(t)
 	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {

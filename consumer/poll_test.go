@@ -19,64 +19,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// pollOnce waits for records, and notes them as handled.
-func (m *member) pollOnce(most int) []*consumer.Batch {
-	m.T.Helper()
-	ctx, cancel := context.WithTimeout(m.T.Context(), embeddedtest.Patience)
-	defer cancel()
-	batches, err := m.Poll(ctx, most)
-	if err != nil {
-		m.T.Fatalf("%s: polling: %v; callbacks %q", m.Name, err, m.Noted())
-	}
-	m.took(batches)
-	return batches
-}
-
-func (m *member) took(batches []*consumer.Batch) {
-	for _, b := range batches {
-		for i := range b.Messages {
-			m.NoteRecord(b.Topic, b.Partition, b.Messages[i].Offset)
-		}
-	}
-}
-
-// pollLoop polls in the background until the consumer stops.
-func (m *member) pollLoop(most int) {
-	m.Go(func(ctx context.Context) error {
-		for {
-			batches, err := m.Poll(ctx, most)
-			if err != nil {
-				return err
-			}
-			m.took(batches)
-		}
-	})
-	m.T.Cleanup(func() { _ = m.Close() })
-}
-
-// closePolled closes a polling member without held records.
-func (m *member) closePolled() {
-	m.T.Helper()
-	if err := m.Close(); err != nil {
-		m.T.Errorf("%s: Close returned %v", m.Name, err)
-	}
-}
-
-func at(partition int32) strategy.TopicPartition {
-	return strategy.TopicPartition{Topic: "orders", Partition: partition}
-}
-
-func from(offset int64) callbacks.Start {
-	return callbacks.Start{From: callbacks.FromOffset, Offset: offset}
-}
-
-// ended returns a cancelled context.
-func ended() context.Context {
-	ctx, cancel := context.WithCancel(context.Background())
-	cancel()
-	return ctx
-}
-
 // readAhead makes a polling member with all records prefetched, so that polls
 // do not depend on timing.
 func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, total int64) *member {
@@ -127,7 +69,7 @@ func testPoll(t *testing.T) {
 	a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 	for len(a.Handled()) < 300 {
 		n := 0
-		for _, b := range a.pollOnce(70) {
+		for _, b := range a.PollOnce(70) {
 			n += len(b.Messages)
 		}
 		if n > 70 {
@@ -147,7 +89,7 @@ func testPoll(t *testing.T) {
 	if _, err := a.Poll(t.Context(), 0); err == nil {
 		t.Error("a poll of no records")
 	}
-	a.closePolled()
+	a.ClosePolled()
 	if _, err := a.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("a poll after the end: %v", err)
 	}
@@ -209,7 +151,7 @@ func testPollWithoutWaiting(t *testing.T) {
 		}
 	}
 	m.GiveBack()
-	m.closePolled()
+	m.ClosePolled()
 	nextBegins(t, cluster, "orders-0@49")
 }
 
@@ -226,15 +168,15 @@ func testPollIsFair(t *testing.T) {
 		return got
 	}
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 203)
-	got := counts(m.pollOnce(30))
+	got := counts(m.PollOnce(30))
 	if got[2] != 3 || got[0]+got[3] != 27 || max(got[0], got[3]) > 14 {
 		t.Errorf("a poll of 30 records returned, by partition, %v", got)
 	}
-	one, two := m.pollOnce(1)[0], m.pollOnce(1)[0]
+	one, two := m.PollOnce(1)[0], m.PollOnce(1)[0]
 	if one.Partition == two.Partition {
 		t.Errorf("two polls of a record are both of partition %d", one.Partition)
 	}
-	if got := counts(m.pollOnce(1000)); got[0]+got[3] != 200-29 {
+	if got := counts(m.PollOnce(1000)); got[0]+got[3] != 200-29 {
 		t.Errorf("a poll of 1000 records returned, by partition, %v", got)
 	}
 	inOrder(t, m.Handled())
@@ -247,7 +189,7 @@ func testGiveBack(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 10)
 	offsets := func(most int) (list []int64) {
-		for _, r := range m.pollOnce(most)[0].Messages {
+		for _, r := range m.PollOnce(most)[0].Messages {
 			list = append(list, r.Offset)
 		}
 		return list
@@ -276,7 +218,7 @@ func testGiveBack(t *testing.T) {
 			t.Errorf("the lag is %d (%v) after %v", lag, known, step)
 		}
 	}
-	m.closePolled()
+	m.ClosePolled()
 	nextBegins(t, cluster, "orders-0@9")
 }
 
@@ -287,7 +229,7 @@ func TestRevokeWaitsForPoll(t *testing.T) { embeddedtest.Virtual(t, testRevokeWa
 func testRevokeWaitsForPoll(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
-	m.pollOnce(4)
+	m.PollOnce(4)
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
 	time.Sleep(100 * time.Millisecond) // time for OnRevoke to run too early
@@ -298,11 +240,11 @@ func testRevokeWaitsForPoll(t *testing.T) {
 	b.WaitOwned(1)
 	b.WaitRecords(8)
 	for len(m.Handled()) < 12 {
-		m.pollOnce(100)
+		m.PollOnce(100)
 	}
 	onceEach(t, 20, m, b)
 	m.Processed()
-	m.closePolled()
+	m.ClosePolled()
 }
 
 // A member that does not poll during a revocation reports PollerSlow and loses
@@ -314,7 +256,7 @@ func testSlowPoll(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.RevokeTimeout, cfg.RebalanceTimeout = 50*time.Millisecond, 10*time.Second
 	m := readAhead(t, cluster, cfg, 10)
-	batch := m.pollOnce(4)[0]
+	batch := m.PollOnce(4)[0]
 	go func() { _ = m.Drain(context.WithoutCancel(t.Context())) }()
 	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 	b.WaitRecords(10) // the new owner gets all records, including the four already polled
@@ -333,8 +275,8 @@ func testSlowPoll(t *testing.T) {
 		t.Errorf("a poll returned %v", err)
 	}
 	m.Sees("the return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
-	m.becomesReady()
-	m.closePolled()
+	m.BecomesReady()
+	m.ClosePolled()
 }
 
 // The application stops polling twice: first while records wait to be polled,
@@ -362,13 +304,13 @@ func testNobodyPolls(t *testing.T) {
 		}
 	}
 	stuck(2, 0) // records are waiting
-	m.pollOnce(2)
-	m.pollOnce(2)
+	m.PollOnce(2)
+	m.PollOnce(2)
 	stuck(2, 1) // records are held
-	m.pollOnce(100)
+	m.PollOnce(100)
 	m.Processed()
-	m.becomesReady() // no records are waiting, so the member is ready without a Poll
-	m.closePolled()
+	m.BecomesReady() // no records are waiting, so the member is ready without a Poll
+	m.ClosePolled()
 }
 
 // LeaveWhenStuck stops a consumer that is not polled.
@@ -381,7 +323,7 @@ func testLeaveWhenNobodyPolls(t *testing.T) {
 	cfg.RevokeTimeout = 50 * time.Millisecond
 	cfg.LeaveWhenStuck = true
 	m := readAhead(t, cluster, cfg, 10)
-	m.pollOnce(2)
+	m.PollOnce(2)
 	m.polls("the end", func() bool { return errors.Is(m.Ready(), consumer.ErrNotRunning) })
 	var stuck *consumer.StuckError
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) || !errors.As(err, &stuck) {
@@ -395,7 +337,7 @@ func TestTwoPolls(t *testing.T) { embeddedtest.Virtual(t, testTwoPolls) }
 func testTwoPolls(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
-	m.pollLoop(1)
+	m.PollLoop(1)
 	m.WaitOwned(1)
 	if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrPolling) {
 		t.Errorf("a second poll returned %v", err)
@@ -430,7 +372,7 @@ func testCloseWithRecordsInHand(t *testing.T) {
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.CloseTimeout = 4 * time.Second // the application gets half of this time to release its records
 	m := readAhead(t, cluster, cfg, 10)
-	m.pollOnce(4)
+	m.PollOnce(4)
 	if err := m.Close(); !errors.Is(err, consumer.ErrUnclean) || !strings.Contains(err.Error(), "GiveBack") {
 		t.Errorf("Close returned %v", err)
 	}

@@ -149,14 +149,14 @@ func testReaderOutOfRange(t *testing.T) {
 		if failed, ok := errors.AsType[*consumer.ReadError](err); ok != (test.out == consumer.OutOfRangeFail) || ok && failed.Offset != 2 {
 			t.Errorf("%d: %v", test.out, err)
 		}
-		r.wants("orders-0", test.first, test.last)
+		r.Wants("orders-0", test.first, test.last)
 		if !told(r, func(e consumer.OffsetOutOfRange) bool { return e.Wanted == 2 && e.Start == 6 && e.End == 12 }) {
 			t.Errorf("%d: it was not told", test.out)
 		}
 	}
 	r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: toOffset(4)}), nil)
-	r.completes()
-	if got := r.of("orders-0"); len(got) > 0 {
+	r.Completes()
+	if got := r.Of("orders-0"); len(got) > 0 {
 		t.Errorf("of a range that is gone it reads %v", got)
 	}
 }
@@ -181,11 +181,11 @@ func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 				}
 				return nil
 			})
-			r.completes()
-			if got := r.of("orders-0"); len(got) > 4 {
+			r.Completes()
+			if got := r.Of("orders-0"); len(got) > 4 {
 				t.Errorf("it has read %v", got)
 			}
-			if !slices.Contains(r.Noted(), fmt.Sprintf("caught up orders-0@%d", len(r.of("orders-0")))) && to == now {
+			if !slices.Contains(r.Noted(), fmt.Sprintf("caught up orders-0@%d", len(r.Of("orders-0")))) && to == now {
 				t.Errorf("it was told %q", r.Noted())
 			}
 		})
@@ -211,7 +211,7 @@ func testReaderFailures(t *testing.T) {
 	if e, ok := errors.AsType[*consumer.HandlerError](r.Result()); !ok || e.Offset != 2 || !errors.Is(e, broken) {
 		t.Errorf("it ends with %v", e)
 	}
-	r.wants("orders-0", 0, 2)
+	r.Wants("orders-0", 0, 2)
 
 	tries = 0
 	var dead []int64
@@ -220,7 +220,7 @@ func testReaderFailures(t *testing.T) {
 		return nil
 	}}
 	r = read(t, cfg, fails)
-	r.completes()
+	r.Completes()
 	if tries != 8 || len(dead) != 1 || dead[0] != 2 {
 		t.Errorf("%d tries, dead letters %v", tries, dead)
 	}
@@ -246,7 +246,7 @@ func TestReaderIncomplete(t *testing.T) {
 			ctx, cancel := context.WithCancelCause(t.Context())
 			defer cancel(nil)
 			err := r.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
-				r.note(m)
+				r.Note(m)
 				if m.Offset == 3 {
 					test.stop(r, cancel)
 				}
@@ -255,7 +255,7 @@ func TestReaderIncomplete(t *testing.T) {
 			if !errors.Is(err, test.is) || errors.Is(err, consumer.ErrIncomplete) != (test.is != nil) {
 				t.Errorf("it ends with %v", err)
 			}
-			r.wants("orders-0", 0, 4)
+			r.Wants("orders-0", 0, 4)
 		})
 	}
 }

@@ -27,12 +27,12 @@ func testReaderWaits(t *testing.T) {
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later", To: toOffset(4)}, consumer.Range{Topic: "orders", Partitions: []int32{0, 2}, To: toOffset(3)})
 	cfg.WaitMissing = true
 	r := read(t, cfg, nil)
-	r.awaits("the missing ones are reported", func() bool {
+	r.Awaits("the missing ones are reported", func() bool {
 		return told(r, func(e consumer.TopicMissing) bool { return e.Topic == "later" }) && told(r, func(e consumer.ReadTrouble) bool {
 			return e.Partition == partitionOf("orders", 2) && errors.Is(e.Err, consumer.ErrNoPartition)
 		})
 	})
-	r.awaits("what is there is read", func() bool { return len(r.of("orders-0")) == 3 })
+	r.Awaits("what is there is read", func() bool { return len(r.Of("orders-0")) == 3 })
 	if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2, Records: []int{4}}); err != nil {
 		t.Fatal(err)
 	}
@@ -40,9 +40,9 @@ func testReaderWaits(t *testing.T) {
 		t.Fatal(err)
 	}
 	embeddedtest.Produce(t, c, "orders", 2, 3)
-	r.completes()
-	r.wants("later-1", 0, 4)
-	r.wants("orders-2", 0, 3)
+	r.Completes()
+	r.Wants("later-1", 0, 4)
+	r.Wants("orders-2", 0, 3)
 	if !told(r, func(e consumer.TopicFound) bool { return e.Topic == "later" && e.Partitions == 2 }) {
 		t.Errorf("it was not told that the topic was found: %v", r.Events)
 	}
@@ -56,14 +56,14 @@ func testReaderCatchesUp(t *testing.T) {
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later"}, consumer.Range{Topic: "orders", Partitions: []int32{0}})
 	cfg.WaitMissing = true
 	r := read(t, cfg, nil)
-	r.awaits("what is there is read", func() bool { return slices.Contains(r.Noted(), "caught up orders-0@3") })
+	r.Awaits("what is there is read", func() bool { return slices.Contains(r.Noted(), "caught up orders-0@3") })
 	if r.CaughtUp() {
 		t.Error("it has caught up with a topic that is not there")
 	}
 	if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2}); err != nil {
 		t.Fatal(err)
 	}
-	r.awaits("all is read", r.CaughtUp)
+	r.Awaits("all is read", r.CaughtUp)
 }
 
 func partitionOf(topic string, partition int32) strategy.TopicPartition {
@@ -77,21 +77,23 @@ func testReaderGrows(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
 	follows := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest}), nil)
 	ends := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(5)}), nil)
-	follows.awaits("it is at the end", func() bool { return slices.Contains(follows.Noted(), "caught up orders-0@0") })
-	ends.awaits("it reads", func() bool { return len(ends.of("orders-0")) == 3 })
+	follows.Awaits("it is at the end", func() bool { return slices.Contains(follows.Noted(), "caught up orders-0@0") })
+	ends.Awaits("it reads", func() bool { return len(ends.Of("orders-0")) == 3 })
 	admin := embeddedtest.Admin(t, c)
 	if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
 		t.Fatal(err)
 	}
 	embeddedtest.Produce(t, c, "orders", 2, 4)
-	follows.awaits("new partitions are read from their beginning", func() bool { return len(follows.of("orders-2")) == 4 })
+	follows.Awaits("new partitions are read from their beginning", func() bool {
+		return len(follows.Of("orders-2")) == 4
+	})
 	embeddedtest.Produce(t, c, "orders", 0, 2)
-	ends.completes()
-	ends.wants("orders-0", 0, 5)
+	ends.Completes()
+	ends.Wants("orders-0", 0, 5)
 	if n := len(ends.Progress()); n != 1 {
 		t.Errorf("%d partitions", n)
 	}
-	follows.awaits("old ones are read", func() bool { return slices.Equal(follows.of("orders-0"), []int64{3, 4}) })
+	follows.Awaits("old ones are read", func() bool { return slices.Equal(follows.Of("orders-0"), []int64{3, 4}) })
 }
 
 // remake deletes and recreates a topic.
@@ -123,7 +125,7 @@ func TestReaderDeleted(t *testing.T) {
 			cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: test.to})
 			cfg.WaitMissing = test.wait
 			r := read(t, cfg, nil)
-			r.awaits("it reads", func() bool { return len(r.of("orders-0")) == 3 })
+			r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 3 })
 			if admin := embeddedtest.Admin(t, c); test.anew {
 				remake(t, admin, c, "orders", 1, 2)
 			} else if err := admin.DeleteTopic("orders"); err != nil {
@@ -139,25 +141,25 @@ func TestReaderDeleted(t *testing.T) {
 		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
 		cfg.WaitMissing = true
 		r := read(t, cfg, nil)
-		r.awaits("it reads", func() bool { return len(r.Noted()) == 3 })
+		r.Awaits("it reads", func() bool { return len(r.Noted()) == 3 })
 		admin := embeddedtest.Admin(t, c)
 		if err := admin.DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
 		}
-		r.awaits("it is told", func() bool { return len(r.Noted()) == 6 })
+		r.Awaits("it is told", func() bool { return len(r.Noted()) == 6 })
 		if !told(r, func(e consumer.TopicMissing) bool { return e.Topic == "orders" }) {
 			t.Error("it is not told that the topic is missing")
 		}
 		if err := c.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 2, Records: []int{2}}); err != nil {
 			t.Fatal(err)
 		}
-		r.awaits("the new one is read", func() bool { return len(r.of("orders-0")) == 5 && len(r.of("orders-1")) == 5 })
-		if got := r.of("orders-0"); !slices.Equal(got, []int64{0, 1, 2, 0, 1}) {
+		r.Awaits("the new one is read", func() bool { return len(r.Of("orders-0")) == 5 && len(r.Of("orders-1")) == 5 })
+		if got := r.Of("orders-0"); !slices.Equal(got, []int64{0, 1, 2, 0, 1}) {
 			t.Errorf("it has read %v", got)
 		}
-		r.awaits("the third partition is not read any more", func() bool { return len(r.Progress()) == 2 })
+		r.Awaits("the third partition is not read any more", func() bool { return len(r.Progress()) == 2 })
 		remake(t, admin, c, "orders", 2, 1)
-		r.awaits("so is the next", func() bool { return len(r.of("orders-0")) == 6 && len(r.of("orders-1")) == 6 })
+		r.Awaits("so is the next", func() bool { return len(r.Of("orders-0")) == 6 && len(r.Of("orders-1")) == 6 })
 	})
 }
 
@@ -173,14 +175,14 @@ func testReaderFollowsLeaders(t *testing.T) {
 	cfg.PartitionBuffer, cfg.Sarama = 2000, conf
 	r := read(t, cfg, func(context.Context, *consumer.Message) error { n.Add(1); return nil })
 	for i := range int32(9) {
-		r.awaits("it reads", func() bool { return n.Load() > 100*int64(i) })
+		r.Awaits("it reads", func() bool { return n.Load() > 100*int64(i) })
 		embeddedtest.Move(t, c, "orders", i%2, i%3)
 		embeddedtest.Produce(t, c, "orders", 0, 100)
 		embeddedtest.Produce(t, c, "orders", 1, 100)
 	}
-	r.completes()
-	r.wants("orders-0", 0, 1000)
-	r.wants("orders-1", 0, 1000)
+	r.Completes()
+	r.Wants("orders-0", 0, 1000)
+	r.Wants("orders-1", 0, 1000)
 }
 
 // A fetch below the log's end returns no records. The reader must treat the
@@ -218,8 +220,8 @@ func testReaderPassesOverWhatIsGone(t *testing.T) {
 		return resp, nil, true
 	})
 	r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(9)}), nil)
-	r.completes()
-	r.wants("orders-0", 0, 5)
+	r.Completes()
+	r.Wants("orders-0", 0, 5)
 }
 
 // A fetch that gets no response is retried.
@@ -235,17 +237,17 @@ func testReaderStalls(t *testing.T) {
 	defer close(release)
 	var fetches atomic.Int64
 	r := read(t, cfg, nil)
-	r.awaits("it reads", func() bool { return len(r.of("orders-0")) == 5 })
+	r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 5 })
 	c.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
 		if fetches.Add(1) == 1 {
 			c.Fake().SleepControl(func() { <-release })
 		}
 		return nil, nil, false
 	})
-	r.awaits("it hangs", func() bool { return fetches.Load() > 0 })
+	r.Awaits("it hangs", func() bool { return fetches.Load() > 0 })
 	embeddedtest.Produce(t, c, "orders", 0, 5)
-	r.completes()
-	r.wants("orders-0", 0, 10)
+	r.Completes()
+	r.Wants("orders-0", 0, 10)
 	if !told(r, func(e consumer.FetchRestarted) bool { return e.Partition == partitionOf("orders", 0) }) {
 		t.Errorf("it was not told: %v", r.Events)
 	}
@@ -303,8 +305,8 @@ func TestReaderTransactions(t *testing.T) {
 				cfg.Sarama = c.Config("test")
 				cfg.Sarama.Consumer.IsolationLevel = level
 				r := read(t, cfg, nil)
-				r.completes()
-				if got := r.of("orders-0"); !slices.Equal(got, want) {
+				r.Completes()
+				if got := r.Of("orders-0"); !slices.Equal(got, want) {
 					t.Errorf("at level %d it reads %v, wanted %v", level, got, want)
 				}
 				if p := r.Progress()[0]; p.Position != last || p.Last != last {
@@ -328,7 +330,7 @@ func testReaderLatestCommitted(t *testing.T) {
 		cfg.Sarama = c.Config("test")
 		cfg.Sarama.Consumer.IsolationLevel = level
 		r := read(t, cfg, nil)
-		r.awaits("it begins", func() bool { list := r.Progress(); return len(list) == 1 && list[0].First >= 0 })
+		r.Awaits("it begins", func() bool { list := r.Progress(); return len(list) == 1 && list[0].First >= 0 })
 		if p := r.Progress()[0]; p.First != first {
 			t.Errorf("at level %d the latest is offset %d, wanted %d", level, p.First, first)
 		}
@@ -343,18 +345,18 @@ func testReaderCommits(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
 	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(6)})
 	cfg.Group = "copy"
-	read(t, cfg, nil).completes()
+	read(t, cfg, nil).Completes()
 	cfg.Ranges[0].To = now
 	r := read(t, cfg, nil)
-	r.completes()
-	r.wants("orders-0", 6, 10)
-	r.wants("orders-1", 6, 10)
+	r.Completes()
+	r.Wants("orders-0", 6, 10)
+	r.Wants("orders-1", 6, 10)
 	if p := r.Progress()[0]; p.Committed != 10 {
 		t.Errorf("%+v", p)
 	}
 	again := read(t, cfg, nil)
-	again.completes()
-	again.wants("orders-0", 0, 0)
+	again.Completes()
+	again.Wants("orders-0", 0, 0)
 
 	manual := cfg
 	manual.Commits, manual.Ranges = consumer.CommitManual, []consumer.Range{{Topic: "orders", From: fromOffset(0), To: now}}
@@ -363,10 +365,10 @@ func testReaderCommits(t *testing.T) {
 			return m.Commit(ctx)
 		}
 		return nil
-	}).completes()
+	}).Completes()
 	again = read(t, cfg, nil)
-	again.completes()
-	again.wants("orders-1", 3, 10)
+	again.Completes()
+	again.Wants("orders-1", 3, 10)
 
 	member := start(t, "a", config(c.Addrs(), "copy", "orders"), nil)
 	embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
@@ -376,7 +378,7 @@ func testReaderCommits(t *testing.T) {
 	}
 	manual.Ranges[0].To = consumer.End{}
 	r = read(t, manual, nil)
-	r.awaits("it reads", func() bool { return len(r.of("orders-0")) == 10 })
+	r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 10 })
 	offsets := map[strategy.TopicPartition]callbacks.Offset{partitionOf("orders", 0): {Offset: 3}, partitionOf("orders", 7): {Offset: 3}, partitionOf("orders", 1): {Offset: -3}}
 	err := r.Commit(t.Context(), offsets)
 	failed, ok := errors.AsType[*callbacks.CommitError](err)

@@ -24,12 +24,12 @@ func testReaderStuck(t *testing.T) {
 		}
 		return nil
 	})
-	r.awaits("it is reported", func() bool {
+	r.Awaits("it is reported", func() bool {
 		return told(r, func(e consumer.HandlerStuck) bool {
 			return e.Err.Partition.Partition == 1 && e.Err.Offset == 1 && e.Err.For >= cfg.StuckAfter && !e.Lost
 		})
 	})
-	r.awaits("the other partition is read", func() bool { return len(r.of("orders-0")) == 3 })
+	r.Awaits("the other partition is read", func() bool { return len(r.Of("orders-0")) == 3 })
 	time.Sleep(2 * cfg.StuckAfter) // time for a duplicate report
 	close(release)
 	if err := r.Result(); err != nil {
@@ -60,9 +60,9 @@ func testReaderReturns(t *testing.T) {
 		<-release
 		return nil
 	})
-	r.awaits("it is reported", func() bool { return told(r, func(consumer.HandlerStuck) bool { return true }) })
+	r.Awaits("it is reported", func() bool { return told(r, func(consumer.HandlerStuck) bool { return true }) })
 	close(release)
-	r.awaits("that it has returned is", func() bool {
+	r.Awaits("that it has returned is", func() bool {
 		return told(r, func(e consumer.HandlerReturned) bool { return e.Partition.Topic == "orders" })
 	})
 	if err := r.Close(); err != nil {

@@ -28,12 +28,6 @@ func blocking(release <-chan struct{}) consumer.Handler {
 	}
 }
 
-// becomesReady waits until Ready returns nil.
-func (m *member) becomesReady() {
-	m.T.Helper()
-	m.polls("to be ready", func() bool { return m.Ready() == nil })
-}
-
 // notReady checks that Ready fails with the given reason.
 func (m *member) notReady(why string) {
 	m.T.Helper()
@@ -72,7 +66,7 @@ func testReadyOnlyWhileItRuns(t *testing.T) {
 	m.notReady("has not joined the group yet")
 	close(release)
 	m.WaitOwned(1)
-	m.becomesReady()
+	m.BecomesReady()
 	m.closes()
 	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
 		t.Errorf("after Run: %v", err)
@@ -87,7 +81,7 @@ func testReadyFenced(t *testing.T) {
 	cfg.InstanceID = "one"
 	m := start(t, "a", cfg, nil)
 	m.WaitOwned(1)
-	m.becomesReady()
+	m.BecomesReady()
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
 	if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
@@ -106,7 +100,7 @@ func testReadyExpired(t *testing.T) {
 	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 	m := start(t, "a", cfg, nil)
 	m.WaitOwned(1)
-	m.becomesReady()
+	m.BecomesReady()
 	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
 	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 	m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
@@ -114,7 +108,7 @@ func testReadyExpired(t *testing.T) {
 	m.notReady("removed from the group")
 	close(release)
 	m.WaitOwned(1)
-	m.becomesReady()
+	m.BecomesReady()
 }
 
 // A slow handler delays shutdown.
@@ -154,5 +148,5 @@ func testReadyAfterADeletion(t *testing.T) {
 	if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
 		t.Fatal(err)
 	}
-	m.becomesReady()
+	m.BecomesReady()
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -86,7 +87,7 @@ func (s specified) Spec() string              { return s.spec }
 // The trace records a failed assignor and its fallback.
 func TestTraceOfFailures(t *testing.T) {
 	failing := func(err error) strategy.Assignor {
-		return badAssignor{func(context.Context, *strategy.Group) (strategy.Assignment, error) {
+		return apitest.BadAssignor{Func: func(context.Context, *strategy.Group) (strategy.Assignment, error) {
 			if err == nil {
 				panic("no")
 			}
@@ -134,15 +135,4 @@ func TestTraceOfFailures(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A badAssignor delegates Assign to a function.
-type badAssignor struct {
-	f func(context.Context, *strategy.Group) (strategy.Assignment, error)
-}
-
-func (badAssignor) Name() string                { return "bad" }
-func (badAssignor) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
-func (a badAssignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	return a.f(ctx, g)
 }

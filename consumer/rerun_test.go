@@ -165,9 +165,9 @@ var listedTests = sync.OnceValue(func() map[string]bool {
 })
 
 // brokerAssigns reports whether a test runs under the consumer protocol. It fails
-// a test that is in neither table, unless that test runs on real brokers.
+// a test that is in neither table.
 func brokerAssigns(t *testing.T) bool {
-	if name, _, _ := strings.Cut(t.Name(), "/"); !listedTests()[name] && !strings.Contains(name, "Kafka") {
+	if name, _, _ := strings.Cut(t.Name(), "/"); !listedTests()[name] {
 		t.Errorf("add %s to bothProtocols in rerun_test.go, or to oneProtocol with the reason", name)
 	}
 	return embeddedtest.Protocol(t) != ""

@@ -3,7 +3,6 @@ package consumer_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,24 +16,6 @@ import (
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// inOrder checks that each partition's records were handled in order, without
-// gaps or repeats.
-func inOrder(t *testing.T, records []string) {
-	t.Helper()
-	next := map[string]int64{}
-	for _, r := range records {
-		partition, at, _ := strings.Cut(r, "@")
-		var offset int64
-		if _, err := fmt.Sscan(at, &offset); err != nil {
-			t.Fatal(err)
-		}
-		if want, ok := next[partition]; ok && offset != want {
-			t.Errorf("%s was handled where %s@%d was next", r, partition, want)
-		}
-		next[partition] = offset + 1
-	}
-}
 
 // TestAskedWhileItBegins calls the consumer's methods before it has connected.
 func TestAskedWhileItBegins(t *testing.T) {

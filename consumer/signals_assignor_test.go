@@ -122,19 +122,6 @@ func calm(cfg consumer.Config) consumer.Config {
 	return cfg
 }
 
-// asked counts the rebalances that the member has triggered because of signals.
-func (m *member) asked() int {
-	m.Mu.Lock()
-	defer m.Mu.Unlock()
-	n := 0
-	for _, e := range m.Events {
-		if b, ok := e.(consumer.RebalanceBegan); ok && b.Cause == "signals" {
-			n++
-		}
-	}
-	return n
-}
-
 // ends returns the member's RebalanceEnded events. The caller must hold m.mu.
 func (m *member) ends() (list []consumer.RebalanceEnded) {
 	for _, e := range m.Events {

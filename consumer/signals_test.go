@@ -124,7 +124,7 @@ func testSignalsHaveTheGroupRebalance(t *testing.T) {
 	for range 10 { // wait for ten more measurements
 		<-measured
 	}
-	if n := a.asked() + b.asked(); n != 1 {
+	if n := a.Asked() + b.Asked(); n != 1 {
 		t.Errorf("%d rebalances were asked for", n)
 	}
 }
@@ -167,7 +167,7 @@ func testActive(t *testing.T) {
 		x, y := a.Owned(), b.Owned()
 		return len(x) == 1 && len(y) == 1 && x[0].Partitions[0] == 1-before && y[0].Partitions[0] == before
 	})
-	if n := a.asked() + b.asked(); n != 1 {
+	if n := a.Asked() + b.Asked(); n != 1 {
 		t.Errorf("%d rebalances were asked for", n)
 	}
 }
@@ -288,7 +288,7 @@ func testAssignorLooksElsewhere(t *testing.T) {
 	}
 	s.look("mood")
 	embeddedtest.Eventually(t, "it is tried with that", func() bool { return slices.Equal(s.signal("mood"), []float64{1, 2}) })
-	if n := a.asked(); n > 0 {
+	if n := a.Asked(); n > 0 {
 		t.Errorf("%d rebalances were asked for", n)
 	}
 }

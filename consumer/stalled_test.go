@@ -48,7 +48,7 @@ func TestStalledReadingIsBegunAnew(t *testing.T) {
 				r, ok := e.(consumer.FetchRestarted)
 				return ok && r.Partition.Topic == "orders" && r.Next == 5 && r.For >= cfg.StalledAfter
 			})
-			a.becomesReady()
+			a.BecomesReady()
 			a.closes()
 			if n := len(a.Handled()); n != 20 {
 				t.Errorf("%d records were handled; want 20", n)

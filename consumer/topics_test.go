@@ -164,7 +164,7 @@ func TestRecreatedTopic(t *testing.T) {
 				_, found := e.(consumer.TopicFound)
 				return found || e == consumer.TopicRecreated{Topic: "orders", Partitions: 2}
 			})
-			a.becomesReady()
+			a.BecomesReady()
 			a.closes()
 		})
 	}

@@ -2,7 +2,6 @@ package consumer_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,15 +12,6 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// hasLines checks how many lines contain the text.
-func (l *logged) hasLines(t *testing.T, text string, want int) {
-	t.Helper()
-	got := strings.Count(l.String(), text)
-	if got != want {
-		t.Errorf("lines with %q = %d, want %d:\n%s", text, got, want, l)
-	}
-}
 
 // A runFunc runs a consumer, and calls f for each record or batch.
 type runFunc func(ctx context.Context, c *consumer.Consumer, f claimFunc) error
@@ -73,11 +63,11 @@ func TestEagerAssignorIsLoggedOnce(t *testing.T) {
 			start(t, "b", other, nil).WaitOwned(1)
 			a.closes()
 			if c.fix == "" {
-				log.hasLines(t, "eager", 0)
+				log.HasLines(t, "eager", 0)
 				return
 			}
-			log.hasLines(t, "an eager assignor", 1)
-			log.hasInOrder(t, `WARN msg="an eager assignor .* group=g assignor=sticky fix="`+c.fix)
+			log.HasLines(t, "an eager assignor", 1)
+			log.HasInOrder(t, `WARN msg="an eager assignor .* group=g assignor=sticky fix="`+c.fix)
 		})
 	}
 }
@@ -105,9 +95,9 @@ func TestSkippedHandOverIsLogged(t *testing.T) {
 				time.Sleep(time.Minute)
 				m := members[step.member]
 				m.Finish(m.Cancel)
-				logs[step.member].hasLines(t, skippedHandOver, step.lines)
+				logs[step.member].HasLines(t, skippedHandOver, step.lines)
 			}
-			logs[0].hasInOrder(t, `WARN msg="`+skippedHandOver+`.* fix=.*Close.*CloseOn`)
+			logs[0].HasInOrder(t, `WARN msg="`+skippedHandOver+`.* fix=.*Close.*CloseOn`)
 		})
 	}
 }
@@ -139,7 +129,7 @@ func TestOnlyAPossibleHandOverIsLoggedAsSkipped(t *testing.T) {
 			a := start(t, "a", cfg, nil)
 			a.WaitOwned(1)
 			c.stop(a)
-			log.hasLines(t, skippedHandOver, 0)
+			log.HasLines(t, skippedHandOver, 0)
 		})
 	}
 }

@@ -1,0 +1,90 @@
+package apitest
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// A Recorder lists the records that it has handled.
+type Recorder interface{ Handled() []string }
+
+// OnceEach waits until the members have handled n records in total, and checks
+// that none was repeated.
+func OnceEach[R Recorder](t *testing.T, n int, members ...R) {
+	t.Helper()
+	var all []string
+	embeddedtest.Eventually(t, fmt.Sprintf("%d records", n), func() bool {
+		all = nil
+		for _, m := range members {
+			all = append(all, m.Handled()...)
+		}
+		return len(all) >= n
+	})
+	slices.Sort(all)
+	if unique := slices.Compact(slices.Clone(all)); len(all) != n || len(unique) != n {
+		t.Errorf("%d records were handled, %d of them different; want %d", len(all), len(unique), n)
+	}
+}
+
+// InOrder checks that each partition's records were handled in order, without
+// gaps or repeats.
+func InOrder(t *testing.T, records []string) {
+	t.Helper()
+	next := map[string]int64{}
+	for _, r := range records {
+		partition, at, _ := strings.Cut(r, "@")
+		var offset int64
+		if _, err := fmt.Sscan(at, &offset); err != nil {
+			t.Fatal(err)
+		}
+		if want, ok := next[partition]; ok && offset != want {
+			t.Errorf("%s was handled where %s@%d was next", r, partition, want)
+		}
+		next[partition] = offset + 1
+	}
+}
+
+// ExpectRecords compares the sorted records that a member has handled.
+func ExpectRecords(t *testing.T, m Recorder, want ...string) {
+	t.Helper()
+	if got := slices.Sorted(slices.Values(m.Handled())); !slices.Equal(got, want) {
+		t.Errorf("handled %q, want %q", got, want)
+	}
+}
+
+// ExpectPending waits until the only problem that ready reports is a pending
+// offset of held-0.
+func ExpectPending(t *testing.T, ready func() error) {
+	t.Helper()
+	embeddedtest.Eventually(t, "Ready names only held-0", func() bool {
+		err := ready()
+		return errors.Is(err, sarama.ErrUnstableOffsetCommit) && strings.Contains(err.Error(), "held-0") &&
+			!strings.Contains(err.Error(), "\n")
+	})
+}
+
+// Stored returns a group's committed offset for a partition, and that offset's
+// leader epoch.
+func Stored(t *testing.T, addrs []string, group, topic string, partition int32) (offset int64, epoch int32) {
+	t.Helper()
+	conf := embeddedtest.NewConfig()
+	conf.Version = sarama.MaxVersion
+	admin, err := sarama.NewClusterAdmin(addrs, conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer admin.Close()
+	resp, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {partition}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	b := resp.GetBlock(topic, partition)
+	return b.Offset, b.LeaderEpoch
+}

@@ -1,0 +1,53 @@
+package apitest
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+)
+
+// Log collects log output.
+type Log struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write implements [io.Writer].
+func (l *Log) Write(line []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(line)
+}
+
+// String returns the output so far.
+func (l *Log) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+// Count returns how often a text occurs in the log.
+func (l *Log) Count(what string) int { return strings.Count(l.String(), what) }
+
+// HasInOrder checks that lines match the expressions, in that order.
+func (l *Log) HasInOrder(t *testing.T, lines ...string) {
+	t.Helper()
+	rest := l.String()
+	for _, line := range lines {
+		at := regexp.MustCompile(line).FindStringIndex(rest)
+		if at == nil {
+			t.Fatalf("no further line matches %s:\n%s", line, l)
+		}
+		rest = rest[at[1]:]
+	}
+}
+
+// HasLines checks how many lines contain the text.
+func (l *Log) HasLines(t *testing.T, text string, want int) {
+	t.Helper()
+	got := strings.Count(l.String(), text)
+	if got != want {
+		t.Errorf("lines with %q = %d, want %d:\n%s", text, got, want, l)
+	}
+}
