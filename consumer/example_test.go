@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
+	"os"
+	"os/signal"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -273,4 +277,104 @@ func exampleCluster(records ...string) *kfake.Cluster {
 		}
 	}
 	return cluster
+}
+
+// A partition is paused, as during a downstream outage, and then read again
+// from an earlier record.
+func ExampleConsumer_Seek() {
+	cluster := exampleCluster("apple", "pear", "plum")
+	defer cluster.Close()
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+	})
+	if err != nil {
+		panic(err)
+	}
+	defer c.Close()
+	next := func() *consumer.Message {
+		for {
+			batches, err := c.Poll(context.Background(), 1)
+			if err != nil {
+				panic(err)
+			}
+			if len(batches) > 0 {
+				fmt.Println(string(batches[0].Messages[0].Value))
+				return &batches[0].Messages[0]
+			}
+		}
+	}
+	partition := next().At()
+	next()
+	if err := c.Pause(partition); err != nil {
+		panic(err)
+	}
+	fmt.Println(c.Position(partition))
+	if err := c.Seek(partition, callbacks.Start{From: callbacks.FromOffset, Offset: 0}); err != nil {
+		panic(err)
+	}
+	if err := c.Resume(partition); err != nil {
+		panic(err)
+	}
+	next()
+	c.Processed()
+	// Output:
+	// apple
+	// pear
+	// 2 <nil>
+	// apple
+}
+
+// A static member reads its settings from the environment, raises its capacity
+// while it runs, and leaves the group on shutdown.
+func ExampleConsumer_SetCapacity() {
+	cluster := exampleCluster("apple")
+	defer cluster.Close()
+
+	var c *consumer.Consumer
+	cfg := consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+		InstanceID: "billing-0", LeaveOnClose: consumer.LeaveAlways,
+		Observer: consumer.ObserverFunc(func(e consumer.Event) {
+			if ended, ok := e.(consumer.RebalanceEnded); ok && ended.Generation == 2 {
+				fmt.Println("rebalanced")
+				c.Stop()
+			}
+		}),
+	}
+	err := consumer.FromEnvironment(&cfg) // ASSIGNKIT_RACK, ASSIGNKIT_LABELS, ASSIGNKIT_CAPACITY, ASSIGNKIT_INSTANCE_ID
+	if err != nil {
+		panic(err)
+	}
+	c, err = consumer.New(cfg)
+	if err != nil {
+		panic(err)
+	}
+	raise := func(context.Context, *consumer.Message) error { return c.SetCapacity(4) }
+	if err := c.Run(context.Background(), raise); err != nil {
+		panic(err)
+	}
+	fmt.Println(len(cluster.GroupInfo("billing").Members), "members are left")
+	// Output:
+	// rebalanced
+	// 0 members are left
+}
+
+// A service consumes until SIGINT or SIGTERM, and then hands its partitions
+// over. A second signal ends it at once.
+func ExampleConsumer_CloseOn() {
+	c, err := consumer.New(consumer.Config{
+		Brokers: []string{"localhost:9092"}, Group: "billing", Topics: []string{"orders"},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	ctx := c.CloseOn(signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM))
+	err = c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+		fmt.Println(string(m.Value))
+		return nil
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
 }

@@ -1,10 +1,13 @@
 package consumer_test
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -14,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -291,4 +295,235 @@ func testAssignorLooksElsewhere(t *testing.T) {
 	if n := a.Asked(); n > 0 {
 		t.Errorf("%d rebalances were asked for", n)
 	}
+}
+
+const cpuRules = "name: p\ncapacity: member.signals.cpu ?? 1\n"
+
+// A goldCPU is a member signal. It is 1 for all members until raised is set, and
+// then 3 for the gold member.
+type goldCPU struct{ raised atomic.Bool }
+
+func (c *goldCPU) configure(cfg *consumer.Config) {
+	measure := func(ctx context.Context, members []strategy.Member) (map[string]float64, error) {
+		if c.raised.Load() {
+			return cpuByTier(ctx, members)
+		}
+		cpus := map[string]float64{}
+		for _, m := range members {
+			cpus[m.ID] = 1
+		}
+		return cpus, nil
+	}
+	cfg.Signals = consumer.Signals{
+		Measure: []consumer.Signal{{Name: "cpu", Members: measure}}, Interval: time.Second, HoldDown: time.Second,
+	}
+}
+
+// An outage makes an assignor fail while down is set.
+type outage struct {
+	strategy.Assignor
+	down *atomic.Bool
+}
+
+func (o outage) Unwrap() strategy.Assignor { return o.Assignor }
+
+func (o outage) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if o.down.Load() {
+		return strategy.Assignment{}, errors.New("the assignor is down")
+	}
+	return o.Assignor.Assign(ctx, g)
+}
+
+// An assignor fails in one rebalance, and recovers with the fallback's result.
+// Signals must start rebalances again.
+func TestSignalsAfterARecoveryThatMovesNothing(t *testing.T) {
+	tune.Slow(t)
+	for name, fails := range map[string]bool{"control": false, "after a failure": true} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			var cpu goldCPU
+			var down atomic.Bool
+			g := startRuled(t, true, func(cfg *consumer.Config) {
+				cpu.configure(cfg)
+				cfg.Assignors[0] = outage{cfg.Assignors[0], &down}
+			})
+			g.edit(cpuRules, 0, 1)
+			g.wantAfter(applyTime, 6, 0)
+
+			down.Store(fails)
+			if err := g.members[0].Rejoin("any cause"); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(5 * time.Second)
+			down.Store(false)
+			g.wantAfter(2*time.Minute, 6, 0)
+			g.wantPolicy(0, cpuRules, cpuRules, "") // the leader says that the policy works again
+
+			cpu.raised.Store(true)
+			g.wantAfter(10*time.Minute, 9, 2)
+		})
+	}
+}
+
+// Rules fail in one rebalance, and their correction keeps the assignment. Signals
+// must start rebalances again.
+func TestSignalsAfterACorrectionThatMovesNothing(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		var cpu goldCPU
+		g := startRuled(t, true, cpu.configure)
+		cpu.raised.Store(true)
+		time.Sleep(time.Minute)
+		// These rules pass their dry run, and divide by zero once the signal has fallen.
+		g.edit("name: p\ncapacity: 'member.labels.tier == \"gold\" ? 2 / (member.signals.cpu - 1) : 1'\n", 0, 1)
+		time.Sleep(applyTime)
+		cpu.raised.Store(false)
+		time.Sleep(applyTime)
+		if err := g.members[0].Rejoin("any cause"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(applyTime)
+		if g.logged("assignor failed") == 0 {
+			t.Fatalf("want the rules to fail; the log is:\n%s", &g.log)
+		}
+		g.edit(cpuRules, 0, 1)
+		g.wantAfter(2*time.Minute, 6, 0)
+		g.wantPolicy(0, cpuRules, cpuRules, "")
+
+		cpu.raised.Store(true)
+		g.wantAfter(10*time.Minute, 9, 2)
+	})
+}
+
+// A spy is an assignor that records its input. It uses one signal as the
+// partitions' weights. Starting with the heaviest, it gives each partition to
+// the least loaded member. If the signal is missing, it uses the sticky
+// assignor.
+type spy struct {
+	weighs string
+
+	mu      sync.Mutex
+	looksAt []string
+	seen    []*strategy.Group
+}
+
+func newSpy(weighs string, others ...string) *spy {
+	return &spy{looksAt: append(others, weighs), weighs: weighs}
+}
+
+func (*spy) Name() string                { return "cooperative-spy" }
+func (*spy) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+
+func (s *spy) Signals() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.looksAt
+}
+
+// look adds a signal to those that the assignor uses.
+func (s *spy) look(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.looksAt = append(slices.Clone(s.looksAt), name)
+}
+
+func (s *spy) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	s.mu.Lock()
+	s.seen = append(s.seen, g.Clone())
+	s.mu.Unlock()
+	return strategy.Cooperative(sharing{s.weighs}).Assign(ctx, g)
+}
+
+// last returns the input of the latest Assign call.
+func (s *spy) last() *strategy.Group {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.seen) == 0 {
+		return &strategy.Group{}
+	}
+	return s.seen[len(s.seen)-1]
+}
+
+// signal returns a signal's values for the only topic of the last input.
+func (s *spy) signal(name string) []float64 {
+	if g := s.last(); len(g.Topics) == 1 {
+		return g.Topics[0].Signals[name]
+	}
+	return nil
+}
+
+type sharing struct{ weighs string }
+
+func (sharing) Name() string { return "sharing" }
+
+func (s sharing) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if len(g.Topics) != 1 || g.Topics[0].Signals[s.weighs] == nil {
+		return sticky.Assignor{}.Assign(ctx, g)
+	}
+	weights := g.Topics[0].Signals[s.weighs]
+	order := make([]int32, len(weights))
+	for p := range order {
+		order[p] = int32(p)
+	}
+	slices.SortStableFunc(order, func(p, q int32) int { return cmp.Compare(weights[q], weights[p]) })
+	loads, has := make([]float64, len(g.Members)), make([][]int32, len(g.Members))
+	for _, p := range order {
+		to := 0
+		for m := range loads {
+			if cmp.Or(cmp.Compare(loads[m], loads[to]), cmp.Compare(len(has[m]), len(has[to]))) < 0 {
+				to = m
+			}
+		}
+		loads[to] += weights[p]
+		has[to] = append(has[to], p)
+	}
+	answer := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	for m, list := range has {
+		slices.Sort(list)
+		answer.Members[g.Members[m].ID] = nil
+		if len(list) > 0 {
+			answer.Members[g.Members[m].ID] = []strategy.TopicPartitions{{Topic: g.Topics[0].Name, Partitions: list}}
+		}
+	}
+	return answer, nil
+}
+
+// signalConfig makes the leader measure signals often, with a generous timeout.
+func signalConfig(cluster *embedded.Cluster, s strategy.Assignor, measure ...consumer.Signal) consumer.Config {
+	cfg := config(cluster.Addrs(), "g", "orders")
+	cfg.Assignors = []strategy.Assignor{s}
+	cfg.Commits = consumer.CommitManual
+	cfg.Signals = consumer.Signals{
+		Measure: measure, Interval: 30 * time.Millisecond, Timeout: embeddedtest.Patience,
+		MaxAge: time.Hour, HoldDown: -1,
+	}
+	return cfg
+}
+
+// calm turns off periodic measurements, so that signals trigger no rebalance.
+func calm(cfg consumer.Config) consumer.Config {
+	cfg.Signals.Interval = time.Hour
+	return cfg
+}
+
+// ends returns the member's RebalanceEnded events. The caller must hold m.mu.
+func (m *member) ends() (list []consumer.RebalanceEnded) {
+	for _, e := range m.Events {
+		if r, ok := e.(consumer.RebalanceEnded); ok {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// missing waits for a SignalMissing event about the named signal.
+func (m *member) missing(signal string) (found consumer.SignalMissing) {
+	m.T.Helper()
+	m.Sees("a plan without "+signal, func(e consumer.Event) bool {
+		x, ok := e.(consumer.SignalMissing)
+		ok = ok && x.Signal == signal
+		if ok {
+			found = x
+		}
+		return ok
+	})
+	return found
 }

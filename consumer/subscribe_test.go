@@ -9,7 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -261,5 +265,247 @@ func TestSubscribeWhileOthersComeAndGo(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func create(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
+	t.Helper()
+	if err := cluster.Create(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// patternConfig subscribes to the topics that start with "tenant-" and do not
+// end in "-dead".
+func patternConfig(cluster *embedded.Cluster) consumer.Config {
+	cfg := config(cluster.Addrs(), "g")
+	cfg.Pattern = consumer.Pattern{Match: []string{"tenant-.*"}, Exclude: []string{".*-dead"}}
+	return cfg
+}
+
+// Topics are created, grown, deleted and recreated while others are read.
+func TestPatternFollowsTopics(t *testing.T) {
+	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
+	for name, assignors := range runnable(t, cases) {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{3}},
+				embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
+				embedded.Topic{Name: "other", Partitions: 1, Records: []int{1}},
+				embedded.Topic{Name: "my-tenant-c", Partitions: 1, Records: []int{1}})
+			cfg := patternConfig(cluster)
+			cfg.Assignors, cfg.Start.From = assignors, callbacks.FromLatest
+			if brokerAssigns(t) {
+				cfg.ServerAssignor = "range" // gives each member a part of each topic
+			}
+			a := start(t, "a", cfg, nil)
+			a.WaitOwned(2)
+			b := start(t, "b", cfg, nil)
+			a.WaitOwned(1)
+			b.WaitOwned(1)
+
+			// A new topic is read from its beginning, although Start is latest.
+			create(t, cluster, embedded.Topic{Name: "tenant-c", Partitions: 2, Records: []int{5}})
+			a.WaitOwned(2)
+			b.WaitOwned(2)
+			onceEach(t, 10, a, b)
+			a.Sees("the news", func(e consumer.Event) bool {
+				m, ok := e.(consumer.TopicsMatched)
+				return ok && slices.Equal(m.Topics, []string{"tenant-a", "tenant-c"}) &&
+					slices.Equal(m.Added, []string{"tenant-c"}) && len(m.Removed) == 0
+			})
+			if got := a.Stats().Topics; !slices.Equal(got, []string{"tenant-a", "tenant-c"}) {
+				t.Errorf("subscribes to %v", got)
+			}
+
+			admin := embeddedtest.Admin(t, cluster)
+			if err := admin.CreatePartitions("tenant-c", 4, nil, false); err != nil {
+				t.Fatal(err)
+			}
+			a.WaitOwned(3)
+			b.WaitOwned(3)
+
+			deleteTopic(t, cluster, "tenant-a")
+			for _, m := range []*member{a, b} {
+				m.Wait("the loss", func() bool {
+					return slices.ContainsFunc(m.Log, func(l string) bool {
+						return strings.HasPrefix(l, "lost(deleted) tenant-a-")
+					})
+				})
+				m.WaitOwned(2)
+			}
+			a.Sees("the news", func(e consumer.Event) bool {
+				m, ok := e.(consumer.TopicsMatched)
+				return ok && slices.Equal(m.Topics, []string{"tenant-c"}) &&
+					slices.Equal(m.Removed, []string{"tenant-a"})
+			})
+			create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
+			onceEach(t, 24, a, b)
+			for _, m := range []*member{a, b} {
+				if err := m.Ready(); err != nil {
+					t.Error(err)
+				}
+				m.closes()
+				for _, l := range m.Noted() {
+					if strings.Contains(l, "dead") || strings.Contains(l, "other") || strings.Contains(l, "my-tenant") {
+						t.Errorf("%s: %s", m.Name, l)
+					}
+				}
+			}
+		})
+	}
+}
+
+// A topic is recreated between two metadata refreshes.
+func TestPatternRecreatedTopic(t *testing.T) { embeddedtest.Virtual(t, testPatternRecreatedTopic) }
+
+func testPatternRecreatedTopic(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{5}})
+	cfg := patternConfig(cluster)
+	cfg.TopicInterval = time.Hour
+	a := start(t, "a", cfg, nil)
+	a.WaitRecords(10)
+	deleteTopic(t, cluster, "tenant-a")
+	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
+	if err := a.RefreshTopics(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	const loss = "lost(deleted) tenant-a-0 tenant-a-1"
+	a.Wait("the loss", func() bool { return slices.Contains(a.Log, loss) })
+	a.Wait("all of the new one", func() bool { return len(a.Records)-a.Marks[loss] >= 14 })
+	a.closes()
+}
+
+// A member whose pattern matches nothing reports that, and stays in the group.
+func TestPatternMatchesNothing(t *testing.T) { embeddedtest.Virtual(t, testPatternMatchesNothing) }
+
+func testPatternMatchesNothing(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "other", Partitions: 1})
+	a := start(t, "a", patternConfig(cluster), nil)
+	b := start(t, "b", patternConfig(cluster), nil)
+	for _, m := range []*member{a, b} {
+		m.Sees("that nothing matches", func(e consumer.Event) bool {
+			matched, ok := e.(consumer.TopicsMatched)
+			return ok && len(matched.Topics) == 0
+		})
+		m.BecomesReady()
+		if s := m.Stats(); s.State != "stable" || len(s.Topics) > 0 || len(s.Owned) > 0 {
+			t.Errorf("%+v", s)
+		}
+	}
+	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
+	onceEach(t, 8, a, b)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
+	a.closes()
+	b.closes()
+}
+
+// Config.Topics can add topics that the pattern does not select: excluded,
+// internal and missing topics.
+func TestPatternBesideTopics(t *testing.T) { embeddedtest.Virtual(t, testPatternBesideTopics) }
+
+func testPatternBesideTopics(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}},
+		embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
+		embedded.Topic{Name: "__internal", Partitions: 1, Records: []int{1}})
+	cfg := patternConfig(cluster)
+	cfg.Topics = []string{"tenant-b-dead", "__internal", "later"}
+	cfg.Pattern.Match = []string{".*"}
+	a := start(t, "a", cfg, nil)
+	a.WaitRecords(3)
+	a.Sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
+	create(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
+	a.WaitRecords(4)
+	a.Sees("that it is there", func(e consumer.Event) bool {
+		return e == consumer.TopicFound{Topic: "later", Partitions: 1}
+	})
+	deleteTopic(t, cluster, "later")
+	a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost(deleted) later-0") })
+	a.Sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {
+		m, ok := e.(consumer.TopicsMatched)
+		return ok && slices.Equal(m.Topics, []string{"tenant-a"})
+	})
+}
+
+// Periodic refreshes are off. One member calls RefreshTopics, and the other
+// refreshes because of the rebalance.
+func TestRefreshTopics(t *testing.T) { embeddedtest.Virtual(t, testRefreshTopics) }
+
+func testRefreshTopics(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2})
+	cfg := patternConfig(cluster)
+	cfg.TopicInterval = time.Hour
+	a := start(t, "a", cfg, nil)
+	a.WaitOwned(2)
+	b := start(t, "b", cfg, nil)
+	a.WaitOwned(1)
+	b.WaitOwned(1)
+	create(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
+	if err := a.RefreshTopics(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	a.WaitOwned(2)
+	b.WaitOwned(2)
+	onceEach(t, 6, a, b)
+
+	ctx, cancel := context.WithCancelCause(t.Context())
+	away := errors.New("enough")
+	cancel(away)
+	if err := a.RefreshTopics(ctx); !errors.Is(err, away) {
+		t.Errorf("with a context that has ended: %v", err)
+	}
+	a.closes()
+	if err := a.RefreshTopics(t.Context()); !errors.Is(err, consumer.ErrNotRunning) {
+		t.Errorf("when Run has ended: %v", err)
+	}
+}
+
+// RefreshTopics returns when Run ends, even if the brokers do not respond.
+func TestRefreshTopicsEndsWithRun(t *testing.T) {
+	embeddedtest.Virtual(t, testRefreshTopicsEndsWithRun)
+}
+
+func testRefreshTopicsEndsWithRun(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1})
+	cfg := patternConfig(cluster)
+	cfg.TopicInterval = time.Hour
+	a := start(t, "a", cfg, nil)
+	a.WaitOwned(1)
+	synctest.Wait() // each new connection begins with a Metadata request
+	asked, release := hold(cluster.Fake(), kmsg.Metadata)
+	defer close(release)
+	result := make(chan error, 1)
+	go func() { result <- a.RefreshTopics(context.Background()) }()
+	<-asked
+	a.closes()
+	select {
+	case err := <-result:
+		if !errors.Is(err, consumer.ErrNotRunning) {
+			t.Error(err)
+		}
+	case <-time.After(embeddedtest.Patience):
+		t.Error("it does not return")
+	}
+}
+
+// One Metadata request covers all topics.
+func TestPatternAsksOnce(t *testing.T) { embeddedtest.Virtual(t, testPatternAsksOnce) }
+
+func testPatternAsksOnce(t *testing.T) {
+	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}})
+	for i := range 40 {
+		create(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})
+	}
+	cfg := patternConfig(cluster)
+	cfg.TopicInterval = 20 * time.Millisecond
+	a := start(t, "a", cfg, nil)
+	a.WaitRecords(1) // from here on, only topic refreshes request metadata
+	fake := cluster.Fake()
+	all := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
+		When: func(r kmsg.Request) bool { return len(r.(*kmsg.MetadataRequest).Topics) > 0 }})
+	a.polls("looks", func() bool { return all.Hits() > 5 })
+	if n := named.Hits(); n > 0 {
+		t.Errorf("asked %d times for topics by name", n)
 	}
 }

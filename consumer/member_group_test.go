@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -15,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -128,4 +134,130 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Members leave at random points of their join, even during SyncGroup. The
+// remaining member gets all partitions.
+func TestLeavingWhileJoining(t *testing.T) {
+	for seed := range uint64(10) {
+		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
+			rng := rand.New(rand.NewPCG(seed, 1))
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.Assignors = []strategy.Assignor{lingering{rangeassign.Assignor{}}}
+			if seed%2 == 0 {
+				cfg.Assignors[0] = strategy.Cooperative(cfg.Assignors[0])
+			}
+			stays := start(t, "stays", cfg, nil)
+			var all sync.WaitGroup
+			for i := range 3 {
+				m := newMember(t, "m"+strconv.Itoa(i), cfg)
+				after := time.Duration(rng.IntN(100_000)) * time.Microsecond
+				m.run(nil)
+				all.Go(func() {
+					time.Sleep(after)
+					if err := m.Close(); err != nil {
+						t.Errorf("%s: %v", m.Name, err)
+					}
+				})
+			}
+			all.Wait()
+			embeddedtest.Eventually(t, "who stays has all", func() bool {
+				s := stays.Stats()
+				return s.State == "stable" && len(s.Partitions) == 6
+			})
+		})
+	}
+}
+
+// lingering is a slow assignor, so that the followers wait in SyncGroup.
+type lingering struct{ rangeassign.Assignor }
+
+func (a lingering) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	time.Sleep(20 * time.Millisecond)
+	return a.Assignor.Assign(ctx, g)
+}
+
+// Static and dynamic members close with each LeaveOnClose value. A member that
+// stays keeps its partitions until its session expires. Processed records are
+// always committed.
+func TestLeaveOnClose(t *testing.T) {
+	for name, test := range map[string]struct {
+		instance string
+		leave    consumer.LeaveOnClose
+		stays    bool
+	}{
+		"dynamic":         {"", consumer.LeaveByKind, false},
+		"dynamic, leaves": {"", consumer.LeaveAlways, false},
+		"dynamic, stays":  {"", consumer.LeaveNever, true},
+		"static":          {"i", consumer.LeaveByKind, true},
+		"static, leaves":  {"i", consumer.LeaveAlways, false},
+		"static, stays":   {"i", consumer.LeaveNever, true},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
+			cfg := config(cluster.Addrs(), "g", "orders")
+			b := start(t, "b", cfg, nil)
+			b.WaitOwned(2)
+			cfg.InstanceID = test.instance
+			cfg.LeaveOnClose = test.leave
+			cfg.SessionTimeout = 8 * time.Second
+			a := start(t, "a", cfg, nil)
+			a.WaitOwned(1)
+			b.WaitOwned(1)
+			a.closes()
+			admin := embeddedtest.Admin(t, cluster)
+			groups, err := admin.DescribeConsumerGroups([]string{"g"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			members := 1
+			if test.stays {
+				members = 2
+			}
+			if n := len(groups[0].Members); n != members {
+				t.Errorf("the group has %d members, want %d", n, members)
+			}
+			b.WaitOwned(2)
+			b.Mu.Lock()
+			defer b.Mu.Unlock()
+			if _, ok := b.Marks["lost(expired) orders-0"]; ok {
+				t.Error("the other one has lost something")
+			}
+		})
+	}
+}
+
+func TestCoordinatorLostSaysWhy(t *testing.T) {
+	for _, test := range []struct {
+		name  string
+		fault func(*testing.T, *kfake.Cluster)
+		want  string
+	}{
+		{"silent", func(t *testing.T, c *kfake.Cluster) {
+			_, release := hold(c, keyFor(t, kmsg.Heartbeat))
+			t.Cleanup(func() { close(release) })
+		}, "does not respond"},
+		{"moved", func(_ *testing.T, c *kfake.Cluster) {
+			c.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
+		}, "no longer coordinates"},
+		{"broken", func(t *testing.T, c *kfake.Cluster) {
+			c.ControlKey(int16(keyFor(t, kmsg.Heartbeat)), func(kmsg.Request) (kmsg.Response, error, bool) {
+				return nil, errors.New("hang up"), true
+			})
+		}, "EOF"},
+	} {
+		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.SessionTimeout = 6 * time.Second // the broker's minimum
+			a := start(t, "a", cfg, nil)
+			a.WaitOwned(1)
+			test.fault(t, cluster.Fake())
+			a.Sees("why", func(e consumer.Event) bool {
+				l, ok := e.(consumer.CoordinatorLost)
+				return ok && l.Err != nil && strings.Contains(l.Err.Error(), test.want)
+			})
+		})
+	}
 }

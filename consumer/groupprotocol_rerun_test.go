@@ -168,7 +168,8 @@ var listedTests = sync.OnceValue(func() map[string]bool {
 // a test that is in neither table.
 func brokerAssigns(t *testing.T) bool {
 	if name, _, _ := strings.Cut(t.Name(), "/"); !listedTests()[name] {
-		t.Errorf("add %s to bothProtocols in rerun_test.go, or to oneProtocol with the reason", name)
+		t.Errorf("%s is not in groupprotocol_rerun_test.go, want it in bothProtocols, "+
+			"or in oneProtocol with the reason", name)
 	}
 	return embeddedtest.Protocol(t) != ""
 }

@@ -60,3 +60,12 @@ func testSaramaHandlerInitialOffset(t *testing.T) {
 		t.Errorf("committed was %d; it began before what was committed, and marked up to 6", got)
 	}
 }
+
+func TestSaramaHandlerPrepares(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		_, cfg, _ := prepareGroup(t)
+		cfg, w := warmUpWith(cfg, takes(time.Second))
+		saramaHandlerNew(t, "b", cfg).start()
+		w.await(t, 2, "prepare", "done", "assign")
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,7 +70,9 @@ func testBrokerThatIsBehind(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
-	behind := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition})
+	behind := fake.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition,
+	})
 	a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
 	looks := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 	a.polls("more looks", func() bool { return looks.Hits() > 3 })
@@ -90,7 +93,8 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 	cases := map[string][]strategy.Assignor{"cooperative": nil, "eager": {roundrobin.Assignor{}}}
 	for name, assignors := range runnable(t, cases) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2}, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{5}})
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2},
+				embedded.Topic{Name: "gone", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders", "gone")
 			cfg.Assignors, cfg.Start.From = assignors, callbacks.FromLatest
 			if brokerAssigns(t) {
@@ -122,7 +126,8 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 
 			// The recreated topic is read from its beginning, although Start is
 			// latest.
-			if err := cluster.Create(t.Context(), embedded.Topic{Name: "gone", Partitions: 2, Records: []int{7}}); err != nil {
+			recreated := embedded.Topic{Name: "gone", Partitions: 2, Records: []int{7}}
+			if err := cluster.Create(t.Context(), recreated); err != nil {
 				t.Fatal(err)
 			}
 			onceEach(t, 14, a, b)
@@ -137,7 +142,9 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 // missing. Records that were read before the member noticed are repeated,
 // because reading may have begun mid-log.
 func TestRecreatedTopic(t *testing.T) {
-	for name, from := range map[string]callbacks.From{"read from the end": callbacks.FromLatest, "read from the beginning": callbacks.FromEarliest} {
+	for name, from := range map[string]callbacks.From{
+		"read from the end": callbacks.FromLatest, "read from the beginning": callbacks.FromEarliest,
+	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg := config(cluster.Addrs(), "g", "orders")
@@ -148,7 +155,8 @@ func TestRecreatedTopic(t *testing.T) {
 				a.WaitRecords(10)
 			}
 			deleteTopic(t, cluster, "orders")
-			if err := cluster.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 2, Records: []int{7}}); err != nil {
+			recreated := embedded.Topic{Name: "orders", Partitions: 2, Records: []int{7}}
+			if err := cluster.Create(t.Context(), recreated); err != nil {
 				t.Fatal(err)
 			}
 			const loss = "lost(deleted) orders-0 orders-1"
@@ -213,4 +221,48 @@ func TestCommitReachesRecreatedTopic(t *testing.T) {
 		close(release)
 		a.WaitRecords(5 + 7)
 	})
+}
+
+// A member gives up a new partition that only the leader has seen in the
+// brokers' metadata. The member must not report the partition as deleted. If it
+// did, it would skip the commit, and applications would drop their stored
+// offset.
+func TestNewPartitionIsNotDeleted(t *testing.T) {
+	for _, how := range []string{"topic grows", "topic is created", "eager rebalance"} {
+		embeddedtest.RunVirtual(t, how, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.TopicInterval, cfg.HandOver.Off = 20*time.Millisecond, true
+			switch how {
+			case "topic is created":
+				cfg.Topics = append(cfg.Topics, "new")
+			case "eager rebalance":
+				cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
+			}
+			a := start(t, "a", cfg, nil)
+			a.WaitOwned(2)
+			cfg.TopicInterval = time.Hour
+			b := start(t, "b", cfg, nil)
+			b.WaitOwned(1)
+
+			var err error
+			if how == "topic is created" {
+				err = cluster.Create(t.Context(), embedded.Topic{Name: "new", Partitions: 2})
+			} else {
+				err = embeddedtest.Admin(t, cluster).CreatePartitions("orders", 4, nil, false)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			b.WaitOwned(2)
+			if how == "eager rebalance" {
+				a.closes()
+				b.WaitOwned(4)
+			}
+			b.closes()
+			if log := strings.Join(b.Noted(), "; "); strings.Contains(log, "lost") {
+				t.Errorf("callbacks: %s", log)
+			}
+		})
+	}
 }
