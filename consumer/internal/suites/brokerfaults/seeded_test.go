@@ -70,7 +70,8 @@ func playSeeds(t *testing.T, newRun func(seed int) *run) {
 				Service: r.Service,
 			}, r.play)
 			if t.Failed() {
-				t.Logf("repeat with: go test ./consumer/internal/suites/brokerfaults -run '%s$' -seed %d -v", test, seed)
+				t.Logf("repeat with: go test ./consumer/internal/suites/brokerfaults -run '%s$' -seed %d -v",
+					test, seed)
 			}
 		})
 	}
