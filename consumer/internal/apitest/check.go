@@ -80,7 +80,7 @@ func Stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer admin.Close()
+	defer func() { _ = admin.Close() }() // the result is known by then
 	resp, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {partition}})
 	if err != nil {
 		t.Fatal(err)
