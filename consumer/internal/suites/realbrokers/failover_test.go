@@ -216,6 +216,9 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 	for _, g := range groups {
 		lives = append(lives, g.lives())
 	}
+	// Cold brokers can stall for longer than the short session, so earlier losses
+	// do not count.
+	earlier := len(short.Noted())
 	c.Kill(int(victim))
 	members := []*member{short}
 	for _, g := range groups {
@@ -255,19 +258,19 @@ func coordinatorKilled(t *testing.T, c *realCluster) {
 		g.check(t, c, topic, n)
 	}
 	c.waitCommitted(t, cfg.Group, topic, n)
-	shortLived(t, short, c.ends(t, topic, n))
+	shortLived(t, short, earlier, c.ends(t, topic, n))
 	c.Restart(int(victim))
 }
 
 // shortLived checks that a member lost its partitions when its session expired,
 // and regained them in a later generation. It must have handled every record at
-// least once.
-func shortLived(t *testing.T, m *member, ends map[int32]int64) {
+// least once. The given number of callbacks came before the kill.
+func shortLived(t *testing.T, m *member, earlier int, ends map[int32]int64) {
 	t.Helper()
 	rounds := m.rounds()
-	log := m.Noted()
-	if len(log) != 3 || !strings.HasPrefix(log[0], "assign") || !strings.HasPrefix(log[1], "lost(expired)") || !strings.HasPrefix(log[2], "assign") {
-		t.Errorf("%s: callbacks %q", m.Name, log)
+	log := m.Noted()[earlier:]
+	if len(log) != 2 || !strings.HasPrefix(log[0], "lost(expired)") || !strings.HasPrefix(log[1], "assign") {
+		t.Errorf("%s: callbacks since the kill = %q, want a loss and an assignment", m.Name, log)
 	}
 	if first, last := rounds[0].Generation, rounds[len(rounds)-1].Generation; last <= first {
 		t.Errorf("%s was in generation %d and is in %d", m.Name, first, last)
