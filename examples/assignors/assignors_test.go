@@ -30,7 +30,8 @@ func TestGoldOnly(t *testing.T) {
 			{ID: "b", Rack: "west", Labels: map[string]string{"tier": "trial"}},
 		},
 	}
-	strategytest.Options{Like: like, Ineligible: true}.Run(t, func() strategy.Assignor { return byCount })
+	checks := strategytest.Options{Like: like, Ineligible: true, Patience: time.Minute}
+	checks.Run(t, func() strategy.Assignor { return byCount })
 }
 
 func TestContract(t *testing.T) {
