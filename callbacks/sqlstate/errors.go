@@ -16,8 +16,9 @@ var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 // partition, or it was revoked or lost. The transaction was rolled back.
 //
 // The consumer stops the partition as soon as it learns of the change, and the
-// new owner processes the records. If the error lasts, restart this member: a
-// process that was paused in OnAssign has claimed the partition after it.
+// new owner processes the records. If the error lasts, restart this member.
+// Its row may be gone, or a process that was paused in OnAssign may have
+// claimed the partition after it.
 type FencedError struct {
 	Partition strategy.TopicPartition
 	Epoch     int64 // the epoch of this member's claim; 0 if it has none

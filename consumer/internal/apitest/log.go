@@ -46,7 +46,7 @@ func (l *Log) HasInOrder(t *testing.T, lines ...string) {
 // HasLines checks how many lines contain the text.
 func (l *Log) HasLines(t *testing.T, text string, want int) {
 	t.Helper()
-	got := strings.Count(l.String(), text)
+	got := l.Count(text)
 	if got != want {
 		t.Errorf("lines with %q = %d, want %d:\n%s", text, got, want, l)
 	}
