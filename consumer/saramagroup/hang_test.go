@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 func shortRebalances(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = 2 * time.Second }
@@ -44,8 +46,36 @@ var hangComparisons = map[string]comparison{
 		want:   "taken over",
 	},
 	"a stuck Cleanup without partitions": {
-		config: shortRebalances,
 		play: func(r *rig, h *handler) {
+			owner := &handler{}
+			stuck := &handler{cleanup: r.stick}
+			other := &handler{}
+			leave := r.loop(r.group("a"), owner)
+			r.await(owner, "claim", 1)
+			// A group uses its members' longest timeout. So the owner has time
+			// to rejoin on a busy machine.
+			r.adjust = shortRebalances
+			go r.consume(r.Context(), r.group("b"), stuck)
+			r.await(stuck, "setup []", 1)
+			leave()
+			r.await(stuck, "cleanup []", 1)
+			r.loop(r.group("c"), other)
+			r.await(other, "claim", 1)
+			h.note("taken over")
+		},
+		want: "taken over",
+	},
+}
+
+// The first rebalance gives the stuck member nothing, and the second may.
+func TestAnIdleMemberIsStuckThroughTwoRebalances(t *testing.T) {
+	for kind, options := range kinds {
+		if options == nil {
+			continue // on real time, the owner could miss a short rebalance
+		}
+		embeddedtest.RunVirtual(t, kind, func(t *testing.T) {
+			r := newRig(t, embeddedCluster(t), options, 1)
+			r.adjust = shortRebalances
 			owner := &handler{}
 			stuck := &handler{cleanup: r.stick}
 			other := &handler{}
@@ -57,10 +87,8 @@ var hangComparisons = map[string]comparison{
 			r.await(other, "setup []", 1)
 			leave()
 			r.await(other, "claim", 1)
-			h.note("taken over")
-		},
-		want: "taken over",
-	},
+		})
+	}
 }
 
 // The member cannot know when between two heartbeats a rebalance began. It must
