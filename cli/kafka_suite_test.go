@@ -150,6 +150,13 @@ func startSuite(t *testing.T, config kafkatest.Config) *suite {
 	// library starts one goroutine per process, which never exits.
 	leaks := []goleak.Option{goleak.IgnoreCurrent(), goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")}
 	t.Cleanup(func() { goleak.VerifyNone(t, leaks...) })
+	// A beater sends no heartbeats while commands run, and must not expire.
+	properties := map[string]string{
+		"group.consumer.session.timeout.ms":     "3600000",
+		"group.consumer.max.session.timeout.ms": "3600000",
+	}
+	maps.Copy(properties, config.Properties)
+	config.Properties = properties
 	s := &suite{Cluster: kafkatest.Start(t, config)}
 	s.flags = []string{"--brokers", s.Addrs()[0], "--timeout", "30s"}
 	s.outside = s.Client()

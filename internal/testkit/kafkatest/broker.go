@@ -26,10 +26,11 @@ type broker struct {
 	keystore     string // the keystore's path, or "" if there is no TLS listener
 	dump         string // where the JVM writes the class archive on exit, or ""
 
-	cmd   *exec.Cmd
-	done  chan struct{} // closed when cmd has ended
-	ended time.Time     // the exit time; valid once done is closed
-	asked bool          // the test has stopped or killed the broker on purpose
+	cmd       *exec.Cmd
+	done      chan struct{} // closed when cmd has ended
+	ended     time.Time     // the exit time; valid once done is closed
+	asked     bool          // the test has stopped or killed the broker on purpose
+	restarted bool
 }
 
 func (b *broker) path(name string) string { return filepath.Join(b.dir, name) }

@@ -83,7 +83,7 @@ func (c *Cluster) prepare() error {
 				return err
 			}
 		}
-		if err := os.WriteFile(b.path("server.properties"), []byte(c.properties(b)), 0o600); err != nil {
+		if err := c.writeProperties(b); err != nil {
 			return err
 		}
 	}
@@ -159,10 +159,15 @@ func (c *Cluster) Stop(id int) {
 // until it responds.
 func (c *Cluster) Restart(id int) {
 	c.t.Helper()
-	if c.brokers[id].running() {
+	b := c.brokers[id]
+	if b.running() {
 		c.t.Fatalf("kafkatest: broker %d runs; Kill or Stop it first", id)
 	}
-	c.boot(c.brokers[id])
+	b.restarted = true
+	if err := c.writeProperties(b); err != nil {
+		c.t.Fatal(err)
+	}
+	c.boot(b)
 	c.Wait()
 }
 

@@ -3,6 +3,7 @@ package kafkatest
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -37,6 +38,10 @@ const OwnAddr = "{addr}"
 
 // sasl lists the secure listener's mechanisms.
 var sasl = []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"}
+
+func (c *Cluster) writeProperties(b *broker) error {
+	return os.WriteFile(b.path("server.properties"), []byte(c.properties(b)), 0o600)
+}
 
 // properties returns the text of one broker's server.properties.
 func (c *Cluster) properties(b *broker) string {
@@ -81,6 +86,11 @@ func (c *Cluster) properties(b *broker) string {
 		"num.network.threads":                              "2",
 		"num.io.threads":                                   "4",
 		"log.cleaner.dedupe.buffer.size":                   "4194304",
+	}
+	if n == 1 && !b.restarted {
+		// No broker could take over. On a busy machine, this one would only
+		// fence itself and unload its groups.
+		p["broker.session.timeout.ms"] = "3600000"
 	}
 	if c.Authority != nil {
 		c.secure(p, b)
