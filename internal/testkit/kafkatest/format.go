@@ -48,7 +48,7 @@ func (c *Cluster) blank() (string, error) {
 		b.dir = work
 		plain := *c
 		plain.config.Properties = nil // the storage tool would start any plugins that the properties name
-		if err := os.WriteFile(b.path("server.properties"), []byte(plain.properties(&b)), 0o600); err != nil {
+		if err := plain.writeProperties(&b); err != nil {
 			return "", err
 		}
 		args := append([]string{"format", "-t", uuid(), "-c", b.path("server.properties")}, c.scram()...)
