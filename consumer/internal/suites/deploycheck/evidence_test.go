@@ -2,6 +2,7 @@ package deploycheck
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -206,6 +207,16 @@ func TestHandlerThatNeverMarksRecovers(t *testing.T) {
 	})
 }
 
+// feedFor writes a record each second to one partition that the pod then owns.
+func (p *pod) feedFor(d time.Duration) {
+	for range d / time.Second {
+		for _, tp := range p.consumer.Owned() {
+			p.w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: tp.Partitions[0]}, 1)
+		}
+		time.Sleep(time.Second)
+	}
+}
+
 // Only one partition has records, and the first member fails them for a while.
 func TestOneMemberProvesAFailedRevision(t *testing.T) {
 	s := small
@@ -215,15 +226,17 @@ func TestOneMemberProvesAFailedRevision(t *testing.T) {
 		w.settled(1, "a")
 		w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
 		first := w.startImage(image{revision: "b", fault: failsAtFirst})
-		time.Sleep(time.Second)
+		first.feedFor(45 * time.Second)
+		// Any earlier, an idle member could prove the revision before it fails.
 		others := []*pod{w.start("b"), w.start("b")}
-		// Partitions may move, so the records follow the first member.
-		for range 4 * time.Minute / time.Second {
-			for _, tp := range first.consumer.Owned() {
-				w.cluster.Produce(strategy.TopicPartition{Topic: topic, Partition: tp.Partitions[0]}, 1)
+		first.feedFor(10 * time.Second)
+		for _, p := range others {
+			err := p.ready()
+			if err == nil || !strings.Contains(err.Error(), "failed its trial") {
+				t.Errorf("Ready = %v, want the failed trial", err)
 			}
-			time.Sleep(time.Second)
 		}
+		first.feedFor(3 * time.Minute)
 		if n := first.logged(handBackMessage); n != 1 {
 			t.Errorf("the first member has handed back %d times, want once", n)
 		}
