@@ -53,6 +53,8 @@ func TestLastMemberLeavesABacklogToItsOwner(t *testing.T) {
 		canary := w.start(setup{config: consumer.Config{Start: latest, HandOver: s.config.HandOver}})
 		time.Sleep(8 * time.Second)
 		kept := at(int(owner.consumer.Owned()[0].Partitions[0]))
+		// If the canary rejoined between the stops, the partition would be its own.
+		canary.network.Delay(kmsg.JoinGroup, time.Minute)
 		owner.stop()
 		canary.stop()
 		w.expectCommitted(kept, -1)
