@@ -89,6 +89,7 @@ linters:
             - "${config-path}/internal/group/**"
             - "${config-path}/internal/format/**"
             - "${config-path}/internal/guard/**"
+            - "${config-path}/internal/offsetstore/**"
             - "!$test"
           deny:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
@@ -29,9 +30,13 @@ type sink struct {
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
 	// seek seeks for the handler of the record at offset. It is nil in a Reader.
 	seek func(to callbacks.Start, offset int64, epoch uint64) error
+	// ownedAfter reports whether the coordinator has confirmed the partition's
+	// ownership after a time. It is nil in a Reader.
+	ownedAfter func(time.Time) bool
 
-	place *Place           // shared by the messages delivered since the last seek
-	watch *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
+	fencedAt time.Time        // when a store first reported a later claim
+	place    *Place           // shared by the messages delivered since the last seek
+	watch    *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
 }
 
 func (*sink) Idle()                   {}

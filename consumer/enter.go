@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -105,11 +106,12 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 type entering struct {
 	callbacks.Callbacks
 	unordered bool
+	seekLimit offsetstore.SeekLimit
 }
 
 func (e entering) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	a.Unordered = e.unordered
-	return e.Callbacks.Assigned(ctx, a)
+	return e.Callbacks.Assigned(offsetstore.WithSeekLimit(ctx, e.seekLimit), a)
 }
 
 func (e entering) Revoked(ctx context.Context, r *callbacks.Revocation) error {

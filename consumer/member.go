@@ -207,15 +207,16 @@ func (m *member) wireCommitter() {
 	m.committer.Renewer.OnlyRepairs = m.cfg.extension.DropIn && !m.cfg.brokerAssigns()
 	if w := m.cfg.extension.Results; w != nil {
 		m.committer.Transactions = w
-		w.UsePositions(&m.positions)
+		w.UsePartitions(m.table, &m.positions)
 	}
 }
 
 func (m *member) wireAssignments() {
 	transactional := m.transactional() // a transaction commits by topic name, not id
 	m.assignments = assignment.New(assignment.Options{
-		Group: m.cfg.Group, Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0}, RetryAssign: m.cfg.RetryAssign,
-		Preparer: m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
+		Group: m.cfg.Group, RetryAssign: m.cfg.RetryAssign,
+		Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0, m.table.LimitInFlight},
+		Preparer:  m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
 		SkipsEpochs:   m.cfg.brokerAssigns(),
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
 		Table: m.table, Committer: m.committer, Topics: m.topics, Starts: m.starts, Problems: &m.problems,
@@ -391,6 +392,7 @@ func (m *member) fetchReported(report fetch.Report) {
 // newSink returns the sink that delivers a worker's records.
 func (m *member) newSink(w *partition.Worker) *sink {
 	return &sink{Partition: &w.Partition, runner: &m.runner, watch: w.Account.Stopwatch(), seek: m.seekFor(w),
+		ownedAfter: func(t time.Time) bool { return m.loop.ConfirmedAfter(t) && !w.Stopped() },
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
 			if !w.Owned() {
 				return commit.Failures{w.At: ErrNotOwned}.Err()

@@ -126,6 +126,10 @@ func (s *sink) retry(
 		case stepPostpone:
 			s.problems.Clear(s.Partition)
 		case stepRetry:
+			if late := s.lateClaim(err); late != nil {
+				s.failRun(s.handlerError(late, original), attempt)
+				return false
+			}
 			s.retrying(s.Partition, s.handlerError(err, original), attempt)
 			attempt++
 		}
@@ -179,6 +183,11 @@ func (s *sink) callReset(f callbacks.ResetFunc, r callbacks.Reset) bool {
 			return err == nil
 		}
 		failure := &HandlerError{Partition: s.At, Offset: r.Next, Err: fmt.Errorf("OnReset: %w", err)}
+		if late := s.lateClaim(failure.Err); late != nil {
+			failure.Err = late
+			s.failRun(failure, attempt)
+			return false
+		}
 		delay, again := s.retryOrStop(s.Partition, failure, &attempt)
 		if !again || !s.backOff(delay) {
 			return false

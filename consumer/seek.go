@@ -52,7 +52,7 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // as not processed. The next commit may therefore be lower than the committed
 // offset. With [CommitAuto], the new position is committed even if a revocation
 // or Close follows at once. With [CommitManual], Seek commits nothing.
-// Package transact commits it with the next batch, or before a revocation.
+// For package transact, see docs/transactions.md.
 // Committing a message from before the seek fails with [ErrSought].
 //
 // In a handler, use [Message.Seek]. With [Config.Workers], this method acts

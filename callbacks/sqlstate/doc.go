@@ -139,6 +139,10 @@
 //   - After sqlstate seeks, its error wraps callbacks.ErrRepositioned. Run and
 //     RunBatches log it and continue, regardless of the failure policy. A Poll
 //     loop should call GiveBack and poll again.
+//   - To finish only a part of a batch, store it as a [Span], and then seek to
+//     the rest. If a seek comes first, Do and Tx store a batch only up to its
+//     target. If the whole batch is delivered again, they roll back, and their
+//     error wraps callbacks.ErrRepositioned. A Span is stored as it is.
 //   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
 //     redelivered when its partition moves, unless a later record was stored.
 //     To prevent that, call Do in DeadLetter too.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -16,9 +17,11 @@ var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 // partition, or it was revoked or lost. The transaction was rolled back.
 //
 // The consumer stops the partition as soon as it learns of the change, and the
-// new owner processes the records. If the error lasts, restart this member.
-// Its row may be gone, or a process that was paused in OnAssign may have
-// claimed the partition after it.
+// new owner processes the records. A process that was paused in OnAssign can
+// also claim a partition after its rightful owner. That owner's Run then ends
+// after about 10 s of retries, and a restart claims the partition again. If the
+// error lasts in a Poll loop or a Sarama handler, or the row is gone, restart
+// the member yourself.
 type FencedError struct {
 	Partition strategy.TopicPartition
 	Epoch     int64 // the epoch of this member's claim; 0 if it has none
@@ -41,6 +44,9 @@ func (e *FencedError) Error() string {
 // Is reports whether target is [ErrFenced] or [callbacks.ErrNotOwned]. The consumer
 // therefore never skips or dead-letters the record.
 func (e *FencedError) Is(target error) bool {
+	if target == offsetstore.ErrSuperseded {
+		return e.Current > e.Epoch
+	}
 	return target == ErrFenced || target == callbacks.ErrNotOwned
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -177,7 +178,7 @@ func (s *Store) fence(
 	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var p strategy.TopicPartition
-		c := &claim{generation: a.Generation, seek: a.SeekFunc}
+		c := &claim{generation: a.Generation, seek: a.SeekFunc, seekLimit: offsetstore.SeekLimitOf(ctx)}
 		err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &c.Next, &c.State, &c.member, &c.claimedAt)
 		if err != nil {
 			return err

@@ -1,9 +1,12 @@
 package sqlstate
 
 import (
+	"context"
 	"database/sql"
+	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,6 +22,7 @@ type claim struct {
 	generation int32
 	claimedAt  string                                               // time of the claim, by the database's clock
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
+	seekLimit  offsetstore.SeekLimit                                // may be nil
 }
 
 // progress tracks what a partition's stored offset should be. Kafka's offsets
@@ -49,29 +53,48 @@ type write struct {
 	// inMemory is true if the application may hold state in memory. Reading
 	// records again would then apply them to that state twice.
 	inMemory bool
+	// chosen is true if the application has chosen the offsets, by passing a Span.
+	chosen bool
 }
 
 // prepare returns an offset update for each range of records. The updates are
 // sorted in the order in which rows must be locked.
 func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
-	sorted, err := spans(done)
+	list, err := writesOf(done)
 	if err != nil {
 		return nil, err
 	}
-	list := make([]write, len(sorted))
-	for i, span := range sorted {
+	for i := range list {
 		w := &list[i]
-		w.Span, w.withState = span, withState
+		w.withState = withState
 		if withState {
 			_, w.inMemory = done[0].(Span)
 		}
-		w.group, w.claim, err = m.held(span.Partition)
+		w.group, w.claim, err = m.held(w.Partition)
 		if err != nil {
 			return nil, err
 		}
 		m.expect(w)
 	}
 	return list, nil
+}
+
+// followSeek keeps a write from passing records that a seek delivers again. It
+// fails if that is all of them.
+func (w *write) followSeek(ctx context.Context) error {
+	if w.chosen || w.claim.seekLimit == nil {
+		return nil
+	}
+	next, err := w.claim.seekLimit(ctx, w.Partition, w.Next)
+	if err == nil && next < w.Next && next <= w.First {
+		err = callbacks.ErrRepositioned
+	}
+	if err != nil {
+		return fmt.Errorf("sqlstate: records %d to %d of %s were not stored: %w",
+			w.First, w.Next-1, name(w.Partition), err)
+	}
+	w.Next = next
+	return nil
 }
 
 // expect sets w.expected. The write is rejected if the stored offset is below

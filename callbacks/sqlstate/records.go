@@ -30,16 +30,20 @@ func (s Span) At() strategy.TopicPartition { return s.Partition }
 // Offsets returns First and Next.
 func (s Span) Offsets() (first, next int64) { return s.First, s.Next }
 
-// spans converts record ranges to sorted spans. Claiming partitions locks rows
+// writesOf converts record ranges to sorted writes. Claiming partitions locks rows
 // in the same order, which avoids deadlocks.
-func spans(done []Records) ([]Span, error) {
-	list := make([]Span, len(done))
+func writesOf(done []Records) ([]write, error) {
+	list := make([]write, len(done))
 	for i, r := range done {
 		if r == nil {
 			return nil, misconfigured("no records were given")
 		}
 		first, next := r.Offsets()
-		list[i] = Span{Partition: r.At(), First: first, Next: next}
+		list[i].Span = Span{Partition: r.At(), First: first, Next: next}
+		switch r.(type) {
+		case Span, *Span:
+			list[i].chosen = true
+		}
 		if first == -1 && next == -1 { // a consumer with Config.Workers reports these offsets
 			return nil, errUnordered
 		}
@@ -47,7 +51,7 @@ func spans(done []Records) ([]Span, error) {
 			return nil, misconfigured("invalid offset range %d to %d for %s", first, next-1, name(r.At()))
 		}
 	}
-	slices.SortStableFunc(list, func(a, b Span) int {
+	slices.SortStableFunc(list, func(a, b write) int {
 		return cmp.Or(a.Partition.Compare(b.Partition), cmp.Compare(a.First, b.First))
 	})
 	return list, nil

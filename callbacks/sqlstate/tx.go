@@ -109,6 +109,9 @@ func running(tx *sql.Tx, text string) runner {
 
 // write stores one offset. If no row was updated, it returns the reason.
 func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) error {
+	if err := w.followSeek(ctx); err != nil {
+		return err
+	}
 	args := []any{w.group, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected}
 	if w.withState {
 		args = append(args, w.state)
@@ -134,7 +137,11 @@ func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) er
 func (m *Member) txAll(ctx context.Context, tx *sql.Tx, all []write) error {
 	for list := range slices.Chunk(all, storeAtOnce) {
 		args := []any{list[0].group}
-		for _, w := range list {
+		for i := range list {
+			w := &list[i]
+			if err := w.followSeek(ctx); err != nil {
+				return err
+			}
 			args = append(args, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected)
 		}
 		written, err := partitions(tx.QueryContext(ctx, m.store.sql.storedAll(len(list)), args...))

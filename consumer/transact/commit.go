@@ -209,6 +209,7 @@ func offsets(parts []*part, mark string) map[strategy.TopicPartition]callbacks.O
 // may be committed, because a partition may have been revoked and reassigned in
 // the meantime.
 func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, error) {
+	parts = s.limitedBySeeks(parts)
 	list, group, err := s.consumer.TransactionOffsets(ctx, offsets(parts, mark))
 	if err != nil {
 		s.dropLost(parts, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,6 +24,10 @@ type part struct {
 	messages    []*sarama.ProducerMessage
 	bytes       int64
 
+	// A seek of worker after seekEpoch limits next. worker may be nil.
+	worker    *partition.Worker
+	seekEpoch uint64
+
 	renewal  bool    // the part has no records, and repeats the stored offset or a seek
 	metadata *string // replaces the transaction's mark in the renewal of an inherited offset
 }
@@ -31,10 +36,11 @@ type part struct {
 // must not be committed, because another member may have owned the partition
 // since.
 type tenure struct {
-	term    uint64
-	next    int64 // the offset after the last handled batch, or -1
-	epoch   int32 // the leader epoch of that batch
-	dropped bool  // some output could not be committed
+	term      uint64
+	next      int64  // the offset after the last handled batch, or -1
+	epoch     int32  // the leader epoch of that batch
+	seekEpoch uint64 // the seek epoch of that batch
+	dropped   bool   // some output could not be committed
 }
 
 // gathered holds the handlers' output while it is buffered or being committed.
@@ -143,6 +149,7 @@ func (g *gathered) add(p *part) error {
 	}
 	t := g.tenures[p.at]
 	t.next, t.epoch = p.next, p.epoch
+	t.seekEpoch = p.seekEpoch
 	g.enqueue(p)
 	return nil
 }

@@ -236,5 +236,5 @@ func TestConsumerProtocol(t *testing.T) {
 	t.Parallel()
 	embeddedtest.Rerun(t, TestOnce, TestSeekBack, TestRevokedInTransaction, TestGoesUncommitted, TestCommittedUnnoticed,
 		TestCloseOnCommitsTheBatchInFlight, TestZombie, TestCloseReturnsTheLastTransaction, TestFencedOnEventHubs,
-		TestRefusedLoginPasses)
+		TestRefusedLoginPasses, TestSeekIntoTheBatch)
 }

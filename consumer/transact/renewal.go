@@ -3,10 +3,12 @@ package transact
 import (
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -15,6 +17,10 @@ import (
 // Renew adds the offsets of quiet partitions to the next transaction, so that they
 // do not expire. An ordinary commit could arrive after a later transaction.
 func (g guard) Renew(known []wire.Offset) {
+	workers := make([]*partition.Worker, len(known))
+	for i, o := range known {
+		workers[i] = g.table.Worker(o.TopicPartition)
+	}
 	q := g.gathered
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -22,12 +28,13 @@ func (g guard) Renew(known []wire.Offset) {
 	for _, p := range slices.Concat(q.under, q.waiting) {
 		busy[p.at] = true
 	}
-	for _, o := range known {
+	for i, o := range known {
 		t := q.tenures[o.TopicPartition]
 		if t == nil || busy[o.TopicPartition] {
 			continue
 		}
 		p := &part{at: o.TopicPartition, term: t.term, next: t.next, epoch: t.epoch, renewal: true}
+		p.worker, p.seekEpoch = workers[i], t.seekEpoch
 		if t.next < 0 {
 			p.next, p.epoch = o.Offset, o.LeaderEpoch
 			p.metadata = &o.Metadata
@@ -47,6 +54,7 @@ func (g guard) CommitSeeks(positions []wire.Offset) {
 	for _, o := range positions {
 		if t := q.tenures[o.TopicPartition]; t != nil {
 			t.next, t.epoch = o.Offset, o.LeaderEpoch
+			t.seekEpoch = math.MaxUint64 // the position follows all seeks
 			q.enqueue(&part{at: o.TopicPartition, term: t.term, next: t.next, epoch: t.epoch, renewal: true})
 		}
 	}

@@ -26,6 +26,9 @@ import (
 // that commit, the next owner processes the batch again. If the handler returns
 // an error, the session discards the output and applies the failure policy in
 // Consumer.Failure.
+//
+// To finish only a part of the batch, seek to the first unfinished record and
+// return nil. The session then commits that record's offset with the output.
 type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 
 // A Session is a group member that consumes, transforms and produces records.
@@ -34,6 +37,7 @@ type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 type Session struct {
 	cfg        Config
 	consumer   *consumer.Consumer
+	table      *partition.Table
 	positions  *partition.Positions
 	user       callbacks.Callbacks
 	log        *slog.Logger
@@ -169,7 +173,16 @@ func (s *Session) batches(h Handler) consumer.BatchHandler {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+		w := s.table.Worker(at)
+		if w == nil {
+			return errGone
+		}
+		next, err = w.LimitInFlight(ctx, next)
+		if err != nil {
+			return err
+		}
 		p := &part{at: at, term: term, first: first, next: next, records: len(b.Messages)}
+		p.worker, p.seekEpoch = w, w.SeekEpoch.Load()
 		p.epoch = s.positions.EpochBefore(at, next)
 		p.messages, p.bytes = out.end()
 		return s.gathered.add(p)

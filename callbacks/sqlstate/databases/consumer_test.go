@@ -50,7 +50,7 @@ func config(t *testing.T, c *embedded.Cluster, m *sqlstate.Member, topics ...str
 }
 
 func TestConsumerProtocol(t *testing.T) {
-	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped)
+	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped, TestSeededSeeks)
 }
 
 // inserting is a handler that writes a result for each record.
@@ -451,29 +451,32 @@ func TestMovesInProcess(t *testing.T) {
 }
 
 // A member that freezes in OnAssign can claim a partition after its next owner. That
-// owner must say so, and a restart must go on without a loss or a repeat.
+// owner must end, and a restart must go on without a loss or a repeat.
 func TestLateClaim(t *testing.T) {
+	t.Parallel()
 	each(t, func(t *testing.T, db *database) {
+		t.Parallel()
 		db.results(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		m := store.Member()
 		cfg := config(t, c, m, "orders")
-		cfg.StalledAfter = 2 * time.Second
+		cfg.Failure.MaxBackoff = time.Second
 		owner, err := consumer.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer owner.Close()
-		go owner.RunBatches(t.Context(), inserting(m))
+		ended := make(chan error, 1)
+		go func() { ended <- owner.RunBatches(t.Context(), inserting(m)) }()
 		await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") == 200 })
 		assign(t, store.Member(), orders(0))
 		if err := c.Produce(t.Context(), "orders", 0, 100); err != nil {
 			t.Fatal(err)
 		}
-		await(t, func() bool { return errors.Is(owner.Ready(), sqlstate.ErrFenced) })
-		if err := owner.Close(); err != nil {
-			t.Errorf("Close = %v, want nil", err)
+		await(t, func() bool { return len(ended) > 0 })
+		if err := <-ended; !errors.Is(err, sqlstate.ErrFenced) {
+			t.Errorf("Run = %v, want ErrFenced", err)
 		}
 		m = store.Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 300)

@@ -47,6 +47,7 @@ type ResultWriter interface {
 	// FirstUncommitted returns the offset of p's first record whose handler
 	// results are not committed yet.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
-	// UsePositions receives the leader epochs of the records that are read.
-	UsePositions(*partition.Positions)
+	// UsePartitions receives the member's partitions, and the leader epochs of the
+	// records that are read.
+	UsePartitions(*partition.Table, *partition.Positions)
 }

@@ -3,6 +3,7 @@ package loop
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/internal/group/membership"
@@ -58,6 +59,10 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 
 // Owns reports whether the member may commit a partition. It runs on the loop.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
+
+// ConfirmedAfter reports whether the coordinator has accepted a heartbeat that was
+// sent after t.
+func (l *Loop) ConfirmedAfter(t time.Time) bool { return l.Status().Confirmed > t.Sub(l.opts.Started) }
 
 // TopicsRefreshed reports that metadata has been refreshed. A JoinGroup request
 // that was waiting for the refresh can now be sent.

@@ -20,7 +20,7 @@ type control struct {
 	mu          sync.Mutex
 	paused      bool
 	target      *callbacks.Start // a seek that the partition's goroutine has not applied yet
-	targetEpoch uint64
+	targetEpoch uint64           // the seek epoch that the latest seek began, or 0
 }
 
 // Interrupted reports whether the partition is paused or repositioned. It is

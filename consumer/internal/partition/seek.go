@@ -1,15 +1,10 @@
 package partition
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -139,6 +134,8 @@ func (w *Worker) CurrentFetch() (*fetch.Partition, callbacks.Start) {
 }
 
 func (w *Worker) followSeek() error {
+	w.lookup.Lock()
+	defer w.lookup.Unlock()
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
@@ -201,85 +198,4 @@ func (w *Worker) followTruncation(b *fetch.Batch) bool {
 	w.skip = 0
 	w.reset(b.Next)
 	return true
-}
-
-// Seeks returns the positions of the stopped workers that have followed a seek.
-// It leaves out a seek that is still pending: the batch in flight may have
-// failed, and the seek would skip its results.
-func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, w := range workers {
-		e := t.entries[w.At]
-		followed := e != nil && e.worker == w && e.sought && !w.Repositioned()
-		if !followed || w.readFailed.Load() || w.IsMissing() {
-			continue
-		}
-		next := w.Processed()
-		if next == NoOffset {
-			next = w.began()
-		}
-		if next != NoOffset {
-			list = append(list, w.Positions.Offset(w.At, next))
-		}
-	}
-	return list
-}
-
-// ResolveSeeks prepares the pending seeks of revoked partitions for the final
-// commit. It looks up the offset for each seek to the log start, the log end or
-// a timestamp. It reports failed lookups to the given callback. It returns the
-// partitions' stopped workers, plus a placeholder worker for each partition
-// that was repositioned before it started.
-func (t *Table) ResolveSeeks(
-	ctx context.Context, parts []strategy.TopicPartition, lost func(strategy.TopicPartition, error),
-) []*Worker {
-	workers := t.WorkersOf(parts)
-	if t.opts.ManualCommits {
-		return workers
-	}
-	var lookups sync.WaitGroup
-	t.mu.Lock()
-	for _, p := range parts {
-		if e := t.entries[p]; e != nil && e.seek != nil {
-			w := t.newWorker(p, Start{Start: *e.seek})
-			w.target = e.seek
-			w.Cancel(nil)
-			workers = append(workers, w)
-		}
-	}
-	for _, w := range workers {
-		if _, _, due := w.due(); t.entry(w.At).rewind && !due {
-			lookups.Go(func() {
-				if err := w.resolveSeek(ctx); err != nil {
-					lost(w.At, fmt.Errorf("looking up the offset failed: %w", err))
-				}
-			})
-		}
-	}
-	t.mu.Unlock()
-	lookups.Wait()
-	return workers
-}
-
-// resolveSeek looks up the offset that a stopped worker's pending seek refers
-// to, and makes that offset the seek's target.
-func (w *Worker) resolveSeek(ctx context.Context) error {
-	w.mu.Lock()
-	to := w.start.Start
-	if w.target != nil {
-		to = *w.target
-	}
-	w.mu.Unlock()
-	f, err := w.table.opts.Fetcher.Open(w.At, to, NoOffset)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if !wait.Until(ctx, func() bool { _, known := f.Start(); return known }) {
-		return errors.Join(f.State().Err, context.Cause(ctx))
-	}
-	first, _ := f.Start()
-	w.setTarget(AtOffset(first.Offset), 0, func() {})
-	return nil
 }

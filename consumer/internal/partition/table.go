@@ -191,6 +191,9 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		}
 		w.Pause(e.paused)
 		w.SeekEpoch.Store(e.epoch)
+		if e.sought {
+			w.targetEpoch = e.epoch
+		}
 		e.worker = w
 		t.workers = nil
 		if w.parallel != nil {

@@ -3,6 +3,7 @@ package partition
 import (
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -41,6 +42,9 @@ type Worker struct {
 	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
 	readFailed atomic.Bool // the last fetch has failed for good; set when the worker ends
+
+	// lookup is held to open a seek's fetch, as a partition can have only one.
+	lookup sync.Mutex
 
 	start Start // the start position; the worker's goroutine writes it with control.mu held
 
@@ -155,8 +159,7 @@ func (w *Worker) run(previous *Worker) {
 
 func (w *Worker) closeFetch() {
 	f := w.Fetch.Load()
-	_, failed := errors.AsType[*fetch.PartitionError](f.State().Err)
-	w.readFailed.Store(failed)
+	w.readFailed.Store(isFinal(f.State().Err))
 	f.Close()
 }
 

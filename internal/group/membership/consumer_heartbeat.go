@@ -123,7 +123,7 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 		if request.State != nil {
 			m.acked = request.State
 		}
-		m.contact = f.sent
+		m.contact, m.confirmed = f.sent, f.sent
 		m.accepted(r)
 	}
 	m.throttle(r.Throttle)

@@ -40,6 +40,7 @@ type member struct {
 	requests       uint64 // the last request ID
 	inFlight       [slots]*inFlightRequest
 	contact        Time // when the last answered request was sent; the session timeout counts from then
+	confirmed      Time // when the last accepted heartbeat was sent
 	rebalanceFrom  Time // earliest time at which the rebalance timeout may have started
 	sessionKind    sessionKind
 	heartbeatAt    Time
@@ -119,6 +120,7 @@ type Status struct {
 	LossCode    wire.Code
 	Problem     error // why some topics or partitions are not being read, or nil
 	Unanswered  int   // commits that had no response, and so may reach the coordinator late
+	Confirmed   Time  // when the last accepted heartbeat was sent
 	// Assigned and Announced are those of partitionSets. They must not be changed.
 	Assigned, Announced []strategy.TopicPartition
 	Deferring           bool // the member waits for others to start partitions; see [Subscribe.Unstarted]
@@ -138,6 +140,7 @@ func (m *member) status(p strategy.Protocol) Status {
 	s := Status{State: m.state, Coordinator: m.node, Protocol: p, Reason: m.reason, LossCode: m.LossCode()}
 	s.MemberID, s.Generation, s.CanCommit = m.Identity()
 	s.Unanswered = m.commits.unanswered
+	s.Confirmed = m.confirmed
 	s.Assigned = m.assigned
 	s.Announced = m.announced
 	return s

@@ -94,6 +94,7 @@ func (m *Machine) handleHeartbeat(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.None:
 		m.contact, m.rebalanceFrom = max(m.contact, f.sent), f.sent
+		m.confirmed = f.sent
 		return
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, f.sent)

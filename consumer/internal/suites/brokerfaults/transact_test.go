@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -41,6 +42,11 @@ func TestTransactStaysOnItsCluster(t *testing.T) {
 // While a transaction is retried, the application seeks back, and gets the
 // records that a truncation has put in place of the transaction's input.
 func TestRetriedTransactionHidesNoTruncation(t *testing.T) {
+	t.Run("back", func(t *testing.T) { testRetriedTransaction(t, 50, 50) })
+	t.Run("forward again", func(t *testing.T) { testRetriedTransaction(t, 120, 110) })
+}
+
+func testRetriedTransaction(t *testing.T, lastSeek, want int64) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		simulate(t, sim.Options{}, func(w *world) {
 			var failing atomic.Bool
@@ -60,8 +66,10 @@ func TestRetriedTransactionHidesNoTruncation(t *testing.T) {
 			ids := w.ElectUnclean(at(0), 1, 60, 70)
 			w.must(a.consumer.Resume(at(0)))
 			time.Sleep(5 * time.Second)
+			w.must(a.consumer.Seek(at(0), offset(lastSeek)))
+			time.Sleep(time.Second)
 			w.RefuseCommits(0)
-			w.expectCommitted(at(0), 110)
+			w.expectCommitted(at(0), want)
 			a.crash()
 
 			failing.Store(false)
@@ -213,6 +221,50 @@ func TestTransactChecksItsOwnEpochOfZero(t *testing.T) {
 				ids := w.ElectUnclean(at(0), 1, 60, 70)
 				w.start(s)
 				w.expectHandled(10*time.Second, ids)
+			})
+		})
+	}
+}
+
+func TestTransactRenewsNoOffsetPastASeek(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(setup{api: viaTransact, maxWait: 10 * time.Second})
+		w.must(a.consumer.Pause(at(0)))
+		w.must(a.consumer.Seek(at(0), offset(2)))
+		time.Sleep(time.Hour)
+		w.expectCommitted(at(0), 2)
+	})
+}
+
+// The handler finishes half of its batch, and seeks by time while that cannot be
+// looked up.
+func TestTransactAwaitsTheOffsetOfASeek(t *testing.T) {
+	for name, stops := range map[string]bool{"the broker recovers": false, "the member stops": true} {
+		t.Run(name, func(t *testing.T) {
+			withOrders(t, 1, 5, func(w *world) {
+				time.Sleep(time.Second)
+				rest := callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()}
+				w.Produce(at(0), 5)
+				s := setup{api: viaTransact}
+				s.handle = func(m *consumer.Message) {
+					if m.Offset == 5 {
+						w.Ignore(kmsg.ListOffsets)
+						w.must(m.Seek(rest))
+					}
+				}
+				a := w.startAndWait(s)
+				w.must(a.consumer.Pause(at(0)))
+				time.Sleep(time.Minute)
+				if stops {
+					a.consumer.Stop()
+					<-a.Done
+				}
+				w.expectCommitted(at(0), -1)
+				if !stops {
+					w.Ignore()
+					time.Sleep(time.Minute)
+					w.expectCommitted(at(0), 5)
+				}
 			})
 		})
 	}

@@ -1,0 +1,163 @@
+package databases
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/callbacks/sqlstate"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+)
+
+const seekRecords = 100
+
+var errCrash = errors.New("crash")
+
+// A seeker finishes a part of each batch, and seeks to the rest before it stores
+// the batch. Now and then it ends its member.
+type seeker struct {
+	t        *testing.T
+	db       *database
+	random   *rand.Rand
+	member   *sqlstate.Member
+	consumer *consumer.Consumer
+}
+
+func TestSeededSeeks(t *testing.T) {
+	for seed := range uint64(tune.Cases(16)) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			each(t, func(t *testing.T, db *database) {
+				db.results(t)
+				store := db.store(t, sqlstate.Config{})
+				c := timedCluster(t)
+				k := &seeker{t: t, db: db, random: rand.New(rand.NewPCG(seed, 0))}
+				for k.stored() < seekRecords && !t.Failed() {
+					k.member = store.Member()
+					k.run(config(t, c, k.member, "orders"))
+				}
+				db.once(t, seekRecords)
+			})
+		})
+	}
+}
+
+// timedCluster returns a cluster whose one partition has a record for each second.
+func timedCluster(t *testing.T) *embedded.Cluster {
+	c := cluster(t)
+	if err := c.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 1}); err != nil {
+		t.Fatal(err)
+	}
+	messages := make([]*sarama.ProducerMessage, seekRecords)
+	first := time.Now().Add(-time.Hour)
+	for i := range messages {
+		messages[i] = &sarama.ProducerMessage{Topic: "orders", Timestamp: first.Add(time.Duration(i) * time.Second)}
+	}
+	embeddedtest.Send(t, c.Addrs(), c.Config("writer"), messages...)
+	return c
+}
+
+func (k *seeker) stored() int64 {
+	return k.db.number(k.t, "SELECT coalesce(max(next_offset), 0) FROM assignkit_offsets")
+}
+
+func (k *seeker) run(cfg consumer.Config) {
+	cfg.Failure = consumer.FailurePolicy{}
+	cfg.Callbacks = callbacks.Chain(cfg.Callbacks, callbacks.Funcs{})
+	polls := k.random.IntN(2) == 0
+	if !polls {
+		cfg.Batch.MaxRecords = 10
+	}
+	var err error
+	k.consumer, err = consumer.New(cfg)
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	if polls {
+		err = k.poll(k.t.Context())
+	} else {
+		err = k.consumer.RunBatches(k.t.Context(), k.handle)
+	}
+	if err != nil && !errors.Is(err, errCrash) && !errors.Is(err, consumer.ErrNotRunning) {
+		k.t.Errorf("the member ended with %v, want a stop or a crash", err)
+	}
+}
+
+func (k *seeker) poll(ctx context.Context) error {
+	defer k.consumer.Close()
+	defer k.consumer.GiveBack()
+	for {
+		batches, err := k.consumer.Poll(ctx, 10)
+		if err == nil {
+			err = k.handle(ctx, batches[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (k *seeker) handle(ctx context.Context, b *consumer.Batch) error {
+	if err := k.consumer.Pause(b.At()); err != nil {
+		return err
+	}
+	_, want := b.Offsets()
+	if n := k.random.IntN(len(b.Messages) + 2); n < len(b.Messages) {
+		rest := &b.Messages[n]
+		targets := []callbacks.Start{fromOffset(rest.Offset), {From: callbacks.FromTimestamp, Time: rest.Timestamp()}}
+		if err := rest.Seek(targets[k.random.IntN(2)]); err != nil {
+			return err
+		}
+		want, b.Messages = rest.Offset, b.Messages[:n]
+	}
+	end := k.random.IntN(8)
+	stops := end == 0 || want == seekRecords
+	if stops {
+		k.consumer.Stop()
+	}
+	err := inserting(k.member)(ctx, b)
+	if got := k.stored(); got != want {
+		k.t.Errorf("the stored offset is %d (error %v), want %d", got, err, want)
+		return errCrash
+	}
+	switch {
+	case stops:
+		return nil
+	case end == 1:
+		return errCrash // to the store, this is a crash: nothing more is written
+	}
+	return k.consumer.Resume(b.At())
+}
+
+// An operator replays a partition while its next batch is in flight.
+func TestBatchInFlightUndoesNoRewind(t *testing.T) {
+	each(t, func(t *testing.T, db *database) {
+		m := db.store(t, sqlstate.Config{}).Member()
+		c, err := consumer.New(config(t, timedCluster(t), m, "orders"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var late error
+		err = c.Run(t.Context(), func(ctx context.Context, r *consumer.Message) error {
+			if r.Offset < 50 {
+				return m.Do(ctx, r, func(*sql.Tx) error { return nil })
+			}
+			defer c.Stop()
+			err := errors.Join(c.Pause(r.At()), m.Rewind(ctx, r.At(), 0), c.Seek(r.At(), earliest))
+			late = m.Tx(ctx, begin(t, db.DB, nil), r)
+			return err
+		})
+		if err != nil || !errors.Is(late, callbacks.ErrRepositioned) {
+			t.Errorf("Run = %v and Tx = %v, want nil and ErrRepositioned", err, late)
+		}
+	})
+}
