@@ -283,6 +283,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 	c.Conversion, c.OwnAssignors = cfg.statedConversion(), cfg.ownAssignors
 	for _, a := range cfg.Assignors {
 		offer := membership.Offer{Name: a.Name(), Protocol: strategy.ProtocolOf(a), Raw: protocol.IsRaw(a)}
+		offer.Plain = leader.IsPlain(a)
 		offer.Policy = func() string { return m.planner.PolicyVersion(offer.Name) }
 		c.Offers = append(c.Offers, offer)
 	}

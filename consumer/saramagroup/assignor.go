@@ -47,6 +47,9 @@ type assignor struct {
 func (a *assignor) Name() string        { return a.strategy.Name() }
 func (a *assignor) ForeignName() string { return a.strategy.Name() }
 
+// AssignsExactlyAs lets the consumer recognise Sarama's own strategies.
+func (a *assignor) AssignsExactlyAs() any { return a.strategy }
+
 func (a *assignor) Protocol() strategy.Protocol {
 	if a.cooperative {
 		return strategy.ProtocolCooperative

@@ -59,6 +59,9 @@ func (l *Loop) try(in membership.Input) membership.Output {
 			Generation: a.Generation, Member: status.MemberID,
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,
 		})
+		if a.Inherited {
+			go l.checkInherited(a.Protocol)
+		}
 		if p.Nudger.learn(a.UserData) {
 			defer l.step(membership.Nudged{})
 		}
@@ -217,6 +220,16 @@ func (l *Loop) compute(c *membership.Compute) {
 			l.step(computed)
 		})
 	}()
+}
+
+// checkInherited has a restarted leader rebalance, unless that can change nothing.
+// It runs outside the event loop.
+func (l *Loop) checkInherited(assignor string) {
+	err := l.parts.Planner.CheckInherited(l.opts.Shutdown.Callbacks, assignor)
+	if err != nil && !l.opts.Shutdown.HasBegun() {
+		l.opts.Log.Info("the restarted leader cannot keep the group's assignment; rebalancing", "reason", err)
+		l.postStep(membership.InheritanceRefused{})
+	}
 }
 
 func (l *Loop) send(requests []membership.Request, status *membership.Status) {

@@ -127,6 +127,9 @@ type Offer struct {
 	Protocol strategy.Protocol
 	Raw      bool   // see [protocol.IsRaw]
 	UserData []byte // initial user data; [Subscribe] changes it
+	// Plain says that the assignor is eager, and has nothing but topics for its
+	// leader to watch. See [Assigned.Inherited].
+	Plain bool
 	// Policy, if not nil, returns the [protocol.UserData.Policy] for a join. It
 	// must not block.
 	Policy func() string

@@ -137,6 +137,10 @@ type Rejoin struct {
 	Cause  Cause // defaults to [Asked]
 }
 
+// InheritanceRefused starts a rebalance, unless one has replaced the assignment
+// that was [Assigned.Inherited].
+type InheritanceRefused struct{}
+
 // Drain moves the member's partitions to other members. [Output.Drained]
 // reports completion. Drain is refused with [ErrSticky] if an assignor's user
 // data format cannot carry the draining flag.
@@ -195,27 +199,28 @@ type Abandon struct{ Err error }
 // Tick is the input to use when only the time has changed.
 type Tick struct{}
 
-func (Start) input()            {}
-func (Subscribe) input()        {}
-func (UserData) input()         {}
-func (PatternRefreshed) input() {}
-func (Capacity) input()         {}
-func (Labels) input()           {}
-func (Metadata) input()         {}
-func (Replied) input()          {}
-func (Disconnected) input()     {}
-func (CallbackDone) input()     {}
-func (Computed) input()         {}
-func (Commit) input()           {}
-func (Rejoin) input()           {}
-func (Drain) input()            {}
-func (Leave) input()            {}
-func (Reserve) input()          {}
-func (EndLinger) input()        {}
-func (StopWaiting) input()      {}
-func (Health) input()           {}
-func (CutOff) input()           {}
-func (Nudged) input()           {}
-func (Prepared) input()         {}
-func (Abandon) input()          {}
-func (Tick) input()             {}
+func (Start) input()              {}
+func (Subscribe) input()          {}
+func (UserData) input()           {}
+func (PatternRefreshed) input()   {}
+func (Capacity) input()           {}
+func (Labels) input()             {}
+func (Metadata) input()           {}
+func (Replied) input()            {}
+func (Disconnected) input()       {}
+func (CallbackDone) input()       {}
+func (Computed) input()           {}
+func (Commit) input()             {}
+func (Rejoin) input()             {}
+func (Drain) input()              {}
+func (InheritanceRefused) input() {}
+func (Leave) input()              {}
+func (Reserve) input()            {}
+func (EndLinger) input()          {}
+func (StopWaiting) input()        {}
+func (Health) input()             {}
+func (CutOff) input()             {}
+func (Nudged) input()             {}
+func (Prepared) input()           {}
+func (Abandon) input()            {}
+func (Tick) input()               {}

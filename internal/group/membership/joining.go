@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -29,6 +30,7 @@ func (m *Machine) advanceJoining() {
 	m.gatherBy = 0
 	m.metadataBy = 0
 	m.plan = nil
+	m.inherits = false
 	m.overdue = 0
 	m.next = announcedRound{}
 	m.drainReported = m.draining
@@ -102,11 +104,14 @@ func (m *Machine) handleJoin(r wire.JoinReply) {
 // one. The coordinator may have replaced the old instance without rebalancing,
 // so no leader has seen the new metadata.
 func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
+	wasLeader := strings.HasPrefix(r.Leader, m.cfg.InstanceID+"-") && r.Leader != r.MemberID
+	plain := slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Plain && o.Name == r.Protocol })
+	m.inherits = wasLeader && plain
 	switch {
-	case strings.HasPrefix(r.Leader, m.cfg.InstanceID+"-") && r.Leader != r.MemberID:
-		// The leader is this member's previous instance. Its topic metadata is
-		// gone, so a topic change could go unnoticed.
-		m.requestRejoin(Reason{LeaderRestarted, "the leader restarted"})
+	case wasLeader && !plain:
+		// Only a leader that has computed the assignment watches its policy, its
+		// signals and the other members' topics.
+		m.requestRejoin(leaderRestarted)
 	case r.Leader == "":
 		// If this member replaced the last member of the consumer protocol, the
 		// group is classic again, but keeps the broker's assignment. If the
@@ -115,6 +120,14 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		m.requestRejoin(Reason{MemberChanged, "the group may have become classic again"})
 	case m.draining:
 		m.requestRejoin(Reason{Draining, "draining"})
+	}
+}
+
+var leaderRestarted = Reason{LeaderRestarted, "the leader restarted"}
+
+func (m *Machine) refuseInheritance() {
+	if m.inherits {
+		m.requestRejoin(leaderRestarted)
 	}
 }
 

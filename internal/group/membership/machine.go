@@ -18,6 +18,7 @@ type Machine struct {
 	joinedWith      []string // the topics of the last JoinGroup
 	joinedWithoutID bool     // a static member sent JoinGroup without a member id, and has no response yet
 	mayHaveReplaced bool     // the last join may have replaced a previous instance without a rebalance
+	inherits        bool     // since the last join, the member leads with the assignment of its previous instance
 	lostGeneration  int32    // last generation in which this member id lost its partitions, or NoGeneration
 	round           int32    // generation of the last join response
 	seen            int32    // highest generation seen under this member id
@@ -124,6 +125,8 @@ func (m *Machine) handleInput(in Input) {
 		m.handleCommitInput(in)
 	case Rejoin:
 		m.rejoin(in)
+	case InheritanceRefused:
+		m.refuseInheritance()
 	case Drain:
 		m.drain()
 	case Abandon:

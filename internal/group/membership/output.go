@@ -216,6 +216,10 @@ type Assigned struct {
 	Partitions []strategy.TopicPartition
 	UserData   []byte
 	Topics     []string // the member's subscription in that rebalance, sorted
+	// Inherited says that the member is a restarted leader, and keeps the
+	// assignment of its previous instance. The event loop must check it, and send
+	// [InheritanceRefused] in any doubt.
+	Inherited bool
 }
 
 // An Answer is the result of a [Commit], with one code per offset. A partition

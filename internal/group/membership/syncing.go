@@ -52,7 +52,7 @@ func (m *Machine) handleSync(f *inFlightRequest, r wire.SyncReply) {
 		m.compareWithFormer(given, &a, r.Assignment)
 	}
 	if m.mayHaveReplaced && mayBeIgnored(f.body.(wire.Sync), r) {
-		m.requestRejoin(Reason{LeaderRestarted, "the leader restarted"})
+		m.requestRejoin(leaderRestarted)
 	}
 	m.apply(given, a.UserData)
 	// A slow response may already be stale, so check it with a heartbeat.
@@ -90,7 +90,7 @@ func (m *Machine) apply(given set, userData []byte) {
 	if m.state != Leaving {
 		m.out.Assigned = &Assigned{
 			Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData,
-			Topics: m.joinedWith,
+			Topics: m.joinedWith, Inherited: m.inherits && m.rejoinReason == (Reason{}),
 		}
 		m.awaitUserData()
 	}

@@ -191,6 +191,9 @@ func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 // Spec implements [consumer.Specified].
 func (s specified) Spec() string { return s.spec }
 
+// AssignsExactlyAs lets the consumer recognise a plain assignor.
+func (s specified) AssignsExactlyAs() any { return s.Assignor }
+
 // A closer closes an assignor.
 type closer struct{ strategy.Assignor }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/consumer/transact"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -32,11 +33,13 @@ type sweepApp struct {
 	topics  []string // the default is orders
 	pattern string   // takes the place of topics
 	static  bool
+	eager   bool
 	warmUp  time.Duration // how long OnPrepare takes
 	work    time.Duration // how long a call of the handler takes
 	rules   string        // the path of a rules file
 	echoTo  string        // a topic of two or more partitions, to which the handler writes
 
+	seeks    bool // a transactional handler seeks by time to a batch's later records
 	revision string
 	fails    bool // the handler fails, and is retried for ever
 }
@@ -208,6 +211,9 @@ func (p *sweepProcess) config() (consumer.Config, error) {
 	if p.static {
 		cfg.InstanceID = p.role
 	}
+	if p.eager {
+		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
+	}
 	if p.rules == "" {
 		return cfg, nil
 	}
@@ -302,7 +308,14 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 		}
 		var messages []*consumer.Message
 		for i := range b.Messages {
-			messages = append(messages, &b.Messages[i])
+			m := &b.Messages[i]
+			if p.seeks && m.Timestamp().After(b.Messages[0].Timestamp()) {
+				if err := m.Seek(callbacks.Start{From: callbacks.FromTimestamp, Time: m.Timestamp()}); err != nil {
+					return err
+				}
+				break
+			}
+			messages = append(messages, m)
 		}
 		p.process(messages...)
 		for _, m := range messages {

@@ -61,6 +61,7 @@ var sweepStories = []sweepStory{
 	},
 	{name: "added-partitions", play: playAddedPartitions, topicsChange: true},
 	{name: "static-restart", play: playStaticRestart, workers: true},
+	{name: "eager-static-restart", play: playEagerStaticRestart, classicOnly: true, without: []sweepMode{modeDropIn}},
 	{name: "topic-while-down", play: playTopicWhileDown, without: patternless, topicsChange: true},
 	{name: "policy-edit", play: playPolicyEdit, classicOnly: true},
 	{
@@ -71,6 +72,7 @@ var sweepStories = []sweepStory{
 	{name: "quiet-hours", play: playQuietHours, pace: slowPace},
 	{name: "idle-from-the-start", play: playIdleFromTheStart, pace: slowPace},
 	{name: "refused-partition", play: playRefusedPartition},
+	{name: "seek", play: playSeek, without: []sweepMode{modeAuto, modeManual, modeDropIn}},
 }
 
 // settled is long enough for a rebalance with its hand-over.
@@ -205,8 +207,12 @@ func playAddedPartitions(r *sweepRun) {
 	time.Sleep(r.pace.refresh + settled)
 }
 
-func playStaticRestart(r *sweepRun) {
-	a := sweepApp{static: true}
+func playStaticRestart(r *sweepRun) { r.restartLeader(sweepApp{static: true}) }
+
+// The leader keeps the group's assignment. The drop-in is eager in static-restart.
+func playEagerStaticRestart(r *sweepRun) { r.restartLeader(sweepApp{static: true, eager: true}) }
+
+func (r *sweepRun) restartLeader(a sweepApp) {
 	r.startPair(a)
 	r.scene("restart")
 	r.write()
@@ -322,4 +328,17 @@ func playRefusedPartition(r *sweepRun) {
 	r.scene("")
 	r.RefuseMemberCommits(at(1), 0)
 	r.start("b", sweepApp{})
+}
+
+// A transactional handler finds two writes in each batch, and seeks to the second.
+func playSeek(r *sweepRun) {
+	r.readTopic(orders, 2)
+	r.write()
+	time.Sleep(time.Second)
+	r.write()
+	r.scene("seek")
+	r.start("a", sweepApp{seeks: true})
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
 }

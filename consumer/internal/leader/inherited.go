@@ -1,0 +1,105 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// CheckInherited returns nil if a restarted leader can keep the group's assignment,
+// and otherwise the reason to rebalance. It describes the group once. The named
+// assignor must be plain; see [IsPlain].
+func (p *Planner) CheckInherited(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
+	defer cancel()
+	described, err := p.opts.Client.Members(ctx, false)
+	if err != nil {
+		return fmt.Errorf("describing the group failed: %w", err)
+	}
+	if described.Assignor != name {
+		return errRebalancing
+	}
+	return p.opts.Call(func() error {
+		return checkAssignment(ctx, p.assignors[name].First, p.groupOf(described), described.Members)
+	})
+}
+
+// checkAssignment returns nil if the members' assignments are as good as new ones.
+// It compares their sizes, as who gets which partition can depend on member ids.
+func checkAssignment(ctx context.Context, a strategy.Assignor, g *strategy.Group, members []protocol.JoinMember) error {
+	for _, m := range g.Members {
+		if !slices.Equal(m.Topics, g.Members[0].Topics) {
+			return errors.New("the members' subscriptions differ")
+		}
+	}
+	fresh, err := a.Assign(ctx, g)
+	if err != nil {
+		return fmt.Errorf("the assignor failed: %w", err)
+	}
+	var have, want shares
+	for _, m := range members {
+		held, err := protocol.DecodeAssignment(m.Assignment)
+		if err != nil {
+			return fmt.Errorf("decoding the assignment of %s failed: %w", m.ID, err)
+		}
+		have.add(held.Partitions)
+		want.add(fresh.Members[m.ID])
+	}
+	have.sort()
+	want.sort()
+	switch {
+	case len(fresh.Unassigned) > 0, !slices.Equal(have.partitions, want.partitions):
+		return errors.New("the assigned partitions are not those of the topics")
+	case !slices.Equal(have.sizes, want.sizes):
+		return errors.New("the assignor would change the balance")
+	}
+	return nil
+}
+
+// shares sums up an assignment, without saying who has what.
+type shares struct {
+	partitions []strategy.TopicPartition
+	sizes      []int
+}
+
+func (s *shares) add(list []strategy.TopicPartitions) {
+	s.partitions = slices.AppendSeq(s.partitions, callbacks.Each(list))
+	s.sizes = append(s.sizes, strategy.Count(list))
+}
+
+func (s *shares) sort() {
+	slices.SortFunc(s.partitions, strategy.TopicPartition.Compare)
+	slices.Sort(s.sizes)
+}
+
+// IsPlain reports whether a is an eager range, roundrobin or sticky assignor, ours
+// or Sarama's. Those have no policy and no signals for a leader to watch. A wrapper
+// may add either, so it counts only if it is one of ours that says what it runs.
+func IsPlain(a strategy.Assignor) bool {
+	var inner any = a
+	if w, ok := a.(interface{ AssignsExactlyAs() any }); ok {
+		inner = w.AssignsExactlyAs()
+	}
+	v := reflect.Indirect(reflect.ValueOf(inner))
+	if !v.IsValid() || strategy.ProtocolOf(a) != strategy.ProtocolEager {
+		return false
+	}
+	// To import these packages would register their names in every program.
+	const ours = "github.com/assignkit/assignkit/strategies/"
+	switch v.Type().PkgPath() {
+	case ours + "range", ours + "roundrobin":
+		return true
+	case ours + "sticky":
+		return v.IsZero()
+	case "github.com/IBM/sarama":
+		return slices.Contains([]string{"range", "roundrobin", "sticky"}, a.Name())
+	}
+	return false
+}
