@@ -226,7 +226,10 @@ func (l *Loop) compute(c *membership.Compute) {
 // It runs outside the event loop.
 func (l *Loop) checkInherited(assignor string) {
 	err := l.parts.Planner.CheckInherited(l.opts.Shutdown.Callbacks, assignor)
-	if err != nil && !l.opts.Shutdown.HasBegun() {
+	switch {
+	case err == nil:
+		l.opts.Log.Info("the restarted leader keeps the group's assignment")
+	case !l.opts.Shutdown.HasBegun():
 		l.opts.Log.Info("the restarted leader cannot keep the group's assignment; rebalancing", "reason", err)
 		l.postStep(membership.InheritanceRefused{})
 	}

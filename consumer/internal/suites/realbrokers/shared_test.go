@@ -37,7 +37,7 @@ func TestKafka(t *testing.T) {
 		{"accept", kafkaAccept}, {"poll", kafkaPoll}, {"pattern", kafkaPattern},
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
 		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol}, {"application", kafkaApplication},
-		{"leaderless", kafkaLeaderless}, {"recreated", kafkaRecreated},
+		{"leaderless", kafkaLeaderless}, {"recreated", kafkaRecreated}, {"static leader", kafkaStaticLeader},
 	})
 }
 
