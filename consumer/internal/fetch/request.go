@@ -93,7 +93,6 @@ func (l *requestLoop) collect() *round {
 	}
 	l.addAll(r, list)
 	if s := l.session; s != nil {
-		s.update(r.request)
 		r.index = s.asks
 	} else {
 		r.index = make(map[key]*partitionRequest, len(r.asks))
@@ -105,6 +104,9 @@ func (l *requestLoop) collect() *round {
 	if !l.inFlight {
 		l.release(false)
 		return nil
+	}
+	if l.session != nil {
+		l.session.update(r.request)
 	}
 	// Shorten MaxWait only for the short polls of caught-up partitions. A
 	// lagging partition may be in tiered storage, and Kafka 3.6 and 3.7 cancel

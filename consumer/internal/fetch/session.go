@@ -99,7 +99,8 @@ func (s *session) add(p *Partition, k key) *partitionRequest {
 	return p.inSession
 }
 
-// update fills in a request's session fields.
+// update fills in a request's session fields. The request must then be sent,
+// because no later one names the same forgotten partitions.
 func (s *session) update(r *kmsg.FetchRequest) {
 	r.SessionID, r.SessionEpoch = s.id, s.epoch
 	if s.epoch != 0 {
