@@ -1,6 +1,8 @@
 package faultnet
 
 import (
+	"net"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -49,6 +51,19 @@ func (p *Proxy) Break(addr string, broken bool) {
 	}
 }
 
+const packetSize = 1500
+
+// SetBandwidth limits the speed of later responses. All connections share the
+// bandwidth equally. Zero removes the limit.
+//
+// A response that fits in one packet is not delayed. Sarama holds a mutex
+// during its handshake, so a delay there would stop virtual time.
+func (p *Proxy) SetBandwidth(bytesPerSecond int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bandwidth = bytesPerSecond
+}
+
 // Bytes returns how many bytes came from a broker.
 func (p *Proxy) Bytes(addr string) int {
 	p.mu.Lock()
@@ -68,10 +83,34 @@ func (p *Proxy) deliver(l *link, frame []byte) error {
 	p.mu.Lock()
 	p.bytes[l.addr] += len(frame)
 	dropped := l.muted || p.frozen[l.addr]
+	bandwidth := p.bandwidth
 	p.mu.Unlock()
 	if dropped {
 		return nil
 	}
+	if bandwidth > 0 && len(frame) > packetSize {
+		return p.deliverSlowly(l, frame, bandwidth)
+	}
 	_, err := l.client.Write(frame)
 	return err
+}
+
+// deliverSlowly sends a response in packets, so that connections take turns.
+func (p *Proxy) deliverSlowly(l *link, frame []byte, bandwidth int) error {
+	for packet := range slices.Chunk(frame, packetSize) {
+		takes := time.Duration(len(packet)) * time.Second / time.Duration(bandwidth)
+		p.mu.Lock()
+		delay := max(0, time.Until(p.busyUntil)) + takes
+		p.busyUntil = time.Now().Add(delay)
+		p.mu.Unlock()
+		select {
+		case <-time.After(delay):
+		case <-l.done:
+			return net.ErrClosed
+		}
+		if _, err := l.client.Write(packet); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,5 +1,5 @@
-// Package faultnet is a dialer for tests that breaks connections, and drops or
-// changes responses.
+// Package faultnet is a dialer for tests that breaks connections, and drops,
+// slows or changes responses.
 package faultnet
 
 import (
@@ -38,6 +38,8 @@ type Proxy struct {
 	mutesFetches bool
 	frozen, down map[string]bool // by broker address
 	bytes        map[string]int
+	bandwidth    int       // in bytes per second; 0 means no limit
+	busyUntil    time.Time // the bandwidth is used up until this time
 }
 
 // A DialFunc connects to a broker.
