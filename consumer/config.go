@@ -220,6 +220,7 @@ type Config struct {
 	// StalledAfter is how long a partition's fetch may go without a response or
 	// an error. After that, the consumer restarts the fetch and reports
 	// [FetchRestarted]. The consumer is not ready until the fetch recovers.
+	// A response may take longer, as long as its bytes keep arriving.
 	// StalledAfter must be longer than Sarama's Consumer.MaxWaitTime. The
 	// default is 30 s.
 	StalledAfter time.Duration

@@ -89,11 +89,13 @@ func (b *broker) closeSpare() {
 	b.spare = nil
 }
 
-// cut breaks all established connections.
-func (b *broker) cut() {
+// cut breaks all established connections, except those on which a loop other
+// than the stalled one is receiving a response. A partition that stalls again
+// and again would otherwise keep a slow response from ever completing.
+func (b *broker) cut(stalled *requestLoop) {
 	b.closeSpare()
 	for _, l := range []*requestLoop{b.offsets, b.backlog, b.poll, b.bridge} {
-		if l.link != nil {
+		if l.link != nil && (l == stalled || l.link.Progress().IsZero()) {
 			l.link.cut(conn.ErrCut)
 		}
 	}

@@ -32,6 +32,7 @@ type Partition struct {
 	// Queued requests, responses and timers that carry an older value are
 	// ignored.
 	turn      uint64
+	loop      *requestLoop      // the loop that the partition waits for, or nil
 	session   *session          // the fetch session that includes the partition, or nil
 	inSession *partitionRequest // its entry there
 
@@ -136,11 +137,12 @@ func (p *Partition) Close() {
 
 // Abandon is like Close, but for a partition that has stalled. It also breaks
 // the connections to its broker, so that the next fetch uses a new connection.
+// It spares arriving responses that the partition does not wait for.
 func (p *Partition) Abandon() {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
 	if b := p.fetcher.brokers[p.source()]; b != nil && p.err == nil {
-		b.cut()
+		b.cut(p.loop)
 	}
 	p.close()
 }
@@ -153,6 +155,7 @@ type State struct {
 	LogStart      int64     // -1 before the first response
 	Rejected      int64     // the last offset that was out of range; -1 if none
 	Answered      time.Time // time of the last successful response
+	Progress      time.Time // when bytes last arrived of an unfinished response that it waits for
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
 	Missing       bool      // the fetch has failed with ErrMissing, and has not found the leader since
@@ -173,6 +176,11 @@ func (p *Partition) State() State {
 	}
 	if p.session != nil && p.session.answered.After(s.Answered) { // session responses omit unchanged partitions
 		s.Answered = p.session.answered
+	}
+	// A partition that is queued for the loop's next request waits for this
+	// response too. The broker's other responses say nothing about it.
+	if p.loop != nil && p.loop.link != nil {
+		s.Progress = p.loop.link.Progress()
 	}
 	if b := p.fetcher.brokers[p.source()]; b != nil {
 		s.Throttled = time.Now().Before(b.mutedUntil)

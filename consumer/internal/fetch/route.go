@@ -46,6 +46,7 @@ func (f *Fetcher) route(p *Partition) {
 // [requestLoop].
 func (p *Partition) move(to *requestLoop) {
 	p.turn++
+	p.loop = to
 	p.full = false
 	if to == nil || to.session == nil {
 		p.caughtUp = false

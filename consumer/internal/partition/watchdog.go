@@ -127,7 +127,8 @@ func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 	if o.fetch != f {
 		o.fetch, o.healthySince = f, now
 	}
-	switch s := f.State(); {
+	s := f.State()
+	switch {
 	case isClosed(s.Err): // the fetch is reopened when the handler returns
 		o.healthySince = now
 	// The fetch does not count as stalled if the buffer is full, the broker is
@@ -136,6 +137,11 @@ func (d *Watchdog) checkFetch(now time.Time, p *Partition, o *observation) {
 		o.healthySince, o.stalled = now, false
 	case s.Answered.After(o.healthySince):
 		o.healthySince, o.stalled = s.Answered, false
+	}
+	// A restart would only download a slow response again. But a stalled fetch
+	// needs a whole response to recover, as each one may stop halfway.
+	if s.Progress.After(o.healthySince) {
+		o.healthySince = s.Progress
 	}
 	if silence := now.Sub(o.healthySince); silence >= d.StalledAfter {
 		o.stalled = true

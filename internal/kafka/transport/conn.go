@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -49,6 +50,9 @@ type Conn struct {
 	buffered    bufio.Reader
 	reauthAt    time.Time // zero if the SASL session does not expire
 	mutedUntil  time.Time // the broker throttles this connection until this time
+
+	mu       sync.Mutex
+	progress time.Time // see [Conn.Progress]
 }
 
 // Dial connects, negotiates request versions and authenticates. The timeout
@@ -100,6 +104,21 @@ func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 
 // Addr returns the broker's address.
 func (c *Conn) Addr() string { return c.addr }
+
+// Progress returns when the latest bytes of an unfinished response arrived. It
+// returns zero before a response begins and after it ends. It is safe for
+// concurrent use.
+func (c *Conn) Progress() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.progress
+}
+
+func (c *Conn) setProgress(at time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.progress = at
+}
 
 // Close closes the connection. It skips TLS's closing message, which could block.
 func (c *Conn) Close() { _ = c.raw.Close() }

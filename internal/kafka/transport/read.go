@@ -32,6 +32,7 @@ type body struct {
 
 // read reads the response to a request.
 func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
+	defer c.setProgress(time.Time{})
 	var head [8]byte
 	socket := deadlineReader{c, timeout}
 	_, err := io.ReadFull(socket, head[:])
@@ -168,5 +169,9 @@ func (r deadlineReader) Read(b []byte) (int, error) {
 	// SetReadDeadline fails only on a closed connection, and then Read fails
 	// too.
 	_ = r.conn.socket.SetReadDeadline(time.Now().Add(r.timeout))
-	return r.conn.socket.Read(b)
+	n, err := r.conn.socket.Read(b)
+	if n > 0 {
+		r.conn.setProgress(time.Now())
+	}
+	return n, err
 }
