@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -13,20 +14,52 @@ const (
 	// hedgeDelay is how long to wait for one broker before also sending the
 	// request to another.
 	hedgeDelay = time.Second
+	// maxArriving is the number of arriving responses at which no further
+	// broker is asked. One slow response may be its broker's fault. Two suggest
+	// a slow network, which more copies would only slow down further.
+	maxArriving = 2
 	// maxAge limits how long requests keep going to the same broker, because a
 	// broker that is cut off from the controller keeps returning old metadata.
 	maxAge = time.Minute
 )
 
-// A Closer is a connection of any kind.
-type Closer interface {
+// A Conn is what a [Hedger] needs of a connection.
+type Conn interface {
 	comparable
 	Close()
+	// Progress returns when the latest bytes of an unfinished response arrived,
+	// or zero. It must be safe for concurrent use.
+	Progress() time.Time
+}
+
+// A connSet holds the connections of one hedged request. It is safe for
+// concurrent use.
+type connSet[C Conn] struct {
+	mu    sync.Mutex
+	conns []C
+}
+
+func (s *connSet[C]) add(c C) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.conns = append(s.conns, c)
+}
+
+// arriving counts the responses that made progress within hedgeDelay.
+func (s *connSet[C]) arriving() (n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.conns {
+		if time.Since(c.Progress()) <= hedgeDelay {
+			n++
+		}
+	}
+	return n
 }
 
 // A Hedger sends requests that any broker can answer. It keeps the connection
 // that answered last. It is not safe for concurrent use.
-type Hedger[C Closer] struct {
+type Hedger[C Conn] struct {
 	Open func(ctx context.Context, addr string) (C, error)
 
 	kept   C
@@ -42,7 +75,7 @@ type Hedger[C Closer] struct {
 //
 // The returned error omits the cached connection's failure, as that connection
 // may just have been stale.
-func Hedge[C Closer, T any](
+func Hedge[C Conn, T any](
 	ctx context.Context, h *Hedger[C], addrs []string, send func(context.Context, C) (T, error),
 ) (T, error) {
 	type result struct {
@@ -64,6 +97,7 @@ func Hedge[C Closer, T any](
 	attempts, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, running := make(chan result), 0
+	var asked connSet[C]
 	start := func(c C, addr string) {
 		running++
 		go func() {
@@ -72,6 +106,7 @@ func Hedge[C Closer, T any](
 				r.conn, r.err = h.Open(attempts, addr)
 			}
 			if r.err == nil {
+				asked.add(r.conn)
 				r.value, r.err = send(attempts, r.conn)
 			}
 			results <- r
@@ -97,7 +132,11 @@ func Hedge[C Closer, T any](
 	for running > 0 {
 		select {
 		case <-timer.C:
-			next()
+			if asked.arriving() < maxArriving {
+				next()
+			} else {
+				timer.Reset(hedgeDelay)
+			}
 		case r := <-results:
 			running--
 			if r.err == nil && h.kept == none {

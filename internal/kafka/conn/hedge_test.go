@@ -3,6 +3,7 @@ package conn_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,8 @@ import (
 type address string
 
 func (address) Close() {}
+
+func (address) Progress() time.Time { return time.Time{} }
 
 // newHedger returns a Hedger whose dials fail for the address "refusing", and
 // hang for "silent".
@@ -48,6 +51,48 @@ func TestHedgePassesOver(t *testing.T) {
 			t.Errorf("without addresses: %v", err)
 		}
 	})
+}
+
+// A download is a fake connection on which bytes arrive until a given time.
+type download struct {
+	address
+	until time.Time
+}
+
+func (d download) Progress() time.Time {
+	if now := time.Now(); now.Before(d.until) {
+		return now
+	}
+	return d.until
+}
+
+func TestHedgeWhileResponsesArrive(t *testing.T) {
+	arrivesFor := map[string]time.Duration{"slow": time.Minute, "stopping": 9 * time.Second}
+	open := func(_ context.Context, addr string) (download, error) {
+		return download{address(addr), time.Now().Add(arrivesFor[addr])}, nil
+	}
+	send := func(ctx context.Context, d download) (address, error) {
+		if d.address != "fast" {
+			select {
+			case <-time.After(time.Minute):
+			case <-ctx.Done():
+			}
+		}
+		return d.address, ctx.Err()
+	}
+	for addrs, want := range map[string]time.Duration{
+		"slow fast":          time.Second,
+		"slow slow fast":     time.Minute,
+		"slow stopping fast": 12 * time.Second,
+	} {
+		embeddedtest.RunVirtual(t, addrs, func(t *testing.T) {
+			began := time.Now()
+			_, err := conn.Hedge(t.Context(), &conn.Hedger[download]{Open: open}, strings.Fields(addrs), send)
+			if got := time.Since(began); got != want || err != nil {
+				t.Errorf("Hedge = %v after %v, want nil after %v", err, got, want)
+			}
+		})
+	}
 }
 
 func TestHedgeUntilOneSucceeds(t *testing.T) {
