@@ -64,6 +64,7 @@ type stage struct {
 	producer *kgo.Client
 	config   consumer.Config // tests may change this before they start the consumer
 	victimID [16]byte
+	key      []byte      // the key of the records that produce appends
 	first    int64       // the offset at which each partition must start
 	end      int64       // the log end offset, which is the same for all partitions
 	damaged  atomic.Bool // a one-time fault has been injected
@@ -149,17 +150,22 @@ func events[E consumer.Event](s *stage) []E { return membertest.EventsOf[E](s.Me
 func (s *stage) start() {
 	s.T.Helper()
 	s.Consumer = s.NewConsumer(s.config)
-	s.Go(func(ctx context.Context) error {
-		return s.Run(ctx, func(_ context.Context, m *consumer.Message) error {
-			if want := fmt.Sprintf("%s@%d", name(m.At()), m.Offset); string(m.Value) != want {
-				s.T.Errorf("record %s has the value %q", want, m.Value)
-			}
-			s.mu.Lock()
-			defer s.mu.Unlock()
-			s.handled[m.At()] = append(s.handled[m.At()], m.Offset)
-			return nil
-		})
-	})
+	s.Go(func(ctx context.Context) error { return s.Run(ctx, s.handle) })
+}
+
+func (s *stage) handle(_ context.Context, m *consumer.Message) error {
+	s.noteHandled(m.At(), m.Offset, m.Value)
+	return nil
+}
+
+// noteHandled checks a record's value, and notes its offset.
+func (s *stage) noteHandled(p strategy.TopicPartition, offset int64, value []byte) {
+	if want := fmt.Sprintf("%s@%d", name(p), offset); string(value) != want {
+		s.T.Errorf("value = %q, want %q", value, want)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handled[p] = append(s.handled[p], offset)
 }
 
 // produce appends a batch of one record to each partition.
@@ -168,7 +174,7 @@ func (s *stage) produce() {
 	var records []*kgo.Record
 	for _, p := range partitions {
 		value := fmt.Appendf(nil, "%s@%d", name(p), s.end)
-		records = append(records, &kgo.Record{Topic: p.Topic, Partition: p.Partition, Value: value})
+		records = append(records, &kgo.Record{Topic: p.Topic, Partition: p.Partition, Key: s.key, Value: value})
 	}
 	s.must(s.producer.ProduceSync(context.Background(), records...).FirstErr())
 	s.end++
