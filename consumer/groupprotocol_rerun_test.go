@@ -117,7 +117,7 @@ func init() {
 			TestRestrictionAppliesOnceItsMemberJoins, TestRollBackMayDropPartitions,
 			TestLateFollowerAcceptsARestrictionInEffect, TestRejectionSleepsWhileItsTopicHasNoSubscriber,
 			TestSignalsApplyBesideARejectedEdit, TestSignalsAfterARecoveryThatMovesNothing,
-			TestSignalsAfterACorrectionThatMovesNothing,
+			TestSignalsAfterACorrectionThatMovesNothing, TestFollowerJudgesWithALeaderAndAGeneration,
 			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,
 		},
 		"It chooses the consumer protocol itself.": {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -272,6 +273,19 @@ func TestRollBackMayDropPartitions(t *testing.T) {
 		g.wantShare(0, 3)
 		g.wantPolicy(1, half, "", "")
 	})
+}
+
+func TestFollowerJudgesWithALeaderAndAGeneration(t *testing.T) {
+	for name, cooperative := range map[string]bool{"cooperative": true, "eager": false} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			g := startRuled(t, cooperative, func(cfg *consumer.Config) {
+				cfg.Assignors[0] = assignortest.Strict{Assignor: cfg.Assignors[0]}
+			})
+			g.edit(goldRules, 0, 1)
+			time.Sleep(time.Minute)
+			g.wantPolicy(1, goldRules, "", "")
+		})
+	}
 }
 
 func TestLateFollowerAcceptsARestrictionInEffect(t *testing.T) {

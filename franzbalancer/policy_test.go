@@ -18,6 +18,7 @@ import (
 
 	"github.com/assignkit/assignkit/franzbalancer"
 	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
@@ -84,7 +85,7 @@ func (f *fleet) editThenLead(tiers string) *hooked {
 	join := func(name string) *hooked {
 		file, err := rules.Open(path, quiet)
 		f.must(err)
-		return f.joinHooked(name, file, nil)
+		return f.joinHooked(name, assignortest.Strict{Assignor: file}, nil)
 	}
 	leader := join("gold")
 	f.settle(map[string]int{"gold": 12})
