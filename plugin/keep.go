@@ -23,7 +23,8 @@ func (a *Assignor) PinPolicy() (version string, signals []string, pin func(conte
 
 // KeepPolicy is for the hosts of an assignor. Until release is called, the version
 // outlasts upgrades, and gets this Assignor's calls of UserData and OnAssignment.
-// found is false if the version has ended already.
+// For a rollback, see [Assignor.UserData]. found is false if the version has
+// ended already.
 //
 // A version that has never run ends with an upgrade. All versions end when the
 // plugin is removed from the lock file.
@@ -44,7 +45,9 @@ type keeper struct {
 func (s *supervisor) dropKeeper(k *keeper) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	was := k.assignor.keptVersion()
 	delete(s.keepers, k)
+	k.assignor.recordUpgrade(was, k.assignor.keptVersion())
 	if s.closed.Err() == nil {
 		s.retireUnkept()
 	}
@@ -63,18 +66,52 @@ func (a *Assignor) pinKept(ctx context.Context) context.Context {
 	s := a.supervisor
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.pin(ctx, a.keptVersion())
+}
+
+// A versionChange is a switch of an assignor's hosts to another version.
+type versionChange struct{ from, to string }
+
+// pinRollback pins the latest version, and reports whether it is a rollback of
+// the kept one that the hosts have not accepted yet.
+func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending bool) {
+	s := a.supervisor
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	latest := s.image.version()
+	kept := a.keptVersion()
+	pending = latest != kept && a.upgraded == versionChange{from: latest, to: kept}
+	return s.pin(ctx, latest), pending
+}
+
+// recordUpgrade notes a change of the kept version. The caller holds the
+// supervisor's mu, as for the methods below.
+func (a *Assignor) recordUpgrade(from, to string) {
+	switch {
+	case from == to:
+	case a.upgraded == versionChange{from: to, to: from}:
+		// A rollback may have passed without reading the other version's data.
+		a.upgraded = versionChange{}
+	default:
+		a.upgraded = versionChange{from: from, to: to}
+	}
+}
+
+// keptVersion returns the oldest version that the assignor's hosts keep, or
+// else the latest.
+func (a *Assignor) keptVersion() string {
+	s := a.supervisor
 	for _, i := range s.replaced {
 		for k := range s.keepers {
 			if k.assignor == a && k.version == i.version() {
-				return s.pin(ctx, k.version)
+				return k.version
 			}
 		}
 	}
-	return s.pin(ctx, s.image.version())
+	return s.image.version()
 }
 
-// imageFor returns the version that ctx pins, or else the latest. The caller holds
-// s.mu, as for the methods below.
+// imageFor returns the version that ctx pins, or else the latest.
 func (s *supervisor) imageFor(ctx context.Context) *image {
 	version, _ := ctx.Value(pinKey{s}).(string)
 	return s.imageOf(version)

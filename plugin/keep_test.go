@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -52,15 +53,6 @@ func (z *zoned) UserData([]string) ([]byte, error) {
 	return fmt.Appendf(nil, "%s after %d", z.fault, z.notices.Load()), nil
 }
 
-func zones() *strategy.Group {
-	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 4}}}
-	for _, zone := range []string{"pci", "web"} {
-		m := strategy.Member{ID: zone, Topics: []string{"t"}, Labels: map[string]string{"zone": zone}}
-		g.Members = append(g.Members, m)
-	}
-	return g
-}
-
 // A watchedHost is a member with dry runs. Its plugin and its fallback's rules at
 // first admit the zone pci.
 type watchedHost struct {
@@ -74,6 +66,8 @@ type watchedHost struct {
 	watch   *policy.Watch
 	stop    func()
 	asked   atomic.Int32 // for rebalances
+
+	userData sync.Map // what each member last joined with
 }
 
 func watched(t *testing.T, name string, story func(*watchedHost)) {
@@ -97,13 +91,25 @@ func newWatchedHost(t *testing.T) *watchedHost {
 	h.watch = policy.NewWatch(h.chain, 10*time.Second, func() *slog.Logger { return log })
 	h.watch.Describe = func(context.Context) (*policy.Description, error) {
 		all := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3}}}
-		return &policy.Description{Group: zones(), Assigned: all}, nil
+		return &policy.Description{Group: h.group(), Assigned: all}, nil
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	h.stop = stop
 	go h.watch.Run(ctx)
 	time.Sleep(time.Second)
 	return h
+}
+
+func (h *watchedHost) group() *strategy.Group {
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 4}}}
+	for _, zone := range []string{"pci", "web"} {
+		m := strategy.Member{ID: zone, Topics: []string{"t"}, Labels: map[string]string{"zone": zone}}
+		if data, ok := h.userData.Load(zone); ok {
+			m.UserData = data.([]byte)
+		}
+		g.Members = append(g.Members, m)
+	}
+	return g
 }
 
 func (h *watchedHost) must(err error) {
@@ -141,14 +147,14 @@ func (h *watchedHost) editFallback(zone string) {
 func (h *watchedHost) wantRound(owner string, failures int) {
 	h.t.Helper()
 	h.watch.Joining()
-	round := &policy.Round{Assignor: h.chain, Group: zones()}
+	round := &policy.Round{Assignor: h.chain, Group: h.group()}
 	h.watch.Prepare(h.t.Context(), round)
 	d, err := round.Decide(h.t.Context())
 	h.must(err)
 	h.asked.Store(0)
 	h.watch.Assigned(&policy.Lead{
 		Decision:  d,
-		Next:      func(context.Context) *policy.Round { return &policy.Round{Group: d.Next(zones().Members)} },
+		Next:      func(context.Context) *policy.Round { return &policy.Round{Group: d.Next(h.group().Members)} },
 		Rebalance: func(string) { h.asked.Add(1) },
 	})
 	if d.Assignment.Count(owner) != 4 || len(d.Failures) != failures {
@@ -216,7 +222,7 @@ func TestKeptVersion(t *testing.T) {
 		h.upgrade("2", "pcl", time.Minute)
 		other := load(h.t, h.catalog, "p")
 		defer func() { h.must(other.Close()) }()
-		a, err := other.Assign(h.t.Context(), zones())
+		a, err := other.Assign(h.t.Context(), h.group())
 		h.must(err)
 		if data, _ := other.UserData(nil); len(a.Unassigned) != 4 || string(data) != "pcl after 0" {
 			h.t.Errorf("got %+v and the user data %q, want those of the latest version", a, data)
@@ -247,6 +253,14 @@ func TestKeptVersion(t *testing.T) {
 			h.wantStatus(failure == "", failure)
 		})
 	}
+	watched(t, "its withdrawal starts no rebalance", func(h *watchedHost) {
+		h.wantRound("pci", 0)
+		h.editFallback("web")
+		h.withdraw()
+		time.Sleep(time.Minute)
+		h.wantStatus(false, "lock")
+		h.wantRound("web", 1)
+	})
 	watched(t, "must have run", func(h *watchedHost) {
 		h.lock("2", "web")
 		h.wantRound("web", 0)
