@@ -67,7 +67,7 @@ func TestBadInput(t *testing.T) {
 			check(t, os.Mkdir(sub, 0o755), os.Remove(p.path), os.Symlink("v1/assignor-sticky", p.path))
 			executable(t, sub, "sticky")
 			check(t, os.Chmod(sub, 0o777))
-		}, ErrUnsafe, "the folder DIR/v1 is world-writable: chmod o-w DIR/v1"},
+		}, ErrUnsafe, "the folder DIR/v1 is world-writable: chmod o-w DIR/v1, or mount it read-only"},
 		{"a link to nothing", func(t *testing.T, p place) { check(t, os.Remove(p.path), os.Symlink("nowhere", p.path)) }, os.ErrNotExist, "DIR/nowhere"},
 		{"a link to itself", func(t *testing.T, p place) {
 			check(t, os.Remove(p.path), os.Symlink("assignor-sticky", p.path))
