@@ -4,8 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -35,7 +35,7 @@ type seeker struct {
 
 func TestSeededSeeks(t *testing.T) {
 	for seed := range uint64(tune.Cases(16)) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			each(t, func(t *testing.T, db *database) {
 				db.results(t)
 				store := db.store(t, sqlstate.Config{})

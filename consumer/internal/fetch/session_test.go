@@ -44,7 +44,7 @@ func emptiedSession(t *testing.T) (*embedded.Cluster, *faultnet.Proxy, *setup) {
 	return c, proxy, s
 }
 
-// Until it is told, a broker repeats the partition's records in every response.
+// Until a request forgets it, a broker repeats the partition in every response.
 func TestSessionForgetsItsLastPartition(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, proxy, s := emptiedSession(t)

@@ -2,8 +2,8 @@ package brokerfaults_test
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -47,7 +47,7 @@ func TestSeededSeeks(t *testing.T) {
 				s.config.GroupProtocol = protocol
 				s.config.CommitInterval = 5 * seekTick
 				for seed := range uint64(tune.Cases(48)) {
-					t.Run(fmt.Sprint(seed), func(t *testing.T) {
+					t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 						withOrders(t, 1, 0, func(w *world) {
 							k := &seeker{world: w, setup: s, random: rand.New(rand.NewPCG(seed, 0))}
 							k.play(rand.New(rand.NewPCG(seed, 1)))
