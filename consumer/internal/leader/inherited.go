@@ -32,7 +32,7 @@ func (p *Planner) CheckInherited(ctx context.Context, name string) error {
 }
 
 // checkAssignment returns nil if the members' assignments are as good as new ones.
-// It compares their sizes, as who gets which partition can depend on member ids.
+// Who has which share does not count, as that can depend on member ids.
 func checkAssignment(ctx context.Context, a strategy.Assignor, g *strategy.Group, members []protocol.JoinMember) error {
 	for _, m := range g.Members {
 		if !slices.Equal(m.Topics, g.Members[0].Topics) {
@@ -59,6 +59,9 @@ func checkAssignment(ctx context.Context, a strategy.Assignor, g *strategy.Group
 		return errors.New("the assigned partitions are not those of the topics")
 	case !slices.Equal(have.sizes, want.sizes):
 		return errors.New("the assignor would change the balance")
+	// A description does not show sticky what the members own.
+	case a.Name() != protocol.StickyName && !slices.EqualFunc(have.lists, want.lists, slices.Equal):
+		return errors.New("the assignor would group the partitions differently")
 	}
 	return nil
 }
@@ -67,16 +70,22 @@ func checkAssignment(ctx context.Context, a strategy.Assignor, g *strategy.Group
 type shares struct {
 	partitions []strategy.TopicPartition
 	sizes      []int
+	lists      [][]strategy.TopicPartition
 }
 
 func (s *shares) add(list []strategy.TopicPartitions) {
-	s.partitions = slices.AppendSeq(s.partitions, callbacks.Each(list))
-	s.sizes = append(s.sizes, strategy.Count(list))
+	share := slices.SortedFunc(callbacks.Each(list), strategy.TopicPartition.Compare)
+	s.partitions = append(s.partitions, share...)
+	s.sizes = append(s.sizes, len(share))
+	s.lists = append(s.lists, share)
 }
 
 func (s *shares) sort() {
 	slices.SortFunc(s.partitions, strategy.TopicPartition.Compare)
 	slices.Sort(s.sizes)
+	slices.SortFunc(s.lists, func(a, b []strategy.TopicPartition) int {
+		return slices.CompareFunc(a, b, strategy.TopicPartition.Compare)
+	})
 }
 
 // IsPlain reports whether a is an eager range, roundrobin or sticky assignor, ours

@@ -198,6 +198,14 @@ func TestRestartedLeaderAppliesAnotherRange(t *testing.T) {
 	})
 }
 
+func TestRestartedLeaderReplacesAnAssignorOfItsName(t *testing.T) {
+	withOrders(t, 6, 0, func(w *world) {
+		g := startStaticGroup(w, setup{}, always(rangeassign.Assignor{Wire: "roundrobin"}))
+		g.assignor = always(roundrobin.Assignor{})
+		g.restart(0, 1)
+	})
+}
+
 // The followers of a large group leave the watch to the leader.
 func TestRestartedLeaderWatchesTopics(t *testing.T) {
 	for name, change := range map[string]func(*world) strategy.TopicPartition{
@@ -213,7 +221,6 @@ func TestRestartedLeaderWatchesTopics(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withLargeGroup(t, consumer.GroupProtocolClassic, func(l *largeGroup) {
 				startStaticGroup(l.world, l.setup, always(roundrobin.Assignor{})).restart(0, 0)
-				time.Sleep(settled) // the followers have just made their rare refresh
 				p := change(l.world)
 				var ids []sim.RecordID
 				for range 3 {
