@@ -105,6 +105,7 @@ func (s *sink) isPlace(p *Place) bool {
 func (s *sink) read(b *fetch.Batch, n int) []Message {
 	place, messages := s.sharedPlace(), make([]Message, n)
 	var r fetch.Record
+	var newest int64
 	for i := range messages {
 		b.Read(&r)
 		if s.Limit != nil && s.Limit.Passed(&r, b) {
@@ -116,6 +117,7 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 		m.Offset, m.offset = r.Offset, r.Offset
 		m.Key, m.Value = r.Key, r.Value
 		m.timestamp = r.Timestamp
+		newest = max(newest, r.Timestamp)
 		if len(r.Headers) > 0 {
 			headers := r.Headers
 			m.headers = &headers
@@ -124,6 +126,7 @@ func (s *sink) read(b *fetch.Batch, n int) []Message {
 	if len(messages) > 0 {
 		last := messages[len(messages)-1].Offset
 		s.Delivering(b, last)
+		s.NoteTimestamp(newest)
 		s.Account.Read(len(messages), last, place.lease.epoch)
 	}
 	return messages

@@ -106,12 +106,12 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 type entering struct {
 	callbacks.Callbacks
 	unordered bool
-	seekLimit offsetstore.SeekLimit
+	seekCheck offsetstore.SeekCheck
 }
 
 func (e entering) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	a.Unordered = e.unordered
-	return e.Callbacks.Assigned(offsetstore.WithSeekLimit(ctx, e.seekLimit), a)
+	return e.Callbacks.Assigned(offsetstore.WithSeekCheck(ctx, e.seekCheck), a)
 }
 
 func (e entering) Revoked(ctx context.Context, r *callbacks.Revocation) error {

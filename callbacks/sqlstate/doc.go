@@ -140,9 +140,11 @@
 //     RunBatches log it and continue, regardless of the failure policy. A Poll
 //     loop should call GiveBack and poll again.
 //   - To finish only a part of a batch, store it as a [Span], and then seek to
-//     the rest. If a seek comes first, Do and Tx store a batch only up to its
-//     target. If the whole batch is delivered again, they roll back, and their
-//     error wraps callbacks.ErrRepositioned. A Span is stored as it is.
+//     the rest. A Span is stored as it is.
+//   - Do and Tx roll back a batch or message that a seek delivers again. Their
+//     error wraps callbacks.ErrRepositioned. If the seek leads into the middle
+//     of the batch, Run ends instead, and a restart repeats the batch. It also
+//     ends if a seek back by time cannot be looked up before the context ends.
 //   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
 //     redelivered when its partition moves, unless a later record was stored.
 //     To prevent that, call Do in DeadLetter too.

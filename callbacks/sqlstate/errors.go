@@ -18,10 +18,10 @@ var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 //
 // The consumer stops the partition as soon as it learns of the change, and the
 // new owner processes the records. A process that was paused in OnAssign can
-// also claim a partition after its rightful owner. That owner's Run then ends
-// after about 10 s of retries, and a restart claims the partition again. If the
-// error lasts in a Poll loop or a Sarama handler, or the row is gone, restart
-// the member yourself.
+// also claim a partition after its rightful owner. That owner's Run then ends,
+// after about 10 s if it retries, and a restart claims the partition again. If
+// the error lasts in a Poll loop or a Sarama handler, or the row is gone,
+// restart the member yourself.
 type FencedError struct {
 	Partition strategy.TopicPartition
 	Epoch     int64 // the epoch of this member's claim; 0 if it has none

@@ -178,7 +178,7 @@ func (s *Store) fence(
 	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var p strategy.TopicPartition
-		c := &claim{generation: a.Generation, seek: a.SeekFunc, seekLimit: offsetstore.SeekLimitOf(ctx)}
+		c := &claim{generation: a.Generation, seek: a.SeekFunc, seekCheck: offsetstore.SeekCheckOf(ctx)}
 		err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &c.Next, &c.State, &c.member, &c.claimedAt)
 		if err != nil {
 			return err

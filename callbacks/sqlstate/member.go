@@ -119,7 +119,8 @@ func (m *Member) drop(list []strategy.TopicPartitions) (group string, gone map[s
 // Rewind sets the stored offset of a partition, even to a lower value, so that
 // records can be processed again. Rewind does not move the consumer. The
 // consumer reads from the new offset only after you call Seek, or at its next
-// assignment.
+// assignment. Outside a handler, call Pause, Seek, Rewind and Resume in that
+// order, so that a batch in flight cannot undo the change.
 func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int64) error {
 	group, c, err := m.held(p)
 	if err == nil && next < 0 {

@@ -22,7 +22,7 @@ type claim struct {
 	generation int32
 	claimedAt  string                                               // time of the claim, by the database's clock
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
-	seekLimit  offsetstore.SeekLimit                                // may be nil
+	seekCheck  offsetstore.SeekCheck                                // may be nil
 }
 
 // progress tracks what a partition's stored offset should be. Kafka's offsets
@@ -79,21 +79,15 @@ func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
 	return list, nil
 }
 
-// followSeek keeps a write from passing records that a seek delivers again. It
-// fails if that is all of them.
-func (w *write) followSeek(ctx context.Context) error {
-	if w.chosen || w.claim.seekLimit == nil {
+// checkSeek rejects a write that would pass records which a seek delivers again.
+func (w *write) checkSeek(ctx context.Context) error {
+	if w.chosen || w.claim.seekCheck == nil {
 		return nil
 	}
-	next, err := w.claim.seekLimit(ctx, w.Partition, w.Next)
-	if err == nil && next < w.Next && next <= w.First {
-		err = callbacks.ErrRepositioned
-	}
-	if err != nil {
+	if err := w.claim.seekCheck(ctx, w.Partition, w.First, w.Next); err != nil {
 		return fmt.Errorf("sqlstate: records %d to %d of %s were not stored: %w",
 			w.First, w.Next-1, name(w.Partition), err)
 	}
-	w.Next = next
 	return nil
 }
 

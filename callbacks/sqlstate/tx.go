@@ -109,7 +109,7 @@ func running(tx *sql.Tx, text string) runner {
 
 // write stores one offset. If no row was updated, it returns the reason.
 func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) error {
-	if err := w.followSeek(ctx); err != nil {
+	if err := w.checkSeek(ctx); err != nil {
 		return err
 	}
 	args := []any{w.group, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected}
@@ -137,9 +137,8 @@ func (m *Member) write(ctx context.Context, tx *sql.Tx, run runner, w *write) er
 func (m *Member) txAll(ctx context.Context, tx *sql.Tx, all []write) error {
 	for list := range slices.Chunk(all, storeAtOnce) {
 		args := []any{list[0].group}
-		for i := range list {
-			w := &list[i]
-			if err := w.followSeek(ctx); err != nil {
+		for _, w := range list {
+			if err := w.checkSeek(ctx); err != nil {
 				return err
 			}
 			args = append(args, w.Partition.Topic, w.Partition.Partition, w.claim.Epoch, w.Next, w.First, w.expected)

@@ -13,19 +13,19 @@ import (
 // process has claimed the partition since OnAssign.
 var ErrSuperseded = errors.New("another process has claimed the partition")
 
-// A SeekLimit lowers next, the offset after a partition's records in flight, to the
-// target of a seek since their delivery.
-type SeekLimit func(ctx context.Context, p strategy.TopicPartition, next int64) (int64, error)
+// A SeekCheck returns an error if a seek delivers any of the records in flight
+// again. Their results and offset must then not be stored.
+type SeekCheck func(ctx context.Context, p strategy.TopicPartition, first, next int64) error
 
-type seekLimitKey struct{}
+type seekCheckKey struct{}
 
-// WithSeekLimit returns a context for OnAssign that carries limit.
-func WithSeekLimit(ctx context.Context, limit SeekLimit) context.Context {
-	return context.WithValue(ctx, seekLimitKey{}, limit)
+// WithSeekCheck returns a context for OnAssign that carries check.
+func WithSeekCheck(ctx context.Context, check SeekCheck) context.Context {
+	return context.WithValue(ctx, seekCheckKey{}, check)
 }
 
-// SeekLimitOf returns the limit that OnAssign's context carries, or nil.
-func SeekLimitOf(ctx context.Context) SeekLimit {
-	limit, _ := ctx.Value(seekLimitKey{}).(SeekLimit)
-	return limit
+// SeekCheckOf returns the check that OnAssign's context carries, or nil.
+func SeekCheckOf(ctx context.Context) SeekCheck {
+	check, _ := ctx.Value(seekCheckKey{}).(SeekCheck)
+	return check
 }

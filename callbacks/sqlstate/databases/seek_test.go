@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,13 +25,14 @@ const seekRecords = 100
 var errCrash = errors.New("crash")
 
 // A seeker finishes a part of each batch, and seeks to the rest before it stores
-// the batch. Now and then it ends its member.
+// the part. Now and then it passes the whole batch instead, or ends its member.
 type seeker struct {
 	t        *testing.T
 	db       *database
 	random   *rand.Rand
 	member   *sqlstate.Member
 	consumer *consumer.Consumer
+	split    bool // the last batch was passed whole after a seek into it
 }
 
 func TestSeededSeeks(t *testing.T) {
@@ -87,8 +89,9 @@ func (k *seeker) run(cfg consumer.Config) {
 	} else {
 		err = k.consumer.RunBatches(k.t.Context(), k.handle)
 	}
-	if err != nil && !errors.Is(err, errCrash) && !errors.Is(err, consumer.ErrNotRunning) {
-		k.t.Errorf("the member ended with %v, want a stop or a crash", err)
+	refused := k.split && err != nil && strings.Contains(err.Error(), "sqlstate.Span")
+	if err != nil && !refused && !errors.Is(err, errCrash) && !errors.Is(err, consumer.ErrNotRunning) {
+		k.t.Errorf("the member ended with %v, want a stop, a crash or a refused batch", err)
 	}
 }
 
@@ -110,7 +113,9 @@ func (k *seeker) handle(ctx context.Context, b *consumer.Batch) error {
 	if err := k.consumer.Pause(b.At()); err != nil {
 		return err
 	}
-	_, want := b.Offsets()
+	first, want := b.Offsets()
+	var done sqlstate.Records = b
+	k.split = false
 	if n := k.random.IntN(len(b.Messages) + 2); n < len(b.Messages) {
 		rest := &b.Messages[n]
 		targets := []callbacks.Start{fromOffset(rest.Offset), {From: callbacks.FromTimestamp, Time: rest.Timestamp()}}
@@ -118,19 +123,29 @@ func (k *seeker) handle(ctx context.Context, b *consumer.Batch) error {
 			return err
 		}
 		want, b.Messages = rest.Offset, b.Messages[:n]
+		if k.random.IntN(3) > 0 {
+			done = span(0, first, want)
+		} else {
+			want, k.split = first, n > 0
+		}
 	}
 	end := k.random.IntN(8)
 	stops := end == 0 || want == seekRecords
 	if stops {
 		k.consumer.Stop()
 	}
-	err := inserting(k.member)(ctx, b)
+	err := k.member.Do(ctx, done, func(tx *sql.Tx) (err error) {
+		for i := range b.Messages {
+			err = errors.Join(err, insert(tx, "orders-0", b.Messages[i].Offset))
+		}
+		return err
+	})
 	if got := k.stored(); got != want {
 		k.t.Errorf("the stored offset is %d (error %v), want %d", got, err, want)
 		return errCrash
 	}
 	switch {
-	case stops:
+	case stops, k.split: // even an ignored refusal must lose nothing
 		return nil
 	case end == 1:
 		return errCrash // to the store, this is a crash: nothing more is written

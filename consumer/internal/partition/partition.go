@@ -96,8 +96,9 @@ type Partition struct {
 
 	control
 	stopReading context.CancelFunc
-	stopped     atomic.Bool // set by StopDelivery; cheaper to check than the Reading context
-	restarted   atomic.Bool // the watchdog closed the fetch
+	stopped     atomic.Bool  // set by StopDelivery; cheaper to check than the Reading context
+	newest      atomic.Int64 // the highest timestamp of the delivered records, or 0
+	restarted   atomic.Bool  // the watchdog closed the fetch
 }
 
 // Init prepares a partition. The caller then sets its Dispatcher.
@@ -131,6 +132,13 @@ func (p *Partition) Delivering(b *fetch.Batch, last int64) {
 		through = last + 1
 	}
 	p.Positions.deliver(p.At, last+1, through)
+}
+
+// NoteTimestamp notes the highest timestamp of records that are being delivered.
+func (p *Partition) NoteTimestamp(newest int64) {
+	if newest > p.newest.Load() {
+		p.newest.Store(newest)
+	}
 }
 
 // A Limit is the offset or timestamp at which delivery ends. Unused fields are

@@ -24,10 +24,10 @@ func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	giveUp := func(err error) bool { return isFinal(err) || err != nil && w.Stopped() }
 	for {
 		switch to := w.Target(); {
-		case to == nil, to.From == callbacks.FromLatest:
+		case to == nil, !w.mayLeadBack(*to):
 			return next, nil
 		case to.From == callbacks.FromOffset:
-			return min(next, to.Offset), nil
+			return min(next, w.withinLog(to.Offset)), nil
 		}
 		err := w.resolveSeek(ctx, giveUp)
 		if err != nil {
@@ -46,13 +46,40 @@ func (w *Worker) abandonSeek(cause error) error {
 	return fmt.Errorf("%w (%w)", cause, callbacks.ErrNotOwned)
 }
 
-// LimitInFlight calls [Worker.LimitInFlight], if the partition has a worker.
-func (t *Table) LimitInFlight(ctx context.Context, p strategy.TopicPartition, next int64) (int64, error) {
+// CheckInFlight returns an error if a seek delivers any of the records from first
+// to next again. If that is only some of them, it also ends Run: their results may
+// or may not cover the rest, so any stored offset could skip or repeat records.
+func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) error {
 	w := t.Worker(p)
 	if w == nil {
-		return next, nil
+		return nil
 	}
-	return w.LimitInFlight(ctx, next)
+	switch to, err := w.LimitInFlight(ctx, next); {
+	case err != nil, to == next:
+		return err
+	case to <= first:
+		return callbacks.ErrRepositioned
+	default:
+		return w.abandonSeek(fmt.Errorf("a seek to offset %d splits the batch that is being stored; "+
+			"store the finished records as a sqlstate.Span, and then seek", to))
+	}
+}
+
+// mayLeadBack reports whether a seek may deliver records again.
+func (w *Worker) mayLeadBack(to callbacks.Start) bool {
+	if newest := w.newest.Load(); to.From == callbacks.FromTimestamp && newest > 0 {
+		return to.Time.UnixMilli() <= newest
+	}
+	return to.From != callbacks.FromLatest
+}
+
+// withinLog raises an offset to the log's start, as far as that is known. The next
+// owner could fail at a lower one, or jump to the log's end.
+func (w *Worker) withinLog(offset int64) int64 {
+	if f := w.Fetch.Load(); f != nil {
+		offset = max(offset, f.State().LogStart)
+	}
+	return max(offset, w.logStart.Load())
 }
 
 func isFinal(err error) bool {
@@ -70,10 +97,10 @@ func (w *Worker) SoughtSince(epoch uint64) (offset int64, ok bool) {
 	case w.targetEpoch <= epoch, truncatedSince:
 		return 0, false
 	case w.target != nil:
-		return w.target.Offset, w.target.From == callbacks.FromOffset
+		return w.withinLog(w.target.Offset), w.target.From == callbacks.FromOffset
 	}
 	offset = w.began()
-	return offset, offset != NoOffset && !w.readFailed.Load()
+	return w.withinLog(offset), offset != NoOffset && !w.readFailed.Load()
 }
 
 // Seeks returns the positions of the stopped workers that have followed a seek.
@@ -145,8 +172,8 @@ func (t *Table) needsLookupLocked(w *Worker) bool {
 	}
 	// A transaction takes such a seek only if it leads back; see [Table.Seeks].
 	_, to := w.CurrentFetch()
-	mayLeadBack := to.From == callbacks.FromEarliest || to.From == callbacks.FromTimestamp
-	return e.sought && e.worker == w && mayLeadBack && w.soughtOffset() == NoOffset
+	unknown := to.From != callbacks.FromOffset && w.soughtOffset() == NoOffset
+	return e.sought && e.worker == w && unknown && w.mayLeadBack(to)
 }
 
 // resolveSeek looks up the offset of the latest seek, and makes it the seek's

@@ -41,7 +41,8 @@ type Worker struct {
 	resolved chan resolvedStart              // receives the start position once the committed offset is known
 	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
-	readFailed atomic.Bool // the last fetch has failed for good; set when the worker ends
+	logStart   atomic.Int64 // as the fetches before the last seek saw it
+	readFailed atomic.Bool  // the last fetch has failed for good; set when the worker ends
 
 	// lookup is held to open a seek's fetch, as a partition can have only one.
 	lookup sync.Mutex

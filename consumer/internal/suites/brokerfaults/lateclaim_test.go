@@ -11,7 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 )
 
 // fenced returns an application whose claim has epoch 2, and whose store has another.
@@ -32,12 +32,15 @@ func TestLateClaimEndsRun(t *testing.T) {
 					s.api, s.config.Failure = via, policy
 					a := w.start(s)
 					time.Sleep(30 * time.Second)
-					if !wait.Closed(a.Done) {
+					if !a.Ended() {
 						w.t.Fatal("Run goes on, want it to end")
 					}
 					err := a.Result()
 					if !errors.Is(err, sqlstate.ErrFenced) || !strings.Contains(err.Error(), "restart this member") {
 						w.t.Errorf("Run = %v, want ErrFenced and the way out", err)
+					}
+					if !errors.Is(err, offsetstore.ErrSuperseded) {
+						w.t.Errorf("Run = %v, want ErrSuperseded", err)
 					}
 					w.expectCommitted(at(0), 0)
 				})

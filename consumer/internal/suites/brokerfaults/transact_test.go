@@ -269,3 +269,33 @@ func TestTransactAwaitsTheOffsetOfASeek(t *testing.T) {
 		})
 	}
 }
+
+func TestTransactAwaitsNoSeekPastItsRecords(t *testing.T) {
+	withOrders(t, 1, 10, func(w *world) {
+		a := w.startAndWait(setup{api: viaTransact, handle: func(m *consumer.Message) {
+			if m.Offset == 9 {
+				w.Ignore(kmsg.ListOffsets)
+				w.must(m.Seek(callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()}))
+			}
+		}})
+		w.expectCommitted(at(0), 10)
+		a.stop()
+	})
+}
+
+func TestTransactCommitsNoSeekBelowTheLog(t *testing.T) {
+	for _, policy := range []consumer.OutOfRange{consumer.OutOfRangeFail, consumer.OutOfRangeLatest} {
+		withOrders(t, 1, 20, func(w *world) {
+			w.Produce(at(0), 10)
+			w.DeleteRecords(at(0), 20)
+			s := setup{api: viaTransact, config: consumer.Config{OutOfRange: policy}}
+			s.handle = func(m *consumer.Message) {
+				if m.Offset == 29 {
+					w.must(m.Seek(offset(0)))
+				}
+			}
+			w.start(s)
+			w.expectCommitted(at(0), 20)
+		})
+	}
+}
