@@ -140,7 +140,7 @@ func TestRejectionOutlastsADryRunWithoutSignals(t *testing.T) {
 func TestUnjudgedCorrectionEndsTheFallback(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		r := newRig(t, failing)
-		r.w.Unjudged = true
+		r.w.SkipDryRuns()
 		var asked atomic.Int32
 		if len(r.lead(&asked).Failures) == 0 {
 			t.Fatal("the rules work, want a failure")

@@ -1,10 +1,5 @@
 package policy
 
-import (
-	"maps"
-	"slices"
-)
-
 // Keep makes the accepted version of each plugin outlast upgrades, until Release.
 // [Watch.Run] calls both.
 func (w *Watch) Keep() { w.setKeeping(true) }
@@ -27,30 +22,15 @@ func (w *Watch) setKeeping(keeping bool) {
 func (w *Watch) keepLocked() {
 	defer w.release()
 	w.release = func() {}
-	if !w.keeping || !w.pinsLocked() {
+	if !w.keeping || !w.edits.pins() {
 		return
 	}
-	release, ended := w.accepted.keep()
+	release, ended := w.edits.accepted.keep()
 	defer release()
 	for _, i := range ended {
-		if w.seen.canPin() {
-			latest := w.seen.part(i)
-			latest.forced = true
-			w.accepted = w.accepted.with(i, latest)
-		}
+		w.edits.force(i)
 	}
-	w.release, _ = w.accepted.keep()
-}
-
-// acceptForcedLocked ends the dry runs of forced parts, once a round has used them.
-func (w *Watch) acceptForcedLocked() {
-	w.accepted.parts, w.rejected = slices.Clone(w.accepted.parts), maps.Clone(w.rejected)
-	for i, p := range w.accepted.parts {
-		if p.forced {
-			w.accepted.parts[i].forced = false
-			delete(w.rejected, p.name)
-		}
-	}
+	w.release, _ = w.edits.accepted.keep()
 }
 
 // keep keeps the version's plugins, and lists the parts that have ended.
