@@ -21,7 +21,7 @@ func (s *Session) limitedBySeeks(parts []*part) []*part {
 		if p.worker == nil {
 			continue
 		}
-		if to, sought := p.worker.SoughtSince(p.seekEpoch); sought && to < p.next {
+		if to := p.worker.LimitFinished(p.seekEpoch, p.next); to < p.next {
 			limited := *p
 			limited.next, limited.epoch = to, s.positions.EpochBefore(p.at, to)
 			parts[i] = &limited

@@ -1,10 +1,18 @@
 // Package commit commits offsets. A [Committer] does so for a group member,
 // through its event loop. [Standalone] does so for a reader outside the group.
 //
-// A member also commits unchanged offsets again; see [Renewer]. It never renews
-// an offset that the application may have passed. The application's own
-// producer may have committed a later one in a transaction, which the member
-// cannot see and a renewal would undo. docs/offsets.md lists the cases.
+// A member's commits follow these rules:
+//
+//  1. An automatic commit has the processed offsets that have changed, or whose
+//     commit has failed. The last commit of a partition is always sent.
+//  2. The application's commit is refused if it chose the offset before a seek.
+//  3. Only the first commit after a seek may lower an offset. It is called a
+//     rewind. If it fails, the next commit takes its place.
+//  4. Rewinds go in a request of their own. The other request renews none of
+//     their partitions, as it could arrive late and undo the rewind.
+//
+// A member also commits unchanged offsets again; see [Renewer]. Package offsetrule
+// has the rules for those renewals, and docs/offsets.md lists the cases.
 package commit
 
 import (

@@ -13,6 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -64,7 +65,7 @@ type Committer struct {
 // application commits offsets itself.
 func New(loop Loop, table *partition.Table, r *Reporter, s *shutdown.State, manual bool) *Committer {
 	return &Committer{
-		Reporter: r, Renewer: Renewer{renewedAt: time.Now()}, loop: loop, table: table,
+		Reporter: r, Renewer: Renewer{schedule: offsetrule.NewSchedule(time.Now())}, loop: loop, table: table,
 		last: lastCommits{shutdown: s, manual: manual},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -18,7 +19,7 @@ type Commit struct {
 	Amend  bool
 	Worker *Worker // the partition's worker; set only for an automatic commit
 
-	reach reach // see [knownOffset.reach]
+	covered offsetrule.Position // see [offsetrule.Renewal]
 }
 
 // Epochs holds each partition's seek epoch, a counter of its seeks, at the time
@@ -95,7 +96,7 @@ func (t *Table) Admit(
 		}
 		if e := t.entries[p]; e != nil && e.owned {
 			e.commits.request(c)
-			c.reach = reach{e.epoch, o.Offset}
+			c.covered = offsetrule.Position{Epoch: e.epoch, Next: o.Offset}
 			if c.Rewind && e.worker != nil {
 				e.worker.AutoCommitted = NoOffset // resend the automatic commit, which this commit may overwrite
 			}

@@ -1,9 +1,13 @@
 package partition
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
+)
 
 // NoOffset stands for an offset that is not known.
-const NoOffset = -1
+const NoOffset = offsetrule.NoOffset
 
 // Progress answers two questions about a partition: which offset may be
 // committed, and which handler call is in flight. The goroutine that delivers

@@ -1,28 +1,23 @@
 package partition
 
-import "github.com/assignkit/assignkit/internal/group/wire"
+import (
+	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
 
 // A knownOffset is the group's offset of an owned partition, as far as the member
 // has seen its commits.
 type knownOffset struct {
 	wire.Offset
-	exists bool
-	// reach is the end of the records that the commit covers. The application may
-	// commit any later one that it gets in a transaction that the member cannot see.
-	reach reach
-}
-
-// A reach is a position in a partition's deliveries.
-type reach struct {
-	epoch uint64 // the seek epoch
-	next  int64  // the offset after the records, or NoOffset
+	exists  bool
+	covered offsetrule.Position // see [offsetrule.Renewal]
 }
 
 // inherit records what an earlier owner has committed, if anything.
 func (e *entry) inherit(offset int64, leaderEpoch int32, metadata string, exists bool) {
 	if !e.known.exists {
 		o := wire.Offset{Offset: offset, LeaderEpoch: leaderEpoch, Metadata: metadata}
-		e.known = knownOffset{Offset: o, exists: exists, reach: reach{e.epoch, NoOffset}}
+		e.known = knownOffset{Offset: o, exists: exists, covered: offsetrule.Position{Epoch: e.epoch, Next: NoOffset}}
 	}
 }
 
@@ -33,7 +28,7 @@ func (k *knownOffset) store(c Commit) {
 	}
 	k.Offset, k.exists = c.Offset, true
 	if c.Worker == nil {
-		k.reach = c.reach
+		k.covered = c.covered
 	}
 }
 
@@ -65,30 +60,31 @@ func (t *Table) knownLocked(w *Worker) wire.Offset {
 }
 
 // Renewable returns the known offsets that can be committed again without undoing
-// a transaction. last says that the workers have stopped. Otherwise a transaction
-// could begin while the commit is on its way.
+// a transaction. last says that the workers have stopped.
 func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
-	if t.opts.Guard.Transacts() || !last && !t.opts.Guard.Trusts() {
-		return nil
-	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range workers {
+		e := t.entries[w.At]
+		if e == nil {
+			continue
+		}
 		o := t.knownLocked(w)
-		if o.Offset >= 0 && !t.mayBeReplacedLocked(w, o.Offset) {
+		renewal := offsetrule.Renewal{
+			Offset:    o.Offset,
+			Covered:   e.known.covered,
+			Sought:    w.soughtOffset(),
+			Delivered: offsetrule.Position{Epoch: e.epoch, Next: t.opts.Positions.delivered(w.At)},
+			Transacts: t.opts.Guard.Transacts(),
+			Trusted:   t.opts.Guard.Trusts(),
+			Manual:    t.opts.ManualCommits || t.opts.Marks,
+			Stopped:   last,
+		}
+		if renewal.IsSafe() {
 			list = append(list, o)
 		}
 	}
 	return list
-}
-
-// mayBeReplacedLocked reports whether the application decides what is committed,
-// and has sought elsewhere or got records that the offset does not cover.
-func (t *Table) mayBeReplacedLocked(w *Worker, offset int64) bool {
-	e := t.entries[w.At]
-	sought := e.epoch != e.known.reach.epoch && w.soughtOffset() != offset
-	moved := sought || t.opts.Positions.delivered(w.At) > e.known.reach.next
-	return moved && (t.opts.ManualCommits || t.opts.Marks)
 }
 
 // soughtOffset returns the offset at which the latest seek has ended, or NoOffset.

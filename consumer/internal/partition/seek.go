@@ -139,7 +139,7 @@ func (w *Worker) followSeek() error {
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
-	w.logStart.Store(w.withinLog(0))
+	w.logStart.Store(w.knownLogStart())
 	w.drain()
 	w.mu.Lock()
 	defer w.mu.Unlock()

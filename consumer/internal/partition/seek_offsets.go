@@ -1,5 +1,4 @@
-// This file turns seeks into offsets to commit. Once a seek has returned, no offset
-// that the member chooses may pass a record that the seek delivers again.
+// This file turns seeks into offsets to commit, by the rules of [offsetrule.Seek].
 
 package partition
 
@@ -11,10 +10,42 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// latestSeek returns the worker's state after its latest seek, or its start.
+func (w *Worker) latestSeek() offsetrule.Seek {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.latestSeekLocked()
+}
+
+func (w *Worker) latestSeekLocked() offsetrule.Seek {
+	s := offsetrule.Seek{To: w.start.Start, LogStart: w.knownLogStart(), Newest: w.newest.Load()}
+	s.Truncated = w.SeekEpoch.Load() > w.targetEpoch
+	if w.target != nil {
+		s.To, s.Pending = *w.target, true
+		return s
+	}
+	s.Began, s.Processed = w.began(), w.processedLocked()
+	s.Unreadable = w.readFailed.Load()
+	if f := w.Fetch.Load(); f != nil {
+		s.Missing = f.State().Missing
+	}
+	return s
+}
+
+// knownLogStart returns the log's start, as far as any fetch has shown it.
+func (w *Worker) knownLogStart() int64 {
+	start := w.logStart.Load()
+	if f := w.Fetch.Load(); f != nil {
+		start = max(start, f.State().LogStart)
+	}
+	return start
+}
 
 // LimitInFlight lowers next, the offset after the records in flight, to the target
 // of a seek since their delivery. It waits for the lookup of a target that is no
@@ -22,18 +53,17 @@ import (
 func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	// A broker that fails must not hold up a revocation.
 	giveUp := func(err error) bool { return isFinal(err) || err != nil && w.Stopped() }
-	for {
-		switch to := w.Target(); {
-		case to == nil, !w.mayLeadBack(*to):
-			return next, nil
-		case to.From == callbacks.FromOffset:
-			return min(next, w.withinLog(to.Offset)), nil
+	for w.Repositioned() {
+		offset, known := w.latestSeek().LimitInFlight(next)
+		if known {
+			return offset, nil
 		}
 		err := w.resolveSeek(ctx, giveUp)
 		if err != nil {
 			return 0, w.abandonSeek(fmt.Errorf("looking up the offset of a seek failed: %w", err))
 		}
 	}
+	return next, nil
 }
 
 // abandonSeek stops the worker, as its seek would skip records whose results are
@@ -65,61 +95,32 @@ func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, fi
 	}
 }
 
-// mayLeadBack reports whether a seek may deliver records again.
-func (w *Worker) mayLeadBack(to callbacks.Start) bool {
-	if newest := w.newest.Load(); to.From == callbacks.FromTimestamp && newest > 0 {
-		return to.Time.UnixMilli() <= newest
-	}
-	return to.From != callbacks.FromLatest
-}
-
-// withinLog raises an offset to the log's start, as far as that is known. The next
-// owner could fail at a lower one, or jump to the log's end.
-func (w *Worker) withinLog(offset int64) int64 {
-	if f := w.Fetch.Load(); f != nil {
-		offset = max(offset, f.State().LogStart)
-	}
-	return max(offset, w.logStart.Load())
-}
-
 func isFinal(err error) bool {
 	_, final := errors.AsType[*fetch.PartitionError](err)
 	return final
 }
 
-// SoughtSince returns the target of the latest seek after the given seek epoch. It
-// reports false if there is none, or if its offset is unknown or cannot be read.
-func (w *Worker) SoughtSince(epoch uint64) (offset int64, ok bool) {
+// LimitFinished lowers next, the offset after records that were delivered in a seek
+// epoch, to the target of a later seek.
+func (w *Worker) LimitFinished(epoch uint64, next int64) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	truncatedSince := w.SeekEpoch.Load() > w.targetEpoch
-	switch {
-	case w.targetEpoch <= epoch, truncatedSince:
-		return 0, false
-	case w.target != nil:
-		return w.withinLog(w.target.Offset), w.target.From == callbacks.FromOffset
+	if w.targetEpoch <= epoch {
+		return next
 	}
-	offset = w.began()
-	return w.withinLog(offset), offset != NoOffset && !w.readFailed.Load()
+	return w.latestSeekLocked().LimitFinished(next)
 }
 
-// Seeks returns the positions of the stopped workers that have followed a seek.
-// It leaves out a seek that is still pending: the batch in flight may have
-// failed, and the seek would skip its results.
+// Seeks returns the positions to store for stopped workers that Seek has moved.
 func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range workers {
 		e := t.entries[w.At]
-		followed := e != nil && e.worker == w && e.sought && !w.Repositioned()
-		if !followed || w.readFailed.Load() || w.IsMissing() {
+		if e == nil || e.worker != w || !e.sought {
 			continue
 		}
-		next := w.Processed()
-		if next == NoOffset {
-			next = w.began()
-		}
-		if next != NoOffset {
+		if next := w.latestSeek().Last(); next != NoOffset {
 			list = append(list, w.Positions.Offset(w.At, next))
 		}
 	}
@@ -170,10 +171,10 @@ func (t *Table) needsLookupLocked(w *Worker) bool {
 		_, _, due := w.due()
 		return e.rewind && !due
 	}
-	// A transaction takes such a seek only if it leads back; see [Table.Seeks].
-	_, to := w.CurrentFetch()
-	unknown := to.From != callbacks.FromOffset && w.soughtOffset() == NoOffset
-	return e.sought && e.worker == w && unknown && w.mayLeadBack(to)
+	// A transaction takes such a seek only if it leads back.
+	s := w.latestSeek()
+	unknown := s.To.From != callbacks.FromOffset && w.soughtOffset() == NoOffset
+	return e.sought && e.worker == w && unknown && s.MayLeadBack()
 }
 
 // resolveSeek looks up the offset of the latest seek, and makes it the seek's
