@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -126,6 +127,43 @@ func TestChooseWithinSaysWhyAMemberWasNotOffered(t *testing.T) {
 		_, err := a.Assign(t.Context(), g)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error = %v, want %q", err, want)
+		}
+	}
+}
+
+// Partition 3 moves to b, which is then full. The rehearsal of the second round
+// gives it to c instead. Nobody gets partition 4.
+func TestChooseWithinExplainsThePlanAndNotItsRehearsal(t *testing.T) {
+	choose := func(c strategy.Choice) *strategy.Member {
+		id := []string{"a", "b", "c", "b", "nobody"}[c.Partition]
+		if c.Partition == 3 && (c.Owner == nil || c.Owner.ID == "c") {
+			id = "c"
+		}
+		for _, m := range c.Members {
+			if m.ID == id {
+				return m
+			}
+		}
+		return nil
+	}
+	member := func(id string, partitions ...int32) strategy.Member {
+		owned := []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
+		return strategy.Member{ID: id, Topics: []string{"t"}, Owned: owned}
+	}
+	for eligible, want := range map[string]strategy.Reason{"b": strategy.ReasonLimit, "c": strategy.ReasonIneligible} {
+		within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+			return strategy.Constraints{
+				Eligible: func(m, i int) bool { return i != 4 || t.Group.Members[m].ID == eligible },
+				Limit:    func(int) int { return 2 },
+			}
+		})
+		a, err := strategy.ChooseWithin("x", within, choose).Assign(t.Context(), &strategy.Group{
+			Topics:  []strategy.Topic{{Name: "t", Partitions: 5}},
+			Members: []strategy.Member{member("a", 0, 3), member("b", 1), member("c", 2)},
+		})
+		i := slices.IndexFunc(a.Unassigned, func(u strategy.Unassigned) bool { return u.Partition == 4 })
+		if i < 0 || a.Unassigned[i].Reason != want {
+			t.Errorf("only %s is eligible: Unassigned = %+v, %v, want the reason %q", eligible, a.Unassigned, err, want)
 		}
 	}
 }
