@@ -5,7 +5,7 @@
 // With -since, it also reports the failure messages that tests have gained since
 // that commit, unless they say what was wanted.
 //
-//	go run ./internal/testkit/onestep [-since COMMIT]
+//	go run ./internal/lint/onestep [-since COMMIT]
 package main
 
 import (
