@@ -1,6 +1,6 @@
 //go:build promtool
 
-package main
+package alerts
 
 import (
 	"encoding/json"
@@ -244,7 +244,7 @@ func TestDashboardCountsAMovedPartitionOnce(t *testing.T) {
 			Targets []struct{ Expr string }
 		}
 	}
-	err := json.Unmarshal([]byte(readFile(t, "../../examples/dashboard/assignkit.json")), &dashboard)
+	err := json.Unmarshal([]byte(readFile(t, "../dashboard/assignkit.json")), &dashboard)
 	if err != nil {
 		t.Fatalf("parsing the dashboard: %v, want no error", err)
 	}
