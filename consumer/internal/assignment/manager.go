@@ -148,7 +148,14 @@ func watched(opts *Options) callbacks.Callbacks {
 // AwaitCallbacks waits until callbacks that have exceeded their time limit have
 // returned, or until ctx ends.
 func (m *Manager) AwaitCallbacks(ctx context.Context) {
-	_ = m.opts.Callbacks.Lost(ctx, &callbacks.Loss{}) // the call only takes its turn; see [watched]
+	_ = m.awaitRunningCallback(ctx) // the timeout was already reported
+}
+
+// awaitRunningCallback waits until no callback runs, and returns the result of
+// the last OnRevoke. If ctx ends first, it fails with [callbacks.ErrTimeout].
+func (m *Manager) awaitRunningCallback(ctx context.Context) error {
+	// Timeout queues this call, and [watched] keeps it from the application.
+	return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{})
 }
 
 func (m *Manager) event(generation int32) callbacks.Event {

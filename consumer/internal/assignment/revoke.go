@@ -236,9 +236,7 @@ func (m *Manager) callRevoke(
 		// callback, so that it does not outlive Run.
 		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
 		defer cancel()
-		// Lost, called without partitions, only returns OnRevoke's result; see
-		// [watched].
-		return m.opts.Callbacks.Lost(ctx, &callbacks.Loss{})
+		return m.awaitRunningCallback(ctx)
 	})
 	r.End()
 }
