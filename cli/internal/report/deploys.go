@@ -86,8 +86,14 @@ func (list Deploys) AddTo(data *page.Data) {
 func (d Deploy) eager() bool { return d.WithRevisions != nil && d.WithRevisions.CooperativeForm }
 
 func (d Deploy) dependsOnIDs() bool {
-	name := strings.ToLower(d.Strategy)
-	return d.WithRevisions != nil && (strings.Contains(name, "range") || strings.Contains(name, "roundrobin"))
+	head, _, _ := strings.Cut(d.Strategy, "?")
+	name, _, _ := strings.Cut(head, ":")
+	name = name[strings.LastIndex(name, ".")+1:] // without Java's package
+	switch name {
+	case "range", "range-even", "broker-range", "roundrobin", "RangeAssignor", "RoundRobinAssignor":
+		return d.WithRevisions != nil
+	}
+	return false
 }
 
 func (list Deploys) notes() (notes []string) {
