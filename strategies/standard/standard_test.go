@@ -43,15 +43,9 @@ func TestStandard(t *testing.T) {
 // contract, both eager and cooperative.
 func TestConformance(t *testing.T) {
 	specs := []string{"sticky?tolerance=1&cooperative", "sticky?per_topic"}
-	argument := map[string]string{"rules": ":../rules/testdata/lag.yaml"}
 	for _, name := range strategy.Names() {
-		if d, _ := strategy.Lookup(name); d.Argument != "" {
-			if argument[name] == "" {
-				t.Fatalf("which argument is %s to be tested with?", name)
-			}
-			name += argument[name]
-		}
-		specs = append(specs, name, name+"?cooperative")
+		spec := specOf(t, name)
+		specs = append(specs, spec, spec+"?cooperative")
 	}
 	for _, spec := range specs {
 		t.Run(spec, func(t *testing.T) {
