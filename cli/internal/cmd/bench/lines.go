@@ -86,75 +86,69 @@ type csvLines struct {
 }
 
 func (l *csvLines) result(r *bench.Result) error {
-	start := []string{csvText(r.Workload), csvText(r.Strategy), strconv.FormatUint(r.Seed, 10)}
-	titles := []string{"workload", "strategy", "seed"}
-	if !l.steps {
-		names, values := l.record(r.Total, r.Total.LeaderRackMisses, r.Total.Policy)
-		deployNames, deploys := deployColumns(r.Deploys)
-		return l.rows(slices.Concat(titles, names, deployNames), [][]string{slices.Concat(start, values, deploys)})
-	}
+	columns := l.columns()
 	var rows [][]string
-	for i := range r.Steps {
-		m := &r.Steps[i].Metrics
-		names, values := l.record(r.Steps[i], m.LeaderRackMisses, m.Policy)
-		if i == 0 {
-			titles = append(append(titles, "step"), names...)
-		}
-		rows = append(rows, append(append(start[:3:3], strconv.Itoa(i)), values...))
-	}
-	return l.rows(titles, rows)
-}
-
-func (l *csvLines) rows(titles []string, rows [][]string) error {
 	if !l.titled {
 		l.titled = true
-		rows = append([][]string{titles}, rows...)
+		rows = append(rows, columns)
 	}
-	for _, row := range rows {
-		if err := l.out.Write(row); err != nil {
-			return err
+	for _, cells := range l.records(r) {
+		row := make([]string, len(columns))
+		for i, name := range columns {
+			row[i] = cells[name]
 		}
+		rows = append(rows, row)
 	}
-	l.out.Flush()
-	return l.out.Error()
+	return l.out.WriteAll(rows)
 }
 
-// record returns the columns of a total or a step. The leader misses and the
-// policy come last, because scripts may select the others by position. The
-// cells of a zero policy are empty.
-func (l *csvLines) record(of any, leaderMisses int, policy strategy.PolicyMetrics) (names, values []string) {
-	names, values = l.columns(reflect.ValueOf(of))
-	names = append(names, "leader_rack_misses")
-	values = append(values, strconv.Itoa(leaderMisses))
-	ownNames, own := l.columns(reflect.ValueOf(policy))
-	for _, name := range ownNames {
-		names = append(names, "policy_"+name)
+// columns returns the names of the columns to print.
+func (l *csvLines) columns() []string {
+	names := totalColumns
+	if l.steps {
+		names = stepColumns
 	}
-	if policy == (strategy.PolicyMetrics{}) {
-		clear(own)
+	if l.time {
+		return names
 	}
-	return names, append(values, own...)
+	costs := fieldsOf(&bench.Cost{})
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return costs[name].IsValid() })
 }
 
-// columns flattens a struct into its fields' JSON names and values.
-func (l *csvLines) columns(v reflect.Value) (names, values []string) {
-	for i := range v.NumField() {
-		field := v.Type().Field(i)
-		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		switch x := v.Field(i); {
-		case field.Type == reflect.TypeFor[bench.Cost]() && !l.time:
-		case name == "leader_rack_misses" || name == "policy": // see record
-		case x.Kind() == reflect.Struct:
-			n, t := l.columns(x)
-			names, values = append(names, n...), append(values, t...)
-		case x.Kind() == reflect.String:
-			names, values = append(names, name), append(values, csvText(x.String()))
+// records returns the cells of each row, by column name.
+func (l *csvLines) records(r *bench.Result) (list []map[string]string) {
+	if !l.steps {
+		cells := csvCells(r, &r.Total, r.Total.Policy)
+		names, values := deployColumns(r.Deploys)
+		for i, name := range names {
+			cells[name] = values[i]
+		}
+		return append(list, cells)
+	}
+	for i := range r.Steps {
+		cells := csvCells(r, &r.Steps[i], r.Steps[i].Metrics.Policy)
+		cells["step"] = strconv.Itoa(i)
+		list = append(list, cells)
+	}
+	return list
+}
+
+// csvCells formats a total or a step of r. A zero policy has empty cells.
+func csvCells(r *bench.Result, of any, policy strategy.PolicyMetrics) map[string]string {
+	cells := map[string]string{
+		"workload": csvText(r.Workload), "strategy": csvText(r.Strategy), "seed": strconv.FormatUint(r.Seed, 10),
+	}
+	for name, value := range fieldsOf(of) {
+		switch {
+		case strings.HasPrefix(name, policyPrefix) && policy == (strategy.PolicyMetrics{}):
+			cells[name] = ""
+		case value.Kind() == reflect.String:
+			cells[name] = csvText(value.String())
 		default:
-			names = append(names, name)
-			values = append(values, fmt.Sprint(x.Interface()))
+			cells[name] = fmt.Sprint(value.Interface())
 		}
 	}
-	return names, values
+	return cells
 }
 
 // csvText escapes text, so that a spreadsheet does not run it as a formula and
