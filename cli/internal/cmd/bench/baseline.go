@@ -65,19 +65,29 @@ func (o *options) readBefore() (*baseline, error) {
 // notSaved stands for a figure that a baseline lacks.
 const notSaved = -1
 
-// A savedTotal is a total in a file. It tells a missing figure from 0.
-type savedTotal struct {
-	bench.Total
-	LeaderMisses *int `json:"leader_rack_misses"`
+// zeroIfAbsent lists the figures that every release saves, and those that JSON
+// omits if they are 0. Add none: an older baseline would seem to have a 0.
+var zeroIfAbsent = []string{
+	"unassigned", "policy_violations", "steps", "voluntary", "voluntary_minimum", "excess", "forced", "placed",
+	"skew", "regret_ratio", "max", "min", "cv", "regret", "topic_skew", "rounds", "follow_ups", "disturbed",
+	"rack_misses", "misplaced", "stopped", "ns", "allocs", "bytes", "policy_regret", "policy_excess",
 }
 
-func (s *savedTotal) total() bench.Total {
-	t := s.Total
-	t.LeaderRackMisses = notSaved
-	if s.LeaderMisses != nil {
-		t.LeaderRackMisses = *s.LeaderMisses
+// A savedTotal is a total in a file. A newer figure that it lacks is notSaved.
+type savedTotal struct{ bench.Total }
+
+func (s *savedTotal) UnmarshalJSON(text []byte) error {
+	fields := fieldsOf(&s.Total)
+	for _, f := range allFigures() {
+		switch field := fields[f.name]; {
+		case slices.Contains(zeroIfAbsent, f.name):
+		case field.CanInt():
+			field.SetInt(notSaved)
+		case field.CanFloat():
+			field.SetFloat(notSaved)
+		}
 	}
-	return t
+	return json.Unmarshal(text, &s.Total)
 }
 
 // totals returns the results of k for the seeds.
@@ -118,7 +128,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 		switch {
 		case r.Workload == nil || r.Strategy == nil || r.Seed == nil || r.Total == nil:
 			return fail("not a result from bench -o json: workload, strategy, seed or total is missing")
-		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, r.Total.total()):
+		case !b.add(key{*r.Workload, *r.Strategy}, *r.Seed, r.Total.Total):
 			return fail("duplicate result for %s, %s, seed %d",
 				output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}

@@ -27,6 +27,15 @@ var ownFigures = []struct {
 	},
 }
 
+// allFigures returns every figure that a comparison may use.
+func allFigures() []figure {
+	all := slices.Clone(figures)
+	for _, own := range ownFigures {
+		all = append(all, own.figure)
+	}
+	return all
+}
+
 // differences compares two results of one workload and strategy, seed by seed.
 func differences(was, is []bench.Total) (list []difference) {
 	compared, replaced := comparedFigures(slices.Concat(was, is))
