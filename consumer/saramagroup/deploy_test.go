@@ -178,10 +178,21 @@ func deploys(t *testing.T, c cluster) {
 					})
 				}
 			}
-			if log := r.log.String(); strings.Contains(log, "level=ERROR") {
-				t.Errorf("errors logged = %d, want 0", strings.Count(log, "level=ERROR"))
-			}
+			expectNoFailure(t, r.log.String())
 		})
+	}
+}
+
+// expectNoFailure fails for a logged error or loss. An eager member also logs an
+// error if the next rebalance cancels its assignment, which chance decides.
+func expectNoFailure(t *testing.T, log string) {
+	t.Helper()
+	for line := range strings.Lines(log) {
+		cancelled := strings.Contains(line, "callback=assign") && strings.Contains(line, "the partition was lost")
+		failed := strings.Contains(line, "level=ERROR") && !cancelled
+		if failed || strings.Contains(line, `msg="partitions lost"`) {
+			t.Errorf("the log has %s, want no error or loss", line)
+		}
 	}
 }
 
