@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // awaitOutput repeats a command until it succeeds with output that matches all
@@ -31,6 +32,7 @@ func awaitOutput(t *testing.T, command string, patterns ...string) (text string)
 }
 
 func TestToolsDuringADeploy(t *testing.T) {
+	tune.Slow(t)
 	t.Setenv("ASSIGNKIT_REVISION", "v1")
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
 	live := " --group g --brokers " + strings.Join(cluster.Addrs(), ",")

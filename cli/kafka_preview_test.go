@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 //go:embed testdata/Members.java
@@ -34,7 +35,7 @@ func TestKafkaOperator(t *testing.T) {
 	})
 	t.Run("check", s.testCheck)
 	t.Run("previews", s.testPreviews)
-	if os.Getenv("ASSIGNKIT_LONG_TESTS") != "" {
+	if tune.IsLong() {
 		t.Run("lag", s.testLag)
 	}
 }

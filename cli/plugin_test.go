@@ -113,7 +113,9 @@ func shortTemp(env *testscript.Env) error {
 // can run the go command. It returns nil if "go env" fails. Scripts that need
 // the command check for it first.
 func goEnvironment() map[string]string {
-	names := []string{"GOFLAGS", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN"}
+	names := []string{
+		"GOFLAGS", "GOCACHE", "GOMODCACHE", "GOPROXY", "GOSUMDB", "GONOSUMDB", "GOTOOLCHAIN", "CGO_ENABLED",
+	}
 	out, err := exec.Command("go", append([]string{"env"}, names...)...).Output()
 	if err != nil {
 		return nil

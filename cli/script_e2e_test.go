@@ -5,5 +5,5 @@ package cli
 import "testing"
 
 // TestEndToEndScripts is like TestScripts, for the scripts that build other
-// programs or replay the manual.
+// programs, replay the manual or wait long.
 func TestEndToEndScripts(t *testing.T) { runScripts(t, scripts(t, true)) }

@@ -80,6 +80,9 @@ func runScripts(t *testing.T, files []string) {
 // endToEnd matches the commands that build a program or replay the manual.
 var endToEnd = regexp.MustCompile(`(?m)^(\[\S+\] )*(exec go|executable|documented)\b`)
 
+// waiting lists the other end-to-end scripts. They wait for seconds of real time.
+var waiting = []string{"consume_partition.txtar", "demo.txtar", "demo_json.txtar", "group_check.txtar"}
+
 // scripts lists either the end-to-end scripts or the others. The slowest come
 // first, so that they do not run alone at the end.
 func scripts(t *testing.T, e2e bool) []string {
@@ -94,7 +97,8 @@ func scripts(t *testing.T, e2e bool) []string {
 		if err != nil {
 			t.Fatal(err)
 		}
-		isEndToEnd := endToEnd.Match(script) || strings.Contains(file, "examples")
+		isEndToEnd := endToEnd.Match(script) || strings.Contains(file, "examples") ||
+			slices.Contains(waiting, filepath.Base(file))
 		if isEndToEnd != e2e {
 			continue
 		}

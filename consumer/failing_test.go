@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 var errDatabaseDown = errors.New("the database is down")
@@ -48,6 +49,7 @@ func failUntil(recovered *atomic.Bool) claimFunc {
 }
 
 func TestStatsShowAFailingHandler(t *testing.T) {
+	tune.Slow(t)
 	for _, d := range handlerDeliveries {
 		embeddedtest.RunVirtual(t, d.name, func(t *testing.T) {
 			cfg := config(startCluster(t, failingTopic).Addrs(), "g", "orders")

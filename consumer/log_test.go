@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func logTo(cfg *consumer.Config) *logged {
@@ -110,6 +111,7 @@ func (c *lineCounter) Handle(_ context.Context, r slog.Record) error {
 
 // During an error that lasts two minutes, requests and log lines stay rare.
 func TestPersistentErrorsBackOff(t *testing.T) {
+	tune.Slow(t)
 	for _, c := range []struct {
 		key    kmsg.Key
 		err    *kerr.Error // nil closes the connection

@@ -259,6 +259,7 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 // While the assignment of one topic keeps failing, another topic's partition is
 // still revoked as usual.
 func TestRevocationOvertakesFailingAssignment(t *testing.T) {
+	tune.Slow(t)
 	for _, fault := range []string{"OnAssign", "OffsetFetch"} {
 		t.Run(fault, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {

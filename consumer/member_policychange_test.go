@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -195,6 +196,7 @@ func TestEditThatMovesNothing(t *testing.T) {
 }
 
 func TestBadEditStartsNoRebalance(t *testing.T) {
+	tune.Slow(t)
 	for _, c := range []struct {
 		name, text, failure string
 		loads               bool

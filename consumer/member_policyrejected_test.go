@@ -30,6 +30,7 @@ func (g *ruledGroup) wantShare(member, want int) {
 }
 
 func TestRejectedEditNeverDecides(t *testing.T) {
+	tune.Slow(t)
 	for name, c := range map[string]struct{ text, failure string }{
 		"typo":  {typoRules, "allow_unread"},
 		"limit": {"name: p\nlimit: 5\n", "without an owner"},
@@ -95,6 +96,7 @@ func TestRejectionOutlastsARestartOfTheEligibleMember(t *testing.T) {
 }
 
 func TestMemberThatStartsWithBadRulesSaysSo(t *testing.T) {
+	tune.Slow(t)
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		g := startRuled(t, true, nil)
 		g.edit(typoRules, 0, 1)

@@ -84,6 +84,7 @@ func TestSkippedHandOverIsLogged(t *testing.T) {
 			for i, owned := range []int{3, 1, 1} {
 				cfg := config(addrs, "g", "orders")
 				cfg.Workers = d.workers
+				cfg.HeartbeatInterval, cfg.TopicInterval = time.Second, time.Minute // minutes pass
 				logs = append(logs, logTo(&cfg))
 				m := newMember(t, "abc"[i:i+1], cfg)
 				m.Start(func(ctx context.Context) error { return d.run(ctx, m.Consumer, acceptAll) })

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -150,12 +151,13 @@ func awaitFailure(t *testing.T, a *Assignor, before Stats) {
 }
 
 func TestFaults(t *testing.T) {
+	tune.Slow(t)
 	linuxOnly(t)
 	t.Parallel()
 	for name, f := range faultTable {
 		t.Run(name, func(t *testing.T) {
-			if f.memory != 0 && raceEnabled {
-				t.Skip("the race detector maps more than any limit")
+			if f.memory != 0 {
+				tune.NoRace(t, "the detector maps more than any limit")
 			}
 			if ranInSubprocess(t) {
 				return

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // Environment variables for playDoomedHost.
@@ -41,6 +43,7 @@ func playDoomedHost() {
 }
 
 func TestHostKilled(t *testing.T) {
+	tune.Slow(t)
 	linuxOnly(t)
 	if ranInSubprocess(t) {
 		return

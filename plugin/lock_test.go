@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/testkit/golden"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // sumOf returns a fake SHA-256.
@@ -52,6 +53,7 @@ func bomb() string {
 }
 
 func TestBrokenLocks(t *testing.T) {
+	tune.NoRace(t, "it computes much, on one goroutine")
 	for _, c := range []struct{ name, text, want string }{
 		{"empty", "", "it is empty; a lock file begins with \"version: 1\""},
 		{"comments only", "# nothing\n", "it is empty"},

@@ -48,6 +48,7 @@ func sending(size int, times int32) *strategy.Group {
 // the host and the plugin reject a larger message and report its size. The
 // fallback assignor is then used.
 func TestSizes(t *testing.T) {
+	tune.NoRace(t, "it computes much, on one goroutine")
 	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return

@@ -7,10 +7,13 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestBadInput checks the error message for each kind of invalid file.
 func TestBadInput(t *testing.T) {
+	tune.NoRace(t, "it computes much, on one goroutine")
 	const two = "topics: {a: 3}\nmembers: [m-1, m-2]\n"
 	for _, c := range []struct{ text, want string }{
 		// not a scenario at all

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	_ "github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -32,6 +33,8 @@ func large(topics, events int) *Scenario {
 // TestSize checks that a result stays within a memory limit. It logs the
 // simulation's run time but does not check it; see BenchmarkRun.
 func TestSize(t *testing.T) {
+	tune.Slow(t)
+	tune.NoRace(t, "it computes much, on one goroutine")
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

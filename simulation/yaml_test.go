@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestParseIsBounded parses deep, wide and unterminated documents. Superlinear
 // parsing or unbounded recursion would take minutes or crash.
 func TestParseIsBounded(t *testing.T) {
+	tune.NoRace(t, "it computes much, on one goroutine")
 	const n = 100_000
 	for name, text := range map[string]string{
 		"brackets":      strings.Repeat("[", n),

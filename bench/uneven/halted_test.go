@@ -10,9 +10,11 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-var halts = flag.Int("halts", 6, "the number of halted rollouts to draw")
+var halts = flag.Int("halts", min(6, tune.Cases(12)), "the number of halted rollouts to draw")
 
 // A fault is what is wrong with a member's image.
 type fault string

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestDoesNotReturn covers calls that hang or end abnormally.
@@ -89,6 +90,7 @@ func TestDoesNotReturn(t *testing.T) {
 
 // TestFails covers callbacks that fail or modify their arguments.
 func TestFails(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	full := errors.New("disk full")
 	check(t, []broken{

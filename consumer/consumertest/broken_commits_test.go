@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestCommitsWrongly covers callbacks that commit wrong offsets or use wrong
 // partitions.
 func TestCommitsWrongly(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	revoking := func(commit func(ctx context.Context, c *counter, r *revocation) error) func(*host) subject {
 		return spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {

@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // TestKeepsTooMuch covers state kept for partitions that the member does not
 // own.
 func TestKeepsTooMuch(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	checkVirtual(t, []broken{
 		{name: "forgets nothing when revoked", rule: "gone", says: "after OnRevoke, state remains for orders-0",
@@ -53,6 +55,7 @@ func TestKeepsTooMuch(t *testing.T) {
 
 // TestKeepsTooLittle covers state dropped while it is still needed.
 func TestKeepsTooLittle(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	check(t, []broken{
 		{name: "takes what is added for all there is", rule: "stays",

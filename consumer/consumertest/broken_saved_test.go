@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // startsAtCommitted makes the counter ignore its saved offsets.
@@ -45,6 +46,7 @@ func saveAndCommit(c *counter, save bool) func(ctx context.Context, r *revocatio
 
 // TestSavesWrongly covers saved state that disagrees with the committed offset.
 func TestSavesWrongly(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	check(t, []broken{
 		{name: "commits and does not save", rule: "state", says: `was "1" before the reassignment but "0" after`,

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A faultyRig is a rig on virtual time, whose members' requests pass an editor.
@@ -221,6 +222,7 @@ func TestCloseCommitsDespiteAShortRebalanceTimeout(t *testing.T) {
 }
 
 func TestSmallFetchesBoundTheReadAhead(t *testing.T) {
+	tune.Slow(t)
 	const fetchSize = 64 << 10
 	adjust := func(c *sarama.Config) { c.Consumer.Fetch.Default, c.ChannelBufferSize = fetchSize, 1 }
 	withFaults(t, adjust, func(r faultyRig) {

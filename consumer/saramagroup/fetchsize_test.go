@@ -8,6 +8,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // A fetchSizeCase is a topic that can be read without waiting for MaxWaitTime.
@@ -41,6 +42,7 @@ var fetchSizeCases = map[string]fetchSizeCase{
 // The in-process broker ignores Fetch.Min once one partition is at its limit.
 // Only TestKafkaFetchSizes shows a wait for Fetch.Min.
 func TestFetchSizes(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	for name, fc := range fetchSizeCases {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) { fc.run(t, embeddedCluster(t)) })

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func shortRebalances(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = 2 * time.Second }
@@ -147,6 +148,7 @@ func TestCommitReturnsDuringRetriableErrors(t *testing.T) {
 // In a classic group the second process fences the first. Under KIP-848 the
 // brokers refuse the second.
 func TestTwoProcessesWithOneInstanceID(t *testing.T) {
+	tune.Slow(t)
 	inEveryMode(t, 1, func(r *simulation) {
 		r.adjust = static
 		var seen tally
@@ -171,6 +173,7 @@ func TestTwoProcessesWithOneInstanceID(t *testing.T) {
 }
 
 func TestStoppingWhileBrokersRefuseConnections(t *testing.T) {
+	tune.Slow(t)
 	for _, how := range []string{"Close", "cancel", "HandOverOnCancel"} {
 		for _, outage := range []time.Duration{0, time.Second, 20 * time.Second} {
 			t.Run(how+"/"+outage.String(), func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 type mockHandlers = map[string]sarama.MockResponse
@@ -153,10 +154,14 @@ func TestMockBroker(t *testing.T) {
 		}},
 	} {
 		run := inClassicGroups
-		if name == "ApiVersions is ignored" { // Sarama's client waits under a mutex, which stops virtual time
+		waits := name == "ApiVersions is ignored"
+		if waits { // Sarama's client waits under a mutex, which stops virtual time
 			run = inRealClassicGroups
 		}
 		run(t, name, func(t *testing.T, options *saramagroup.Options) {
+			if waits {
+				tune.Slow(t)
+			}
 			newMockRig(t, options, c).expectRecords(3)
 		})
 	}
@@ -164,6 +169,7 @@ func TestMockBroker(t *testing.T) {
 
 // Each case also runs Sarama's group, and so needs real time.
 func TestRequestVersionsAreSaramas(t *testing.T) {
+	tune.Slow(t)
 	for _, version := range []sarama.KafkaVersion{
 		sarama.V0_10_2_0, sarama.V0_11_0_0, sarama.V1_0_0_0, sarama.V1_1_0_0, sarama.V2_0_0_0, sarama.V2_1_0_0,
 		sarama.V2_2_0_0, sarama.V2_3_0_0, sarama.V2_4_0_0, sarama.V2_5_0_0, sarama.V2_7_0_0, sarama.V2_8_0_0,

@@ -25,6 +25,7 @@ import (
 
 func TestMain(m *testing.M) {
 	tune.Parallel(16)
+	tune.LessGC()
 	embeddedtest.Main(m)
 }
 

@@ -36,8 +36,8 @@ const seededAtOnce = 48
 func TestSeeded(t *testing.T) {
 	t.Parallel()
 	count := tune.Cases(4 * seededAtOnce)
-	if testing.Short() {
-		count = 8
+	if testing.Short() || tune.IsSample() {
+		count = 5 // some later seeds wait for many seconds
 	}
 	if *seededCount > 0 {
 		count = *seededCount

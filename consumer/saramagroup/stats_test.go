@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -106,6 +107,7 @@ func TestStatusShowsAFailingHandler(t *testing.T) {
 
 // The handler needs 7 ms for a record, and 100 records arrive each second.
 func TestUtilisation(t *testing.T) {
+	tune.Slow(t)
 	for name, burst := range map[string]int{"single records": 1, "bursts": 10, "more than the buffer": 400} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			r := newSimulation(t, saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}, 1)

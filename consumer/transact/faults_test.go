@@ -24,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // answer fakes the responses to the next requests with a key.
@@ -116,6 +117,7 @@ func TestTriedAgain(t *testing.T) {
 // TestWriteFails fails Produce, which can race within Sarama; see
 // producer.write.
 func TestWriteFails(t *testing.T) {
+	tune.NoRace(t, saramaRaces)
 	embeddedtest.RunVirtual(t, "epoch", failure{kmsg.Produce, 1, produce(kerr.InvalidProducerEpoch)}.triedAgain)
 	embeddedtest.RunVirtual(t, "not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
 	embeddedtest.RunVirtual(t, "refused for good", func(t *testing.T) {
@@ -395,3 +397,6 @@ type failing struct{}
 
 func (failing) Encode() ([]byte, error) { return nil, errOnPurpose }
 func (failing) Length() int             { return 1 }
+
+// The race is in transactionManager.transitionTo.
+const saramaRaces = "Sarama's transactions race with themselves where a write fails"

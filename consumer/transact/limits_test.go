@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -64,6 +65,7 @@ func (r *run) awaitCaughtUp() {
 }
 
 func TestWriteFailsForMissingTopic(t *testing.T) {
+	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, testWriteFailsForMissingTopic)
 }
 
@@ -88,6 +90,7 @@ func testWriteFailsForMissingTopic(t *testing.T) {
 }
 
 func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
+	tune.NoRace(t, saramaRaces)
 	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.NotLeaderForPartition} {
 		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			c := startCluster(t, 1, 10)
@@ -102,7 +105,10 @@ func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
 	}
 }
 
-func TestWriteFailsWithoutLeader(t *testing.T) { embeddedtest.Virtual(t, testWriteFailsWithoutLeader) }
+func TestWriteFailsWithoutLeader(t *testing.T) {
+	tune.NoRace(t, saramaRaces)
+	embeddedtest.Virtual(t, testWriteFailsWithoutLeader)
+}
 
 func testWriteFailsWithoutLeader(t *testing.T) {
 	c := startCluster(t, 1, 10)
@@ -160,7 +166,10 @@ func testNotReadyWhileTransactionHangs(t *testing.T) {
 	a.awaitCaughtUp()
 }
 
-func TestWriteFailsForLargeBatch(t *testing.T) { embeddedtest.Virtual(t, testWriteFailsForLargeBatch) }
+func TestWriteFailsForLargeBatch(t *testing.T) {
+	tune.NoRace(t, saramaRaces)
+	embeddedtest.Virtual(t, testWriteFailsForLargeBatch)
+}
 
 func testWriteFailsForLargeBatch(t *testing.T) {
 	const records = 1000

@@ -32,6 +32,7 @@ func guide(t *testing.T, client string) string { return read(t, "../../docs/from
 // A rolling deploy of a live group prints the output that the migration guide
 // shows.
 func TestRoll(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	for client, versions := range migrations {
 		t.Run(client, func(t *testing.T) {

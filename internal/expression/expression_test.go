@@ -350,6 +350,7 @@ func testAbandon(t *testing.T) {
 
 // The budget stops a long nested loop.
 func TestEndless(t *testing.T) {
+	tune.Slow(t)
 	p, err := compile(loopOverLoops, expression.Number)
 	if err != nil {
 		t.Fatal(err)

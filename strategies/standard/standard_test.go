@@ -42,6 +42,7 @@ func TestStandard(t *testing.T) {
 // TestConformance checks each registered strategy against the assignor
 // contract, both eager and cooperative.
 func TestConformance(t *testing.T) {
+	tune.NoRace(t, "it computes much, on one goroutine")
 	specs := []string{"sticky?tolerance=1&cooperative", "sticky?per_topic"}
 	for _, name := range strategy.Names() {
 		spec := specOf(t, name)

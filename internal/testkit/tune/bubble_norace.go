@@ -2,5 +2,7 @@
 
 package tune
 
+const race = false
+
 // limitProcessors is needed only with the race detector.
 func limitProcessors() (restore func()) { return func() {} }

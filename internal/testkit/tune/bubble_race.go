@@ -7,6 +7,8 @@ import (
 	"sync"
 )
 
+const race = true
+
 var bubbles struct {
 	sync.Mutex
 	running    int

@@ -1,27 +1,28 @@
 package tune
 
 import (
-	"flag"
 	"hash/crc32"
 	"os"
 	"testing"
 )
 
-// A plain "go test" runs a sample of the costly tests. All of them run with the
-// tag e2e, as in .ci/run, and all of those that -run selects.
+// There are three sizes of test run. A plain "go test" is a sample. The tag e2e
+// adds the costly tests, as in .ci/run. ASSIGNKIT_LONG_TESTS adds the rest, as in
+// ".ci/run --long". The flag -run only selects, and never changes the size.
 
-func isLong() bool { return os.Getenv("ASSIGNKIT_LONG_TESTS") != "" }
+// IsLong reports whether this is a long run.
+func IsLong() bool { return os.Getenv("ASSIGNKIT_LONG_TESTS") != "" }
 
-func samples() bool { return !e2e && !isLong() && flag.Lookup("test.run").Value.String() == "" }
+// IsSample reports whether this is a plain run.
+func IsSample() bool { return !e2e && !IsLong() }
 
-// Cases returns how many of n random test cases to run. That is all of them if
-// ASSIGNKIT_LONG_TESTS is set, as in ".ci/run --long". Otherwise it is a quarter,
-// or a sixteenth in a sample.
+// Cases returns how many of n random test cases to run: all in a long run, a
+// sixteenth in a sample, and otherwise a quarter.
 func Cases(n int) int {
 	switch {
-	case isLong():
+	case IsLong():
 		return n
-	case samples():
+	case IsSample():
 		return (n + 15) / 16
 	}
 	return (n + 3) / 4
@@ -39,7 +40,30 @@ func Sample(t *testing.T) {
 // Slow skips a test in a sample.
 func Slow(t *testing.T) {
 	t.Helper()
-	if samples() {
-		t.Skip("runs with -tags e2e, or if -run selects it")
+	if IsSample() {
+		leaveOut(t, "it runs with -tags e2e")
 	}
+}
+
+// Long skips a test except in a long run. Say in a comment which quicker test
+// covers its subject.
+func Long(t *testing.T) {
+	t.Helper()
+	if !IsLong() {
+		leaveOut(t, "it runs with ASSIGNKIT_LONG_TESTS=1")
+	}
+}
+
+// NoRace skips a test under the race detector, in a run of any size.
+func NoRace(t *testing.T, why string) {
+	t.Helper()
+	if race {
+		leaveOut(t, "it runs without -race, because "+why)
+	}
+}
+
+// leaveOut skips a test with the only message that .ci/run accepts.
+func leaveOut(t *testing.T, why string) {
+	t.Helper()
+	t.Skip("left out of this run:", why)
 }

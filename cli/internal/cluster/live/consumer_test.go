@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -106,6 +107,7 @@ func TestConsumerProtocol(t *testing.T) {
 // Reading a group with 5,000 members and 100,000 partitions takes only a few
 // requests.
 func TestLarge(t *testing.T) {
+	tune.Slow(t)
 	if testing.Short() {
 		t.Skip("large")
 	}

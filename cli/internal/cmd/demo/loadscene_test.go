@@ -11,9 +11,11 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestLoadSceneRelievesTheOverloadedMember(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		streams, out, _ := iostreams.Test("")

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/testkit/golden"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -87,6 +88,7 @@ func TestPaint(t *testing.T) {
 
 // The view never exceeds the screen, at any size.
 func TestFits(t *testing.T) {
+	tune.Slow(t)
 	t.Parallel()
 	wide := fixed()
 	wide.groups[0].spec = "rules:日本語日本語日本語.yaml"

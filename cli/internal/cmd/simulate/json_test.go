@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -34,6 +35,8 @@ type answer struct {
 // In a large group's JSON, every partition has exactly one owner at every step.
 // Applying a step's moves to the previous assignment gives the new one.
 func TestLargeJSON(t *testing.T) {
+	tune.Slow(t)
+	tune.NoRace(t, "it computes much, on one goroutine")
 	const events = 6
 	o := large(events)
 	var out bytes.Buffer

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/testkit/golden"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -167,6 +168,8 @@ func shuffled(steps, members, partitions, strategies int) Case {
 
 // A page stays within its size limit for any input.
 func TestSize(t *testing.T) {
+	tune.Slow(t)
+	tune.NoRace(t, "it computes much, on one goroutine")
 	limit := 5 << 20
 	for name, d := range map[string]*Data{
 		"a fleet":         {Cases: []Case{shuffled(100, 500, 10_000, 3)}},

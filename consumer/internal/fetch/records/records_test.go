@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch/records"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func line(offset, time int64, key, value []byte, headers ...string) string {
@@ -120,6 +121,7 @@ func TestCutOffBatchIsLeftOut(t *testing.T) {
 }
 
 func TestLimit(t *testing.T) {
+	tune.Slow(t)
 	t.Cleanup(func() { sarama.MaxDecompressedBatchSize = 0 })
 	sarama.MaxDecompressedBatchSize = 100_100
 	for codec := int16(1); codec <= 4; codec++ {

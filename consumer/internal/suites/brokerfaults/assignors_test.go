@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/rules"
@@ -72,6 +73,7 @@ func (h *holders) expect(w *world, partitions, members int) {
 
 // A topic appears just as a member joins. The eager group is the control.
 func TestJoinStaysTogether(t *testing.T) {
+	tune.Slow(t)
 	eager := rangeassign.Assignor{}
 	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, viaTransact}, func(t *testing.T, via api) {
 		for _, a := range []strategy.Assignor{eager, strategy.Cooperative(eager)} {

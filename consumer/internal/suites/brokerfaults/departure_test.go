@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // inEachShutdown calls inEachGroup once for each way in which a member can shut
@@ -34,6 +35,7 @@ func inEachShutdown(t *testing.T, test func(w *world, s setup, stop func(*app)))
 }
 
 func TestNewPartitionsOutliveTheLastMember(t *testing.T) {
+	tune.Slow(t)
 	for name, change := range map[string]func(*world) []sim.RecordID{
 		"created":   func(w *world) []sim.RecordID { return createAndWrite(w, "orders-eu") },
 		"recreated": func(w *world) []sim.RecordID { w.DeleteTopic(orders); return createAndWrite(w, orders) },
@@ -56,6 +58,7 @@ func TestNewPartitionsOutliveTheLastMember(t *testing.T) {
 }
 
 func TestNewTopicOutlivesRollingDeploy(t *testing.T) {
+	tune.Slow(t)
 	for name, exclude := range map[string][]string{"regex": nil, "names": {"other"}} {
 		for _, overlap := range []time.Duration{0, time.Second, 4 * time.Second} {
 			t.Run(name+"/"+overlap.String(), func(t *testing.T) {

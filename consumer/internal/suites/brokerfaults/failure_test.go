@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestPermanentErrorIsNotRetried(t *testing.T) {
@@ -42,6 +43,7 @@ func TestPermanentErrorIsNotRetried(t *testing.T) {
 }
 
 func TestNotBeforeIsNoFailure(t *testing.T) {
+	tune.Slow(t)
 	withPolicy(t, 4, func(w *world, s setup) {
 		var calls callLog
 		var done atomic.Int64

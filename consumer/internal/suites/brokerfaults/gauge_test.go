@@ -70,6 +70,7 @@ func TestGaugeFollowsConstraintsThatChange(t *testing.T) {
 
 // Three members share two partitions, so one of them writes no report.
 func TestHangDoesNotRaiseTheGaugeToTheGroupsSize(t *testing.T) {
+	tune.Slow(t)
 	forEachService(t, func(w *world, s *service) {
 		var hangUntil atomic.Pointer[time.Time]
 		hangUntil.Store(new(time.Now()))

@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // These tests cover what programs that come from Java's client rely on.
@@ -62,6 +63,7 @@ func TestPositionEndsWithOnRevoke(t *testing.T) {
 }
 
 func TestNewMetadataAtTheSameOffset(t *testing.T) {
+	tune.Slow(t)
 	forEachMember(t, func(w *world, s setup) {
 		s.config.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
 			return r.Commit(ctx, offsetsAt(at(0), 10, "revoked"))
@@ -103,6 +105,7 @@ func TestLowerCommitIsLogged(t *testing.T) {
 // The manual's recipe: a loop that stalls leaves the group, and joins again with
 // a new consumer.
 func TestRecipeOfStalledPollLoop(t *testing.T) {
+	tune.Slow(t)
 	for _, stall := range []string{"holding records", "holding none", "static", "failing"} {
 		t.Run(stall, func(t *testing.T) {
 			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {

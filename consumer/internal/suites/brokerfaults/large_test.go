@@ -97,6 +97,7 @@ func (g *largeGroup) leader() *app {
 
 // One member's handler may write to a partition whose owner is slow to begin.
 func TestLargeGroupStartsBeforeAnyHandler(t *testing.T) {
+	tune.Slow(t)
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		withLargeGroup(t, protocol, func(g *largeGroup) {
 			first := g.start(g.setup)
@@ -189,6 +190,7 @@ func TestLargeGroupWithAnotherPattern(t *testing.T) {
 }
 
 func TestLargeGroupFindsTopicsAfterItsLeaderLeaves(t *testing.T) {
+	tune.Slow(t)
 	withLargeGroup(t, consumer.GroupProtocolClassic, func(g *largeGroup) {
 		g.startMembers(3)
 		g.leader().stop()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 const (
@@ -40,6 +41,7 @@ func liveHeap() int64 {
 }
 
 func TestBuffersBoundACompressedBacklog(t *testing.T) {
+	tune.Slow(t)
 	const (
 		partitions = 48
 		overhead   = 4 << 20 // connections, decoders and goroutines

@@ -174,6 +174,7 @@ func TestMoveKeepsNothing(t *testing.T) {
 
 // The member returns to the first cluster, where it has committed offsets.
 func TestMoveResumesAtCommittedOffsets(t *testing.T) {
+	tune.Slow(t)
 	forEachDelivery(t, func(t *testing.T, s setup) {
 		simulate(t, sim.Options{}, func(w *world) {
 			w.CreateTopic(orders, 3)

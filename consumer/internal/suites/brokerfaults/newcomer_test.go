@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // inEachGroup runs a test in each kind of group, with and without commits. The
@@ -98,6 +99,7 @@ func TestNewcomerReadsRecreatedTopic(t *testing.T) {
 // A topic appears or grows while the static leader is down. The follower has seen
 // that, or only knows how things were before.
 func TestRestartedLeaderLearnsWhatIsNew(t *testing.T) {
+	tune.Slow(t)
 	changes := map[string]func(*world) []sim.RecordID{
 		"topic": func(w *world) []sim.RecordID { return createAndWrite(w, "orders-eu") }, "partitions": growAndWrite,
 	}

@@ -70,6 +70,7 @@ func TestBacklogIsReadBesideSteadyTrafficUnderAQuota(t *testing.T) {
 }
 
 func TestTieredReadsKeepPaceWithFranzGo(t *testing.T) {
+	tune.Slow(t)
 	simulate(t, sim.Options{RecordBytes: 10_000}, func(w *world) {
 		const partitions = 12
 		w.CreateTopic(orders, partitions)

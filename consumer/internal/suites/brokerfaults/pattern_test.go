@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestNewTopicOfPatternRevokesNothing(t *testing.T) {
@@ -66,6 +67,7 @@ func TestSubscribeJustAfterATopicAppears(t *testing.T) {
 
 // The member's first metadata lacks the topic, as it does without the ACL.
 func TestOldTopicThatSeemsNewIsLogged(t *testing.T) {
+	tune.Slow(t)
 	for age, want := range map[time.Duration]int{time.Minute: 0, 24 * time.Hour: 1} {
 		t.Run(age.String(), func(t *testing.T) {
 			withHistory(t, append(memberAPIs, viaTransact), func(w *world, s setup) {

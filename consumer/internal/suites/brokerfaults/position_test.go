@@ -13,11 +13,13 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // Each call of Pause wakes the partition's goroutine, which has a record ready.
 // An application that stored a position past that record would lose it.
 func TestPausedPositionPassesNoRecord(t *testing.T) {
+	tune.Slow(t)
 	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, viaTransact, "workers"}, func(t *testing.T, via api) {
 		withOrders(t, 1, 10, func(w *world) {
 			s := setup{api: via}

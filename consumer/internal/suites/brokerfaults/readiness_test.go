@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -80,6 +81,7 @@ func (s *service) startPeer() *service {
 
 // The member loses its connection while its JoinGroup waits for a dead member.
 func TestReadyWhileJoinGroupWaits(t *testing.T) {
+	tune.Slow(t)
 	forEachReadyMember(t, func(w *world, s *service, _ *func()) {
 		dead := s.startPeer()
 		time.Sleep(10 * time.Second)
@@ -121,6 +123,7 @@ func TestNotReadyDuringTheHandOver(t *testing.T) {
 }
 
 func TestNotReadyThroughoutAnOutage(t *testing.T) {
+	tune.Slow(t)
 	forEachReadyMember(t, func(w *world, s *service, _ *func()) {
 		w.RefuseSilent()
 		w.Isolate(0, true) // the other brokers still report broker 0 as the coordinator
@@ -142,6 +145,7 @@ func TestNotReadyAfterRemovalFromTheGroup(t *testing.T) {
 
 // The callback outlives its context, so the member has stopped waiting for it.
 func TestNotReadyUntilACallbackReturns(t *testing.T) {
+	tune.Slow(t)
 	forEachReadyMember(t, func(_ *world, s *service, onRevoke *func()) {
 		called, release := make(chan struct{}, 10), make(chan struct{})
 		*onRevoke = func() { called <- struct{}{}; <-release }

@@ -39,6 +39,7 @@ func (w *world) idle(p strategy.TopicPartition, want int64) {
 }
 
 func TestQuietOffsetsOutliveAStop(t *testing.T) {
+	tune.Slow(t)
 	forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
 		for name, mode := range map[string]consumer.CommitMode{
 			"automatic": consumer.CommitAuto, "manual": consumer.CommitManual,
@@ -302,6 +303,7 @@ func TestRenewalIsOneCommitAnHour(t *testing.T) {
 // Ordinary commits take long to reach the coordinator. The application commits
 // in transactions, around the time when a renewal would be on its way.
 func TestRenewalUndoesNoTransaction(t *testing.T) {
+	tune.Slow(t)
 	for _, how := range []string{"transact", "TransactionOffsets", "unannounced", "after a commit"} {
 		t.Run(how, func(t *testing.T) {
 			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
@@ -385,6 +387,7 @@ func TestCloseOutlastsAFailedRenewal(t *testing.T) {
 // the new records, but fails. A renewal of the old offset with their leader
 // epoch would hide the truncation from the next owner.
 func TestRenewalHidesNoTruncation(t *testing.T) {
+	tune.Slow(t)
 	for how, apis := range map[string][]api{
 		"own offset":       {viaRun, viaBatch, viaSarama, viaTransact},
 		"inherited offset": {viaRun, viaBatch, viaSarama, viaTransact},

@@ -224,6 +224,7 @@ func playSaramaGroup(w *world, random *rand.Rand) {
 }
 
 func TestSaramaGroupSetupHasNoDeadline(t *testing.T) {
+	tune.Slow(t)
 	forEachGroupMode(t, func(w *world, options saramagroup.Options) {
 		p := &saramaProgram{setup: func(s sarama.ConsumerGroupSession) error {
 			time.Sleep(10 * time.Minute)
@@ -260,6 +261,7 @@ func TestSaramaGroupBetweenCalls(t *testing.T) {
 
 // Records are produced every 10 ms, and heartbeats are 3 s apart.
 func TestSaramaGroupStops(t *testing.T) {
+	tune.Slow(t)
 	forEach(t, []api{"cancel", "Close"}, func(t *testing.T, how api) {
 		forEachGroupMode(t, func(w *world, options saramagroup.Options) {
 			var longest atomic.Int64

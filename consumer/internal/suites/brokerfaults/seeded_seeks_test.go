@@ -38,6 +38,10 @@ type seeker struct {
 // Once a seek has returned, no offset that the member chooses passes a record
 // that it will deliver again.
 func TestSeededSeeks(t *testing.T) {
+	count := tune.Cases(48)
+	if testing.Short() {
+		count = 2
+	}
 	for name, s := range map[string]setup{
 		"Run": {}, "RunBatches": {api: viaBatch}, "Poll": {api: viaPoll}, "transact": {api: viaTransact},
 		"Workers": {config: keyed(3, 1)}, "CommitManual": {config: consumer.Config{Commits: consumer.CommitManual}},
@@ -46,7 +50,7 @@ func TestSeededSeeks(t *testing.T) {
 			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 				s.config.GroupProtocol = protocol
 				s.config.CommitInterval = 5 * seekTick
-				for seed := range uint64(tune.Cases(48)) {
+				for seed := range uint64(count) {
 					t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 						withOrders(t, 1, 0, func(w *world) {
 							k := &seeker{world: w, setup: s, random: rand.New(rand.NewPCG(seed, 0))}

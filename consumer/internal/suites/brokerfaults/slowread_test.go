@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -69,6 +70,7 @@ func medianTimeToRelief(t *testing.T, leads bool, delay time.Duration) time.Dura
 }
 
 func TestSlowReadOfLoadReportsCounts(t *testing.T) {
+	tune.Slow(t)
 	for _, delay := range []time.Duration{1500 * time.Millisecond, 4 * time.Second} {
 		t.Run(fmt.Sprint(delay), func(t *testing.T) {
 			follower := medianTimeToRelief(t, false, delay)

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // failOffsetFetch makes a client's OffsetFetch fail for a while, after a delay.
@@ -45,6 +46,7 @@ func withLongHistory(t *testing.T, test func(w *world, s setup)) {
 }
 
 func TestSlowFirstStartReadsNoHistory(t *testing.T) {
+	tune.Slow(t)
 	for _, lasts := range []time.Duration{8 * time.Second, 45 * time.Second} {
 		for slow := range 2 {
 			t.Run(fmt.Sprint(lasts, "/", slow), func(t *testing.T) {

@@ -113,6 +113,7 @@ func TestQuietPartitionKeepsItsStart(t *testing.T) {
 }
 
 func TestProgramThatNeverCommits(t *testing.T) {
+	tune.Slow(t)
 	withHistory(t, memberAPIs, func(w *world, s setup) {
 		s.config.Commits, s.noCommits = consumer.CommitManual, true
 		a := w.startAndWait(s)
@@ -195,6 +196,7 @@ func withRetryTopic(t *testing.T, test func(w *world, s setup)) {
 }
 
 func TestRetryTopicOfSlowMember(t *testing.T) {
+	tune.Slow(t)
 	withRetryTopic(t, func(w *world, s setup) {
 		s.config.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 			for p := range callbacks.Each(a.Added) {
@@ -233,6 +235,7 @@ func TestSubscribeResolvesTheStart(t *testing.T) {
 }
 
 func TestUnresolvedStartHoldsUpNoOther(t *testing.T) {
+	tune.Slow(t)
 	withHistory(t, append(memberAPIs, viaTransact), func(w *world, s setup) {
 		w.RefuseSilent()
 		w.Isolate(1, true)

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -74,6 +75,7 @@ func (g *staticGroup) restart(i int, want int32) {
 }
 
 func TestStaticRestartsCauseNoRebalance(t *testing.T) {
+	tune.Slow(t)
 	for name, assignor := range map[string]func() strategy.Assignor{
 		"range":               always(rangeassign.Assignor{}),
 		"range-even":          always(&rangeassign.Assignor{Even: true}),
@@ -208,6 +210,7 @@ func TestRestartedLeaderReplacesAnAssignorOfItsName(t *testing.T) {
 
 // The followers of a large group leave the watch to the leader.
 func TestRestartedLeaderWatchesTopics(t *testing.T) {
+	tune.Slow(t)
 	for name, change := range map[string]func(*world) strategy.TopicPartition{
 		"new topic": func(w *world) strategy.TopicPartition {
 			w.CreateTopic(tenant(tenants, 0).Topic, 3)

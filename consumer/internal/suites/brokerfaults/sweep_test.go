@@ -3,19 +3,19 @@ package brokerfaults_test
 // The fault sweep plays a story without a fault, and notes its requests. It
 // then plays the story again for each of them and each kind of fault.
 //
+//	go test -tags e2e ./consumer/internal/suites/brokerfaults -run Sweep
+//	export ASSIGNKIT_LONG_TESTS=1
 //	go test ./consumer/internal/suites/brokerfaults -run Sweep
-//	ASSIGNKIT_LONG_TESTS=1 go test ./consumer/internal/suites/brokerfaults -run Sweep
 //	go test ./consumer/internal/suites/brokerfaults -v -sweep.log \
 //		-run Sweep/small/new-group/classic/auto/start.a.SyncGroup.1/dies
 //
-// The first command plays a fixed sample, and the second one everything. A -run
-// that names subtests plays all that match. Goroutines run in no fixed order,
-// so a failure may need -count to show again.
+// The first command plays a fixed sample, the second one everything, and the last
+// one a single run. Goroutines run in no fixed order, so a failure may need -count
+// to show again.
 
 import (
 	"flag"
 	"hash/fnv"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +23,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 var sweepLog = flag.Bool("sweep.log", false, "print the requests and the members' logs of each run of the sweep")
@@ -92,7 +93,7 @@ func TestSweep(t *testing.T) {
 
 // sweep plays the scenario without a fault, and then with each fault.
 func (s sweepScenario) sweep(t *testing.T, total *sweepTotal) {
-	if testing.Short() && !isSampled(t.Name(), 4) {
+	if (testing.Short() || tune.IsSample()) && !isSampled(t.Name(), 4) {
 		return
 	}
 	clean := s.play(t, total, "", nil) // a failure ends the scenario
@@ -116,8 +117,7 @@ const sampleEvery = 45
 
 // isSampled chooses about one in n names, and the same ones each time.
 func isSampled(name string, n uint64) bool {
-	named := strings.Contains(flag.Lookup("test.run").Value.String(), "/")
-	if named || os.Getenv("ASSIGNKIT_LONG_TESTS") != "" && !testing.Short() {
+	if tune.IsLong() && !testing.Short() {
 		return true
 	}
 	h := fnv.New64a()
@@ -163,6 +163,9 @@ func (s *sweepTotal) report(t *testing.T) {
 	t.Logf("runs that met a limit of Kafka: %v", s.excused)
 	slices.Sort(s.missed)
 	t.Logf("%d runs did not send the request that was to fail:\n%s", len(s.missed), strings.Join(s.missed, "\n"))
+	if s.clean == 0 {
+		t.Error("no story was played, want one; ASSIGNKIT_LONG_TESTS=1 offers all to -run")
+	}
 	// The constant keeps a few runs from failing by chance.
 	if limit := 10 + s.faulty/20; len(s.missed) > limit {
 		t.Errorf("%d of %d runs missed their fault, want at most %d", len(s.missed), s.faulty, limit)

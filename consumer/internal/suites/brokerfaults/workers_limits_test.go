@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -90,6 +91,7 @@ func TestLimitsAreReported(t *testing.T) {
 }
 
 func TestBufferBoundsPendingRecords(t *testing.T) {
+	tune.Slow(t)
 	const (
 		partitions = 48
 		buffer     = 8 << 20

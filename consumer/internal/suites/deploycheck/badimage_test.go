@@ -97,7 +97,8 @@ func (b badDeploy) run(t *testing.T, from, to string) (d damage) {
 }
 
 func TestBadImageIsNoWorseWithRevisions(t *testing.T) {
-	for seed := range uint64(cmp.Or(*seeds, min(8, tune.Cases(32)))) {
+	tune.Slow(t)
+	for seed := range uint64(cmp.Or(*seeds, min(8, tune.Cases(16)))) {
 		b := drawBadDeploy(seed)
 		control := b.run(t, "", "")
 		got := b.run(t, "a", "b")
@@ -110,6 +111,7 @@ func TestBadImageIsNoWorseWithRevisions(t *testing.T) {
 // An old pod that stops before any new one has started waits for a successor. If
 // that is killed, its partitions stall, but they do not go to it again.
 func TestKilledSuccessorCostsOneSession(t *testing.T) {
+	tune.Slow(t)
 	b := badDeploy{service: small, deployment: manifest, fault: killedLoading}
 	b.replicas, b.unavailable = 4, 1
 	control := b.run(t, "", "")

@@ -2,5 +2,5 @@
 // Kubernetes' Deployment controller and a simulated cluster, on virtual time. It
 // has only tests. This prints the figures of docs/benchmarks.md:
 //
-//	go test ./consumer/internal/suites/deploycheck -run TestRollout -v -all -timeout 1h
+//	go test -tags e2e ./consumer/internal/suites/deploycheck -run TestRollout -v -all -timeout 1h
 package deploycheck

@@ -102,6 +102,7 @@ func TestRevisionThatFailsSomeRecordsKeepsThem(t *testing.T) {
 }
 
 func TestNewPasswordIsTriedEachMinute(t *testing.T) {
+	tune.Slow(t)
 	eachRollout(t, failingDeliveries, func(w *world) {
 		var changed atomic.Bool
 		unchanged := func() bool { return !changed.Load() }
@@ -147,6 +148,7 @@ func TestMembersThatSkipEverythingGetNothingBack(t *testing.T) {
 }
 
 func TestImageThatFailsByTimeoutHandsBack(t *testing.T) {
+	tune.Slow(t)
 	const timeout = 30 * time.Second
 	eachRollout(t, failingDeliveries, func(w *world) {
 		timesOut := func(ctx context.Context) error {

@@ -82,21 +82,28 @@ func eachSeed(t *testing.T, n int, test func(*testing.T, uint64)) {
 }
 
 func TestFailedTrialCostsSeconds(t *testing.T) {
+	tune.Slow(t)
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
 		b := drawRetrying(seed)
 		b.fault = retries
 		b.undoAfter = time.Duration(40+seed*37%200) * time.Second
+		got := b.run(t, "a", "b")
+		if got.delay > handBackTime {
+			t.Errorf("%v: %v; want at most %v", b, got, handBackTime)
+		}
+		if got.stopped == 0 {
+			return // no control can do better
+		}
 		control := b
 		control.service = withoutHandBack(t, b.service)
-		want := control.run(t, "a", "b")
-		got := b.run(t, "a", "b")
-		if got.stopped > want.stopped || got.delay > handBackTime {
-			t.Errorf("%v: %v; want at most %v, and no more pods than the control's %v", b, got, handBackTime, want)
+		if want := control.run(t, "a", "b"); got.stopped > want.stopped {
+			t.Errorf("%v: %v; want no more pods than the control's %v", b, got, want)
 		}
 	})
 }
 
 func TestFailedOnAssignIsHandedBack(t *testing.T) {
+	tune.Slow(t)
 	for _, delivery := range deliveries[:len(deliveries)-1] { // the drop-in does not retry Setup
 		b := badDeploy{service: small, deployment: manifest, fault: retriesLoad}
 		b.replicas = 3
@@ -172,38 +179,51 @@ func (b badDeploy) rollOut(t *testing.T, s service, meanwhile func(*controller))
 	return o
 }
 
-// The jitter of retries shifts a single deploy by up to 10 s either way, in the
-// control too. So the times are compared as means.
+// drawOutage draws a deploy, and an outage of the application's database in it.
+func drawOutage(seed uint64) (b badDeploy, outage func(*controller)) {
+	b = drawRetrying(seed)
+	b.surge = min(b.surge, 2) // with more, chance decides the order of the pods
+	b.configure = func(c *consumer.Config) {
+		retryForEver(c)
+		c.Failure.MaxBackoff = 2 * time.Second
+	}
+	r := rand.New(rand.NewPCG(seed, 3))
+	begins := time.Duration(r.IntN(35)) * time.Second
+	lasts := time.Duration(12+r.IntN(120)) * time.Second
+	return b, func(c *controller) {
+		c.runFor(begins)
+		c.w.locked(func() { c.w.outage = true })
+		c.runFor(lasts)
+		c.w.locked(func() { c.w.outage = false })
+	}
+}
+
 func TestOutageIsNoFailedTrial(t *testing.T) {
-	var later, slower, runs time.Duration
 	eachSeed(t, 4, func(t *testing.T, seed uint64) {
-		b := drawRetrying(seed)
-		b.surge = min(b.surge, 2) // with more, chance decides the order of the pods
-		b.configure = func(c *consumer.Config) {
-			retryForEver(c)
-			c.Failure.MaxBackoff = 2 * time.Second
-		}
-		r := rand.New(rand.NewPCG(seed, 3))
-		begins := time.Duration(r.IntN(35)) * time.Second
-		lasts := time.Duration(12+r.IntN(120)) * time.Second
-		outage := func(c *controller) {
-			c.runFor(begins)
-			c.w.locked(func() { c.w.outage = true })
-			c.runFor(lasts)
-			c.w.locked(func() { c.w.outage = false })
-		}
-		control := b.rollOut(t, withoutHandBack(t, b.service), outage)
-		got := b.rollOut(t, b.service, outage)
-		t.Logf("%+v; the control has %+v", got, control)
-		if got.gave > 0 {
+		b, outage := drawOutage(seed)
+		if got := b.rollOut(t, b.service, outage); got.gave > 0 {
 			t.Errorf("%v: %+v, want no hand-back", b, got)
 		}
-		later += got.took - control.took
-		slower += got.delay - control.delay
-		runs++
 	})
-	if max(later, slower) > runs*tolerance {
-		t.Errorf("rollouts end %v later, with %v more delay; want at most %v", later/runs, slower/runs, tolerance)
+}
+
+// Chance shifts a single deploy by up to 30 s either way, in the control too. So
+// the times are compared as means. The seeds are no subtests, as -run must not
+// choose among them.
+func TestOutageSlowsNoRollout(t *testing.T) {
+	tune.Long(t) // TestOutageIsNoFailedTrial checks what holds in every run
+	const runs = 32
+	var later, slower time.Duration
+	for seed := range uint64(runs) {
+		b, outage := drawOutage(seed)
+		control := b.rollOut(t, withoutHandBack(t, b.service), outage)
+		got := b.rollOut(t, b.service, outage)
+		later += (got.took - control.took) / runs
+		slower += (got.delay - control.delay) / runs
+	}
+	t.Logf("rollouts end %v later, with %v more delay", later, slower)
+	if max(later, slower) > tolerance {
+		t.Errorf("the larger mean is %v, want at most %v", max(later, slower), tolerance)
 	}
 }
 
@@ -231,6 +251,7 @@ func TestOutageAfterTheProofStartsNoRebalance(t *testing.T) {
 
 // A deploy in which no member asks to hand back is the same as its control.
 func TestSlowStartIsNoFailedTrial(t *testing.T) {
+	tune.Slow(t)
 	eachSeed(t, 2, func(t *testing.T, seed uint64) {
 		b := drawRetrying(seed)
 		b.delivery = deliveries[seed%2] // a batch would never pass while it is cold
@@ -336,6 +357,7 @@ func TestHandBackKeepsTheApplicationsCapacity(t *testing.T) {
 // Each record fails for a while and is then skipped, so the member's health keeps
 // changing.
 func TestRefusedMemberAsksLessAndLess(t *testing.T) {
+	tune.Slow(t)
 	s := small
 	s.partitions = 3
 	s.configure = func(c *consumer.Config) { c.Failure = consumer.FailurePolicy{Retries: 8, Then: consumer.ThenSkip} }

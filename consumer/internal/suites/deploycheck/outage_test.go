@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/metrics"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // watch returns a function that scrapes a pod, and returns one gauge's values.
@@ -50,6 +51,7 @@ func (w *world) expectAll(what string, values []float64, least, most float64) {
 }
 
 func TestAgeRisesWhileRecordsWait(t *testing.T) {
+	tune.Slow(t)
 	withProtocols(t, func(w *world) {
 		const age = "oldest_record_age_seconds"
 		scrape := w.settled(1, "")[0].watch()

@@ -128,6 +128,7 @@ func TestRolloutWithoutRevisionsIsWarm(t *testing.T) {
 }
 
 func TestLoadKeepsItsBalance(t *testing.T) {
+	tune.Slow(t)
 	s := quick
 	s.partitions = 20
 	s.spec = "load"
@@ -175,6 +176,7 @@ func TestEveryDelivery(t *testing.T) {
 
 // The old members have no revision, so they wait for no successor.
 func TestFirstDeployWithARevision(t *testing.T) {
+	tune.Slow(t)
 	d := deployment{replicas: 4, surge: 1}
 	control := measure(t, quick, d, "", "")
 	if got := measure(t, quick, d, "", "5b1d"); got.loads > control.loads {

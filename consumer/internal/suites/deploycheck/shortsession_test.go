@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // cutOffTime is the longest that a member which dies in its hand-over may delay a
@@ -141,6 +142,7 @@ func (w *world) settledInTurn(replicas int) []*pod {
 // A request is lost, or is as late as if the process had no CPU. The control's
 // broker refuses a short session.
 func TestOneFaultDoesNotEndTheShortSession(t *testing.T) {
+	tune.Slow(t)
 	control := small
 	control.brokers.MinSession = 30 * time.Second
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 const cutOffMessage = "all brokers became unreachable during the hand-over"
@@ -47,6 +48,7 @@ func withProtocols(t *testing.T, test func(*world)) {
 }
 
 func TestSidecarExitsDuringTheHandOver(t *testing.T) {
+	tune.Slow(t)
 	withProtocols(t, func(w *world) {
 		old := w.settled(3, "a")[0]
 		old.stop()
@@ -63,6 +65,7 @@ func TestSidecarExitsDuringTheHandOver(t *testing.T) {
 }
 
 func TestShortOutageDuringTheHandOver(t *testing.T) {
+	tune.Slow(t)
 	withProtocols(t, func(w *world) {
 		old := w.settled(3, "a")[0]
 		old.stop()

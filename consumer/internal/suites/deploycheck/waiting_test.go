@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -161,6 +162,7 @@ func TestLastOldMemberWaitsForNobody(t *testing.T) {
 }
 
 func TestInterruptedRollout(t *testing.T) {
+	tune.Slow(t)
 	for name, next := range map[string]string{"rollback": "a", "third revision": "c"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, small, func(w *world) {
@@ -228,6 +230,7 @@ func TestScaleOutBesideACanary(t *testing.T) {
 }
 
 func TestStandbyIsNoSuccessor(t *testing.T) {
+	tune.Slow(t)
 	s := small
 	s.spec = "rules:testdata/standby.yaml"
 	s.configure = func(c *consumer.Config) { c.Labels = map[string]string{"site": c.Revision} }
@@ -260,6 +263,7 @@ func TestCrashWaitsForNobody(t *testing.T) {
 }
 
 func TestFallingBehindEndsTheWait(t *testing.T) {
+	tune.Slow(t)
 	s := service{partitions: 12, close: 10 * time.Minute, spec: "load", delivery: "Workers"}
 	simulate(t, s, func(w *world) {
 		w.locked(func() { w.work = func(int32) time.Duration { return 100 * time.Millisecond } })

@@ -94,6 +94,7 @@ var badEditions = []string{
 // A group gets a bad edit, or a good one that is taken back while its moves wait for
 // OnPrepare. Its leader may then leave. It must end as a twin that got no edit.
 func TestUndoneEditLeavesNoTrace(t *testing.T) {
+	tune.Slow(t)
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, uint64(tune.Cases(48))); seed++ {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			var got, want, leader string
