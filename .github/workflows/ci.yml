@@ -15,10 +15,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        lane: [serving, testing, building, analysing]
+        lane: [serving, integrating, testing, building, analysing]
     runs-on: ubuntu-latest
     timeout-minutes: ${{ github.event_name == 'schedule' && 180 || 75 }}
-    # As root in a container, .ci/run installs Java, Python, PostgreSQL and a browser.
+    # As root in a container, .ci/run installs the tools that the lane needs.
     container: golang:1.26-bookworm
     steps:
       - uses: actions/checkout@v4
@@ -32,8 +32,13 @@ jobs:
             ~/.cache/assignkit
             ~/.m2/repository
             /go/pkg/mod
-          key: ci-${{ matrix.lane }}-${{ hashFiles('**/go.sum', '**/pom.xml', '.ci/run') }}
+          # A cache is saved only under a new key.
+          key: ci-${{ matrix.lane }}-${{ github.sha }}
           restore-keys: ci-${{ matrix.lane }}-
+      - if: github.event_name == 'schedule' && matrix.lane == 'serving' # for Kubernetes' servers
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }} --lane ${{ matrix.lane }}
 
   # This job is untried.
