@@ -27,7 +27,9 @@ var (
 // TestKills kills a plugin at random moments: between calls, during calls and
 // during startup.
 func TestKills(t *testing.T) {
-	tune.Slow(t)
+	if !raceEnabled { // this test is most useful with the detector
+		tune.Slow(t)
+	}
 	linuxOnly(t)
 	if ranInSubprocess(t) {
 		return

@@ -6,10 +6,11 @@
 //  1. An automatic commit has the processed offsets that have changed, or whose
 //     commit has failed. The last commit of a partition is always sent.
 //  2. The application's commit is refused if it chose the offset before a seek.
-//  3. Only the first commit after a seek may lower an offset. It is called a
-//     rewind. If it fails, the next commit takes its place.
-//  4. Rewinds go in a request of their own. The other request renews none of
-//     their partitions, as it could arrive late and undo the rewind.
+//  3. Only the first commit after a seek or a reset may lower an offset. It is
+//     called a rewind. If it fails, the next commit takes its place.
+//  4. Rewinds go in a request of their own, with commits that amend metadata. The
+//     other request renews none of their partitions, as it could arrive late and
+//     undo them.
 //
 // A member also commits unchanged offsets again; see [Renewer]. Package offsetrule
 // has the rules for those renewals, and docs/offsets.md lists the cases.

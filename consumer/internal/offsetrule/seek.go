@@ -7,8 +7,8 @@ import "github.com/assignkit/assignkit/callbacks"
 //
 //  1. The offset of records from before the seek falls to its target, so that a
 //     crash skips none that it delivers again. It never rises.
-//  2. That offset stays within the log. The next owner could fail at a lower one,
-//     or jump to the log's end.
+//  2. It falls no further than the log's start. The next owner could fail at a
+//     lower offset, or jump to the log's end.
 //  3. Records in flight wait for the lookup of a target that may lead back.
 //     Finished records do not wait.
 //  4. Finished records ignore a target that cannot be read, or that a truncation

@@ -43,6 +43,9 @@ const (
 //     request. If the request fails, it tries again after 10 s (postpone).
 //  7. A round first tries a pending or dormant edit. A new leader also tries one
 //     whose assignor has failed, as a single dry run may fail by accident.
+//
+// If a policy cannot be pinned, rounds always use its latest version, and rules 6
+// and 7 are off.
 type edits struct {
 	unjudged bool // there are no dry runs, and rounds use the latest version
 

@@ -163,8 +163,8 @@ func (s *sweepTotal) report(t *testing.T) {
 	t.Logf("runs that met a limit of Kafka: %v", s.excused)
 	slices.Sort(s.missed)
 	t.Logf("%d runs did not send the request that was to fail:\n%s", len(s.missed), strings.Join(s.missed, "\n"))
-	if s.clean == 0 {
-		t.Error("no story was played, want one; ASSIGNKIT_LONG_TESTS=1 offers all to -run")
+	if s.faulty == 0 && !t.Failed() {
+		t.Error("no fault was played, want one; ASSIGNKIT_LONG_TESTS=1 offers all to -run")
 	}
 	// The constant keeps a few runs from failing by chance.
 	if limit := 10 + s.faulty/20; len(s.missed) > limit {

@@ -212,6 +212,7 @@ func TestOutageIsNoFailedTrial(t *testing.T) {
 // choose among them.
 func TestOutageSlowsNoRollout(t *testing.T) {
 	tune.Long(t) // TestOutageIsNoFailedTrial checks what holds in every run
+	tune.NoRace(t, "it repeats that test for hours of virtual time")
 	const runs = 32
 	var later, slower time.Duration
 	for seed := range uint64(runs) {

@@ -3,5 +3,5 @@
 // draws the policy, the scenario and edits of the policy. To replay one seed, or to
 // run more:
 //
-//	go test ./consumer/internal/suites/previewcheck -seeded.first 7 -seeded.count 1
+//	go test -tags e2e ./consumer/internal/suites/previewcheck -seeded.first 7 -seeded.count 1
 package previewcheck
