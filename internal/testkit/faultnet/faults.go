@@ -51,6 +51,18 @@ func (p *Proxy) Break(addr string, broken bool) {
 	}
 }
 
+// SetRoundTrip delays the connections that are opened later. A dial takes one
+// round trip, and bytes take half of one in each direction, those of TLS too.
+//
+// Sarama waits for the network while it holds a mutex, which stops virtual
+// time. So its client and its SASL need real time. On virtual time, a sleep in
+// [Proxy.SetOnDial] can stand for the handshakes.
+func (p *Proxy) SetRoundTrip(d time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.roundTrip = d
+}
+
 const packetSize = 1500
 
 // SetBandwidth limits the speed of later responses. All connections share the

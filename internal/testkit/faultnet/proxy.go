@@ -1,5 +1,5 @@
-// Package faultnet is a dialer for tests that breaks connections, and drops,
-// slows or changes responses.
+// Package faultnet is a dialer for tests that delays or breaks connections, and
+// drops, slows or changes responses.
 package faultnet
 
 import (
@@ -38,6 +38,7 @@ type Proxy struct {
 	mutesFetches bool
 	frozen, down map[string]bool // by broker address
 	bytes        map[string]int
+	roundTrip    time.Duration
 	bandwidth    int       // in bytes per second; 0 means no limit
 	busyUntil    time.Time // the bandwidth is used up until this time
 }
@@ -94,9 +95,10 @@ func (p *Proxy) SetOnDial(f func(addr string) error) {
 func (p *Proxy) Dial(network, addr string) (net.Conn, error) {
 	p.mu.Lock()
 	p.dials = append(p.dials, Dial{time.Now(), addr})
-	onDial := p.onDial
+	onDial, roundTrip := p.onDial, p.roundTrip
 	p.mu.Unlock()
 	p.brake()
+	time.Sleep(roundTrip) // TCP's handshake
 	if onDial != nil {
 		if err := onDial(addr); err != nil {
 			return nil, err
@@ -106,7 +108,7 @@ func (p *Proxy) Dial(network, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	theirs, ours := memconn.Pair(memconn.Addr("client"), memconn.Addr(addr))
+	theirs, ours := memconn.DelayedPair(memconn.Addr("client"), memconn.Addr(addr), roundTrip/2)
 	l := &link{addr: addr, client: ours, broker: broker, done: make(chan struct{})}
 	l.close = sync.OnceFunc(func() {
 		close(l.done)

@@ -15,8 +15,9 @@ import (
 // net.Pipe, which does neither. With net.Pipe, a write to a busy broker would
 // block while Sarama holds a mutex, and that stops the virtual clock.
 type socket struct {
-	addr net.Addr
-	peer *socket
+	addr  net.Addr
+	peer  *socket
+	delay time.Duration
 
 	mu            *sync.Mutex // shared with peer
 	changed       sync.Cond
@@ -24,6 +25,13 @@ type socket struct {
 	readDeadline  time.Time
 	writeDeadline time.Time
 	closed        bool
+	underWay      []segment // what the peer has sent, in the order of arrival
+}
+
+// A segment is one write on its way. That of a Close has no data.
+type segment struct {
+	due  time.Time
+	data []byte
 }
 
 // Addr is a TCP address that need not exist.
@@ -34,9 +42,14 @@ func (Addr) Network() string  { return "tcp" }
 func (a Addr) String() string { return string(a) }
 
 // Pair returns the two ends of a connection, with local addresses a and b.
-func Pair(a, b net.Addr) (net.Conn, net.Conn) {
+func Pair(a, b net.Addr) (net.Conn, net.Conn) { return DelayedPair(a, b, 0) }
+
+// DelayedPair is like [Pair], but each write and each Close reaches the other
+// end after a delay. Writes do not wait for each other.
+func DelayedPair(a, b net.Addr, delay time.Duration) (net.Conn, net.Conn) {
 	mu := new(sync.Mutex)
-	x, y := &socket{addr: a, mu: mu}, &socket{addr: b, mu: mu}
+	x := &socket{addr: a, mu: mu, delay: delay}
+	y := &socket{addr: b, mu: mu, delay: delay}
 	x.peer, y.peer = y, x
 	x.changed.L, y.changed.L = mu, mu
 	return x, y
@@ -52,6 +65,10 @@ func (s *socket) Read(b []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
+		for len(s.underWay) > 0 && expired(s.underWay[0].due) {
+			s.received.Write(s.underWay[0].data)
+			s.underWay = s.underWay[1:]
+		}
 		switch {
 		case s.closed:
 			return 0, s.opError("read", net.ErrClosed)
@@ -59,17 +76,21 @@ func (s *socket) Read(b []byte) (int, error) {
 			return 0, s.opError("read", os.ErrDeadlineExceeded)
 		case s.received.Len() > 0 || len(b) == 0:
 			return s.received.Read(b)
-		case s.peer.closed:
+		case s.peer.closed && len(s.underWay) == 0:
 			return 0, io.EOF
 		}
 		s.wait()
 	}
 }
 
-// wait waits for a change or the read deadline. The caller holds mu.
+// wait waits for a change, an arrival or the read deadline. The caller holds mu.
 func (s *socket) wait() {
-	if !s.readDeadline.IsZero() {
-		defer time.AfterFunc(time.Until(s.readDeadline), func() { s.update(func() {}) }).Stop()
+	until := s.readDeadline
+	if len(s.underWay) > 0 && (until.IsZero() || s.underWay[0].due.Before(until)) {
+		until = s.underWay[0].due
+	}
+	if !until.IsZero() {
+		defer time.AfterFunc(time.Until(until), func() { s.update(func() {}) }).Stop()
 	}
 	s.changed.Wait()
 }
@@ -94,12 +115,27 @@ func (s *socket) Write(b []byte) (int, error) {
 	case s.peer.closed:
 		return len(b), nil
 	}
+	s.send(b)
 	s.peer.changed.Broadcast()
-	return s.peer.received.Write(b)
+	return len(b), nil
+}
+
+// send passes a copy of b to the peer. The caller holds mu.
+func (s *socket) send(b []byte) {
+	if s.delay == 0 {
+		s.peer.received.Write(b)
+		return
+	}
+	s.peer.underWay = append(s.peer.underWay, segment{time.Now().Add(s.delay), bytes.Clone(b)})
 }
 
 func (s *socket) Close() error {
-	s.update(func() { s.closed = true })
+	s.update(func() {
+		if !s.closed {
+			s.send(nil)
+		}
+		s.closed = true
+	})
 	return nil
 }
 
