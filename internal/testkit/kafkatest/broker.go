@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"testing"
 	"time"
 )
 
@@ -55,9 +54,6 @@ func (b *broker) writeKeystore(p Pair) error {
 // own process group. The JIT favours fast start-up, because tests are short.
 func java(classPath string, options []string, class string, args ...string) *exec.Cmd {
 	all := append([]string{"-Xmx384m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1"}, options...)
-	if testing.Testing() && testing.Short() { // these save CPU time, but could change a benchmark
-		all = append(all, "-Xmn24m", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
-	}
 	all = append(all, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, class)
 	cmd := exec.Command("java", append(all, args...)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C.UTF-8") // Java decodes arguments, such as passwords, by the locale
