@@ -31,9 +31,9 @@ const (
 func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[Lookup]int64, error) {
 	defer context.AfterFunc(ctx, client.Cut)()
 	s := &session{ctx: ctx, client: client}
-	topics, byTime := map[string]bool{}, map[int64][]strategy.TopicPartition{}
+	topics := map[string]bool{}
 	for _, l := range lookups {
-		topics[l.Partition.Topic], byTime[l.At] = true, append(byTime[l.At], l.Partition)
+		topics[l.Partition.Topic] = true
 	}
 	meta, err := s.metadata(slices.Sorted(maps.Keys(topics)))
 	if err != nil {
@@ -43,18 +43,45 @@ func LookUp(ctx context.Context, client *connect.Client, lookups []Lookup) (map[
 	for _, t := range meta.Topics {
 		described[t.Name] = t
 	}
-	found, e := map[Lookup]int64{}, s.newEnds(0)
-	for at, partitions := range byTime { // a request may name a partition only once
+	found, e := map[Lookup]int64{}, s.newEnds()
+	for round, times := range inRounds(lookups) {
+		partitions := slices.SortedFunc(maps.Keys(times), strategy.TopicPartition.Compare)
 		partitions = slices.DeleteFunc(partitions, func(p strategy.TopicPartition) bool { return e.failed[p] != "" })
-		slices.SortFunc(partitions, strategy.TopicPartition.Compare)
-		e.at, e.stable = at, at == StableEnd
-		e.ask(slices.Compact(partitions), described)
+		e.times, e.stable = times, round == stableRound
+		e.ask(partitions, described)
 		for p, offset := range e.found {
-			found[Lookup{p, at}] = offset
+			found[Lookup{p, times[p]}] = offset
 		}
 		clear(e.found)
 	}
 	return found, ctx.Err()
+}
+
+// stableRound has the lookups of [StableEnd], which need read_committed.
+const stableRound = 0
+
+// inRounds packs lookups into few requests. A request may name a partition only
+// once, but each with a time of its own.
+func inRounds(lookups []Lookup) []map[strategy.TopicPartition]int64 {
+	rounds := []map[strategy.TopicPartition]int64{stableRound: {}}
+	seen := map[Lookup]bool{}
+	lastRound := map[strategy.TopicPartition]int{}
+	for _, l := range lookups {
+		if seen[l] {
+			continue
+		}
+		seen[l] = true
+		round := stableRound
+		if l.At != StableEnd {
+			lastRound[l.Partition]++
+			round = lastRound[l.Partition]
+		}
+		if round == len(rounds) {
+			rounds = append(rounds, map[strategy.TopicPartition]int64{})
+		}
+		rounds[round][l.Partition] = l.At
+	}
+	return rounds
 }
 
 // ListsAllGroups reports whether the user has the Describe ACL on the cluster.

@@ -93,7 +93,7 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 			}
 		}
 	}
-	e := s.newEnds(sarama.OffsetNewest)
+	e := s.newEnds()
 	e.ask(wanted, described)
 	if retry := e.moved; len(retry) > 0 && s.ctx.Err() == nil {
 		meta, err := s.metadata(names(retry))
@@ -116,8 +116,8 @@ func (s *session) ends(groups []*Group, described map[string]*sarama.TopicMetada
 // ends collects the ListOffsets responses of several leaders.
 type ends struct {
 	session *session
-	at      int64 // sarama.OffsetNewest, sarama.OffsetOldest or a time in milliseconds
-	stable  bool  // request the last stable offset instead of the high watermark
+	times   map[strategy.TopicPartition]int64 // values of Lookup.At; the default is sarama.OffsetNewest
+	stable  bool                              // request the last stable offset instead of the high watermark
 
 	mu     sync.Mutex
 	moved  []strategy.TopicPartition // partitions whose leader has changed or is unknown
@@ -125,8 +125,8 @@ type ends struct {
 	failed map[strategy.TopicPartition]string // why each partition's lookup failed
 }
 
-func (s *session) newEnds(at int64) *ends {
-	return &ends{session: s, at: at, found: map[strategy.TopicPartition]int64{},
+func (s *session) newEnds() *ends {
+	return &ends{session: s, found: map[strategy.TopicPartition]int64{},
 		failed: map[strategy.TopicPartition]string{}}
 }
 
@@ -173,7 +173,11 @@ func leaderOf(t *sarama.TopicMetadata, partition int32) int32 {
 func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 	request := listoffsets.Request{Version: e.session.version(), Committed: e.stable}
 	for _, tp := range list {
-		request.Ask(tp, e.at)
+		at, ok := e.times[tp]
+		if !ok {
+			at = sarama.OffsetNewest
+		}
+		request.Ask(tp, at)
 	}
 	answers, err := ask(e.session, e.session.broker(leader), request.Send)
 	e.mu.Lock()
