@@ -1,6 +1,7 @@
 package transact
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -26,7 +27,8 @@ type Config struct {
 	// interceptors and retries. Retries are capped at 100, after which the
 	// session starts a new transaction. The producer is always idempotent, with
 	// acks=all and one in-flight request per broker. New rejects conflicting
-	// settings unless they are Sarama's defaults.
+	// settings unless they are Sarama's defaults. An unset Flush.Frequency
+	// becomes 1 ms.
 	Consumer consumer.Config
 
 	// Prefix is the start of each member's transactional ID. The rest is random
@@ -171,13 +173,18 @@ const clientID = "assignkit"
 // all before it fails.
 const mostRetries = 100
 
+// flushInterval lets a transaction's records share a request. Without it, Sarama
+// sends the first ones singly, for a round trip each.
+const flushInterval = time.Millisecond
+
 func (c *Config) producerConfig(id string) *sarama.Config {
 	conf := *c.Consumer.Sarama
 	conf.Metadata.Full, conf.Metadata.AllowAutoTopicCreation = false, false
-	conf.Net.MaxOpenRequests = 1
+	conf.Net.MaxOpenRequests = 1 // for idempotence, and for transport.Conn.Stream
 	p := &conf.Producer
 	p.Idempotent, p.RequiredAcks = true, sarama.WaitForAll
 	p.Return.Successes, p.Return.Errors = true, true
+	p.Flush.Frequency = cmp.Or(p.Flush.Frequency, flushInterval)
 	p.Transaction.ID, p.Transaction.Timeout = id, c.Timeout
 	for _, retries := range []*int{&p.Retry.Max, &p.Transaction.Retry.Max, &conf.Metadata.Retry.Max} {
 		*retries = min(*retries, mostRetries)

@@ -3,33 +3,47 @@ package transact
 import (
 	"context"
 	"net"
+	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A pinnedDialer keeps Sarama's producer on one cluster. Sarama has no hook for
-// a new connection, so the dialer first checks the address on another.
+// a new connection, so the dialer does the handshakes and the check itself.
 type pinnedDialer struct {
 	pin  *transport.Pin
 	conf *sarama.Config // dials through the pin
+
+	// bootstrap serves the first dial. That is for a random bootstrap address,
+	// so any of them will do.
+	bootstrap atomic.Pointer[transport.Conn]
 }
 
-func newPinnedDialer(pin *transport.Pin, conf sarama.Config) pinnedDialer {
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, pin
-	return pinnedDialer{pin, &conf}
+// newPinnedDialer returns a dialer with conf's settings, and makes conf use it.
+func newPinnedDialer(pin *transport.Pin, conf *sarama.Config) *pinnedDialer {
+	own := *conf
+	own.Net.Proxy.Enable, own.Net.Proxy.Dialer = true, pin
+	d := &pinnedDialer{pin: pin, conf: &own}
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, d
+	plain := &conn.SaramaDefaults().Net
+	conf.Net.TLS, conf.Net.SASL = plain.TLS, plain.SASL
+	return d
 }
 
 // Dial implements golang.org/x/net/proxy.Dialer. Shutting the pin's gate
 // interrupts it.
-func (d pinnedDialer) Dial(network, addr string) (net.Conn, error) {
-	probe, err := transport.Dial(context.Background(), d.conf, addr, d.conf.Net.ReadTimeout)
+func (d *pinnedDialer) Dial(_, addr string) (net.Conn, error) {
+	if c := d.bootstrap.Swap(nil); c != nil {
+		return c.Stream(), nil
+	}
+	c, err := transport.Dial(context.Background(), d.conf, addr, d.conf.Net.ReadTimeout)
 	if err != nil {
 		return nil, err
 	}
-	probe.Close()
-	return d.pin.Dial(network, addr)
+	return c.Stream(), nil
 }
 
 // ClusterID returns the cluster of the session's first producer. The consumer

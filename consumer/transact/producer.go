@@ -19,7 +19,7 @@ import (
 type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate
-	dialer pinnedDialer
+	dialer *pinnedDialer
 	client sarama.Client
 
 	began   time.Time // when the current transaction began to write
@@ -38,8 +38,7 @@ func open(ctx context.Context, cfg *Config, id, cluster string) (*producer, erro
 	conf := cfg.producerConfig(id)
 	p := &producer{gate: conn.NewGate(conn.DialerOf(conf))}
 	pin := transport.NewPin(p.gate, cluster, func(string, error) {}) // the session logs failed transactions
-	p.dialer = newPinnedDialer(pin, *conf)
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, p.dialer
+	p.dialer = newPinnedDialer(pin, conf)
 	pausing := func(own func(int, int) time.Duration, otherwise func(int) time.Duration) func(int, int) time.Duration {
 		return func(retries, most int) time.Duration {
 			switch {
@@ -73,10 +72,12 @@ func open(ctx context.Context, cfg *Config, id, cluster string) (*producer, erro
 	return nil, advise(err)
 }
 
-func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config) (err error) {
-	if err := knows(ctx, cfg.Consumer.Brokers, p.dialer.conf); err != nil {
+func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config) error {
+	first, err := bootstrap(ctx, cfg.Consumer.Brokers, p.dialer.conf)
+	if err != nil {
 		return err
 	}
+	p.dialer.bootstrap.Store(first)
 	p.client, err = conn.NewClient(cfg.Consumer.Brokers, conf)
 	if err != nil {
 		return fmt.Errorf("transact: %w", err)
@@ -92,19 +93,22 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 // patience is how long a broker has to answer before the next one is asked.
 const patience = 10 * time.Second
 
-// knows returns ErrOldBrokers if the brokers cannot fence a member's offset
-// commits or wait for pending offsets (KIP-447). It checks only the first
-// broker that responds; [fencingClient] checks the coordinator.
-func knows(ctx context.Context, addrs []string, conf *sarama.Config) error {
-	c, err := transport.Ask(ctx, conf, addrs, patience,
+// bootstrap connects to the first broker that responds. It returns ErrOldBrokers
+// if that broker cannot fence a member's offset commits or wait for pending
+// offsets (KIP-447); [fencingClient] checks the coordinator.
+func bootstrap(ctx context.Context, addrs []string, conf *sarama.Config) (*transport.Conn, error) {
+	asker := transport.NewAsker(conf, func() time.Duration { return patience })
+	// Start at any address, so that a retry need not meet the same stale broker.
+	c, err := conn.Hedge(ctx, asker, conn.NewDirectory(addrs).Addrs(),
 		func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
-	switch {
-	case err != nil:
-		return fmt.Errorf("%w %s failed: %w", errUnreachable, strings.Join(addrs, ", "), err)
-	case c.Version(kmsg.TxnOffsetCommit) < fencingVersion || c.Version(kmsg.OffsetFetch) < 7:
-		return fmt.Errorf("%w (broker %s)", ErrOldBrokers, c.Addr())
+	if err != nil {
+		return nil, fmt.Errorf("%w %s failed: %w", errUnreachable, strings.Join(addrs, ", "), err)
 	}
-	return nil
+	if c.Version(kmsg.TxnOffsetCommit) < fencingVersion || c.Version(kmsg.OffsetFetch) < 7 {
+		c.Close()
+		return nil, fmt.Errorf("%w (broker %s)", ErrOldBrokers, c.Addr())
+	}
+	return c, nil
 }
 
 // close disconnects and releases the producer. An open transaction stays open

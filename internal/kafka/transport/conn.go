@@ -153,10 +153,8 @@ func (c *Conn) do(ctx context.Context, request kmsg.Request, timeout time.Durati
 			return nil, context.Cause(ctx)
 		}
 	}
-	if !c.reauthAt.IsZero() && time.Now().After(c.reauthAt) {
-		if err := c.authenticate(ctx); err != nil {
-			return nil, err
-		}
+	if err := c.reauthenticate(ctx); err != nil {
+		return nil, err
 	}
 	body, err := c.roundTrip(request, timeout)
 	if err != nil {

@@ -56,6 +56,14 @@ func (c *Conn) authenticate(ctx context.Context) error {
 	return nil
 }
 
+// reauthenticate renews a SASL session that is about to expire (KIP-368).
+func (c *Conn) reauthenticate(ctx context.Context) error {
+	if c.reauthAt.IsZero() || !time.Now().After(c.reauthAt) {
+		return nil
+	}
+	return c.authenticate(ctx)
+}
+
 // A borrowedConn is a connection that Sarama can use but not close. It records
 // the last response, because Sarama does not export the SASL session's
 // lifetime.
