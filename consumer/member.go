@@ -328,6 +328,7 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.watchdog.Run(watching) })
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
 	watchers.Go(func() { m.loop.WatchNetwork(watching, m.cfg.CloseTimeout/membership.LeaveShare, m.probeBrokers) })
+	watchers.Go(func() { m.prepareClose(watching) })
 	m.planner.StartPlugins(watching, &watchers, &m.problems)
 	m.planner.WatchPolicies(watching)
 	if m.cfg.Revision != "" {
@@ -368,6 +369,16 @@ func (m *member) runLoop(ctx context.Context, nudger *loop.Nudger) loop.Result {
 		Machine: machine, Client: m.client, Topics: m.topics, Starts: m.starts, Planner: m.planner, Table: m.table,
 		Committer: m.committer, Assignments: m.assignments, Nudger: nudger,
 	})
+}
+
+// prepareClose lets the fetcher connect for its last requests while the member
+// leaves the group.
+func (m *member) prepareClose(ctx context.Context) {
+	select {
+	case <-m.shutdown.Begun:
+		m.fetcher.PrepareClose()
+	case <-ctx.Done():
+	}
 }
 
 // probeBrokers returns nil if any broker responds.

@@ -147,7 +147,7 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 func (r *runner) clientConfig() groupclient.Config {
 	return groupclient.Config{
 		Sarama: r.conf, Brokers: r.brokers, Group: r.cfg.Group, Logger: r.log, Request: r.conf.Net.ReadTimeout,
-		TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon,
+		TopicID: r.metadata.ID, UnknownID: r.metadata.RefreshSoon, Borrow: r.metadata.Responses().Borrow,
 	}
 }
 

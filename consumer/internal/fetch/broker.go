@@ -8,6 +8,7 @@ type broker struct {
 	node                           int32
 	offsets, backlog, poll, bridge *requestLoop
 	spare                          []*link
+	closer                         *sessionCloser // nil before shutdown
 
 	down       bool      // true if the broker has been reported as unreachable
 	brokeAt    time.Time // when a connection last failed

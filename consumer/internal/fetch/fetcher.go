@@ -112,9 +112,14 @@ func (f *Fetcher) Close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, b := range f.brokers {
-		if id := b.poll.session.id; id != 0 && !down[b] {
-			closing.Go(func() { b.closeSession(id) })
+		if down[b] {
+			b.poll.session.id = 0 // do not wait for this broker
 		}
+		b.dialCloser()
+		if closer, id := b.closer, b.poll.session.id; closer != nil {
+			closing.Go(func() { closer.close(id) })
+		}
+		b.closer = nil
 		b.poll.session.id = 0
 		b.closeSpare()
 	}

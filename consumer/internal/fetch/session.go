@@ -1,14 +1,11 @@
 package fetch
 
 import (
-	"context"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // A key identifies a partition in a Fetch request. It uses the topic id from
@@ -124,32 +121,5 @@ func (s *session) advance(id int32) {
 	s.epoch = s.epoch%math.MaxInt32 + 1
 	if id == 0 {
 		s.epoch = 0
-	}
-}
-
-// closeTimeout limits the time to close a fetch session. It is short, because
-// closing only frees a slot in the broker's cache.
-const closeTimeout = 250 * time.Millisecond
-
-// closeSession removes a fetch session from the broker's cache, where it would
-// stay until evicted. It dials a new connection, because cancelling the long
-// poll has broken the poll loop's connection. It needs no mutex.
-func (b *broker) closeSession(id int32) {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	cfg := &b.fetcher.cfg
-	c, err := transport.Dial(ctx, cfg.Sarama, b.addr(), closeTimeout)
-	if err == nil {
-		defer c.Close()
-		r := kmsg.NewPtrFetchRequest()
-		r.Version = c.Version(kmsg.Fetch)
-		r.ReplicaID = -1
-		r.SessionID = id
-		r.SessionEpoch = -1
-		c.OnRecords = func([]byte) {}
-		_, err = transport.Do[*kmsg.FetchResponse](ctx, c, r, closeTimeout)
-	}
-	if err != nil {
-		cfg.Logger.Debug("closing the fetch session failed", "broker", b.node, "error", err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
 // joinSlack is how long a join may take beyond the rebalance timeout before its
@@ -55,6 +56,9 @@ type Config struct {
 	// maintains the membership or fetches offsets. The error is nil, a
 	// [sarama.KError] or a connection's. Outcome must not block.
 	Outcome func(kmsg.Key, error)
+
+	// Borrow lends an open connection to any broker, for a coordinator lookup.
+	Borrow func() (asker *transport.Asker, giveBack func())
 }
 
 // A Client holds the connections to a group's coordinator. It is safe for
@@ -69,6 +73,8 @@ type Client struct {
 	ended   context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
+
+	early atomic.Pointer[earlyConn] // nil until the first lookup has succeeded
 
 	byID         atomic.Bool      // the latest coordinator accepts commits by topic id
 	outsideLimit wire.CommitLimit // limits the size of CommitOutside's requests; guarded by outside.turn

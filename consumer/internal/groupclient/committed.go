@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -188,6 +189,7 @@ type offsetConn struct {
 	client  *Client
 	stable  bool // requests set RequireStable, to wait for open transactions
 	retries wait.LogLimit
+	needed  atomic.Bool   // a request has needed a connection
 	turn    chan struct{} // a lock that guards the fields below
 	conn    socket        // the connection to the coordinator, if one is open
 	timeout *conn.Timeout
@@ -214,6 +216,7 @@ func (f *offsetConn) fetch(
 	if f.client.ended.Err() != nil {
 		return nil, errClosed
 	}
+	f.takeEarly(ctx)
 	used := f.conn.Conn != nil
 	resp, err := f.first(ctx, parts)
 	if err != nil && used && (hungUp(err) || errors.Is(err, errSilent)) && ctx.Err() == nil {
@@ -285,7 +288,8 @@ func (f *offsetConn) connect(ctx context.Context) error {
 	if f.conn.Conn != nil {
 		return nil
 	}
-	found, err := f.client.find(ctx)
+	first := !f.needed.Swap(true)
+	found, err := f.client.find(ctx, first)
 	if err != nil {
 		return lookupError{err}
 	}

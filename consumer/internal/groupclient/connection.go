@@ -23,6 +23,8 @@ type connection struct {
 	wake    wait.Signal
 	timeout *conn.Timeout
 
+	lookedUp bool // the coordinator was looked up before; only the goroutine uses it
+
 	mu    sync.Mutex
 	queue []membership.Request
 	epoch uint64 // incremented by each call of cut
@@ -140,7 +142,7 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		if _, ok := r.Body.(wire.FindCoordinator); !ok {
 			return nil, errors.New("group client: only FindCoordinator goes to any broker")
 		}
-		return a.client.find(ctx)
+		return a.find(ctx)
 	}
 	for again := false; ; again = true {
 		c, used, err := a.socket(ctx, r.Node, epoch)
@@ -170,6 +172,19 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 		a.drop()
 		a.mu.Unlock()
 	}
+}
+
+// find looks up the coordinator for the state machine. A join follows the first
+// lookup. A later one means that the coordinator may have moved.
+func (a *connection) find(ctx context.Context) (wire.Reply, error) {
+	first := !a.lookedUp
+	a.lookedUp = true
+	a.client.dropEarly()
+	found, err := a.client.find(ctx, first)
+	if first && err == nil && found.Code == wire.None {
+		a.client.dialEarly(found.Node)
+	}
+	return found, err
 }
 
 // socket returns the open socket to a node, and whether it was used before.

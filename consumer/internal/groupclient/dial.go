@@ -48,12 +48,22 @@ func (l *Client) open(ctx context.Context, addr string, firstByte time.Duration)
 // responds to FindCoordinator.
 var errNoCoordinator = fmt.Errorf("finding the coordinator failed: %w", sarama.ErrOutOfBrokers)
 
-// find asks brokers for the coordinator, until one responds.
-func (l *Client) find(ctx context.Context) (wire.FindCoordinatorReply, error) {
-	asker := &transport.Asker{Open: func(ctx context.Context, addr string) (*transport.Conn, error) {
+// asker returns the connection for a lookup. Only a caller's first lookup
+// borrows one, because the lender's broker may have named a former coordinator.
+func (l *Client) asker(first bool) (asker *transport.Asker, release func()) {
+	if first && l.cfg.Borrow != nil {
+		return l.cfg.Borrow()
+	}
+	asker = &transport.Asker{Open: func(ctx context.Context, addr string) (*transport.Conn, error) {
 		return l.open(ctx, addr, l.cfg.Request)
 	}}
-	defer asker.Close()
+	return asker, asker.Close
+}
+
+// find asks brokers for the coordinator, until one responds.
+func (l *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorReply, error) {
+	asker, release := l.asker(first)
+	defer release()
 	resp, err := conn.Hedge(ctx, asker, l.cfg.Brokers.Addrs(), l.findAt)
 	switch {
 	case err != nil:

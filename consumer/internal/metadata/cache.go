@@ -105,8 +105,8 @@ var errRebootstrap = errors.New("it requires a rebootstrap")
 // broker. If no topics are named, it requests all topics and applies the keep
 // filter, which may be nil.
 func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Response, error) {
-	asker := c.borrow()
-	defer c.giveBack(asker)
+	asker, giveBack := c.Borrow()
+	defer giveBack()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	began := time.Now()
@@ -198,15 +198,17 @@ func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
 	return r
 }
 
-func (c *Cache) borrow() *transport.Asker {
+// Borrow lends the idle connection, for a request that any broker can answer.
+// Without one, the asker connects on demand.
+func (c *Cache) Borrow() (asker *transport.Asker, giveBack func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	asker := c.idle
+	asker = c.idle
 	c.idle = nil
 	if asker == nil {
 		asker = transport.NewAsker(c.conf, c.timeout.Get)
 	}
-	return asker
+	return asker, func() { c.giveBack(asker) }
 }
 
 func (c *Cache) giveBack(asker *transport.Asker) {
