@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log/slog"
 	"os"
@@ -67,12 +68,14 @@ type reader struct {
 // readers lists all readers, baselines first.
 var readers = []reader{
 	{franzReader, readFranz},
+	{franzValueReader, readFranz},
 	{"sarama ConsumerGroup", readSaramaGroup},
 	{"sarama Consumer", readSaramaPlain},
 	{"sarama Broker.Fetch", readBroker},
 	{batchReader, readAssignkitBatches},
 	{recordReader, readAssignkitRecords},
 	{loadReader, readAssignkitRecords},
+	{valueReader, readAssignkitRecords},
 }
 
 // A tally counts records by partition. Each partition's counter has its own
@@ -80,6 +83,7 @@ var readers = []reader{
 type tally struct {
 	partitions []count
 	each       int64
+	readValues bool                      // add reads every byte of each value
 	complete   sync.WaitGroup            // counts the partitions that are not fully read
 	first      atomic.Pointer[time.Time] // when the first record arrived
 
@@ -92,11 +96,13 @@ type tally struct {
 
 type count struct {
 	records, bytes int64
-	_              [112]byte
+	checksum       uint32 // of all values, if they are read
+	_              [108]byte
 }
 
 func newTally(l load) *tally {
 	t := &tally{partitions: make([]count, l.Partitions), each: l.Each}
+	t.readValues = readsValues(l.Reader)
 	t.complete.Add(int(l.Partitions))
 	if l.Rate > 0 {
 		t.dialer = &countingDialer{}
@@ -118,6 +124,9 @@ func (t *tally) add(partition int32, value []byte) {
 	c := &t.partitions[partition]
 	c.records++
 	c.bytes += int64(len(value))
+	if t.readValues {
+		c.checksum = crc32.Update(c.checksum, crc32.IEEETable, value)
+	}
 	if c.records == 1 {
 		t.first.CompareAndSwap(nil, new(time.Now()))
 	}

@@ -31,19 +31,19 @@ type shape struct {
 var shapes = []shape{
 	{
 		name: throughputName, title: "100 B, 8 partitions",
-		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 7 * time.Second,
+		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 9 * time.Second,
 	},
 	{
 		name: throughputName + "-1k", title: "1 KiB, 8 partitions",
-		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 6 * time.Second,
+		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 10 * time.Second,
 	},
 	{
 		name: throughputName + "-zstd", title: "1 KiB, zstd, 8 partitions",
-		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 5 * time.Second,
+		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 8 * time.Second,
 	},
 	{
 		name: throughputName + "-wide", title: "200 B, 2,000 partitions",
-		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 8 * time.Second,
+		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 13 * time.Second,
 	},
 	{
 		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
@@ -70,6 +70,10 @@ const (
 	batchReader  = "assignkit batches"
 	recordReader = "assignkit records"
 	loadReader   = "assignkit measuring load"
+
+	// These are franzReader and recordReader, but they read each value.
+	franzValueReader = "franz-go values"
+	valueReader      = "assignkit values"
 )
 
 // serviceHeap stands for a service's own data, in MiB. Without it, the collector
@@ -104,7 +108,7 @@ func (s *shape) readers() []string {
 	case s.logEnd || s.rate > 0:
 		return []string{franzReader, recordReader}
 	case s.name != throughputName:
-		return []string{franzReader, batchReader, recordReader}
+		return []string{franzReader, batchReader, recordReader, franzValueReader, valueReader}
 	}
 	var all []string
 	for _, r := range readers {
@@ -307,9 +311,19 @@ func trickleTable(s *shape, result Shape) table {
 	return t
 }
 
+// franzPeer returns the franz-go reader whose handler does the same work.
+func franzPeer(reader string) string {
+	if readsValues(reader) {
+		return franzValueReader
+	}
+	return franzReader
+}
+
+func readsValues(reader string) bool { return reader == valueReader || reader == franzValueReader }
+
 // ratioCell formats a reader's figure as a multiple of franz-go's figure.
 func ratioCell(loads []Load, reader string, figure func(*Load) []float64) string {
-	if ratio, ok := medianRatio(loads, reader, franzReader, figure); ok {
+	if ratio, ok := medianRatio(loads, reader, franzPeer(reader), figure); ok {
 		return fmt.Sprintf("%.2f ×", ratio)
 	}
 	return none

@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"strings"
@@ -44,6 +45,18 @@ func TestShapeSelection(t *testing.T) {
 		o, err := parse([]string{"-scenario", scenario}, io.Discard)
 		if got := len(o.wantedShapes()); err != nil || got != want {
 			t.Errorf("%s selects %d shapes, want %d: %v", scenario, got, want, err)
+		}
+	}
+}
+
+func TestOnlyValueReadersReadValues(t *testing.T) {
+	sum := crc32.ChecksumIEEE([]byte("onetwo"))
+	for name, want := range map[string]uint32{valueReader: sum, franzValueReader: sum, recordReader: 0} {
+		counts := newTally(load{Reader: name, Partitions: 1})
+		counts.add(0, []byte("one"))
+		counts.add(0, []byte("two"))
+		if got := counts.partitions[0].checksum; got != want {
+			t.Errorf("%s: checksum = %x, want %x", name, got, want)
 		}
 	}
 }

@@ -106,6 +106,7 @@ var costColumns = []struct {
 	figure                func(*Load) []float64
 }{
 	{"CPU: Run ÷ franz-go", recordReader, franzReader, ofCPU},
+	{"CPU, reading values: Run ÷ franz-go", valueReader, franzValueReader, ofCPU},
 	{"throughput: Run ÷ franz-go", recordReader, franzReader, ofThroughput},
 	{"CPU: RunBatches ÷ franz-go", batchReader, franzReader, ofCPU},
 	{"CPU: Run ÷ Sarama", recordReader, "sarama ConsumerGroup", ofCPU},

@@ -18,6 +18,8 @@ func TestSummary(t *testing.T) {
 		Loads: []Load{
 			{Client: recordReader, CPU: []float64{100}, Rate: []float64{30}},
 			{Client: franzReader, CPU: []float64{400}, Rate: []float64{20}},
+			{Client: valueReader, CPU: []float64{300}},
+			{Client: franzValueReader, CPU: []float64{600}},
 		},
 	}
 	var b strings.Builder
@@ -26,7 +28,7 @@ func TestSummary(t *testing.T) {
 	}
 	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |", "| assignkit | 1.0 × (55 ms) |",
 		"| workers | share of the bound | 0.90 (90 records/s) | 0.80 (80 records/s) |",
-		"| 100 B, 8 partitions | 0.25 × | 1.50 × | – | – |"} {
+		"| 100 B, 8 partitions | 0.25 × | 0.50 × | 1.50 × | – | – |"} {
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
 			t.Errorf("want %q, and only one broker:\n%s", want, &b)
 		}
