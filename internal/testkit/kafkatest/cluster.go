@@ -132,6 +132,10 @@ func (c *Cluster) addrs(port func(*broker) int) []string {
 // Log returns the path of a broker's log, which has warnings and group events.
 func (c *Cluster) Log(id int) string { return c.brokers[id].path("log") }
 
+// Keystore returns the path of a PEM file with a broker's key and certificate.
+// It exists only if Config.Users is not empty.
+func (c *Cluster) Keystore(id int) string { return c.brokers[id].keystore }
+
 // Turns returns how many brokers of a three-broker cluster a test should kill,
 // one after another. With -short it returns 1, because a restart takes seconds.
 func Turns() int {

@@ -28,8 +28,8 @@ func Run(ctx context.Context, config Config, do func(*Cluster) error) (err error
 }
 
 // A shim implements [testing.TB] outside a test. A fatal error causes a panic
-// with a value of type [fatal]. Methods that a cluster without users does not
-// need are not implemented, and panic too.
+// with a value of type [fatal]. Methods that a cluster does not need are not
+// implemented, and panic too.
 type shim struct {
 	testing.TB
 	ctx      context.Context
@@ -43,6 +43,15 @@ func (s *shim) Helper()                  {}
 func (s *shim) Context() context.Context { return s.ctx }
 func (s *shim) Cleanup(f func())         { s.cleanups = append(s.cleanups, f) }
 func (s *shim) Failed() bool             { return s.failed }
+
+func (s *shim) TempDir() string {
+	dir, err := os.MkdirTemp("", "kafkatest-*")
+	if err != nil {
+		s.Fatal(err)
+	}
+	s.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
+}
 
 func (s *shim) Fatal(args ...any) {
 	s.failed = true
