@@ -24,6 +24,10 @@ func startAssignkit(_ context.Context, m *member) (running, error) {
 		Brokers: m.brokers, Group: m.group, Topics: []string{m.topic}, InstanceID: m.instance, HeartbeatInterval: m.heartbeat,
 		Callbacks: assignkitCallbacks(m), Observer: assignkitObserver(m), Logger: slog.New(slog.DiscardHandler),
 	}
+	if m.link != nil {
+		conf.Sarama = saramaConfig()
+		m.link.install(conf.Sarama)
+	}
 	if m.consumerProtocol {
 		conf.GroupProtocol = consumer.GroupProtocolConsumer
 	}

@@ -52,6 +52,7 @@ type member struct {
 	name     string
 	instance string // instance id, if the member is static
 	brokers  []string
+	link     *link // nil for direct connections
 	group    string
 	topic    string
 	commits  commits

@@ -32,6 +32,9 @@ func startFranz(_ context.Context, m *member) (running, error) {
 		kgo.OnPartitionsAssigned(f.assigned), kgo.OnPartitionsRevoked(f.revoked), kgo.OnPartitionsLost(f.lost),
 		kgo.AutoCommitMarks(), kgo.AutoCommitCallback(f.autoCommitted),
 	}
+	if m.link != nil {
+		opts = append(opts, m.link.franzOptions()...)
+	}
 	if m.consumerProtocol {
 		opts = append(opts, kgo.ServerSideBalancer())
 	}

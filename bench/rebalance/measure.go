@@ -32,12 +32,14 @@ func measure(ctx context.Context, o options, progress io.Writer) (*Report, error
 		return nil, err
 	}
 	m.announce(legs)
-	for _, brokers := range []int{1, 3} {
-		here := slices.DeleteFunc(slices.Clone(legs), func(l leg) bool { return l.brokers != brokers })
+	for _, kind := range []clusterKind{{brokers: 1}, {brokers: 3}, {brokers: networkBrokers, sasl: true}} {
+		here := slices.DeleteFunc(slices.Clone(legs), func(l leg) bool {
+			return clusterKind{l.brokers, l.sasl} != kind
+		})
 		if len(here) == 0 {
 			continue
 		}
-		if err := withCluster(ctx, brokers, func(c *kafkatest.Cluster) error { return m.run(ctx, c, here) }); err != nil {
+		if err := withCluster(ctx, kind, func(c *kafkatest.Cluster) error { return m.run(ctx, c, here) }); err != nil {
 			return nil, err
 		}
 	}
@@ -176,6 +178,9 @@ func (m *runner) once(ctx context.Context, row *Row, run int, do func() (Run, er
 		return nil
 	}
 	row.Runs = append(row.Runs, r)
+	if r.Restart > 0 {
+		m.say("%s: first record %.0f ms after the restart", what, r.Restart)
+	}
 	m.say("%s: stay %s ms, move %s ms, apart %s ms, control %s ms, worst that stays %.0f ms above it; %.1f partition-seconds, %d rounds; "+
 		"%d twice, %d lost, %d not committed (%v)", what, spread(r.Kept), spread(r.Moved), spread(r.Apart), spread(r.Control), r.Excess,
 		r.Ownerless, r.Rounds, r.Repeated, r.Lost, r.Uncommitted, time.Since(started).Round(time.Second/10))

@@ -40,6 +40,9 @@ func TestPlan(t *testing.T) {
 			"crash-sentinel-500ms on one broker, crash-nudge on one broker"},
 		{"-scenario consumer-protocol", "consumer-protocol-gaps on one broker"},
 		{"-scenario consumer-protocol|join -client sarama", "join on one broker"},
+		{"-scenario network", "network on three brokers"},
+		{"-scenario network|join -brokers 1", "join on one broker"},
+		{"-scenario network|join -client java", "join on one broker"},
 		{"-scenario crowd", "crowd on one broker"},
 		{"-scenario signal -brokers 3", "signal on three brokers"},
 		{"-scenario crash -client franz", "crash on one broker"},
@@ -71,8 +74,8 @@ func TestPlanTakes(t *testing.T) {
 		}
 		return total
 	}
-	if got := usual(""); got > 120*time.Minute {
-		t.Errorf("everything takes %v", got)
+	if got := usual(""); got > 130*time.Minute {
+		t.Errorf("everything takes %v, want about two hours", got)
 	}
 	if got, want := usual("-scenario join -client assignkit -n 2 -brokers 1"), 2*scenarios[0].ours.takes; got != want {
 		t.Errorf("two joins take %v, want %v", got, want)

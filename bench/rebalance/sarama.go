@@ -32,6 +32,9 @@ func startSarama(m *member, strategy sarama.BalanceStrategy) (running, error) {
 	conf.Consumer.Return.Errors = true
 	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{strategy}
 	conf.Consumer.Group.InstanceId = m.instance
+	if m.link != nil {
+		m.link.install(conf)
+	}
 	if m.heartbeat > 0 {
 		conf.Consumer.Group.Heartbeat.Interval = m.heartbeat
 	}

@@ -13,7 +13,7 @@ import (
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
 		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),
-		r.logEndTable(),
+		r.logEndTable(), r.networkTable(),
 	}
 	for _, t := range tables {
 		if len(t.problems) > 0 {
