@@ -37,6 +37,7 @@ func stored(t *testing.T, c *embedded.Cluster) *groupclient.Client {
 	if r.Codes[0] != wire.None || r.Codes[1] != wire.None {
 		t.Fatalf("commit: %v", r.Codes)
 	}
+	locate(t, l, arrived) // drops the early connection, so that a fetch looks up the coordinator itself
 	return l
 }
 
