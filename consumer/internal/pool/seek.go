@@ -75,6 +75,9 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	case target != nil && (s.Pending || first < s.Offset && !onlyBlocker(previous, target, first)):
 		target.repeat()
 		return SeekResult{Kept: true}
+	case target != nil && previous != nil && previous.skipped: // nothing is left to skip
+		target.repeat()
+		return SeekResult{}
 	case previous != nil:
 		return SeekResult{Skipped: q.skip(-1, s.Offset)}
 	}
@@ -227,7 +230,7 @@ func (q *Queue) firstUnfinished() int64 {
 }
 
 // find returns the task at an offset, or nil. It also finds a skipped task
-// whose call is still in flight, so that repeating a seek has no effect.
+// whose call is still in flight, so that a repeated seek does not reposition.
 func (q *Queue) find(offset int64) *task {
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset <= offset; e = e.Next() {
 		if t := taskOf(e); t.Offset == offset {

@@ -123,3 +123,17 @@ func TestSeekToAFailedRecordRetriesItAtOnce(t *testing.T) {
 		r.expect(&r.called, 0, 1, 1)
 	})
 }
+
+// The skipped record stays in the queue while its acknowledgement may still come.
+func TestSinkSeeksToItsRecordAfterASkippedOne(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, New(4, plenty))
+		r.add("..")
+		r.Seek(by(0, 1))
+		r.Seek(Seek{Offset: 1})
+		r.ack(1, nil)
+		time.Sleep(time.Minute)
+		r.expect(&r.called, 0, 1, 1)
+		r.expect(&r.finished, 0)
+	})
+}
