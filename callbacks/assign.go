@@ -71,6 +71,11 @@ type Assignment struct {
 	// with the consumer's Workers. It is then unsafe to resume after a finished
 	// record, because earlier records may be unfinished.
 	Unordered bool
+	// ListOffsetsFunc is the consumer's implementation of
+	// [Assignment.ListOffsets]. It gets the added partitions and a valid start,
+	// and may be called concurrently. If it is nil, lookups fail with
+	// [errors.ErrUnsupported].
+	ListOffsetsFunc func(context.Context, []strategy.TopicPartition, Start) (map[strategy.TopicPartition]int64, error)
 
 	// viewOf is the original Assignment, if the view method created this copy.
 	// Methods then use the original's state instead of the fields below.
@@ -180,7 +185,7 @@ func (a *Assignment) isAdded(p strategy.TopicPartition) bool {
 
 // End is meant for code that invokes callbacks, such as a consumer or a test.
 // It returns the start positions that were set, and makes later calls of
-// [Assignment.SetStart] fail.
+// [Assignment.SetStart] and [Assignment.ListOffsets] fail.
 func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	a = a.target()
 	a.mu.Lock()
@@ -189,13 +194,20 @@ func (a *Assignment) End() map[strategy.TopicPartition]Start {
 	return maps.Clone(a.starts)
 }
 
+func (a *Assignment) isEnded() bool {
+	a = a.target()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.ended
+}
+
 // child returns a copy with its own start positions. These positions affect the
 // original only if they are passed to [Assignment.adopt].
 func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
 		Refused: maps.Clone(a.Refused), TopicIDs: maps.Clone(a.TopicIDs), ClusterID: a.ClusterID,
-		SeekFunc: a.SeekFunc, Unordered: a.Unordered,
+		SeekFunc: a.SeekFunc, Unordered: a.Unordered, ListOffsetsFunc: a.ListOffsetsFunc,
 	}
 }
 

@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This file holds the code that docs/consumer.md shows. The code only has to
-// compile.
+// This file holds the code that docs/consumer.md and docs/callbacks.md show. The
+// code only has to compile.
 
 func stateless(ctx context.Context, store func(ctx context.Context, key, value []byte) error) error {
 	c, err := consumer.New(consumer.Config{
@@ -177,17 +177,38 @@ func truncated(cfg *consumer.Config, saveOffset func(context.Context, strategy.T
 	}}
 }
 
-// TestKinds checks that every Go block in docs/consumer.md also appears in this
-// file.
+func warmedUp(cfg *consumer.Config, cache interface {
+	Load(context.Context, strategy.TopicPartition) error
+	Drop(strategy.TopicPartition) error
+	CatchUp(context.Context, []strategy.TopicPartitions) error
+},
+) {
+	cfg.Callbacks = callbacks.Funcs{
+		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
+			return cache.Load(ctx, p.Partition) // slow; writes nothing
+		},
+		OnDiscard: func(ctx context.Context, p *callbacks.Preparation) error {
+			return cache.Drop(p.Partition) // the partition will not come
+		},
+		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			return cache.CatchUp(ctx, a.Added) // loads everything if nothing was prepared
+		},
+		// OnRevoke and OnLost as usual
+	}
+}
+
+// TestKinds checks that every Go block of those pages also appears in this file,
+// or among the recipes that run on a real broker.
 func TestKinds(t *testing.T) {
-	doc, err := os.ReadFile(filepath.Join("..", "docs", "consumer.md"))
-	if err != nil {
-		t.Fatal(err)
+	read := func(path string) string {
+		text, err := os.ReadFile(filepath.FromSlash(path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
 	}
-	source, err := os.ReadFile("kinds_test.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	doc := read("../docs/consumer.md") + read("../docs/callbacks.md")
+	source := read("kinds_test.go") + read("../consumer/internal/suites/realbrokers/recipes_test.go")
 	plain := func(text string) string {
 		var lines []string
 		for line := range strings.Lines(text) {
@@ -195,19 +216,19 @@ func TestKinds(t *testing.T) {
 		}
 		return strings.Join(lines, "\n")
 	}
-	blocks := strings.Split(string(doc), "```go\n")[1:]
+	blocks := strings.Split(doc, "```go\n")[1:]
 	if len(blocks) < 5 {
 		t.Errorf("there are %d pieces of code", len(blocks))
 	}
 	for _, b := range blocks {
 		code, _, _ := strings.Cut(b, "```")
-		if !strings.Contains(plain(string(source)), strings.TrimSpace(plain(code))) {
+		if !strings.Contains(plain(source), strings.TrimSpace(plain(code))) {
 			t.Errorf("this is not in kinds_test.go:\n%s", code)
 		}
 	}
 	for _, f := range []any{
 		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
-		batched, graceful, stalling,
+		batched, graceful, stalling, warmedUp,
 	} {
 		_ = f // marks the function as used
 	}

@@ -16,15 +16,16 @@ import (
 type Consumer struct {
 	cfg Config
 
-	mu      sync.Mutex
-	member  *member // set while the consumer runs
-	poller  *poller // set if Poll started the consumer
-	changes changes
-	closing bool
-	closeOn context.Context // the context passed to CloseOn, or nil
-	ran     bool
-	ended   chan struct{} // closed when Run has returned
-	endErr  error         // Run's result
+	mu        sync.Mutex
+	member    *member // set while the consumer runs
+	poller    *poller // set if Poll started the consumer
+	changes   changes
+	allPaused bool // outlives a member
+	closing   bool
+	closeOn   context.Context // the context passed to CloseOn, or nil
+	ran       bool
+	ended     chan struct{} // closed when Run has returned
+	endErr    error         // Run's result
 }
 
 // New validates the configuration and reports all errors in it. It does not

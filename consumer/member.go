@@ -62,8 +62,8 @@ type member struct {
 	trialFailure atomic.Pointer[error] // what last kept failing
 }
 
-// newMember builds a member without connecting to a broker. If it succeeds, the
-// caller must call run.
+// newMember builds a member without connecting to a broker. The caller holds
+// c.mu. If newMember succeeds, the caller must call run.
 func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from origin) (*member, error) {
 	if err := cfg.Batch.checkDelivery(d); err != nil {
 		return nil, err
@@ -84,6 +84,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 	m.wireMeter()
 	m.wirePlanner()
 	m.wirePartitions()
+	m.table.PauseAll(c.allPaused)
 	m.wireReporter()
 	m.wireCommitter()
 	m.wireAssignments()

@@ -9,40 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Pause stops the delivery of the partitions' records. A record in flight is
-// finished, and prefetched records are kept, up to PartitionBuffer. The member
-// still owns the partitions, commits their offsets and takes part in
-// rebalances.
-//
-// After Pause has returned, neither a handler nor a new Poll gets records of
-// these partitions. Sarama's ConsumeClaim may get one more record. You can
-// pause a partition in OnAssign, before its first record.
-//
-// A pause lasts until [Consumer.Resume], or until the partition is revoked or
-// lost. In an eager group, every rebalance therefore ends the pause. Pausing
-// twice changes nothing.
-//
-// If the member does not own one of the partitions, none is paused. The error then
-// has a [*callbacks.PartitionError] with [ErrNotOwned] for each such partition.
-func (c *Consumer) Pause(partitions ...strategy.TopicPartition) error {
-	m, err := c.running()
-	if err != nil {
-		return err
-	}
-	return m.table.Pause(partitions, true)
-}
-
-// Resume continues delivery after [Consumer.Pause], with the next record.
-// Resuming a partition that is not paused changes nothing. Resume returns the
-// same errors as Pause.
-func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
-	m, err := c.running()
-	if err != nil {
-		return err
-	}
-	return m.table.Pause(partitions, false)
-}
-
 // Seek repositions a partition: to an offset, the earliest or latest record, or a
 // time. A record in flight is finished first. After Seek has returned, no handler
 // and no new Poll gets a record from the old position. A paused partition stays

@@ -80,6 +80,9 @@ type PartitionStats struct {
 	// LogAppendTime. It is zero if no record waits, or if that record is not
 	// fetched yet or has no timestamp.
 	Oldest time.Time
+	// Paused says that [Consumer.Pause] or [Consumer.PauseAll] holds the records
+	// back, or those methods of a saramagroup.
+	Paused bool
 }
 
 // Lag returns End minus Position, but never less than 0. It also reports
@@ -141,7 +144,11 @@ func (c *Consumer) Stats() Stats {
 // yet count as unprocessed.
 func (c *Consumer) statsOf(w *partition.Worker) PartitionStats {
 	s := PartitionStats(w.Stats())
+	s.Paused = w.Paused()
 	d, ok := w.Dispatcher.(*dropin.Dispatcher)
+	if ok {
+		s.Paused = d.Paused()
+	}
 	if ok && s.Err == nil { // the application's own loop retries, not the failure policy
 		s.Err = d.Failure()
 	}

@@ -258,11 +258,12 @@ func (h *history) call(s *step) error {
 		committed := h.host.begin(s.parts)
 		event.Current = strategy.ByTopic(h.host.current())
 		a := &callbacks.Assignment{Event: event, Added: strategy.ByTopic(s.parts), Committed: committed}
+		a.ListOffsetsFunc = h.host.listOffsets
 		h.hand(s, a.Event, a.Added, a.Committed)
 		err := h.callback(s, func(ctx context.Context) error { return h.subject.Callbacks.Assigned(ctx, a) })
 		starts := a.End()
 		if err == nil && s.ends == lives {
-			h.host.deliver(s.parts, starts, h.ends())
+			h.host.deliver(s.parts, starts)
 		}
 		return err
 	case revoke:

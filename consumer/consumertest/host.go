@@ -26,7 +26,8 @@ type Host struct {
 	mu        sync.Mutex
 	shares    map[strategy.TopicPartition]*share
 	committed map[strategy.TopicPartition]int64
-	losing    []strategy.TopicPartition // partitions of the running OnLost
+	ends      map[strategy.TopicPartition]int64 // a log ends at the highest position so far
+	losing    []strategy.TopicPartition         // partitions of the running OnLost
 	refusing  bool
 	// denied marks partitions whose commit failed after the application may
 	// have saved its state. Their records may be delivered again.
@@ -51,7 +52,7 @@ type note struct{ rule, text string }
 func newHost(commits consumer.CommitMode) *Host {
 	return &Host{
 		commits: commits, shares: map[strategy.TopicPartition]*share{}, committed: map[strategy.TopicPartition]int64{},
-		denied: map[strategy.TopicPartition]bool{},
+		denied: map[strategy.TopicPartition]bool{}, ends: map[strategy.TopicPartition]int64{},
 	}
 }
 
@@ -155,7 +156,7 @@ func (h *Host) begin(parts []strategy.TopicPartition) map[strategy.TopicPartitio
 
 // deliver sets the partitions' start offsets after OnAssign, and lets their
 // records be handled.
-func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start, ends map[strategy.TopicPartition]int64) {
+func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.TopicPartition]callbacks.Start) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, p := range parts {
@@ -166,13 +167,14 @@ func (h *Host) deliver(parts []strategy.TopicPartition, starts map[strategy.Topi
 		case callbacks.FromEarliest:
 			s.start = 0
 		case callbacks.FromLatest, callbacks.FromTimestamp: // every record counts as older than the start time
-			s.start = ends[p]
+			s.start = h.ends[p]
 		case callbacks.FromCommitted:
 		}
 		s.floor = min(s.floor, s.start)
 		s.next = s.start
 		s.ceiling = s.start
 		s.delivers = true
+		h.ends[p] = max(h.ends[p], s.start)
 	}
 }
 
@@ -241,6 +243,7 @@ func (h *Host) work(p strategy.TopicPartition) (offset int64, done func()) {
 		h.mu.Lock()
 		defer h.mu.Unlock()
 		s.next++
+		h.ends[p] = max(h.ends[p], s.next)
 	}
 }
 
@@ -261,4 +264,26 @@ func (h *Host) wasDenied(p strategy.TopicPartition) bool {
 	denied := h.denied[p]
 	delete(h.denied, p)
 	return denied
+}
+
+// listOffsets implements [callbacks.Assignment.ListOffsets], for the logs that
+// deliver assumes.
+func (h *Host) listOffsets(
+	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
+) (map[strategy.TopicPartition]int64, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	found := map[strategy.TopicPartition]int64{}
+	var errs []error
+	for _, p := range parts {
+		switch cause := context.Cause(ctx); {
+		case cause != nil:
+			errs = append(errs, &callbacks.PartitionError{Op: "list the offset of", Partition: p, Err: cause})
+		case at.From == callbacks.FromEarliest:
+			found[p] = 0
+		default:
+			found[p] = h.ends[p]
+		}
+	}
+	return found, errors.Join(errs...)
 }

@@ -202,12 +202,3 @@ func (h *history) next(p strategy.TopicPartition) int64 {
 	defer h.host.mu.Unlock()
 	return h.host.shares[p].next
 }
-
-// ends returns the log end offsets.
-func (h *history) ends() map[strategy.TopicPartition]int64 {
-	ends := map[strategy.TopicPartition]int64{}
-	for p, at := range h.past {
-		ends[p] = at.next
-	}
-	return ends
-}

@@ -27,8 +27,8 @@
 //   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
 //   - "owned": The owned partitions, as {topic: [n]}.
 //   - "partitions": The partitions being read: "topic", "partition", "position",
-//     "committed", "end", "lag", "pending" and any "error". Unknown numbers are
-//     null. "pending" counts the unfinished records of workers.
+//     "committed", "end", "lag", "pending", "paused" and any "error". Unknown
+//     numbers are null. "pending" counts the unfinished records of workers.
 //   - "load": Only if the member measures its load: "utilisation", "slowdown",
 //     "members_needed" on the member that counts them, and "partitions". Each
 //     has "topic", "partition", "share", "too_hot" and, if it is too hot,

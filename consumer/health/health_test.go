@@ -93,7 +93,7 @@ func statusWith(text string) http.Handler {
 	return health.Status(fixed{consumer.Stats{
 		Group: text, Member: text, Generation: 7, State: "stable", Owned: owned,
 		Partitions: []consumer.PartitionStats{
-			{Partition: strategy.TopicPartition{Topic: text}, Position: 5, End: 47, Pending: 3},
+			{Partition: strategy.TopicPartition{Topic: text}, Position: 5, End: 47, Pending: 3, Paused: true},
 			{
 				Partition: strategy.TopicPartition{Topic: text, Partition: 1},
 				Position:  -1, Committed: -1, End: -1, Err: errors.New(text),
@@ -105,8 +105,9 @@ func statusWith(text string) http.Handler {
 func TestStatusJSON(t *testing.T) {
 	want := `{"group":"x","member":"x","generation":7,"state":"stable","ready":false,"problems":["x","other"],` +
 		`"owned":{"x":[0,1]},"partitions":[` +
-		`{"topic":"x","partition":0,"position":5,"committed":0,"end":47,"lag":42,"pending":3},` +
-		`{"topic":"x","partition":1,"position":null,"committed":null,"end":null,"lag":null,"pending":0,"error":"x"}],` +
+		`{"topic":"x","partition":0,"position":5,"committed":0,"end":47,"lag":42,"pending":3,"paused":true},` +
+		`{"topic":"x","partition":1,"position":null,"committed":null,"end":null,"lag":null,"pending":0,` +
+		`"paused":false,"error":"x"}],` +
 		`"rebalances":[{"began":"2026-01-31T12:00:00Z","cause":"x","reason":"x","generation":7,"seconds":0.5,` +
 		`"assignor":"x","leader":true,"added":{"x":[0,1]},"removed":{}}]}` + "\n"
 	if code, got := get(statusWith("x"), "*/*"); code != 200 || got != want {

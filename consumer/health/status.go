@@ -82,6 +82,7 @@ type partition struct {
 	End       *int64 `json:"end"`
 	Lag       *int64 `json:"lag"`
 	Pending   int    `json:"pending"`
+	Paused    bool   `json:"paused"`
 	Error     string `json:"error,omitempty"`
 }
 
@@ -102,7 +103,7 @@ func newStatus(source Source, h *History) *status {
 	}
 	for _, p := range stats.Partitions {
 		row := partition{
-			Topic: p.Partition.Topic, Partition: p.Partition.Partition, Pending: p.Pending,
+			Topic: p.Partition.Topic, Partition: p.Partition.Partition, Pending: p.Pending, Paused: p.Paused,
 			Position: known(p.Position), Committed: known(p.Committed), End: known(p.End),
 		}
 		if lag, ok := p.Lag(); ok {

@@ -65,11 +65,15 @@ func TestStatsAndReady(t *testing.T) {
 			r.expectState("in a session", g, "stable")
 			r.equal("member", g.Stats().Member, s.MemberID())
 			r.equal("lag with buffered records", lags(g), []int{len(c.Messages())})
+			g.PauseAll()
+			r.equal("paused after PauseAll", g.Stats().Partitions[0].Paused, true)
+			g.ResumeAll()
 			return nil
 		}}
 		r.consume(r.Context(), g, h)
 		r.expectState("between sessions", g, "stable")
 		r.equal("lag between sessions", lags(g), "[7]")
+		r.equal("paused between sessions", g.Stats().Partitions[0].Paused, false)
 		time.Sleep(time.Minute)
 		r.expectState("between members", g, "down")
 		r.consume(r.Context(), g, h)

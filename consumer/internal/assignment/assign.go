@@ -148,6 +148,7 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 		Event: m.event(c.Generation), Added: strategy.ByTopic(c.Partitions), SeekFunc: m.opts.Seek,
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
 		Refused: map[strategy.TopicPartition]error{}, ClusterID: m.opts.ClusterID(),
+		ListOffsetsFunc: m.opts.Starts.ListOffsets,
 	}
 	for _, p := range c.Partitions {
 		if o, ok := offsets.Committed[p]; ok {

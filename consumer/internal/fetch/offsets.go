@@ -36,7 +36,7 @@ func (l *requestLoop) findOffsets() {
 	slices.SortFunc(all, func(a, b queueEntry) int { return a.at.Compare(b.at) })
 	for _, t := range all {
 		q := &query{queueEntry: t, leaderEpoch: t.leaderEpoch, positionEpoch: t.next.Epoch,
-			timestamp: timestamp(t.start)}
+			timestamp: Timestamp(t.start)}
 		switch {
 		case t.next.Offset == unknown:
 			starting = append(starting, q)
@@ -112,8 +112,8 @@ func (p *Partition) begin(at, end Position) {
 	p.announce(&chunk{})
 }
 
-// timestamp converts a start position to a ListOffsets timestamp.
-func timestamp(s callbacks.Start) int64 {
+// Timestamp converts a start position to a ListOffsets timestamp.
+func Timestamp(s callbacks.Start) int64 {
 	switch s.From {
 	case callbacks.FromLatest:
 		return sarama.OffsetNewest

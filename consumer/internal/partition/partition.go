@@ -170,6 +170,7 @@ type Stats struct {
 	Err       error
 	Pending   int
 	Oldest    time.Time
+	Paused    bool
 }
 
 // TimeAt is [fetch.Partition.TimeAt]. Pass it the lowest offset that still waits.

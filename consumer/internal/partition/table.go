@@ -69,9 +69,10 @@ type Table struct {
 	prefetcher *prefetcher
 	retries    *offsetRetries
 
-	mu      sync.Mutex
-	entries map[strategy.TopicPartition]*entry
-	workers []*Worker // those of entries, sorted; nil after a change
+	mu        sync.Mutex
+	entries   map[strategy.TopicPartition]*entry
+	allPaused bool
+	workers   []*Worker // those of entries, sorted; nil after a change
 	// unordered holds the workers that have a ParallelDispatcher. A worker
 	// stays in the map until OnRevoke returns.
 	unordered     map[strategy.TopicPartition]*Worker
@@ -189,7 +190,7 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		if refusal := e.refusal; refusal != nil {
 			w.refusal.Store(&refusal)
 		}
-		w.Pause(e.paused)
+		w.Pause(e.paused || t.allPaused)
 		w.SeekEpoch.Store(e.epoch)
 		if e.sought {
 			w.targetEpoch = e.epoch
@@ -310,10 +311,23 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 		e := t.entries[p]
 		e.paused = paused
 		if e.worker != nil {
-			e.worker.Pause(paused)
+			e.worker.Pause(paused || t.allPaused)
 		}
 	}
 	return nil
+}
+
+// PauseAll pauses or resumes all present and future partitions. The pauses of
+// single partitions stay.
+func (t *Table) PauseAll(paused bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.allPaused = paused
+	for _, e := range t.entries {
+		if e.worker != nil {
+			e.worker.Pause(paused || e.paused)
+		}
+	}
 }
 
 // KeepPositions lets Position return the last positions of stopped partitions

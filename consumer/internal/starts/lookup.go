@@ -10,6 +10,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -55,25 +56,8 @@ type lookup struct {
 func (t *Tracker) lookUp(
 	ctx context.Context, parts []strategy.TopicPartition, timeout time.Duration,
 ) map[strategy.TopicPartition]error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	lookups, asked := t.prepare(parts)
-	led, _ := t.opts.Topics.ByLeader(asked)
-	var asking sync.WaitGroup
-	for leader, list := range led {
-		var own []*lookup
-		for _, p := range list {
-			own = append(own, lookups[p])
-		}
-		asking.Go(func() {
-			if err := t.askLeader(ctx, leader.Addr, own, timeout); err != nil {
-				for _, l := range own {
-					l.err = err
-				}
-			}
-		})
-	}
-	asking.Wait()
+	t.askLeaders(ctx, lookups, asked, timeout)
 	failed := map[strategy.TopicPartition]error{}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -112,7 +96,7 @@ func (t *Tracker) prepare(
 			l.added = true
 			l.timestamp = sarama.OffsetOldest
 		case start.From == callbacks.FromTimestamp:
-			l.timestamp = max(0, start.Time.UnixMilli()) // negative timestamps have special meanings
+			l.timestamp = fetch.Timestamp(start)
 		case start.From == callbacks.FromOffset:
 			l.position = position{offset: start.Offset, epoch: -1}
 			continue
@@ -125,8 +109,33 @@ func (t *Tracker) prepare(
 	return lookups, asked
 }
 
-// askLeader fills in the lookups of one leader. It lists the log ends first. If
-// a timestamp then finds no record, starting at that end skips none.
+// askLeaders fills in the lookups of the asked partitions that have a leader.
+func (t *Tracker) askLeaders(
+	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, asked []strategy.TopicPartition,
+	timeout time.Duration,
+) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	led, _ := t.opts.Topics.ByLeader(asked)
+	var asking sync.WaitGroup
+	for leader, list := range led {
+		var own []*lookup
+		for _, p := range list {
+			own = append(own, lookups[p])
+		}
+		asking.Go(func() {
+			if err := t.askLeader(ctx, leader.Addr, own, timeout); err != nil {
+				for _, l := range own {
+					l.err = err
+				}
+			}
+		})
+	}
+	asking.Wait()
+}
+
+// askLeader fills in the lookups of one leader. For a timestamp, it lists the
+// log's end first. If no record is that new, starting at that end skips none.
 func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup, timeout time.Duration) error {
 	c, err := transport.Dial(ctx, t.opts.Sarama, addr, timeout)
 	if err != nil {
@@ -136,10 +145,12 @@ func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup,
 	committed := t.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
 	var forEnds, forStarts []transport.OffsetQuery
 	for _, l := range lookups {
-		q := transport.OffsetQuery{TopicPartition: l.at, Timestamp: sarama.OffsetNewest, LeaderEpoch: -1}
-		forEnds = append(forEnds, q)
-		q.Timestamp = l.timestamp
+		q := transport.OffsetQuery{TopicPartition: l.at, Timestamp: l.timestamp, LeaderEpoch: -1}
 		forStarts = append(forStarts, q)
+		if l.timestamp >= 0 || l.added { // an added partition's backlog is logged
+			q.Timestamp = sarama.OffsetNewest
+		}
+		forEnds = append(forEnds, q)
 	}
 	ends, err := transport.ListOffsets(ctx, c, forEnds, committed, timeout)
 	found := ends

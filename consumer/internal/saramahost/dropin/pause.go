@@ -53,3 +53,10 @@ func (d *Sessions) applyPauseLocked(f *feed) {
 	// Pause fails only if the member no longer owns the partition.
 	_ = d.member.Table.Pause([]strategy.TopicPartition{f.At}, paused || unread)
 }
+
+// Paused reports whether the application has paused the partition. Its worker
+// also pauses between claims.
+func (d *Dispatcher) Paused() bool {
+	_, paused := d.sessions.opts.Group.paused.Load(d.worker.At)
+	return paused
+}

@@ -48,7 +48,7 @@ type application struct {
 func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	own := &callbacks.Assignment{
 		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
-		ClusterID: a.ClusterID,
+		ClusterID: a.ClusterID, ListOffsetsFunc: a.ListOffsetsFunc,
 	}
 	app.failed = true // stays true if OnAssign panics
 	err := app.Callbacks.Assigned(ctx, own)

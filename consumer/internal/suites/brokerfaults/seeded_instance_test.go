@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -422,7 +423,24 @@ func (i *instance) prepare(ctx context.Context, _ *callbacks.Preparation) error 
 	return nil
 }
 
-func (i *instance) assigned(_ context.Context, a *callbacks.Assignment) error {
+// listOffsets checks that each added partition gets an offset or an error.
+func (i *instance) listOffsets(ctx context.Context, a *callbacks.Assignment) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	ends, err := a.ListOffsets(ctx, latest)
+	for p := range callbacks.Each(a.Added) {
+		end, listed := ends[p]
+		failed := err != nil && strings.Contains(err.Error(), " of "+name(p)+": ")
+		if listed == failed || end < 0 {
+			i.fail("wrong list of offsets", "%v, %v; want an offset or an error for %s", ends, err, name(p))
+		}
+	}
+}
+
+func (i *instance) assigned(ctx context.Context, a *callbacks.Assignment) error {
+	if i.has(lists) {
+		i.listOffsets(ctx, a)
+	}
 	i.lock.Lock()
 	defer i.lock.Unlock()
 	for p := range callbacks.Each(a.Added) {

@@ -45,6 +45,7 @@ const (
 	changes     habit = "changes" // the application modifies every message and batch
 	slowRevoke  habit = "slowRevoke"
 	watchesOwn  habit = "watchesOwn" // handlers fail once the context passed to CloseOn ends
+	lists       habit = "lists"      // OnAssign lists offsets
 	badObserver habit = "badObserver"
 )
 
@@ -130,6 +131,7 @@ func (p *program) drawHabits() {
 		{panics, mayFail && p.API != viaPoll},
 		{poisoned, givesUp || p.Policy == retrying && p.API == viaRun && !p.Clean},
 		{rejects, givesUp || p.Policy == sorting},
+		{lists, true},
 		{postpones, p.API != viaPoll},
 		{hangs, !p.Clean},
 		{exits, !p.Clean && p.API != viaPoll},
@@ -164,6 +166,7 @@ func (p *program) drawActions() {
 		}
 	}
 	all = append(all, action{(*run).pause, 0}, action{(*run).restartGroup, 1}, action{(*run).learnLate, 1})
+	all = append(all, action{(*run).pauseAll, 0})
 	if p.Protocol == consumer.GroupProtocolConsumer {
 		all = append(all, action{(*run).outliveRetention, 2})
 	}
@@ -308,6 +311,15 @@ func (r *run) pause() {
 	if m := r.ownerOf(p); m != nil && m.consumer.Pause(p) == nil {
 		r.note("%s pauses %s for %v", m.Name, name(p), d)
 		time.AfterFunc(d, func() { m.consumer.Resume(p) })
+	}
+}
+
+func (r *run) pauseAll() {
+	p, d := pick(r, r.partitions()...), pick(r, time.Millisecond, 5*time.Second)
+	if m := r.ownerOf(p); m != nil {
+		r.note("%s pauses all partitions for %v", m.Name, d)
+		m.consumer.PauseAll()
+		time.AfterFunc(d, m.consumer.ResumeAll)
 	}
 }
 

@@ -39,9 +39,10 @@ type sweepApp struct {
 	rules   string        // the path of a rules file
 	echoTo  string        // a topic of two or more partitions, to which the handler writes
 
-	seeks    bool // a transactional handler seeks by time to a batch's later records
-	revision string
-	fails    bool // the handler fails, and is retried for ever
+	seeks          bool // a transactional handler seeks by time to a batch's later records
+	pausesAndLists bool // the process pauses until OnAssign has listed the log's ends
+	revision       string
+	fails          bool // the handler fails, and is retried for ever
 }
 
 // A sweepProcess is one process of an application.
@@ -53,6 +54,7 @@ type sweepProcess struct {
 	cancel     context.CancelFunc
 	stopping   chan struct{} // closed to shut the process down gracefully
 	done       chan struct{}
+	consumer   *consumer.Consumer // nil for the drop-in
 
 	// Guarded by the run's mutex.
 	owned  map[strategy.TopicPartition]*sweepOwnership
@@ -164,7 +166,7 @@ func (p *sweepProcess) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.setReady(c.Ready)
+	p.use(c)
 	return p.untilStopped(ctx, func() error { return c.Run(ctx, p.handle) }, c.Close)
 }
 
@@ -180,6 +182,15 @@ func (p *sweepProcess) untilStopped(ctx context.Context, run, shutDown func() er
 		return ctx.Err()
 	case <-p.stopping:
 		return shutDown()
+	}
+}
+
+// use notes the process's consumer, before it runs.
+func (p *sweepProcess) use(c *consumer.Consumer) {
+	p.consumer = c
+	p.setReady(c.Ready)
+	if p.pausesAndLists {
+		c.PauseAll()
 	}
 }
 
@@ -225,9 +236,14 @@ func (p *sweepProcess) config() (consumer.Config, error) {
 
 func (p *sweepProcess) callbacks() callbacks.Funcs {
 	funcs := callbacks.Funcs{
-		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			p.run.assigned(p, a.Added)
-			return nil
+			if !p.pausesAndLists {
+				return nil
+			}
+			_, err := a.ListOffsets(ctx, latest)
+			time.AfterFunc(time.Second, p.consumer.ResumeAll)
+			return err
 		},
 		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
 			p.run.released(p, r.Removed, "")
@@ -287,14 +303,11 @@ func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
 }
 
 func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) error {
-	// Sarama must have queued all records before it sends a request for one, or
-	// the others would wait for a mutex.
-	cfg.Sarama.Producer.Flush.Frequency = time.Millisecond
 	session, err := transact.New(transact.Config{Consumer: cfg, Prefix: group})
 	if err != nil {
 		return err
 	}
-	p.setReady(session.Consumer().Ready)
+	p.use(session.Consumer())
 	p.run.background.Go(func() {
 		select {
 		case <-p.stopping:

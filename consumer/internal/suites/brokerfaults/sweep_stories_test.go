@@ -73,6 +73,7 @@ var sweepStories = []sweepStory{
 	{name: "idle-from-the-start", play: playIdleFromTheStart, pace: slowPace},
 	{name: "refused-partition", play: playRefusedPartition},
 	{name: "seek", play: playSeek, without: []sweepMode{modeAuto, modeManual, modeDropIn}},
+	{name: "pause-and-list", play: playPauseAndList, without: []sweepMode{modeDropIn}, workers: true},
 }
 
 // settled is long enough for a rebalance with its hand-over.
@@ -338,6 +339,16 @@ func playSeek(r *sweepRun) {
 	r.write()
 	r.scene("seek")
 	r.start("a", sweepApp{seeks: true})
+	time.Sleep(settled)
+	r.scene("")
+	r.write()
+}
+
+func playPauseAndList(r *sweepRun) {
+	r.readTopic(orders, 2)
+	r.write()
+	r.scene("start")
+	r.start("a", sweepApp{pausesAndLists: true})
 	time.Sleep(settled)
 	r.scene("")
 	r.write()

@@ -1,0 +1,40 @@
+package callbacks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ListOffsets returns the offset that a start stands for in each added
+// partition. The start is [FromEarliest], [FromLatest] or [FromTimestamp]. A time
+// after the last record gives the end of the log. With read-committed isolation,
+// the log ends at its first open transaction.
+//
+// Each call asks the leaders of all added partitions, so make it once, not for
+// each partition. It is safe for concurrent use, and returns when ctx ends. It
+// fails with [ErrEnded] once the callback has returned.
+//
+// If some lookups fail, the map still has the other partitions, and the error
+// joins a [*PartitionError] for each missing one. Do not take a missing offset
+// for 0. The consumer retries a partition without a leader for about two seconds,
+// and waits at most ten for a leader that does not respond.
+func (a *Assignment) ListOffsets(ctx context.Context, at Start) (map[strategy.TopicPartition]int64, error) {
+	err := at.Check()
+	switch {
+	case err != nil:
+	case at.From == FromCommitted || at.From == FromOffset:
+		err = fmt.Errorf("the start is from %s; use FromEarliest, FromLatest or FromTimestamp", at.From)
+	case a.isEnded():
+		err = ErrEnded
+	case a.ListOffsetsFunc == nil:
+		err = fmt.Errorf("%w: the Assignment has no ListOffsetsFunc", errors.ErrUnsupported)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listing offsets: %w", err)
+	}
+	return a.ListOffsetsFunc(ctx, slices.Collect(Each(a.Added)), at)
+}

@@ -1,0 +1,79 @@
+package callbacks_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// listTwoLogs stands for the brokers. Retention has shortened the second log.
+func listTwoLogs(
+	_ context.Context, _ []strategy.TopicPartition, at callbacks.Start,
+) (map[strategy.TopicPartition]int64, error) {
+	if at.From == callbacks.FromEarliest {
+		return map[strategy.TopicPartition]int64{order(0): 0, order(1): 4700}, nil
+	}
+	return map[strategy.TopicPartition]int64{order(0): 5000, order(1): 5000}, nil
+}
+
+// This OnAssign rebuilds a window from the last 1,000 records of each partition.
+func ExampleAssignment_ListOffsets() {
+	onAssign := func(ctx context.Context, a *callbacks.Assignment) error {
+		first, firstErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
+		ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
+		err := errors.Join(firstErr, endErr)
+		for p, end := range ends {
+			start := callbacks.Start{From: callbacks.FromOffset, Offset: max(first[p], end-1000)}
+			err = errors.Join(err, a.SetStart(p, start))
+		}
+		return err // after an error, no start applies
+	}
+
+	// In a real program, the consumer makes this call.
+	a := &callbacks.Assignment{Added: orders(0, 1), ListOffsetsFunc: listTwoLogs}
+	err := onAssign(context.Background(), a)
+	starts := a.End()
+	fmt.Println(starts[order(0)].Offset, starts[order(1)].Offset, err)
+	// Output: 4000 4700 <nil>
+}
+
+func TestListOffsetsRefuses(t *testing.T) {
+	for at, want := range map[callbacks.Start]string{
+		{}:                              "from committed; use FromEarliest",
+		{From: callbacks.FromOffset}:    "from offset; use FromEarliest",
+		{From: callbacks.FromTimestamp}: "no time is set",
+		{From: callbacks.FromLatest}:    "has no ListOffsetsFunc",
+	} {
+		if _, err := assignment(0).ListOffsets(t.Context(), at); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("from %s: error = %v, want %q", at.From, err, want)
+		}
+	}
+}
+
+func TestListOffsetsEndsWithTheCallback(t *testing.T) {
+	latest := callbacks.Start{From: callbacks.FromLatest}
+	var kept *callbacks.Assignment
+	app := callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+		kept = a
+		_, err := a.ListOffsets(ctx, latest)
+		return err
+	}}
+	for name, cb := range map[string]callbacks.Callbacks{
+		"plain": app, "Chain": callbacks.Chain(app), "Timeout": callbacks.Timeout(app, time.Hour),
+	} {
+		a := &callbacks.Assignment{Added: orders(0, 1), ListOffsetsFunc: listTwoLogs}
+		if err := cb.Assigned(t.Context(), a); err != nil {
+			t.Errorf("%s: error = %v, want none", name, err)
+		}
+		a.End()
+		if _, err := kept.ListOffsets(t.Context(), latest); !errors.Is(err, callbacks.ErrEnded) {
+			t.Errorf("%s: a late call returned %v, want ErrEnded", name, err)
+		}
+	}
+}

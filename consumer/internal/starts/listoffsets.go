@@ -1,0 +1,74 @@
+package starts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// ListOffsets retries, because leaders move routinely and a failed OnAssign ends
+// Run. It stops soon, because the other added partitions wait meanwhile.
+const (
+	listAttempts = 5
+	listBackoff  = 150 * time.Millisecond // doubles, up to a second
+	listTimeout  = 10 * time.Second       // an attempt may take half of it
+)
+
+// ListOffsets implements [callbacks.Assignment.ListOffsets]. It changes no start.
+func (t *Tracker) ListOffsets(
+	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
+) (map[strategy.TopicPartition]int64, error) {
+	lookups := map[strategy.TopicPartition]*lookup{}
+	for _, p := range parts {
+		lookups[p] = &lookup{at: p, timestamp: fetch.Timestamp(at), err: sarama.ErrLeaderNotAvailable}
+	}
+	t.askRepeatedly(ctx, lookups, slices.Clone(parts))
+	found := map[strategy.TopicPartition]int64{}
+	var errs []error
+	for _, p := range parts {
+		err := lookups[p].err
+		if err == nil {
+			found[p] = lookups[p].offset
+			continue
+		}
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
+			err = fmt.Errorf("%w; before that: %w", cause, err)
+		}
+		errs = append(errs, &callbacks.PartitionError{Op: "list the offset of", Partition: p, Err: err})
+	}
+	return found, errors.Join(errs...)
+}
+
+// askRepeatedly is like askLeaders, but follows leaders that have moved. It
+// modifies the list of open partitions.
+func (t *Tracker) askRepeatedly(
+	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, open []strategy.TopicPartition,
+) {
+	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, conn.Silence(listTimeout))
+	defer cancel()
+	isSettled := func(p strategy.TopicPartition) bool {
+		err := lookups[p].err
+		return err == nil || transport.Lasts(err) || transport.KindOf(err) == transport.LoginRefused
+	}
+	for attempt := 1; ctx.Err() == nil; attempt++ {
+		t.askLeaders(ctx, lookups, open, listTimeout/2)
+		open = slices.DeleteFunc(open, isSettled)
+		if len(open) == 0 || attempt == listAttempts {
+			return
+		}
+		if wait.Sleep(ctx, wait.Backoff(listBackoff, time.Second, attempt)) {
+			t.opts.Topics.RefreshLeaders(ctx, open)
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestOnAssignStartsNearTheEnd(t *testing.T) {
+	forEachGroupAndAPI(t, func(w *world, s setup) {
+		older := w.produceAll(4, 20)
+		newest := w.produceAll(4, 3)
+		s.config.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			ends, err := a.ListOffsets(ctx, latest)
+			for p, end := range ends {
+				err = errors.Join(err, a.SetStart(p, offset(end-3)))
+			}
+			return err
+		}}
+		w.start(s)
+		w.expectHandled(time.Minute, newest)
+		if n := len(older) - len(w.handled.missing(older)); n > 0 {
+			w.t.Errorf("%d older records were handled, want none", n)
+		}
+	})
+}
+
+// workingCalls lists the consumer's methods that succeed for a partition.
+func workingCalls(ctx context.Context, c *consumer.Consumer, p strategy.TopicPartition) string {
+	errs := map[string]error{}
+	_, errs["Committed"] = c.Committed(ctx, []strategy.TopicPartition{p})
+	_, errs["Position"] = c.Position(p)
+	changed := callbacks.Offset{Metadata: time.Now().String()} // an unchanged commit needs no request
+	errs["Commit"] = c.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{p: changed})
+	errs["Pause"] = c.Pause(p)
+	errs["Resume"] = c.Resume(p)
+	errs["Seek"] = c.Seek(p, offset(0))
+	errs["Drain"] = c.Drain(ctx)
+	maps.DeleteFunc(errs, func(_ string, err error) bool { return err != nil })
+	return strings.Join(slices.Sorted(maps.Keys(errs)), " ")
+}
+
+// This is the table in docs/callbacks.md.
+func TestWhatCallbacksMayCall(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 2)
+			var c *consumer.Consumer
+			calls := make(chan string, 10)
+			try := func(ctx context.Context, callback string, list []strategy.TopicPartitions) error {
+				calls <- callback + ": " + workingCalls(ctx, c, at(int(list[0].Partitions[0])))
+				return nil
+			}
+			expect := func(want string) {
+				t.Helper()
+				if got := <-calls; got != want {
+					t.Errorf("these work in %q, want %q", got, want)
+				}
+			}
+			s := setup{config: consumer.Config{GroupProtocol: protocol}}
+			w.start(s)
+			time.Sleep(settled)
+			s.built = func(built *consumer.Consumer) { c = built }
+			s.config.Callbacks = callbacks.Funcs{
+				OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
+					return try(ctx, "prepare", strategy.ByTopic([]strategy.TopicPartition{p.Partition}))
+				},
+				OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+					return try(ctx, "assign", a.Added)
+				},
+				OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
+					return try(ctx, "revoke", r.Removed)
+				},
+				OnLost: func(ctx context.Context, l *callbacks.Loss) error { return try(ctx, "lost", l.Removed) },
+			}
+			arrive := func() {
+				expect("prepare: Committed")
+				expect("assign: Commit Committed Pause Position Resume Seek")
+				time.Sleep(settled)
+			}
+			w.start(s)
+			arrive()
+			w.must(c.SetCapacity(0))
+			expect("revoke: Commit Committed Position")
+			time.Sleep(settled)
+			w.must(c.SetCapacity(1))
+			arrive()
+			w.DeleteTopic(orders)
+			expect("lost: Committed")
+		})
+	})
+}
