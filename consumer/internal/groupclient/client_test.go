@@ -7,6 +7,7 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 	"unicode/utf8"
 
@@ -304,6 +305,7 @@ func testWarm(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
+	synctest.Wait() // for the early connection of offset fetches
 	connections := make(chan struct{}, 10)
 	c.Fake().ControlKey(int16(kmsg.ApiVersions), func(kmsg.Request) (kmsg.Response, error, bool) {
 		connections <- struct{}{}
