@@ -29,7 +29,11 @@ func ExampleAssignment_ListOffsets() {
 		ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
 		err := errors.Join(firstErr, endErr)
 		for p, end := range ends {
-			start := callbacks.Start{From: callbacks.FromOffset, Offset: max(first[p], end-1000)}
+			from := end - 1000
+			if committed, ok := a.Committed[p]; ok {
+				from = min(from, committed.Offset) // skip no unprocessed record
+			}
+			start := callbacks.Start{From: callbacks.FromOffset, Offset: max(from, first[p])}
 			err = errors.Join(err, a.SetStart(p, start))
 		}
 		return err // after an error, no start applies

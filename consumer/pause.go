@@ -40,8 +40,8 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // member gets later. It lasts until [Consumer.ResumeAll], through any rebalance.
 // You can call it before Run.
 //
-// The member stays ready and gets its usual share of partitions, and callbacks
-// still run. To give the partitions to other members, use [Consumer.SetCapacity].
+// The member stays ready and still gets partitions, and callbacks run as usual.
+// To give the partitions to other members, use [Consumer.SetCapacity].
 func (c *Consumer) PauseAll() { c.setAllPaused(true) }
 
 // ResumeAll ends [Consumer.PauseAll], however often that was called. Partitions

@@ -26,7 +26,11 @@ func rebuildWindow(ctx context.Context, a *callbacks.Assignment) error {
 	ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
 	err := errors.Join(firstErr, endErr)
 	for p, end := range ends {
-		start := callbacks.Start{From: callbacks.FromOffset, Offset: max(first[p], end-1000)}
+		from := end - 1000
+		if committed, ok := a.Committed[p]; ok {
+			from = min(from, committed.Offset) // skip no unprocessed record
+		}
+		start := callbacks.Start{From: callbacks.FromOffset, Offset: max(from, first[p])}
 		err = errors.Join(err, a.SetStart(p, start))
 	}
 	return err
@@ -113,8 +117,12 @@ func windowRecipe(t *testing.T, c *realCluster) {
 	c.fill(t, topic, 2, 1200)
 	c.deleteBefore(t, topic, 1, 700)
 	cfg.Callbacks = callbacks.Funcs{OnAssign: rebuildWindow}
-	expectStarts(t, newMember(t, "a", cfg), 200, 700)
-	expectStarts(t, newMember(t, "restarted", cfg), 200, 700)
+	expectStarts(t, newMember(t, "new", cfg), 200, 700)
+	m := start(t, "reading", cfg, nil)
+	c.waitCommitted(t, topic, topic, 2)
+	m.Closes()
+	c.produce(t, topic, 1, 1100)
+	expectStarts(t, newMember(t, "behind", cfg), 200, 1200)
 }
 
 func skipRecipe(t *testing.T, c *realCluster) {
