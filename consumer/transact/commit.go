@@ -67,7 +67,7 @@ func (s *Session) commit(ctx context.Context) {
 func (s *Session) connect(ctx context.Context) (err error) {
 	cfg := s.cfg
 	cfg.Timeout = s.budget.timeout
-	s.producer, err = open(ctx, &cfg, s.id, s.cluster)
+	s.producer, err = open(ctx, &cfg, s.id, s.cluster, s.windows)
 	if errors.Is(err, ErrTransactionTimeout) && s.budget.refuseTimeout() {
 		return s.connect(ctx)
 	}

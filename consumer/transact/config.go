@@ -1,7 +1,6 @@
 package transact
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -28,7 +27,7 @@ type Config struct {
 	// session starts a new transaction. The producer is always idempotent, with
 	// acks=all and one in-flight request per broker. New rejects conflicting
 	// settings unless they are Sarama's defaults. An unset Flush.Frequency
-	// becomes 1 ms.
+	// becomes 1 ms, until a topic rejects a batch as too large.
 	Consumer consumer.Config
 
 	// Prefix is the start of each member's transactional ID. The rest is random
@@ -173,10 +172,6 @@ const clientID = "assignkit"
 // all before it fails.
 const mostRetries = 100
 
-// flushInterval lets a transaction's records share a request. Without it, Sarama
-// sends the first ones singly, for a round trip each.
-const flushInterval = time.Millisecond
-
 func (c *Config) producerConfig(id string) *sarama.Config {
 	conf := *c.Consumer.Sarama
 	conf.Metadata.Full, conf.Metadata.AllowAutoTopicCreation = false, false
@@ -184,7 +179,6 @@ func (c *Config) producerConfig(id string) *sarama.Config {
 	p := &conf.Producer
 	p.Idempotent, p.RequiredAcks = true, sarama.WaitForAll
 	p.Return.Successes, p.Return.Errors = true, true
-	p.Flush.Frequency = cmp.Or(p.Flush.Frequency, flushInterval)
 	p.Transaction.ID, p.Transaction.Timeout = id, c.Timeout
 	for _, retries := range []*int{&p.Retry.Max, &p.Transaction.Retry.Max, &conf.Metadata.Retry.Max} {
 		*retries = min(*retries, mostRetries)

@@ -175,8 +175,12 @@ func testWriteFailsForLargeBatch(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 1, records)
 	var refused atomic.Bool
+	var last, waits atomic.Int64 // the time of the last request, and how often time passed before one
 	c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
+		if now := time.Now().UnixNano(); last.Swap(now) != now {
+			waits.Add(1)
+		}
 		for _, p := range r.(*kmsg.ProduceRequest).Topics[0].Partitions {
 			if len(p.Records) > 10_000 {
 				refused.Store(true)
@@ -191,6 +195,9 @@ func testWriteFailsForLargeBatch(t *testing.T) {
 	once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: records})
 	if !refused.Load() {
 		t.Error("no batch was too large")
+	}
+	if n := waits.Load(); n > 50 { // there are over 100 windows
+		t.Errorf("%d requests followed a wait, want no flush interval for each window", n)
 	}
 }
 

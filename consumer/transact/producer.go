@@ -32,10 +32,17 @@ const (
 	mostPause  = 200 * time.Millisecond
 )
 
+// flushInterval lets a transaction's records share a request. Without it, Sarama
+// sends the first ones singly, for a round trip each.
+const flushInterval = time.Millisecond
+
 // open creates a producer. This fences earlier producers with the same id, and
 // ends their open transaction. The cluster is "" for the first producer.
-func open(ctx context.Context, cfg *Config, id, cluster string) (*producer, error) {
+func open(ctx context.Context, cfg *Config, id, cluster string, limits windows) (*producer, error) {
 	conf := cfg.producerConfig(id)
+	if conf.Producer.Flush.Frequency == 0 && len(limits) == 0 { // each small window would wait for the timer
+		conf.Producer.Flush.Frequency = flushInterval
+	}
 	p := &producer{gate: conn.NewGate(conn.DialerOf(conf))}
 	pin := transport.NewPin(p.gate, cluster, func(string, error) {}) // the session logs failed transactions
 	p.dialer = newPinnedDialer(pin, conf)

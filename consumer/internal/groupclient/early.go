@@ -5,11 +5,9 @@ import (
 	"time"
 )
 
-// earlyLifetime closes the early connection of a member that gets no partition.
-const earlyLifetime = 10 * time.Second
-
 // An earlyConn is the connection for the first offset fetch. It is opened while
-// the member joins.
+// the member joins. It closes after idleAfter, because the member may get no
+// partition, and an idle connection may have been dropped silently.
 type earlyConn struct {
 	offer  chan socket // closed once the connection is taken, has failed or is dropped
 	cancel context.CancelFunc
@@ -21,7 +19,7 @@ func (l *Client) dialEarly(node int32) {
 	if l.offsets.needed.Load() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(l.ended, earlyLifetime)
+	ctx, cancel := context.WithTimeout(l.ended, idleAfter)
 	early := &earlyConn{offer: make(chan socket), cancel: cancel}
 	l.early.Store(early)
 	l.running.Go(func() {

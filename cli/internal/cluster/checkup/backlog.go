@@ -103,7 +103,7 @@ func (w *watched) verdict(p strategy.TopicPartition, t *track, lookUp func(at in
 	if lag <= slack {
 		return fine
 	}
-	// Round to whole seconds, so that partitions can share a ListOffsets request.
+	// Round to whole seconds, so that groups can share a lookup.
 	endAt := func(at time.Time) int64 { return lookUp(at.Unix() * 1000) }
 	t.rate = cmp.Or(trend(t.samples, lag), trend(t.samples[len(t.samples)/2:], lag))
 	if t.rate == 0 && (w.watch < trendWindow || len(t.samples) < quarters) {
