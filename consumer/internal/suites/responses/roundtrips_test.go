@@ -128,6 +128,9 @@ func (s *stage) join(cfg consumer.Config, handle consumer.Handler) {
 
 func TestRoundTripsOfAMove(t *testing.T) {
 	expectTrips(t, 6, 6, func(s *stage) time.Duration {
+		// The move begins at a random time. Its commit would wait for a periodic one
+		// that happens to be in flight, so those come before and after the move.
+		s.config.CommitInterval = 9 * time.Second
 		var mu sync.Mutex
 		var pause time.Duration
 		last := map[strategy.TopicPartition]time.Time{} // of the first owner's records
