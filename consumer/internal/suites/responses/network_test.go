@@ -198,19 +198,7 @@ func TestSecuritySettings(t *testing.T) {
 	for _, secure := range []bool{false, true} {
 		bubble(t, fmt.Sprintf("SASL re-authentication, TLS %t", secure), func(t *testing.T) {
 			const lifetime = 10 * time.Second
-			s := newSecureStage(t, []kgo.Opt{kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())},
-				kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
-				kfake.BrokerConfigs(map[string]string{
-					"connections.max.reauth.ms": strconv.FormatInt(lifetime.Milliseconds(), 10),
-				}))
-			c := s.config.Sarama
-			c.Net.SASL.Enable = true
-			c.Net.SASL.User = "alice"
-			c.Net.SASL.Password = "pw"
-			if secure {
-				c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
-				s.TLS, c.Net.TLS.Config.RootCAs = certificate(s)
-			}
+			s := newExpiringStage(t, lifetime, secure)
 			s.read()
 			s.produceFor(time.Minute)
 			s.await(s.settled)
@@ -218,6 +206,25 @@ func TestSecuritySettings(t *testing.T) {
 			s.checkLogins(lifetime)
 		})
 	}
+}
+
+// newExpiringStage returns a stage whose SASL sessions expire. A secure one uses
+// TLS too.
+func newExpiringStage(t *testing.T, lifetime time.Duration, secure bool) *stage {
+	s := newSecureStage(t, []kgo.Opt{kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())},
+		kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
+		kfake.BrokerConfigs(map[string]string{
+			"connections.max.reauth.ms": strconv.FormatInt(lifetime.Milliseconds(), 10),
+		}))
+	c := s.config.Sarama
+	c.Net.SASL.Enable = true
+	c.Net.SASL.User = "alice"
+	c.Net.SASL.Password = "pw"
+	if secure {
+		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
+		s.TLS, c.Net.TLS.Config.RootCAs = certificate(s)
+	}
+	return s
 }
 
 // checkLogins checks that no request was sent in an expired SASL session, and

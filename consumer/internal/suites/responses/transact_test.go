@@ -2,17 +2,12 @@ package responses
 
 import (
 	"context"
-	"crypto/tls"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
@@ -23,6 +18,7 @@ import (
 
 // startCopying copies all records to the topic "out", in transactions.
 func (s *stage) startCopying() {
+	s.must(s.cluster.CreateTopic("out", 1, nil))
 	session, err := transact.New(transact.Config{Consumer: s.Watch(s.config), Prefix: "copy"})
 	s.must(err)
 	s.Consumer = session.Consumer()
@@ -51,7 +47,7 @@ func (s *stage) keysByLink() map[int][]kmsg.Key {
 
 func TestTransactChecksTheConnectionsThatItUses(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		s := newStage(t, kfake.SeedTopics(1, "out"))
+		s := newStage(t)
 		s.startCopying()
 		check := []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata}
 		unused := 0
@@ -71,7 +67,7 @@ func TestTransactChecksTheConnectionsThatItUses(t *testing.T) {
 
 func TestRequestsOfASmallTransaction(t *testing.T) {
 	virtually(t, func(t *testing.T) {
-		s := newStage(t, kfake.SeedTopics(1, "out"))
+		s := newStage(t)
 		s.startCopying()
 		began := time.Now()
 		for range 10 {
@@ -94,17 +90,7 @@ func TestRequestsOfASmallTransaction(t *testing.T) {
 func TestTransactReauthenticates(t *testing.T) {
 	virtually(t, func(t *testing.T) {
 		const lifetime = 10 * time.Second
-		s := newSecureStage(t, []kgo.Opt{kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())},
-			kfake.SeedTopics(1, "out"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
-			kfake.BrokerConfigs(map[string]string{
-				"connections.max.reauth.ms": strconv.FormatInt(lifetime.Milliseconds(), 10),
-			}))
-		c := s.config.Sarama
-		c.Net.SASL.Enable = true
-		c.Net.SASL.User = "alice"
-		c.Net.SASL.Password = "pw"
-		c.Net.TLS.Enable, c.Net.TLS.Config = true, &tls.Config{}
-		s.TLS, c.Net.TLS.Config.RootCAs = certificate(s)
+		s := newExpiringStage(t, lifetime, true)
 		s.startCopying()
 		s.produceFor(time.Minute)
 		s.await(s.settled)
