@@ -24,15 +24,15 @@ func page(t *testing.T, name string) string {
 	return string(text)
 }
 
-// Every scenario in docs/simulate.md runs, and its assertions hold. A YAML block with a
-// name field is a rules file, and must parse.
+// Every scenario in docs/assignctl/simulate.md runs, and its assertions hold. A
+// YAML block with a name field is a rules file, and must parse.
 func TestScenariosInDocs(t *testing.T) {
 	standard, err := strategy.Parse("sticky")
 	if err != nil {
 		t.Fatal(err)
 	}
 	asserted := false
-	const name = "docs/simulate.md"
+	const name = "docs/assignctl/simulate.md"
 	for _, b := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page(t, name), -1) {
 		if regexp.MustCompile("(?m)^name: ").MatchString(b[1]) {
 			if _, err := rules.Parse(name, []byte(b[1])); err != nil {
@@ -61,13 +61,13 @@ func TestScenariosInDocs(t *testing.T) {
 	}
 }
 
-// Every metric has a name in JSON, and docs/simulate.md defines it.
+// Every metric has a name in JSON, and docs/assignctl/simulate.md defines it.
 func TestMetricsInDocs(t *testing.T) {
-	text := page(t, "docs/simulate.md")
+	text := page(t, "docs/assignctl/simulate.md")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name == "" || name == "-" || !strings.Contains(text, "`"+name+"`") {
-			t.Errorf("%s: docs/simulate.md does not explain %q", field.Name, name)
+			t.Errorf("%s: docs/assignctl/simulate.md does not explain %q", field.Name, name)
 		}
 	}
 }
@@ -75,18 +75,18 @@ func TestMetricsInDocs(t *testing.T) {
 // standardNames is read before any test registers a strategy of its own.
 var standardNames = strategy.Names()
 
-// Every strategy is in the table of docs/assignors.md.
+// Every strategy is in the table of docs/assign/choose-a-strategy.md.
 func TestStrategiesInDocs(t *testing.T) {
 	for _, name := range standardNames {
-		if !strings.Contains(page(t, "docs/assignors.md"), "\n| `"+name+"` |") {
-			t.Errorf("docs/assignors.md has no row about %s", name)
+		if !strings.Contains(page(t, "docs/assign/choose-a-strategy.md"), "\n| `"+name+"` |") {
+			t.Errorf("docs/assign/choose-a-strategy.md has no row about %s", name)
 		}
 	}
 }
 
-// docs/simulate.md lists every strategy.Objective constant.
+// docs/assignctl/simulate.md lists every strategy.Objective constant.
 func TestObjectivesInDocs(t *testing.T) {
-	text := page(t, "docs/simulate.md")
+	text := page(t, "docs/assignctl/simulate.md")
 	source := page(t, "strategy/explanation.go")
 	names := regexp.MustCompile(`(?m)^\tObjective\w+ +Objective = "(\w+)"`).FindAllStringSubmatch(source, -1)
 	if len(names) < 10 {
@@ -94,7 +94,7 @@ func TestObjectivesInDocs(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(text, "`"+name[1]+"`") {
-			t.Errorf("docs/simulate.md does not explain the objective %s", name[1])
+			t.Errorf("docs/assignctl/simulate.md does not explain the objective %s", name[1])
 		}
 	}
 }

@@ -8,5 +8,5 @@
 // those of consumers and producers. A security setting that works only in Java
 // causes [ErrUnsupported]. Errors contain no passwords, keys or tokens.
 //
-// docs/connecting.md lists the settings and the differences from Java.
+// docs/assignctl/connect.md lists the settings and the differences from Java.
 package clientprops

@@ -134,7 +134,7 @@ type Config struct {
 	// The first new member does not wait, so that a bad image shows itself. If
 	// its handler or OnAssign keeps failing, it hands its partitions back.
 	// Revision needs dynamic members with hand-over, and the classic protocol;
-	// otherwise the member reports [GroupTrouble]. See docs/deploys.md.
+	// otherwise the member reports [GroupTrouble]. See docs/operate/deploy.md.
 	Revision string
 
 	// SessionTimeout is how long the group waits for a heartbeat before it
@@ -162,7 +162,8 @@ type Config struct {
 	// MeasureLoad makes the member measure and report its load, with any
 	// assignor and group protocol. A member whose assignor uses load signals
 	// always measures its load. Reports are stored in the group whose name is
-	// Group plus ".assignkit-load". See [Stats] and docs/load.md.
+	// Group plus ".assignkit-load". See [Stats] and
+	// docs/assign/balance-by-load.md.
 	MeasureLoad bool
 
 	// HandOver configures how partitions move in a cooperative group. It is on by
@@ -181,7 +182,7 @@ type Config struct {
 	// committed offset. The zero value is the earliest record. If a topic gains
 	// a partition while the group reads the topic, the new partition starts at
 	// its earliest record. The group stores each start as an offset; see
-	// "Stored starts and added partitions" in docs/offsets.md.
+	// "Stored starts and added partitions" in docs/consume/manage-offsets.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the consumer reports an [OffsetOutOfRange] event.
@@ -195,8 +196,9 @@ type Config struct {
 	// Workers makes Run handle records in parallel, while keeping records with
 	// the same key in order. Its value limits the handler calls that run at
 	// once, across all partitions. Workers can be used only with Run and
-	// [CommitAuto]. See [Parallel], [Message.Defer] and docs/workers.md. If
-	// Workers is 0, each partition's records are handled one at a time.
+	// [CommitAuto]. See [Parallel], [Message.Defer] and
+	// docs/consume/process-in-parallel.md. If Workers is 0, each partition's
+	// records are handled one at a time.
 	Workers int
 	// Parallel applies if Workers is set. It configures which records must stay
 	// in order, and how many records may be pending.
@@ -264,8 +266,8 @@ type Config struct {
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // the default is slog.Default()
 	// Trace receives one JSON line per rebalance, in a single Write call. The
-	// lines are the input for assignctl simulate --trace. See docs/history.md
-	// and [Specified]. May be nil.
+	// lines are the input for assignctl simulate --trace. See
+	// docs/assignctl/read-history.md and [Specified]. May be nil.
 	Trace io.Writer
 
 	// --- Connections ---
@@ -288,7 +290,7 @@ type Config struct {
 // The new owner prefetches while the old owner keeps processing. Close hands
 // partitions over in the same way before the member leaves. The group may also
 // contain other Kafka clients, and members that have hand-over turned off. See
-// docs/deploys.md.
+// docs/operate/deploy.md.
 type HandOver struct {
 	// Off disables hand-over. Partitions then move by the plain cooperative
 	// protocol.

@@ -25,7 +25,7 @@ const (
 	// [Config.Assignors].
 	GroupProtocolClassic GroupProtocol = "classic"
 	// GroupProtocolConsumer is the protocol of KIP-848, in which the broker assigns.
-	// It needs Kafka 4.0 or later. See docs/consumer-protocol.md.
+	// It needs Kafka 4.0 or later. See docs/consume/use-kip-848.md.
 	GroupProtocolConsumer GroupProtocol = "consumer"
 )
 

@@ -41,7 +41,7 @@ type Event interface{ event() }
 // RebalanceBegan says that the member is about to join a new generation of its group.
 type RebalanceBegan struct {
 	Generation int32  // the generation that is ending; -1 before the first join
-	Cause      string // the category of the reason; docs/monitoring.md lists the values
+	Cause      string // the category of the reason; docs/reference/metrics.md lists the values
 	Reason     string // the reason as free text
 }
 

@@ -14,7 +14,8 @@ import (
 
 // Parallel configures how [Config.Workers] share records. By default, records
 // with the same partition and key are handled one at a time, in offset order.
-// Records with a nil key have no order. See docs/workers.md.
+// Records with a nil key have no order. See
+// docs/consume/process-in-parallel.md.
 type Parallel struct {
 	// Key returns the ordering key of a record, or nil if the record needs no
 	// ordering. Key runs on the partition's goroutine, and must return the same

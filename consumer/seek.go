@@ -18,14 +18,14 @@ import (
 // as not processed. The next commit may therefore be lower than the committed
 // offset. With [CommitAuto], the new position is committed even if a revocation
 // or Close follows at once. With [CommitManual], Seek commits nothing.
-// For package transact, see docs/transactions.md.
+// For package transact, see docs/consume/process-exactly-once.md.
 // Committing a message from before the seek fails with [ErrSought].
 //
 // In a handler, use [Message.Seek]. With [Config.Workers], this method acts
 // like that one only on the handler's own goroutine. Elsewhere it skips the
 // unfinished records before the target. If the target is the offset after an
 // unfinished record, records that are already finished are not delivered again.
-// See docs/workers.md for details.
+// See docs/consume/process-in-parallel.md for details.
 //
 // Seek works in OnAssign, where it overrides SetStart. If the partition is not
 // owned or is being revoked, the error is a [*callbacks.PartitionError] with

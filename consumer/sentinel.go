@@ -15,7 +15,7 @@ import (
 // A Sentinel is a helper process that sends LeaveGroup on behalf of a member
 // whose process has died. Other members then take over at once, not after
 // [Config.SessionTimeout]. Package consumer/sentinel implements it; see
-// docs/deploys.md.
+// docs/operate/recover-from-crashes.md.
 type Sentinel interface {
 	// Check returns an error if the sentinel cannot guard a member with these
 	// connection settings. [New] calls it, and fails with that error.

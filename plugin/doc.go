@@ -25,8 +25,8 @@
 // backoff.
 //
 // A plugin is not sandboxed: it has all the permissions of the user that runs
-// it. See docs/plugins.md for details, and package plugin/proto for the wire
-// protocol.
+// it. See docs/assign/write-a-plugin.md for details, and package plugin/proto
+// for the wire protocol.
 //
 // # Process management
 //

@@ -21,8 +21,8 @@ const (
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=
-// 1". docs/simulate.md lists the available variables. An Assertion is immutable
-// and safe for concurrent use.
+// 1". docs/assignctl/simulate.md lists the available variables. An Assertion is
+// immutable and safe for concurrent use.
 type Assertion struct {
 	program *expression.Program
 	text    string // the expression, on one line

@@ -274,7 +274,7 @@ func TestAssertTakesTooLong(t *testing.T) {
 
 // The docs list every variable. Package cli checks the table of metrics.
 func TestVariablesInDocs(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "docs", "simulate.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "assignctl", "simulate.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

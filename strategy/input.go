@@ -3,8 +3,8 @@ package strategy
 import "slices"
 
 // Names of optional data in a [Group], such as racks. They match the variable
-// names in docs/rules.md. Runtime measurements have separate names, such as
-// [SignalLag].
+// names in docs/assign/write-rules.md. Runtime measurements have separate
+// names, such as [SignalLag].
 const (
 	InputGroupName   = "group.name"
 	InputDraining    = "group.draining"

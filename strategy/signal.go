@@ -14,7 +14,7 @@ const (
 // Names of the load signals. A member measures these signals if one of its
 // assignors uses at least one. "Work" is measured in seconds of handler time on
 // a member of normal speed. The per-partition signals are 0 until members have
-// reported measurements. See docs/load.md.
+// reported measurements. See docs/assign/balance-by-load.md.
 const (
 	SignalLoadWork     = "load_work"     // per partition: work that arrives per second
 	SignalLoadBacklog  = "load_backlog"  // per partition: work that keeps waiting for the handler

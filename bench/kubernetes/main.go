@@ -81,7 +81,7 @@ func (o *options) flags(output io.Writer) *flag.FlagSet {
 	flags.BoolVar(&o.list, "list", false, "list the scenarios and their controls")
 	flags.BoolVar(&o.controls, "controls", true, "run all controls, and not only those that a limit needs")
 	flags.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
-	flags.StringVar(&o.manual, "manual", "docs/guide/production.md,docs/kubernetes.md",
+	flags.StringVar(&o.manual, "manual", "docs/guide/production.md,docs/operate/run-on-kubernetes.md",
 		"the `pages` that have the manifests, separated by commas")
 	flags.StringVar(&o.alerts, "alerts", "examples/alerts/assignkit.yaml", "the `file` of alerting rules")
 	flags.StringVar(&o.keep, "keep", "", "keep timelines, journals and logs below this `directory`")

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-const manualPath = "../../docs/guide/production.md,../../docs/kubernetes.md"
+const manualPath = "../../docs/guide/production.md,../../docs/operate/run-on-kubernetes.md"
 
 func TestPlan(t *testing.T) {
 	for _, c := range []struct {

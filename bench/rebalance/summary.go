@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// writeSummary writes the figures that docs/benchmarks.md shows, as ratios. It
-// returns an error if any client failed, so that a summary never omits a client
-// silently.
+// writeSummary writes the figures that docs/reference/benchmarks.md shows, as
+// ratios. It returns an error if any client failed, so that a summary never
+// omits a client silently.
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
 		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),

@@ -26,7 +26,7 @@ type scaler struct {
 // A metric returns the replicas that it asks for, or 0 if it is missing.
 type metric func(g *group, live []*member) float64
 
-// neededMetric is the recipe of docs/kubernetes.md.
+// neededMetric is the recipe of docs/operate/run-on-kubernetes.md.
 func neededMetric(g *group, live []*member) float64 {
 	gauge := 0.0
 	for _, m := range live {

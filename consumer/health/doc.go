@@ -37,5 +37,5 @@
 //   - "rebalances": The last 20, newest first: the same fields, and
 //     "generation", "seconds", "assignor", "leader", "added" and "removed".
 //
-// docs/monitoring.md lists the values of "cause", as rebalance reasons.
+// docs/reference/metrics.md lists the values of "cause", as rebalance reasons.
 package health

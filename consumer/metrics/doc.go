@@ -11,8 +11,8 @@
 // several consumers in the same group, give each a different [Config.Client].
 //
 // All metric names start with assignkit_consumer_. They are described in
-// docs/monitoring.md, and examples/dashboard has a Grafana dashboard. Except
-// for group, client, topic and partition, every label has a fixed set of
+// docs/reference/metrics.md, and examples/dashboard has a Grafana dashboard.
+// Except for group, client, topic and partition, every label has a fixed set of
 // values. Error messages and other free text never become label values.
 //
 // A partition's series exist only while the member owns the partition. Unknown

@@ -12,10 +12,10 @@ import (
 	"github.com/assignkit/assignkit/consumer/metrics"
 )
 
-// docs/monitoring.md must list exactly the exported metrics, and every value of
-// the "reason" label.
+// docs/reference/metrics.md must list exactly the exported metrics, and every
+// value of the "reason" label.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/monitoring.md")
+	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,6 @@
 //
 // Each group is also a [Group], for probes and metrics.
 //
-// docs/from-sarama.md explains how to migrate a live group, and lists the
-// differences from Sarama.
+// docs/migrate/from-sarama.md explains how to migrate a live group, and lists
+// the differences from Sarama.
 package saramagroup

@@ -56,11 +56,11 @@ func TestAlertsLinkToTheManual(t *testing.T) {
 
 // A test of package metrics compares the manual with the collector.
 func TestAlertsUseDocumentedMetrics(t *testing.T) {
-	manual := readFile(t, "../../docs/monitoring.md")
+	manual := readFile(t, "../../docs/reference/metrics.md")
 	metric := regexp.MustCompile(`assignkit_(?:consumer|plugin)_([a-z_]+)(:?)`)
 	for _, m := range metric.FindAllStringSubmatch(readFile(t, alertsFile), -1) {
 		if m[2] == "" && !strings.Contains(manual, "\n| `"+m[1]+"` |") { // a colon marks a recorded series
-			t.Errorf("an alert uses %s, want a metric of docs/monitoring.md", m[0])
+			t.Errorf("an alert uses %s, want a metric of docs/reference/metrics.md", m[0])
 		}
 	}
 }

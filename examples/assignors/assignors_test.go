@@ -95,7 +95,7 @@ func TestManualShowsThisCode(t *testing.T) {
 	for _, file := range files {
 		source.WriteString(read(file))
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/assignors.md"), -1)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/assign/write-an-assignor.md"), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")
 	}

@@ -1,2 +1,3 @@
-// Package assignors has the small assignors that docs/assignors.md explains.
+// Package assignors has the small assignors that
+// docs/assign/write-an-assignor.md explains.
 package assignors

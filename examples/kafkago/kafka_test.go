@@ -10,9 +10,9 @@ import (
 	"github.com/segmentio/kafka-go"
 )
 
-// TestKafkaMove follows docs/from-kafka-go.md under load, and then rolls back.
-// After each replaced member, all members must consume, and no record may be
-// missing.
+// TestKafkaMove follows docs/migrate/from-kafka-go.md under load, and then
+// rolls back. After each replaced member, all members must consume, and no
+// record may be missing.
 func TestKafkaMove(t *testing.T) {
 	g := newGroup(t, 6)
 	for range 3 {

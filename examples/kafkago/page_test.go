@@ -16,7 +16,7 @@ func TestPageShowsThisCode(t *testing.T) {
 		return string(text)
 	}
 	source := read("before.go") + read("after.go")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/from-kafka-go.md"), -1)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/migrate/from-kafka-go.md"), -1)
 	if len(blocks) != 4 {
 		t.Errorf("Go blocks on the page = %d, want 4: Before, After, Bridge and StartAt", len(blocks))
 	}

@@ -1,6 +1,7 @@
 // Command migration moves a live group from another client to assignkit
 // with a rolling deploy, on an in-process cluster. It deploys the service
-// versions shown in docs/from-sarama.md and docs/from-franz-go.md.
+// versions shown in docs/migrate/from-sarama.md and
+// docs/migrate/from-franz-go.md.
 //
 //	go run ./examples/migration sarama
 //	go run ./examples/migration franz-go

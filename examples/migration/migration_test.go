@@ -27,7 +27,7 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-func guide(t *testing.T, client string) string { return read(t, "../../docs/from-"+client+".md") }
+func guide(t *testing.T, client string) string { return read(t, "../../docs/migrate/from-"+client+".md") }
 
 // A rolling deploy of a live group prints the output that the migration guide
 // shows.
@@ -92,7 +92,7 @@ func TestGuides(t *testing.T) {
 			programs = append(programs, code...)
 		}
 		if d := diff.Diff("guide", shown, "programs", programs); d != nil {
-			t.Errorf("docs/from-%s.md is out of step:\n%s", client, d)
+			t.Errorf("docs/migrate/from-%s.md is out of step:\n%s", client, d)
 		}
 	}
 }

@@ -174,12 +174,12 @@ func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Me
 
 func TestPageShowsThisProgram(t *testing.T) {
 	source := strings.Join(strings.Fields(readFile(t, "main.go")+readFile(t, "retry.go")), " ")
-	_, recipe, found := strings.Cut(readFile(t, "../../docs/failures.md"), "## Retry topics")
+	_, recipe, found := strings.Cut(readFile(t, "../../docs/consume/handle-errors.md"), "## Retry topics")
 	if !found {
-		t.Fatal("docs/failures.md has no section on retry topics, want one")
+		t.Fatal("docs/consume/handle-errors.md has no section on retry topics, want one")
 	}
 	recipe, _, _ = strings.Cut(recipe, "\n## ")
-	page := readFile(t, "../../docs/kubernetes.md") + recipe
+	page := readFile(t, "../../docs/operate/run-on-kubernetes.md") + recipe
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no code")

@@ -106,9 +106,9 @@ func TestUse(t *testing.T) {
 	}
 }
 
-// docs/monitoring.md must list exactly the exported metrics.
+// docs/reference/metrics.md must list exactly the exported metrics.
 func TestDocs(t *testing.T) {
-	text, err := os.ReadFile("../../docs/monitoring.md")
+	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,7 @@
 //	catalog, err := plugin.Open(plugin.Config{})
 //	err = prometheus.Register(metrics.New(catalog))
 //
-// All metric names begin with assignkit_plugin_, and docs/monitoring.md
+// All metric names begin with assignkit_plugin_, and docs/reference/metrics.md
 // describes them. Every series has a plugin label with the plugin's name. The
 // version label comes from the lock file. All other labels have a fixed set of
 // values.

@@ -1,6 +1,6 @@
 // Command licenses checks the licences of the repository's Go dependencies. It
 // fails if a licence is unknown or not allowed, or if the table in
-// docs/licenses.md is out of date.
+// docs/development/licenses.md is out of date.
 //
 //	go -C release/licenses run .               check
 //	go -C release/licenses run . -update       rewrite the table
@@ -18,11 +18,12 @@ import (
 	"strings"
 )
 
-// heading is the header of the generated table at the end of docs/licenses.md.
+// heading is the header of the generated table at the end of
+// docs/development/licenses.md.
 const heading = "| module | licences | used by |\n|---|---|---|\n"
 
 func main() {
-	update := flag.Bool("update", false, "rewrite the table in docs/licenses.md")
+	update := flag.Bool("update", false, "rewrite the table in docs/development/licenses.md")
 	texts := flag.String("texts", "", "write the licence texts of what assignctl links to this `file`")
 	flag.Parse()
 	if err := run("../..", *update, *texts); err != nil {
@@ -46,7 +47,7 @@ func run(root string, update bool, texts string) error {
 	if err != nil {
 		return err
 	}
-	page := filepath.Join(root, "docs", "licenses.md")
+	page := filepath.Join(root, "docs", "development", "licenses.md")
 	text, err := os.ReadFile(page)
 	if err != nil {
 		return err
@@ -56,7 +57,7 @@ func run(root string, update bool, texts string) error {
 	case update:
 		return os.WriteFile(page, []byte(intro+heading+rows), 0o644)
 	case listed != rows:
-		return errors.New("docs/licenses.md is out of date: run go -C release/licenses run . -update")
+		return errors.New("docs/development/licenses.md is out of date: run go -C release/licenses run . -update")
 	}
 	return nil
 }

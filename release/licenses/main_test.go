@@ -15,7 +15,7 @@ func repository(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{
 		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.26\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},
 		"cmd/assignctl/main.go":   {Data: []byte("package main\nimport _ \"example.com/dep/sub\"\n")},
-		"docs/licenses.md":        {Data: []byte("Intro\n")},
+		"docs/development/licenses.md":        {Data: []byte("Intro\n")},
 		"testdata/dep/go.mod":     {Data: []byte("module example.com/dep\n")},
 		"testdata/dep/sub/sub.go": {Data: []byte("package sub\n")},
 	}
@@ -61,7 +61,7 @@ func TestPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, want := read(t, root+"/docs/licenses.md"), "Intro\n"+heading+"| example.com/dep | Apache-2.0 | assignctl |\n"; got != want {
+	if got, want := read(t, root+"/docs/development/licenses.md"), "Intro\n"+heading+"| example.com/dep | Apache-2.0 | assignctl |\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

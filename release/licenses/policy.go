@@ -16,7 +16,8 @@ import (
 var permissive = []string{"Apache-2.0", "BSD-2-Clause", "BSD-2-Clause-Views", "BSD-3-Clause", "ISC", "MIT"}
 
 // mozilla lists the modules that may be under MPL-2.0. That licence also places
-// obligations on assignkit's users, so docs/licenses.md justifies each module.
+// obligations on assignkit's users, so docs/development/licenses.md justifies
+// each module.
 var mozilla = []string{"github.com/hashicorp/go-plugin", "github.com/hashicorp/go-uuid", "github.com/hashicorp/yamux", "pgregory.net/rapid"}
 
 // prose lists files that are named like licences but match no known licence

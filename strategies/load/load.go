@@ -4,7 +4,7 @@
 //	Assignors: []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
 //
 // Members of package consumer then measure their load by themselves. See
-// docs/load.md.
+// docs/assign/balance-by-load.md.
 package load
 
 import (

@@ -16,8 +16,8 @@ import (
 // sticky assignor without its Host option.
 //
 // Eligible, Weight, Capacity, Prefer, Together, Limit and AllowUnread are
-// expressions, as described in docs/rules.md. An empty string means no rule.
-// [New] compiles them and reports any errors.
+// expressions, as described in docs/assign/write-rules.md. An empty string
+// means no rule. [New] compiles them and reports any errors.
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best
 // balance that it can, no matter how many partitions move. A cooperative group

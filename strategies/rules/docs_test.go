@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// The variables, functions and errors in docs/rules.md match the code, and its
-// examples are valid.
+// The variables, functions and errors in docs/assign/write-rules.md match the
+// code, and its examples are valid.
 func TestDocs(t *testing.T) {
-	file := filepath.Join("..", "..", "docs", "rules.md")
+	file := filepath.Join("..", "..", "docs", "assign", "write-rules.md")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -36,7 +36,7 @@ func TestDocs(t *testing.T) {
 	golden.Check(t, file, page)
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for _, b := range blocks {
-		if _, err := Parse("docs/rules.md", []byte(b[1])); err != nil {
+		if _, err := Parse("docs/assign/write-rules.md", []byte(b[1])); err != nil {
 			t.Error(err)
 		}
 	}

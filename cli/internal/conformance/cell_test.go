@@ -24,7 +24,7 @@ import (
 const partitions, byPolicy = 4, 3
 
 // A cell tests one feature in one client or broker. It fills one cell of the
-// table in docs/any-client.md.
+// table in docs/assign/use-in-other-clients.md.
 type cell struct {
 	*testing.T
 	host                               host

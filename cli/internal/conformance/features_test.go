@@ -16,8 +16,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A feature is a row of the table in docs/any-client.md. Its name lists, in
-// backquotes, the variables, parameters or interfaces that it tests.
+// A feature is a row of the table in docs/assign/use-in-other-clients.md. Its
+// name lists, in backquotes, the variables, parameters or interfaces that it
+// tests.
 type feature struct {
 	name string
 	test func(*cell) string
@@ -224,7 +225,7 @@ func reloadPlugin(c *cell) string {
 	install("new")
 	outcome := "yes"
 	if c.host.name != "Java" && c.host.name != "Broker" {
-		outcome = "[on request](plugins.md#upgrade-a-plugin)"
+		outcome = "[on request](../operate/change-a-policy.md#upgrade-a-plugin)"
 		c.must(plugin.ReloadAll(c.Context()))
 	}
 	c.await(func() bool {

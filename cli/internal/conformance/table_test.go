@@ -36,8 +36,9 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// The table in docs/any-client.md holds the expected outcomes. If a feature
-// neither works nor causes a warning, the test fails even with -update.
+// The table in docs/assign/use-in-other-clients.md holds the expected outcomes.
+// If a feature neither works nor causes a warning, the test fails even with
+// -update.
 func TestTable(t *testing.T) {
 	buildPlugin(t)
 	dir, rows := t.TempDir(), make([][]string, len(features))
@@ -71,7 +72,7 @@ func TestTable(t *testing.T) {
 		}
 	})
 	if !slices.Contains(slices.Concat(rows...), "") { // a cell is empty if its subtest failed or did not run
-		const page = "docs/any-client.md"
+		const page = "docs/assign/use-in-other-clients.md"
 		part := regexp.MustCompile(`(?s)<!-- hosts[^>]*-->\n(.*?)<!-- end -->`).FindStringSubmatchIndex(read(t, page))
 		golden.Check(t, root+page, read(t, page)[:part[2]]+format(rows)+read(t, page)[part[3]:])
 	}
@@ -97,7 +98,7 @@ func format(rows [][]string) string {
 func TestTableIsComplete(t *testing.T) {
 	var names []string
 	for files, pattern := range map[string]string{
-		"docs/rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // this table is generated from the list of rule variables
+		"docs/assign/write-rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // this table is generated from the list of rule variables
 		"strategy/*.go": `// (\w+) is an optional interface for an \[Assignor\]`,
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(read(t, files), -1)

@@ -34,7 +34,7 @@ func TestLinks(t *testing.T) {
 // TestIndex checks that docs/README.md links to every page in docs and in the
 // repository root. Generated pages are listed in their own generated index.
 func TestIndex(t *testing.T) {
-	const index, reference = "docs/README.md", "docs/reference/README.md"
+	const index, reference = "docs/README.md", "docs/reference/commands/README.md"
 	pages := readPages(t)
 	listed := map[string]bool{index: true}
 	for _, l := range slices.Concat(pages[index].links, pages[reference].links) {

@@ -27,7 +27,8 @@ type step struct {
 	Moved      []struct{ Partition int }
 }
 
-// TestJoinPicture checks that docs/join.svg shows what simulate predicts.
+// TestJoinPicture checks that docs/images/join.svg shows what simulate
+// predicts.
 func TestJoinPicture(t *testing.T) {
 	const command = "simulate --topics orders=12 --members 3 --strategy range-even,sticky --join 1 -o json"
 	var out, errOut strings.Builder
@@ -55,7 +56,7 @@ func TestJoinPicture(t *testing.T) {
 		drawStep(&svg, column*panelWidth, panelHeight-cell/2, title, after)
 	}
 	svg.WriteString("</svg>\n")
-	golden.Check(t, filepath.Join(top, "docs", "join.svg"), svg.String())
+	golden.Check(t, filepath.Join(top, "docs", "images", "join.svg"), svg.String())
 }
 
 // drawStep draws a row for each member, with its partitions in their columns.

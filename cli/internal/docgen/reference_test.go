@@ -1,7 +1,7 @@
-// Package docgen generates docs/reference and docs/join.svg. It also checks the
-// links of all pages and the documentation of public packages. It is a module of
-// its own, so that users do not depend on a Markdown parser. After changing a
-// command, a strategy or a configuration struct, run:
+// Package docgen generates docs/reference and docs/images/join.svg. It also
+// checks the links of all pages and the documentation of public packages. It is
+// a module of its own, so that users do not depend on a Markdown parser. After
+// changing a command, a strategy or a configuration struct, run:
 //
 //	go -C cli/internal/docgen test . -update
 package docgen

@@ -13,7 +13,8 @@
 //     undo them.
 //
 // A member also commits unchanged offsets again; see [Renewer]. Package offsetrule
-// has the rules for those renewals, and docs/offsets.md lists the cases.
+// has the rules for those renewals, and docs/consume/manage-offsets.md lists
+// the cases.
 package commit
 
 import (

@@ -1,6 +1,7 @@
 // Package finished tracks records that finish out of order. A [Ledger] knows
 // which offsets of a partition are finished, and a [Set] carries them to the
-// next owner in a commit's metadata. docs/workers.md describes the format.
+// next owner in a commit's metadata. docs/reference/formats.md describes the
+// format.
 package finished
 
 import (

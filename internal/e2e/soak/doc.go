@@ -5,7 +5,7 @@
 // must not leak resources. Some members use OnPrepare, workers and deferred
 // acknowledgements, so the checks also cover key order and the outcome of each
 // OnPrepare. By default each group protocol gets half of the time and is
-// checked separately. docs/test-suites.md has the command.
+// checked separately. docs/development/run-test-suites.md has the command.
 //
 // The package contains only tests. The soak run needs Linux and the build tags
 // kafka and soak. The unit tests of its checks run anywhere.

@@ -1,5 +1,6 @@
 // Package trace reads and writes rebalance traces. A trace is a versioned JSON
-// file with one object per line. docs/history.md describes its fields.
+// file with one object per line. docs/reference/formats.md describes its
+// fields.
 //
 // Each member writes one line per generation that it joins. The leader's line
 // also holds the assignor's input and result in the format of package

@@ -13,9 +13,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// The workloads and metrics in docs/bench.md must match the code.
+// The workloads and metrics in docs/assignctl/compare-strategies.md must match
+// the code.
 func TestDocs(t *testing.T) {
-	file := filepath.Join("..", "..", "..", "..", "docs", "bench.md")
+	file := filepath.Join("..", "..", "..", "..", "docs", "assignctl", "compare-strategies.md")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

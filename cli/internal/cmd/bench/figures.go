@@ -32,7 +32,7 @@ const (
 	cost         // shown with --time
 )
 
-// docs/bench.md describes the figures.
+// docs/assignctl/compare-strategies.md describes the figures.
 var figures = []figure{
 	{name: "unassigned", title: "UNASSIGNED", help: "subscribed partitions without an owner, in the worst step",
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},

@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 )
 
-// doc is the stable JSON format, documented in docs/protocols.md.
+// doc is the stable JSON format, documented in docs/reference/formats.md.
 type doc struct {
 	Partitions int32      `json:"partitions"`
 	Groups     []groupDoc `json:"groups"`

@@ -117,7 +117,7 @@ func TestPicture(t *testing.T) {
 // TestFilm records the demo as an animated SVG. Without -picture, it records
 // for one second to check that recording works. To update the docs, run:
 //
-//	go test ./cli/internal/cmd/demo -run Film -picture ../../../../docs/demo.svg
+//	go test ./cli/internal/cmd/demo -run Film -picture ../../../../docs/images/demo.svg
 func TestFilm(t *testing.T) {
 	t.Parallel()
 	if *picture == "" {

@@ -8,7 +8,7 @@ import (
 )
 
 // description is the JSON form of a group. Other programs rely on its fields,
-// which docs/groups.md lists.
+// which docs/reference/formats.md lists.
 type description struct {
 	Group        string             `json:"group"`
 	Type         string             `json:"type"`

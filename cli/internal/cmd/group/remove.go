@@ -331,7 +331,7 @@ func removeGrid(g *live.Group, list []outcome) *output.Grid {
 	return grid
 }
 
-// removal is the JSON output of remove-member; see docs/groups.md.
+// removal is the JSON output of remove-member; see docs/reference/formats.md.
 type removal struct {
 	Group   string       `json:"group"`
 	DryRun  bool         `json:"dry_run"` // no member was removed

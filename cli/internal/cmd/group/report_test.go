@@ -91,7 +91,8 @@ orders          5               5               4    0  b-2
 	}
 }
 
-// Other programs rely on this JSON format, which docs/groups.md documents.
+// Other programs rely on this JSON format, which docs/reference/formats.md
+// documents.
 func TestDocument(t *testing.T) {
 	const want = `{"group":"billing","type":"consumer","protocol_type":"consumer","strategy":"uniform","state":"Stable","epoch":7,` +
 		`"coordinator":{"id":2,"address":"kafka-2:9092"},"lag":7,"balance":{"max":2,"min":0,"best_max":2,"best_min":0,"moves":0},` +

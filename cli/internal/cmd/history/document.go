@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// doc is the stable JSON format described in docs/history.md. It omits the
-// generations, which writeJSON streams separately.
+// doc is the stable JSON format described in docs/reference/formats.md. It
+// omits the generations, which writeJSON streams separately.
 type doc struct {
 	Group   string     `json:"group"`
 	Summary summaryDoc `json:"summary"`

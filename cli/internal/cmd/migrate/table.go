@@ -60,7 +60,7 @@ func dash(text string) output.Cell {
 	return output.Cell{Text: output.Clean(text)}
 }
 
-// doc is the stable JSON format, documented in docs/deploys.md.
+// doc is the stable JSON format, documented in docs/reference/formats.md.
 type doc struct {
 	Members int        `json:"members"`
 	Static  bool       `json:"static"`

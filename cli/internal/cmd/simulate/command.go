@@ -101,7 +101,7 @@ true after every step, including the start. For example:
   step.number == 0 || moved.voluntary <= 3
 
 An assertion refers to a metric by its JSON name. It can also use these names:
-moved, members, partitions, owner(), step and strategy. See docs/simulate.md.
+moved, members, partitions, owner(), step and strategy. See docs/assignctl/simulate.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
 ` + protocols.Help + `
@@ -109,7 +109,7 @@ Failed assertions are listed after the normal output, and the exit code is 3.
 rebalance after the initial assignment. That rebalance runs five times, and the
 coordinator dies in a different phase each time. The output shows what state the
 new coordinator loads, what the members see and how long recovery takes. See
-docs/protocols.md.
+docs/assignctl/estimate-pauses.md.
 
 REGRET, MINIMUM and EXCESS go by what each strategy balances, within its
 constraints. They are "-" if its optimum is not known.

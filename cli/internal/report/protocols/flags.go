@@ -40,7 +40,7 @@ any other strategy, it uses sticky in place of Kafka's uniform assignor.
 revoke, assign, prepare, plan, start, poll, watch, stale, backoff and takeover.
 It also sets retries (a number) and phases (aligned or own). prepare is a
 warm-up that handover runs before a move, and the other protocols after it.
-See docs/protocols.md.
+See docs/assignctl/estimate-pauses.md.
 `
 
 // AddFlags adds --protocol, --timing, --seed and --crash.

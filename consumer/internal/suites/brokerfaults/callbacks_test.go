@@ -49,7 +49,7 @@ func workingCalls(ctx context.Context, c *consumer.Consumer, p strategy.TopicPar
 	return strings.Join(slices.Sorted(maps.Keys(errs)), " ")
 }
 
-// This is the table in docs/callbacks.md.
+// This is the table in docs/consume/write-callbacks.md.
 func TestWhatCallbacksMayCall(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		simulate(t, sim.Options{}, func(w *world) {

@@ -34,7 +34,8 @@ func (f *sweepFault) explains(key kmsg.Key, p sweepPace) time.Duration {
 		return p.session
 	case !f.Silence:
 		return f.Delay
-	// A lost response is noticed at the timeouts in docs/broker-faults.md.
+	// A lost response is noticed at the timeouts in
+	// docs/operate/handle-broker-faults.md.
 	case key == kmsg.JoinGroup || key == kmsg.SyncGroup:
 		return 15 * time.Second
 	case key == kmsg.Fetch:

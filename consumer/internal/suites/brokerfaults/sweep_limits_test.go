@@ -17,7 +17,8 @@ type kafkaLimit struct {
 }
 
 // kafkaLimits is the whole list. Keep each entry narrow, give its reason, and
-// describe it in docs/limitations.md. A fault of ours never belongs here.
+// describe it in docs/reference/limitations.md. A fault of ours never belongs
+// here.
 var kafkaLimits = []kafkaLimit{
 	// A broker does not say how old a topic is. If the only member that saw it
 	// appear dies before it has stored an offset of it, it looks like an old

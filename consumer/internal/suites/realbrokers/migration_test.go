@@ -280,8 +280,9 @@ func (g *migration) drains() {
 	g.settle(other)
 }
 
-// TestKafkaFalseEpochs follows "False leader epochs" in docs/from-sarama.md.
-// Each group commits the end of a log with the epoch of its first records.
+// TestKafkaFalseEpochs follows "False leader epochs" in
+// docs/migrate/from-sarama.md. Each group commits the end of a log with the
+// epoch of its first records.
 func TestKafkaFalseEpochs(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{})
 	c.Create(t, epochTopic, 1)

@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This file runs the recipes of docs/callbacks.md.
+// This file runs the recipes of docs/consume/write-callbacks.md.
 
 func rebuildWindow(ctx context.Context, a *callbacks.Assignment) error {
 	first, firstErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
