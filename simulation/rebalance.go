@@ -91,7 +91,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	}
 	d, err := exchange.Decide(leading, table, round)
 	if err != nil {
-		return false, err
+		return false, preview.NameUndeclared(leading, chosen, table.Group, err)
 	}
 	a := d.Assignment
 	err = table.Validate(&a, protocol)

@@ -26,8 +26,8 @@ type Step struct {
 	Event string
 	// Group is the assignor's input, in canonical order. It lists the members
 	// present after the event, each with the partitions that it owned before
-	// the event. It also lists topics without a subscriber, which the assignor
-	// does not get.
+	// the event. It also has topics without a subscriber and undeclared
+	// signals, which the assignor does not get; see [strategy.SignalUser].
 	Group *strategy.Group
 	// Assignment is the result of the last round. If the step had no rebalance,
 	// it is the previous assignment, or empty if the group is empty.
@@ -164,7 +164,13 @@ func (r *runner) metrics(ctx context.Context, t *strategy.Table, a *strategy.Ass
 		return t.Measure(a)
 	}
 	chosen, _ := r.chosen(t.Group)
-	return guard.Await(ctx, func() (strategy.Metrics, error) { return t.MeasureFor(ctx, chosen, a) })
+	return guard.Await(ctx, func() (strategy.Metrics, error) {
+		declared, err := strategy.Tabulate(preview.Declared(chosen, t.Group))
+		if err != nil {
+			return strategy.Metrics{}, err
+		}
+		return declared.MeasureFor(ctx, chosen, a)
+	})
 }
 
 func (r *runner) closeHooks() {

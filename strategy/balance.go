@@ -38,7 +38,7 @@ type Balance struct {
 
 // Balancer is an optional interface for an [Assignor] that says what it
 // balances. Without it, [Table.MeasureFor] cannot know the assignor's optimum,
-// and the tools give no verdict on its balance.
+// and the tools give no verdict on its balance. See also [WithBalance].
 type Balancer interface {
 	// Balance describes the assignor's aim for a group. The rules for Assign
 	// apply.

@@ -24,6 +24,9 @@ import (
 // assigns without it. Use [ChooseWithin] for a condition that must hold even
 // then.
 //
+// Wrap the result in [WithSignals] if the function reads a signal such as lag,
+// and in [WithBalance] to have it judged.
+//
 // The function must depend only on its argument, and must not modify the
 // members or the group. For an algorithm that needs all partitions at once,
 // implement [Assignor] with [Tabulate].

@@ -7,11 +7,12 @@
 //
 // # Index by task
 //
-// Most authors need only the first two entries.
+// Most authors need only the first three entries.
 //
 //   - Pick a member for each partition: [Choose], [Choice], [Member].
 //   - Say what must never happen: [ChooseWithin], [ConstraintsFunc],
 //     [Constraints].
+//   - Read lag, or be judged in previews: [WithSignals], [WithBalance].
 //   - Assign the whole group at once: [Assignor], [Group], [Tabulate], [Table],
 //     [Assignment], [Cooperative].
 //   - Give such an assignor more abilities: the interfaces that [Assignor]

@@ -39,7 +39,7 @@ const (
 
 // SignalUser is an optional interface for an [Assignor] that uses signals,
 // which are runtime measurements such as lag. No signals are collected for an
-// assignor that does not implement it.
+// assignor that does not implement it. [WithSignals] adds it to any assignor.
 type SignalUser interface {
 	// Signals returns the names of the signals that the assignor uses, such as
 	// [SignalLag]. It is called before each measurement, possibly concurrently

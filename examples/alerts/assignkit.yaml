@@ -142,7 +142,7 @@ groups:
         expr: assignkit_consumer_policy_rejected == 1
         for: 5m
         annotations:
-          summary: "The latest rules or plugin of {{ $labels.group }} are not in effect on {{ $labels.instance }}."
+          summary: "The latest rules or plugin of {{ $labels.group }} are rejected, fail or leave partitions unread on {{ $labels.instance }}."
           runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
       # The first failure may precede the first scrape. Rules and plugins have their own alerts.
       - alert: AssignorFails

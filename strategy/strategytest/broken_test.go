@@ -72,6 +72,10 @@ func TestBroken(t *testing.T) {
 		{name: "has no name", rule: "name", says: "empty", make: always(named{})},
 		{name: "has another name each time", rule: "name", says: "the name is", make: func() strategy.Assignor { return named{strconv.FormatUint(rand.Uint64(), 10)} }},
 		{name: "cannot be made", rule: "name", says: "nil", make: func() strategy.Assignor { return nil }},
+		{name: "undeclared signal", rule: "signals", says: "undeclared signal cpu", make: always(
+			strategy.Choose("cpu", func(c strategy.Choice) *strategy.Member {
+				return c.Members[int(8*c.Members[0].Signals["cpu"])%len(c.Members)]
+			}))},
 		{name: "order of a map", rule: "deterministic", says: "asked again", make: func() strategy.Assignor { return &turning{} }},
 		{name: "order of members", rule: "deterministic", says: "in reverse", make: always(assignorFunc(memberOrder))},
 		{name: "drops a partition", rule: "valid", says: "has no owner", make: spoiled(func(g *strategy.Group,

@@ -1,5 +1,7 @@
 package strategytest
 
+import "github.com/assignkit/assignkit/internal/group/diagnose"
+
 // A rule is a requirement for every assignor. Its check function records
 // violations with [checker.fault] and [checker.faultAt]. If Assign always fails
 // for a group, the rule named "answers" reports the failure.
@@ -76,4 +78,9 @@ var rules = []rule{{
 	explanation: "An explanation must match the assignment that it explains: operators act on it.",
 	fix:         "make the Explanation from Explain agree with the Assignment, or remove the Explain method",
 	check:       checkExplained,
+}, {
+	name:        "signals",
+	explanation: "An assignor must declare the signals that it reads: a live group measures no others.",
+	fix:         diagnose.DeclareAdvice,
+	check:       checkSignals,
 }}

@@ -99,7 +99,7 @@ func TestTableIsComplete(t *testing.T) {
 	var names []string
 	for files, pattern := range map[string]string{
 		"docs/assign/write-rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // this table is generated from the list of rule variables
-		"strategy/*.go": `// (\w+) is an optional interface for an \[Assignor\]`,
+		"strategy/*.go":              `// (\w+) is an optional interface for an \[Assignor\]`,
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(read(t, files), -1)
 		if len(found) == 0 {

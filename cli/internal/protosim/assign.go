@@ -31,7 +31,7 @@ func (c *classic) plan(compute *membership.Compute, memory *policy.Memory) membe
 	join, leader, wireIDs := c.decodeJoin(compute)
 	round := policy.Round{
 		Assignor: c.assignor, Assign: c.runAssignor, Join: join, Memory: memory, NoTimeouts: true,
-		Group: join.Group(groupName, compute.Generation, leader, c.topics),
+		Group: preview.Declared(c.assignor, join.Group(groupName, compute.Generation, leader, c.topics)),
 	}
 	if c.cfg.Protocol == HandOver {
 		round.HandOver = &handover.Timing{Heartbeat: c.cfg.Heartbeat}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/brokerassign"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -296,7 +297,7 @@ func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if s.owners != nil {
 		return claimed(s.owners, g), nil
 	}
-	return s.assignor.Assign(s.ctx, g)
+	return s.assignor.Assign(s.ctx, preview.Declared(s.assignor, g))
 }
 
 // settled reports whether every member has reached its target assignment.

@@ -3,6 +3,7 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
@@ -13,13 +14,18 @@ import (
 
 // AppendSummary writes one strategy's moves and balance over all steps. It
 // needs the last step's full assignment. From earlier assignments, it reads
-// only the Stopped field and the unassigned partitions.
-func AppendSummary(dst []byte, r *simulation.Result, term output.Terminal) []byte {
+// only the Stopped field and the unassigned partitions. missing names the
+// inputs that the strategy lacked.
+func AppendSummary(dst []byte, r *simulation.Result, missing []string, term output.Terminal) []byte {
 	start, events := &r.Steps[0], r.Steps[1:]
 	last := &r.Steps[len(r.Steps)-1]
 	total := Sum(events)
 	pieces := []output.Cell{{Text: output.Clean(r.Strategy), Style: output.Bold}, {Text: ": "}}
 	add := func(text string) { pieces = append(pieces, output.Cell{Text: text}) }
+	if len(missing) > 0 {
+		text := "input missing (" + output.Clean(strings.Join(missing, ", ")) + ")"
+		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; without it, "})
+	}
 	for _, text := range faults(r) {
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
 	}
@@ -128,18 +134,22 @@ func ofAll(moves int, s *simulation.Step) string {
 }
 
 // reasons says how many moves were forced, and how many the best balance did
-// not need. If that is not known, it gives the number of voluntary moves.
+// not need. If that is not known, it gives the number of voluntary moves. Moves
+// count as needed only if they reach that balance.
 func reasons(steps []simulation.Step) string {
 	t, v := Sum(steps), judge.OfSteps(steps)
 	all := "all "
 	if t.Moves() == 1 {
 		all = ""
 	}
+	reached := !slices.ContainsFunc(steps, func(s simulation.Step) bool {
+		return s.Metrics.Voluntary > 0 && !judge.OfStep(&s).Even()
+	})
 	var text string
 	switch {
 	case t.Voluntary == 0:
 		return " (" + all + "forced)"
-	case v.Wasteful() && t.Forced > 0 && t.Voluntary > v.Excess:
+	case v.Wasteful() && reached && t.Forced > 0 && t.Voluntary > v.Excess:
 		text = fmt.Sprintf("%d needed for balance, %d not needed", t.Voluntary-v.Excess, v.Excess)
 	case v.Wasteful():
 		text = fmt.Sprintf("%d not needed", v.Excess)
@@ -147,6 +157,8 @@ func reasons(steps []simulation.Step) string {
 		text = fmt.Sprintf("%d voluntary", t.Voluntary)
 	case t.Voluntary < v.VoluntaryMinimum:
 		text = fmt.Sprintf("%d voluntary, balance needs %d", t.Voluntary, v.VoluntaryMinimum)
+	case !reached:
+		text = fmt.Sprintf("%d voluntary, not reaching balance", t.Voluntary)
 	default:
 		text = all + "needed"
 		if t.Forced > 0 {

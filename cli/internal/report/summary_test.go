@@ -92,7 +92,7 @@ func TestSummary(t *testing.T) {
 			"3 unassigned (1 draining, 2 limit); 5 partitions on 2 members, skew 0"},
 	}
 	for _, test := range tests {
-		got := string(AppendSummary(nil, &simulation.Result{Strategy: "s", Steps: test.steps}, output.Terminal{}))
+		got := string(AppendSummary(nil, &simulation.Result{Strategy: "s", Steps: test.steps}, nil, output.Terminal{}))
 		if got != "s: "+test.want+"\n" {
 			t.Errorf("%s:\n%swant\ns: %s", test.name, got, test.want)
 		}

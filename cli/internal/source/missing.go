@@ -1,39 +1,48 @@
 package source
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Missing returns notes on the inputs that an assignor reads but no step has,
-// and on those that only stand in for a real group's.
-func (s *Case) Missing(spec string, a strategy.Assignor, steps []simulation.Step) []string {
+// Missing returns the names of the inputs that an assignor reads but gets in no
+// step. The notes also cover inputs that only stand in for a real group's.
+func (s *Case) Missing(
+	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
+) (names, notes []string) {
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	names := diagnose.Absent(diagnose.Reads(a), groups...)
-	notes := s.unlikeLeader(spec, a, steps)
+	notes = s.unlikeLeader(ctx, spec, a, steps)
+	for _, signal := range preview.Undeclared(ctx, a, groups...) {
+		names = append(names, "undeclared signal "+signal)
+		notes = append(notes, output.Clean("Strategy "+spec+" reads the signal "+signal+
+			", and gets it neither here nor in a live group; "+diagnose.DeclareAdvice+"."))
+	}
+	absent := diagnose.Absent(diagnose.Reads(a), groups...)
 	if note := s.unmeasured(spec, a, steps); note != "" {
-		notes = append(notes, note)
-		names = slices.DeleteFunc(names, func(name string) bool {
+		names, notes = append(names, "measured load"), append(notes, note)
+		absent = slices.DeleteFunc(absent, func(name string) bool {
 			return workload.IsSignal(strings.TrimPrefix(name, "signal "))
 		})
 	}
-	if len(names) == 0 {
-		return notes
+	if len(absent) == 0 {
+		return names, notes
 	}
-	note := MissingNote(spec, "here", names)
-	if slices.Contains(names, "signal "+strategy.SignalLoadBacklog) {
+	note := MissingNote(spec, "here", absent)
+	if slices.Contains(absent, "signal "+strategy.SignalLoadBacklog) {
 		note += " Without a backlog, no member counts as being behind, however high its utilisation."
 	}
-	return append(notes, note)
+	return append(names, absent...), append(notes, note)
 }
 
 // MissingNote says that a strategy reads inputs that are missing somewhere.

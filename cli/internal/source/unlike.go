@@ -1,6 +1,7 @@
 package source
 
 import (
+	"context"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -12,7 +13,9 @@ import (
 
 // unlikeLeader returns notes on the inputs that an assignor gets in a preview of
 // a real group, but that the group's leader would not give it.
-func (s *Case) unlikeLeader(spec string, a strategy.Assignor, steps []simulation.Step) (notes []string) {
+func (s *Case) unlikeLeader(
+	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
+) (notes []string) {
 	name := "Strategy " + output.Clean(spec)
 	sendsData, _ := policy.HasHooks(a)
 	switch {
@@ -24,11 +27,25 @@ func (s *Case) unlikeLeader(spec string, a strategy.Assignor, steps []simulation
 		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
 	}
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
-	if s.Origin != nil && weighted && slices.Contains(strategy.InputsOf(a), strategy.InputWeights) {
+	if s.Origin != nil && weighted && readsWeights(ctx, a, steps[len(steps)-1].Group) {
 		notes = append(notes, name+" reads weights, which are lags here. A real leader has no weights; "+
 			"--weights none shows what it does.")
 	}
 	return notes
+}
+
+// readsWeights reports whether an assignor declares weights, or assigns g
+// differently without them.
+func readsWeights(ctx context.Context, a strategy.Assignor, g *strategy.Group) bool {
+	if slices.Contains(strategy.InputsOf(a), strategy.InputWeights) {
+		return true
+	}
+	g = preview.Declared(a, g)
+	plain := g.Clone()
+	for i := range plain.Topics {
+		plain.Topics[i].Weights = nil
+	}
+	return len(g.Members) > 0 && preview.ProbeOf(ctx, a).Differs(g, plain)
 }
 
 // addsMembers reports whether a step has a member that the input lacks.

@@ -88,7 +88,7 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 // Decide runs the leader's round, given the table of e.Group. The caller sets the
 // round's assignor, memory and revisions.
 func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, round policy.Round) (*policy.Decision, error) {
-	round.Group, round.NoTimeouts = e.input(t), true
+	round.Group, round.NoTimeouts = Declared(round.Assignor, e.input(t)), true
 	e.round = &round
 	return guard.Await(ctx, func() (*policy.Decision, error) { return round.Decide(ctx) })
 }

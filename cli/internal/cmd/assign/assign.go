@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -210,6 +211,10 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 	if len(missing) > 0 {
 		w.warner.Warn(where, []string{diagnose.MissingWarning(missing)})
 	}
+	for _, name := range preview.Undeclared(ctx, w.assignor, group) {
+		w.warner.Warn(where, []string{"undeclared signal " + name + " is left out; " + diagnose.DeclareAdvice})
+	}
+	group = preview.Declared(w.assignor, group)
 	answer, err = w.assignor.Assign(ctx, group)
 	if err != nil {
 		return strategy.Assignment{}, err

@@ -2,6 +2,7 @@ package consume
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -56,8 +57,10 @@ func (s *session) notePolicy(told *toldPolicy, p *consumer.PolicyStats) {
 		s.warn("the group is assigned by the policy " + p.Decided)
 		told.decided = p.Decided
 	}
-	if p.Err != nil && !told.failed {
+	_, inUse := errors.AsType[policy.InUseError](p.Err) // the rebalance has reported that
+	rejected := p.Err != nil && !inUse
+	if rejected && !told.failed {
 		s.problem(fmt.Sprintf("the latest policy is rejected: %v", p.Err))
 	}
-	told.failed = p.Err != nil
+	told.failed = rejected
 }

@@ -167,7 +167,8 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, note := range inputs[0].Missing(spec, a, result.Steps) {
+	_, notes := inputs[0].Missing(ctx, spec, a, result.Steps)
+	for _, note := range notes {
 		o.Say(o.IO.Name + ": " + note)
 	}
 	if o.step >= len(result.Steps) {

@@ -26,6 +26,7 @@ type replayed struct {
 	failed   [][]simulation.Failure // failed assertions per result; nil without assertions
 	costs    [][]protocols.Costs    // rebalance costs per result and protocol
 	notes    []string               // inputs that the strategies miss
+	missing  map[string][]string    // their names, by strategy
 	verdicts verdict.Verdicts
 }
 
@@ -34,7 +35,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	r := &replayed{loaded: &inputs[0]}
+	r := &replayed{loaded: &inputs[0], missing: map[string][]string{}}
 	r.verdicts.Keep = o.junit != ""
 	list := o.strategies
 	if len(list) == 0 {
@@ -64,7 +65,9 @@ func run(ctx context.Context, o *options) (err error) {
 		if err != nil {
 			return err
 		}
-		for _, note := range r.loaded.Missing(list[i], a, result.Steps) {
+		names, notes := r.loaded.Missing(ctx, list[i], a, result.Steps)
+		r.missing[list[i]] = names
+		for _, note := range notes {
 			o.Say(o.IO.Name + ": " + note)
 			r.notes = append(r.notes, note)
 		}
@@ -161,7 +164,7 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 		dst = append(sumTable(r).Append(dst, term), '\n')
 	}
 	for _, result := range r.results {
-		dst = report.AppendSummary(dst, result, term)
+		dst = report.AppendSummary(dst, result, r.missing[result.Strategy], term)
 	}
 	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, term)
 }

@@ -38,7 +38,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 		if err != nil {
 			return err
 		}
-		r.noteMissing(&inputs[0], c, result.Steps)
+		r.noteMissing(ctx, &inputs[0], c, result.Steps)
 		step := firstRebalance(result)
 		if step == 0 {
 			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")

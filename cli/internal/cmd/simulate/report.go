@@ -35,7 +35,7 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 // appendSummary writes the sentences with which a report begins.
 func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Terminal) []byte {
 	for _, r := range c.results {
-		dst = report.AppendSummary(dst, r, term)
+		dst = report.AppendSummary(dst, r, c.missing[r.Strategy], term)
 	}
 	dst = appendRejections(dst, c.rejections, term)
 	if c.standsIn { // advice about sticky would drop the group's policy

@@ -36,7 +36,8 @@ type runner struct {
 	// rejections names the edits that a real group's leader would reject.
 	rejections []string
 
-	say func(note string) // prints a note at once; set only for JSON and YAML
+	say  func(note string) // prints a note at once; set only for JSON and YAML
+	warn func(text string) // prints to standard error
 }
 
 // note adds a note, unless it is empty or a duplicate.
@@ -134,12 +135,13 @@ type outcomes struct {
 	lag      bool                       // tables show the members' lags
 	standsIn bool                       // see [runner]
 
-	rejections []string // see [runner]
+	rejections []string            // see [runner]
+	missing    map[string][]string // the inputs that each strategy lacks
 }
 
 // run runs a case with every strategy.
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
-	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections}
+	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections, missing: map[string][]string{}}
 	if s.Recorded != nil {
 		account, err := r.question.explain(ctx, s, s.Recorded, nil)
 		if err != nil {
@@ -158,7 +160,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		r.noteMissing(s, c, result.Steps)
+		out.missing[c.spec] = r.noteMissing(ctx, s, c, result.Steps)
 		account, err := r.question.explain(ctx, s, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
@@ -225,6 +227,7 @@ func run(ctx context.Context, o *options) (err error) {
 	specs.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
 	r.full = o.full
+	r.warn = func(text string) { o.Say(o.IO.Name + ": warning: " + text) }
 	if o.structured() {
 		r.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}

@@ -135,7 +135,7 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
 			if err == nil && n == c.to {
-				r.noteMissing(input, *s, result.Steps)
+				r.noteMissing(ctx, input, *s, result.Steps)
 			}
 			if err == nil && r.counts {
 				result, err = byCounts(result)

@@ -50,6 +50,7 @@ func Of(ctx context.Context, r *simulation.Result, a strategy.Assignor, step int
 	if !slices.ContainsFunc(input.Topics, func(t strategy.Topic) bool { return t.Name == of.Topic }) {
 		input = s.Group // to explain that nobody subscribes
 	}
+	input = preview.Declared(a, input)
 	// Run the assignor again, because only the first round of a cooperative
 	// rebalance shows which partitions are revoked.
 	if s.WithheldFirst > 0 && a != nil {

@@ -1,0 +1,64 @@
+package diagnose
+
+import (
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// repeats is how often a difference must recur. Some assignors, such as
+// Sarama's sticky, break ties at random.
+const repeats = 8
+
+// A Probe runs an assignor to find out which inputs change its result. Reads of
+// a group cannot be observed in any other way.
+type Probe func(*strategy.Group) (strategy.Assignment, error)
+
+// Undeclared returns the signals of g that change the result, but are not
+// declared.
+func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
+	others := OtherSignals(g, declared)
+	live := WithoutSignals(g, others...)
+	if len(others) == 0 || !p.Differs(g, live) {
+		return nil
+	}
+	// Drop each signal without which the result stays the same.
+	var needed []string
+	want := p.owners(g)
+	for _, name := range others {
+		if rest := WithoutSignals(g, name); slices.Equal(p.owners(rest), want) {
+			g = rest
+		} else {
+			needed = append(needed, name)
+		}
+	}
+	return needed
+}
+
+// Differs reports whether two versions of a group reliably get different
+// results.
+func (p Probe) Differs(a, b *strategy.Group) bool {
+	ofA, ofB := p.owners(a), p.owners(b)
+	if slices.Equal(ofA, ofB) {
+		return false
+	}
+	for range repeats {
+		if !slices.Equal(p.owners(b), ofB) || !slices.Equal(p.owners(a), ofA) {
+			return false
+		}
+	}
+	return true
+}
+
+// owners returns each partition's owner, or nil if the assignor fails.
+func (p Probe) owners(g *strategy.Group) []int32 {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return nil
+	}
+	a, err := p(t.Group)
+	if err != nil {
+		return nil
+	}
+	return t.Owners(&a)
+}

@@ -1,0 +1,64 @@
+package diagnose
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// DeclareAdvice says how an assignor gets a signal that it has not declared.
+const DeclareAdvice = "declare signals with strategy.WithSignals, in Python with signals(), " +
+	"and in rules by literal names"
+
+// OtherSignals returns the sorted names of g's signals that are not declared.
+func OtherSignals(g *strategy.Group, declared []string) []string {
+	found := map[string]bool{}
+	for i := range g.Topics {
+		for name := range g.Topics[i].Signals {
+			found[name] = true
+		}
+	}
+	for i := range g.Members {
+		for name := range g.Members[i].Signals {
+			found[name] = true
+		}
+		if g.Members[i].Uptime > 0 {
+			found[strategy.SignalUptime] = true
+		}
+	}
+	for _, name := range declared {
+		delete(found, name)
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// WithoutSignals returns g without the named signals. It does not change g.
+func WithoutSignals(g *strategy.Group, names ...string) *strategy.Group {
+	if len(names) == 0 {
+		return g
+	}
+	rest := *g
+	rest.Topics, rest.Members = slices.Clone(g.Topics), slices.Clone(g.Members)
+	for i := range rest.Topics {
+		rest.Topics[i].Signals = withoutKeys(rest.Topics[i].Signals, names)
+	}
+	for i := range rest.Members {
+		rest.Members[i].Signals = withoutKeys(rest.Members[i].Signals, names)
+		if slices.Contains(names, strategy.SignalUptime) {
+			rest.Members[i].Uptime = 0
+		}
+	}
+	return &rest
+}
+
+func withoutKeys[V any](m map[string]V, keys []string) map[string]V {
+	m = maps.Clone(m)
+	for _, key := range keys {
+		delete(m, key)
+	}
+	if len(m) == 0 {
+		return nil
+	}
+	return m
+}

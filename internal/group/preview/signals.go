@@ -1,0 +1,72 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Declared returns g with only the signals that the assignor declares, as a
+// live leader measures no others.
+func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
+	others := diagnose.OtherSignals(g, strategy.SignalsOf(a))
+	if len(others) == 0 {
+		return g
+	}
+	t, err := strategy.Tabulate(diagnose.WithoutSignals(g, others...))
+	if err != nil {
+		return g // the assignor reports the invalid group
+	}
+	return t.Group
+}
+
+// Undeclared returns signals that would change the assignment if the assignor
+// declared them. To bound the cost, it tries only the first, middle and last of
+// the group's states that have other signals.
+func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Group) []string {
+	declared := strategy.SignalsOf(a)
+	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool {
+		return len(g.Members) == 0 || len(diagnose.OtherSignals(g, declared)) == 0
+	})
+	if n := len(states); n > 3 {
+		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
+	}
+	for _, g := range states {
+		names := ProbeOf(ctx, a).Undeclared(g, declared)
+		if len(names) > 0 {
+			return names
+		}
+	}
+	return nil
+}
+
+// NameUndeclared adds to an assignor's error the undeclared signals with which
+// it would not have failed.
+func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group, err error) error {
+	names := Undeclared(ctx, a, g)
+	if len(names) == 0 {
+		return err
+	}
+	return fmt.Errorf("undeclared signal %s (%s): %w", strings.Join(names, ", "), diagnose.DeclareAdvice, err)
+}
+
+// ProbeOf returns a probe of an assignor, which reports no failures.
+func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
+	if chain, ok := strategy.As[*strategy.FallbackAssignor](a); ok {
+		quiet := *chain
+		quiet.Logger, quiet.OnFailure = slog.New(slog.DiscardHandler), nil
+		a = &quiet
+	}
+	return func(g *strategy.Group) (strategy.Assignment, error) {
+		if ctx.Err() != nil {
+			return strategy.Assignment{}, ctx.Err()
+		}
+		return guard.Await(ctx, func() (strategy.Assignment, error) { return a.Assign(ctx, Subscribed(g)) })
+	}
+}
