@@ -18,12 +18,22 @@ type baseline struct {
 	name  string // file name
 	order []key  // the keys of the runs map, in input order
 	runs  map[key]map[uint64]bench.Total
+
+	missingInputs map[runID][]string
 }
 
 // key identifies a workload and a strategy.
 type key struct{ workload, strategy string }
 
-func newBaseline() *baseline { return &baseline{runs: map[key]map[uint64]bench.Total{}} }
+// A runID identifies a run.
+type runID struct {
+	key
+	seed uint64
+}
+
+func newBaseline() *baseline {
+	return &baseline{runs: map[key]map[uint64]bench.Total{}, missingInputs: map[runID][]string{}}
+}
 
 // add stores a result. It returns false if k already had a result for the seed.
 func (b *baseline) add(k key, seed uint64, t bench.Total) bool {
@@ -65,22 +75,35 @@ func (o *options) readBefore() (*baseline, error) {
 // notSaved stands for a figure that a baseline lacks.
 const notSaved = -1
 
-// zeroIfAbsent lists the figures that every release saves, and those that JSON
-// omits if they are 0. Add none: an older baseline would seem to have a 0.
-var zeroIfAbsent = []string{
-	"unassigned", "policy_violations", "steps", "voluntary", "voluntary_minimum", "excess", "forced", "placed",
-	"skew", "regret_ratio", "max", "min", "cv", "regret", "topic_skew", "rounds", "follow_ups", "disturbed",
-	"rack_misses", "misplaced", "stopped", "ns", "allocs", "bytes", "policy_regret", "policy_excess",
+// alwaysSaved lists the figures that every release saves.
+var alwaysSaved = []string{
+	"unassigned", "steps", "voluntary", "voluntary_minimum", "excess", "forced", "placed", "skew", "regret_ratio",
+	"max", "min", "cv", "regret", "topic_skew", "rounds", "follow_ups", "disturbed", "rack_misses",
 }
 
-// A savedTotal is a total in a file. A newer figure that it lacks is notSaved.
+// zeroIfAbsent lists the figures that JSON may omit if they are 0. Add none: an
+// older baseline would seem to have a 0.
+var zeroIfAbsent = []string{"policy_violations", "misplaced", "stopped", "policy_regret", "policy_excess"}
+
+// A savedTotal is a total in a file. A figure that is null or absent there is
+// notSaved.
 type savedTotal struct{ bench.Total }
 
 func (s *savedTotal) UnmarshalJSON(text []byte) error {
+	var saved map[string]any
+	if err := json.Unmarshal(text, &saved); err != nil {
+		return err
+	}
+	policy, _ := saved["policy"].(map[string]any)
+	for name, value := range policy {
+		saved[policyPrefix+name] = value
+	}
 	fields := fieldsOf(&s.Total)
 	for _, f := range allFigures() {
+		_, present := saved[f.name]
 		switch field := fields[f.name]; {
-		case slices.Contains(zeroIfAbsent, f.name):
+		case f.kind == cost: // 0 already means that it was not measured
+		case !present && slices.Contains(zeroIfAbsent, f.name):
 		case field.CanInt():
 			field.SetInt(notSaved)
 		case field.CanFloat():
@@ -121,6 +144,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 			Strategy *string     `json:"strategy"`
 			Seed     *uint64     `json:"seed"`
 			Total    *savedTotal `json:"total"`
+			Missing  []string    `json:"missing_inputs"`
 		}
 		if err := json.Unmarshal(text, &r); err != nil {
 			return fail("not a result from bench -o json: %w", err)
@@ -132,6 +156,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 			return fail("duplicate result for %s, %s, seed %d",
 				output.Clean(*r.Workload), output.Clean(*r.Strategy), *r.Seed)
 		}
+		b.missingInputs[runID{key{*r.Workload, *r.Strategy}, *r.Seed}] = r.Missing
 	}
 	if len(b.order) == 0 {
 		return nil, fmt.Errorf("%s: no results found", name)

@@ -134,7 +134,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.html, "html", "", "write an HTML report with tables and charts of all steps to `FILE`")
 	flags.StringVar(&o.compare, "compare", "", "show the differences from the results in `FILE`, saved with -o json")
 	flags.BoolVar(&o.failWorse, "fail-if-worse", false,
-		"with --compare: exit with 3 if any metric other than time or memory is worse")
+		"with --compare: exit with 3 if any metric other than time or memory is worse, or cannot be compared")
 	flags.BoolVar(&o.steps, "steps", false, "with -o json or csv: print every step as well as the totals")
 	flags.BoolVar(&o.list, "list", false, "list the workloads without running them")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, csvFormat)

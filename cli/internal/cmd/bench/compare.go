@@ -1,7 +1,9 @@
 package bench
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/bench"
@@ -21,7 +23,9 @@ type comparing struct {
 func (c *comparing) verdicts() *verdicts { return &c.v }
 
 func (c *comparing) result(r *bench.Result) error {
-	c.after.add(key{r.Workload, r.Strategy}, r.Seed, r.Total)
+	k := key{r.Workload, r.Strategy}
+	c.after.add(k, r.Seed, r.Total)
+	c.after.missingInputs[runID{k, r.Seed}] = r.MissingInputs
 	return nil
 }
 
@@ -56,6 +60,8 @@ type contrast struct {
 	runs           int   // number of runs that both baselines contain
 	missing, added []key // keys found only in the old results, and only in the new results
 	apart          []key // keys found in both sets of results, but with no seed in common
+	gaps           []gap // in the runs that both contain
+	withoutInput   int   // number of those runs in which the strategy now lacks an input
 }
 
 func compare(before, after *baseline) *contrast {
@@ -71,6 +77,10 @@ func compare(before, after *baseline) *contrast {
 			continue
 		}
 		c.runs += len(seeds)
+		c.gaps = append(c.gaps, gapsIn(before, after, k, seeds)...)
+		for _, seed := range seeds {
+			c.withoutInput += oneIf(len(after.missingInputs[runID{k, seed}]) > 0)
+		}
 		for _, d := range differences(before.totals(k, seeds), after.totals(k, seeds)) {
 			d.Workload, d.Strategy = k.workload, k.strategy
 			c.differences = append(c.differences, d)
@@ -127,22 +137,34 @@ func (f *figure) compare(was, is []float64) *difference {
 func (c *comparing) end() error {
 	result := compare(c.before, c.after)
 	// After an interrupt, do not report the unfinished runs as missing.
-	if len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies) {
+	interrupted := len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies)
+	if interrupted {
 		result.missing = nil
 	}
-	if c.format == output.JSON {
-		for i := range result.differences {
-			if err := writeLine(c.io.Out, &result.differences[i]); err != nil {
-				return err
-			}
+	if result.runs == 0 {
+		if interrupted {
+			return nil
 		}
-	} else if _, err := c.io.Out.Write(c.report(result)); err != nil {
+		return c.nothingCompared()
+	}
+	gaps := slices.Concat(result.unmatched(), result.gaps)
+	if err := c.print(result, len(gaps) == 0); err != nil {
 		return err
 	}
 	if c.failWorse {
-		return result.err(c.before.name)
+		return errors.Join(result.err(c.before.name), gapError(c.before.name, gaps))
 	}
 	return nil
+}
+
+// nothingCompared returns the error for a baseline that has none of the runs.
+func (c *comparing) nothingCompared() error {
+	const format = "nothing was compared: %s; use the same names and seeds, or save a new baseline"
+	cause := output.Clean(c.before.whyAbsent(runID{c.after.order[0], c.first}))
+	if c.failWorse {
+		return cmdutil.Assertion(format, cause)
+	}
+	return fmt.Errorf(format, cause)
 }
 
 // err returns an error if any figure other than time and memory got worse.
@@ -169,80 +191,4 @@ func (c *contrast) err(name string) error {
 	return cmdutil.Assertion("%s than in %s:\n  %s",
 		output.Count(n, "figure")+map[bool]string{true: " is worse", false: " are worse"}[n == 1],
 		name, strings.Join(told, "\n  "))
-}
-
-// report formats the differences as text.
-func (c *comparing) report(r *contrast) (dst []byte) {
-	term := c.term()
-	say := func(format string, args ...any) {
-		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
-	}
-	counts := map[verdict]int{}
-	g := &output.Grid{Columns: []output.Column{
-		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true}, {Title: "CHANGE", Right: true}, {Title: "VERDICT"},
-	}}
-	g.Legend = output.Legend{"FIGURE": "the metric that differs; bench --help defines each one"}
-	at := ""
-	for i := range r.differences {
-		d := &r.differences[i]
-		counts[d.Verdict]++
-		if d.Workload != at {
-			at = d.Workload
-			g.Heading(output.Clean(at))
-		}
-		g.Row(d.cells()...)
-	}
-	name := output.Clean(c.before.name)
-	if len(r.differences) == 0 {
-		say("no differences from %s in %s", name, output.Count(r.runs, "run"))
-	} else {
-		dst = append(g.Append(dst, term), '\n')
-		var parts []string
-		for _, v := range []verdict{better, worse, mixed, other} {
-			if n := counts[v]; n > 0 {
-				parts = append(parts, fmt.Sprintf("%d %s", n,
-					map[bool]string{true: "changed (neither better nor worse)", false: string(v)}[v == other]))
-			}
-		}
-		say("compared with %s in %s: %s", name, output.Count(r.runs, "run"), strings.Join(parts, ", "))
-	}
-	for _, x := range []struct {
-		text string
-		list []key
-	}{{"only in " + name, r.missing}, {"not in " + name, r.added}, {"run with different seeds in " + name, r.apart}} {
-		if len(x.list) > 0 {
-			say("%s: %s", x.text, keys(x.list))
-		}
-	}
-	return dst
-}
-
-// keys formats the first few keys.
-func keys(list []key) string {
-	const shown = 5
-	var parts []string
-	for _, k := range list[:min(len(list), shown)] {
-		parts = append(parts, output.Clean(k.workload)+" under "+output.Clean(k.strategy))
-	}
-	if n := len(list) - shown; n > 0 {
-		parts = append(parts, fmt.Sprintf("%d more", n))
-	}
-	return strings.Join(parts, ", ")
-}
-
-func (d *difference) cells() []output.Cell {
-	style := map[verdict]output.Style{better: output.Good, worse: output.Bad, mixed: output.Changed, other: output.Changed}[d.Verdict]
-	change := ""
-	if d.Before != 0 {
-		change = fmt.Sprintf("%+.1f %%", 100*(d.Now-d.Before)/d.Before)
-	}
-	how := fmt.Sprintf(", %d of %s", d.Changed, output.Count(d.Seeds, "seed"))
-	if d.figure.kind == cost {
-		how = fmt.Sprintf(", p=%.3f", d.P)
-	}
-	title := strings.ToLower(d.figure.title)
-	return []output.Cell{
-		{Text: "  " + output.Clean(d.Strategy)}, {Text: title}, {Text: d.figure.format(d.Before)}, {Text: d.figure.format(d.Now)},
-		{Text: change}, {Text: string(d.Verdict) + how, Style: style},
-	}
 }

@@ -41,8 +41,8 @@ func differences(was, is []bench.Total) (list []difference) {
 	compared, replaced := comparedFigures(slices.Concat(was, is))
 	lessSound := false
 	for i := range was {
-		lessSound = lessSound || is[i].Unassigned > was[i].Unassigned ||
-			is[i].Policy.Violations > was[i].Policy.Violations
+		lessSound = lessSound || is[i].Unassigned > max(0, was[i].Unassigned) ||
+			is[i].Policy.Violations > max(0, was[i].Policy.Violations)
 	}
 	for i := range compared {
 		f := &compared[i]

@@ -65,10 +65,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err := pages.write(); err != nil {
 		return err
 	}
-	if err := w.end(); err != nil {
-		return err
-	}
-	return w.verdicts().err()
+	return errors.Join(w.end(), w.verdicts().err())
 }
 
 // parse creates the strategies. The caller closes them, even after an error.

@@ -1,0 +1,120 @@
+package bench
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// print writes the comparison. Each line of JSON is a difference, so its notes
+// go to standard error.
+func (c *comparing) print(r *contrast, complete bool) error {
+	if c.format != output.JSON {
+		_, err := c.io.Out.Write(c.report(r, complete))
+		return err
+	}
+	for i := range r.differences {
+		if err := writeLine(c.io.Out, &r.differences[i]); err != nil {
+			return err
+		}
+	}
+	for _, note := range r.notes(output.Clean(c.before.name)) {
+		fmt.Fprintf(c.io.Err, "%s: %s\n", c.io.Name, note)
+	}
+	return nil
+}
+
+// report formats the differences as text.
+func (c *comparing) report(r *contrast, complete bool) (dst []byte) {
+	term := c.term()
+	say := func(format string, args ...any) {
+		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
+	}
+	counts := map[verdict]int{}
+	g := &output.Grid{Columns: []output.Column{
+		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true}, {Title: "CHANGE", Right: true}, {Title: "VERDICT"},
+	}}
+	g.Legend = output.Legend{"FIGURE": "the metric that differs; bench --help defines each one"}
+	at := ""
+	for i := range r.differences {
+		d := &r.differences[i]
+		counts[d.Verdict]++
+		if d.Workload != at {
+			at = d.Workload
+			g.Heading(output.Clean(at))
+		}
+		g.Row(d.cells()...)
+	}
+	name := output.Clean(c.before.name)
+	runs := output.Count(r.runs, "run")
+	if r.withoutInput > 0 {
+		runs += fmt.Sprintf(" (%d with a missing input)", r.withoutInput)
+	}
+	switch {
+	case len(r.differences) == 0 && complete:
+		say("no differences from %s in %s", name, runs)
+	case len(r.differences) == 0:
+		say("incomplete comparison: what could be compared with %s is the same, in %s", name, runs)
+	default:
+		dst = append(g.Append(dst, term), '\n')
+		var parts []string
+		for _, v := range []verdict{better, worse, mixed, other} {
+			if n := counts[v]; n > 0 {
+				parts = append(parts, fmt.Sprintf("%d %s", n,
+					map[bool]string{true: "changed (neither better nor worse)", false: string(v)}[v == other]))
+			}
+		}
+		say("compared with %s in %s: %s", name, runs, strings.Join(parts, ", "))
+	}
+	for _, note := range r.notes(name) {
+		say("%s", note)
+	}
+	return dst
+}
+
+// notes lists what was not compared with the named baseline.
+func (c *contrast) notes(name string) (notes []string) {
+	for _, x := range []struct {
+		text string
+		list []key
+	}{{"only in " + name, c.missing}, {"not in " + name, c.added}, {"run with different seeds in " + name, c.apart}} {
+		if len(x.list) > 0 {
+			notes = append(notes, x.text+": "+keys(x.list))
+		}
+	}
+	for _, g := range c.gaps {
+		notes = append(notes, "not compared: "+g.String())
+	}
+	return notes
+}
+
+// keys formats the first few keys.
+func keys(list []key) string {
+	const shown = 5
+	var parts []string
+	for _, k := range list[:min(len(list), shown)] {
+		parts = append(parts, output.Clean(k.workload)+" under "+output.Clean(k.strategy))
+	}
+	if n := len(list) - shown; n > 0 {
+		parts = append(parts, fmt.Sprintf("%d more", n))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (d *difference) cells() []output.Cell {
+	style := map[verdict]output.Style{better: output.Good, worse: output.Bad, mixed: output.Changed, other: output.Changed}[d.Verdict]
+	change := ""
+	if d.Before != 0 {
+		change = fmt.Sprintf("%+.1f %%", 100*(d.Now-d.Before)/d.Before)
+	}
+	how := fmt.Sprintf(", %d of %s", d.Changed, output.Count(d.Seeds, "seed"))
+	if d.figure.kind == cost {
+		how = fmt.Sprintf(", p=%.3f", d.P)
+	}
+	title := strings.ToLower(d.figure.title)
+	return []output.Cell{
+		{Text: "  " + output.Clean(d.Strategy)}, {Text: title}, {Text: d.figure.format(d.Before)}, {Text: d.figure.format(d.Now)},
+		{Text: change}, {Text: string(d.Verdict) + how, Style: style},
+	}
+}
