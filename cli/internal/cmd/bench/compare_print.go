@@ -33,7 +33,8 @@ func (c *comparing) report(r *contrast, complete bool) (dst []byte) {
 	}
 	counts := map[verdict]int{}
 	g := &output.Grid{Columns: []output.Column{
-		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true}, {Title: "CHANGE", Right: true}, {Title: "VERDICT"},
+		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true},
+		{Title: "CHANGE", Right: true}, {Title: "VERDICT"},
 	}}
 	g.Legend = output.Legend{"FIGURE": "the metric that differs; bench --help defines each one"}
 	at := ""
@@ -103,7 +104,9 @@ func keys(list []key) string {
 }
 
 func (d *difference) cells() []output.Cell {
-	style := map[verdict]output.Style{better: output.Good, worse: output.Bad, mixed: output.Changed, other: output.Changed}[d.Verdict]
+	style := map[verdict]output.Style{
+		better: output.Good, worse: output.Bad, mixed: output.Changed, other: output.Changed,
+	}[d.Verdict]
 	change := ""
 	if d.Before != 0 {
 		change = fmt.Sprintf("%+.1f %%", 100*(d.Now-d.Before)/d.Before)
@@ -114,7 +117,8 @@ func (d *difference) cells() []output.Cell {
 	}
 	title := strings.ToLower(d.figure.title)
 	return []output.Cell{
-		{Text: "  " + output.Clean(d.Strategy)}, {Text: title}, {Text: d.figure.format(d.Before)}, {Text: d.figure.format(d.Now)},
+		{Text: "  " + output.Clean(d.Strategy)}, {Text: title},
+		{Text: d.figure.format(d.Before)}, {Text: d.figure.format(d.Now)},
 		{Text: change}, {Text: string(d.Verdict) + how, Style: style},
 	}
 }
