@@ -14,10 +14,11 @@ import (
 // whose leader is outside their owner's rack.
 func Leaders() Workload {
 	return Workload{
-		Name:    "leaders",
-		Summary: "12 members, 360 partitions, 3 racks: a tenth of the leaders move before each of 25 rebalances",
-		Source:  "twmb/franz-go, TestRackLocalityDecay",
-		New:     func(seed uint64) (*Sequence, error) { return leaders(seed), nil },
+		Name: "leaders",
+		Summary: "12 members, 12 topics of 30 partitions, 3 racks: a tenth of the leaders move " +
+			"before each of 25 rebalances",
+		Source: "twmb/franz-go, TestRackLocalityDecay",
+		New:    func(seed uint64) (*Sequence, error) { return leaders(seed), nil },
 	}
 }
 

@@ -24,7 +24,7 @@ func Profiles() []Workload {
 		}{{"one", "one pod at a time", 1}, {"quarter", "a quarter of the pods at a time", deployed / 4}, {"all", "all pods at once", deployed}} {
 			list = append(list, Workload{
 				Name: name + "/" + v.name, Source: deploys,
-				Summary: fmt.Sprintf("40 %s members, 200 partitions: a deploy replaces %s", kind, v.text),
+				Summary: fmt.Sprintf("40 %s members, 4 topics of 50 partitions: a deploy replaces %s", kind, v.text),
 				New:     func(seed uint64) (*Sequence, error) { return rolling(seed, static, v.atOnce), nil },
 			})
 		}
@@ -33,27 +33,30 @@ func Profiles() []Workload {
 		list = append(list, Workload{Name: name, Source: source, Summary: summary, New: func(seed uint64) (*Sequence, error) { return f(seed), nil }})
 	}
 	simple("surge", deploys+"; Kubernetes Deployments default to a maxSurge of 25%",
-		"40 members, 200 partitions: a deploy starts 25% extra pods and stops old pods as new ones become ready", surge)
+		"40 members, 4 topics of 50 partitions: a deploy starts 25% extra pods and stops old pods "+
+			"as new ones become ready", surge)
 	simple("autoscale/any", "kedacore/keda #7517, #7577",
-		"20 to 60 members, 126 partitions: the group scales up and back down within a day", autoscaleAny)
+		"20 to 60 members, 3 topics of 42 partitions: the group scales up and back down within a day", autoscaleAny)
 	simple("autoscale/divisors", "kedacore/keda #7517, #7577",
-		"21 to 63 members, 126 partitions: the group scales up and back down within a day, using only sizes "+
-			"that divide 126", autoscaleDivisors)
+		"21 to 63 members, 3 topics of 42 partitions: the group scales up and back down within a day, "+
+			"using only sizes that divide 126", autoscaleDivisors)
 	simple("crash", "SOSP'21, Shard Manager; OSDI'23, Conveyor",
-		"40 members, 200 partitions: a year with one crash per thousand planned stops, each detected by "+
+		"40 members, 4 topics of 50 partitions: a year with one crash per thousand planned stops, each detected by "+
 			"a session timeout", crashes)
 	simple("flapper", "ClickHouse/ClickHouse #33433",
-		"20 members, 200 partitions: one member leaves and rejoins every 8 to 9 s", flapper)
-	simple("herd", "childe/healer #4", "30 members, 120 partitions: all members restart within a second", herd)
+		"20 members, 4 topics of 50 partitions: one member leaves and rejoins every 8 to 9 s", flapper)
+	simple("herd", "childe/healer #4",
+		"30 members, 4 topics of 30 partitions: all members restart within a second", herd)
 	simple("growth", "tulios/kafkajs #820",
 		"12 members, 30 topics of 1 to 12 partitions: topics gain partitions during a deploy", growth)
 	simple("mixed", "aio-libs/aiokafka #1176",
-		"84 members in 12 processes, one topic per member: a deploy replaces one process at a time", mixed)
+		"84 members in 12 processes, 7 topics of 12 to 96 partitions, one topic per member: a deploy replaces "+
+			"one process at a time", mixed)
 	simple("active", "grafana/loki PR 15706, grafana/mimir #14651",
 		"20 members, 60 of 1,000 partitions active, each modeled as a topic: one partition becomes active or "+
 			"inactive every 10 minutes for a day", active)
 	simple("switch", "OpenTelemetry Collector #48658, twmb/franz-go #686",
-		"40 members, 200 partitions, initially using range: one deploy adds the measured assignor, "+
+		"40 members, 4 topics of 50 partitions, initially using range: one deploy adds the measured assignor, "+
 			"and a second removes range", switching)
 	return list
 }

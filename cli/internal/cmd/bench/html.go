@@ -109,7 +109,7 @@ func (b *book) write() error {
 		}
 	}
 	b.data.Title, b.data.Command = "Strategy benchmark", b.io.Command()
-	b.data.Facts = append([]string{b.facts()}, b.data.Facts...)
+	b.data.Facts = append([]string{b.headline(), b.facts()}, b.data.Facts...)
 	note := rangeNote(b.suite)
 	if note != "" {
 		b.note(note)
@@ -138,6 +138,7 @@ func (b *book) facts() string {
 // ofAll returns the table that summarizes all workloads.
 func (b *book) ofAll() page.Table {
 	t := growing{page.Table{Caption: "All workloads and seeds", Columns: []page.Column{{Title: "Strategy"}}}}
+	t.Notes = unrankedNotes(b.rows)
 	sums := b.sums()
 	for _, s := range sums {
 		t.Rows = append(t.Rows, []page.Cell{page.Text(s.strategy)})
@@ -157,6 +158,7 @@ func (t tally) pageCell() page.Cell {
 		return page.Unknown()
 	}
 	c := page.Number(float64(t.n))
+	c.Text = t.prefix
 	c.Mark = marks[t.style]
 	return c
 }
@@ -178,6 +180,7 @@ func (b *book) ofSeeds(workload string) page.Table {
 		}
 	}
 	rows := b.of(workload)
+	t.Notes = unrankedNotes(rows)
 	for _, r := range rows {
 		t.Rows = append(t.Rows, []page.Cell{page.Text(r.strategy)})
 	}
@@ -220,6 +223,9 @@ func (r *row) figure(f *figure) (middle, worst page.Cell) {
 		}
 		c := page.Number(x)
 		c.Mark = marks[read.style(x)]
+		if read.unranked {
+			c.Text = unrankedMark
+		}
 		if read.atMost && x > 0 {
 			c.Text, c.Mark = "≤", page.Plain
 		}

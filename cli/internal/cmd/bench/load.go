@@ -173,7 +173,18 @@ func (o *options) open(file string) (bench.Workload, error) {
 	if err != nil {
 		return bench.Workload{}, err
 	}
-	return checked(bench.Of(file, "a scenario: "+output.Count(len(s.Events), "event"), s), s)
+	return checked(bench.Of(file, describe(s), s), s)
+}
+
+// describe returns the summary of a scenario.
+func describe(s *simulation.Scenario) string {
+	partitions := 0
+	for i := range s.Group.Topics {
+		partitions += int(s.Group.Topics[i].Partitions)
+	}
+	return fmt.Sprintf("a scenario: %s, from %s and %s in %s", output.Count(len(s.Events), "event"),
+		output.Count(len(s.Group.Members), "member"), output.Count(partitions, "partition"),
+		output.Count(len(s.Group.Topics), "topic"))
 }
 
 // checked refuses a scenario that would take too much memory, before anything runs.

@@ -39,6 +39,24 @@ type reading struct {
 	unknown       bool // for at least one seed
 	atMost        bool // the values are upper bounds
 	unsound       bool // for at least one seed; see [judge.Verdict.Sound]
+	unranked      bool // the figure gets [unrankedMark]
+}
+
+// unrankedMark precedes the excess of a strategy that is not known to have kept
+// the best balance. The worse its balance, the more moves count as needed, so
+// its excess can be lower although it moves more.
+const unrankedMark = "*"
+
+// unrankedNotes explains [unrankedMark] if one of the rows has it.
+func unrankedNotes(rows []*row) []string {
+	excess := &figure{name: "excess"}
+	for _, r := range rows {
+		if x := r.read(excess); x.unranked && !x.unknown {
+			return []string{`"*": EXCESS does not rank this strategy, which is not known to have stayed balanced. ` +
+				"Imbalance can lower EXCESS, so compare VOLUNTARY and SKEW."}
+		}
+	}
+	return nil
 }
 
 func (r *row) read(f *figure) reading {
@@ -51,6 +69,7 @@ func (r *row) read(f *figure) reading {
 		out.unknown = out.unknown || !known
 		out.atMost = out.atMost || v.Plain && v.Bound && (f.name == "regret" || f.name == "regret_ratio")
 		out.unsound = out.unsound || !v.Sound()
+		out.unranked = out.unranked || f.name == "excess" && !v.Even()
 	}
 	out.median, out.worst = median(list), f.worst(list)
 	return out
@@ -63,7 +82,7 @@ func (r *reading) style(x float64) output.Style {
 		if x > 0 {
 			return output.Changed
 		}
-		if !r.unsound {
+		if !r.unsound && !r.unranked {
 			return output.Good
 		}
 	case "unassigned", "policy_violations", "misplaced", "stopped":

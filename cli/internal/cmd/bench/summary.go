@@ -69,6 +69,7 @@ func (t *tables) sums() []sum {
 // A tally is a cell of the summary.
 type tally struct {
 	n       int
+	prefix  string
 	unknown bool
 	style   output.Style
 }
@@ -79,6 +80,14 @@ func (s *sum) ofRuns(n, noVerdict int) tally {
 		return tally{n: n, style: output.Good}
 	}
 	return tally{n: n, unknown: noVerdict == s.runs}
+}
+
+func (s *sum) excessTally() tally {
+	t := tally{n: s.excess, unknown: s.bound}
+	if s.even < s.runs {
+		t.prefix = unrankedMark
+	}
+	return t
 }
 
 func faults(n int) tally {
@@ -105,7 +114,7 @@ func sumColumns(sums []sum) []sumColumn {
 		{"NO EXCESS", false, func(s sum) tally { return s.ofRuns(s.frugal, s.noMoves) }},
 		{"NO VERDICT", true, func(s sum) tally { return tally{n: s.noVerdict} }},
 		{"VOLUNTARY", false, func(s sum) tally { return tally{n: s.voluntary} }},
-		{"EXCESS", false, func(s sum) tally { return tally{n: s.excess, unknown: s.bound} }},
+		{"EXCESS", false, func(s sum) tally { return s.excessTally() }},
 		{"ROUNDS", false, func(s sum) tally { return tally{n: s.rounds} }},
 		{"DISTURBED", false, func(s sum) tally { return tally{n: s.disturbed} }},
 	}
@@ -116,7 +125,8 @@ func sumColumns(sums []sum) []sumColumn {
 
 // summaryNote explains the first table at once, as the legend comes screens later.
 const summaryNote = "This table covers all workloads and seeds. EVEN and NO EXCESS count the runs with the best " +
-	"balance and without needless moves, so more is better. In the later columns, less is better."
+	"balance and without needless moves, so more is better. In the later columns, less is better, " +
+	"but a figure marked * does not rank."
 
 // summary returns a table with each strategy's totals over all runs.
 func (t *tables) summary() *output.Grid {
@@ -140,5 +150,5 @@ func (t tally) cell() output.Cell {
 	if t.unknown {
 		return output.Cell{Text: "-", Style: output.Faint}
 	}
-	return output.Cell{Text: strconv.Itoa(t.n), Style: t.style}
+	return output.Cell{Text: t.prefix + strconv.Itoa(t.n), Style: t.style}
 }

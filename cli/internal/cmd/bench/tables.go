@@ -23,6 +23,7 @@ type row struct {
 	workload, strategy string
 	totals             []bench.Total
 	deploys            []simulation.DeployMoves
+	missingInputs      []string
 }
 
 func (t *tables) result(r *bench.Result) error {
@@ -33,6 +34,7 @@ func (t *tables) result(r *bench.Result) error {
 	}
 	t.rows[last].totals = append(t.rows[last].totals, r.Total)
 	t.rows[last].deploys = append(t.rows[last].deploys, r.Deploys...)
+	t.rows[last].missingInputs = append(t.rows[last].missingInputs, r.MissingInputs...)
 	return nil
 }
 
@@ -50,12 +52,10 @@ func (t *tables) end() error {
 	for _, workloads := range t.groups() {
 		grids = append(grids, t.groupGrid(workloads, term))
 	}
-	var text []byte
+	text := append(term.Wrap(nil, output.Cell{Text: t.headline()}), '\n')
 	note := rangeNote(t.suite)
 	for i, g := range grids {
-		if i > 0 {
-			text = append(text, '\n')
-		}
+		text = append(text, '\n')
 		text = g.Append(text, term)
 		if i == 0 && len(t.suite.Workloads) > 1 {
 			text = append(term.Wrap(append(text, '\n'), output.Cell{Text: summaryNote}), '\n')
@@ -96,6 +96,7 @@ func (t *tables) notes() (list []string) {
 	if len(t.rows[0].totals) > 1 {
 		list = append(list, `Workload rows show the median over seeds; "(N)" or "worst" is the worst seed.`)
 	}
+	list = append(list, unrankedNotes(t.rows)...)
 	var all []judge.Verdict
 	for _, r := range t.rows {
 		for i := range r.totals {
@@ -200,6 +201,9 @@ func (r *row) cell(f *figure) (c output.Cell, worst string) {
 	}
 	if worst == c.Text {
 		worst = ""
+	}
+	if x.unranked {
+		c.Text = unrankedMark + c.Text
 	}
 	return c, worst
 }

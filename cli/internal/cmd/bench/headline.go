@@ -1,0 +1,136 @@
+package bench
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+)
+
+// headline says which strategy moved least among those that stayed balanced,
+// or else what is traded. It names the strategies that it cannot rank.
+func (t *tables) headline() string {
+	runs := 0
+	for _, r := range t.rows {
+		runs += len(r.totals)
+	}
+	if runs < t.suite.Runs() {
+		return "No strategy is ranked, because some runs did not finish."
+	}
+	all := t.standings()
+	candidates := where(all, func(s standing) bool { return s.excluded == "" })
+	balanced := where(candidates, standing.balanced)
+	var sentences []string
+	switch {
+	case len(balanced) > 0:
+		sentences = append(sentences, t.winner(balanced))
+		sentences = append(sentences, unevenRival(candidates, balanced)...)
+	case len(candidates) > 0:
+		sentences = append(sentences, t.tradeOff(candidates))
+	}
+	var unranked []string
+	for _, s := range all {
+		switch {
+		case s.excluded != "":
+			unranked = append(unranked, s.strategy+" "+s.excluded)
+		case len(balanced) > 0 && !s.uneven && s.unknown != "":
+			unranked = append(unranked, s.strategy+", because "+s.unknown)
+		}
+	}
+	if unranked != nil {
+		sentences = append(sentences, "Not ranked: "+strings.Join(unranked, "; ")+".")
+	}
+	return output.Clean(strings.Join(sentences, " "))
+}
+
+// winner compares the balanced strategies, which are sorted by moves.
+func (t *tables) winner(balanced []standing) string {
+	first := balanced[0]
+	best := where(balanced, func(s standing) bool { return s.moves == first.moves })
+	stayed := "stayed balanced"
+	switch {
+	case !slices.ContainsFunc(balanced, func(s standing) bool { return s.ownAim }):
+	case len(balanced) == 1:
+		stayed += " by its own aim"
+	default:
+		stayed += ", each by its own aim"
+	}
+	switch len(balanced) {
+	case 1:
+		return fmt.Sprintf("%s %s, with %s.", first.strategy, stayed, t.moves(first))
+	case len(best):
+		return fmt.Sprintf("%s %s, and tied at %s.", strategyNames(best), stayed, t.moves(first))
+	}
+	next := balanced[len(best)]
+	return fmt.Sprintf("Of the strategies that %s, %s moved least: %s, against %s for %s.",
+		stayed, strategyNames(best), t.moves(first), output.Number(next.moves), next.strategy)
+}
+
+// unevenRival describes the unbalanced strategy with the fewest moves, if it
+// moved less than the winner or the winner has no balanced rival.
+func unevenRival(candidates, balanced []standing) []string {
+	uneven := where(candidates, func(s standing) bool { return s.uneven })
+	if len(uneven) == 0 {
+		return nil
+	}
+	s := uneven[0]
+	switch {
+	case s.moves < balanced[0].moves:
+		return []string{fmt.Sprintf("%s made only %s, but did not stay balanced (skew up to %s).",
+			s.strategy, output.Number(s.moves), output.Number(s.skew))}
+	case len(balanced) == 1:
+		return []string{fmt.Sprintf("%s made %s, and did not stay balanced.", s.strategy, output.Number(s.moves))}
+	}
+	return nil
+}
+
+// tradeOff compares strategies of which none is known to be balanced.
+func (t *tables) tradeOff(list []standing) string {
+	bySkew := func(a, b standing) int { return cmp.Compare(a.skew, b.skew) }
+	fewest := slices.MinFunc(where(list, func(s standing) bool { return s.moves == list[0].moves }), bySkew)
+	evenest := slices.MinFunc(list, bySkew)
+	opening := strategyNames(list) + " did not stay balanced."
+	if slices.ContainsFunc(list, func(s standing) bool { return !s.uneven }) {
+		opening = "Balance is not proven for " + strategyNames(list) + "."
+	}
+	text := fmt.Sprintf("%s %s made %s, with a skew of up to %s",
+		opening, fewest.strategy, t.moves(fewest), output.Number(fewest.skew))
+	switch {
+	case len(list) == 1:
+		return text + "."
+	case evenest.skew == fewest.skew:
+		others := where(list, func(s standing) bool { return s != fewest })
+		return fmt.Sprintf("%s; %s did no better in either.", text, strategyNames(others))
+	}
+	return fmt.Sprintf("%s; %s made %s, but kept the skew to %s.",
+		text, evenest.strategy, output.Number(evenest.moves), output.Number(evenest.skew))
+}
+
+// moves formats a strategy's moves, and says which runs they cover.
+func (t *tables) moves(s standing) string {
+	text := output.Number(s.moves) + " voluntary move"
+	if s.moves != 1 {
+		text += "s"
+	}
+	switch {
+	case len(t.suite.Workloads) > 1:
+		return text + " over all workloads and seeds"
+	case t.suite.Seeds > 1:
+		return "a median of " + text
+	}
+	return text
+}
+
+func where(list []standing, keep func(standing) bool) []standing {
+	return slices.DeleteFunc(slices.Clone(list), func(s standing) bool { return !keep(s) })
+}
+
+func strategyNames(list []standing) string {
+	var names []string
+	for _, s := range list {
+		names = append(names, s.strategy)
+	}
+	return enumerate(names)
+}

@@ -1,0 +1,76 @@
+package bench
+
+import (
+	"testing"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// runWith returns a total that is balanced if its skew is 0.
+func runWith(moves int, skew float64) bench.Total {
+	return bench.Total{Voluntary: moves, Max: 9, Skew: skew, Regret: skew}
+}
+
+// tablesOf has one run for each of the strategies a, b and so on.
+func tablesOf(totals ...bench.Total) *tables {
+	t := &tables{suite: &bench.Suite{Workloads: make([]bench.Workload, 1)}}
+	for i := range totals {
+		spec := "abcd"[i : i+1]
+		t.suite.Strategies = append(t.suite.Strategies, bench.Strategy{Spec: spec})
+		t.rows = append(t.rows, &row{strategy: spec, totals: []bench.Total{totals[i]}})
+	}
+	return t
+}
+
+func TestHeadline(t *testing.T) {
+	even := runWith(5, 0)
+	unjudged := bench.Total{Max: 9, Policy: strategy.PolicyMetrics{Balances: strategy.BalancesLoad}}
+	ownAim := runWith(2, 4)
+	ownAim.Policy = strategy.PolicyMetrics{Constrained: true, Known: true}
+	broken := ownAim
+	broken.Policy.Violations = 1
+	noLag := tablesOf(even)
+	noLag.rows[0].missingInputs = []string{"signal lag", "signal lag"}
+	interrupted := tablesOf(even)
+	interrupted.suite.Seeds = 2
+	seeds := tablesOf(even)
+	seeds.suite.Seeds = 2
+	seeds.rows[0].totals = []bench.Total{even, runWith(7, 3)}
+	workloads := tablesOf(even)
+	workloads.suite.Workloads = make([]bench.Workload, 2)
+	workloads.rows = append(workloads.rows, workloads.rows[0])
+
+	const alone = "a stayed balanced, with 5 voluntary moves."
+	for _, test := range []struct {
+		tables *tables
+		want   string
+	}{
+		{tablesOf(even), alone},
+		{tablesOf(even, even), "a and b stayed balanced, and tied at 5 voluntary moves."},
+		{tablesOf(runWith(8, 0), even, even, runWith(6, 2)),
+			"Of the strategies that stayed balanced, b and c moved least: 5 voluntary moves, against 8 for a."},
+		{tablesOf(even, ownAim), "Of the strategies that stayed balanced, each by its own aim, b moved least: " +
+			"2 voluntary moves, against 5 for a."},
+		{tablesOf(even, runWith(8, 2)), alone + " b made 8, and did not stay balanced."},
+		{tablesOf(even, runWith(1, 2)), alone + " b made only 1, but did not stay balanced (skew up to 2)."},
+		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 voluntary move, " +
+			"with a skew of up to 4; b made 8, but kept the skew to 2."},
+		{tablesOf(runWith(3, 4), runWith(3, 2)), "a and b did not stay balanced. b made 3 voluntary moves, " +
+			"with a skew of up to 2; a did no better in either."},
+		{tablesOf(even, unjudged), alone + " Not ranked: b, because it follows measured load."},
+		{tablesOf(unjudged),
+			"Balance is not proven for a. a made 0 voluntary moves, with a skew of up to 0."},
+		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
+			alone + " Not ranked: b left partitions unassigned; c broke its own constraints."},
+		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance."},
+		{noLag, "Not ranked: a ran without signal lag."},
+		{interrupted, "No strategy is ranked, because some runs did not finish."},
+		{seeds, "a did not stay balanced. a made a median of 6 voluntary moves, with a skew of up to 3."},
+		{workloads, "a stayed balanced, with 10 voluntary moves over all workloads and seeds."},
+	} {
+		if got := test.tables.headline(); got != test.want {
+			t.Errorf("headline = %q, want %q", got, test.want)
+		}
+	}
+}

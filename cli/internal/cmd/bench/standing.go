@@ -1,0 +1,80 @@
+package bench
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/assignkit/assignkit/bench"
+)
+
+// A standing is what the headline knows about all runs of one strategy.
+type standing struct {
+	strategy string
+	moves    float64 // voluntary moves, as the first table shows them
+	skew     float64 // in the worst step of any run
+	ownAim   bool    // balance goes by the strategy's own aim or constraints
+	uneven   bool    // some run is known to miss the best balance
+	unknown  string  // why some run has no verdict on its balance, or ""
+	excluded string  // what keeps the strategy out of any ranking, or ""
+}
+
+func (s standing) balanced() bool { return !s.uneven && s.unknown == "" }
+
+// standings returns a standing for each strategy, with the fewest moves first.
+func (t *tables) standings() (list []standing) {
+	for _, sum := range t.sums() {
+		var totals []bench.Total
+		var missing []string
+		for _, r := range t.rows {
+			if r.strategy == sum.strategy {
+				totals = append(totals, r.totals...)
+				missing = append(missing, r.missingInputs...)
+			}
+		}
+		s := newStanding(sum.strategy, totals)
+		if len(t.suite.Workloads) > 1 {
+			s.moves = float64(sum.voluntary)
+		}
+		s.excluded = whyExcluded(sum, totals, missing)
+		list = append(list, s)
+	}
+	slices.SortStableFunc(list, func(a, b standing) int { return cmp.Compare(a.moves, b.moves) })
+	return list
+}
+
+// newStanding returns a standing with the median of the moves.
+func newStanding(spec string, totals []bench.Total) standing {
+	s := standing{strategy: spec}
+	var moves []float64
+	for i := range totals {
+		v := verdictOf(&totals[i])
+		moves = append(moves, float64(totals[i].Voluntary))
+		s.skew = max(s.skew, totals[i].Skew)
+		s.ownAim = s.ownAim || !v.Plain
+		s.uneven = s.uneven || v.Known && !v.Even()
+		if !v.Known {
+			s.unknown = v.WhyUnknown()
+		}
+	}
+	s.moves = median(moves)
+	return s
+}
+
+// whyExcluded says why a strategy's figures allow no ranking, or returns "".
+func whyExcluded(s sum, totals []bench.Total, missingInputs []string) string {
+	var causes []string
+	if len(missingInputs) > 0 {
+		names := slices.Compact(slices.Sorted(slices.Values(missingInputs)))
+		causes = append(causes, "ran without "+enumerate(names))
+	}
+	if s.unassigned > 0 {
+		causes = append(causes, "left partitions unassigned")
+	}
+	if s.violations > 0 {
+		causes = append(causes, "broke its own constraints")
+	}
+	if causes == nil && !slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Max > 0 }) {
+		return "had no load to balance"
+	}
+	return enumerate(causes)
+}
