@@ -84,4 +84,15 @@
 // are a second past their deadline, the timeout of the queued calls starts too.
 // So if all calls hang, the last partition moves after about twice
 // PrepareTimeout.
+//
+// # Pending offsets
+//
+// A partition whose offset is in an open transaction gets its OnAssign when
+// that transaction has ended. Revocations and shutdown go on meanwhile. Until
+// then, the partition is not in the consumer's Owned or Stats, and Pause and
+// Seek return ErrNotOwned. If it moves away first, no callback names it.
+//
+// In an eager group, the member first revokes its other partitions, and then
+// assigns all of them in one call. A SaramaHandler begins a new session. The
+// group does not rebalance.
 package callbacks

@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This file holds the code that docs/consume/run-a-consumer.md and
-// docs/consume/write-callbacks.md show. The code only has to compile.
+// This file holds the code that the pages in docs/consume show. The code only
+// has to compile.
 
 func stateless(ctx context.Context, store func(ctx context.Context, key, value []byte) error) error {
 	c, err := consumer.New(consumer.Config{
@@ -208,6 +208,11 @@ func TestKinds(t *testing.T) {
 		return string(text)
 	}
 	doc := read("../docs/consume/run-a-consumer.md") + read("../docs/consume/write-callbacks.md")
+	_, database, found := strings.Cut(read("../docs/consume/process-exactly-once.md"), "## Exactly once with a SQL")
+	if !found {
+		t.Fatal("process-exactly-once.md has no section on SQL databases, want one")
+	}
+	doc += database
 	source := read("kinds_test.go") + read("../consumer/internal/suites/realbrokers/recipes_test.go")
 	plain := func(text string) string {
 		var lines []string

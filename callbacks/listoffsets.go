@@ -22,6 +22,8 @@ import (
 // joins a [*PartitionError] for each missing one. Do not take a missing offset
 // for 0. The consumer retries a partition without a leader for about two seconds,
 // and waits at most ten for a leader that does not respond.
+//
+// A call connects to each leader and sends it one request, or two for a time.
 func (a *Assignment) ListOffsets(ctx context.Context, at Start) (map[strategy.TopicPartition]int64, error) {
 	err := at.Check()
 	switch {

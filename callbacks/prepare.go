@@ -15,6 +15,13 @@ import (
 // concurrently with handlers, and with callbacks for other partitions. Each
 // call of Preparing is followed by either Assigned or Discarded for its
 // partition, never both.
+//
+// If the context of Preparing ends before its timeout, the cause is
+// [ErrAssigned] if the partition has come early, or [ErrCalledOff] if it will
+// not come.
+//
+// Traces and the leader's RebalanceEnded event show the assignor's result, in
+// which a partition whose move waits for Preparing has no owner.
 type OnPrepare interface {
 	// Preparing is called when a partition is about to move from another member
 	// to this member. The partition moves when Preparing returns, fails, or

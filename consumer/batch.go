@@ -12,6 +12,9 @@ import (
 
 // A RecordError is returned by a [BatchHandler] to name the record that made the
 // batch fail. The batch's other records still count as not processed.
+//
+// Without it, the search for one bad record in 400 costs up to 18 extra calls,
+// plus its retries.
 type RecordError struct {
 	Offset int64
 	Err    error

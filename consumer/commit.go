@@ -32,6 +32,15 @@ import (
 //     earlier record is unfinished, its offset is committed instead.
 //   - If the following offsets hold no records, as with transaction markers,
 //     the consumer commits past them. This lets the group's lag reach 0.
+//
+// With [CommitManual], the consumer commits past such offsets only after your
+// first commit for the partition.
+//
+// A commit above 512 KiB is split, to fit the broker's message.max.bytes. Its
+// partitions can then succeed or fail separately.
+//
+// Under KIP-848, the broker would accept a commit for another member's
+// partition. The consumer therefore fails it with ErrNotOwned.
 func (c *Consumer) Commit(ctx context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
 	m, err := c.running()
 	if err != nil {

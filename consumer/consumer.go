@@ -143,6 +143,23 @@ func (c *Consumer) Stop() {
 // nil without waiting. [Consumer.Shutdown] always waits. If you use
 // [Consumer.Poll], first call Processed or GiveBack; otherwise Close waits for
 // the records that you hold.
+//
+// With [CommitManual], the error includes a failure of your last commit if its
+// result arrives during shutdown.
+//
+// Each step has a share of CloseTimeout; see docs/consume/run-a-consumer.md. In
+// addition:
+//
+//   - The hand-over includes up to one heartbeat interval, in which the other
+//     members notice the rebalance.
+//   - Even after the longest hand-over, handlers have a sixth of CloseTimeout.
+//     With a Revision, they have an eighteenth.
+//   - If several callbacks remove the partitions, each but the last gets half
+//     of the time that is left. With [SaramaHandler], Cleanup uses the time of
+//     OnRevoke.
+//   - If all brokers become unreachable during the hand-over, the member tries
+//     them for a sixth of CloseTimeout. It then calls OnRevoke without a last
+//     commit, or OnLost if its short session has ended.
 func (c *Consumer) Close() error {
 	if calledBack() {
 		c.Stop()

@@ -65,6 +65,21 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 //
 // If no broker responds in the first ten seconds, Run returns an error that
 // says why. Once a broker has responded, Run keeps retrying through any outage.
+//
+// Errors about a topic or range are wrapped in a [*RangeError]:
+//
+//   - [ErrNoPartition], if a topic or partition does not exist and WaitMissing
+//     is not set.
+//   - [ErrTopicGone], if a topic is deleted or recreated. With WaitMissing, a
+//     range without an end calls OnDeleted instead, and starts over.
+//   - [ErrRange], if the range does not fit the log.
+//   - [ErrTopicUnauthorized], if ACLs deny a topic.
+//
+// Run returns a [*HandlerError] if a handler fails and Failure says to stop. If
+// Group has members, it returns [ErrGroupHasMembers] at the first commit. A
+// failed last commit gives a [*callbacks.CommitError], with ErrUnclean if it
+// got no response within CloseTimeout. Stopping a reader is no error if none of
+// its ranges has an end.
 func (r *Reader) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("consumer: Run needs a handler")
@@ -128,6 +143,9 @@ func (r *Reader) Stop() {
 // to return, for at most CloseTimeout, and returns Run's error. Inside a
 // handler or callback of any consumer, reader or table, Close returns nil
 // without waiting. [Reader.Shutdown] always waits.
+//
+// Handlers get half of CloseTimeout, and the last commit gets the rest. Without
+// a Group, handlers have all but the last second.
 func (r *Reader) Close() error {
 	if calledBack() {
 		r.Stop()

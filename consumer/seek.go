@@ -18,18 +18,33 @@ import (
 // as not processed. The next commit may therefore be lower than the committed
 // offset. With [CommitAuto], the new position is committed even if a revocation
 // or Close follows at once. With [CommitManual], Seek commits nothing.
-// For package transact, see docs/consume/process-exactly-once.md.
+// Package transact has further rules, in its package comment.
 // Committing a message from before the seek fails with [ErrSought].
 //
 // In a handler, use [Message.Seek]. With [Config.Workers], this method acts
 // like that one only on the handler's own goroutine. Elsewhere it skips the
 // unfinished records before the target. If the target is the offset after an
 // unfinished record, records that are already finished are not delivered again.
-// See docs/consume/process-in-parallel.md for details.
 //
 // Seek works in OnAssign, where it overrides SetStart. If the partition is not
 // owned or is being revoked, the error is a [*callbacks.PartitionError] with
 // [ErrNotOwned]. With [SaramaHandler], use the session's ResetOffset instead.
+//
+// # Targets with Workers
+//
+// Outside a handler's own goroutine, the first case that fits applies:
+//
+//   - The target was delivered and is unfinished, after other unfinished
+//     records. It is delivered again, and nothing is skipped, because its
+//     handler may be the caller. A warning says so.
+//   - The target is such a record, right after a skipped one that is still in
+//     flight. It is delivered again, for the same reason.
+//   - The target is the offset after an unfinished record. The unfinished
+//     records before it are skipped, and finished ones stay finished.
+//   - For any other target, the partition moves there at once.
+//
+// When the partition moves to a new position, it forgets what was finished. It
+// first waits for running calls, and up to RevokeTimeout for acknowledgements.
 func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) error {
 	m, err := c.running()
 	if err != nil {
@@ -46,6 +61,18 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 // and with [ErrSought] if it was repositioned. With Workers, it also fails with
 // ErrSought once the record is finished, or another seek has skipped it. A
 // [Reader] cannot seek.
+//
+// With Workers, the effect depends on the target:
+//
+//   - The message's own record is delivered again after Failure.Backoff.
+//     Nothing else changes.
+//   - A later offset, up to just after the last pending record, skips the
+//     records from this one up to the target. Finished ones stay finished.
+//   - For any other target, the partition moves there once the earlier records
+//     are finished. If it is revoked first, the next owner gets this record.
+//
+// If two handlers seek, the seek of the earlier record wins. If the partition
+// changes owner first, a skip by the later handler stands.
 func (m *Message) Seek(to callbacks.Start) error {
 	switch {
 	case !m.leased():

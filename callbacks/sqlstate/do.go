@@ -89,6 +89,19 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 
 // A Codec converts states of type S to and from bytes. The zero Codec uses
 // JSON. A Codec is safe for concurrent use if its functions are.
+//
+// This handler counts the records of each key:
+//
+//	var counts sqlstate.Codec[map[string]int] // JSON
+//	return counts.Do(ctx, member, b, func(_ *sql.Tx, n *map[string]int) error {
+//		if *n == nil {
+//			*n = map[string]int{}
+//		}
+//		for i := range b.Messages {
+//			(*n)[string(b.Messages[i].Key)]++
+//		}
+//		return nil
+//	})
 type Codec[S any] struct {
 	Encode func(S) ([]byte, error)
 	Decode func([]byte) (S, error) // not called if no state is stored; the state is then the zero S

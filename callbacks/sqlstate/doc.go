@@ -93,6 +93,10 @@
 // A mirror that has repeated records, as MirrorMaker may after a crash, holds them
 // under new offsets. The store cannot tell those from new records.
 //
+// A partition also resumes if its topic has kept its id. If the mirror ends
+// before the stored offset, the handler fails with a [*StoredError]. Restart
+// once the mirror has caught up.
+//
 // # Databases
 //
 // This package includes no driver. Use any database/sql driver for PostgreSQL

@@ -65,4 +65,9 @@
 // The sequences have only one member, so no old owner changes the state between
 // OnPrepare and OnAssign. To test that OnAssign catches up, run two members on
 // a cluster, as examples/warmup does.
+//
+// # Simulated logs
+//
+// For ListOffsets and SetStart in TestCallbacks, a log begins at 0 and ends
+// after the last handled record. Any time stands for its end.
 package consumertest

@@ -20,6 +20,11 @@ import (
 // that this package returns is a Group:
 //
 //	http.Handle("/ready", health.Ready(group.(saramagroup.Group)))
+//
+// The state is "down" while no member runs, as before the first Consume, and
+// "ended" after Close. Between two calls of Consume the member stays ready,
+// until it leaves after the session timeout. The gauge members_needed needs the
+// load assignor, or MeasureLoad set in Options.Configure.
 type Group interface {
 	sarama.ConsumerGroup
 	// Stats is like [consumer.Consumer.Stats]. The state is "down" while no

@@ -38,4 +38,8 @@
 // A sentinel cannot help if it dies together with the member. That happens when
 // the machine fails or the whole cgroup is killed (memory.oom.group, which
 // Kubernetes sets).
+//
+// In an image without /bin/sh, a signal to the process group of assignctl run
+// reaches the program twice. Two signals that reach that process group within
+// some tens of milliseconds can arrive as three.
 package sentinel

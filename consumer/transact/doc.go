@@ -97,4 +97,16 @@
 // if results stay uncommitted for Timeout or Consumer.StalledAfter, whichever
 // is shorter. Lag and Stats count a record as processed only after its results
 // are committed.
+//
+// # Seeks
+//
+// A seek back, or into the batch in flight, is committed by the partition's
+// next transaction, which may be a renewal. A seek further forward is committed
+// with the partition's next batch, or before its revocation.
+//
+// After a seek back by time or to the earliest record, the batch stays in
+// flight until the partition's leader has named the offset. Batches that were
+// finished before the seek can be committed meanwhile. A stop waits up to 10 s
+// for that offset, and reports a seek that it loses. A target below the log's
+// start is committed as that start.
 package transact

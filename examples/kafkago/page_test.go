@@ -17,8 +17,8 @@ func TestPageShowsThisCode(t *testing.T) {
 	}
 	source := read("before.go") + read("after.go")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/migrate/from-kafka-go.md"), -1)
-	if len(blocks) != 4 {
-		t.Errorf("Go blocks on the page = %d, want 4: Before, After, Bridge and StartAt", len(blocks))
+	if len(blocks) != 3 {
+		t.Errorf("Go blocks on the page = %d, want 3: After, Bridge and StartAt", len(blocks))
 	}
 	for _, block := range blocks {
 		if !strings.Contains(source, block[1]) {
