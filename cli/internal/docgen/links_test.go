@@ -20,13 +20,41 @@ import (
 // point to existing files and anchors.
 func TestLinks(t *testing.T) {
 	pages := readPages(t)
+	found := 0
 	for name, p := range pages {
+		found += len(p.links)
 		for _, l := range p.links {
-			if _, err := os.Stat(path.Join(top, l.file)); err != nil {
-				t.Errorf("%s links to %s, which does not exist", name, l.file)
-			} else if to := pages[l.file]; to != nil && l.anchor != "" && !slices.Contains(to.anchors, l.anchor) {
-				t.Errorf("%s links to %s#%s; that page has %v", name, l.file, l.anchor, to.anchors)
+			if err := l.check(pages); err != nil {
+				t.Errorf("%s: %v", name, err)
 			}
+		}
+	}
+	if found == 0 {
+		t.Error("found no links, want some")
+	}
+}
+
+// Users have copied alerts that link to troubleshooting.md, so its path and its
+// released anchors must never change.
+func TestTroubleshootingAnchors(t *testing.T) {
+	released := []string{
+		"troubleshooting",
+		"rebalances-do-not-end",
+		"one-member-has-all-the-work",
+		"records-came-twice",
+		"a-group-is-down",
+		"a-group-falls-behind",
+		"records-are-given-up",
+		"a-partition-is-not-read",
+		"the-policy-is-not-in-effect",
+		"a-sentinel-fails",
+		"a-deploy-is-slow",
+	}
+	pages := readPages(t)
+	for _, id := range released {
+		l := link{"docs/troubleshooting.md", id}
+		if err := l.check(pages); err != nil {
+			t.Errorf("%v; restore it, because users' alerts link there", err)
 		}
 	}
 }
@@ -42,7 +70,7 @@ func TestIndex(t *testing.T) {
 	}
 	for name := range pages {
 		if (strings.HasPrefix(name, "docs/") || path.Dir(name) == ".") && !listed[name] {
-			t.Errorf("%s does not link to %s", index, name)
+			t.Errorf("%s does not link to %s, want every page listed", index, name)
 		}
 	}
 }
@@ -54,6 +82,18 @@ type page struct {
 
 // A link's file is relative to the repository root.
 type link struct{ file, anchor string }
+
+// check returns an error if the link's file or anchor is missing.
+func (l link) check(pages map[string]*page) error {
+	if _, err := os.Stat(path.Join(top, l.file)); err != nil {
+		return fmt.Errorf("%s is missing, want an existing file", l.file)
+	}
+	to := pages[l.file]
+	if to != nil && l.anchor != "" && !slices.Contains(to.anchors, l.anchor) {
+		return fmt.Errorf("%s#%s is missing, want one of %v", l.file, l.anchor, to.anchors)
+	}
+	return nil
+}
 
 func readPages(t *testing.T) map[string]*page {
 	parser := goldmark.New(goldmark.WithExtensions(extension.Table)).Parser()

@@ -85,21 +85,30 @@ func publicPackages(t *testing.T) (list []*doc.Package) {
 	return list
 }
 
-// files lists the files with an extension, relative to the repository root.
-func files(t *testing.T, extension string) (list []string) {
+// files lists the files whose names end in suffix, relative to the repository
+// root. It does not use Git, so that it also works in an exported tree.
+func files(t *testing.T, suffix string) (list []string) {
 	must(t, fs.WalkDir(os.DirFS(top), ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
 			return err
-		case d.IsDir() && (d.Name()[0] == '.' || slices.Contains([]string{"node_modules", "__pycache__", "dist"}, d.Name())):
+		case d.IsDir() && !isSourceFolder(d.Name()):
 			return fs.SkipDir
-		case path.Ext(name) == extension:
+		case d.Type().IsRegular() && strings.HasSuffix(name, suffix):
 			list = append(list, name)
 		}
 		return nil
 	}))
 	if len(list) == 0 {
-		t.Fatalf("found no %s files", extension)
+		t.Fatalf("found no files named *%s, want some", suffix)
 	}
 	return list
+}
+
+// isSourceFolder is false for the folders that tools and builds create.
+func isSourceFolder(name string) bool {
+	if strings.HasPrefix(name, ".") {
+		return name == ".ci" || name == ".github"
+	}
+	return !slices.Contains([]string{"node_modules", "__pycache__", "dist", "target"}, name)
 }

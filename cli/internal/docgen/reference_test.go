@@ -1,7 +1,8 @@
-// Package docgen generates docs/reference and docs/images/join.svg. It also
-// checks the links of all pages and the documentation of public packages. It is
-// a module of its own, so that users do not depend on a Markdown parser. After
-// changing a command, a strategy or a configuration struct, run:
+// Package docgen generates the pages of commands, strategies and options in
+// docs/reference, and docs/images/join.svg. It also checks all references to
+// pages, and the documentation of public packages. It is a module of its own,
+// so that users do not depend on a Markdown parser. After changing a command, a
+// strategy or a configuration struct, run:
 //
 //	go -C cli/internal/docgen test . -update
 package docgen
@@ -38,51 +39,78 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// TestReference checks that docs/reference matches the code.
+// TestReference checks that the generated pages match the code.
 func TestReference(t *testing.T) {
-	pages := map[string]string{
-		"strategies.md": strategiesPage(t),
-		"options.md":    optionsPage(t),
-		"README.md": "# Reference\n\n- [Strategies](strategies.md) and their parameters\n- [Options](options.md) of the Go packages\n\n" +
-			"| command | what it does |\n|---|---|\n",
-	}
+	reference := filepath.Join(top, "docs", "reference")
+	checkGenerated(t, filepath.Join(reference, "strategies.md"), strategiesPage(t))
+	checkGenerated(t, filepath.Join(reference, "options.md"), optionsPage(t))
+
+	pages := map[string]string{"README.md": "# Commands\n\n| command | what it does |\n|---|---|\n"}
 	cmd := root.NewCommand(&iostreams.Streams{Name: "assignctl"})
 	cmd.InitDefaultVersionFlag()
 	addCommand(t, pages, cmd)
 
-	dir := filepath.Join(top, "docs", "reference")
+	dir := filepath.Join(reference, "commands")
 	for name, text := range pages {
-		golden.Check(t, filepath.Join(dir, name), generated+strings.TrimSpace(text)+"\n")
+		checkGenerated(t, filepath.Join(dir, name), text)
 	}
 	files, err := os.ReadDir(dir)
 	must(t, err)
 	for _, file := range files {
 		if pages[file.Name()] == "" {
-			t.Errorf("docs/reference/%s is not generated any more: remove it", file.Name())
+			t.Errorf("docs/reference/commands/%s is not generated any more, want it removed", file.Name())
 		}
 	}
 }
 
+func checkGenerated(t *testing.T, file, text string) {
+	t.Helper()
+	golden.Check(t, file, generated+strings.TrimSpace(text)+"\n")
+}
+
 // addCommand adds a page and an index row for a command and for each of its
-// subcommands.
+// subcommands. The subcommands of completion share its page.
 func addCommand(t *testing.T, pages map[string]string, cmd *cobra.Command) {
-	cmd.DisableAutoGenTag = true // the tag contains the current date, so the pages would change daily
-	if cmd.Long != "" {
-		cmd.Long = "```text\n" + strings.TrimSpace(cmd.Long) + "\n```" // help is laid out for a terminal, and is not Markdown
-	}
-	var page strings.Builder
-	must(t, doc.GenMarkdown(cmd, &page))
-	name, title := strings.ReplaceAll(cmd.CommandPath(), " ", "_")+".md", cmd.CommandPath()
+	title := cmd.CommandPath()
+	name := strings.ReplaceAll(title, " ", "_") + ".md"
 	if cmd.IsAdditionalHelpTopicCommand() {
 		title = "assignctl help " + cmd.Name()
 	}
-	pages[name] = page.String()
 	pages["README.md"] += row("["+title+"]("+name+")", cmd.Short)
+	if cmd.Name() == "completion" {
+		pages[name] = mergedPage(t, cmd)
+		return
+	}
+	pages[name] = commandPage(t, cmd)
 	for _, sub := range cmd.Commands() {
 		if sub.IsAvailableCommand() || sub.IsAdditionalHelpTopicCommand() {
 			addCommand(t, pages, sub)
 		}
 	}
+}
+
+func commandPage(t *testing.T, cmd *cobra.Command) string {
+	// The tag contains the current date, so the pages would change daily.
+	cmd.DisableAutoGenTag = true
+	if cmd.Long != "" {
+		// Help is laid out for a terminal, and is not Markdown.
+		cmd.Long = "```text\n" + strings.TrimSpace(cmd.Long) + "\n```"
+	}
+	var page strings.Builder
+	must(t, doc.GenMarkdown(cmd, &page))
+	return page.String()
+}
+
+// mergedPage joins the pages of a command and its subcommands, without their
+// links to each other.
+func mergedPage(t *testing.T, cmd *cobra.Command) string {
+	var page strings.Builder
+	section, _, _ := strings.Cut(commandPage(t, cmd), "### SEE ALSO")
+	page.WriteString(section)
+	for _, sub := range cmd.Commands() {
+		page.WriteString(mergedPage(t, sub))
+	}
+	return page.String()
 }
 
 func strategiesPage(t *testing.T) string {
