@@ -10,6 +10,14 @@ import (
 // A copier makes deep copies of messages. A handler may modify its messages, so
 // dispatchers keep a copy for retries and DeadLetter. Each copy reuses the
 // memory of the previous copy.
+//
+// No failure policy makes the copy needless, because any handler may return
+// NotBefore. With Workers, a record gets one new copy while it waits, and
+// another for each attempt.
+//
+// Fetching the record again would make retries depend on the broker, which may
+// have deleted it. Decompressing it again would work, but only for compressed
+// batches without interceptors, where the copy is a small share of the cost.
 type copier struct {
 	messages []Message
 	data     []byte

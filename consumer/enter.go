@@ -26,6 +26,9 @@ const composedCode = "github.com/assignkit/assignkit/callbacks.enter"
 
 // calledBack reports whether a handler or callback is on this goroutine's
 // stack.
+//
+// Close then does not wait, because a handler or callback that closes its
+// consumer would wait for itself.
 func calledBack() bool {
 	callers := make([]uintptr, 256)
 	n := runtime.Callers(2, callers)

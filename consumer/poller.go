@@ -17,6 +17,14 @@ import (
 // Each partition's worker goroutine makes a batch available, and waits until
 // the application has polled and processed it. Draining, seeking and losing a
 // partition therefore work as they do with handlers.
+//
+// The event loop knows nothing of polling. The caller's goroutine decodes the
+// records, so a worker wakes once for each fetch response and not for each
+// poll.
+//
+// Close waits for polled records. It does not assume that its caller is the
+// goroutine that polls. If it dropped the records, OnRevoke could run while
+// they are still being processed.
 type poller struct {
 	deliveryDefaults
 	consumer *Consumer

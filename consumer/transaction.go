@@ -67,6 +67,9 @@ type txnOffsets struct {
 
 // fill sets the fields of t. It runs on the event loop, so that it sees a
 // consistent member id, generation and ownership.
+//
+// If they were read apart, a partition that left and came back could be
+// committed with work that another member has repeated.
 func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 	failed := commit.Failures{}
 	var admitted []strategy.TopicPartition

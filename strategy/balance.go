@@ -47,6 +47,10 @@ type Balancer interface {
 
 // balanceOf returns an assignor's own Balance. It is unknown if the assignor
 // fails, because a fallback has then made the assignment.
+//
+// A wrapper does not inherit a Balance, because most wrappers exist to balance
+// something else. The name also tells an embedded assignor from the struct
+// around it.
 func balanceOf(ctx context.Context, a Assignor, t *Table) Balance {
 	unknown := Balance{Of: BalancesUnknown}
 	balancer, ok := As[Balancer](a)

@@ -99,6 +99,11 @@ func (tp TopicPartitions) Equal(other TopicPartitions) bool {
 	return tp.Topic == other.Topic && slices.Equal(tp.Partitions, other.Partitions)
 }
 
+// Draining is a field of its own. In scenarios and on the wire, capacity 0
+// means draining. In Go, an omitted field is 0 too, so a plain struct literal
+// would drain every member. Member.Capacity 0 therefore means 1, and
+// Member.Draining is separate.
+
 // Share returns the member's effective capacity: 0 for a draining member, and
 // at least 1 for any other.
 func (m *Member) Share() int32 {

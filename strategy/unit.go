@@ -68,6 +68,11 @@ func placesSeparately(a Assignor) bool {
 
 // numberUnits makes a unit of the partitions that have the same number and no
 // stated unit.
+//
+// This is the default. A needless unit delays an unowned partition by one
+// round, but a missing one loses state. One unit for all that a member gets
+// would cover any grouping, but a single unowned partition would then cancel
+// all its warm-ups.
 type numberUnits struct {
 	stated UnitProvider // may be nil
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// writeSummary writes the figures that docs/reference/benchmarks.md shows, as
+// writeSummary writes the figures that bench/report publishes, as
 // ratios. It returns an error if any client failed, so that a summary never
 // omits a client silently.
 func (r *Report) writeSummary(w io.Writer) error {

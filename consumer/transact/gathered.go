@@ -45,6 +45,10 @@ type tenure struct {
 
 // gathered holds the handlers' output while it is buffered or being committed.
 // It is safe for concurrent use.
+//
+// Results are buffered while handlers run. One transaction covers all
+// partitions of a member. If it were already open, a slow handler would hold it
+// open for all, and a failing one would abort the others' results.
 type gathered struct {
 	interval time.Duration
 	records  int

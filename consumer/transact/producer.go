@@ -16,6 +16,9 @@ import (
 // A producer wraps a Sarama producer with a dedicated client. Sarama takes no
 // contexts, so an operation is cancelled by closing the connections. A producer
 // is not safe for concurrent use.
+//
+// Each process has one producer, fenced by the group. A transactional id for
+// each partition would cost a producer and a transaction for each.
 type producer struct {
 	sarama.AsyncProducer
 	gate   *conn.Gate

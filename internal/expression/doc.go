@@ -19,4 +19,8 @@
 //
 // Outside loops, the work is therefore bounded by the length of the expression
 // and of the caller's strings.
+//
+// The limits are added at compile time, because expr cannot be cancelled or
+// given a budget. A process for each rule would add a round trip to each
+// evaluation.
 package expression

@@ -8,6 +8,8 @@ import (
 	"testing/fstest"
 )
 
+const testPage = "docs/development/licenses.md"
+
 // repository creates a test repository with one dependency, which contains the
 // given files. The repository's assignctl imports the dependency's package
 // "sub".
@@ -15,7 +17,7 @@ func repository(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{
 		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.26\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},
 		"cmd/assignctl/main.go":   {Data: []byte("package main\nimport _ \"example.com/dep/sub\"\n")},
-		"docs/development/licenses.md":        {Data: []byte("Intro\n")},
+		testPage:                  {Data: []byte("Intro\n")},
 		"testdata/dep/go.mod":     {Data: []byte("module example.com/dep\n")},
 		"testdata/dep/sub/sub.go": {Data: []byte("package sub\n")},
 	}
@@ -61,7 +63,8 @@ func TestPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, want := read(t, root+"/docs/development/licenses.md"), "Intro\n"+heading+"| example.com/dep | Apache-2.0 | assignctl |\n"; got != want {
+	want := "Intro\n" + heading + "| example.com/dep | Apache-2.0 | assignctl |\n"
+	if got := read(t, filepath.Join(root, testPage)); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

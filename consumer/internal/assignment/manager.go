@@ -1,6 +1,10 @@
 // Package assignment applies changes of a member's assignment. It calls
 // OnAssign, OnRevoke and OnLost. Before the member gives up a partition, the
 // package waits for its handlers and commits its offset.
+//
+// OnPrepare is called for each partition. Partitions are called off or assigned
+// one by one. A call for several could not be cancelled for just one, and the
+// slowest would hold up the others.
 package assignment
 
 import (

@@ -23,4 +23,33 @@
 // One mutex guards the fetcher and its brokers, loops and partitions.
 // Unexported methods expect it to be held, unless they lock it or say
 // otherwise.
+//
+// # Buffers and requests
+//
+// Records are decoded late. Each partition's records are read from the socket
+// into their own memory and stay encoded, so the buffer limits can bound them.
+// Package records decodes a few hundred at a time, straight into the messages
+// that handlers get. Its tests compare it with Sarama's decoder.
+//
+// Fetch buffers are not reused. An application may keep a message, and with it
+// the buffer. Profiles blame the clearing of new buffers, but that time goes to
+// touching the memory first: uncleared buffers are no faster. Reusing the
+// buffers and giving the application a copy helps only a program with a small
+// heap, which can raise GOGC instead.
+//
+// A waiting batch stays in the fetch buffer. [Partition.Extend] grows it there,
+// so lag, commits and memory limits need no second account.
+//
+// Truncation is checked by OffsetForLeaderEpoch. Since Kafka 2.8 a fetch can
+// carry the last epoch instead. The separate request costs one round trip for
+// each election, and works the same on every supported release.
+//
+// A burst that exceeds one fetch continues on a second connection, so that
+// other partitions do not wait behind it. Opening that connection delays the
+// rest of the burst by three round trips, or seven with TLS and SCRAM.
+//
+// A fetch asks for Consumer.Fetch.Default per partition, but for at most half
+// of PartitionBuffer. Batches stay compressed until their handler needs them.
+// If a response's bytes stop, the fetch is repeated after its timeout or
+// StalledAfter, whichever is shorter.
 package fetch

@@ -2,6 +2,10 @@
 // which offsets of a partition are finished, and a [Set] carries them to the
 // next owner in a commit's metadata. docs/reference/formats.md describes the
 // format.
+//
+// Finished offsets are run lengths with leader epochs. Their size depends on
+// the number of unfinished records, not on the distance between them. The
+// epochs keep them from matching records that replace truncated ones.
 package finished
 
 import (

@@ -1,6 +1,10 @@
 // Package leader runs a member's assignors. While the member leads its group,
 // the package computes assignments and measures the signals that assignors use.
 // On every member, it calls the assignors' UserData and OnAssignment hooks.
+//
+// To decide whether a changed signal is worth a rebalance, the leader runs the
+// assignor on the current group. A separate threshold would be wrong for most
+// assignors.
 package leader
 
 import (

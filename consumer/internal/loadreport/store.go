@@ -1,5 +1,14 @@
 // Package loadreport shares the load that members measure. A [Store] keeps load
 // reports on the brokers, and a [Reporter] writes the reports of one member.
+//
+// Load reports have a group of their own. In the real offsets' metadata, a
+// report would need a commit each second. With transactions, each such commit
+// would have to hold the application back.
+//
+// Idle reports are confirmed by a checksum. Kafka cannot list the commits that
+// have changed. A reader skips a member's idle reports only while they match
+// the checksum in its first one. A lost write, a move or an older member thus
+// causes more reading, not stale figures.
 package loadreport
 
 import (

@@ -52,4 +52,11 @@
 //
 // No sample is kept for more than four minutes, and the estimates fade. After
 // a disturbance, a member therefore soon reports what a new one would.
+//
+// # Why members filter their own figures
+//
+// A handler's raw time rises with the load, and would make the assignor
+// oscillate. Only the owner sees a backlog each second, and knows what it has
+// cleared by itself. Its reports thus protect the load assignor, rules,
+// previews and older leaders alike.
 package meter

@@ -30,4 +30,17 @@
 //
 // A member that stands in for Sarama's consumer group differs in two ways; see
 // [Options.NoGuessing] and [Options.ReaderFindsEnd].
+//
+// # Reasons
+//
+// A stored start is hidden from OnAssign. An application that chooses its own
+// start for a partition without a commit would otherwise lose that choice in a
+// crash. Only the owner stores a start that can skip records: to other members,
+// an owner that reads a backlog without committing looks like a dead one. Later
+// commits carry no tag, which would reach the application's metadata in older
+// members.
+//
+// Every member looks up every start, and reports what is new. A leader that did
+// so for all would take that knowledge with it when it dies. The leader only
+// relays the lowest baseline of each topic.
 package starts

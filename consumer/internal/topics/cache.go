@@ -5,6 +5,17 @@
 // responses to the cache. [Watcher] serves a group member: it supports
 // subscription changes, and waits for topics that ACLs deny. [Static] serves a
 // reader with a fixed list of topics.
+//
+// In a large group, the leader watches the topics. Kafka cannot list topics
+// without their partitions, so each member's refresh would cost as much as the
+// whole cluster. The leader sends a digest of its subscription and metadata
+// with each assignment. A member relies on it only while its own digest is
+// equal, so a mixed group falls back to each watching alone.
+//
+// Members refresh metadata before they rejoin. Members with a topic pattern
+// discover a new topic one after another, which would cause a rebalance for
+// each of them. So a member that learns of a rebalance first refreshes its
+// metadata, for up to 0.5 s.
 package topics
 
 import (

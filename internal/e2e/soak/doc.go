@@ -9,4 +9,22 @@
 //
 // The package contains only tests. The soak run needs Linux and the build tags
 // kafka and soak. The unit tests of its checks run anywhere.
+//
+// # Setup and checks
+//
+// The run uses three replicas, about 60 records a second, automatic commits
+// every 5 s and no sentinel. Each member is a process, one is static, and some
+// use Workers and Defer. The checks read only the processes' unbuffered
+// journals:
+//
+//   - Every acknowledged record is handled, with the right value and offset.
+//   - Only a partition's single owner handles its records, in order. With
+//     Workers, that is key order.
+//   - A record repeats only after a kill or a loss, or after a move from a
+//     member with Workers to one without.
+//   - Each preparation ends in OnAssign or OnDiscard.
+//
+// Two members run throughout and sample their resource use every 10 s. Between
+// the medians of the second and last quarters, they may grow by 512 KiB of live
+// heap, 8 MiB of resident memory, 6 goroutines and 3 file descriptors.
 package soak

@@ -75,4 +75,11 @@
 //	          1 if a new policy would move partitions
 //
 // The directory testdata has samples, for other implementations.
+//
+// # Why a process
+//
+// The jar asks a process, in binary messages. Rules, plugins and the solver
+// then exist once, and a hung assignor can be killed. The messages are what
+// Java's DataOutputStream writes, so the jar needs no JSON library on a
+// broker's class path.
 package pipe

@@ -1,6 +1,10 @@
 // Package strictyaml reads YAML files that hold one document without duplicate
 // keys. Syntax errors have a position and show no value, since a value may be
 // a misplaced password.
+//
+// The parser is go.yaml.in/yaml. The YAML organisation maintains it. It limits
+// depth, takes linear time, and reports line and column. goccy/go-yaml takes
+// quadratic time in the keys of a mapping.
 package strictyaml
 
 import (

@@ -21,6 +21,15 @@
 // leaves the partition with its old owner, and notifies the new owner. That
 // member rejoins when it is prepared, and the move is announced as above. The
 // leader keeps no state, because members report their progress in every join.
+//
+// While a move is postponed, the group is stable in the ordinary way. So a
+// warm-up may outlast the rebalance timeout, and other rebalances go on beside
+// it.
+//
+// If a member joins or topics change during a hand-over, the second rebalance
+// starts early, and keeps the announced moves where possible. If the new owner
+// dies, the old one revokes the partition and then gets it back. If the
+// coordinator dies, owners keep processing, and the new one runs the round.
 package handover
 
 import (

@@ -84,12 +84,21 @@
 // partition as owned until it has revoked and committed it, and only then does
 // the broker reassign it. See consumer_handover.go for moves.
 //
+// Heartbeats and describe requests share a connection. Each response is then
+// newer than the one before, and the broker's throttling slows both. A
+// heartbeat lists every granted partition, even before its OnAssign: the broker
+// would give an unlisted one away at once.
+//
 // # Timeouts
 //
 // A disconnected member must stop before the group reassigns its partitions. So
 // it counts the session from when it sent its last successful heartbeat, not
 // from the response. The session is suspended while a join or sync waits.
 // See session.go for the short session of a member that is stopping.
+//
+// A new member gets no short session. It would need a rebalance to get the
+// ordinary one back, and brokers before Kafka 3.3.2 would keep the short one
+// for ever.
 //
 // # Testing a change
 //

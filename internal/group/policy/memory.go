@@ -32,6 +32,9 @@ import (
 //
 // User data does not count as an input, because it often echoes the last round.
 // Members cannot carry the assignment instead, as other clients would not.
+//
+// A new leader needs no memory: the old one has left, so the group has changed
+// anyway.
 type Memory struct{ last atomic.Pointer[pastRound] }
 
 type pastRound struct {

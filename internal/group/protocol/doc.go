@@ -21,4 +21,15 @@
 // Decoders check each length against the remaining input before they allocate,
 // so they allocate at most a small multiple of the input size. Decoded user
 // data aliases the input, which must not be modified while it is in use.
+//
+// # Static members
+//
+// A restarted static member triggers a rebalance only if its metadata changed.
+// The broker replaces a static member without telling the leader about its new
+// subscription. So the leader puts a checksum of each member's metadata into
+// its assignment. If that no longer matches, as after a new topic or capacity,
+// the member asks for a rebalance. That checksum is user data, which keeps the
+// broker from converting the group to KIP-848. For a member without a policy,
+// the leader therefore lists the subscribed topics instead, with or without
+// partitions.
 package protocol

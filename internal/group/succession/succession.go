@@ -17,6 +17,38 @@
 //
 // The leader keeps no state and needs no clock. Members report how much longer
 // they may wait, and rejoin when that time is over.
+//
+// # Reasons
+//
+// The input is changed because a step that moved partitions afterwards would
+// have to know every policy. The first member is on trial because one that has
+// done nothing is no evidence of a good image.
+//
+// The leader decides on a failed trial. Only it can see whether older members
+// fail too, and whether they may take the partitions. It shows the revision as
+// draining, so a member's own draining and capacity never change.
+//
+// # When a member does not wait
+//
+// A new member gets partitions at once if:
+//
+//   - it is the first of its revision, and so on trial;
+//   - it has the revision that has run longest, as in a scale-out or a
+//     rollback. A scale-out of the new revision during a rollout does wait;
+//   - it fills the place of a member that crashed or left within the last
+//     CloseTimeout; or
+//   - it is the only one that may read a partition.
+//
+// A stopping member does not wait for a successor if:
+//
+//   - the whole group is stopping;
+//   - it is among the last of its revision, and the other members already make
+//     up the group's former size; or
+//   - it does no work, as with a stuck handler, or Drain was called.
+//
+// No member waits if that would break the assignor's constraints, or if limits
+// leave a partition unassigned. With an assignor that uses the signal
+// load_delay, such as load, none waits while a member falls behind.
 package succession
 
 import (

@@ -2,6 +2,10 @@
 // that is dialled and authenticated as a sarama.Config says. It exists because
 // Sarama's request types lack fetch sessions, topic ids, OffsetForLeaderEpoch
 // and the consumer group protocol, and because Sarama decodes all records at once.
+//
+// The package lends each connection to Sarama for SASL authentication, and
+// updates Sarama's metric registry under Sarama's names. Only transact and
+// DeadLetterTo use Sarama's producer.
 package transport
 
 import (
