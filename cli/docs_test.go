@@ -84,17 +84,17 @@ func TestStrategiesInDocs(t *testing.T) {
 	}
 }
 
-// docs/assignctl/simulate.md lists every strategy.Objective constant.
+// The help of explain lists every strategy.Objective constant.
 func TestObjectivesInDocs(t *testing.T) {
-	text := page(t, "docs/assignctl/simulate.md")
+	text := page(t, "cli/internal/cmd/explain/command.go")
 	source := page(t, "strategy/explanation.go")
 	names := regexp.MustCompile(`(?m)^\tObjective\w+ +Objective = "(\w+)"`).FindAllStringSubmatch(source, -1)
 	if len(names) < 10 {
 		t.Fatalf("found %d objectives", len(names))
 	}
 	for _, name := range names {
-		if !strings.Contains(text, "`"+name[1]+"`") {
-			t.Errorf("docs/assignctl/simulate.md does not explain the objective %s", name[1])
+		if !strings.Contains(text, "\n  "+name[1]+"  ") {
+			t.Errorf("the help of explain lacks the objective %s", name[1])
 		}
 	}
 }

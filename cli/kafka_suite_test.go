@@ -23,7 +23,7 @@ import (
 const patience = 90 * time.Second
 
 // described is the JSON output of "group describe", as documented in
-// docs/assignctl/inspect-groups.md.
+// docs/reference/formats.md.
 type described struct {
 	Group        string
 	Type         string

@@ -5,6 +5,10 @@ partitions are assigned, revoked or lost. On an interrupt or after --count
 records, the member hands its partitions over, leaves the group and exits with
 0. A second interrupt ends it at once.
 
+The command is a real member, so it takes partitions from the others. It commits
+the records that it prints, unless you pass --commit none. The JSON formats are
+in docs/reference/formats.md.
+
 --on-assign, --on-revoke and --on-lost run a shell command and wait for it. The
 command receives the partitions as JSON on standard input, and its output goes
 to standard error. For example, --on-revoke 'sleep 3' imitates a member that
@@ -31,7 +35,7 @@ of a classic group.
 
 After each rebalance, --explain prints why a partition went to its owner. Only
 the group leader knows the reason, so other members print the leader's ID
-instead. '--explain moved' covers all partitions that changed owner.
+instead. '--explain moved' covers the first ten partitions that changed owner.
 
 --partition reads specific partitions without joining a group. It commits
 nothing and does not affect other consumers. With --to, the command exits with 0

@@ -46,11 +46,15 @@ maps to a different partition, it cannot find its committed offsets, because
 they stay in the old partition.
 
 --records reads the group's partition to the end. It shows the latest committed
-offsets and the stored group metadata, including the members.
+offsets and the stored group metadata, including the members. A new coordinator
+would load that state. Reading stops at the first open transaction. Records of
+KIP-848, share and streams groups are only counted by type; 'history --last 1'
+shows a KIP-848 group's members.
 
 Required ACLs: Describe on the group and on the topic __consumer_offsets.
 --records also requires Read on that topic. This ACL exposes the data of all
-groups.
+groups. Without Describe on the topic, pass --partitions; the leader then stays
+unknown.
 
 The exit code is 3 if the cluster reports a coordinator that is not the leader
 of the group's partition.`

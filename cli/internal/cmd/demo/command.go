@@ -71,17 +71,30 @@ groups below it. The keys are:
   q, Ctrl-C   quit
 
 Without a terminal, the command prints a line for each change. It then prints a
-line for each group, once that group is stable again.
+line for each group, once that group is stable again. A group is stable once its
+members share a generation, hold their assignments and have read every
+partition. That takes sticky?cooperative longer, because it keeps processing
+partitions while it hands them over.
 
-Each partition receives a record every 25 ms. The gap is the longest time that a
-partition went unprocessed. When a member is killed, the gap lasts for the
-session timeout (3 s) under every strategy. Such gaps are therefore reported
-separately.
+Each partition receives a record every 25 ms, or less often above 50 partitions.
+The gap is the longest time that a partition went unprocessed. Tens of
+milliseconds are scheduling noise. When a member is killed, the gap lasts for
+the session timeout (3 s) under every strategy. Such gaps are therefore reported
+separately. "repeated" counts the records that were processed again because a
+killed member had not committed them.
+
+The same --seed repeats the changes. Moves can still differ, because members may
+join in another order. --html covers the last 2,000 changes.
 
 --scene load shows something else, in 30 s. Two groups, of sticky and of load,
 each start with a member that gets more records than it can handle. Every 2 s, a
 line shows each group's worst latency, its members' utilisation and its moves.
-Only --duration and --output apply to this scene.`
+Only --duration and --output apply to this scene.
+
+In that scene, each group is cooperative, and has 3 members and its own topic of
+12 partitions. A member handles one record at a time, in 10 ms. The first
+member's partitions get 140 records per second, and each other member's get 36.
+Latency is the time from producing a record to having handled it.`
 
 // NewCommand returns the demo command. If runF is not nil, the command calls
 // runF instead of running the demo.

@@ -42,7 +42,8 @@ type options struct {
 const long = `Explain why a strategy assigns a partition to its owner. The output shows the
 eligible members, the partition's load, and the objective that decided the
 owner. It also shows what would change if the partition moved to each other
-member. --member asks why a particular member did not get the partition.
+member. --member asks why a particular member did not get the partition. It
+refuses a name that several members share.
 
 The group and its events come from the same sources as in 'assignctl simulate':
 flags, a scenario, a running cluster (--brokers and --group), --import or a
@@ -52,7 +53,34 @@ Step 0 is the start, before any event.
 For a running group, the command explains what the strategy would do if the
 group rebalanced now. By default, tables use the group's own strategy, while
 JSON and YAML use sticky. In a deploy with revisions, the output also says who
-waits for whom.
+waits for whom. An event such as --join would change that decision of the
+leader, so the deploy is ignored if you add events. simulate always ignores it.
+
+"decided by" names what chose the owner:
+
+  subscription  other members do not subscribe to the topic
+  eligibility   the policy excludes other members
+  together      the partition goes with others
+  limit         members have reached their limit
+  draining      draining members are the last choice
+  balance       this owner evens out the members
+  hosts         this owner evens out the hosts
+  spread        this owner evens out the topic
+  movement      a move was not needed
+  tolerance     a move would gain too little
+  max_moves     a move would exceed the limit on moves
+  preference    the prefer rule or the function of Choose favours the owner
+  racks         the owner's rack has a replica
+  order         the sort order of members and partitions
+  deploy        a stopping member waits for its successor or hands over to it,
+                or all other candidates wait
+  promise       an earlier cooperative round chose the owner
+  dispute       two members claim the partition
+  budget        the solver's budget ran out
+  unknown       no reason was found
+
+A constraint is the reason if it leaves only one member, or takes the partition
+from its owner.
 
 If a strategy does not report its reasons, the command infers them from the
 group and the assignment. The output then says that the reasons are inferred.

@@ -53,6 +53,19 @@ the command that makes the broker assign them.
               sticky or uniform; load and custom strategies are not judged,
               and sticky may also even out each topic, as per_topic does
 
+A partition is stalled if its committed offset has stood still, and more than
+two records have waited, for twice the group's commit interval and at least
+30 s. If that interval is unknown, the time is half of a --watch of a minute or
+more. Otherwise it is 5 minutes, or 10 if the group has no members. With an
+unknown interval, the group is undecided from 30 s until that time has passed.
+
+For behind, lag must rise over about a minute and four commits, by 100 records
+and 5% of the records that arrived. Past lag is estimated from record
+timestamps; --watch measures it.
+
+Undecided and unreadable groups are listed as not checked. There, * stands for
+the groups of a broker that could not be queried.
+
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. Use at
 least a minute, and twice your longest commit interval.

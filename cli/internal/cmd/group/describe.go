@@ -42,15 +42,17 @@ A line at the top lists partitions that have no owner although a member
 subscribes to their topic. If the group has no members, the line lists every
 partition, unless a client commits without joining. A member's load is its
 partition count divided by its capacity. "-" marks an unknown value: no offset
-is committed, or an ACL is missing.
+is committed, or an ACL is missing. The lag of a truncated log is 0. NO MEMBER
+OWNS replaces NOBODY CONSUMES if an empty group's past commits are unreadable.
 
 If members measure their load, the command also shows each member's utilisation,
 each partition's share of its member, and how many members the group needs. It
-names the partitions that no member can keep up with.
+names the partitions that no member can keep up with, and caps their share.
 
 If members use a rules file or a plugin, the command shows the version that each
 had when it last joined. For such a group, and with -o wide, it also names the
-leader.
+leader. Coordinators do not report it, so the command reads __consumer_offsets
+for up to 3 s. -o wide also adds racks, topics and labels.
 
 During a rebalance, the command shows the members and waits for the rebalance to
 finish. If the rebalance takes longer than --wait, the exit code is 1.

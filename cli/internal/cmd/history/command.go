@@ -49,7 +49,14 @@ history goes back as far as log compaction allows.
 Broker logs (--broker-log) show why each rebalance started and how members left.
 Traces (--trace) show each rebalance as the members saw it. Logs and traces also
 work without a cluster, so $ASSIGNKIT_BROKERS and $ASSIGNKIT_PROFILE apply only
-if you give no file. A file may have up to 4 GiB after decompression.
+if you give no file. A file may have up to 4 GiB after decompression. The
+command keeps about 100 MiB of generations, and says if it drops older ones.
+
+A broker log is a server.log of Kafka 0.10 to 4.3; client logs are rejected. Any
+layout works whose messages have a date and a time: Log4j patterns, kubectl
+logs, journalctl, JSON and CSV. Ambiguous dates, such as 03/02/2026, are
+ignored. A log is refused if it has over a million lines about the group, or no
+log line in its first 16 MiB.
 
 --save writes the history as a trace for 'assignctl replay'. --anonymise
 replaces the names in that trace.

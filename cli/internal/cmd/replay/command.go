@@ -50,6 +50,10 @@ second table has the totals. Parentheses show how each total differs from the
 row "recorded". To see the final assignment or to add more events, use
 simulate --trace.
 
+Both commands read a trace of up to 1 GiB, with at most 40 million partitions
+and 4 million members summed over all generations. simulate --import and bench
+read up to 64 MiB.
+
 --assert works as in simulate. It checks each strategy, but not the row
 "recorded".
 

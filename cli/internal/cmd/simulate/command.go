@@ -49,14 +49,22 @@ member owns which partitions, which partitions move and how even the load is.
 
 The group comes from flags, a scenario file (YAML or JSON), a file of test cases
 (JSON), a running cluster (--brokers and --group) or --import. The file name "-"
-means standard input. --import reads the output of these commands:
+means standard input. --import reads the output of these commands, also several
+in one file:
 
   kafka-consumer-groups --describe
+      Kafka 0.10 and later. Needs the offsets table or --members --verbose. The
+      tables of --members and --state can supplement them.
   rpk group describe
+      Text, not JSON.
   kafkactl describe consumer-group
+      Tables or JSON. These lack member IDs, so members are CLIENT-ID@HOST.
   confluent kafka consumer group lag list
+      The table, not JSON. It omits members without partitions.
   kafka-topics --describe
+      Supplies exact partition counts. Alone, it creates an empty group.
   assignctl group describe -o json
+      Includes subscriptions, racks, labels, capacities and uptimes.
 
 --trace replays recorded rebalances under each strategy. The row "recorded"
 shows what really happened. --import also accepts a trace. The simulation then
@@ -73,6 +81,9 @@ Nothing in the cluster is changed.
 
 The scenario's events run first. Events given as flags follow, in command-line
 order. Select existing members by name, or with a pattern such as 'billing-*'.
+A name is a member ID, instance ID, client ID or an ID as tables shorten it, in
+which three dots can replace the ellipsis. An event applies to all members that
+share the name.
 
 --member-table gives labels and capacities to members by instance ID or rack,
 also to those that join later. With the table and the strategy of a broker's
@@ -82,6 +93,9 @@ as a broker shows no lag. 'assignctl help serve' describes the table.
 In --members and --join, properties describe the names or the count before them:
 
   --members a,b,rack=x,c,rack=y --join 2,label.tier=gold,topics=orders+payments
+
+Here a and b are in rack x. A single new member can also have an instance=ID.
+This syntax is for flags only: in a scenario, write a member as a mapping.
 
 A deploy replaces each member with a new member that has a new ID. Static
 members keep their identity, so no partitions move. Compare:
@@ -101,7 +115,8 @@ true after every step, including the start. For example:
   step.number == 0 || moved.voluntary <= 3
 
 An assertion refers to a metric by its JSON name. It can also use these names:
-moved, members, partitions, owner(), step and strategy. See docs/assignctl/simulate.md.
+moved, members, partitions, owner(), step and strategy.
+See docs/assignctl/simulate.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
 ` + protocols.Help + `
