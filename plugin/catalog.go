@@ -159,6 +159,10 @@ func (h *hosted) leave() error {
 // use. A plugin that was removed from the lock file is stopped, and fails with
 // [ErrNotLocked] until it is locked again.
 //
+// A host also rereads the lock file without Reload: when it starts a plugin and
+// finds a different executable, and when it loads a plugin that was locked
+// after Open. An old version's copy is removed when its process exits.
+//
 // The returned error joins one [*Error] for each plugin that was stopped or
 // could not be upgraded. If the lock file cannot be read, nothing changes.
 func (c *Catalog) Reload(ctx context.Context) error {

@@ -28,6 +28,12 @@
 // it. See docs/assign/write-a-plugin.md for details, and package plugin/proto
 // for the wire protocol.
 //
+// # Previews
+//
+// Each live member has its own plugin process, but a preview runs one for all
+// members. Before it asks for a member's user data, it calls OnAssignment with
+// that member's last assignment, which is empty for a new member.
+//
 // # Process management
 //
 //   - The host copies the executable to a private ak-* directory under the

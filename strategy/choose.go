@@ -17,8 +17,10 @@ import (
 // The function gets partitions without an owner first. It is then asked again,
 // with its own choices as the owners, until it changes nothing. So it runs
 // several times for each partition, and one that compares counts leaves nothing
-// for the next rebalance to move. If it keeps changing its choices, the last ones
-// apply and [Assignment.Stopped] says so.
+// for the next rebalance to move. A join usually takes four to six passes over
+// both rounds, and evening out unequal subscriptions can take dozens. If one
+// partition changes owners more than 20 times, the last choices apply and
+// [Assignment.Stopped] says so.
 //
 // If the function panics, Assign's error wraps a [*PanicError], and a fallback
 // assigns without it. Use [ChooseWithin] for a condition that must hold even
@@ -41,8 +43,9 @@ func Choose(name string, choose func(Choice) *Member) Assignor {
 //
 // [Choice.Members] has only members that are eligible and have room within their
 // limits. If none has room, other partitions move to make some. The function is
-// asked about each such move, and returning nil for one cancels all. For
-// partitions that stay together, it is asked about the first, by topic and number.
+// asked about each such move, with only the new owner in Members, and returning
+// nil for one cancels all. For partitions that stay together, it is asked about
+// the first, by topic and number.
 func ChooseWithin(name string, within Constrainer, choose func(Choice) *Member) Assignor {
 	if name == "" || within == nil || choose == nil {
 		panic("strategy: ChooseWithin needs a name, constraints and a function")

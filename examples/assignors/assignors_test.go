@@ -95,9 +95,10 @@ func TestManualShowsThisCode(t *testing.T) {
 	for _, file := range files {
 		source.WriteString(read(file))
 	}
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/assign/write-an-assignor.md"), -1)
+	pages := read("../../docs/assign/write-an-assignor.md") + read("../../docs/assign/read-inputs.md")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(pages, -1)
 	if len(blocks) == 0 {
-		t.Fatal("the page has no code")
+		t.Fatal("the pages have no code")
 	}
 	for _, block := range blocks {
 		if !strings.Contains(source.String(), block[1]) {

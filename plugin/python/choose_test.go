@@ -84,7 +84,7 @@ func assignmentText(a strategy.Assignment) string {
 	return strings.Join(lines, "\n")
 }
 
-// This is the difference from Go that docs/assign/write-a-plugin.md states.
+// This is the difference from Go that docs/assign/write-in-python.md states.
 func TestChooserMakesNoRoom(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, policies)
 	g := &strategy.Group{

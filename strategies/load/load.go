@@ -1,10 +1,3 @@
-// Package load assigns partitions by the work that members measure. It moves
-// partitions off members that cannot keep up, and otherwise leaves them alone:
-//
-//	Assignors: []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
-//
-// Members of package consumer then measure their load by themselves. See
-// docs/assign/balance-by-load.md.
 package load
 
 import (
