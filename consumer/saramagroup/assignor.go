@@ -28,6 +28,10 @@ import (
 // another assignor. A panic or an invalid plan is logged, and the built-in
 // fallback assignor is used instead. Partitions that the plan omits are
 // reported as having no eligible member.
+//
+// Sarama's range and round-robin strategies pass package strategytest. Its
+// sticky strategy does not: its result depends on map order, and it fails on
+// user data that it cannot decode.
 func Assignor(s sarama.BalanceStrategy, userData []byte) strategy.Assignor {
 	if s == nil {
 		return nil
@@ -93,9 +97,10 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+	g = table.Group.Canonical()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	plan, err := a.strategy.Plan(a.describe(g))
+	plan, err := a.plan(g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
@@ -128,6 +133,16 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 		}
 	}
 	return out, nil
+}
+
+// plan calls the strategy, unless there is nothing to assign. Sarama's
+// round-robin strategy would return an error then.
+func (a *assignor) plan(g *strategy.Group) (sarama.BalanceStrategyPlan, error) {
+	members, topics := a.describe(g)
+	if len(topics) == 0 {
+		return sarama.BalanceStrategyPlan{}, nil
+	}
+	return a.strategy.Plan(members, topics)
 }
 
 // describe builds the arguments of the Sarama strategy's Plan method. Sarama's
