@@ -87,8 +87,12 @@ func grow(text string) (simulation.Event, error) {
 	if err != nil {
 		return nil, err
 	}
+	items, err := List(text)
+	if err != nil {
+		return nil, err
+	}
 	e := simulation.Grow{Topics: map[string]int32{}}
-	for i, item := range strings.Split(text, ",") {
+	for i, item := range items {
 		_, count, _ := strings.Cut(item, "=")
 		if !strings.Contains(count, "+") {
 			e.Topics[list[i].Name] = list[i].Partitions
@@ -108,6 +112,7 @@ func deployEvent(text string) (simulation.Event, error) {
 		return nil, err
 	}
 	var e simulation.Deploy
+	given := map[string]bool{}
 	for _, item := range items {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok {
@@ -118,10 +123,15 @@ func deployEvent(text string) (simulation.Event, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s: %q is not a number", key, value)
 		}
-		switch key {
+		option := strings.ReplaceAll(key, "_", "-")
+		if given[option] {
+			return nil, fmt.Errorf("%s is given twice", key)
+		}
+		given[option] = true
+		switch option {
 		case "surge":
 			e.Surge = int(n)
-		case "max-unavailable", "max_unavailable":
+		case "max-unavailable":
 			e.MaxUnavailable = int(n)
 		default:
 			return nil, fmt.Errorf("unknown option %q; use surge or max-unavailable", key)
@@ -129,6 +139,9 @@ func deployEvent(text string) (simulation.Event, error) {
 	}
 	if len(e.Members) == 0 {
 		return nil, fmt.Errorf("%q names no members", text)
+	}
+	if given["max-unavailable"] && e.MaxUnavailable == 0 && e.Surge == 0 {
+		return nil, fmt.Errorf("max-unavailable=0 needs a surge, or no member is ever replaced")
 	}
 	return e, nil
 }

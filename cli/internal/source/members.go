@@ -67,17 +67,20 @@ func parseMembers(text string) (simulation.Join, error) {
 }
 
 // A batch is a run of names, or a count, and the properties that follow it.
-type batch struct{ names, properties []string }
+type batch struct {
+	names, properties []string
+	quoted            bool // the last item is in quotes, so its end is certain
+}
 
 func splitBatches(text string) ([]*batch, error) {
-	items, err := List(text)
+	items, err := splitList(text)
 	if err != nil {
 		return nil, err
 	}
 	var batches []*batch
 	var last *batch
 	for _, item := range items {
-		name, property := cutMember(item)
+		name, property := cutMember(item.text)
 		if isYAML(name) {
 			return nil, fmt.Errorf("%q is not a member's name; write properties as in c,rack=a", name)
 		}
@@ -89,8 +92,9 @@ func splitBatches(text string) ([]*batch, error) {
 			last.names = append(last.names, name)
 		}
 		if last == nil {
-			return nil, fmt.Errorf("%q: a property must follow a name or a number, as in c,rack=a", item)
+			return nil, fmt.Errorf("%q: a property must follow a name or a number, as in c,rack=a", item.text)
 		}
+		last.quoted = item.quoted
 		if property != "" {
 			last.properties = append(last.properties, property)
 		}
@@ -107,11 +111,11 @@ func checkLabelList(batches []*batch) error {
 	}
 	before, last := batches[len(batches)-2], batches[len(batches)-1]
 	property := before.properties[len(before.properties)-1]
-	if last.properties != nil || !strings.HasPrefix(property, "label.") {
+	if last.properties != nil || before.quoted || !strings.HasPrefix(property, "label.") {
 		return nil
 	}
-	return fmt.Errorf("%s,%s: a label takes one value; if %[2]s is a member, give it a property, such as capacity=1",
-		property, last.names[0])
+	return fmt.Errorf(`%s,%s: a label takes one value; write "%[1]s,%[3]s" with the quotes, or if %[2]s is a member, `+
+		"give it a property, such as capacity=1", property, last.names[0], strings.Join(last.names, ","))
 }
 
 // isYAML reports whether a name is a piece of a scenario file's syntax.

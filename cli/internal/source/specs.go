@@ -9,18 +9,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// List splits a comma-separated flag value, and trims spaces around the items.
-func List(text string) ([]string, error) {
-	items := strings.Split(text, ",")
-	for i := range items {
-		items[i] = strings.TrimSpace(items[i])
-		if items[i] == "" {
-			return nil, fmt.Errorf("%q has an empty item", text)
-		}
-	}
-	return items, nil
-}
-
 // Topics parses topics with their numbers of partitions: orders=12,payments=6.
 func Topics(text string) ([]strategy.Topic, error) { return topics(text) }
 

@@ -157,10 +157,14 @@ func (o *Options) time(text string) error {
 	if err != nil {
 		return err
 	}
+	earlier := len(o.keys) // a later flag may override an earlier one
 	for _, item := range list {
 		key, value, ok := strings.Cut(item, "=")
 		if !ok {
 			return fmt.Errorf("%q is not KEY=VALUE, such as heartbeat=3s", item)
+		}
+		if slices.Contains(o.keys[earlier:], key) {
+			return fmt.Errorf("%s is given twice", key)
 		}
 		o.keys = append(o.keys, key)
 		if key == "phases" {
