@@ -25,3 +25,13 @@ func TestMainAssertion(t *testing.T) {
 		t.Errorf("exit %d, %q\n%s", code, errs.String(), out.String())
 	}
 }
+
+func TestCheckWithoutGroups(t *testing.T) {
+	c := embeddedtest.Start(t, embedded.Options{})
+	var out, errs bytes.Buffer
+	code := Main(t.Context(), []string{"group", "check", "--brokers", c.Addrs()[0]}, Streams{Out: &out, Err: &errs})
+	const want = "nothing was checked: the cluster has no consumer groups"
+	if code != 1 || !strings.Contains(errs.String(), want) {
+		t.Errorf("group check = exit %d, %q, want exit 1, %q", code, errs.String(), want)
+	}
+}

@@ -48,7 +48,9 @@ func (c *checked) unreadable() (errs []string) {
 // testCheck runs "group check" on groups with different problems, and on some
 // healthy groups.
 func (s *suite) testCheck(t *testing.T) {
-	s.ok(t, "group", "check") // a cluster without groups is healthy
+	if empty := s.run(t, "group", "check"); empty.code != exitError {
+		t.Errorf("group check without groups = exit %d, want %d", empty.code, exitError)
+	}
 	s.populate(t)
 	for _, topic := range []string{"grown", "busy", "single"} {
 		s.outside.Create(t, topic, 1)

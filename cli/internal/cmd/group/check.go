@@ -180,6 +180,8 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 		return errors.New("not all groups could be checked")
 	case report.Checked == 0 && (!listsAll || len(o.groups) > 0):
 		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")
+	case report.Checked == 0:
+		return errors.New("nothing was checked: the cluster has no consumer groups")
 	}
 	return nil
 }
