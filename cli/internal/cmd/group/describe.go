@@ -210,5 +210,26 @@ func assertOwned(g *live.Group) error {
 		return cmdutil.Assertion("group %s has %s without an owner: %s", name,
 			output.Count(strategy.Count(free), "partition"), output.Partitions("", free))
 	}
+	return checkPartitionsKnown(g)
+}
+
+// checkPartitionsKnown returns an error if finding no unowned partition proves
+// nothing, because the subscribed topics are hidden or have no partitions.
+func checkPartitionsKnown(g *live.Group) error {
+	name := output.Clean(g.Name)
+	partitions := 0
+	for _, t := range g.Topics {
+		if !t.Subscribed || t.Gone {
+			continue
+		}
+		if t.Denied {
+			return fmt.Errorf("cannot check that every partition of group %s has an owner: "+
+				"missing ACL: Describe on Topic %s", name, output.Clean(t.Name))
+		}
+		partitions += len(t.Owner)
+	}
+	if partitions == 0 {
+		return cmdutil.Assertion("group %s has no partitions to check: no member subscribes to a known topic", name)
+	}
 	return nil
 }

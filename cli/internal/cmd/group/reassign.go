@@ -69,6 +69,9 @@ func (o *reassignOptions) run(ctx context.Context, client *connect.Client) error
 		}
 		name, unowned := output.Clean(g.Name), g.Unconsumed()
 		if len(unowned) == 0 {
+			if err := checkPartitionsKnown(g); err != nil {
+				return err
+			}
 			_, err := fmt.Fprintf(o.io.Out, "group %s was reassigned; every partition has an owner\n", name)
 			return err
 		}
