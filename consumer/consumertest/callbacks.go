@@ -22,7 +22,8 @@ type Subject struct {
 	// describe. State is called between callbacks, but a callback that was
 	// abandoned after its context ended may still be running. State may include
 	// what OnPrepare has loaded; the test then checks that OnDiscard drops that
-	// data. If State is nil, the state checks are skipped.
+	// data. If State is nil, the state checks are skipped. A State that never
+	// reports any state is a fault.
 	State func(p strategy.TopicPartition) (text string, kept bool)
 	// Handle processes the record at offset, like the application's handler. It
 	// is called in offset order for each owned partition, and may run during a

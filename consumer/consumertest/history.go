@@ -20,6 +20,8 @@ type checker struct {
 	newSubject func(h *Host) Subject
 	hangs      int
 	prepares   bool                // true if any Subject so far implemented OnPrepare
+	askedState bool                // true if Subject.State was called
+	sawState   bool                // true if Subject.State has reported state
 	found      map[string][]*Fault // the first maxFaults faults of each rule
 	more       map[string]int      // number of faults that are not in the found map, by rule
 }
@@ -44,6 +46,10 @@ func (c *checker) all() map[string][]*Fault {
 	c.playAll(sequences(c.Topics, c.Seed))
 	if c.prepares && c.hangs < maxHangs {
 		c.playAll(preparedSequences(c.Topics, c.Seed))
+	}
+	if c.askedState && !c.sawState && len(c.found) == 0 {
+		c.add(&Fault{Rule: ruleState, Detail: "Subject.State never reported state, so no state was checked; " +
+			"set CallbackOptions.Topics and Subject.Handle so that the application keeps some, or leave State nil"})
 	}
 	for rule, n := range c.more {
 		c.found[rule] = append(c.found[rule], &Fault{Rule: rule, Detail: fmt.Sprintf("and %d more sequences", n)})

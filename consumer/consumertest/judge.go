@@ -65,6 +65,10 @@ func (h *history) keeping() (kept map[strategy.TopicPartition]bool, ok bool) {
 		}
 		return nil
 	})
+	h.checker.askedState = true
+	if err == nil && len(kept) > 0 {
+		h.checker.sawState = true
+	}
 	return kept, err == nil
 }
 

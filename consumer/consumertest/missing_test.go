@@ -154,3 +154,17 @@ func testCallbackThatHangs(t *testing.T) {
 	member.Stop()
 	<-done
 }
+
+// A State that never finds state would let every leak pass.
+func TestStateThatReportsNothing(t *testing.T) {
+	err := consumertest.CheckCallbacks(func(*consumertest.Host) consumertest.Subject {
+		return consumertest.Subject{
+			Callbacks: callbacks.Funcs{},
+			State:     func(strategy.TopicPartition) (string, bool) { return "", false },
+		}
+	})
+	const want = "Subject.State never reported state"
+	if !strings.Contains(fmt.Sprint(err), want) {
+		t.Errorf("CheckCallbacks = %v, want %q", err, want)
+	}
+}

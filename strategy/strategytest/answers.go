@@ -43,6 +43,7 @@ func checkAnswers(c *checker) {
 		}
 	}
 	c.checkLike()
+	c.checkExercised()
 }
 
 // describe formats an error, panic or hang of Assign as the message of a
