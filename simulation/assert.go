@@ -134,6 +134,7 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 	run := expression.NewEvaluator(ctx, budget)
 	defer run.Close()
 	topics := sync.OnceValue(func() map[string]bool { return topicsOf(r) })
+	unmeasured := sync.OnceValue(func() map[string]error { return unmeasuredFigures(r) })
 	var failures []Failure
 	for i := range r.Steps {
 		v, err := newVariables(r, i, assertions)
@@ -141,6 +142,7 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 			return nil, err
 		}
 		v.topics = topics
+		v.unmeasured = unmeasured
 		run.Attach(&v.Env)
 		for k, a := range assertions {
 			f := Failure{Step: i, Event: r.Steps[i].Event, Assertion: k, Source: a.String()}

@@ -8,7 +8,8 @@ import (
 )
 
 // unknownChecks returns checks that fail on the figures that tables show as
-// unknown. Their variables hold a placeholder, which would pass as a good result.
+// unknown, or whose input is missing. Their variables hold a placeholder, which
+// would pass as a good result.
 func unknownChecks() map[string]func(env any) error {
 	checks := map[string]func(any) error{}
 	add := func(known func(verdict.Verdict) bool, paths ...string) {
@@ -26,6 +27,11 @@ func unknownChecks() map[string]func(env any) error {
 	add(verdict.Verdict.HasExcess, "excess", "moved.excess", "policy.excess")
 	add(func(v verdict.Verdict) bool { return !v.Bound },
 		"voluntary_minimum", "moved.voluntary_minimum", "policy.voluntary_minimum")
+	for _, input := range figureInputs {
+		for _, path := range input.paths {
+			checks[path] = func(env any) error { return env.(*variables).unmeasured()[path] }
+		}
+	}
 	return checks
 }
 

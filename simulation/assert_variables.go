@@ -48,6 +48,8 @@ type variables struct {
 	topics  func() map[string]bool // topics that exist in at least one step
 	asked   []string               // results of the assertion's owner() calls, for failure messages
 
+	unmeasured func() map[string]error // see [unmeasuredFigures]
+
 	counterexample any // the element for which all or none has failed the assertion
 }
 

@@ -19,10 +19,10 @@ func TestPolicyVariables(t *testing.T) {
 	failing := strategy.Fallback(sticky.Assignor{Within: unknownConstraints{}})
 	failing.Logger = slog.New(slog.DiscardHandler)
 	for condition, a := range map[string]strategy.Assignor{
-		"regret > 0 && policy.constrained && policy.known && policy.regret == 0":   constrained,
-		"policy.balances == 'partitions' && policy.known && policy.max == 3":       sticky.Assignor{},
-		"policy.balances == 'unknown' && !policy.known && leader_rack_misses == 0": keep{},
-		"policy.constrained && policy.violations == 0 && unassigned == 6":          failing,
+		"regret > 0 && policy.constrained && policy.known && policy.regret == 0": constrained,
+		"policy.balances == 'partitions' && policy.known && policy.max == 3":     sticky.Assignor{},
+		"policy.balances == 'unknown' && !policy.known":                          keep{},
+		"policy.constrained && policy.violations == 0 && unassigned == 6":        failing,
 	} {
 		s, err := Read("s.yaml", strings.NewReader("topics: {t: 6}\nmembers: 2\nassert:\n- "+condition))
 		if err != nil {

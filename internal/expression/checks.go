@@ -28,6 +28,7 @@ func (c checks) Visit(n *ast.Node) {
 }
 
 // pathOf finds a field's variable by its type, because "let" may rename it.
+// A field of a list's element has the path "list.field".
 func (c checks) pathOf(n ast.Node) string {
 	member, ok := n.(*ast.MemberNode)
 	if !ok || len(c.options.Checks) == 0 {
@@ -36,7 +37,12 @@ func (c checks) pathOf(n ast.Node) string {
 	field, named := member.Property.(*ast.StringNode)
 	env := reflect.Indirect(reflect.ValueOf(c.options.Env)).Type()
 	for i := range env.NumField() {
-		if variable := env.Field(i); named && variable.Type == member.Node.Type() {
+		variable := env.Field(i)
+		holder := variable.Type
+		if holder.Kind() == reflect.Slice {
+			holder = holder.Elem()
+		}
+		if named && holder == member.Node.Type() {
 			return variable.Tag.Get("expr") + "." + field.Value
 		}
 	}

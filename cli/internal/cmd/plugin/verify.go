@@ -64,6 +64,9 @@ func runVerify(o *verifyOptions) error {
 	if _, err := o.io.Out.Write(text); err != nil {
 		return err
 	}
+	if locked == 0 {
+		return cmdutil.Assertion(`nothing was verified: the lock file lists no plugin; add one with "plugin lock"`)
+	}
 	if bad > 0 {
 		return cmdutil.Assertion("%d of %s failed verification", bad, output.Count(locked, "plugin"))
 	}

@@ -233,6 +233,9 @@ func run(ctx context.Context, o *options) (err error) {
 			return err
 		}
 	}
+	if (o.whatIf.asked() || o.failover) && len(inputs[0].Scenario.Assertions) > 0 {
+		o.Say(o.IO.Name + ": the scenario's assertions are not checked with --what-if or --failover")
+	}
 	if o.whatIf.asked() {
 		return o.runWhatIf(ctx, r, inputs)
 	}

@@ -44,6 +44,10 @@ func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Resu
 	if len(assertions) == 0 {
 		return nil, nil
 	}
+	if !slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Partitions > 0 }) {
+		return nil, fmt.Errorf("%sthe assertions have nothing to check: no member subscribes to an existing topic "+
+			"at any step", subject)
+	}
 	failures, err := simulation.Assert(ctx, r, assertions)
 	if err != nil {
 		return nil, fmt.Errorf("%s%w", subject, err)
