@@ -1,10 +1,12 @@
 package bench
 
 import (
+	"context"
 	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -115,13 +117,17 @@ func newStep(s *simulation.Step) Step {
 	}
 }
 
-// missingInputs returns the inputs that the assignor reads but no step has.
-func missingInputs(a strategy.Assignor, steps []simulation.Step) []string {
+// missingInputs returns the inputs that the assignor reads but never gets.
+func missingInputs(ctx context.Context, a strategy.Assignor, steps []simulation.Step) []string {
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	return diagnose.Absent(diagnose.Reads(a), groups...)
+	names := diagnose.Absent(diagnose.Reads(a), groups...)
+	for _, signal := range preview.Undeclared(ctx, a, groups...) {
+		names = append(names, "undeclared signal "+signal)
+	}
+	return names
 }
 
 // disturbed counts the members that owned partitions and whose assignment

@@ -92,7 +92,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 			return nil, err
 		}
 	}
-	r.MissingInputs = missingInputs(a, s.Steps)
+	r.MissingInputs = missingInputs(ctx, a, s.Steps)
 	return r, r.assert(ctx, s, append(q.Scenario.Assertions[:len(q.Scenario.Assertions):len(q.Scenario.Assertions)], o.Assertions...))
 }
 

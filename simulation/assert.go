@@ -26,6 +26,8 @@ const (
 type Assertion struct {
 	program *expression.Program
 	text    string // the expression, on one line
+
+	topics, labels []string // those that it names
 }
 
 // ParseAssertion compiles an expression. A compile error spans several lines
@@ -46,7 +48,9 @@ func compileAssertion(source string, at expression.Position) (*Assertion, error)
 	if err != nil {
 		return nil, err
 	}
-	return &Assertion{program: p, text: oneLine(source)}, nil
+	a := &Assertion{program: p, text: oneLine(source)}
+	a.topics, a.labels = p.Literals("topic"), p.Literals("labels")
+	return a, nil
 }
 
 // typeNames matches this package's Go type names in compile errors.
@@ -135,6 +139,10 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 	defer run.Close()
 	topics := sync.OnceValue(func() map[string]bool { return topicsOf(r) })
 	unmeasured := sync.OnceValue(func() map[string]error { return unmeasuredFigures(r) })
+	unmatched := make([]string, len(assertions))
+	for k, a := range assertions {
+		unmatched[k] = a.whyUnmatched(r, topics)
+	}
 	var failures []Failure
 	for i := range r.Steps {
 		v, err := newVariables(r, i, assertions)
@@ -156,6 +164,9 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 			case err != nil:
 				return nil, fmt.Errorf("%s: step %d (%s): %s %w", r.Strategy, i, f.Event, f.Source, err)
 			case fails:
+				failures = append(failures, f)
+			case unmatched[k] != "":
+				f.Broken, f.Problem = true, unmatched[k]
 				failures = append(failures, f)
 			}
 		}

@@ -189,5 +189,8 @@ func TestDormantEditHidesNoFailure(t *testing.T) {
 		if s := r.w.Status(); s.Version == s.Decided || !strings.Contains(fmt.Sprint(s.Err), "it leaves") {
 			t.Errorf("Status = %+v, want the old policy's unread partition", s)
 		}
+		if err := r.w.Status().Err; !errors.As(err, new(policy.InUseError)) {
+			t.Errorf("Status.Err is a %T, want an InUseError", err)
+		}
 	})
 }
