@@ -6,7 +6,7 @@ replace github.com/assignkit/assignkit => ../..
 
 require (
 	github.com/IBM/sarama v1.62.0
-	github.com/assignkit/assignkit v0.0.0
+	github.com/assignkit/assignkit v0.0.0-20270102052625-7c15676bc4af
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/sdk v1.48.0
 	go.opentelemetry.io/otel/trace v1.48.0
