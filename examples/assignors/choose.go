@@ -27,3 +27,6 @@ func fewest(c strategy.Choice) *strategy.Member {
 	}
 	return least
 }
+
+// Even is judged by how even it keeps each topic.
+var Even = strategy.WithBalance(strategy.Choose("even", fewest), strategy.BalancesTopics)

@@ -2,7 +2,7 @@
 // or previews an assignment; the plugin computes the assignment.
 //
 // The host starts the plugin as a process and finds its socket through the
-// hashicorp/go-plugin handshake; see docs/assign/write-a-plugin.md. All calls
+// hashicorp/go-plugin handshake; see docs/reference/formats.md. All calls
 // are unary and may run concurrently.
 //
 // The maximum message size is 64 MiB, uncompressed, in either direction. This

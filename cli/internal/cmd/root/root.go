@@ -67,7 +67,7 @@ func trimmed(err error) error {
 }
 
 // NewCommand returns the command tree that [Run] executes. The pages in
-// docs/reference are generated from this tree.
+// docs/reference/commands are generated from this tree.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   io.Name,
