@@ -94,6 +94,9 @@ func (e *InvalidError) Breaks(r Rule) bool {
 // only to the cooperative protocol. It returns an [*InvalidError] if there are
 // violations, or a [*GroupError] if the group is invalid.
 //
+// The caller names the protocol, because an assignment that is valid in an
+// eager group can give a partition two owners in a cooperative one.
+//
 // Validate cannot check an assignor's own eligibility rules or limits. It
 // therefore trusts an assignor that cites those rules or limits as the [Reason]
 // for an unassigned partition. Withholding a partition under the eager protocol

@@ -39,7 +39,8 @@ import (
 // Objectives 1 to 4 are solved exactly unless the solver exhausts its Budget.
 // Objectives 5 and 6 are solved exactly in small groups. In large groups, the
 // solver improves them until the budget runs out. Partition weights are
-// ignored: each partition counts as one.
+// ignored: each partition counts as one, because balancing real-valued weights
+// is NP-hard.
 type Assignor struct {
 	// Tolerance lets each load differ from its optimum by this many partitions
 	// if that saves moves. With 0, balance always takes priority.
