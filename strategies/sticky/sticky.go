@@ -39,8 +39,7 @@ import (
 // Objectives 1 to 4 are solved exactly unless the solver exhausts its Budget.
 // Objectives 5 and 6 are solved exactly in small groups. In large groups, the
 // solver improves them until the budget runs out. Partition weights are
-// ignored: each partition counts as one, because balancing real-valued weights
-// is NP-hard.
+// ignored: each partition counts as one.
 type Assignor struct {
 	// Tolerance lets each load differ from its optimum by this many partitions
 	// if that saves moves. With 0, balance always takes priority.
@@ -145,6 +144,8 @@ func (a Assignor) Name() string {
 
 // Assign returns an assignment that is best by the objectives listed at
 // [Assignor].
+//
+// It ignores weights, because balancing real-valued weights is NP-hard.
 func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err := ctx.Err(); err != nil {
 		return strategy.Assignment{}, err
