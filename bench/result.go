@@ -125,7 +125,7 @@ func missingInputs(ctx context.Context, a strategy.Assignor, steps []simulation.
 	}
 	names := diagnose.Absent(diagnose.Reads(a), groups...)
 	for _, signal := range preview.Undeclared(ctx, a, groups...) {
-		names = append(names, "undeclared signal "+signal)
+		names = append(names, diagnose.UndeclaredPrefix+signal)
 	}
 	return names
 }

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,8 +40,12 @@ var registerReaders = sync.OnceFunc(func() {
 func TestPreviewsNameMissingInputs(t *testing.T) {
 	registerReaders()
 	dir := t.TempDir()
+	const uncommitted = "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\n" +
+		"g t 0 - 9 - a-1 /127.0.0.1 a\n"
 	for name, text := range map[string]string{
-		"lag.yaml":  "topics: {t: {partitions: 4, signals: {lag: [0, 9, 0, 0], rate: 1}}}\nmembers: [a, b]",
+		"lag.yaml":  "topics: {t: {partitions: 4, signals: {lag: [0, 9, 0, 0], rate: [1]}}}\nmembers: [a, b]",
+		"none.txt":  uncommitted,
+		"some.txt":  uncommitted + "g t 1 5 9 4 a-1 /127.0.0.1 a\n",
 		"cost.yaml": "name: cost\nweight: partition.signals.cost",
 		"group.json": `{"topics": {"t": 2}, "signals": {"lag": {"t": [0, 9]}}, ` +
 			`"members": [{"id": "a", "topics": ["t"]}, {"id": "b", "topics": ["t"]}]}`,
@@ -60,7 +66,9 @@ func TestPreviewsNameMissingInputs(t *testing.T) {
 		{"simulate DIR/lag.yaml -s undeclared --assert skew==0", "are checked without undeclared signal lag"},
 		{"explain DIR/lag.yaml -s undeclared --topic t --partition 1", "The function of lag chose b"},
 		{"assign DIR/group.json -s undeclared", "undeclared signal lag is left out"},
-		{"bench --workload DIR/lag.yaml --seeds 1 -s undeclared", "undeclared signal lag"},
+		{"bench --workload DIR/lag.yaml --seeds 1 -s undeclared", "A live group measures no undeclared signal"},
+		{"simulate --import DIR/none.txt -s declared", "declared: input missing (signal lag)"},
+		{"simulate --import DIR/some.txt -s declared", "declared: input missing (the lag of 1 partition)"},
 		{live + "-s rules:DIR/cost.yaml", "cost.yaml: input missing (signal cost); without it,"},
 		{live + "-s weighing", "Strategy weighing reads weights, which are lags here."},
 	} {
@@ -68,10 +76,28 @@ func TestPreviewsNameMissingInputs(t *testing.T) {
 		for i := range args {
 			args[i] = strings.Replace(args[i], "DIR", dir, 1)
 		}
-		var out strings.Builder
-		Main(t.Context(), args, Streams{Out: &out, Err: &out})
-		if text := strings.Join(strings.Fields(out.String()), " "); !strings.Contains(text, c.want) {
-			t.Errorf("%s printed:\n%s\nwant %q", c.command, &out, c.want)
-		}
+		checkPrints(t, args, c.want)
+	}
+}
+
+func TestUnknownLagIsNotZero(t *testing.T) {
+	registerReaders()
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
+	brokers := " --brokers " + strings.Join(cluster.Addrs(), ",")
+	embeddedtest.Produce(t, cluster, "orders", 1, 50)
+	member(t, cluster, "--commit none")
+	awaitOutput(t, "group describe -o json --group g"+brokers, `"Stable"`, `"partitions":4`)
+	checkPrints(t, strings.Fields("simulate --group g -s declared"+brokers), "declared: input missing (signal lag)")
+	checkPrints(t, strings.Fields("simulate --group g --assert all(partitions,.lag<10)"+brokers), "lag has no value")
+}
+
+// checkPrints looks for words in a command's output, whatever its exit code.
+func checkPrints(t *testing.T, args []string, want string) {
+	t.Helper()
+	var out, errs strings.Builder
+	Main(t.Context(), args, Streams{Out: &out, Err: &errs})
+	text := out.String() + errs.String()
+	if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
+		t.Errorf("%v printed:\n%s\nwant %q", args, text, want)
 	}
 }

@@ -12,11 +12,11 @@ import (
 func (a *Assertion) whyUnmatched(r *Result, topics func() map[string]bool) string {
 	isTopic := func(name string) bool { return name == "" || topics()[name] }
 	if len(a.topics) > 0 && !slices.ContainsFunc(a.topics, isTopic) {
-		return fmt.Sprintf("no step has the topic %q", clip(a.topics[0]))
+		return fmt.Sprintf("no step has the topic %q; correct the name, or add the topic", clip(a.topics[0]))
 	}
 	isLabel := func(name string) bool { return hasLabel(r, name) }
 	if len(a.labels) > 0 && !slices.ContainsFunc(a.labels, isLabel) {
-		return fmt.Sprintf("no member has the label %q at any step", clip(a.labels[0]))
+		return fmt.Sprintf("no member has the label %q; correct the name, or give it to one", clip(a.labels[0]))
 	}
 	return ""
 }

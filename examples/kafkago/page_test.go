@@ -16,7 +16,8 @@ func TestPageShowsThisCode(t *testing.T) {
 		return string(text)
 	}
 	source := read("before.go") + read("after.go")
-	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read("../../docs/migrate/from-kafka-go.md"), -1)
+	page := read("../../docs/migrate/from-kafka-go.md")
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(page, -1)
 	if len(blocks) != 3 {
 		t.Errorf("Go blocks on the page = %d, want 3: After, Bridge and StartAt", len(blocks))
 	}

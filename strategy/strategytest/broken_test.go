@@ -76,6 +76,13 @@ func TestBroken(t *testing.T) {
 			strategy.Choose("cpu", func(c strategy.Choice) *strategy.Member {
 				return c.Members[int(8*c.Members[0].Signals["cpu"])%len(c.Members)]
 			}))},
+		{name: "undeclared signal with a threshold", rule: "signals", says: "undeclared signal lag", make: always(
+			strategy.Choose("lag", func(c strategy.Choice) *strategy.Member {
+				if lag := c.Group.Topics[0].Signals[strategy.SignalLag]; len(lag) > 0 && slices.Max(lag) > 1e5 {
+					return c.Members[len(c.Members)-1]
+				}
+				return c.Members[0]
+			}))},
 		{name: "order of a map", rule: "deterministic", says: "asked again", make: func() strategy.Assignor { return &turning{} }},
 		{name: "order of members", rule: "deterministic", says: "in reverse", make: always(assignorFunc(memberOrder))},
 		{name: "drops a partition", rule: "valid", says: "has no owner", make: spoiled(func(g *strategy.Group,

@@ -135,7 +135,8 @@ func strategiesPage(t *testing.T) string {
 		"`NAME[:ARGUMENT][?PARAMETER[=VALUE]&...]`, as in `sticky?cooperative`. " +
 		"In a shell, put the specification in quotes.\n")
 	for _, s := range listing.Strategies {
-		fmt.Fprintf(&page, "\n## %s\n\n`%s`: %s.\n\n", s.Name, strings.TrimSuffix(s.Name+":"+s.Argument, ":"), s.Summary)
+		spec := strings.TrimSuffix(s.Name+":"+s.Argument, ":")
+		fmt.Fprintf(&page, "\n## %s\n\n`%s`: %s.\n\n", s.Name, spec, s.Summary)
 		if s.Wire != "" {
 			fmt.Fprintf(&page, "By default, this strategy uses %s rebalancing. "+
 				"Members send its name to the coordinator as `%s`.\n\n", s.Protocol, s.Wire)

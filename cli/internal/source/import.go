@@ -56,6 +56,9 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	}
 	o.Say(fmt.Sprintf("%s: %s: %s; assumed: %s%s%s", o.IO.Name, name, size, assumed, counts, loads))
 	origin := &Origin{Protocol: g.Protocol, BrokerAssigned: g.BrokerAssigned, Clients: map[string]string{}}
+	for _, t := range g.Topics {
+		origin.unknownLags += t.UnknownLags()
+	}
 	for _, m := range g.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID)
 	}

@@ -40,7 +40,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	}
 	origin := &Origin{
 		Protocol: g.Protocol, BrokerAssigned: g.Type == live.Consumer, Clients: map[string]string{}, LoadErr: g.LoadErr,
-		HasPolicy: g.HasPolicy(), roles: g.Deploy,
+		HasPolicy: g.HasPolicy(), roles: g.Deploy, unknownLags: g.UnknownLags(),
 	}
 	for _, m := range g.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID)
@@ -96,6 +96,9 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	}
 	if n := strategy.Count(g.Unconsumed()); n > 0 && len(g.Members) > 0 {
 		note += fmt.Sprintf("; partitions without an owner: %d", n)
+	}
+	if n := g.UnknownLags(); n > 0 {
+		note += fmt.Sprintf("; partitions with unknown lag: %d", n)
 	}
 	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) })
 	if mixed && slices.ContainsFunc(o.Events, func(e simulation.Event) bool { _, joins := e.(simulation.Join); return joins }) {

@@ -24,7 +24,7 @@ func (s *Case) Missing(
 	}
 	notes = s.unlikeLeader(ctx, spec, a, steps)
 	for _, signal := range preview.Undeclared(ctx, a, groups...) {
-		names = append(names, "undeclared signal "+signal)
+		names = append(names, diagnose.UndeclaredPrefix+signal)
 		notes = append(notes, output.Clean("Strategy "+spec+" reads the signal "+signal+
 			", and gets it neither here nor in a live group; "+diagnose.DeclareAdvice+"."))
 	}
@@ -34,6 +34,11 @@ func (s *Case) Missing(
 		absent = slices.DeleteFunc(absent, func(name string) bool {
 			return workload.IsSignal(strings.TrimPrefix(name, "signal "))
 		})
+	}
+	const lag = "signal " + strategy.SignalLag
+	getsLag := slices.Contains(diagnose.Reads(a), lag) && !slices.Contains(absent, lag)
+	if getsLag && s.Origin != nil && s.Origin.unknownLags > 0 {
+		absent = append(absent, "the lag of "+output.Count(s.Origin.unknownLags, "partition"))
 	}
 	if len(absent) == 0 {
 		return names, notes

@@ -34,6 +34,8 @@ type Origin struct {
 
 	clientIDs map[string]string // client IDs, keyed by member ID
 	roles     deploy.Roles
+
+	unknownLags int // partitions whose lag is unknown, and counts as 0
 }
 
 func (origin *Origin) addClient(member, instance, client string) {

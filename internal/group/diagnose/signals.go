@@ -7,6 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// UndeclaredPrefix marks an undeclared signal in a list of missing inputs.
+const UndeclaredPrefix = "undeclared " + signalPrefix
+
 // DeclareAdvice says how an assignor gets a signal that it has not declared.
 const DeclareAdvice = "declare signals with strategy.WithSignals, in Python with signals(), " +
 	"and in rules by literal names"

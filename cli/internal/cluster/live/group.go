@@ -187,6 +187,26 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 	return out
 }
 
+// UnknownLags counts the partitions in [Group.Strategy] that may have records,
+// but whose lag is unknown.
+func (g *Group) UnknownLags() (n int) {
+	for i := range g.Topics {
+		t := &g.Topics[i]
+		for p := range t.Owner {
+			if g.assigns(t) && t.Lag(p) == Unknown && t.End[p] != 0 {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+func (g *Group) assigns(t *Topic) bool { return !t.Gone && (t.Subscribed || len(g.Members) == 0) }
+
+func hasOffset(offsets []int64) bool {
+	return slices.ContainsFunc(offsets, func(offset int64) bool { return offset >= 0 })
+}
+
 // Strategy converts the group to an assignor's input, which shares memory with
 // g. The result includes the subscribed topics. If the group has no members,
 // the result includes the topics with committed offsets instead. Only the
@@ -200,13 +220,16 @@ func (g *Group) Unconsumed() []strategy.TopicPartitions {
 func (g *Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Epoch + 1}
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.TotalLag() > 0 })
+	// Without any commit, lags of 0 would pass for a group that has caught up.
+	measured := g.UnknownLags() == 0 ||
+		slices.ContainsFunc(g.Topics, func(t Topic) bool { return hasOffset(t.Committed) })
 	for i := range g.Topics {
 		t := &g.Topics[i]
-		if t.Gone || !t.Subscribed && len(g.Members) > 0 {
+		if !g.assigns(t) {
 			continue
 		}
 		topic := strategy.Topic{Name: t.Name, Partitions: int32(len(t.Owner)), Racks: t.Racks, LeaderRacks: t.Leaders}
-		if slices.ContainsFunc(t.End, func(end int64) bool { return end >= 0 }) {
+		if measured && hasOffset(t.End) {
 			list := make([]float64, len(t.Owner))
 			for p := range list {
 				list[p] = float64(max(0, t.Lag(p)))

@@ -212,7 +212,7 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 		w.warner.Warn(where, []string{diagnose.MissingWarning(missing)})
 	}
 	for _, name := range preview.Undeclared(ctx, w.assignor, group) {
-		w.warner.Warn(where, []string{"undeclared signal " + name + " is left out; " + diagnose.DeclareAdvice})
+		w.warner.Warn(where, []string{diagnose.UndeclaredPrefix + name + " is left out; " + diagnose.DeclareAdvice})
 	}
 	group = preview.Declared(w.assignor, group)
 	answer, err = w.assignor.Assign(ctx, group)

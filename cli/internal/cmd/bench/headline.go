@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // headline says which strategy moved least among those that stayed balanced,
@@ -50,8 +51,11 @@ func (t *tables) winner(balanced []standing) string {
 	first := balanced[0]
 	best := where(balanced, func(s standing) bool { return s.moves == first.moves })
 	stayed := "stayed balanced"
+	ownAim := slices.ContainsFunc(balanced, func(s standing) bool { return s.ownAim })
 	switch {
-	case !slices.ContainsFunc(balanced, func(s standing) bool { return s.ownAim }):
+	case !ownAim && slices.ContainsFunc(t.rows, followsLoad): // even counts need not mean even work
+		stayed += " by partition count"
+	case !ownAim:
 	case len(balanced) == 1:
 		stayed += " by its own aim"
 	default:
@@ -67,6 +71,8 @@ func (t *tables) winner(balanced []standing) string {
 	return fmt.Sprintf("Of the strategies that %s, %s moved least: %s, against %s for %s.",
 		stayed, strategyNames(best), t.moves(first), output.Number(next.moves), next.strategy)
 }
+
+func followsLoad(r *row) bool { return r.totals[0].Policy.Balances == strategy.BalancesLoad }
 
 // unevenRival describes the unbalanced strategy with the fewest moves, if it
 // moved less than the winner or the winner has no balanced rival.

@@ -58,7 +58,8 @@ func TestHeadline(t *testing.T) {
 			"with a skew of up to 4; b made 8, but kept the skew to 2."},
 		{tablesOf(runWith(3, 4), runWith(3, 2)), "a and b did not stay balanced. b made 3 voluntary moves, " +
 			"with a skew of up to 2; a did no better in either."},
-		{tablesOf(even, unjudged), alone + " Not ranked: b, because it follows measured load."},
+		{tablesOf(even, unjudged), "a stayed balanced by partition count, with 5 voluntary moves. " +
+			"Not ranked: b, because it follows measured load."},
 		{tablesOf(unjudged),
 			"Balance is not proven for a. a made 0 voluntary moves, with a skew of up to 0."},
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),

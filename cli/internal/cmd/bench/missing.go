@@ -2,10 +2,12 @@ package bench
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 )
 
 // missingInputs collects the inputs that strategies read but workloads lack.
@@ -33,7 +35,11 @@ func (m *missingInputs) add(r *bench.Result) {
 }
 
 func (m *missingInputs) notes() (list []string) {
+	advice := "Generated workloads take --label and --racks. Other inputs need a scenario or a trace."
 	for _, l := range *m {
+		if slices.ContainsFunc(l.inputs, isUndeclared) {
+			advice = "A live group measures no undeclared signal either; " + diagnose.DeclareAdvice + "."
+		}
 		where := "in " + l.workloads[0]
 		if n := len(l.workloads) - 1; n > 0 {
 			where += " and " + output.Count(n, "other workload")
@@ -41,7 +47,9 @@ func (m *missingInputs) notes() (list []string) {
 		list = append(list, source.MissingNote(l.strategy, where, l.inputs))
 	}
 	if list != nil {
-		list = append(list, "Generated workloads take --label and --racks. Other inputs need a scenario or a trace.")
+		list = append(list, advice)
 	}
 	return list
 }
+
+func isUndeclared(input string) bool { return strings.HasPrefix(input, diagnose.UndeclaredPrefix) }

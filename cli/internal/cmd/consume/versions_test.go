@@ -13,7 +13,7 @@ import (
 
 func TestPolicyInUseIsNotCalledRejected(t *testing.T) {
 	var out strings.Builder
-	s := &session{printer: &printer{out: iostreams.NewWriter(&out), now: time.Now}}
+	s := &session{printer: printer{out: iostreams.NewWriter(&out), now: time.Now}}
 	var told toldPolicy
 	stats := &consumer.PolicyStats{Version: "1", Decided: "1", Err: policy.InUseError{Err: errors.New("unread")}}
 	s.notePolicy(&told, stats)

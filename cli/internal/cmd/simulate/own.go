@@ -218,7 +218,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
 		r.notes = append(r.notes, "In assertions, loads such as max, min and skew are lags, not the partition counts "+
-			"of the table. To assert on counts, add --weights none.")
+			"of the table. To assert on counts, add --weights none, which also hides the lag from strategies.")
 	}
 	if slices.Contains(o.strategies, "range") {
 		if err := o.warnOfRange(ctx, &s.Scenario); err != nil {

@@ -60,6 +60,17 @@ type Topic struct {
 	Lag []int64
 }
 
+// UnknownLags counts the partitions whose lag the input does not give.
+func (t Topic) UnknownLags() int {
+	n := int(t.Partitions)
+	for _, lag := range t.Lag {
+		if lag >= 0 {
+			n--
+		}
+	}
+	return n
+}
+
 // Subscriptions says which topics the members are assumed to read.
 type Subscriptions uint8
 
@@ -72,19 +83,20 @@ const (
 
 // Strategy converts g to an assignor's input, which shares memory with g. A
 // topic's lags become its weights and its [strategy.SignalLag]; unknown lags
-// count as 0. If no partition has lag, Strategy sets no weights, because zero
-// weights would make all assignments look equally balanced.
+// count as 0, unless all are unknown. If no partition has lag, Strategy sets no
+// weights, because zero weights would make all assignments look balanced.
 func (g Group) Strategy(s Subscriptions) strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Generation + 1}
 	all := make([]string, len(g.Topics))
 	lags := slices.ContainsFunc(g.Topics, func(t Topic) bool {
 		return slices.ContainsFunc(t.Lag, func(lag int64) bool { return lag > 0 })
 	})
+	measured := slices.ContainsFunc(g.Topics, func(t Topic) bool { return t.UnknownLags() < int(t.Partitions) })
 	for i := range g.Topics {
 		t := &g.Topics[i]
 		all[i] = t.Name
 		topic := strategy.Topic{Name: t.Name, Partitions: t.Partitions}
-		if t.Lag != nil {
+		if t.Lag != nil && measured {
 			list := make([]float64, t.Partitions)
 			for p, lag := range t.Lag {
 				list[p] = float64(max(0, lag))
