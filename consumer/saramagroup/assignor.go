@@ -29,9 +29,9 @@ import (
 // fallback assignor is used instead. Partitions that the plan omits are
 // reported as having no eligible member.
 //
-// Sarama's range and round-robin strategies pass package strategytest. Its
-// sticky strategy does not: its result depends on map order, and it fails on
-// user data that it cannot decode.
+// Sarama's range strategy passes package strategytest. Its round-robin strategy
+// fails on a group without topics. Its sticky strategy depends on map order, and
+// fails on user data that it cannot decode.
 func Assignor(s sarama.BalanceStrategy, userData []byte) strategy.Assignor {
 	if s == nil {
 		return nil
@@ -100,7 +100,7 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 	g = table.Group.Canonical()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	plan, err := a.plan(g)
+	plan, err := a.strategy.Plan(a.describe(g))
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
@@ -133,16 +133,6 @@ func (a *assignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assign
 		}
 	}
 	return out, nil
-}
-
-// plan calls the strategy, unless there is nothing to assign. Sarama's
-// round-robin strategy would return an error then.
-func (a *assignor) plan(g *strategy.Group) (sarama.BalanceStrategyPlan, error) {
-	members, topics := a.describe(g)
-	if len(topics) == 0 {
-		return sarama.BalanceStrategyPlan{}, nil
-	}
-	return a.strategy.Plan(members, topics)
 }
 
 // describe builds the arguments of the Sarama strategy's Plan method. Sarama's

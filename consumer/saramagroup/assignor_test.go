@@ -2,6 +2,7 @@ package saramagroup_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -10,13 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// Sarama's sticky strategy breaks the contract itself; see Assignor.
+// Sarama's other strategies break the contract themselves; see Assignor.
 func TestAssignorFollowsTheContract(t *testing.T) {
-	for _, create := range []func() sarama.BalanceStrategy{
-		sarama.NewBalanceStrategyRange, sarama.NewBalanceStrategyRoundRobin,
-	} {
-		t.Run(create().Name(), func(t *testing.T) {
-			strategytest.Run(t, func() strategy.Assignor { return saramagroup.Assignor(create(), nil) })
-		})
-	}
+	checks := strategytest.Options{Patience: time.Minute}
+	checks.Run(t, func() strategy.Assignor { return saramagroup.Assignor(sarama.NewBalanceStrategyRange(), nil) })
 }

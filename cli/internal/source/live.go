@@ -16,7 +16,8 @@ import (
 // FromCluster reports whether the group is to be read from a running cluster.
 // The brokers may come from the environment.
 func (o *Options) FromCluster() bool {
-	return o.Connect.Given() || o.Group != "" && o.Import == "" && o.Trace == "" && o.File == "" && o.Topics == nil && o.Members == nil
+	return o.Connect.Given() ||
+		o.Group != "" && o.Import == "" && o.Trace == "" && o.File == "" && o.Topics == nil && o.Members == nil
 }
 
 // liveGroup reads the group from a cluster, and prints a summary of it.
@@ -71,7 +72,8 @@ func (o *Options) take(g *strategy.Group) (size, loads string) {
 			loads = "; loads are lags, which a strategy may not balance (--weights none uses counts as loads)"
 		}
 	}
-	size = fmt.Sprintf("%s of %s, %s", output.Count(partitions, "partition"), output.Count(len(g.Topics), "topic"), output.Count(len(g.Members), "member"))
+	size = fmt.Sprintf("%s of %s, %s", output.Count(partitions, "partition"),
+		output.Count(len(g.Topics), "topic"), output.Count(len(g.Members), "member"))
 	return size, loads
 }
 
@@ -100,8 +102,14 @@ func (o *Options) liveNote(where string, g *live.Group, group *strategy.Group) s
 	if n := g.UnknownLags(); n > 0 {
 		note += fmt.Sprintf("; partitions with unknown lag: %d", n)
 	}
-	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) })
-	if mixed && slices.ContainsFunc(o.Events, func(e simulation.Event) bool { _, joins := e.(simulation.Join); return joins }) {
+	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool {
+		return !slices.Equal(m.Topics, group.Members[0].Topics)
+	})
+	isJoin := func(e simulation.Event) bool {
+		_, joins := e.(simulation.Join)
+		return joins
+	}
+	if mixed && slices.ContainsFunc(o.Events, isJoin) {
 		note += "; assumed: new members subscribe to all of these topics"
 	}
 	if g.Load != nil {
