@@ -67,7 +67,7 @@ func TestMetricsInDocs(t *testing.T) {
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name == "" || name == "-" || !strings.Contains(text, "`"+name+"`") {
-			t.Errorf("%s: docs/assignctl/simulate.md does not explain %q", field.Name, name)
+			t.Errorf("%s: want docs/assignctl/simulate.md to explain %q", field.Name, name)
 		}
 	}
 }
@@ -79,7 +79,7 @@ var standardNames = strategy.Names()
 func TestStrategiesInDocs(t *testing.T) {
 	for _, name := range standardNames {
 		if !strings.Contains(page(t, "docs/assign/choose-a-strategy.md"), "\n| `"+name+"` |") {
-			t.Errorf("docs/assign/choose-a-strategy.md has no row about %s", name)
+			t.Errorf("docs/assign/choose-a-strategy.md has no row about %s, want one", name)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestObjectivesInDocs(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(text, "\n  "+name[1]+"  ") {
-			t.Errorf("the help of explain lacks the objective %s", name[1])
+			t.Errorf("want the help of explain to list the objective %s", name[1])
 		}
 	}
 }

@@ -98,7 +98,7 @@ func TestManualShowsThisCode(t *testing.T) {
 	pages := read("../../docs/assign/write-an-assignor.md") + read("../../docs/assign/read-inputs.md")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(pages, -1)
 	if len(blocks) == 0 {
-		t.Fatal("the pages have no code")
+		t.Fatal("the pages have no code, want some")
 	}
 	for _, block := range blocks {
 		if !strings.Contains(source.String(), block[1]) {

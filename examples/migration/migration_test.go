@@ -112,7 +112,7 @@ func TestGuides(t *testing.T) {
 			programs = append(programs, code...)
 		}
 		if d := diff.Diff("guide", shown, "programs", programs); d != nil {
-			t.Errorf("docs/migrate/from-%s.md is out of step:\n%s", client, d)
+			t.Errorf("docs/migrate/from-%s.md differs from the code, want the same:\n%s", client, d)
 		}
 	}
 }

@@ -54,7 +54,7 @@ func TestTroubleshootingAnchors(t *testing.T) {
 	for _, id := range released {
 		l := link{"docs/troubleshooting.md", id}
 		if err := l.check(pages); err != nil {
-			t.Errorf("%v; restore it, because users' alerts link there", err)
+			t.Errorf("%v; want it kept, because users' alerts link there", err)
 		}
 	}
 }
