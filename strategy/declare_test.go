@@ -5,12 +5,16 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
+func firstOffered(c strategy.Choice) *strategy.Member { return c.Members[0] }
+
+func eagerFirst() strategy.Assignor {
+	return strategy.Choose("eager", firstOffered).(strategy.Wrapper).Unwrap()
+}
+
 func TestDeclarationsChangeNothingElse(t *testing.T) {
-	first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
 	limit := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints {
 		return strategy.Constraints{Limit: func(int) int { return 3 }}
 	})
@@ -34,8 +38,8 @@ func TestDeclarationsChangeNothingElse(t *testing.T) {
 		return answer, []any{a.Name(), strategy.ProtocolOf(a), strategy.ConstrainerOf(a) != nil, falls, answer, e}
 	}
 	for _, plain := range []strategy.Assignor{
-		strategy.Choose("first", first), strategy.ChooseWithin("limited", limit, first), sticky.Assignor{},
-		strategy.Fallback(strategy.Choose("chain", first), sticky.Assignor{}),
+		strategy.Choose("first", firstOffered), strategy.ChooseWithin("limited", limit, firstOffered), eagerFirst(),
+		strategy.Fallback(strategy.Choose("chain", firstOffered), eagerFirst()),
 	} {
 		a := strategy.WithSignals(plain, "rate")
 		a = strategy.WithBalance(a, strategy.BalancesPartitions)
@@ -60,9 +64,9 @@ func TestDeclarationsChangeNothingElse(t *testing.T) {
 func TestDeclarationsRefuseMistakes(t *testing.T) {
 	for name, declare := range map[string]func(){
 		"signals of nil": func() { strategy.WithSignals(nil, "lag") },
-		"an empty name":  func() { strategy.WithSignals(sticky.Assignor{}, "") },
+		"an empty name":  func() { strategy.WithSignals(eagerFirst(), "") },
 		"balance of nil": func() { strategy.WithBalance(nil, strategy.BalancesTopics) },
-		"weights":        func() { strategy.WithBalance(sticky.Assignor{}, strategy.BalancesWeight) },
+		"weights":        func() { strategy.WithBalance(eagerFirst(), strategy.BalancesWeight) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer func() {
