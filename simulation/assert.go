@@ -26,8 +26,6 @@ const (
 type Assertion struct {
 	program *expression.Program
 	text    string // the expression, on one line
-
-	topics, labels []string // those that it names
 }
 
 // ParseAssertion compiles an expression. A compile error spans several lines
@@ -48,9 +46,7 @@ func compileAssertion(source string, at expression.Position) (*Assertion, error)
 	if err != nil {
 		return nil, err
 	}
-	a := &Assertion{program: p, text: oneLine(source)}
-	a.topics, a.labels = p.Literals("topic"), p.Literals("labels")
-	return a, nil
+	return &Assertion{program: p, text: oneLine(source)}, nil
 }
 
 // typeNames matches this package's Go type names in compile errors.

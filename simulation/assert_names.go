@@ -9,14 +9,15 @@ import (
 
 // whyUnmatched says so if an assertion names topics or labels, and no step has
 // any of them. After such a typing mistake, "all" and "none" would always hold.
-func (a *Assertion) whyUnmatched(r *Result, topics func() map[string]bool) string {
-	isTopic := func(name string) bool { return name == "" || topics()[name] }
-	if len(a.topics) > 0 && !slices.ContainsFunc(a.topics, isTopic) {
-		return fmt.Sprintf("no step has the topic %q; correct the name, or add the topic", clip(a.topics[0]))
+func (a *Assertion) whyUnmatched(r *Result, existing func() map[string]bool) string {
+	topics, labels := a.program.Literals("topic"), a.program.Literals("labels")
+	isTopic := func(name string) bool { return name == "" || existing()[name] }
+	if len(topics) > 0 && !slices.ContainsFunc(topics, isTopic) {
+		return fmt.Sprintf("no step has the topic %q; correct the name, or add the topic", clip(topics[0]))
 	}
 	isLabel := func(name string) bool { return hasLabel(r, name) }
-	if len(a.labels) > 0 && !slices.ContainsFunc(a.labels, isLabel) {
-		return fmt.Sprintf("no member has the label %q; correct the name, or give it to one", clip(a.labels[0]))
+	if len(labels) > 0 && !slices.ContainsFunc(labels, isLabel) {
+		return fmt.Sprintf("no member has the label %q; correct the name, or give it to one", clip(labels[0]))
 	}
 	return ""
 }
