@@ -26,9 +26,11 @@ import (
 // unfinished records before the target. If the target is the offset after an
 // unfinished record, records that are already finished are not delivered again.
 //
-// Seek works in OnAssign, where it overrides SetStart. If the partition is not
-// owned or is being revoked, the error is a [*callbacks.PartitionError] with
-// [ErrNotOwned]. With [SaramaHandler], use the session's ResetOffset instead.
+// Seek works in OnAssign, where it overrides SetStart. During a revocation, it
+// works until the partition's records in flight are finished. After that, or if
+// the partition is not owned, the error is a [*callbacks.PartitionError] with
+// [ErrNotOwned]. A lost partition has no last commit, and so forgets a recent
+// seek. With [SaramaHandler], use the session's ResetOffset instead.
 //
 // # Targets with Workers
 //
@@ -42,6 +44,12 @@ import (
 //   - The target is the offset after an unfinished record. The unfinished
 //     records before it are skipped, and finished ones stay finished.
 //   - For any other target, the partition moves there at once.
+//
+// The first case has an exception, which can skip one record. Say only one
+// record before the target is unfinished: it is right before it, and has failed.
+// The target's handler is running, and has neither failed nor called Defer. The
+// seek then counts as an operator's, and skips the failed record with a warning.
+// It does so even if that handler has called it on another goroutine.
 //
 // When the partition moves to a new position, it forgets what was finished. It
 // first waits for running calls, and up to RevokeTimeout for acknowledgements.
@@ -57,10 +65,11 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 // the record's handler, from any goroutine. With [Config.Workers], it therefore
 // never skips earlier unfinished records, and may take effect only after them.
 //
-// Seek fails with [ErrNotOwned] if the partition was revoked since the delivery,
-// and with [ErrSought] if it was repositioned. With Workers, it also fails with
-// ErrSought once the record is finished, or another seek has skipped it. A
-// [Reader] cannot seek.
+// Return the seek's error from the handler. Seek works while a revocation waits
+// for the handler. It fails with [ErrNotOwned] if the partition was given up
+// since the delivery, and with [ErrSought] if it was repositioned. With Workers,
+// it also fails with ErrSought once the record is finished, or another seek has
+// skipped it. A [Reader] cannot seek.
 //
 // With Workers, the effect depends on the target:
 //

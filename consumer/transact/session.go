@@ -28,7 +28,8 @@ import (
 // Consumer.Failure.
 //
 // To finish only a part of the batch, seek to the first unfinished record and
-// return nil. The session then commits that record's offset with the output.
+// return the seek's error. If that is nil, the session commits that record's
+// offset with the output.
 type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 
 // A Session is a group member that consumes, transforms and produces records.

@@ -16,8 +16,8 @@ type Seeker struct {
 }
 
 // Seek repositions an owned partition. If the partition has no worker yet, Seek
-// sets its start position instead. Seek rejects a partition that is being
-// revoked, because the final commit may be under way.
+// sets its start position instead. During a revocation, Seek works only while
+// records are in flight.
 func (t *Table) Seek(p strategy.TopicPartition, to callbacks.Start) error {
 	return t.SeekBy(p, to, nil)
 }
@@ -36,7 +36,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	defer t.mu.Unlock()
 	e := t.entries[p]
 	switch {
-	case e == nil, !e.owned, e.worker != nil && e.worker.Stopped(), by != nil && by.Worker != e.worker:
+	case e == nil, !e.owned, e.worker != nil && !e.worker.takesSeeks(), by != nil && by.Worker != e.worker:
 		return nil, notOwned("seek", p)
 	case by != nil && by.Epoch != e.epoch:
 		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
@@ -57,6 +57,14 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 		t.reposition(p, e, to)
 	}
 	return finish, nil
+}
+
+// takesSeeks reports whether the final commit would still see a seek. That commit
+// waits for the records in flight, even if their handler is cancelled. A refused
+// handler that returned nil would have its unfinished records committed. Sarama's
+// handlers commit only what they mark.
+func (w *Worker) takesSeeks() bool {
+	return !w.Stopped() || w.Progress.InFlight() != NoOffset && !w.table.opts.Marks
 }
 
 // StaleSeek returns the error of a seek through an outdated message. It matches

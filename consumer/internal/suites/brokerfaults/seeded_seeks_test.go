@@ -145,7 +145,7 @@ func (k *seeker) handle(c *consumer.Consumer, m *consumer.Message) (finished boo
 			c.Pause(at(0)) // this fails during a stop
 		}
 		sought := k.seek(m.Offset-max(0, k.random.Int64N(30)-15), m.Seek)
-		if sought {
+		if sought || k.random.IntN(2) == 0 { // some handlers take any error for harmless
 			return false
 		}
 	}

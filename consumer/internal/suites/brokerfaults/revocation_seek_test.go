@@ -1,0 +1,100 @@
+package brokerfaults_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+)
+
+const lateRevokeTimeout = 10 * time.Second
+
+// A lateSeek is the story of a handler that finishes 10 of 100 records, and seeks
+// to the next while its member stops. It ignores the seek's error.
+type lateSeek struct {
+	after   time.Duration // from the stop to the seek
+	byTime  bool
+	cancels bool // Run's context ends, in place of Stop
+	want    error
+}
+
+func TestSeekDuringARevocation(t *testing.T) {
+	for name, story := range map[string]lateSeek{
+		"draining":          {after: time.Second},
+		"draining, by time": {after: time.Second, byTime: true},
+		"handler cancelled": {after: lateRevokeTimeout + 500*time.Millisecond},
+		"Run cancelled":     {after: 100 * time.Millisecond, cancels: true},
+		"abandoned":         {after: 2 * lateRevokeTimeout, want: consumer.ErrNotOwned},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+				forEach(t, []api{viaRun, viaBatch, viaPoll, viaTransact, "Workers"}, func(t *testing.T, via api) {
+					s := setup{api: via}
+					if via == "Workers" {
+						s.config = keyed(3, 1)
+					}
+					s.config.GroupProtocol = protocol
+					s.config.RevokeTimeout = lateRevokeTimeout
+					withOrders(t, 1, 10, func(w *world) { story.play(w, s) })
+				})
+			})
+		})
+	}
+}
+
+func (l lateSeek) play(w *world, s setup) {
+	time.Sleep(time.Second)
+	to := offset(10)
+	if l.byTime {
+		to = callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()}
+	}
+	w.Produce(at(0), 90)
+	reached, result := make(chan struct{}), make(chan error, 1)
+	var sought atomic.Bool
+	seeking := s
+	seeking.handler = func(_ context.Context, m *consumer.Message) error {
+		if m.Offset < 10 {
+			w.handled.add(sim.ID(m.Value))
+		} else if !sought.Swap(true) {
+			close(reached)
+			time.Sleep(l.after)
+			result <- m.Seek(to)
+		}
+		return nil
+	}
+	a := w.start(seeking)
+	<-reached
+	if l.cancels {
+		a.Cancel()
+	} else {
+		a.consumer.Stop()
+	}
+	w.expectWrapped(<-result, l.want)
+	<-a.Done
+	if l.want == nil && (s.api != viaTransact || l.after == time.Second) { // transact drops a cancelled batch
+		w.expectCommitted(at(0), 10)
+	}
+	w.start(s)
+	w.expectHandled(time.Minute, w.Log(at(0)).Records)
+}
+
+// The last commit may be under way once no record is in flight.
+func TestSeekIsRefusedAfterTheLastRecord(t *testing.T) {
+	withOrders(t, 2, 1, func(w *world) {
+		release := make(chan struct{})
+		a := w.start(setup{handle: func(m *consumer.Message) {
+			if m.Partition == 1 {
+				<-release
+			}
+		}})
+		w.expectCommitted(at(0), 1)
+		a.consumer.Stop()
+		time.Sleep(time.Second)
+		w.expectWrapped(a.consumer.Seek(at(0), offset(0)), consumer.ErrNotOwned)
+		close(release)
+	})
+}
