@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -77,6 +78,8 @@ type Assignment struct {
 	// [errors.ErrUnsupported].
 	ListOffsetsFunc func(context.Context, []strategy.TopicPartition, Start) (map[strategy.TopicPartition]int64, error)
 
+	storeSlot
+
 	// viewOf is the original Assignment, if the view method created this copy.
 	// Methods then use the original's state instead of the fields below.
 	viewOf *Assignment
@@ -86,6 +89,9 @@ type Assignment struct {
 	resets []ResetFunc
 	ended  bool
 }
+
+// A storeSlot carries the consumer to package sqlstate.
+type storeSlot = offsetstore.Slot
 
 // SetStart sets the position at which an added partition starts, overriding the
 // committed offset. The last call wins, even across the callbacks of a [Chain].
@@ -207,7 +213,7 @@ func (a *Assignment) child() *Assignment {
 	return &Assignment{
 		Event: a.clone(), Added: cloneList(a.Added), Committed: maps.Clone(a.Committed),
 		Refused: maps.Clone(a.Refused), TopicIDs: maps.Clone(a.TopicIDs), ClusterID: a.ClusterID,
-		SeekFunc: a.SeekFunc, Unordered: a.Unordered, ListOffsetsFunc: a.ListOffsetsFunc,
+		SeekFunc: a.SeekFunc, Unordered: a.Unordered, ListOffsetsFunc: a.ListOffsetsFunc, storeSlot: a.storeSlot,
 	}
 }
 

@@ -109,12 +109,12 @@ func enterInterceptor(i sarama.ConsumerInterceptor, m *sarama.ConsumerMessage) (
 type entering struct {
 	callbacks.Callbacks
 	unordered bool
-	seekCheck offsetstore.SeekCheck
+	view      storeView
 }
 
 func (e entering) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	a.Unordered = e.unordered
-	return e.Callbacks.Assigned(offsetstore.WithSeekCheck(ctx, e.seekCheck), a)
+	return e.Callbacks.Assigned(offsetstore.Attach(ctx, a, e.view), a)
 }
 
 func (e entering) Revoked(ctx context.Context, r *callbacks.Revocation) error {

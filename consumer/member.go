@@ -216,7 +216,7 @@ func (m *member) wireAssignments() {
 	transactional := m.transactional() // a transaction commits by topic name, not id
 	m.assignments = assignment.New(assignment.Options{
 		Group: m.cfg.Group, RetryAssign: m.cfg.RetryAssign,
-		Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0, m.table.CheckInFlight},
+		Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0, storeView{m}},
 		Preparer:  m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
 		SkipsEpochs:   m.cfg.brokerAssigns(),
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),

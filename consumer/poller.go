@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 )
 
 // A poller implements the [delivery] interface for applications that call Poll.
@@ -39,6 +40,8 @@ type poller struct {
 	refills  int          // number of workers that are looking for their next buffered batch
 	meter    *meter.Meter // nil if load is not measured
 	holding  meter.Span   // measures how long the application holds the polled records
+
+	releaseCheck offsetstore.ReleaseCheck // for the held records; usually nil
 }
 
 // An offer makes one partition's records available to Poll. It is guarded by
@@ -258,6 +261,9 @@ func (p *poller) release(processed bool) {
 
 // releaseLocked takes back all records that the application holds.
 func (p *poller) releaseLocked(processed bool) {
+	if p.releaseCheck != nil {
+		processed = p.checkReleaseLocked(processed)
+	}
 	if p.holding.InFlight() {
 		p.meter.EndPoll(&p.holding, processed)
 	}

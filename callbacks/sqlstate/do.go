@@ -17,9 +17,11 @@ import (
 // detects that and returns nil.
 //
 // Do repositions the consumer and fails in two cases: the earlier commit stored
-// only some of the records, or the database has lost earlier records. See
-// [StoredError] and [BehindError]. A Poll loop should then call GiveBack and
-// poll again.
+// only some of the records, or the database has lost earlier records. It also
+// fails if a seek delivers the records again. The error is a [StoredError] or a
+// [BehindError], and wraps callbacks.ErrRepositioned. No retry can succeed, so a
+// Poll loop must call GiveBack and poll again. For the batches that it has stored
+// before that GiveBack, Do then returns nil without calling f.
 //
 // f must not commit or roll back the transaction. If f panics, the transaction
 // is rolled back and the panic propagates.
@@ -44,13 +46,13 @@ func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, s
 // that outlives a revocation is fenced, even if its member gets the partition
 // back.
 func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.Tx, *claim) ([]byte, error)) error {
-	list, err := m.prepare([]Records{done}, text == m.store.sql.withState)
+	list, err := m.prepare(nil, []Records{done}, text == m.store.sql.withState)
 	if err != nil {
 		return err
 	}
 	w := &list[0]
 	if stored, err := m.resolve(ctx, w); stored || err != nil {
-		return err
+		return m.guardPoll(ctx, nil, w.claim, err)
 	}
 	// Prepare the statement before BeginTx, which may take the pool's only
 	// connection.
@@ -72,7 +74,7 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 		run = tx.StmtContext(ctx, kept).ExecContext
 	}
 	if err := m.write(ctx, tx, run, w); err != nil {
-		return m.recover(ctx, list, undo(tx, err))
+		return m.reject(ctx, tx, list, err)
 	}
 	m.written(w, nil)
 	if err := tx.Commit(); err != nil {

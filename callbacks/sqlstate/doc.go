@@ -124,6 +124,28 @@
 // If the tables are up to date, the role needs only SELECT, INSERT and UPDATE
 // on the offsets table, and SELECT on the version table.
 //
+// # Seeks
+//
+// Do and Tx roll back records that a seek delivers again. Their error wraps
+// [callbacks.ErrRepositioned], as it does after sqlstate's own seeks. Run and
+// RunBatches log it and continue, regardless of the failure policy.
+//
+// A Poll loop must call GiveBack after that error, because other batches of the
+// Poll may be unstored. If the loop goes on without storing them, the consumer
+// ends with an error, and a restart reads them again.
+//
+// If the seek leads into the middle of a transaction's records, the consumer
+// ends too, and a restart repeats them. That covers all calls of Tx with one
+// *sql.Tx, and the unstored batches of the same Poll. It also ends if a seek back
+// by time cannot be looked up before the context ends.
+//
+// Pass all the records whose results a transaction has, not only the last one.
+// The member cannot tell the others from records that you have filtered out, so
+// a seek into them would skip their results.
+//
+// To finish only a part of a batch, store it as a [Span], and then seek to the
+// rest and return the seek's error. A Span is stored as it is.
+//
 // # Special cases
 //
 //   - A partition without a stored offset starts as [Config.Start] says. If
@@ -140,15 +162,6 @@
 //     are in the column "member". To keep offsets when you switch to a copy of
 //     a topic, stop the group and set that column to the empty string. If a row
 //     has a topic id but no cluster id, a new topic id ends Run too.
-//   - After sqlstate seeks, its error wraps callbacks.ErrRepositioned. Run and
-//     RunBatches log it and continue, regardless of the failure policy. A Poll
-//     loop should call GiveBack and poll again.
-//   - To finish only a part of a batch, store it as a [Span], and then seek to
-//     the rest. A Span is stored as it is.
-//   - Do and Tx roll back a batch or message that a seek delivers again. Their
-//     error wraps callbacks.ErrRepositioned. If the seek leads into the middle
-//     of the batch, Run ends instead, and a restart repeats the batch. It also
-//     ends if a seek back by time cannot be looked up before the context ends.
 //   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
 //     redelivered when its partition moves, unless a later record was stored.
 //     To prevent that, call Do in DeadLetter too.

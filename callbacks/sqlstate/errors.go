@@ -64,6 +64,10 @@ var errUnordered = misconfigured("the store needs records in offset order; remov
 // [callbacks.ErrRepositioned]. The error also occurs when a partition is read
 // again, because its offset was out of range or the application repositioned
 // the consumer. To reprocess records on purpose, call [Member.Rewind].
+//
+// The error for records that a seek delivers again wraps a StoredError too, as
+// a Poll loop must treat both alike. Those records are not stored, and the field
+// Stored is where reading continues.
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // the offset range of the rejected records

@@ -178,7 +178,7 @@ func (s *Store) fence(
 	defer func() { _ = rows.Close() }() // rows.Err reports errors
 	for rows.Next() {
 		var p strategy.TopicPartition
-		c := &claim{generation: a.Generation, seek: a.SeekFunc, seekCheck: offsetstore.SeekCheckOf(ctx)}
+		c := &claim{generation: a.Generation, seek: a.SeekFunc, consumer: offsetstore.ConsumerOf(ctx, a)}
 		err := rows.Scan(&p.Topic, &p.Partition, &c.Epoch, &c.Next, &c.State, &c.member, &c.claimedAt)
 		if err != nil {
 			return err

@@ -1,9 +1,7 @@
 package sqlstate
 
 import (
-	"context"
 	"database/sql"
-	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/offsetstore"
@@ -22,7 +20,7 @@ type claim struct {
 	generation int32
 	claimedAt  string                                               // time of the claim, by the database's clock
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
-	seekCheck  offsetstore.SeekCheck                                // may be nil
+	consumer   offsetstore.Consumer                                 // may be nil
 }
 
 // progress tracks what a partition's stored offset should be. Kafka's offsets
@@ -34,7 +32,7 @@ type progress struct {
 	// tx is the application's transaction that contains the write in the tried
 	// field. It is nil if Member.Do made the write.
 	tx        *sql.Tx
-	recovered Span // records stored by a commit that seemed to fail
+	recovered Span // records stored by a commit that seemed to fail, or stored and given back
 	// missing is the offset up to which the database lost writes. It is reset
 	// to 0 once the lost records are redelivered.
 	missing int64
@@ -55,11 +53,17 @@ type write struct {
 	inMemory bool
 	// chosen is true if the application has chosen the offsets, by passing a Span.
 	chosen bool
+	// txFirst is the partition's first offset in the transaction. A rollback undoes
+	// all records from there on.
+	txFirst int64
+	// rolledBack is true if a seek has refused a later write of the transaction.
+	// The member's mutex guards it.
+	rolledBack bool
 }
 
 // prepare returns an offset update for each range of records. The updates are
-// sorted in the order in which rows must be locked.
-func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
+// sorted in the order in which rows must be locked. tx is nil for Do.
+func (m *Member) prepare(tx *sql.Tx, done []Records, withState bool) ([]write, error) {
 	list, err := writesOf(done)
 	if err != nil {
 		return nil, err
@@ -75,20 +79,24 @@ func (m *Member) prepare(done []Records, withState bool) ([]write, error) {
 			return nil, err
 		}
 		m.expect(w)
+		if i > 0 && list[i-1].Partition == w.Partition {
+			w.txFirst = list[i-1].txFirst
+		} else {
+			w.txFirst = m.firstIn(tx, w)
+		}
 	}
 	return list, nil
 }
 
-// checkSeek rejects a write that would pass records which a seek delivers again.
-func (w *write) checkSeek(ctx context.Context) error {
-	if w.chosen || w.claim.seekCheck == nil {
-		return nil
+// firstIn returns the first offset of w's partition in tx, where earlier calls
+// may have stored some.
+func (m *Member) firstIn(tx *sql.Tx, w *write) int64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if tx != nil && tx == w.claim.tx {
+		return w.claim.tried.First
 	}
-	if err := w.claim.seekCheck(ctx, w.Partition, w.First, w.Next); err != nil {
-		return fmt.Errorf("sqlstate: records %d to %d of %s were not stored: %w",
-			w.First, w.Next-1, name(w.Partition), err)
-	}
-	return nil
+	return w.First
 }
 
 // expect sets w.expected. The write is rejected if the stored offset is below

@@ -41,6 +41,16 @@ func (m *Member) resolve(ctx context.Context, w *write) (stored bool, err error)
 // overlaps reports whether the other span's first offset lies within s.
 func (s Span) overlaps(other Span) bool { return s.First <= other.First && other.First < s.Next }
 
+// reject rolls back a transaction whose offsets were not stored, and returns the
+// error for the application.
+func (m *Member) reject(ctx context.Context, tx *sql.Tx, list []write, cause error) error {
+	err := undo(tx, cause)
+	if _, bySeek := errors.AsType[*seekError](cause); !bySeek {
+		err = m.recover(ctx, list, err)
+	}
+	return m.guardPoll(ctx, tx, list[0].claim, err)
+}
+
 // recover handles a rejected transaction. It seeks past records that are
 // already stored, or back to records that the database lost. The transaction
 // must have ended, because the pool may have only one connection.

@@ -16,8 +16,9 @@ import (
 // member can take over these partitions from then until the transaction ends.
 //
 // Tx returns a [*FencedError] if the member no longer owns a partition, a
-// [*StoredError] if records were already stored, or the database's error. On
-// any error, Tx has rolled the transaction back.
+// [*StoredError] if records were already stored or a seek delivers them again,
+// or the database's error. On any error, Tx has rolled the transaction back. A
+// Poll loop must then store all its records again, or call GiveBack.
 //
 // The member cannot see whether the caller commits. If the caller rolls back
 // after Tx and continues with later records, the member treats the rollback as
@@ -29,7 +30,7 @@ func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 	if tx == nil {
 		return errNoTx
 	}
-	list, err := m.prepare(done, false)
+	list, err := m.prepare(tx, done, false)
 	if err != nil {
 		return undo(tx, err)
 	}
@@ -38,7 +39,7 @@ func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 		store = m.txEach
 	}
 	if err := store(ctx, tx, list); err != nil {
-		return m.recover(ctx, list, undo(tx, err))
+		return m.reject(ctx, tx, list, err)
 	}
 	for i := range list {
 		m.written(&list[i], tx)
@@ -85,14 +86,14 @@ func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []
 	if tx == nil {
 		return errNoTx
 	}
-	list, err := m.prepare([]Records{done}, true)
+	list, err := m.prepare(tx, []Records{done}, true)
 	if err != nil {
 		return undo(tx, err)
 	}
 	w := &list[0]
 	w.state = state
 	if err := m.write(ctx, tx, running(tx, m.store.sql.withState), w); err != nil {
-		return m.recover(ctx, list, undo(tx, err))
+		return m.reject(ctx, tx, list, err)
 	}
 	m.written(w, tx)
 	return nil

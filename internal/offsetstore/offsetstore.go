@@ -13,19 +13,49 @@ import (
 // process has claimed the partition since OnAssign.
 var ErrSuperseded = errors.New("another process has claimed the partition")
 
-// A SeekCheck returns an error if a seek delivers any of the records in flight
-// again. Their results and offset must then not be stored.
-type SeekCheck func(ctx context.Context, p strategy.TopicPartition, first, next int64) error
-
-type seekCheckKey struct{}
-
-// WithSeekCheck returns a context for OnAssign that carries check.
-func WithSeekCheck(ctx context.Context, check SeekCheck) context.Context {
-	return context.WithValue(ctx, seekCheckKey{}, check)
+// A Span has the fields of sqlstate.Span.
+type Span struct {
+	Partition   strategy.TopicPartition
+	First, Next int64
 }
 
-// SeekCheckOf returns the check that OnAssign's context carries, or nil.
-func SeekCheckOf(ctx context.Context) SeekCheck {
-	check, _ := ctx.Value(seekCheckKey{}).(SeekCheck)
-	return check
+// A Consumer tells a store about the records in flight.
+type Consumer interface {
+	// CheckSeek returns an error if a seek delivers any of the records again, and
+	// the offset of the next record to process. Their results and offset must then
+	// not be stored. If that is only some of them, CheckSeek also ends Run.
+	CheckSeek(ctx context.Context, s Span) (resume int64, err error)
+	// WatchPoll returns the records that the application holds from Poll. If there
+	// are any, it has check called once, when the application releases them.
+	WatchPoll(check ReleaseCheck) []Span
+}
+
+// A ReleaseCheck gets the records of a Poll, without those of repositioned
+// partitions. An error leaves them unprocessed, and ends the consumer. The check
+// must not block or call the consumer.
+type ReleaseCheck func(held []Span, processed bool) error
+
+// A Slot holds a Consumer. callbacks.Assignment embeds one, which exports no name.
+type Slot struct{ consumer Consumer }
+
+func (s *Slot) slot() *Slot { return s }
+
+type assignment interface{ slot() *Slot }
+
+type consumerKey struct{}
+
+// Attach puts c into both arguments of OnAssign, because a wrapper may replace
+// either.
+func Attach(ctx context.Context, a assignment, c Consumer) context.Context {
+	a.slot().consumer = c
+	return context.WithValue(ctx, consumerKey{}, c)
+}
+
+// ConsumerOf returns the consumer that has called OnAssign, or nil.
+func ConsumerOf(ctx context.Context, a assignment) Consumer {
+	if c := a.slot().consumer; c != nil {
+		return c
+	}
+	c, _ := ctx.Value(consumerKey{}).(Consumer)
+	return c
 }

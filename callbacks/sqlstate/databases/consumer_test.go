@@ -50,7 +50,8 @@ func config(t *testing.T, c *embedded.Cluster, m *sqlstate.Member, topics ...str
 }
 
 func TestConsumerProtocol(t *testing.T) {
-	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped, TestSeededSeeks)
+	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped, TestSeededSeeks,
+		TestReplayInAPollLoop, TestSeekIntoATransactionOfMessages)
 }
 
 // inserting is a handler that writes a result for each record.

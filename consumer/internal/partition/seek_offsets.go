@@ -79,18 +79,21 @@ func (w *Worker) abandonSeek(cause error) error {
 // CheckInFlight returns an error if a seek delivers any of the records from first
 // to next again. If that is only some of them, it also ends Run: their results may
 // or may not cover the rest, so any stored offset could skip or repeat records.
-func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) error {
+// The offset is that of the next record to process.
+func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) (int64, error) {
 	w := t.Worker(p)
 	if w == nil {
-		return nil
+		return next, nil
 	}
 	switch to, err := w.LimitInFlight(ctx, next); {
-	case err != nil, to == next:
-		return err
+	case err != nil:
+		return first, err
+	case to == next:
+		return next, nil
 	case to <= first:
-		return callbacks.ErrRepositioned
+		return to, callbacks.ErrRepositioned
 	default:
-		return w.abandonSeek(fmt.Errorf("a seek to offset %d splits the batch that is being stored; "+
+		return first, w.abandonSeek(fmt.Errorf("a seek to offset %d splits the batch that is being stored; "+
 			"store the finished records as a sqlstate.Span, and then seek", to))
 	}
 }

@@ -1,0 +1,57 @@
+package consumer
+
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/internal/offsetstore"
+)
+
+// A storeView is the [offsetstore.Consumer] through which package sqlstate sees a
+// member.
+type storeView struct{ member *member }
+
+func (v storeView) CheckSeek(ctx context.Context, s offsetstore.Span) (int64, error) {
+	return v.member.table.CheckInFlight(ctx, s.Partition, s.First, s.Next)
+}
+
+func (v storeView) WatchPoll(check offsetstore.ReleaseCheck) (held []offsetstore.Span) {
+	p, polls := v.member.delivery.(*poller)
+	if !polls {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.polls%2 == 1 || len(p.held) == 0 {
+		return nil
+	}
+	p.releaseCheck = check
+	for _, o := range p.held {
+		held = append(held, o.heldSpan())
+	}
+	return held
+}
+
+func (o *offer) heldSpan() offsetstore.Span {
+	return offsetstore.Span{Partition: o.At, First: o.held[0].offset, Next: o.held[len(o.held)-1].offset + 1}
+}
+
+// checkReleaseLocked runs a store's check of the held records, and reports whether
+// they count as processed.
+func (p *poller) checkReleaseLocked(processed bool) bool {
+	var held []offsetstore.Span
+	for _, o := range p.held {
+		if !o.Repositioned() {
+			held = append(held, o.heldSpan())
+		}
+	}
+	err := p.releaseCheck(held, processed)
+	p.releaseCheck = nil
+	if err == nil {
+		return processed
+	}
+	for _, o := range p.held {
+		o.Stop()
+	}
+	go p.held[0].fail(err) // it waits for the event loop, which may need the lock
+	return false
+}
