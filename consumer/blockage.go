@@ -2,6 +2,8 @@ package consumer
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/pool"
@@ -44,7 +46,8 @@ func (d *workerDispatcher) Check() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	stuck := lasted >= d.cfg.StuckAfter && (b.limit == pool.Workers || d.Progress.InFlight() != none)
-	if (stuck || len(d.failing) > 0) && d.reading() {
+	retries := slices.Contains(slices.Collect(maps.Values(d.failing)), true)
+	if (stuck || retries) && d.reading() {
 		d.problems.Set(b, 0, fmt.Errorf("consumer: %s has stopped at the limit %s, with %d unfinished records from "+
 			"offset %d", name(d.At), e.Limit, e.Pending, e.Offset))
 	} else {

@@ -166,7 +166,7 @@ func (s *sink) intercept(messages []Message) bool {
 // resume waits while the partition is paused, and reports whether the record at
 // offset may be delivered. It returns false after a seek, or if ctx has ended.
 func (s *sink) resume(ctx context.Context, offset int64) bool {
-	return s.AwaitResume(ctx, offset, func() { s.problems.Clear(s.Partition) }) // a paused record is not retried
+	return s.AwaitResume(ctx, offset, func() { s.problems.Pause(s.Partition) })
 }
 
 // reading reports whether the partition's goroutine should keep running.

@@ -59,7 +59,8 @@ type member struct {
 	guardian    guardian
 	load        loadWiring
 
-	trialFailure atomic.Pointer[error] // what last kept failing
+	trialFailure   atomic.Pointer[error] // what last kept failing
+	provenByRecord atomic.Bool           // the member has been proven, after it has handled a record
 }
 
 // newMember builds a member without connecting to a broker. The caller holds
@@ -108,6 +109,7 @@ func (m *member) wireLoop() {
 		},
 	})
 	m.fail = m.loop.Fail
+	m.problems.KeepsPaused = m.isUnproven
 }
 
 func (m *member) wireClient() {

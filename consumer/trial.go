@@ -19,8 +19,14 @@ import (
 func (m *member) watchTrial(ctx context.Context) {
 	monitor := trial.NewMonitor(time.Now())
 	var reported membership.Health
+	handled := false
 	for wait.Sleep(ctx, time.Second) {
-		v := monitor.Step(time.Now(), m.observeTrial())
+		o := m.observeTrial()
+		v := monitor.Step(time.Now(), o)
+		handled = handled || o.Handled
+		if handled && v.Proven {
+			m.provenByRecord.Store(true)
+		}
 		if v.Cause != nil {
 			m.trialFailure.Store(&v.Cause)
 		}
@@ -49,6 +55,12 @@ func (m *member) observeTrial() (o trial.Observation) {
 	o.Ready = m.isWorking() && m.ready() == nil
 	o.NeedsRecord = m.hasFailedByRecords()
 	return o
+}
+
+// isUnproven reports whether the revision is on trial. The leader hears of a proof
+// only in the next rebalance, which a canary may not see for days.
+func (m *member) isUnproven() bool {
+	return m.loop.Status().Succession.OnTrial && !m.provenByRecord.Load()
 }
 
 // A latch says that something has happened since it was last taken.

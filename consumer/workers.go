@@ -57,7 +57,7 @@ type workerDispatcher struct {
 	blockage blockage
 
 	mu      sync.Mutex
-	failing map[*job]bool // jobs whose failure is recorded for Ready to report
+	failing map[*job]bool // jobs whose last attempt has failed; false if a pause has followed it
 }
 
 func (d *workerDispatcher) Ledger() *finished.Ledger { return d.ledger }
@@ -167,9 +167,19 @@ func (d *workerDispatcher) Drain() {
 
 func (d *workerDispatcher) Changed() {
 	if d.Paused() {
-		d.clearProblems() // paused records are not retried
+		d.pauseProblems()
 	}
 	d.queue.Wake()
+}
+
+func (d *workerDispatcher) pauseProblems() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for j := range d.failing {
+		d.failing[j] = false
+		d.problems.Pause(j)
+	}
+	d.problems.Clear(&d.blockage)
 }
 
 func (d *workerDispatcher) clearProblems() {
@@ -254,7 +264,7 @@ func (j *job) Finished() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.finished = true
-	if j.failing[j] {
+	if _, failed := j.failing[j]; failed {
 		delete(j.failing, j)
 		j.problems.Clear(j)
 	}
@@ -269,11 +279,14 @@ func (j *job) setProblem(err error) {
 	if err == nil {
 		delete(j.failing, j)
 		j.problems.Clear(j)
-	} else if !j.Paused() && !j.finished {
-		j.failing[j] = true
+	} else if !j.finished {
+		j.failing[j] = !j.Paused()
 		j.problems.SetFailure(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
 			err:     fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err),
 			failure: j.handlerError(err, j.original),
 		})
+		if !j.failing[j] {
+			j.problems.Pause(j)
+		}
 	}
 }

@@ -14,6 +14,10 @@ import (
 // Problems holds the current reasons for not being ready, under keys that
 // callers choose. The zero value is empty. It is safe for concurrent use.
 type Problems struct {
+	// KeepsPaused reports whether the failures of paused partitions count. It must
+	// take no lock, and may be nil. Set it before use.
+	KeepsPaused func() bool
+
 	mu  sync.Mutex
 	all map[any]problem
 }
@@ -23,6 +27,7 @@ type problem struct {
 	from time.Time // the end of the grace period
 
 	firstFailed, lastFailed time.Time // zero unless it was set by SetFailure
+	paused                  bool      // see Pause
 }
 
 // Set records a problem, which is reported after a grace period. If the key
@@ -42,6 +47,7 @@ func (p *Problems) set(key any, grace time.Duration, err error) {
 		p.all = map[any]problem{}
 	}
 	is.err = err
+	is.paused = false
 	p.all[key] = is
 }
 
@@ -69,6 +75,7 @@ type Failure struct {
 func (p *Problems) Failures() (list []Failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.dropPaused()
 	for _, is := range p.all {
 		if !is.firstFailed.IsZero() {
 			list = append(list, Failure{Err: is.err, First: is.firstFailed, Last: is.lastFailed})
@@ -82,6 +89,26 @@ func (p *Problems) Clear(key any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.all, key)
+}
+
+// Pause is Clear, for a failure that a pause keeps from being retried. The failure
+// stays for as long as KeepsPaused says so, or a pause would hide a bad image.
+func (p *Problems) Pause(key any) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	is, ok := p.all[key]
+	if !ok || !p.keepsPaused() {
+		delete(p.all, key)
+		return
+	}
+	is.paused = true
+	p.all[key] = is
+}
+
+func (p *Problems) keepsPaused() bool { return p.KeepsPaused != nil && p.KeepsPaused() }
+
+func (p *Problems) dropPaused() {
+	maps.DeleteFunc(p.all, func(_ any, is problem) bool { return is.paused && !p.keepsPaused() })
 }
 
 // During records a problem until the returned function is called.
@@ -108,6 +135,7 @@ const (
 // few of each kind and truncates long messages.
 func (p *Problems) Errors() (errs []error) {
 	p.mu.Lock()
+	p.dropPaused()
 	all := maps.Clone(p.all) // work on a copy without the lock, because Error methods may be application code
 	p.mu.Unlock()
 	byText := map[string]any{}

@@ -90,7 +90,11 @@ func (c *claim) supervise(a *attempt) {
 	for tries := 1; ; {
 		marked, offers := f.Marked().Offset, f.offers.Load()
 		recovered := time.AfterFunc(m.FailingTime, func() {
-			if f.offers.Load() == offers { // a failed claim counts as recovered if it was sent no new records
+			switch w := m.Table.Worker(f.At); {
+			case f.offers.Load() != offers:
+			case w != nil && w.Paused():
+				m.Problems.Pause(c)
+			default: // a failed claim counts as recovered if it was sent no new records
 				m.Problems.Clear(c)
 			}
 		})

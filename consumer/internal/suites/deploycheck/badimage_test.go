@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -16,6 +17,8 @@ type image struct {
 	revision string
 	fault    fault
 	step     step // may be nil
+
+	onFailure func(*consumer.Consumer) // called when the step fails; may be nil
 }
 
 // A fault is what is wrong with an image.

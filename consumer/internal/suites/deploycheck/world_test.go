@@ -309,6 +309,9 @@ func (p *pod) handle(ctx context.Context, value []byte) error {
 	}
 	if p.step != nil {
 		err := p.step(ctx)
+		if err != nil && p.onFailure != nil {
+			p.onFailure(p.consumer)
+		}
 		if err != nil {
 			return err
 		}
