@@ -128,6 +128,21 @@ func TestFollowerJudgesAnEdit(t *testing.T) {
 	}
 }
 
+func TestFollowerJudgesNoEditWithoutMembers(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		f := newFleet(t)
+		f.cluster.Fake().ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			response := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
+			name := r.(*kmsg.DescribeGroupsRequest).Groups[0]
+			response.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: name, State: "Stable"}}
+			return response, nil, true
+		})
+		follower := f.editThenLead(`"pcl"`)
+		follower.wantLog(t, "the new policy is rejected", true)
+		f.settle(map[string]int{"pci": 12})
+	})
+}
+
 // A directed assignor gives all partitions to the first tier, except that outside
 // data names the tier for the first partition.
 type directed struct{ tier atomic.Value }

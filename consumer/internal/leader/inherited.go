@@ -16,12 +16,15 @@ import (
 // CheckInherited returns nil if a restarted leader can keep the group's assignment,
 // and otherwise the reason to rebalance. It describes the group once. The named
 // assignor must be plain; see [IsPlain].
-func (p *Planner) CheckInherited(ctx context.Context, name string) error {
+func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) error {
 	ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
 	defer cancel()
 	described, err := p.opts.Client.Members(ctx, false)
 	if err != nil {
 		return fmt.Errorf("describing the group failed: %w", err)
+	}
+	if !slices.ContainsFunc(described.Members, func(m protocol.JoinMember) bool { return m.ID == memberID }) {
+		return errors.New("the group's description lacks this member")
 	}
 	if described.Assignor != name {
 		return errRebalancing

@@ -60,7 +60,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,
 		})
 		if a.Inherited {
-			go l.checkInherited(a.Protocol)
+			go l.checkInherited(a.Protocol, status.MemberID)
 		}
 		if p.Nudger.learn(a.UserData) {
 			defer l.step(membership.Nudged{})
@@ -224,8 +224,8 @@ func (l *Loop) compute(c *membership.Compute) {
 
 // checkInherited has a restarted leader rebalance, unless that can change nothing.
 // It runs outside the event loop.
-func (l *Loop) checkInherited(assignor string) {
-	err := l.parts.Planner.CheckInherited(l.opts.Shutdown.Callbacks, assignor)
+func (l *Loop) checkInherited(assignor, memberID string) {
+	err := l.parts.Planner.CheckInherited(l.opts.Shutdown.Callbacks, assignor, memberID)
 	switch {
 	case err == nil:
 		l.opts.Log.Info("the restarted leader keeps the group's assignment")
