@@ -4,11 +4,11 @@ import "time"
 
 // A broker holds the request loops for one Kafka broker.
 type broker struct {
-	fetcher                        *Fetcher
-	node                           int32
-	offsets, backlog, poll, bridge *requestLoop
-	spare                          []*link
-	closer                         *sessionCloser // nil before shutdown
+	fetcher                                *Fetcher
+	node                                   int32
+	offsets, search, backlog, poll, bridge *requestLoop
+	spare                                  []*link
+	closer                                 *sessionCloser // nil before shutdown
 
 	down       bool      // true if the broker has been reported as unreachable
 	brokeAt    time.Time // when a connection last failed
@@ -23,6 +23,7 @@ func (f *Fetcher) broker(node int32) *broker {
 	if b == nil {
 		b = &broker{fetcher: f, node: node}
 		b.offsets = newRequestLoop(b, (*requestLoop).findOffsets)
+		b.search = newRequestLoop(b, (*requestLoop).findOffsets)
 		b.backlog = newRequestLoop(b, (*requestLoop).fetch)
 		b.poll = newRequestLoop(b, (*requestLoop).fetch)
 		b.bridge = newRequestLoop(b, (*requestLoop).fetch)

@@ -2,10 +2,12 @@
 // handles leaders, positions, errors and buffering, but not groups, handlers or
 // commits.
 //
-// Each broker has up to four request loops. A loop has one request in flight at
+// Each broker has up to five request loops. A loop has one request in flight at
 // a time, and borrows a connection for it:
 //
 //   - The offsets loop resolves start offsets and detects log truncation.
+//   - The search loop resolves start times, which can take 30 s in tiered
+//     storage.
 //   - The backlog loop fetches partitions that are new or lagging. The broker
 //     responds immediately.
 //   - The poll loop long-polls partitions that have caught up, in an

@@ -94,7 +94,7 @@ func (b *broker) closeSpare() {
 // and again would otherwise keep a slow response from ever completing.
 func (b *broker) cut(stalled *requestLoop) {
 	b.closeSpare()
-	for _, l := range []*requestLoop{b.offsets, b.backlog, b.poll, b.bridge} {
+	for _, l := range []*requestLoop{b.offsets, b.search, b.backlog, b.poll, b.bridge} {
 		if l.link != nil && (l == stalled || l.link.Progress().IsZero()) {
 			l.link.cut(conn.ErrCut)
 		}

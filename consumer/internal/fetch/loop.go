@@ -2,6 +2,7 @@ package fetch
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -28,6 +29,8 @@ type requestLoop struct {
 	running  bool
 	inFlight bool
 	link     *link // the borrowed connection, or nil; only the loop's goroutine changes it
+
+	searching atomic.Bool // a lookup by time is in flight
 
 	timeout    conn.Timeout
 	quotaLimit quotaLimit

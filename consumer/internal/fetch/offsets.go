@@ -184,11 +184,24 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 			TopicPartition: q.at, Timestamp: cmp.Or(timestamp, q.timestamp), LeaderEpoch: q.leaderEpoch,
 		}
 	}
-	results, err := conn.Timed(&l.timeout, func(timeout time.Duration) ([]transport.ListedOffset, error) {
-		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)
-	})
+	results, err := l.askOffsets(asked, committed)
 	for i, r := range results {
 		queries[i].record(Position{r.Offset, r.LeaderEpoch}, r.Err)
 	}
 	return err
+}
+
+// askOffsets sends one ListOffsets request. The duration of a search says nothing
+// about the connection, so it does not adjust the loop's timeout. askOffsets is
+// called without the mutex.
+func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) ([]transport.ListedOffset, error) {
+	send := func(timeout time.Duration) ([]transport.ListedOffset, error) {
+		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)
+	}
+	if !transport.HasSearch(asked) {
+		return conn.Timed(&l.timeout, send)
+	}
+	l.searching.Store(true)
+	defer l.searching.Store(false)
+	return send(l.timeout.Get())
 }

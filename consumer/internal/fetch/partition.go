@@ -155,7 +155,7 @@ type State struct {
 	LogStart      int64     // -1 before the first response
 	Rejected      int64     // the last offset that was out of range; -1 if none
 	Answered      time.Time // time of the last successful response
-	Progress      time.Time // when bytes last arrived of an unfinished response that it waits for
+	Progress      time.Time // when bytes last arrived of an unfinished response that it waits for; now in a search
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
 	Missing       bool      // the fetch has failed with ErrMissing, and has not found the leader since
@@ -181,6 +181,9 @@ func (p *Partition) State() State {
 	// response too. The broker's other responses say nothing about it.
 	if p.loop != nil && p.loop.link != nil {
 		s.Progress = p.loop.link.Progress()
+		if p.loop.searching.Load() { // a search has its own timeout, and a restart would only repeat it
+			s.Progress = time.Now()
+		}
 	}
 	if b := p.fetcher.brokers[p.source()]; b != nil {
 		s.Throttled = time.Now().Before(b.mutedUntil)

@@ -35,7 +35,7 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 		l.session.epoch = 0
 		list = append(list, l.session.entries()...)
 	}
-	tooLarge := l != l.broker.offsets && errors.Is(err, transport.ErrTooLarge)
+	tooLarge := l != l.broker.offsets && l != l.broker.search && errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
 		l.broker.reached(err)
 		l.broker.broke()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
@@ -21,6 +22,8 @@ func (f *Fetcher) route(p *Partition) {
 	var to *requestLoop
 	switch {
 	case p.leader == nobody:
+	case p.next.Offset == unknown && p.start.From == callbacks.FromTimestamp:
+		to = f.broker(p.leader).search
 	case p.next.Offset == unknown || p.outOfRange || p.unchecked():
 		to = f.broker(p.leader).offsets
 	case !f.hasRoom(p):
