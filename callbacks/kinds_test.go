@@ -101,25 +101,6 @@ func signals(cfg *consumer.Config, cpuByMemberID func(context.Context, []strateg
 	}
 }
 
-type buffer struct{ next int64 }
-
-func stateful(cfg consumer.Config, read func(strategy.TopicPartition) (*buffer, error), write func(strategy.TopicPartition, *buffer) error) consumer.Config {
-	state := &callbacks.PartitionState[*buffer]{
-		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*buffer, error) {
-			b, err := read(p)
-			if err != nil {
-				return nil, err
-			}
-			return b, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: b.next})
-		},
-		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, b *buffer) error {
-			return write(p, b)
-		},
-	}
-	cfg.Callbacks = callbacks.Chain(callbacks.Log(nil, nil), state) // handlers have state.Get(m.At())
-	return cfg
-}
-
 func exactlyOnce(ctx context.Context, cfg consumer.Config, store *sqlstate.Store, write func(*sql.Tx, []consumer.Message) error) error {
 	member := store.Member()
 	cfg.Callbacks = member
@@ -169,36 +150,8 @@ func joined(ctx context.Context, cfg consumer.Config, own callbacks.Callbacks, t
 	}
 }
 
-func truncated(cfg *consumer.Config, saveOffset func(context.Context, strategy.TopicPartition, int64) error) {
-	cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-		return a.OnReset(func(ctx context.Context, r callbacks.Reset) error {
-			return saveOffset(ctx, r.Partition, r.Next)
-		})
-	}}
-}
-
-func warmedUp(cfg *consumer.Config, cache interface {
-	Load(context.Context, strategy.TopicPartition) error
-	Drop(strategy.TopicPartition) error
-	CatchUp(context.Context, []strategy.TopicPartitions) error
-},
-) {
-	cfg.Callbacks = callbacks.Funcs{
-		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
-			return cache.Load(ctx, p.Partition) // slow; writes nothing
-		},
-		OnDiscard: func(ctx context.Context, p *callbacks.Preparation) error {
-			return cache.Drop(p.Partition) // the partition will not come
-		},
-		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
-			return cache.CatchUp(ctx, a.Added) // loads everything if nothing was prepared
-		},
-		// OnRevoke and OnLost as usual
-	}
-}
-
 // TestKinds checks that every Go block of those pages also appears in this file,
-// or among the recipes that run on a real broker.
+// or in the package of recipes that the consumer's suites run.
 func TestKinds(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(filepath.FromSlash(path))
@@ -213,7 +166,8 @@ func TestKinds(t *testing.T) {
 		t.Fatal("process-exactly-once.md has no section on SQL databases, want one")
 	}
 	doc += database
-	source := read("kinds_test.go") + read("../consumer/internal/suites/realbrokers/recipes_test.go")
+	const recipes = "../consumer/internal/suites/recipes/"
+	source := read("kinds_test.go") + read(recipes+"recipes.go") + read(recipes+"window.go")
 	plain := func(text string) string {
 		var lines []string
 		for line := range strings.Lines(text) {
@@ -232,8 +186,8 @@ func TestKinds(t *testing.T) {
 		}
 	}
 	for _, f := range []any{
-		stateless, polling, pattern, changed, signals, stateful, exactlyOnce, counted, joined, truncated,
-		batched, graceful, stalling, warmedUp,
+		stateless, polling, pattern, changed, signals, exactlyOnce, counted, joined,
+		batched, graceful, stalling,
 	} {
 		_ = f // marks the function as used
 	}

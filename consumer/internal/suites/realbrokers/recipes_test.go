@@ -4,8 +4,9 @@ package realbrokers_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -15,67 +16,28 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/suites/recipes"
+	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // This file runs the recipes of docs/consume/write-callbacks.md.
 
-func rebuildWindow(ctx context.Context, a *callbacks.Assignment) error {
-	first, firstErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
-	ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
-	err := errors.Join(firstErr, endErr)
-	for p, end := range ends {
-		from := end - 1000
-		if committed, ok := a.Committed[p]; ok {
-			from = min(from, committed.Offset) // skip no unprocessed record
-		}
-		start := callbacks.Start{From: callbacks.FromOffset, Offset: max(from, first[p])}
-		err = errors.Join(err, a.SetStart(p, start))
-	}
-	return err
-}
-
-const maxLag = 100
-
-func skipOld(ctx context.Context, a *callbacks.Assignment) error {
-	anHourAgo := callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now().Add(-time.Hour)}
-	recent, recentErr := a.ListOffsets(ctx, anHourAgo)
-	ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
-	err := errors.Join(recentErr, endErr)
-	for p, committed := range a.Committed {
-		if limit := max(recent[p], ends[p]-maxLag); committed.Offset < limit {
-			err = errors.Join(err, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: limit}))
-		}
-	}
-	return err
-}
-
 // A store has saved the same offset for all partitions.
 type store struct{ saved, snapshot int64 }
 
-func (s *store) savedOffset(strategy.TopicPartition) int64 { return s.saved }
+func (s *store) SavedOffset(strategy.TopicPartition) int64 { return s.saved }
 
-func (s *store) restoreSnapshot(ctx context.Context, _ strategy.TopicPartition) (int64, error) {
+func (s *store) RestoreSnapshot(ctx context.Context, _ strategy.TopicPartition) (int64, error) {
 	return s.snapshot, ctx.Err()
-}
-
-func (s *store) resume(ctx context.Context, a *callbacks.Assignment) error {
-	first, err := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
-	for p, logStart := range first {
-		next := s.savedOffset(p)
-		if next < logStart && err == nil {
-			next, err = s.restoreSnapshot(ctx, p)
-		}
-		err = errors.Join(err, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: next}))
-	}
-	return err
 }
 
 func kafkaRecipes(t *testing.T, c *realCluster) {
 	tests := []sharedTest{
 		{"window", windowRecipe}, {"skip", skipRecipe}, {"snapshot", snapshotRecipe},
 		{"background", backgroundRecipe}, {"isolation", listsAtItsIsolationLevel},
+		{"window-transact", windowRecipeWithTransact},
 	}
 	t.Run("classic", func(t *testing.T) { c.tryAtOnce(t, tests) })
 	t.Run("consumer", func(t *testing.T) { c.consumerProtocol().tryAtOnce(t, tests) })
@@ -112,17 +74,113 @@ func (c *realCluster) deleteBefore(t *testing.T, topic string, partition int32, 
 	}
 }
 
+// The first member stops halfway through an added partition. Retention has
+// shortened the other partition.
 func windowRecipe(t *testing.T, c *realCluster) {
-	topic, cfg := c.ownTopic(t, 2)
-	c.fill(t, topic, 2, 1200)
-	c.deleteBefore(t, topic, 1, 700)
-	cfg.Callbacks = callbacks.Funcs{OnAssign: rebuildWindow}
-	expectStarts(t, newMember(t, "new", cfg), 200, 700)
-	m := start(t, "reading", cfg, nil)
+	topic, cfg := c.ownTopic(t, 1)
+	cfg.TopicInterval = 100 * time.Millisecond
+	c.produce(t, topic, 0, 1200)
+	c.deleteBefore(t, topic, 0, 700)
+	logStarts := []int64{700, 0}
+	next := slices.Clone(logStarts)
+	join := func(name string) (m *member) {
+		handler := recipes.KeepWindows(&cfg, func(r *consumer.Message, w *recipes.Window) error {
+			if want := next[r.Partition]; r.Offset != want {
+				t.Errorf("partition %d delivered offset %d, want %d", r.Partition, r.Offset, want)
+			}
+			next[r.Partition] = r.Offset + 1
+			from := max(logStarts[r.Partition], r.Offset+1-recipes.WindowSize)
+			if w.Entries[0].Offset != from || int64(len(w.Entries)) != r.Offset+1-from {
+				t.Errorf("the window at %d has %d records from %d, want all from %d",
+					r.Offset, len(w.Entries), w.Entries[0].Offset, from)
+			}
+			if r.Offset == 1500 {
+				m.Consumer.Stop()
+			}
+			return nil
+		})
+		m = newMember(t, name, cfg)
+		m.StartHandler(handler)
+		return m
+	}
+	first := join("first")
+	c.waitCommitted(t, topic, topic, 1)
+	if err := c.Admin.CreatePartitions(topic, 2, nil, false); err != nil {
+		t.Fatal(err)
+	}
+	c.Await(t, topic, 2)
+	c.produce(t, topic, 1, 3000)
+	if err := first.Result(); err != nil {
+		t.Fatal(err)
+	}
+	c.fill(t, topic, 2, 10)
+	second := join("second")
 	c.waitCommitted(t, topic, topic, 2)
-	m.Closes()
-	c.produce(t, topic, 1, 1100)
-	expectStarts(t, newMember(t, "behind", cfg), 200, 1200)
+	second.Closes()
+	if want := []int64{1210, 3010}; !slices.Equal(next, want) {
+		t.Errorf("the partitions were handled up to %v, want %v", next, want)
+	}
+}
+
+// Each session handles one record, which follows an aborted transaction. Its
+// result lists the window's values.
+func windowRecipeWithTransact(t *testing.T, c *realCluster) {
+	topic, cfg := c.ownTopic(t, 1)
+	results := topic + "-results"
+	c.Create(t, results, 1)
+	cfg.Sarama = sarama.NewConfig()
+	cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	producer := c.Transactional(t, topic)
+	defer producer.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 2*embeddedtest.Patience)
+	defer cancel()
+	for i := range 3 {
+		must(producer.BeginTxn())
+		_, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder("x")})
+		must(err)
+		must(producer.AbortTxn())
+		c.Produce(t, topic, 0, strconv.Itoa(i))
+
+		var values []byte
+		handler := recipes.KeepWindows(&cfg, func(_ *consumer.Message, w *recipes.Window) error {
+			for _, e := range w.Entries {
+				values = append(values, e.Value...)
+			}
+			return nil
+		})
+		session, err := transact.New(transact.Config{Consumer: cfg, Prefix: results})
+		must(err)
+		must(session.Run(ctx, func(ctx context.Context, b *consumer.Batch, out *transact.Output) error {
+			defer session.Consumer().Stop()
+			if err := handler(ctx, &b.Messages[0]); err != nil {
+				return err
+			}
+			return out.Produce(&sarama.ProducerMessage{Topic: results, Value: sarama.ByteEncoder(values)})
+		}))
+	}
+
+	reader, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: cfg.Brokers, Sarama: cfg.Sarama, Logger: cfg.Logger, Ranges: []consumer.Range{{Topic: results}},
+	})
+	must(err)
+	want := []string{"0", "01", "012"}
+	var got []string
+	err = reader.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+		got = append(got, string(m.Value))
+		if len(got) == len(want) {
+			reader.Stop()
+		}
+		return nil
+	})
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("results = %q, %v; want %q", got, err, want)
+	}
 }
 
 func skipRecipe(t *testing.T, c *realCluster) {
@@ -134,10 +192,10 @@ func skipRecipe(t *testing.T, c *realCluster) {
 	for p := range int32(3) {
 		produceOld(p)
 	}
-	cfg.Callbacks = callbacks.Funcs{OnAssign: skipOld}
+	cfg.Callbacks = callbacks.Funcs{OnAssign: recipes.SkipOld}
 	expectStarts(t, newMember(t, "a", cfg), 0, 0, 0)
 	produceOld(1)
-	c.produce(t, topic, 2, maxLag)
+	c.produce(t, topic, 2, recipes.MaxLag)
 	c.fill(t, topic, 3, 10)
 	expectStarts(t, newMember(t, "restarted", cfg), 1, 2, 11)
 }
@@ -147,7 +205,9 @@ func snapshotRecipe(t *testing.T, c *realCluster) {
 	c.fill(t, topic, 2, 30)
 	c.deleteBefore(t, topic, 1, 10)
 	s := &store{saved: 5, snapshot: 20}
-	cfg.Callbacks = callbacks.Funcs{OnAssign: s.resume}
+	cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+		return recipes.Resume(ctx, a, s)
+	}}
 	expectStarts(t, newMember(t, "a", cfg), 5, 20)
 }
 
@@ -163,41 +223,9 @@ func backgroundRecipe(t *testing.T, cluster *realCluster) {
 		}
 		return 20, ctx.Err()
 	}
-
-	var c *consumer.Consumer // set it with consumer.New, before Run
-	loadAndResume := func(ctx context.Context, p strategy.TopicPartition) error {
-		next, err := load(ctx, p)
-		if err != nil {
-			return err
-		}
-		if err := c.Seek(p, callbacks.Start{From: callbacks.FromOffset, Offset: next}); err != nil {
-			return err
-		}
-		return c.Resume(p)
-	}
-	cfg.Callbacks = &callbacks.PartitionState[func()]{
-		Load: func(_ context.Context, _ *callbacks.Assignment, p strategy.TopicPartition) (stop func(), err error) {
-			if err := c.Pause(p); err != nil {
-				return nil, err
-			}
-			ctx, cancel := context.WithCancel(context.Background()) // the callback's context ends when it returns
-			var loading sync.WaitGroup
-			loading.Go(func() {
-				err := loadAndResume(ctx, p)
-				if err != nil && ctx.Err() == nil && !errors.Is(err, consumer.ErrNotOwned) {
-					fail(err) // for example, log it and call c.Stop
-				}
-			})
-			return func() {
-				cancel()
-				loading.Wait()
-			}, nil
-		},
-		Drop: func(_ strategy.TopicPartition, stop func()) { stop() },
-	}
-
+	setConsumer := recipes.LoadInBackground(&cfg, load, fail)
 	m := newMember(t, "a", cfg)
-	c = m.Consumer
+	setConsumer(m.Consumer)
 	expectStarts(t, m, 20)
 	if got := strings.Join(m.Handled(), " "); strings.Contains(got, "-1@") || !strings.Contains(got, "-0@") {
 		t.Errorf("handled %s, want only records of partition 0", got)
