@@ -22,29 +22,31 @@ func listTwoLogs(
 	return map[strategy.TopicPartition]int64{order(0): 5000, order(1): 5000}, nil
 }
 
-// This OnAssign rebuilds a window from the last 1,000 records of each partition.
+// This OnAssign reports the offsets that retention deleted before the group
+// processed them.
 func ExampleAssignment_ListOffsets() {
 	onAssign := func(ctx context.Context, a *callbacks.Assignment) error {
-		first, firstErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
-		ends, endErr := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
-		err := errors.Join(firstErr, endErr)
-		for p, end := range ends {
-			from := end - 1000
-			if committed, ok := a.Committed[p]; ok {
-				from = min(from, committed.Offset) // skip no unprocessed record
-			}
-			start := callbacks.Start{From: callbacks.FromOffset, Offset: max(from, first[p])}
-			err = errors.Join(err, a.SetStart(p, start))
+		first, err := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromEarliest})
+		if err != nil {
+			return err
 		}
-		return err // after an error, no start applies
+		for p, committed := range a.Committed {
+			if missed := first[p] - committed.Offset; missed > 0 {
+				fmt.Printf("%s-%d: %d offsets were deleted unread\n", p.Topic, p.Partition, missed)
+			}
+		}
+		return nil
 	}
 
 	// In a real program, the consumer makes this call.
-	a := &callbacks.Assignment{Added: orders(0, 1), ListOffsetsFunc: listTwoLogs}
-	err := onAssign(context.Background(), a)
-	starts := a.End()
-	fmt.Println(starts[order(0)].Offset, starts[order(1)].Offset, err)
-	// Output: 4000 4700 <nil>
+	a := &callbacks.Assignment{
+		Added: orders(0, 1), ListOffsetsFunc: listTwoLogs,
+		Committed: map[strategy.TopicPartition]callbacks.Offset{order(0): {Offset: 4000}, order(1): {Offset: 4000}},
+	}
+	if err := onAssign(context.Background(), a); err != nil {
+		fmt.Println(err)
+	}
+	// Output: orders-1: 700 offsets were deleted unread
 }
 
 func TestListOffsetsRefuses(t *testing.T) {
