@@ -22,7 +22,9 @@ import (
 const (
 	listAttempts = 5
 	listBackoff  = 150 * time.Millisecond // doubles, up to a second
-	listTimeout  = 10 * time.Second       // an attempt may take half of it
+	listTimeout  = 10 * time.Second       // an attempt uses up at most half of it
+	// listLimit bounds a whole call, including its searches by time.
+	listLimit = listTimeout + transport.SearchTimeout
 )
 
 // ListOffsets implements [callbacks.Assignment.ListOffsets]. It changes no start.
@@ -55,20 +57,46 @@ func (t *Tracker) ListOffsets(
 func (t *Tracker) askRepeatedly(
 	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, open []strategy.TopicPartition,
 ) {
-	ctx, cancel := context.WithTimeoutCause(ctx, listTimeout, conn.Silence(listTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, listLimit, conn.Silence(listLimit))
 	defer cancel()
 	isSettled := func(p strategy.TopicPartition) bool {
 		err := lookups[p].err
 		return err == nil || transport.Lasts(err) || transport.KindOf(err) == transport.LoginRefused
 	}
-	for attempt := 1; ctx.Err() == nil; attempt++ {
-		t.askLeaders(ctx, lookups, open, listTimeout/2)
+	left := listTimeout
+	for attempt := 1; left > 0 && ctx.Err() == nil; attempt++ {
+		for _, p := range open {
+			lookups[p].leaderEpoch = t.expectedEpoch(lookups[p])
+		}
+		timeout := min(left, listTimeout/2)
+		began := time.Now()
+		t.askLeaders(ctx, lookups, open, timeout)
+		left -= min(time.Since(began), timeout) // a slow search must leave time to retry other partitions
 		open = slices.DeleteFunc(open, isSettled)
 		if len(open) == 0 || attempt == listAttempts {
 			return
 		}
-		if wait.Sleep(ctx, wait.Backoff(listBackoff, time.Second, attempt)) {
-			t.opts.Topics.RefreshLeaders(ctx, open)
+		began = time.Now()
+		refreshing, stop := context.WithTimeout(ctx, left)
+		if wait.Sleep(refreshing, wait.Backoff(listBackoff, time.Second, attempt)) {
+			t.opts.Topics.RefreshLeaders(refreshing, open)
 		}
+		stop()
+		left -= time.Since(began)
 	}
+}
+
+// expectedEpoch returns the leader epoch for a lookup's next request, or -1. The
+// epoch keeps a broker that has missed an election from reporting an old offset.
+// A broker that has fenced it knows more than the metadata, and needs no check.
+func (t *Tracker) expectedEpoch(l *lookup) int32 {
+	metadata := t.opts.Topics.Responses().Topic(l.at.Topic)
+	if metadata == nil {
+		return -1
+	}
+	p := metadata.Partition(l.at.Partition)
+	if p == nil || errors.Is(l.err, sarama.ErrFencedLeaderEpoch) && p.LeaderEpoch <= l.leaderEpoch {
+		return -1
+	}
+	return p.LeaderEpoch
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -45,14 +46,16 @@ func (s *topic) start(partition int32) (position, bool) {
 // A lookup is one partition's query, and its result.
 type lookup struct {
 	position
-	at        strategy.TopicPartition
-	topic     *topic
-	timestamp int64
-	err       error
+	at          strategy.TopicPartition
+	topic       *topic
+	timestamp   int64
+	leaderEpoch int32 // the epoch that the leader must have; -1 for any
+	err         error
 }
 
 // lookUp resolves the partitions' starts, unless they are resolved already. It
-// returns the errors of those that stay unresolved.
+// returns the errors of those that stay unresolved. A search by time may outlast
+// the timeout, but not ctx.
 func (t *Tracker) lookUp(
 	ctx context.Context, parts []strategy.TopicPartition, timeout time.Duration,
 ) map[strategy.TopicPartition]error {
@@ -89,7 +92,7 @@ func (t *Tracker) prepare(
 		if _, ok := s.start(p.Partition); ok || t.leftToReader(s, p) {
 			continue
 		}
-		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest}
+		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest, leaderEpoch: -1}
 		lookups[p] = l
 		switch start := t.opts.Start; {
 		case s.isAdded(p.Partition):
@@ -110,12 +113,11 @@ func (t *Tracker) prepare(
 }
 
 // askLeaders fills in the lookups of the asked partitions that have a leader.
+// The timeout covers everything but a search by time.
 func (t *Tracker) askLeaders(
 	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, asked []strategy.TopicPartition,
 	timeout time.Duration,
 ) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
 	led, _ := t.opts.Topics.ByLeader(asked)
 	var asking sync.WaitGroup
 	for leader, list := range led {
@@ -137,7 +139,9 @@ func (t *Tracker) askLeaders(
 // askLeader fills in the lookups of one leader. For a timestamp, it lists the
 // log's end first. If no record is that new, starting at that end skips none.
 func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup, timeout time.Duration) error {
-	c, err := transport.Dial(ctx, t.opts.Sarama, addr, timeout)
+	quick, cancel := context.WithTimeoutCause(ctx, timeout, conn.Silence(timeout.Round(time.Millisecond)))
+	defer cancel()
+	c, err := transport.Dial(quick, t.opts.Sarama, addr, timeout)
 	if err != nil {
 		return err
 	}
@@ -145,15 +149,18 @@ func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup,
 	committed := t.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
 	var forEnds, forStarts []transport.OffsetQuery
 	for _, l := range lookups {
-		q := transport.OffsetQuery{TopicPartition: l.at, Timestamp: l.timestamp, LeaderEpoch: -1}
+		q := transport.OffsetQuery{TopicPartition: l.at, Timestamp: l.timestamp, LeaderEpoch: l.leaderEpoch}
 		forStarts = append(forStarts, q)
 		if l.timestamp >= 0 || l.added { // an added partition's backlog is logged
 			q.Timestamp = sarama.OffsetNewest
 		}
 		forEnds = append(forEnds, q)
 	}
-	ends, err := transport.ListOffsets(ctx, c, forEnds, committed, timeout)
+	ends, err := transport.ListOffsets(quick, c, forEnds, committed, timeout)
 	found := ends
+	if !transport.HasSearch(forStarts) {
+		ctx = quick
+	}
 	if err == nil && !slices.Equal(forStarts, forEnds) {
 		found, err = transport.ListOffsets(ctx, c, forStarts, committed, timeout)
 	}

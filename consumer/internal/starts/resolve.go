@@ -28,6 +28,9 @@ type Result struct {
 // Resolve returns the starts of owned partitions that have no committed offset,
 // and stores them. Patience limits the wait for the leaders, and that for the
 // commit. Resolve fails only if it cannot fetch the group's offsets.
+//
+// A patience above [RefreshTimeout] means that no rebalance waits for the call.
+// A search by time then gets as long as it needs.
 func (t *Tracker) Resolve(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (Result, error) {
@@ -39,7 +42,7 @@ func (t *Tracker) Resolve(
 	}
 	vacant := f.vacantOf(parts)
 	t.forgetUnstorable(vacant)
-	failed := t.lookUp(ctx, vacant, patience)
+	failed := t.lookUpOwned(ctx, vacant, patience)
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
 	}
@@ -58,6 +61,18 @@ func (t *Tracker) Resolve(
 		}
 	}
 	return r, nil
+}
+
+// lookUpOwned is like lookUp, with the patience of [Tracker.Resolve].
+func (t *Tracker) lookUpOwned(
+	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
+) map[strategy.TopicPartition]error {
+	if patience > RefreshTimeout {
+		return t.lookUp(ctx, parts, patience)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return t.lookUp(ctx, parts, patience)
 }
 
 // forgetChosen drops the starts that the application set in earlier assignments.

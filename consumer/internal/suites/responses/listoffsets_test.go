@@ -111,3 +111,37 @@ func TestAssignmentListsBesideAFault(t *testing.T) {
 		})
 	}
 }
+
+func TestAssignmentSendsTheLeaderEpoch(t *testing.T) {
+	for kind, test := range map[string]struct {
+		code  sarama.KError // the response to a request with an epoch
+		lasts time.Duration
+		want  error
+	}{
+		"stale metadata": {sarama.ErrFencedLeaderEpoch, time.Hour, nil},
+		"late leader":    {sarama.ErrUnknownLeaderEpoch, time.Second, nil},
+		"stale leader":   {sarama.ErrUnknownLeaderEpoch, time.Hour, sarama.ErrUnknownLeaderEpoch},
+	} {
+		inBothProtocols(t, kind, func(t *testing.T, s *stage) {
+			s.inOnAssign(func(ctx context.Context, a *callbacks.Assignment) {
+				began := time.Now()
+				s.SetEdit(func(x *exchange) {
+					r, ok := x.Request.(*kmsg.ListOffsetsRequest)
+					if ok && r.Topics[0].Partitions[0].CurrentLeaderEpoch >= 0 && time.Since(began) < test.lasts {
+						refuseLookup(x, test.code)
+					}
+				})
+				found, err := a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
+				if !errors.Is(err, test.want) {
+					t.Errorf("ListOffsets = %v, %v; want error %v", found, err, test.want)
+				}
+			})
+			sent, _ := sentOf[*kmsg.ListOffsetsRequest](s, always)
+			topic := sent[0].Topics[0]
+			want := s.cluster.PartitionInfo(topic.Topic, topic.Partitions[0].Partition).Epoch
+			if got := topic.Partitions[0].CurrentLeaderEpoch; got != want {
+				t.Errorf("leader epoch = %d, want %d", got, want)
+			}
+		})
+	}
+}
