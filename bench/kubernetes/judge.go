@@ -17,6 +17,7 @@ type limits struct {
 	plainToo      bool          // the plain control has these limits too
 	replicas      int           // the most replicas, until an undo
 	keepsReplicas bool          // the replicas never fall below their first value
+	keepsGoodPods bool          // no good pod is stopped before the undo
 	// noWorseThanPlain allows no more stopped good pods than the plain control
 	// has, and a delay of at most extraDelay more.
 	noWorseThanPlain bool
@@ -60,6 +61,9 @@ func (r *result) checkLimits(l limits) {
 	r.require(l.replicas == 0 || r.peak() <= l.replicas, "%d replicas; want at most %d", r.peak(), l.replicas)
 	r.require(!l.keepsReplicas || replicas.fewest >= replicas.first,
 		"the replicas fell to %d; want at least %d, as before", replicas.fewest, replicas.first)
+	if l.keepsGoodPods {
+		r.require(r.undo.stopped == 0, "%d good pods stopped; want none", r.undo.stopped)
+	}
 }
 
 // checkAlerts applies to controls too. Scenarios in which moves must be warm are

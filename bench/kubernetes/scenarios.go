@@ -100,6 +100,13 @@ var scenarios = withDefaults([]*scenario{
 		manual.Set("spec.minReadySeconds", "10")),
 	withControls(badImage("bad-assign", "new pods retry OnAssign for ever", app.CannotLoad), plain),
 	{
+		name: "bad-pauses", about: "new pods pause at their first record, which fails",
+		controls: []control{plain}, replicas: 3, limits: limits{keepsGoodPods: true},
+		steps: []step{
+			deployTag(app.Pauses), pause(4 * time.Minute), (*experiment).undoBadImage, (*experiment).awaitRollout,
+		},
+	},
+	{
 		name: "crash-loop", about: "one record makes every pod exit, until an image that skips it is deployed",
 		controls: []control{},
 		steps: []step{

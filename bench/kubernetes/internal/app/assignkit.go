@@ -45,6 +45,9 @@ func (a *app) runAssignkit(ctx context.Context) error {
 		if string(m.Value) == BadRecord && !a.hasTag(Skips) {
 			return errors.New("no image can decode this record")
 		}
+		if a.hasTag(Pauses) {
+			c.PauseAll()
+		}
 		return a.handle(m.Partition, m.Offset, m.Timestamp())
 	})
 }
@@ -63,7 +66,7 @@ func (a *app) config(history *health.History) consumer.Config {
 		cfg.Workers = 2
 		cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
 	}
-	if a.hasTag(Retries) {
+	if a.hasTag(Retries) || a.hasTag(Pauses) {
 		cfg.Failure.Retries = -1
 	}
 	cfg.RetryAssign = a.hasTag(CannotLoad)

@@ -16,6 +16,7 @@ const (
 	OutOfMemory = "oom"         // is killed while it loads state
 	Fails       = "fails"       // exits at its first record
 	Retries     = "retries"     // retries its first record for ever
+	Pauses      = "pauses"      // pauses at its first record, which fails
 	CannotLoad  = "cannot-load" // retries OnAssign for ever
 )
 
@@ -57,7 +58,7 @@ func killSelf() error {
 
 // handle processes one record.
 func (a *app) handle(partition int32, offset int64, produced time.Time) error {
-	if a.hasTag(Fails) || a.hasTag(Retries) {
+	if a.hasTag(Fails) || a.hasTag(Retries) || a.hasTag(Pauses) {
 		return errors.New("this image cannot decode the record")
 	}
 	time.Sleep(a.Work)
