@@ -119,3 +119,17 @@ func TestPauseAllOutlastsAMoveToAnotherCluster(t *testing.T) {
 		w.expectHandled(time.Second, w.foreign(orders))
 	})
 }
+
+func TestWorkersAtTheirLimitStayReadyWhilePaused(t *testing.T) {
+	withOrders(t, 1, 20, func(w *world) {
+		cfg := keyed(2, 1)
+		cfg.Parallel.MaxPending = 5
+		cfg.Failure.Retries = -1
+		a := w.startWith(setup{config: cfg}, func(*consumer.Consumer, *consumer.Message) error { return errSink })
+		time.Sleep(time.Minute)
+		w.expectWrapped(a.consumer.Ready(), errSink)
+		a.consumer.PauseAll()
+		time.Sleep(time.Minute)
+		w.expectWrapped(a.consumer.Ready())
+	})
+}

@@ -39,8 +39,9 @@ type sweepApp struct {
 	rules   string        // the path of a rules file
 	echoTo  string        // a topic of two or more partitions, to which the handler writes
 
-	seeks          bool // a transactional handler seeks by time to a batch's later records
-	pausesAndLists bool // the process pauses until OnAssign has listed the log's ends
+	seeks          bool          // a transactional handler seeks by time to a batch's later records
+	beforeSeek     time.Duration // how long it takes until then
+	pausesAndLists bool          // the process pauses until OnAssign has listed the log's ends
 	revision       string
 	fails          bool // the handler fails, and is retried for ever
 }
@@ -323,9 +324,9 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 		for i := range b.Messages {
 			m := &b.Messages[i]
 			if p.seeks && m.Timestamp().After(b.Messages[0].Timestamp()) {
-				if err := m.Seek(callbacks.Start{From: callbacks.FromTimestamp, Time: m.Timestamp()}); err != nil {
-					return err
-				}
+				time.Sleep(p.beforeSeek)
+				// Even an ignored error must lose no record.
+				m.Seek(callbacks.Start{From: callbacks.FromTimestamp, Time: m.Timestamp()})
 				break
 			}
 			messages = append(messages, m)

@@ -73,6 +73,7 @@ var sweepStories = []sweepStory{
 	{name: "idle-from-the-start", play: playIdleFromTheStart, pace: slowPace},
 	{name: "refused-partition", play: playRefusedPartition},
 	{name: "seek", play: playSeek, without: []sweepMode{modeAuto, modeManual, modeDropIn}},
+	{name: "seek-in-a-stop", play: playSeekInAStop, without: []sweepMode{modeAuto, modeManual, modeDropIn}},
 	{name: "pause-and-list", play: playPauseAndList, without: []sweepMode{modeDropIn}, workers: true},
 }
 
@@ -342,6 +343,20 @@ func playSeek(r *sweepRun) {
 	time.Sleep(settled)
 	r.scene("")
 	r.write()
+}
+
+// The same handler seeks while its member stops.
+func playSeekInAStop(r *sweepRun) {
+	r.readTopic(orders, 2)
+	r.write()
+	time.Sleep(time.Second)
+	r.write()
+	r.start("a", sweepApp{seeks: true, beforeSeek: 5 * time.Second})
+	time.Sleep(4 * time.Second)
+	r.scene("stop")
+	r.stop("a")
+	r.scene("")
+	r.start("b", sweepApp{})
 }
 
 func playPauseAndList(r *sweepRun) {
