@@ -223,6 +223,7 @@ type Config struct {
 	// an error. After that, the consumer restarts the fetch and reports
 	// [FetchRestarted]. The consumer is not ready until the fetch recovers.
 	// A response may take longer, as long as its bytes keep arriving.
+	// A lookup by time has its own limit of 32 s.
 	// StalledAfter must be longer than Sarama's Consumer.MaxWaitTime. The
 	// default is 30 s.
 	StalledAfter time.Duration

@@ -40,8 +40,9 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // member gets later. It lasts until [Consumer.ResumeAll], through any rebalance.
 // You can call it before Run.
 //
-// The member stays ready and still gets partitions, and callbacks run as usual.
-// To give the partitions to other members, use [Consumer.SetCapacity].
+// The member still gets partitions, and callbacks run as usual. To give the
+// partitions to other members, use [Consumer.SetCapacity]. The member stays
+// ready, unless a paused record has failed while its revision is unproven.
 func (c *Consumer) PauseAll() { c.setAllPaused(true) }
 
 // ResumeAll ends [Consumer.PauseAll], however often that was called. Partitions

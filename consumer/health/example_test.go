@@ -1,9 +1,12 @@
 package health_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
@@ -31,4 +34,36 @@ func Example() {
 	// Output:
 	// /livez 200 ok
 	// /readyz 503 consumer: not running
+}
+
+// withDatabase adds the application's own check to a member's readiness.
+type withDatabase struct {
+	health.Source
+	ping func(context.Context) error // such as the PingContext of a *sql.DB
+}
+
+func (s withDatabase) Ready() error {
+	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+	defer cancel()
+	return errors.Join(s.Source.Ready(), s.ping(ctx))
+}
+
+// A member that pauses without a failed record stays ready, unless the probe
+// checks the reason for the pause.
+func ExampleReady() {
+	c, err := consumer.New(consumer.Config{
+		Brokers: []string{"localhost:9092"}, Group: "billing", Topics: []string{"orders"},
+	})
+	if err != nil {
+		panic(err)
+	}
+	ping := func(context.Context) error { return errors.New("the database is down") }
+	probe := health.Ready(withDatabase{c, ping})
+
+	response := httptest.NewRecorder()
+	probe.ServeHTTP(response, httptest.NewRequest(http.MethodGet, "/readyz", nil))
+	fmt.Print(response.Code, " ", response.Body)
+	// Output:
+	// 503 consumer: not running
+	// the database is down
 }
