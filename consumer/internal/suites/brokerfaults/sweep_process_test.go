@@ -316,7 +316,7 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 		case <-ctx.Done():
 		}
 	})
-	return session.Run(ctx, func(_ context.Context, b *consumer.Batch, out *transact.Output) error {
+	return session.Run(ctx, func(ctx context.Context, b *consumer.Batch, out *transact.Output) error {
 		if p.fails {
 			return errBadImage
 		}
@@ -324,7 +324,7 @@ func (p *sweepProcess) serveTransact(ctx context.Context, cfg consumer.Config) e
 		for i := range b.Messages {
 			m := &b.Messages[i]
 			if p.seeks && m.Timestamp().After(b.Messages[0].Timestamp()) {
-				time.Sleep(p.beforeSeek)
+				wait.Sleep(ctx, p.beforeSeek)
 				// Even an ignored error must lose no record.
 				m.Seek(callbacks.Start{From: callbacks.FromTimestamp, Time: m.Timestamp()})
 				break
