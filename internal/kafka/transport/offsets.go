@@ -2,7 +2,6 @@ package transport
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -12,26 +11,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A search is a lookup by time. It may have to read tiered storage.
-const (
-	// searchTime is how long the broker may search. It is Kafka's default of
-	// remote.list.offsets.request.timeout.ms, which the request overrides.
-	searchTime = 30 * time.Second
-	// SearchTimeout is how long to wait for the response to a search.
-	SearchTimeout = searchTime + 2*time.Second
-)
-
 // An OffsetQuery asks a leader for one offset of a partition.
 type OffsetQuery struct {
 	strategy.TopicPartition
 	// Timestamp is in milliseconds, or [sarama.OffsetOldest] or OffsetNewest.
 	Timestamp   int64
 	LeaderEpoch int32 // the expected leader epoch; -1 for any
-}
-
-// HasSearch reports whether any query is a lookup by time.
-func HasSearch(queries []OffsetQuery) bool {
-	return slices.ContainsFunc(queries, func(q OffsetQuery) bool { return q.Timestamp >= 0 })
 }
 
 // A ListedOffset is the result of an [OffsetQuery].
@@ -44,17 +29,13 @@ type ListedOffset struct {
 // ListOffsets returns a result for each query. If committed is true, a query
 // for the newest offset returns the last stable offset.
 //
-// A search raises the timeout to [SearchTimeout], so only ctx can end it sooner.
-// To notice a dead connection early, ask for the log's end first.
+// A search by time may outlast the timeout, up to [SearchTimeout].
 func ListOffsets(
 	ctx context.Context, c *Conn, queries []OffsetQuery, committed bool, timeout time.Duration,
 ) ([]ListedOffset, error) {
 	r := kmsg.NewPtrListOffsetsRequest()
 	r.Version = c.Version(kmsg.ListOffsets)
 	r.TimeoutMillis = int32(searchTime.Milliseconds())
-	if HasSearch(queries) {
-		timeout = max(timeout, SearchTimeout)
-	}
 	if committed {
 		r.IsolationLevel = 1
 	}
@@ -68,7 +49,11 @@ func ListOffsets(
 			Partition: q.Partition, CurrentLeaderEpoch: q.LeaderEpoch, Timestamp: q.Timestamp,
 		})
 	}
-	response, err := Do[*kmsg.ListOffsetsResponse](ctx, c, r, timeout)
+	send := Do[*kmsg.ListOffsetsResponse]
+	if HasSearch(queries) {
+		send = search
+	}
+	response, err := send(ctx, c, r, timeout)
 	if err != nil {
 		return nil, err
 	}

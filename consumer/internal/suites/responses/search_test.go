@@ -215,7 +215,7 @@ func TestLostSearchIsSentAgain(t *testing.T) {
 			searcher.start(s)
 			time.Sleep(searcher.overhead)
 			s.SetEdit(nil)
-			s.awaitWithin(33*time.Second, s.caughtUp)
+			s.awaitWithin(searcher.overhead+5*time.Second, s.caughtUp)
 		})
 	}
 }
