@@ -83,11 +83,15 @@ func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Sta
 	e.newEpoch()
 	e.sought = true
 	t.opts.Positions.setFloor(p, NoOffset)
-	if e.worker != nil {
-		e.worker.Seek(to, e.epoch)
-	} else {
+	w := e.worker
+	if w == nil {
 		e.seek = &to
+		return
 	}
+	if w.Stopped() && w.parallel == nil {
+		w.lateSeekAt.Store(w.Progress.InFlight())
+	}
+	w.Seek(to, e.epoch)
 }
 
 // Rewind allows a partition's next commit to lower the offset. Like a seek, it

@@ -98,3 +98,27 @@ func TestSeekIsRefusedAfterTheLastRecord(t *testing.T) {
 		close(release)
 	})
 }
+
+// A handler seeks to the rest of its batch, and then fails to write its part, as
+// the shutdown has closed its sink.
+func TestLateSeekSkipsNoFailedRecord(t *testing.T) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll, viaTransact}, func(t *testing.T, via api) {
+		withOrders(t, 1, 100, func(w *world) {
+			var c *consumer.Consumer
+			s := setup{api: via, built: func(built *consumer.Consumer) { c = built }}
+			var sought atomic.Bool
+			s.handler = func(_ context.Context, m *consumer.Message) error {
+				if !sought.Swap(true) {
+					c.Stop()
+					time.Sleep(time.Second)
+					w.expectWrapped(m.Seek(offset(10)))
+					c.GiveBack()
+				}
+				return errSink
+			}
+			<-w.start(s).Done
+			w.start(setup{})
+			w.expectHandled(time.Minute, w.Log(at(0)).Records)
+		})
+	})
+}
