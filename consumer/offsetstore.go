@@ -49,9 +49,7 @@ func (p *poller) checkReleaseLocked(processed bool) bool {
 	if err == nil {
 		return processed
 	}
-	for _, o := range p.held {
-		o.Stop()
-	}
+	p.failed = true
 	go p.held[0].fail(err) // it waits for the event loop, which may need the lock
 	return false
 }

@@ -42,6 +42,7 @@ type poller struct {
 	holding  meter.Span   // measures how long the application holds the polled records
 
 	releaseCheck offsetstore.ReleaseCheck // for the held records; usually nil
+	failed       bool                     // such a check has failed, so Poll returns no more records
 }
 
 // An offer makes one partition's records available to Poll. It is guarded by
@@ -218,7 +219,7 @@ func (p *poller) takeLocked(limit int) []*offer {
 
 // pickLocked removes up to limit offers from the ready list.
 func (p *poller) pickLocked(limit int) (from []*offer) {
-	for len(p.ready) > 0 && len(from) < limit {
+	for len(p.ready) > 0 && len(from) < limit && !p.failed {
 		o := p.ready[0]
 		p.ready[0] = nil
 		p.ready = p.ready[1:]

@@ -52,7 +52,7 @@ func (m *Member) do(ctx context.Context, done Records, text string, f func(*sql.
 	}
 	w := &list[0]
 	if stored, err := m.resolve(ctx, w); stored || err != nil {
-		return m.guardPoll(ctx, nil, w.claim, err)
+		return m.guardPoll(ctx, nil, list, err)
 	}
 	// Prepare the statement before BeginTx, which may take the pool's only
 	// connection.

@@ -132,7 +132,9 @@
 //
 // A Poll loop must call GiveBack after that error, because other batches of the
 // Poll may be unstored. If the loop goes on without storing them, the consumer
-// ends with an error, and a restart reads them again.
+// ends with an error, and a restart reads them again. Records that you have
+// filtered out count as unstored. The consumer also ends if the transaction had
+// records of an earlier Poll, as GiveBack returns only those of the last.
 //
 // If the seek leads into the middle of a transaction's records, the consumer
 // ends too, and a restart repeats them. That covers all calls of Tx with one
@@ -141,7 +143,9 @@
 //
 // Pass all the records whose results a transaction has, not only the last one.
 // The member cannot tell the others from records that you have filtered out, so
-// a seek into them would skip their results.
+// a seek into them would skip their results. Nor does it know records of an
+// earlier Poll that only a later call of Tx would have named, so pass those in
+// one call.
 //
 // To finish only a part of a batch, store it as a [Span], and then seek to the
 // rest and return the seek's error. A Span is stored as it is.

@@ -36,7 +36,10 @@ type progress struct {
 	// missing is the offset up to which the database lost writes. It is reset
 	// to 0 once the lost records are redelivered.
 	missing int64
-	reread  int64 // the Expected offset of the last BehindError
+	// undone has the records of earlier Polls that a seek has rolled back, until the
+	// current Poll is released.
+	undone Span
+	reread int64 // the Expected offset of the last BehindError
 }
 
 // A write is one update of a partition's stored offset, which moves it past a

@@ -48,7 +48,7 @@ func (m *Member) reject(ctx context.Context, tx *sql.Tx, list []write, cause err
 	if _, bySeek := errors.AsType[*seekError](cause); !bySeek {
 		err = m.recover(ctx, list, err)
 	}
-	return m.guardPoll(ctx, tx, list[0].claim, err)
+	return m.guardPoll(ctx, tx, list, err)
 }
 
 // recover handles a rejected transaction. It seeks past records that are

@@ -7,6 +7,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/offsetstore"
@@ -49,14 +50,21 @@ func (w *write) checkSeek(ctx context.Context) error {
 // guardPoll follows the refusal of a transaction, and returns the error for the
 // application. A refusal for a seek looks harmless, but the other partitions of a
 // Poll may be unstored too. tx is nil if none was begun.
-func (m *Member) guardPoll(ctx context.Context, tx *sql.Tx, c *claim, refusal error) error {
+func (m *Member) guardPoll(ctx context.Context, tx *sql.Tx, list []write, refusal error) error {
+	c := list[0].claim
 	_, bySeek := errors.AsType[*seekError](refusal)
 	if c.consumer == nil || !bySeek && !errors.Is(refusal, callbacks.ErrRepositioned) {
 		return refusal
 	}
-	m.noteRollback(tx)
+	polled := c.consumer.WatchPoll(m.checkRelease)
+	if len(polled) == 0 {
+		return refusal
+	}
+	for _, w := range append(m.noteRollback(tx), list...) {
+		m.noteEarlierPolls(ctx, &w, polled)
+	}
 	refused, _ := errors.AsType[*StoredError](refusal)
-	for _, held := range c.consumer.WatchPoll(m.checkRelease) {
+	for _, held := range polled {
 		rest, unstored := m.unstored(held)
 		if !unstored || refused != nil && refused.Partition == held.Partition {
 			continue
@@ -70,15 +78,46 @@ func (m *Member) guardPoll(ctx context.Context, tx *sql.Tx, c *claim, refusal er
 	return refusal
 }
 
-// noteRollback marks what earlier calls of Tx have written in tx.
-func (m *Member) noteRollback(tx *sql.Tx) {
+// noteRollback marks what earlier calls of Tx have written in tx, and returns it.
+func (m *Member) noteRollback(tx *sql.Tx) (earlier []write) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.claims {
 		if tx != nil && c.tx == tx {
 			c.tried.rolledBack = true
+			earlier = append(earlier, *c.tried)
 		}
 	}
+	return earlier
+}
+
+// noteEarlierPolls notes the records of a rolled-back write that neither GiveBack
+// nor a seek delivers again.
+func (m *Member) noteEarlierPolls(ctx context.Context, w *write, polled []offsetstore.Span) {
+	s := Span{Partition: w.Partition, First: w.txFirst, Next: w.Next}
+	for _, held := range polled {
+		if held.Partition == s.Partition {
+			s.Next = min(s.Next, held.First)
+		}
+	}
+	if w.chosen || s.First >= s.Next || w.claim.checkSeek(ctx, s) != nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	w.claim.undone = s
+}
+
+// takeUndone returns and forgets what noteEarlierPolls has noted.
+func (m *Member) takeUndone() (list []offsetstore.Span) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range m.claims {
+		list = append(list, offsetstore.Span(c.undone))
+		c.undone = Span{}
+	}
+	slices.SortFunc(list, func(a, b offsetstore.Span) int { return a.Partition.Compare(b.Partition) })
+	return list
 }
 
 // unstored returns those of the records that no write covers, and reports whether
@@ -101,6 +140,12 @@ func (m *Member) unstored(s offsetstore.Span) (Span, bool) {
 // rolled a transaction back. To deliver unstored records again unasked would
 // double them in a loop that has kept them.
 func (m *Member) checkRelease(held []offsetstore.Span, processed bool) error {
+	for _, s := range m.takeUndone() {
+		if rest, unstored := m.unstored(s); unstored {
+			return fmt.Errorf("sqlstate: a seek rolled back records %d to %d of %s, which came from an earlier Poll; "+
+				"GiveBack cannot return those, but a restart does", rest.First, rest.Next-1, name(rest.Partition))
+		}
+	}
 	if !processed {
 		m.expectAgain(held)
 		return nil

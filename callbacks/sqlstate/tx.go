@@ -17,8 +17,8 @@ import (
 //
 // Tx returns a [*FencedError] if the member no longer owns a partition, a
 // [*StoredError] if records were already stored or a seek delivers them again,
-// or the database's error. On any error, Tx has rolled the transaction back. A
-// Poll loop must then store all its records again, or call GiveBack.
+// or the database's error. On any error, Tx has rolled the transaction back. After
+// a seek, a Poll loop must call GiveBack; see the package comment.
 //
 // The member cannot see whether the caller commits. If the caller rolls back
 // after Tx and continues with later records, the member treats the rollback as

@@ -121,6 +121,7 @@ func TestSeekIntoATransactionOfMessages(t *testing.T) {
 type replay struct {
 	perCall   int  // batches for each call of Tx; with 0, each batch has its own Do
 	singly    bool // each message has its own transaction, with Tx
+	gathers   bool // a transaction also has the batches of the Poll before
 	goesOn    bool // Do is called for the batches after a failed one too
 	givesBack bool // after a StoredError or a BehindError; otherwise it just polls again
 	replayed  int  // index of the batch
@@ -139,6 +140,8 @@ func TestReplayInAPollLoop(t *testing.T) {
 		"Do, polls after the first":    {want: "GiveBack"},
 		"Tx, gives back":               {perCall: 2, givesBack: true},
 		"Tx, gives back stored ones":   {singly: true, givesBack: true, replayed: 1},
+		"Tx of two polls":              {perCall: 4, gathers: true, givesBack: true, want: "GiveBack"},
+		"calls of two polls":           {perCall: 1, gathers: true, givesBack: true, replayed: 1, want: "GiveBack"},
 		"Tx, polls":                    {perCall: 2, want: "GiveBack"},
 		"Tx, split":                    {perCall: 2, givesBack: true, splits: true, want: split},
 		"calls, gives back":            {perCall: 1, givesBack: true, replayed: 1},
@@ -168,6 +171,7 @@ func (r replay) loop(t *testing.T, db *database, m *sqlstate.Member, c *consumer
 	defer c.GiveBack()
 	const rounds = 2 // that have both partitions; the operator acts in the last
 	round := 0
+	var gathered []*consumer.Batch
 	for db.number(t, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets") < 200 {
 		batches, err := c.Poll(t.Context(), 20)
 		if err != nil {
@@ -178,8 +182,13 @@ func (r replay) loop(t *testing.T, db *database, m *sqlstate.Member, c *consumer
 			continue
 		}
 		round++
+		if round < rounds && r.gathers {
+			gathered = batches
+			continue
+		}
 		if round == rounds {
 			r.operate(t, db, m, c, batches)
+			batches = append(gathered, batches...)
 		}
 		err = r.store(t.Context(), db, m, batches)
 		if err == nil || !r.givesBack {
