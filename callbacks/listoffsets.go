@@ -21,10 +21,10 @@ import (
 // If some lookups fail, the map still has the other partitions, and the error
 // joins a [*PartitionError] for each missing one. Do not take a missing offset
 // for 0. The consumer retries for about two seconds if a partition has no
-// leader, or if its leader has missed an election. It waits at most ten for a
-// leader that does not respond. A search for a time may take 30 s, as in tiered
-// storage, and the call then takes at most 42 s. The member's next rebalance
-// waits for OnAssign, so give ctx a deadline if that is too long.
+// leader. It waits at most ten for a leader that has missed an election, or does
+// not respond to the first request. A search for a time may take 30 s, as in
+// tiered storage. The call then takes at most 42 s, and beyond ten at most three
+// quarters of ctx's time. The member's next rebalance waits for OnAssign.
 //
 // A call connects to each leader and sends it one request, or two for a time.
 func (a *Assignment) ListOffsets(ctx context.Context, at Start) (map[strategy.TopicPartition]int64, error) {

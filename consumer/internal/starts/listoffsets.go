@@ -57,12 +57,17 @@ func (t *Tracker) ListOffsets(
 func (t *Tracker) askRepeatedly(
 	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, open []strategy.TopicPartition,
 ) {
-	ctx, cancel := context.WithTimeoutCause(ctx, listLimit, conn.Silence(listLimit))
+	limit := listLimit
+	if deadline, ok := ctx.Deadline(); ok { // OnAssign needs time to go on without the offsets
+		limit = min(limit, max(listTimeout, time.Until(deadline).Round(time.Second)*3/4))
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
 	defer cancel()
 	isSettled := func(p strategy.TopicPartition) bool {
 		err := lookups[p].err
 		return err == nil || transport.Lasts(err) || transport.KindOf(err) == transport.LoginRefused
 	}
+	isBehind := func(p strategy.TopicPartition) bool { return errors.Is(lookups[p].err, sarama.ErrUnknownLeaderEpoch) }
 	left := listTimeout
 	for attempt := 1; left > 0 && ctx.Err() == nil; attempt++ {
 		for _, p := range open {
@@ -73,7 +78,7 @@ func (t *Tracker) askRepeatedly(
 		t.askLeaders(ctx, lookups, open, timeout)
 		left -= min(time.Since(began), timeout) // a slow search must leave time to retry other partitions
 		open = slices.DeleteFunc(open, isSettled)
-		if len(open) == 0 || attempt == listAttempts {
+		if len(open) == 0 || attempt >= listAttempts && !slices.ContainsFunc(open, isBehind) {
 			return
 		}
 		began = time.Now()

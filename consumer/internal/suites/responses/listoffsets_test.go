@@ -119,7 +119,7 @@ func TestAssignmentSendsTheLeaderEpoch(t *testing.T) {
 		want  error
 	}{
 		"stale metadata": {sarama.ErrFencedLeaderEpoch, time.Hour, nil},
-		"late leader":    {sarama.ErrUnknownLeaderEpoch, time.Second, nil},
+		"late leader":    {sarama.ErrUnknownLeaderEpoch, 4 * time.Second, nil},
 		"stale leader":   {sarama.ErrUnknownLeaderEpoch, time.Hour, sarama.ErrUnknownLeaderEpoch},
 	} {
 		inBothProtocols(t, kind, func(t *testing.T, s *stage) {

@@ -232,3 +232,15 @@ func TestSlowSearchFollowsAMovedLeader(t *testing.T) {
 		})
 	})
 }
+
+func TestSearchLeavesOnAssignTimeToGoOn(t *testing.T) {
+	inBothProtocols(t, "ListOffsets", func(t *testing.T, s *stage) {
+		s.config.RebalanceTimeout = 15 * time.Second
+		s.SetEdit(slowSearches(20 * time.Second))
+		s.inOnAssign(func(ctx context.Context, a *callbacks.Assignment) {
+			if _, err := a.ListOffsets(ctx, longAgo); err == nil || ctx.Err() != nil {
+				t.Errorf("ListOffsets = %v, with a context that has %v; want an error in time", err, ctx.Err())
+			}
+		})
+	})
+}
