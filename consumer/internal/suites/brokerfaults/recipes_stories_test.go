@@ -174,6 +174,35 @@ func TestRecipeSkipsNothingAfterAStoredStart(t *testing.T) {
 	})
 }
 
+func TestRecipeResumesWithoutStateAfterRetention(t *testing.T) {
+	withRecipe(t, resumeRecipe, setup{}, func(g *recipeGroup) {
+		ids := g.Produce(at(0), 100)
+		g.DeleteRecords(at(0), 50)
+		g.join()
+		g.expectHandled(time.Minute, ids[50:])
+	})
+}
+
+func TestRecipeOfAWindowReachesBelowTheLog(t *testing.T) {
+	withOrders(t, 1, 100, func(w *world) {
+		w.DeleteRecords(at(0), 50)
+		cfg := consumer.Config{Brokers: []string{sim.Bootstrap}, Sarama: saramaConfig(w.NewClient("window"))}
+		cfg.Sarama.Consumer.Group.ResetInvalidOffsets = false
+		handler := recipes.KeepWindows(&cfg, func(m *consumer.Message, window *recipes.Window) error {
+			if got, want := len(window.Entries), int(m.Offset)-49; got != want {
+				w.t.Errorf("the window at offset %d has %d records, want %d", m.Offset, got, want)
+			}
+			if m.Attempt() == 1 {
+				return consumer.NotBefore(time.Now())
+			}
+			return nil
+		})
+		w.start(setup{config: cfg, handler: handler})
+		time.Sleep(time.Minute)
+		w.expectCommitted(at(0), 100)
+	})
+}
+
 func TestRecipeRefusesAnOldSnapshot(t *testing.T) {
 	withRecipe(t, resumeRecipe, setup{}, func(g *recipeGroup) {
 		ids := g.Produce(at(0), 100)

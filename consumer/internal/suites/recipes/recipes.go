@@ -107,6 +107,9 @@ func Resume(ctx context.Context, a *callbacks.Assignment, s Store) error {
 				return err
 			}
 		}
+		if next == 0 { // a new service has no state to leave a gap in
+			next = logStart
+		}
 		if next < logStart {
 			return fmt.Errorf("the snapshot of %v ends at offset %d, but the log starts at %d", p, next, logStart)
 		}

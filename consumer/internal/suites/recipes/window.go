@@ -1,7 +1,10 @@
 package recipes
 
 import (
+	"cmp"
 	"context"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -23,7 +26,10 @@ type Window struct{ Entries []Entry }
 // Add moves the window so that it ends with m.
 func (w *Window) Add(ctx context.Context, source consumer.ReaderConfig, m *consumer.Message) error {
 	from := max(0, m.Offset+1-WindowSize)
-	if n := len(w.Entries); n == 0 || m.Offset <= w.Entries[n-1].Offset { // a new owner, a retry or a seek back
+	switch n := len(w.Entries); {
+	case n > 0 && m.Offset == w.Entries[n-1].Offset: // a retry
+		w.Entries = w.Entries[:n-1]
+	case n == 0 || m.Offset < w.Entries[n-1].Offset: // a new owner or a seek back
 		source.Ranges = []consumer.Range{{
 			Topic: m.Topic, Partitions: []int32{m.Partition},
 			From: callbacks.Start{From: callbacks.FromOffset, Offset: from},
@@ -59,8 +65,10 @@ func KeepWindows(cfg *consumer.Config, process func(*consumer.Message, *Window) 
 		},
 	}
 	cfg.Callbacks = windows
-	// With transact, set cfg.Sarama.Consumer.IsolationLevel to ReadCommitted.
-	source := consumer.ReaderConfig{Brokers: cfg.Brokers, Sarama: cfg.Sarama, Logger: cfg.Logger} // no Group
+	conf := *cmp.Or(cfg.Sarama, sarama.NewConfig())
+	conf.Consumer.Group.ResetInvalidOffsets = true // the window may reach below the log's start
+	// With transact, also set conf.Consumer.IsolationLevel to sarama.ReadCommitted.
+	source := consumer.ReaderConfig{Brokers: cfg.Brokers, Sarama: &conf, Logger: cfg.Logger} // no Group
 	handler := func(ctx context.Context, m *consumer.Message) error {
 		w, ok := windows.Get(m.At())
 		if !ok {
