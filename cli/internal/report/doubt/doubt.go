@@ -1,0 +1,99 @@
+// Package doubt collects what a command could not know. A check fails by default
+// only if its answer would be false. Anything else is a doubt, which every output
+// shows, and which fails only with --strict.
+package doubt
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/junit"
+)
+
+// maxShown limits the doubts in text for people. JSON and JUnit have all.
+const maxShown = 20
+
+// A List holds a run's doubts, in the order in which they arose.
+type List struct {
+	strict bool
+	texts  []string
+	seen   map[string]bool
+}
+
+// AddFlag adds --strict to a command.
+func (l *List) AddFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&l.strict, "strict", false, "exit with 3 on any doubt: something that the run could not know")
+}
+
+// Add adds doubts, unless they are empty or known. Each is worded like an error:
+// one line, without a capital or a full stop.
+func (l *List) Add(texts ...string) {
+	if l.seen == nil {
+		l.seen = map[string]bool{}
+	}
+	for _, text := range texts {
+		text = output.Clean(text)
+		if text != "" && !l.seen[text] {
+			l.seen[text] = true
+			l.texts = append(l.texts, text)
+		}
+	}
+}
+
+// All returns the doubts, or nil. It is the value of the JSON field "doubts".
+func (l *List) All() []string { return slices.Clone(l.texts) }
+
+// Shown returns the first doubts, and a line that counts the others.
+func (l *List) Shown() []string {
+	if len(l.texts) <= maxShown {
+		return l.All()
+	}
+	return append(l.texts[:maxShown:maxShown], fmt.Sprintf("and %d more", len(l.texts)-maxShown))
+}
+
+// AppendHeadline writes the lines with which a report for people begins.
+func (l *List) AppendHeadline(dst []byte, term output.Terminal) []byte {
+	for _, text := range l.Shown() {
+		dst = term.Wrap(dst, output.Cell{Text: "Doubt: ", Style: output.Changed}, output.Cell{Text: text})
+		dst = append(dst, '\n')
+	}
+	return dst
+}
+
+// Suites returns the JUnit suite "doubts", or nil. Its cases are skipped, or
+// failed with --strict.
+func (l *List) Suites() []junit.Suite {
+	if len(l.texts) == 0 {
+		return nil
+	}
+	outcome := junit.Skipped
+	if l.strict {
+		outcome = junit.Failed
+	}
+	var cases []junit.Case
+	for _, text := range l.texts {
+		cases = append(cases, junit.Case{Name: text, Outcome: outcome, Message: text})
+	}
+	return []junit.Suite{{Name: "doubts", Cases: slices.Values(cases)}}
+}
+
+// Finish prints the doubts to standard error, after the command's output. With
+// --strict, it returns an error if there are any.
+func (l *List) Finish(io *iostreams.Streams) error {
+	if len(l.texts) == 0 {
+		return nil
+	}
+	_ = io.Out.Flush() // the writer keeps its error for the last flush
+	for _, text := range l.Shown() {
+		fmt.Fprintf(io.Err, "%s: doubt: %s\n", io.Name, text)
+	}
+	if l.strict {
+		return cmdutil.Assertion("%s, and --strict allows none", output.Count(len(l.texts), "doubt"))
+	}
+	return nil
+}
