@@ -27,11 +27,12 @@ type Result struct {
 	Deploys []simulation.DeployMoves `json:"deploys,omitempty"`
 
 	// MissingInputs names what the assignor reads but no step has, such as
-	// "member.labels.tier" or "signal lag".
+	// "member.labels.tier", "signal lag" or "topic payments".
 	MissingInputs []string `json:"missing_inputs,omitempty"`
 
 	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
 	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step
+	Doubts   []string                `json:"-"` // what the assertions could not know
 
 	// Simulation holds each step's group, assignment and moves. It is set only
 	// with [Options.Keep].
@@ -53,6 +54,7 @@ type Step struct {
 	// whose assignment changed.
 	Disturbed int    `json:"disturbed"`
 	Stopped   string `json:"stopped,omitempty"`
+	Fallback  string `json:"fallback,omitempty"` // see [simulation.Step]
 
 	Cost
 }
@@ -104,6 +106,8 @@ type Total struct {
 	Stopped int `json:"stopped,omitempty"`
 
 	LeaderRackMisses int `json:"leader_rack_misses"`
+	// Fallbacks counts the steps in which the assignor failed, so that a fallback decided.
+	Fallbacks int `json:"fallbacks"`
 	// Policy measures the steps by what the assignor balances, within its
 	// constraints. It is zero if the figures above already do.
 	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
@@ -114,6 +118,7 @@ type Total struct {
 func newStep(s *simulation.Step) Step {
 	return Step{
 		Event: s.Event, Metrics: s.Metrics, Moved: len(s.Moved), Rounds: s.Rounds, Disturbed: disturbed(s), Stopped: s.Assignment.Stopped,
+		Fallback: s.Fallback,
 	}
 }
 
@@ -124,6 +129,7 @@ func missingInputs(ctx context.Context, a strategy.Assignor, steps []simulation.
 		groups[i] = steps[i].Group
 	}
 	names := diagnose.Absent(diagnose.Reads(a), groups...)
+	names = append(names, diagnose.AbsentTopics(a, groups...)...)
 	for _, signal := range preview.Undeclared(ctx, a, groups...) {
 		names = append(names, diagnose.UndeclaredPrefix+signal)
 	}
@@ -188,6 +194,9 @@ func total(steps []Step) Total {
 		t.Disturbed += s.Disturbed
 		if s.Stopped != "" {
 			t.Stopped++
+		}
+		if s.Fallback != "" {
+			t.Fallbacks++
 		}
 		t.add(s.Cost)
 		own.Add(m, s.Rounds)

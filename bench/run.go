@@ -98,11 +98,9 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 
 // assert checks the steps that the measured assignor handled.
 func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []*simulation.Assertion) error {
-	if len(assertions) == 0 {
-		return nil
-	}
-	failures, err := simulation.Assert(ctx, s, assertions)
-	if err != nil {
+	failures, doubts, err := simulation.AssertWithDoubts(ctx, s, assertions)
+	r.Doubts = doubts
+	if err != nil || len(assertions) == 0 {
 		return err
 	}
 	r.Asserted, r.Failed = assertions, failures[:0]

@@ -37,7 +37,7 @@ func ParseAssertion(source string) (*Assertion, error) {
 func compileAssertion(source string, at expression.Position) (*Assertion, error) {
 	p, err := expression.Compile(source, expression.Options{
 		Env: &variables{}, Want: expression.Bool, At: at, Functions: []expression.Function{ownerFunction},
-		Checks: unknownChecks(), Counterexample: noteCounterexample,
+		Checks: unknownChecks(), Missing: isMissing, Counterexample: noteCounterexample,
 	})
 	var known *expression.Error
 	if errors.As(err, &known) {
@@ -90,6 +90,9 @@ type Failure struct {
 	// is empty in the later failures.
 	Problem string
 	Broken  bool // evaluation failed, for example on an index out of range or an unknown figure
+	// Vacuous says that the assertion holds, but has checked nothing: no step has its
+	// topics, labels, lags or racks. Broken is then true too.
+	Vacuous bool
 }
 
 // String describes the failure and its step in one line. It truncates a long
@@ -102,11 +105,14 @@ func (f *Failure) String() string {
 	if f.Problem != "" {
 		text += ": " + f.Problem
 	}
-	source := f.Source
+	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), clipSource(f.Source), text)
+}
+
+func clipSource(source string) string {
 	if runes := []rune(source); len(runes) > maxSource {
-		source = string(runes[:maxSource]) + "..."
+		return string(runes[:maxSource]) + "..."
 	}
-	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), source, text)
+	return source
 }
 
 // Assert checks the assertions after every step of r, including the start. It
@@ -117,33 +123,42 @@ func (f *Failure) String() string {
 // is exceeded. It also fails if the assertions have nested loops that would run
 // for more than a few seconds.
 func Assert(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure, error) {
+	failures, _, err := AssertWithDoubts(ctx, r, assertions)
+	return failures, err
+}
+
+// AssertWithDoubts is like [Assert], and also says what the assertions could not
+// know. Each doubt is a line for people, such as that an assertion reads an unknown
+// lag, or names a member that no step has.
+func AssertWithDoubts(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure, []string, error) {
 	switch {
-	case len(assertions) == 0:
-		return nil, nil
+	case assertions == nil:
+		return nil, nil, nil
+	case len(assertions) == 0: // as after "assert: []"
+		return nil, []string{"the list of assertions is empty, so nothing is checked"}, nil
 	case len(assertions) > MaxAssertions:
-		return nil, fmt.Errorf("too many assertions: %d, and the maximum is %d", len(assertions), MaxAssertions)
+		return nil, nil, fmt.Errorf("too many assertions: %d, and the maximum is %d", len(assertions), MaxAssertions)
 	case len(assertions)*len(r.Steps) > MaxChecks:
-		return nil, fmt.Errorf("too many checks: %d assertions after each of %d steps, and the maximum is %d checks",
-			len(assertions), len(r.Steps), MaxChecks)
+		return nil, nil, fmt.Errorf("too many checks: %d assertions after each of %d steps, and the maximum is "+
+			"%d checks", len(assertions), len(r.Steps), MaxChecks)
 	}
 	return assert(ctx, r, assertions, budget(r, len(assertions)))
 }
 
-// assert is like Assert, with a given limit on evaluation steps.
-func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int64) ([]Failure, error) {
+// assert is like AssertWithDoubts, with a given limit on evaluation steps.
+func assert(
+	ctx context.Context, r *Result, assertions []*Assertion, budget int64,
+) (failures []Failure, doubts []string, err error) {
 	run := expression.NewEvaluator(ctx, budget)
 	defer run.Close()
 	topics := sync.OnceValue(func() map[string]bool { return topicsOf(r) })
 	unmeasured := sync.OnceValue(func() map[string]error { return unmeasuredFigures(r) })
-	unmatched := make([]string, len(assertions))
-	for k, a := range assertions {
-		unmatched[k] = a.whyUnmatched(r, topics)
-	}
-	var failures []Failure
+	vacuous, doubts := checkNames(r, assertions)
+	doubted := make([]bool, len(assertions))
 	for i := range r.Steps {
 		v, err := newVariables(r, i, assertions)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		v.topics = topics
 		v.unmeasured = unmeasured
@@ -153,22 +168,28 @@ func assert(ctx context.Context, r *Result, assertions []*Assertion, budget int6
 			fails, err := f.check(run, a.program, v, len(failures) < maxDetailed)
 			switch {
 			case ctx.Err() != nil:
-				return nil, ctx.Err()
+				return nil, nil, ctx.Err()
 			case errors.Is(err, expression.ErrBudget):
 				err = errors.New("takes too long: reduce its nested loops")
 				fallthrough
 			case err != nil:
-				return nil, fmt.Errorf("%s: step %d (%s): %s %w", r.Strategy, i, f.Event, f.Source, err)
+				return nil, nil, fmt.Errorf("%s: step %d (%s): %s %w", r.Strategy, i, f.Event, f.Source, err)
 			case fails:
 				failures = append(failures, f)
-			case unmatched[k] != "":
-				f.Broken, f.Problem = true, unmatched[k]
+			case vacuous[k] != "":
+				f.Broken, f.Problem = true, vacuous[k]
+				f.Vacuous = true
 				failures = append(failures, f)
+			case v.doubt != "" && !doubted[k]:
+				doubted[k] = true
+				doubts = append(doubts, a.doubt(fmt.Sprintf("in step %d, %s", i, v.doubt)))
 			}
 		}
 	}
-	return failures, nil
+	return failures, doubts, nil
 }
+
+func (a *Assertion) doubt(text string) string { return "assertion " + clipSource(a.text) + ": " + text }
 
 // check evaluates an assertion and records the reason for a failure in f.
 func (f *Failure) check(
@@ -176,9 +197,14 @@ func (f *Failure) check(
 ) (fails bool, err error) {
 	v.asked = v.asked[:0]
 	v.counterexample = nil
+	v.unmeasuredRead, v.doubt = nil, ""
 	holds, err := run.Bool(p, v)
 	var known *expression.Error
 	switch {
+	case v.unmeasuredRead != nil && err == nil:
+		f.Broken, f.Problem = true, v.unmeasuredRead.Error()
+		f.Vacuous = holds
+		return true, nil
 	case errors.As(err, &known) && known.Err == nil:
 		f.Broken, f.Problem = true, oneLine(strings.ReplaceAll(known.Problem, "<nil>", "nothing"))
 		return true, nil

@@ -15,8 +15,10 @@ type figureInput struct {
 	absence string
 }
 
+const lagPath = "partitions.lag"
+
 var figureInputs = []figureInput{
-	{[]string{"partitions.lag"}, hasLag, "no topic has lag"},
+	{[]string{lagPath}, hasLag, "no topic has lag"},
 	{[]string{"rack_misses"}, hasInput(strategy.InputRacks), "no topic has racks"},
 	{[]string{"leader_rack_misses"}, hasInput(strategy.InputLeaderRacks), "no topic has leader racks"},
 	{[]string{"rack_misses", "leader_rack_misses"}, hasInput(strategy.InputMemberRack), "no member has a rack"},
@@ -54,4 +56,50 @@ func unmeasuredFigures(r *Result) map[string]error {
 		}
 	}
 	return errs
+}
+
+// noteRead notes the read of a figure whose input is missing, in all steps or in
+// part. element is the list's element whose field is read, or nil if unknown.
+func (v *variables) noteRead(path string, element any) {
+	if v.unmeasuredRead == nil {
+		v.unmeasuredRead = v.unmeasured()[path]
+	}
+	if v.doubt != "" {
+		return
+	}
+	switch p, known := element.(partitionVariable); {
+	case path != lagPath:
+		v.doubt = v.rackDoubt(path)
+	case known && !p.hasLag:
+		v.doubt = lagDoubt(p.Topic)
+	case !known && v.topicWithoutLag != "":
+		v.doubt = lagDoubt(v.topicWithoutLag)
+	}
+}
+
+func lagDoubt(topic string) string {
+	return fmt.Sprintf("the lag of topic %q is unknown, and counts as 0; to accept that, write (.lag ?? 0)", clip(topic))
+}
+
+// rackDoubt names a member or topic whose rack misses cannot be counted, or
+// returns "".
+func (v *variables) rackDoubt(path string) string {
+	for i := range v.group.Members {
+		if m := &v.group.Members[i]; m.Rack == "" {
+			return fmt.Sprintf("member %q has no rack, so %s leaves it out", clip(m.ID), path)
+		}
+	}
+	for i := range v.group.Topics {
+		t := &v.group.Topics[i]
+		if path == "rack_misses" && len(t.Racks) == 0 || path == "leader_rack_misses" && len(t.LeaderRacks) == 0 {
+			return fmt.Sprintf("the racks of topic %q are unknown, so %s leaves it out", clip(t.Name), path)
+		}
+	}
+	return ""
+}
+
+// isMissing lets ?? give a default to an unknown lag.
+func isMissing(_, variable any, field string) bool {
+	p, ok := variable.(partitionVariable)
+	return ok && field == "lag" && !p.hasLag
 }

@@ -265,7 +265,7 @@ func TestAssertLimits(t *testing.T) {
 // work.
 func TestAssertTakesTooLong(t *testing.T) {
 	r, loops := runAsserted(t), parseAll(t, "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))")
-	_, err := assert(t.Context(), r, loops, 20)
+	_, _, err := assert(t.Context(), r, loops, 20)
 	if err == nil || err.Error() != "table: step 0 (start): "+loops[0].String()+" takes too long: reduce its "+
 		"nested loops" {
 		t.Error(err)
@@ -296,7 +296,7 @@ func TestVariablesInDocs(t *testing.T) {
 		}
 		row, _, _ = strings.Cut(row, "\n")
 		for i := 0; of.Kind() == reflect.Struct && i < of.NumField(); i++ {
-			if field := of.Field(i).Tag.Get("expr"); !strings.Contains(row, "`"+field+"`") {
+			if field := of.Field(i).Tag.Get("expr"); field != "" && !strings.Contains(row, "`"+field+"`") {
 				t.Errorf("the row about %s has no %s", name, field)
 			}
 		}

@@ -8,13 +8,13 @@ import (
 )
 
 // unknownChecks returns checks that fail on the figures that tables show as
-// unknown, or whose input is missing. Their variables hold a placeholder, which
-// would pass as a good result.
-func unknownChecks() map[string]func(env any) error {
-	checks := map[string]func(any) error{}
+// unknown, and note those whose input is missing. Their variables hold a
+// placeholder, which would pass as a good result.
+func unknownChecks() map[string]func(env, element any) error {
+	checks := map[string]func(any, any) error{}
 	add := func(known func(verdict.Verdict) bool, paths ...string) {
 		for _, path := range paths {
-			checks[path] = func(env any) error {
+			checks[path] = func(env, _ any) error {
 				v := env.(*variables).verdict
 				if known(v) {
 					return nil
@@ -29,7 +29,10 @@ func unknownChecks() map[string]func(env any) error {
 		"voluntary_minimum", "moved.voluntary_minimum", "policy.voluntary_minimum")
 	for _, input := range figureInputs {
 		for _, path := range input.paths {
-			checks[path] = func(env any) error { return env.(*variables).unmeasured()[path] }
+			checks[path] = func(env, element any) error {
+				env.(*variables).noteRead(path, element)
+				return nil
+			}
 		}
 	}
 	return checks

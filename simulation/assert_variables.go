@@ -48,7 +48,13 @@ type variables struct {
 	topics  func() map[string]bool // topics that exist in at least one step
 	asked   []string               // results of the assertion's owner() calls, for failure messages
 
-	unmeasured func() map[string]error // see [unmeasuredFigures]
+	unmeasured      func() map[string]error // see [unmeasuredFigures]
+	group           *strategy.Group
+	topicWithoutLag string // one of the subscribed ones, or ""
+
+	// These fields describe the last evaluation; see [variables.noteRead].
+	unmeasuredRead error
+	doubt          string
 
 	counterexample any // the element for which all or none has failed the assertion
 }
@@ -101,6 +107,8 @@ type partitionVariable struct {
 	Weight float64 `expr:"weight"`
 	Lag    float64 `expr:"lag"`
 	Active bool    `expr:"active"`
+
+	hasLag bool
 }
 
 // newVariables returns the assertion variables for the state after a step. It
@@ -118,7 +126,7 @@ func newVariables(r *Result, number int, assertions []*Assertion) (*variables, e
 		Moved: movedVariable{
 			Voluntary: m.Voluntary, VoluntaryMinimum: m.VoluntaryMinimum, Excess: m.Excess, Forced: m.Forced, Total: len(s.Moved),
 		},
-		Step: stepVariable{Number: number, Event: s.Event}, Strategy: r.Strategy,
+		Step: stepVariable{Number: number, Event: s.Event}, Strategy: r.Strategy, group: s.Group,
 	}
 	looks := func(name string) bool {
 		return slices.ContainsFunc(assertions, func(a *Assertion) bool { return a.program.LooksAt(name) })
@@ -184,7 +192,9 @@ func (v *variables) addPartitions() {
 		for p, o := range v.owners[base : base+int(t.Partitions)] {
 			of := partitionVariable{Topic: t.Name, Number: p, Owner: v.idOf(int(o)), Weight: weightOf(t, p), Active: true}
 			if lags := t.Signals[strategy.SignalLag]; len(lags) > 0 {
-				of.Lag = lags[p]
+				of.Lag, of.hasLag = lags[p], true
+			} else {
+				v.topicWithoutLag = t.Name
 			}
 			if active := t.Signals[strategy.SignalActive]; len(active) > 0 {
 				of.Active = active[p] != 0

@@ -45,7 +45,22 @@ func (v *variables) words(p *expression.Program) string {
 	}
 	asked := slices.Clone(v.asked)
 	slices.Sort(asked)
-	return oneLine(strings.Join(append(parts, slices.Compact(asked)...), ", "))
+	return oneLine(strings.Join(append(parts, slices.Compact(asked)...), ", ")) + v.policyHint(p)
+}
+
+// policyHint points to the strategy's own figure, if p reads a plain one that is
+// higher.
+func (v *variables) policyHint(p *expression.Program) string {
+	const hint = "; tables show the strategy's own figure, policy.%s, which is %s"
+	switch {
+	case p.LooksAt("regret") && v.Regret > v.Policy.Regret:
+		return fmt.Sprintf(hint, "regret", shown(v.Policy.Regret))
+	case p.LooksAt("regret_ratio") && v.RegretRatio > v.Policy.RegretRatio:
+		return fmt.Sprintf(hint, "regret_ratio", shown(v.Policy.RegretRatio))
+	case (p.LooksAt("excess") || p.LooksAt("moved.excess")) && v.Excess > v.Policy.Excess:
+		return fmt.Sprintf(hint, "excess", shown(v.Policy.Excess))
+	}
+	return ""
 }
 
 func shown(value any) string {

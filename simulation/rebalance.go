@@ -5,9 +5,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -89,9 +91,14 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	if r.rollout != nil {
 		round.Rollouts = r.rollout.Reports(g)
 	}
-	d, err := exchange.Decide(leading, table, round)
+	var fallback atomic.Pointer[string]
+	watched := optional.WatchFallbacks(leading, func(next string) { fallback.Store(&next) })
+	d, err := exchange.Decide(watched, table, round)
 	if err != nil {
 		return false, preview.NameUndeclared(leading, chosen, table.Group, err)
+	}
+	if name := fallback.Load(); name != nil {
+		step.Fallback = *name
 	}
 	a := d.Assignment
 	err = table.Validate(&a, protocol)

@@ -48,6 +48,9 @@ type Step struct {
 	Rounds int
 	// WithheldFirst is how many partitions the first round withheld.
 	WithheldFirst int
+	// Fallback names the fallback that decided a round of the step, because the
+	// assignor failed; see [strategy.Fallback]. It is usually empty.
+	Fallback string
 }
 
 // Run applies the events of a scenario and calls the assignor after each event.

@@ -8,6 +8,8 @@ import (
 	"io"
 	"log/slog"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/optional"
 )
 
 // Cause says why an assignor's result was not used.
@@ -178,6 +180,7 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, t *Table, afterLas
 		if i+1 < len(assignors) {
 			next = assignors[i+1].Name()
 		}
+		optional.NoteFallback(ctx, next)
 		f.report(Failure{
 			Group: g.Name, Generation: g.Generation, Assignor: a.Name(), Position: i, Next: next,
 			Cause: cause, Err: err, Took: time.Since(started),

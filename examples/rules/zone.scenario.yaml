@@ -1,6 +1,6 @@
 topics:
   orders: {partitions: 6, racks: [[a, b], [b, c], [c, a]]}
-  global.rates: 3
+  global.rates: {partitions: 3, racks: [[a, b, c]]}
 members:
   - {id: m1, rack: a}
   - {id: m2, rack: b}

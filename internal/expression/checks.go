@@ -17,22 +17,45 @@ type checks struct {
 
 // Visit implements [ast.Visitor].
 func (c checks) Visit(n *ast.Node) {
-	read := c.pathOf(*n)
+	if b, ok := (*n).(*ast.BinaryNode); ok && b.Operator == "??" {
+		c.uncheck(&b.Left)
+	}
+	read, inList := c.pathOf(*n)
 	if c.options.Checks[read] == nil {
 		return
 	}
-	call := c.guard.hidden(checkName, &ast.StringNode{Value: read})
+	var element ast.Node = &ast.NilNode{}
+	if inList {
+		holder := (*n).(*ast.MemberNode).Node
+		if is[*ast.PointerNode](holder) || is[*ast.IdentifierNode](holder) { // anything else would be computed twice
+			element = holder
+		}
+	}
+	call := c.guard.hidden(checkName, &ast.StringNode{Value: read}, element)
 	checked := &ast.SequenceNode{Nodes: []ast.Node{call, *n}}
 	checked.SetNature(*(*n).Nature())
 	ast.Patch(n, checked)
 }
 
+// uncheck removes the check from the read of an element's field.
+func (c checks) uncheck(n *ast.Node) {
+	switch node := (*n).(type) {
+	case *ast.ChainNode:
+		c.uncheck(&node.Node)
+	case *ast.SequenceNode:
+		read := node.Nodes[len(node.Nodes)-1]
+		if path, inList := c.pathOf(read); inList && c.options.Checks[path] != nil {
+			*n = read
+		}
+	}
+}
+
 // pathOf finds a field's variable by its type, because "let" may rename it.
 // A field of a list's element has the path "list.field".
-func (c checks) pathOf(n ast.Node) string {
+func (c checks) pathOf(n ast.Node) (read string, inList bool) {
 	member, ok := n.(*ast.MemberNode)
 	if !ok || len(c.options.Checks) == 0 {
-		return path(n)
+		return path(n), false
 	}
 	field, named := member.Property.(*ast.StringNode)
 	env := reflect.Indirect(reflect.ValueOf(c.options.Env)).Type()
@@ -43,11 +66,11 @@ func (c checks) pathOf(n ast.Node) string {
 			holder = holder.Elem()
 		}
 		if named && holder == member.Node.Type() {
-			return variable.Tag.Get("expr") + "." + field.Value
+			return variable.Tag.Get("expr") + "." + field.Value, holder != variable.Type
 		}
 	}
-	return ""
+	return "", false
 }
 
-// check runs a check. Its arguments are the environment and the path.
-func (o Options) check(x ...any) (any, error) { return true, o.Checks[x[1].(string)](x[0]) }
+// check runs a check. Its arguments are the environment, the path and the element.
+func (o Options) check(x ...any) (any, error) { return true, o.Checks[x[1].(string)](x[0], x[2]) }

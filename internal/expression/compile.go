@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/expr-lang/expr"
@@ -82,8 +83,10 @@ type Options struct {
 	Missing func(env, variable any, field string) bool
 
 	// Checks holds functions that run before a variable or one of its fields is
-	// read, by path. An error ends the evaluation.
-	Checks map[string]func(env any) error
+	// read, by path. An error ends the evaluation. For a field of a list's element,
+	// a check gets the element if that is in a variable, and else nil. It does not
+	// run if ?? gives such a field a default.
+	Checks map[string]func(env, element any) error
 
 	// Counterexample, if not nil, gets the element for which a call of all or none
 	// fails, if that makes the whole expression false.
@@ -105,6 +108,7 @@ type Program struct {
 	through map[string]int // per path, the number of reads by a function with [Function.Entry] set
 
 	optional map[string]bool // paths that are tested for nil
+	literals func() []Literal
 }
 
 // Compile checks and compiles an expression. Any error is an [*Error].
@@ -161,6 +165,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 	return &Program{
 		source: source, at: o.At, want: o.Want, env: reflect.TypeOf(o.Env), program: compiled,
 		looks: g.looks, inner: g.inner, through: g.through, optional: g.optional,
+		literals: sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
 	}, nil
 }
 

@@ -75,7 +75,7 @@ func options(o Options, g *guard) []expr.Option {
 		expr.Function(stepName, step, (func(any) bool)(nil)),
 		expr.Function(testName, o.tested, (func(any, bool, any, bool) bool)(nil)),
 		expr.Function(lookupName, o.lookup, (func(any, any, any) any)(nil)),
-		expr.Function(checkName, o.check, (func(any, string) bool)(nil)),
+		expr.Function(checkName, o.check, (func(any, string, any) bool)(nil)),
 		expr.Patch(g), expr.Patch(checks{g, o}), expr.Patch(missing{g, map[string]bool{}}),
 		expr.Patch(arithmetic{g.root}), expr.Patch(characters{}), expr.Patch(counterexamples{g, o}))
 }

@@ -1,61 +1,113 @@
 package expression
 
 import (
-	"slices"
+	"strings"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/parser"
 )
 
-// Literals returns the strings that the expression compares with any field of
-// this name, or uses as that field's keys. It finds "a" for the field f in
-// .f == "a", x.f in ["a"] and .f.a.
-func (p *Program) Literals(field string) []string {
-	tree, err := parser.Parse(p.source)
+// A Literal is a string that an expression compares with a field, or uses as a
+// field's key.
+type Literal struct {
+	// Field is "f" for the string "a" in .f == "a", x.f in ["a"], f(x) == "a" and
+	// .f.a. It is "f.k" in .f.k == "a".
+	Field    string
+	Operator string // "==", "startsWith", "endsWith" or "contains"
+	Text     string
+	Effect   Effect
+}
+
+// An Effect says what a value that matches a [Literal] can do to the expression.
+// A negation changes its sign.
+type Effect int
+
+// Values of [Effect].
+const (
+	Obliges Effect = -1 // it can only make the expression false
+	Unclear Effect = 0
+	Exempts Effect = 1 // it can only make the expression true, so a typo hides no failure
+)
+
+// Matches reports whether a value of the field matches the literal.
+func (l Literal) Matches(value string) bool {
+	switch l.Operator {
+	case "startsWith":
+		return strings.HasPrefix(value, l.Text)
+	case "endsWith":
+		return strings.HasSuffix(value, l.Text)
+	case "contains":
+		return strings.Contains(value, l.Text)
+	}
+	return value == l.Text
+}
+
+// Literals returns the expression's literals. The caller must not modify them.
+func (p *Program) Literals() []Literal { return p.literals() }
+
+func findLiterals(source string) []Literal {
+	tree, err := parser.Parse(source)
 	if err != nil {
 		return nil // unreachable, as the source has compiled
 	}
-	finder := literalFinder{field: field}
+	finder := literalFinder{effects: effects{}}
+	finder.effects.mark(tree.Node, Exempts)
 	ast.Walk(&tree.Node, &finder)
-	slices.Sort(finder.found)
-	return slices.Compact(finder.found)
+	return finder.found
 }
 
 type literalFinder struct {
-	field string
-	found []string
+	effects effects
+	found   []Literal
 }
 
 func (f *literalFinder) Visit(node *ast.Node) {
+	effect := f.effects[*node]
 	switch n := (*node).(type) {
 	case *ast.MemberNode:
-		f.add(n.Node, n.Property)
+		f.add(n.Node, "==", n.Property, effect)
 	case *ast.BinaryNode:
-		if n.Operator == "==" || n.Operator == "!=" || n.Operator == "in" {
-			f.add(n.Left, n.Right)
-			f.add(n.Right, n.Left)
+		switch n.Operator {
+		case "==", "!=", "in":
+			if n.Operator == "!=" {
+				effect = -effect
+			}
+			f.add(n.Left, "==", n.Right, effect)
+			f.add(n.Right, "==", n.Left, effect)
+		case "startsWith", "endsWith", "contains":
+			f.add(n.Left, n.Operator, n.Right, effect)
 		}
 	}
 }
 
-// add notes the strings in value, if subject is the field.
-func (f *literalFinder) add(subject, value ast.Node) {
-	member, ok := subject.(*ast.MemberNode)
-	if !ok {
-		return
-	}
-	if name, ok := member.Property.(*ast.StringNode); !ok || name.Value != f.field {
-		return
-	}
-	if _, nested := member.Node.(*ast.MemberNode); nested { // a map's key, as in .labels.topic
-		return
-	}
+// add notes the strings in value, if subject is a field.
+func (f *literalFinder) add(subject ast.Node, operator string, value ast.Node, effect Effect) {
 	switch v := value.(type) {
 	case *ast.StringNode:
-		f.found = append(f.found, v.Value)
+		if field := fieldOf(subject); field != "" {
+			f.found = append(f.found, Literal{field, operator, v.Value, effect})
+		}
 	case *ast.ArrayNode:
 		for _, element := range v.Nodes {
-			f.add(subject, element)
+			f.add(subject, operator, element, effect)
 		}
 	}
+}
+
+// fieldOf returns the [Literal.Field] that n reads, or "".
+func fieldOf(n ast.Node) string {
+	switch n := n.(type) {
+	case *ast.CallNode:
+		return path(n.Callee)
+	case *ast.MemberNode:
+		name, ok := n.Property.(*ast.StringNode)
+		if !ok {
+			return ""
+		}
+		if is[*ast.MemberNode](n.Node) { // a map's entry, as in .labels.topic
+			return fieldOf(n.Node) + "." + name.Value
+		}
+		return name.Value
+	}
+	return ""
 }

@@ -40,6 +40,11 @@ type PolicyKeeper interface {
 	KeepPolicy(version string) (release func(), found bool)
 }
 
+// A TopicNamer is an assignor whose policy is about topics that it names.
+type TopicNamer interface {
+	NamedTopics() []string
+}
+
 // A Function is the assignor that strategy.Choose makes of a function. Advice for
 // its author cannot speak of Assign.
 type Function interface {

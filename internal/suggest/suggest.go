@@ -2,6 +2,8 @@
 // without a unit.
 package suggest
 
+import "strings"
+
 // Nearest returns the name with the smallest edit distance from the written
 // name, or "" if no name is close.
 func Nearest(written string, names []string) string {
@@ -12,6 +14,15 @@ func Nearest(written string, names []string) string {
 		}
 	}
 	return best
+}
+
+// IsTypo reports whether two names differ by at most one letter, apart from their
+// case. It is stricter than [Nearest], for names that may both be right.
+func IsTypo(written, name string) bool {
+	if len(written) > len(name)+1 || len(name) > len(written)+1 {
+		return false
+	}
+	return distance(strings.ToLower(written), strings.ToLower(name)) <= 1
 }
 
 // distance counts the letters to insert, delete, replace or swap with a neighbour to get from a to b.

@@ -92,6 +92,7 @@ func (a *Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+	a.warnOfTypos(g)
 	return answer, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -37,4 +38,25 @@ func isOptional(name string, reads []string) bool {
 		return slices.Contains(reads, signalPrefix+strategy.SignalLoadWork)
 	}
 	return false
+}
+
+// TopicPrefix marks a topic in a list of missing inputs.
+const TopicPrefix = "topic "
+
+// AbsentTopics returns the topics that an assignor's policy names, and that a group
+// lacks in all of the given states. Each name has the [TopicPrefix].
+func AbsentTopics(a strategy.Assignor, states ...*strategy.Group) (names []string) {
+	namer, ok := strategy.As[optional.TopicNamer](a)
+	if !ok {
+		return nil
+	}
+	for _, name := range namer.NamedTopics() {
+		has := func(g *strategy.Group) bool {
+			return slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == name })
+		}
+		if !slices.ContainsFunc(states, has) {
+			names = append(names, TopicPrefix+name)
+		}
+	}
+	return names
 }

@@ -1,0 +1,51 @@
+package rules
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var (
+	_ optional.TopicNamer = (*Assignor)(nil)
+	_ optional.TopicNamer = (*File)(nil)
+)
+
+// NamedTopics returns the sorted names with which the rules compare
+// partition.topic. It leaves out allow_unread, where a wrong name allows nothing.
+func (a *Assignor) NamedTopics() (names []string) {
+	for _, p := range a.programs() {
+		for _, l := range p.Literals() {
+			if p != a.allowUnread && l.Field == "topic" && l.Operator == "==" && l.Text != "" {
+				names = append(names, l.Text)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// NamedTopics reloads the file if it has changed, and calls [Assignor.NamedTopics].
+func (f *File) NamedTopics() []string { return f.latest().NamedTopics() }
+
+// warnOfTypos warns if the group lacks a named topic, but has one of nearly that
+// name. A file may serve many groups, so an absent topic alone proves nothing.
+func (a *Assignor) warnOfTypos(g *strategy.Group) {
+	named := a.NamedTopics()
+	for _, name := range named {
+		if slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == name }) {
+			continue
+		}
+		for i := range g.Topics {
+			similar := g.Topics[i].Name
+			if suggest.IsTypo(name, similar) && !slices.Contains(named, similar) {
+				a.reports.once("topic "+name, "the rules name a topic that the group lacks; check its spelling",
+					slog.String("topic", name), slog.String("similar", similar))
+				break
+			}
+		}
+	}
+}
