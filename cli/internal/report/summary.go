@@ -52,8 +52,19 @@ func AppendSummary(dst []byte, r *simulation.Result, missing []string, term outp
 	return append(term.Wrap(dst, pieces...), '\n')
 }
 
-// faults describes a result's unassigned partitions and broken constraints.
+// faults describes a result's fallbacks, unassigned partitions and broken constraints.
 func faults(r *simulation.Result) (list []string) {
+	var fallbacks []string
+	for i := range r.Steps {
+		if name := r.Steps[i].Fallback; name != "" {
+			fallbacks = append(fallbacks, output.Clean(name))
+		}
+	}
+	if n := len(fallbacks); n > 0 {
+		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(fallbacks))), ", ")
+		steps := output.Count(len(r.Steps), "step")
+		list = append(list, fmt.Sprintf("failed, so the fallback (%s) decided %d of %s", names, n, steps))
+	}
 	last, ever := LastStep(r), judge.OfSteps(r.Steps)
 	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
 		list = append(list, fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last)))

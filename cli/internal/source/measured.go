@@ -27,7 +27,7 @@ func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 	return t, workload.ModelOf(t)
 }
 
-// unmeasured returns a warning if an assignor uses load signals but no step has
+// unmeasured returns a doubt if an assignor uses load signals but no step has
 // load measurements. In all other cases, it returns "".
 func (s *Case) unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
 	measured := func(step simulation.Step) bool {
@@ -37,7 +37,7 @@ func (s *Case) unmeasured(spec string, a strategy.Assignor, steps []simulation.S
 	if !slices.ContainsFunc(strategy.SignalsOf(a), workload.IsSignal) || slices.ContainsFunc(steps, measured) {
 		return ""
 	}
-	note := Prefix(s.Name) + "Strategy " + output.Clean(spec) + " has no measurements of this group"
+	note := "strategy " + output.Clean(spec) + " has no measurements of this group"
 	if strings.TrimPrefix(a.Name(), "cooperative-") == "load" {
 		note += ", so it assigns as sticky does"
 	}

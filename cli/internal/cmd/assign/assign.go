@@ -212,9 +212,9 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 		w.warner.Warn(where, []string{diagnose.MissingWarning(missing)})
 	}
 	for _, name := range preview.Undeclared(ctx, w.assignor, group) {
-		w.warner.Warn(where, []string{diagnose.UndeclaredPrefix + name + " is left out; " + diagnose.DeclareAdvice})
+		warning := "a live group would lack the " + diagnose.UndeclaredPrefix + name + "; " + diagnose.DeclareAdvice
+		w.warner.Warn(where, []string{warning})
 	}
-	group = preview.Declared(w.assignor, group)
 	answer, err = w.assignor.Assign(ctx, group)
 	if err != nil {
 		return strategy.Assignment{}, err

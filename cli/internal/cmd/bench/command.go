@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -34,6 +35,7 @@ type options struct {
 	time       bool
 	steps      bool
 	list       bool
+	doubts     doubt.List
 	assertions []*simulation.Assertion
 	junit      string // JUnit report path; "" for none
 	html       string // HTML report path; "" for none
@@ -77,6 +79,7 @@ run with that file:
 --assert takes an expression, as in simulate. In every workload, the expression
 must be true after each step. A scenario's own assertions are checked too.
 Failed assertions are listed after the normal output, and the exit code is 3.
+With --strict, so it is after a doubt: something that a run could not know.
 
 The tables have these columns:
 
@@ -84,8 +87,8 @@ The tables have these columns:
 
 const example = `  assignctl bench --list
   assignctl bench --workload rolling,herd --strategy sticky,range
-  assignctl bench --workload profiles --strategy sticky --seeds 1 \
-    --assert 'excess == 0' --assert 'regret == 0 && unassigned == 0'
+  assignctl bench --workload profiles --strategy sticky --seeds 1 --strict \
+    --assert 'policy.excess == 0' --assert 'policy.regret == 0'
   assignctl bench --workload 'grid/nested/*/members=20' --time
   assignctl bench --workload herd --racks a,b,c --topics orders=60 \
     --strategy 'sticky,sticky?locality'
@@ -130,6 +133,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; further seeds count up from it")
 	flags.BoolVar(&o.time, "time", false, "measure each strategy's time and memory, one run at a time")
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'excess == 0', is true after every step", o.addAssertion)
+	o.doubts.AddFlag(cmd)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with tables and charts of all steps to `FILE`")
 	flags.StringVar(&o.compare, "compare", "", "show the differences from the results in `FILE`, saved with -o json")
@@ -217,7 +221,9 @@ func (o *options) check(cmd *cobra.Command) error {
 	if !o.list {
 		return input.CheckOutputs(append([]string{o.compare}, o.workloads...), o.html, o.junit)
 	}
-	for _, name := range []string{"strategy", "seeds", "seed", "time", "assert", "junit", "html", "compare", "steps"} {
+	for _, name := range []string{
+		"strategy", "seeds", "seed", "time", "assert", "strict", "junit", "html", "compare", "steps",
+	} {
 		if cmd.Flags().Changed(name) {
 			return cmdutil.Usage("--list cannot be used with --%s", name)
 		}

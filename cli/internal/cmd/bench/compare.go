@@ -17,6 +17,7 @@ type comparing struct {
 	*options
 	suite         *bench.Suite
 	before, after *baseline
+	contrast      *contrast // set by settle
 	v             verdicts
 }
 
@@ -134,15 +135,25 @@ func (f *figure) compare(was, is []float64) *difference {
 	return d
 }
 
-func (c *comparing) end() error {
-	result := compare(c.before, c.after)
-	// After an interrupt, do not report the unfinished runs as missing.
-	interrupted := len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies)
-	if interrupted {
-		result.missing = nil
+func (c *comparing) interrupted() bool {
+	return len(c.after.order) < len(c.suite.Workloads)*len(c.suite.Strategies)
+}
+
+// settle compares the finished runs, so that all outputs have the doubts.
+func (c *comparing) settle() {
+	c.contrast = compare(c.before, c.after)
+	if c.interrupted() { // the unfinished runs are not missing
+		c.contrast.missing = nil
 	}
+	if c.contrast.runs > 0 {
+		c.doubts.Add(c.contrast.doubts(c.before.name)...)
+	}
+}
+
+func (c *comparing) end() error {
+	result := c.contrast
 	if result.runs == 0 {
-		if interrupted {
+		if c.interrupted() {
 			return nil
 		}
 		return c.nothingCompared()

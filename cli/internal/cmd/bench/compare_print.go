@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
-// print writes the comparison. Each line of JSON is a difference, so its notes
-// go to standard error.
+// print writes the comparison. Each line of JSON is a difference, and programs
+// rely on that. So only --strict adds a line with the doubts.
 func (c *comparing) print(r *contrast, complete bool) error {
 	if c.format != output.JSON {
 		_, err := c.io.Out.Write(c.report(r, complete))
@@ -19,8 +19,11 @@ func (c *comparing) print(r *contrast, complete bool) error {
 			return err
 		}
 	}
-	for _, note := range r.notes(output.Clean(c.before.name)) {
-		fmt.Fprintf(c.io.Err, "%s: %s\n", c.io.Name, note)
+	if len(r.missing) > 0 {
+		fmt.Fprintf(c.io.Err, "%s: only in %s: %s\n", c.io.Name, output.Clean(c.before.name), keys(r.missing))
+	}
+	if doubts := c.doubts.All(); doubts != nil && c.doubts.Strict() {
+		return writeLine(c.io.Out, map[string][]string{"doubts": doubts})
 	}
 	return nil
 }
@@ -28,6 +31,7 @@ func (c *comparing) print(r *contrast, complete bool) error {
 // report formats the differences as text.
 func (c *comparing) report(r *contrast, complete bool) (dst []byte) {
 	term := c.term()
+	dst = c.doubts.AppendHeadline(dst, term)
 	say := func(format string, args ...any) {
 		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
 	}
@@ -68,26 +72,24 @@ func (c *comparing) report(r *contrast, complete bool) (dst []byte) {
 		}
 		say("compared with %s in %s: %s", name, runs, strings.Join(parts, ", "))
 	}
-	for _, note := range r.notes(name) {
-		say("%s", note)
+	if len(r.missing) > 0 {
+		say("only in %s: %s", name, keys(r.missing))
 	}
 	return dst
 }
 
-// notes lists what was not compared with the named baseline.
-func (c *contrast) notes(name string) (notes []string) {
-	for _, x := range []struct {
-		text string
-		list []key
-	}{{"only in " + name, c.missing}, {"not in " + name, c.added}, {"run with different seeds in " + name, c.apart}} {
-		if len(x.list) > 0 {
-			notes = append(notes, x.text+": "+keys(x.list))
-		}
+// doubts lists what ran, but was not compared with the named baseline.
+func (c *contrast) doubts(name string) (list []string) {
+	if len(c.added) > 0 {
+		list = append(list, "not in "+name+": "+keys(c.added))
+	}
+	if len(c.apart) > 0 {
+		list = append(list, "run with different seeds in "+name+": "+keys(c.apart))
 	}
 	for _, g := range c.gaps {
-		notes = append(notes, "not compared: "+g.String())
+		list = append(list, "not compared: "+g.String())
 	}
-	return notes
+	return list
 }
 
 // keys formats the first few keys.

@@ -42,7 +42,7 @@ func differences(was, is []bench.Total) (list []difference) {
 	lessSound := false
 	for i := range was {
 		lessSound = lessSound || is[i].Unassigned > max(0, was[i].Unassigned) ||
-			is[i].Policy.Violations > max(0, was[i].Policy.Violations)
+			is[i].Policy.Violations > max(0, was[i].Policy.Violations) || is[i].Fallbacks > max(0, was[i].Fallbacks)
 	}
 	for i := range compared {
 		f := &compared[i]

@@ -38,6 +38,8 @@ var figures = []figure{
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Unassigned) }},
 	{name: "policy_violations", title: "VIOLATIONS", help: "breaches of the strategy's own constraints (worst step)",
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Policy.Violations) }},
+	{name: "fallbacks", title: "FALLBACKS", help: "steps in which the strategy failed, and its fallback decided",
+		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Fallbacks) }},
 	{name: "steps", title: "STEPS", help: "steps, including the start, unless handled by another strategy", kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
 	{name: "voluntary", title: "VOLUNTARY", help: report.VoluntaryHelp,

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 )
 
 // A gap is something that was not compared, and so may hide a regression.
@@ -41,12 +42,21 @@ func gapsIn(before, after *baseline, k key, seeds []uint64) (list []gap) {
 		}
 		id := runID{k, seed}
 		for _, name := range after.missingInputs[id] {
-			if !slices.Contains(before.missingInputs[id], name) {
+			if before.had(id, name) {
 				add(name + " is now missing")
 			}
 		}
 	}
 	return list
+}
+
+// had reports whether a saved run is known to have had an input. Releases without
+// leader_rack_misses listed no missing inputs, and several later ones neither
+// topics nor undeclared signals. A missing input is a doubt in any case.
+func (b *baseline) had(id runID, input string) bool {
+	listed := b.runs[id.key][id.seed].LeaderRackMisses != notSaved &&
+		!isUndeclared(input) && !strings.HasPrefix(input, diagnose.TopicPrefix)
+	return listed && !slices.Contains(b.missingInputs[id], input)
 }
 
 // unsavedFigures names the figures that a total lacks, other than those that

@@ -11,7 +11,8 @@ import (
 )
 
 // headline says which strategy moved least among those that stayed balanced,
-// or else what is traded. It names the strategies that it cannot rank.
+// or else what is traded. It never leads with one that another beats in both moves
+// and skew. It names the strategies that it cannot rank.
 func (t *tables) headline() string {
 	runs := 0
 	for _, r := range t.rows {
@@ -24,9 +25,17 @@ func (t *tables) headline() string {
 	candidates := where(all, func(s standing) bool { return s.excluded == "" })
 	balanced := where(candidates, standing.balanced)
 	var sentences []string
+	// Balance by one aim, such as partition counts, can hide a high skew.
+	better := where(candidates, func(s standing) bool {
+		return len(balanced) > 0 && s.moves <= balanced[0].moves && s.isEvener(balanced[0])
+	})
 	switch {
+	case len(better) > 0:
+		sentences = append(sentences, t.upset(better[0], balanced[0]))
+		sentences = append(sentences, evenerRival(candidates, better[0])...)
 	case len(balanced) > 0:
 		sentences = append(sentences, t.winner(balanced))
+		sentences = append(sentences, evenerRival(candidates, lastTied(balanced))...)
 		sentences = append(sentences, unevenRival(candidates, balanced)...)
 	case len(candidates) > 0:
 		sentences = append(sentences, t.tradeOff(candidates))
@@ -36,8 +45,9 @@ func (t *tables) headline() string {
 		switch {
 		case s.excluded != "":
 			unranked = append(unranked, s.strategy+" "+s.excluded)
-		case len(balanced) > 0 && !s.uneven && s.unknown != "":
-			unranked = append(unranked, s.strategy+", because "+s.unknown)
+		case len(better) == 0 && len(balanced) > 0 && !s.uneven && s.unknown != "":
+			unranked = append(unranked, fmt.Sprintf("%s (moves %s, skew up to %s), because %s",
+				s.strategy, output.Number(s.moves), output.Number(s.skew), s.unknown))
 		}
 	}
 	if unranked != nil {
@@ -45,6 +55,36 @@ func (t *tables) headline() string {
 	}
 	return output.Clean(strings.Join(sentences, " "))
 }
+
+// upset says that s has beaten the best balanced strategy, though it is not known to
+// have reached its own optimum.
+func (t *tables) upset(s, balanced standing) string {
+	status := "has no verdict on its balance, because " + s.unknown
+	if s.uneven {
+		status = "sometimes missed its own best balance"
+	}
+	return fmt.Sprintf("%s made %s, with a skew of up to %s. %s stayed balanced by its own aim, but made %s, "+
+		"with a skew of up to %s. %[1]s %[7]s.", s.strategy, t.moves(s), output.Number(s.skew),
+		balanced.strategy, output.Number(balanced.moves), output.Number(balanced.skew), status)
+}
+
+// lastTied returns the least even of the strategies with the fewest moves.
+func lastTied(list []standing) standing {
+	tied := where(list, func(s standing) bool { return s.moves == list[0].moves })
+	return tied[len(tied)-1]
+}
+
+// evenerRival names the strategy with the lowest skew, if that is below the leader's.
+func evenerRival(candidates []standing, leader standing) []string {
+	s := slices.MinFunc(candidates, bySkew)
+	if !s.isEvener(leader) {
+		return nil
+	}
+	return []string{fmt.Sprintf("The skew reached %s with %s, but only %s with %s.",
+		output.Number(leader.skew), leader.strategy, output.Number(s.skew), s.strategy)}
+}
+
+func bySkew(a, b standing) int { return cmp.Compare(a.skew, b.skew) }
 
 // winner compares the balanced strategies, which are sorted by moves.
 func (t *tables) winner(balanced []standing) string {
@@ -82,20 +122,25 @@ func unevenRival(candidates, balanced []standing) []string {
 		return nil
 	}
 	s := uneven[0]
+	fault := "did not stay balanced"
+	if s.ownAim {
+		fault += " by its own aim"
+	}
 	switch {
 	case s.moves < balanced[0].moves:
-		return []string{fmt.Sprintf("%s made only %s, but did not stay balanced (skew up to %s).",
-			s.strategy, output.Number(s.moves), output.Number(s.skew))}
+		if balanced[0].isEvener(s) { // an equal skew, as from one uneven workload, shows nothing
+			fault += fmt.Sprintf(" (skew up to %s, against %s)", output.Number(s.skew), output.Number(balanced[0].skew))
+		}
+		return []string{fmt.Sprintf("%s made only %s, but %s.", s.strategy, output.Number(s.moves), fault)}
 	case len(balanced) == 1:
-		return []string{fmt.Sprintf("%s made %s, and did not stay balanced.", s.strategy, output.Number(s.moves))}
+		return []string{fmt.Sprintf("%s made %s, and %s.", s.strategy, output.Number(s.moves), fault)}
 	}
 	return nil
 }
 
 // tradeOff compares strategies of which none is known to be balanced.
 func (t *tables) tradeOff(list []standing) string {
-	bySkew := func(a, b standing) int { return cmp.Compare(a.skew, b.skew) }
-	fewest := slices.MinFunc(where(list, func(s standing) bool { return s.moves == list[0].moves }), bySkew)
+	fewest := list[0]
 	evenest := slices.MinFunc(list, bySkew)
 	opening := strategyNames(list) + " did not stay balanced."
 	if slices.ContainsFunc(list, func(s standing) bool { return !s.uneven }) {
@@ -106,7 +151,7 @@ func (t *tables) tradeOff(list []standing) string {
 	switch {
 	case len(list) == 1:
 		return text + "."
-	case evenest.skew == fewest.skew:
+	case !evenest.isEvener(fewest):
 		others := where(list, func(s standing) bool { return s != fewest })
 		return fmt.Sprintf("%s; %s did no better in either.", text, strategyNames(others))
 	}

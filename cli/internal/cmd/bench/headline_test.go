@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"math/rand/v2"
+	"regexp"
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
@@ -51,15 +53,21 @@ func TestHeadline(t *testing.T) {
 		{tablesOf(runWith(8, 0), even, even, runWith(6, 2)),
 			"Of the strategies that stayed balanced, b and c moved least: 5 voluntary moves, against 8 for a."},
 		{tablesOf(even, ownAim), "Of the strategies that stayed balanced, each by its own aim, b moved least: " +
-			"2 voluntary moves, against 5 for a."},
+			"2 voluntary moves, against 5 for a. The skew reached 4 with b, but only 0 with a."},
 		{tablesOf(even, runWith(8, 2)), alone + " b made 8, and did not stay balanced."},
-		{tablesOf(even, runWith(1, 2)), alone + " b made only 1, but did not stay balanced (skew up to 2)."},
+		{tablesOf(even, runWith(1, 2)),
+			alone + " b made only 1, but did not stay balanced (skew up to 2, against 0)."},
+		{tablesOf(ownAim, runWith(1, 4)), "a stayed balanced by its own aim, with 2 voluntary moves. " +
+			"b made only 1, but did not stay balanced."},
+		{tablesOf(ownAim, unjudged), "b made 0 voluntary moves, with a skew of up to 0. a stayed balanced by its " +
+			"own aim, but made 2, with a skew of up to 4. b has no verdict on its balance, because it follows " +
+			"measured load."},
 		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 voluntary move, " +
 			"with a skew of up to 4; b made 8, but kept the skew to 2."},
-		{tablesOf(runWith(3, 4), runWith(3, 2)), "a and b did not stay balanced. b made 3 voluntary moves, " +
+		{tablesOf(runWith(3, 4), runWith(3, 2)), "b and a did not stay balanced. b made 3 voluntary moves, " +
 			"with a skew of up to 2; a did no better in either."},
 		{tablesOf(even, unjudged), "a stayed balanced by partition count, with 5 voluntary moves. " +
-			"Not ranked: b, because it follows measured load."},
+			"Not ranked: b (moves 0, skew up to 0), because it follows measured load."},
 		{tablesOf(unjudged),
 			"Balance is not proven for a. a made 0 voluntary moves, with a skew of up to 0."},
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
@@ -72,6 +80,27 @@ func TestHeadline(t *testing.T) {
 	} {
 		if got := test.tables.headline(); got != test.want {
 			t.Errorf("headline = %q, want %q", got, test.want)
+		}
+	}
+}
+
+func TestHeadlineLeadsWithNoBeatenStrategy(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	name := regexp.MustCompile(`\b[a-d]\b`)
+	for range 2000 {
+		totals := make([]bench.Total, 4)
+		for i := range totals {
+			totals[i] = runWith(random.IntN(4), float64(random.IntN(4)))
+			known, regret := random.IntN(3) > 0, float64(random.IntN(2))
+			totals[i].Policy = strategy.PolicyMetrics{Constrained: true, Known: known, Regret: regret}
+		}
+		headline := tablesOf(totals...).headline()
+		leader := totals[name.FindString(headline)[0]-'a']
+		for _, other := range totals {
+			if other.Voluntary <= leader.Voluntary && other.Skew < leader.Skew {
+				t.Fatalf("headline = %q, want it to lead with %d moves and skew %v, or better",
+					headline, other.Voluntary, other.Skew)
+			}
 		}
 	}
 }

@@ -43,13 +43,6 @@ func (b *book) add(r *bench.Result) error {
 	return b.result(r)
 }
 
-// note adds a sentence to the top of the page.
-func (b *book) note(text string) {
-	if b != nil {
-		b.data.Facts = append(b.data.Facts, text)
-	}
-}
-
 // close adds the current workload to the page.
 func (b *book) close() error {
 	name := b.first[0].Workload
@@ -109,10 +102,11 @@ func (b *book) write() error {
 		}
 	}
 	b.data.Title, b.data.Command = "Strategy benchmark", b.io.Command()
-	b.data.Facts = append([]string{b.headline(), b.facts()}, b.data.Facts...)
+	b.data.Doubts = b.doubts.Shown()
+	b.data.Facts = []string{b.headline(), b.facts()}
 	note := rangeNote(b.suite)
 	if note != "" {
-		b.note(note)
+		b.data.Facts = append(b.data.Facts, note)
 	}
 	if len(b.suite.Workloads) > 1 {
 		b.data.Tables = []page.Table{b.ofAll()}

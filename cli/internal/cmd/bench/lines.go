@@ -39,6 +39,7 @@ type jsonLines struct {
 type line struct {
 	bench.Result
 	Failed *[]failure `json:"failed,omitempty"` // nil if there are no assertions
+	Doubts []string   `json:"doubts,omitempty"`
 }
 
 type failure struct {
@@ -49,7 +50,7 @@ type failure struct {
 }
 
 func (l *jsonLines) result(r *bench.Result) error {
-	doc := line{Result: *r}
+	doc := line{Result: *r, Doubts: doubtsOf(r)}
 	if !l.steps {
 		doc.Steps = nil
 	}

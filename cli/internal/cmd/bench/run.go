@@ -55,7 +55,7 @@ func run(ctx context.Context, o *options) (err error) {
 	case err == nil:
 	case ctx.Err() != nil: // print partial results
 		fmt.Fprintf(o.io.Err, "%s: finished %d of %s\n", o.io.Name, done, output.Count(s.Runs(), "run"))
-		return errors.Join(ctx.Err(), w.end())
+		return errors.Join(ctx.Err(), w.end(), o.doubts.Finish(o.io))
 	default:
 		return err
 	}
@@ -65,7 +65,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err := pages.write(); err != nil {
 		return err
 	}
-	return errors.Join(w.end(), w.verdicts().err())
+	return errors.Join(w.end(), o.doubts.Finish(o.io), w.verdicts().err())
 }
 
 // parse creates the strategies. The caller closes them, even after an error.
@@ -103,21 +103,23 @@ func closeAll(list []bench.Strategy) error {
 func (o *options) runAll(ctx context.Context, s *bench.Suite, w writer, pages *book) (done int, err error) {
 	o.io.Linger.Store(int64(linger))
 	bar := newBar(o.io, s.Runs())
-	var missing missingInputs
+	doubts, subjects := runDoubts{workloads: map[string][]string{}}, subjectsOf(s)
 	err = s.Run(ctx, func(r *bench.Result) error {
 		done++
 		bar.show(done, r.Workload)
+		failed, excused := subjects.Excuse(ctx, r.Asserted, r.Failed)
+		r.Failed, r.Doubts = failed, append(r.Doubts, excused...)
 		w.verdicts().add(r)
-		missing.add(r)
+		doubts.add(r)
 		if err := pages.add(r); err != nil {
 			return err
 		}
 		return w.result(r)
 	})
 	bar.clear()
-	for _, note := range missing.notes() {
-		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, note)
-		pages.note(note)
+	o.doubts.Add(doubts.texts()...)
+	if c, ok := w.(*comparing); ok {
+		c.settle()
 	}
 	return done, err
 }
@@ -244,5 +246,5 @@ func (o *options) writeJUnit(v *verdicts) error {
 	for i, s := range v.suites {
 		suites[i] = junit.Suite{Name: s.name, Cases: slices.Values(s.cases)}
 	}
-	return junit.Write(o.junit, "assignctl bench", suites)
+	return junit.Write(o.junit, "assignctl bench", append(suites, o.doubts.Suites()...))
 }

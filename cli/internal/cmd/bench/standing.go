@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // A standing is what the headline knows about all runs of one strategy.
@@ -20,7 +21,13 @@ type standing struct {
 
 func (s standing) balanced() bool { return !s.uneven && s.unknown == "" }
 
+// isEvener reports whether s has the lower skew, as far as the printed figures show.
+func (s standing) isEvener(than standing) bool {
+	return s.skew < than.skew && output.Number(s.skew) != output.Number(than.skew)
+}
+
 // standings returns a standing for each strategy, with the fewest moves first.
+// The lower skew breaks a tie.
 func (t *tables) standings() (list []standing) {
 	for _, sum := range t.sums() {
 		var totals []bench.Total
@@ -38,7 +45,9 @@ func (t *tables) standings() (list []standing) {
 		s.excluded = whyExcluded(sum, totals, missing)
 		list = append(list, s)
 	}
-	slices.SortStableFunc(list, func(a, b standing) int { return cmp.Compare(a.moves, b.moves) })
+	slices.SortStableFunc(list, func(a, b standing) int {
+		return cmp.Or(cmp.Compare(a.moves, b.moves), cmp.Compare(a.skew, b.skew))
+	})
 	return list
 }
 
@@ -66,6 +75,9 @@ func whyExcluded(s sum, totals []bench.Total, missingInputs []string) string {
 	if len(missingInputs) > 0 {
 		names := slices.Compact(slices.Sorted(slices.Values(missingInputs)))
 		causes = append(causes, "ran without "+enumerate(names))
+	}
+	if slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Fallbacks > 0 }) {
+		causes = append(causes, "left steps to its fallback")
 	}
 	if s.unassigned > 0 {
 		causes = append(causes, "left partitions unassigned")

@@ -52,7 +52,8 @@ func (t *tables) end() error {
 	for _, workloads := range t.groups() {
 		grids = append(grids, t.groupGrid(workloads, term))
 	}
-	text := append(term.Wrap(nil, output.Cell{Text: t.headline()}), '\n')
+	text := t.doubts.AppendHeadline(nil, term)
+	text = append(term.Wrap(text, output.Cell{Text: t.headline()}), '\n')
 	note := rangeNote(t.suite)
 	for i, g := range grids {
 		text = append(text, '\n')

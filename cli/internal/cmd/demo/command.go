@@ -221,7 +221,7 @@ func (o *options) warnOfInputs(spec string, a strategy.Assignor) {
 	})
 	missing := diagnose.Absent(reads, &strategy.Group{Topics: o.topics, Members: make([]strategy.Member, 1)})
 	if len(missing) > 0 {
-		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, source.MissingNote(spec, "here", missing))
+		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, output.Clean(source.MissingDoubt(spec, missing)))
 	}
 }
 

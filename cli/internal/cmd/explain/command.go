@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -172,14 +173,15 @@ func run(ctx context.Context, o *options) (err error) {
 	// strategy. JSON and YAML output use the default strategy, because scripts
 	// rely on that behaviour.
 	s := &inputs[0]
+	var doubts doubt.List
 	usesModel := s.Origin != nil && s.Origin.Protocol != "" && o.strategy == "" &&
 		o.format != output.JSON && o.format != output.YAML
 	if usesModel {
 		var reproduces bool
 		o.strategy, reproduces = s.Model(ctx)
 		if !reproduces {
-			o.Say(fmt.Sprintf("%s: no model reproduces the group's assignment; this explains a rebalance with %s",
-				o.IO.Name, cmp.Or(o.strategy, defaultStrategy)))
+			doubts.Add("no model reproduces the group's assignment; this explains a rebalance with " +
+				cmp.Or(o.strategy, defaultStrategy))
 		}
 	}
 	spec, a, err := o.assignor(scenario)
@@ -195,10 +197,8 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	_, notes := inputs[0].Missing(ctx, spec, a, result.Steps)
-	for _, note := range notes {
-		o.Say(o.IO.Name + ": " + note)
-	}
+	_, texts := s.Doubts(ctx, spec, a, result.Steps)
+	doubts.Add(texts...)
 	if o.step >= len(result.Steps) {
 		return cmdutil.Usage("--step %d: must be between 0 (the start) and %d", o.step, len(result.Steps)-1)
 	}
@@ -217,8 +217,18 @@ func run(ctx context.Context, o *options) (err error) {
 			return cmp.Or(ambiguous, err)
 		}
 	}
+	if err := o.print(account, &doubts); err != nil {
+		return err
+	}
+	return doubts.Finish(o.IO)
+}
+
+func (o *options) print(account *explanation.Account, doubts *doubt.List) error {
 	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := output.EncodeJSON(account)
+		doc, err := output.EncodeJSON(struct {
+			*explanation.Account
+			Doubts []string `json:"doubts,omitempty"`
+		}{account, doubts.All()})
 		if err != nil {
 			return err
 		}
@@ -227,7 +237,7 @@ func run(ctx context.Context, o *options) (err error) {
 	v := explanation.View{Terminal: output.Terminal{Width: o.IO.Width, Color: o.IO.Color},
 		Wide: o.format == output.Wide,
 		Full: o.full, Steps: true}
-	_, err = o.IO.Out.Write(account.Append(nil, v))
+	_, err := o.IO.Out.Write(account.Append(doubts.AppendHeadline(nil, v.Terminal), v))
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -27,6 +28,7 @@ type options struct {
 	source.Options
 
 	strategies []string
+	doubts     doubt.List
 	assertions []*simulation.Assertion
 	junit      string // this and the next two fields are output paths; "" if not requested
 	html       string
@@ -110,6 +112,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.StringVar(&o.save, "save", "", "with --anonymise: write the anonymised trace to `FILE`")
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'moved.excess == 0', is true after every step",
 		o.addAssertion)
+	o.doubts.AddFlag(cmd)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
 	flags.BoolVar(&o.full, "full", false, "show every step of a long trace")

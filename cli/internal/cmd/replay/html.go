@@ -19,7 +19,7 @@ func (o *options) writeHTML(r *replayed) error {
 	}
 	c.Summary = report.SummaryTable(r.results)
 	d := &page.Data{Title: "Replay", Command: o.IO.Command(), Facts: []string{o.Note(r.loaded.Past) + "."}}
-	d.Facts = append(d.Facts, r.notes...)
+	d.Doubts = o.doubts.Shown()
 	if o.Anonymise {
 		d.Command = "" // the command line would reveal file and group names
 	}

@@ -14,6 +14,7 @@ import (
 type document struct {
 	Trace   facts    `json:"trace"`
 	Results []result `json:"results"`
+	Doubts  []string `json:"doubts,omitempty"`
 }
 
 // facts summarizes the trace.
@@ -52,9 +53,9 @@ type failure struct {
 	Problem string `json:"problem"`
 }
 
-func (r *replayed) document() ([]byte, error) {
+func (r *replayed) document(doubts []string) ([]byte, error) {
 	p := r.loaded.Past
-	d := document{Trace: facts{
+	d := document{Doubts: doubts, Trace: facts{
 		Group: p.Group, Generations: p.Generations, Missing: p.Missing, Backwards: p.Backwards, First: p.First, Last: p.Last, From: p.From, To: p.To,
 		Assignors: p.Assignors,
 	}}

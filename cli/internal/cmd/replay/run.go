@@ -25,8 +25,7 @@ type replayed struct {
 	results  []*simulation.Result
 	failed   [][]simulation.Failure // failed assertions per result; nil without assertions
 	costs    [][]protocols.Costs    // rebalance costs per result and protocol
-	notes    []string               // inputs that the strategies miss
-	missing  map[string][]string    // their names, by strategy
+	missing  map[string][]string    // the inputs that each strategy lacks
 	verdicts verdict.Verdicts
 }
 
@@ -36,7 +35,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	r := &replayed{loaded: &inputs[0], missing: map[string][]string{}}
-	r.verdicts.Keep = o.junit != ""
+	r.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts}
 	list := o.strategies
 	if len(list) == 0 {
 		list = []string{defaultStrategy}
@@ -65,12 +64,9 @@ func run(ctx context.Context, o *options) (err error) {
 		if err != nil {
 			return err
 		}
-		names, notes := r.loaded.Missing(ctx, list[i], a, result.Steps)
+		names, doubts := r.loaded.Doubts(ctx, list[i], a, result.Steps)
 		r.missing[list[i]] = names
-		for _, note := range notes {
-			o.Say(o.IO.Name + ": " + note)
-			r.notes = append(r.notes, note)
-		}
+		o.doubts.Add(doubts...)
 		failed, err := r.verdicts.Check(ctx, "", result, o.assertions)
 		if err != nil {
 			return err
@@ -83,7 +79,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err := o.print(r); err != nil {
 		return err
 	}
-	return r.verdicts.Err()
+	return errors.Join(o.doubts.Finish(o.IO), r.verdicts.Err())
 }
 
 // add adds a result. It drops unneeded step details, which could exhaust
@@ -139,7 +135,7 @@ func (o *options) print(r *replayed) error {
 		}
 	}
 	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := r.document()
+		doc, err := r.document(o.doubts.All())
 		if err != nil {
 			return err
 		}
@@ -152,6 +148,7 @@ func (o *options) print(r *replayed) error {
 // appendReport formats the steps, the totals and each strategy's remarks.
 func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
+	dst = o.doubts.AppendHeadline(dst, term)
 	names := output.FullNames()
 	if o.format != output.Wide {
 		names = output.ShortNames(members(&r.loaded.Scenario), term.Width)

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/protosim"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -31,6 +32,7 @@ type options struct {
 
 	strategies []string
 	whatIf     counts // group sizes to compare; zero without --what-if
+	doubts     doubt.List
 	assertions []*simulation.Assertion
 	question   question // a partition to explain
 	junit      string   // path of the JUnit report, or ""
@@ -119,6 +121,9 @@ moved, members, partitions, owner(), step and strategy.
 See docs/assignctl/simulate.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
+What a run could not know, such as a missing input, is a doubt. Doubts lead the
+output, and go to standard error too. With --strict, the exit code is then 3.
+
 ` + protocols.Help + `
 --failover simulates a coordinator failure during a rebalance. It uses the first
 rebalance after the initial assignment. That rebalance runs five times, and the
@@ -186,6 +191,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.AddEventFlags(cmd)
 	flags.Func("what-if", "compare group sizes: `members=FROM..TO`", o.whatIf.parse)
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'skew <= 1', is true after every step", o.addAssertion)
+	o.doubts.AddFlag(cmd)
 	flags.Func("explain", "also explain why `TOPIC:PARTITION` went to its final owner", o.question.parse)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")

@@ -3,7 +3,6 @@ package simulate
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -38,7 +37,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 		if err != nil {
 			return err
 		}
-		r.noteMissing(ctx, &inputs[0], c, result.Steps)
+		r.doubtRun(ctx, &inputs[0], c, result.Steps)
 		step := firstRebalance(result)
 		if step == 0 {
 			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
@@ -69,14 +68,9 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 		}
 	}
 	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := json.Marshal(map[string]any{"failover": failoverDocuments(all)})
-		if err != nil {
-			return err
-		}
-		return output.Print(o.IO.Out, o.format, doc)
+		return o.printDocument("failover", failoverDocuments(all))
 	}
-	_, err := o.IO.Out.Write(r.appendNotes(o.appendFailover(nil, all), o.term()))
-	return err
+	return o.printText(r, o.appendFailover(nil, all))
 }
 
 // failoverProtocols returns the selected protocols; the default is cooperative.
@@ -156,7 +150,7 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 
 // writeFailover writes the HTML report for --failover.
 func (o *options) writeFailover(all []failover) error {
-	d := &page.Data{Title: "Coordinator failover", Command: o.IO.Command()}
+	d := &page.Data{Title: "Coordinator failover", Command: o.IO.Command(), Doubts: o.doubts.Shown()}
 	for i := range all {
 		f := &all[i]
 		t := page.Table{Caption: fmt.Sprintf("%s, %s, %s: the coordinator dies", f.event, f.strategy, f.protocol), Columns: []page.Column{

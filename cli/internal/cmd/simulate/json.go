@@ -31,18 +31,22 @@ func (o *options) printJSON(ctx context.Context, r *runner, inputs []source.Case
 				d.last = append(d.last, ',')
 			}
 			first = false
-			var failed []simulation.Failure
-			if cases.failed != nil {
-				failed = cases.failed[k]
-			}
-			err = d.result(cases.name, result, r.candidateOf(result), failed, cases.explained[k], cases.costs[k],
-				cases.deploys[k])
+			err = d.result(cases.name, result, r.candidateOf(result), cases.failed[k], cases.explained[k],
+				cases.costs[k], cases.deploys[k])
 			if err != nil {
 				return err
 			}
 		}
 	}
-	d.last = append(d.last, "]}\n"...)
+	d.last = append(d.last, ']')
+	if doubts := o.doubts.All(); doubts != nil {
+		text, err := output.EncodeJSON(doubts)
+		if err != nil {
+			return err
+		}
+		d.last = append(append(d.last, `,"doubts":`...), bytes.TrimSpace(text)...)
+	}
+	d.last = append(d.last, "}\n"...)
 	if err := o.finish(ctx, r); err != nil {
 		return err
 	}
@@ -157,6 +161,9 @@ func (d *document) writeStep(s *simulation.Step, costs []protocols.Cost) error {
 	d.last = groupjson.AppendIntended(d.last, s.Assignment.Unassigned)
 	d.last = strconv.AppendInt(append(d.last, `,"rounds":`...), int64(s.Rounds), 10)
 	d.last = groupjson.AppendStopped(d.last, &s.Assignment)
+	if s.Fallback != "" {
+		d.last = groupjson.AppendString(append(d.last, `,"fallback":`...), s.Fallback)
+	}
 	if len(costs) > 0 {
 		text, err := json.Marshal(costs)
 		if err != nil {

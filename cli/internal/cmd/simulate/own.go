@@ -98,28 +98,27 @@ func (o *options) previewOwn(ctx context.Context, r *runner, s *source.Case) err
 	if err != nil {
 		return err
 	}
-	r.notes = append(r.notes, accuracyNote(own, s))
+	if own == nil || own.own.Approximate {
+		r.doubts.Add(accuracyNote(own, s))
+	} else {
+		r.notes = append(r.notes, accuracyNote(own, s))
+	}
 	if own == nil {
 		r.standsIn = true
 		return nil
 	}
-	if note := aimNote(own, &s.Scenario.Group); note != "" {
-		r.notes = append(r.notes, note)
-	}
+	r.assume(s, aimNote(own, &s.Scenario.Group))
 	if own.spec == defaultStrategy {
 		r.strategies[0].own = own.own
 		return nil
 	}
 	own.assignor = s.JoinersLast(own.assignor)
 	r.strategies = append(r.strategies, *own)
-	if len(s.Scenario.Assertions) > 0 {
-		r.notes = append(r.notes, "Assertions are checked for sticky only. To check the group's own strategy, "+
-			"add --strategy "+quoted(own.spec)+".")
-	}
 	if o.structured() {
 		if r.checkSize([]source.Case{*s}) != nil {
 			r.strategies = r.strategies[:1]
-			r.notes = []string{"the group's own strategy is left out: the result would be too large"}
+			r.notes = nil
+			r.doubts.Add("the group's own strategy is left out: the result would be too large")
 		}
 		return nil
 	}
@@ -239,9 +238,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 		if err != nil {
 			return err
 		}
-		if note != "" {
-			r.notes = append(r.notes, note)
-		}
+		r.assume(s, note)
 	}
 	if o.structured() { // keep standard output machine-readable
 		for _, note := range slices.Concat(r.rejections, r.notes) {

@@ -2,13 +2,13 @@ package simulate
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
@@ -23,6 +23,7 @@ import (
 type runner struct {
 	strategies []candidate
 	verdicts   verdict.Verdicts
+	doubts     *doubt.List
 	question   question
 	protocols  *protocols.Options
 	htmlReport htmlReport
@@ -30,14 +31,13 @@ type runner struct {
 
 	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights
-	notes  []string // caveats about the accuracy of the preview
+	notes  []string // how to read the preview
 	// standsIn says that sticky takes the place of a real group's strategy.
 	standsIn bool
 	// rejections names the edits that a real group's leader would reject.
 	rejections []string
 
-	say  func(note string) // prints a note at once; set only for JSON and YAML
-	warn func(text string) // prints to standard error
+	say func(note string) // prints a note at once; set only for JSON and YAML
 }
 
 // note adds a note, unless it is empty or a duplicate.
@@ -160,7 +160,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 		}
-		out.missing[c.spec] = r.noteMissing(ctx, s, c, result.Steps)
+		out.missing[c.spec] = r.doubtRun(ctx, s, c, result.Steps)
 		account, err := r.question.explain(ctx, s, result, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
@@ -227,7 +227,8 @@ func run(ctx context.Context, o *options) (err error) {
 	specs.Attend(o.IO, r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
 	r.full = o.full
-	r.warn = func(text string) { o.Say(o.IO.Name + ": warning: " + text) }
+	r.doubts = &o.doubts
+	r.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts, Subjects: o.subjectsIn(inputs)}
 	if o.structured() {
 		r.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}
@@ -236,8 +237,16 @@ func run(ctx context.Context, o *options) (err error) {
 			return err
 		}
 	}
+	if err := o.runMode(ctx, r, inputs); err != nil {
+		return err
+	}
+	return errors.Join(o.doubts.Finish(o.IO), r.verdicts.Err())
+}
+
+// runMode runs and prints what the flags ask for.
+func (o *options) runMode(ctx context.Context, r *runner, inputs []source.Case) error {
 	if (o.whatIf.asked() || o.failover) && len(inputs[0].Scenario.Assertions) > 0 {
-		o.Say(o.IO.Name + ": the scenario's assertions are not checked with --what-if or --failover")
+		o.doubts.Add("the scenario's assertions are not checked with --what-if or --failover")
 	}
 	if o.whatIf.asked() {
 		return o.runWhatIf(ctx, r, inputs)
@@ -249,15 +258,11 @@ func run(ctx context.Context, o *options) (err error) {
 		return o.runFailover(ctx, r, inputs)
 	}
 	r.htmlReport.wanted = o.html != ""
-	r.verdicts.Keep = o.junit != ""
 	if r.verdicts.Keep &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
-	if err := o.print(ctx, r, inputs); err != nil {
-		return err
-	}
-	return r.verdicts.Err()
+	return o.print(ctx, r, inputs)
 }
 
 // print runs all cases and prints the results. It writes the --junit and --html
@@ -283,8 +288,7 @@ func (o *options) print(ctx context.Context, r *runner, inputs []source.Case) er
 	if err := o.finish(ctx, r); err != nil {
 		return err
 	}
-	_, err := o.IO.Out.Write(r.appendNotes(text, o.term()))
-	return err
+	return o.printText(r, text)
 }
 
 // finish writes the --junit and --html files, unless ctx has ended.
@@ -314,16 +318,11 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 	}
 	r.noteWhatIf(&inputs[0])
 	if o.structured() {
-		doc, err := json.Marshal(map[string]any{"results": list})
-		if err != nil {
-			return err
-		}
-		return output.Print(o.IO.Out, o.format, doc)
+		return o.printDocument("results", list)
 	}
 	text := appendRejections(nil, r.rejections, o.term())
 	text = appendWhatIf(text, withoutNoBetter(list), o.term())
-	_, err = o.IO.Out.Write(r.appendNotes(text, o.term()))
-	return err
+	return o.printText(r, text)
 }
 
 // term returns the terminal settings for tables.

@@ -117,7 +117,7 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 		for i := range added {
 			added[i].Labels = labels
 		}
-		r.note(labelNote(of, added))
+		r.doubts.Add(labelDoubt(of, added))
 		all = append(all, added...)
 	}
 	if err := r.checkWhatIfSize(group, c); err != nil {
@@ -134,8 +134,11 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 			scenario := simulation.Scenario{Group: *group, Describe: of.Describe, UserDataFor: of.UserDataFor}
 			scenario.Group.Members = all[:n]
 			result, err := simulation.Run(ctx, &scenario, s.spec, s.assignor)
+			if err == nil && result.Steps[0].Fallback != "" {
+				r.doubts.Add(source.Prefix(input.Name) + source.FallbackDoubt(s.spec))
+			}
 			if err == nil && n == c.to {
-				r.noteMissing(ctx, input, *s, result.Steps)
+				r.doubtRun(ctx, input, *s, result.Steps)
 			}
 			if err == nil && r.counts {
 				result, err = byCounts(result)

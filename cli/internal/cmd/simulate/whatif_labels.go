@@ -25,9 +25,9 @@ func sharedLabels(members []strategy.Member) map[string]string {
 	return shared
 }
 
-// labelNote names the labels that a present member has and no added member has.
+// labelDoubt names the labels that a present member has and no added member has.
 // It returns "" if there are none.
-func labelNote(s *simulation.Scenario, added []strategy.Member) string {
+func labelDoubt(s *simulation.Scenario, added []strategy.Member) string {
 	lacking := labelNames(s, s.Group.Members)
 	for name := range labelNames(s, added) {
 		delete(lacking, name)
@@ -36,8 +36,8 @@ func labelNote(s *simulation.Scenario, added []strategy.Member) string {
 		return ""
 	}
 	names := output.Clean(strings.Join(slices.Sorted(maps.Keys(lacking)), ", "))
-	return "The members that --what-if adds lack these labels: " + names +
-		". To choose their labels, use --join N,label.NAME=VALUE instead."
+	return "the members that --what-if adds lack these labels: " + names +
+		". To choose their labels, use --join N,label.NAME=VALUE instead"
 }
 
 // labelNames returns the members' labels, including those from a member table.

@@ -30,17 +30,18 @@ func (l *List) AddFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&l.strict, "strict", false, "exit with 3 on any doubt: something that the run could not know")
 }
 
-// Add adds doubts, unless they are empty or known. Each is worded like an error:
-// one line, without a capital or a full stop.
+// Strict reports whether --strict is set.
+func (l *List) Strict() bool { return l.strict }
+
+// Add adds doubts, unless they are empty or known. Each is one line.
 func (l *List) Add(texts ...string) {
 	if l.seen == nil {
 		l.seen = map[string]bool{}
 	}
 	for _, text := range texts {
-		text = output.Clean(text)
 		if text != "" && !l.seen[text] {
 			l.seen[text] = true
-			l.texts = append(l.texts, text)
+			l.texts = append(l.texts, output.Clean(text))
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 type Data struct {
 	Title   string
 	Command string   // the command line that produced the page; optional
+	Doubts  []string // what the run could not know; shown first
 	Facts   []string // introductory sentences
 	Tables  []Table  // tables shown above the cases, such as medians of many runs
 	Cases   []Case

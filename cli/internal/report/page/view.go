@@ -12,7 +12,7 @@ import (
 type pageView struct {
 	Title, Command  string
 	Lead            []string // the lead of the only case
-	Facts           []string
+	Doubts, Facts   []string
 	Tables, Details []tableView
 	Sequences       []sequenceView
 	Cases           []caseView
@@ -107,6 +107,7 @@ func build(d *Data) (*pageView, *scriptData, error) {
 	if d.Command != "" {
 		b.page.Command = output.Clean(d.Command)
 	}
+	b.page.Doubts = cleanAll(d.Doubts)
 	b.page.Facts = cleanAll(d.Facts)
 	for i := range d.Tables {
 		b.page.Tables = append(b.page.Tables, *b.table(&d.Tables[i]))

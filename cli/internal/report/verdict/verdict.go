@@ -6,11 +6,13 @@ package verdict
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/junit"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -21,7 +23,9 @@ const maxListed = 50
 
 // Verdicts collects the assertion results of all cases.
 type Verdicts struct {
-	Keep bool // if true, results are retained for the Write method
+	Keep     bool // if true, results are retained for the Write method
+	Doubts   *doubt.List
+	Subjects Subjects
 
 	suites           []junit.Suite
 	checks, failures int
@@ -41,16 +45,23 @@ type failure struct {
 // assertions, it is nil.
 func (v *Verdicts) Check(ctx context.Context, subject string, r *simulation.Result,
 	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
-	if len(assertions) == 0 {
-		return nil, nil
+	if len(assertions) > 0 && !hasPartitions(r) {
+		const text = "the assertions have nothing to check: no member subscribes to an existing topic at any step"
+		if slices.ContainsFunc(assertions, func(a *simulation.Assertion) bool { return !v.Subjects.exists(ctx, a) }) {
+			return nil, errors.New(subject + text)
+		}
+		v.Doubts.Add(subject + text)
 	}
-	if !slices.ContainsFunc(r.Steps, func(s simulation.Step) bool { return s.Metrics.Partitions > 0 }) {
-		return nil, fmt.Errorf("%sthe assertions have nothing to check: no member subscribes to an existing topic "+
-			"at any step", subject)
-	}
-	failures, err := simulation.Assert(ctx, r, assertions)
+	failures, doubts, err := simulation.AssertWithDoubts(ctx, r, assertions)
 	if err != nil {
 		return nil, fmt.Errorf("%s%w", subject, err)
+	}
+	failures, excused := v.Subjects.Excuse(ctx, assertions, failures)
+	for _, text := range slices.Concat(excused, doubts) {
+		v.Doubts.Add(subject + text)
+	}
+	if len(assertions) == 0 {
+		return nil, nil
 	}
 	if failures == nil {
 		failures = []simulation.Failure{} // nil would mean that there were no assertions
@@ -120,4 +131,6 @@ func (v *Verdicts) Err() error {
 }
 
 // Write writes a JUnit report of the results checked while Keep was set.
-func (v *Verdicts) Write(file, command string) error { return junit.Write(file, command, v.suites) }
+func (v *Verdicts) Write(file, command string) error {
+	return junit.Write(file, command, slices.Concat(v.suites, v.Doubts.Suites()))
+}

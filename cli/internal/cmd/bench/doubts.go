@@ -1,0 +1,73 @@
+package bench
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	checks "github.com/assignkit/assignkit/cli/internal/report/verdict"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// doubtsOf returns all doubts about one run.
+func doubtsOf(r *bench.Result) (list []string) {
+	if r.Total.Fallbacks > 0 {
+		list = append(list, source.FallbackDoubt(r.Strategy))
+	}
+	if len(r.MissingInputs) > 0 {
+		advice := "Generated workloads take --label, --racks and --topics; other inputs need a scenario or a trace"
+		if slices.ContainsFunc(r.MissingInputs, isUndeclared) {
+			advice = "A live group measures no undeclared signal either; " + diagnose.DeclareAdvice
+		}
+		list = append(list, source.MissingDoubt(r.Strategy, r.MissingInputs)+". "+advice)
+	}
+	return append(list, r.Doubts...)
+}
+
+func isUndeclared(input string) bool { return strings.HasPrefix(input, diagnose.UndeclaredPrefix) }
+
+// runDoubts merges the doubts that several runs share.
+type runDoubts struct {
+	order     []string
+	workloads map[string][]string // by doubt
+}
+
+// add adds a result. Results arrive grouped by workload.
+func (d *runDoubts) add(r *bench.Result) {
+	for _, text := range doubtsOf(r) {
+		if d.workloads[text] == nil {
+			d.order = append(d.order, text)
+		}
+		d.workloads[text] = slices.Compact(append(d.workloads[text], r.Workload))
+	}
+}
+
+func (d *runDoubts) texts() (list []string) {
+	for _, text := range d.order {
+		where := d.workloads[text][0]
+		if n := len(d.workloads[text]) - 1; n > 0 {
+			where += " and " + output.Count(n, "other workload")
+		}
+		list = append(list, where+": "+text)
+	}
+	return list
+}
+
+// subjectsOf looks for the subjects of assertions in a suite's workloads.
+func subjectsOf(s *bench.Suite) *checks.Subjects {
+	inputs := func(yield func(*simulation.Scenario) bool) {
+		for _, w := range s.Workloads {
+			q, err := w.New(s.First) // the workload's own run reports an error
+			if err == nil && !yield(q.Scenario) {
+				return
+			}
+		}
+	}
+	if len(s.Workloads) == 1 {
+		return &checks.Subjects{}
+	}
+	return &checks.Subjects{Shared: s.Options.Assertions, Inputs: inputs}
+}

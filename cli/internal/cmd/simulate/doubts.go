@@ -1,0 +1,51 @@
+package simulate
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/simulation"
+)
+
+// doubtRun adds the doubts about a strategy's steps, and returns the inputs that
+// it reads but does not get.
+func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, steps []simulation.Step) []string {
+	missing, doubts := s.Doubts(ctx, c.spec, c.assignor, steps)
+	for _, text := range doubts {
+		r.doubts.Add(source.Prefix(s.Name) + text)
+	}
+	return missing
+}
+
+// assume notes what a preview of a real group takes for granted. That is a doubt
+// if assertions rest on it.
+func (r *runner) assume(s *source.Case, text string) {
+	switch {
+	case len(s.Scenario.Assertions) > 0:
+		r.doubts.Add(text)
+	case text != "":
+		r.notes = append(r.notes, text)
+	}
+}
+
+// printText prints a report between its doubts and its notes.
+func (o *options) printText(r *runner, report []byte) error {
+	text := append(o.doubts.AppendHeadline(nil, o.term()), report...)
+	_, err := o.IO.Out.Write(r.appendNotes(text, o.term()))
+	return err
+}
+
+// printDocument prints a document with one field, and the doubts.
+func (o *options) printDocument(field string, value any) error {
+	fields := map[string]any{field: value}
+	if doubts := o.doubts.All(); doubts != nil {
+		fields["doubts"] = doubts
+	}
+	doc, err := json.Marshal(fields)
+	if err != nil {
+		return err
+	}
+	return output.Print(o.IO.Out, o.format, doc)
+}

@@ -1,0 +1,92 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+const lagInput = "signal " + strategy.SignalLag
+
+// Doubts returns the names of the inputs that an assignor reads but gets in no
+// step, and all doubts about its steps. Those also cover fallbacks, and inputs that
+// only stand in for a real group's.
+func (s *Case) Doubts(
+	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
+) (names, doubts []string) {
+	groups := make([]*strategy.Group, len(steps))
+	for i := range steps {
+		groups[i] = steps[i].Group
+	}
+	doubts = s.unlikeLeader(ctx, spec, a, steps)
+	if slices.ContainsFunc(steps, func(s simulation.Step) bool { return s.Fallback != "" }) {
+		doubts = append(doubts, FallbackDoubt(spec))
+	}
+	for _, signal := range preview.Undeclared(ctx, a, groups...) {
+		names = append(names, diagnose.UndeclaredPrefix+signal)
+		doubts = append(doubts, "strategy "+spec+" reads the signal "+signal+
+			", and gets it neither here nor in a live group; "+diagnose.DeclareAdvice)
+	}
+	absent := diagnose.Absent(diagnose.Reads(a), groups...)
+	absent = append(absent, diagnose.AbsentTopics(a, groups...)...)
+	if note := s.unmeasured(spec, a, steps); note != "" {
+		names, doubts = append(names, "measured load"), append(doubts, note)
+		absent = slices.DeleteFunc(absent, func(name string) bool {
+			return workload.IsSignal(strings.TrimPrefix(name, "signal "))
+		})
+	}
+	getsLag := slices.Contains(diagnose.Reads(a), lagInput) && !slices.Contains(absent, lagInput)
+	if getsLag && s.Origin != nil && s.Origin.unknownLags > 0 {
+		absent = append(absent, "the lag of "+output.Count(s.Origin.unknownLags, "partition"))
+	}
+	if len(absent) == 0 {
+		return names, doubts
+	}
+	note := MissingDoubt(spec, absent)
+	if slices.Contains(absent, "signal "+strategy.SignalLoadBacklog) {
+		note += ". Without a backlog, no member counts as being behind, however high its utilisation"
+	}
+	return append(names, absent...), append(doubts, note)
+}
+
+// MissingDoubt says that a strategy reads inputs that are missing.
+func MissingDoubt(spec string, names []string) string {
+	return "strategy " + spec + " uses what is missing here: " + strings.Join(names, ", ")
+}
+
+// FallbackDoubt says that a fallback has decided in a strategy's place.
+func FallbackDoubt(spec string) string {
+	return "strategy " + spec + " failed, and its fallback decided; run it without the fallback to see the error"
+}
+
+// These match the variables of assertions that rest on lags, and on weights.
+var (
+	lagVariables    = regexp.MustCompile(`\.lag\b`)
+	weightVariables = regexp.MustCompile(`\.(weight|load)\b|(^|[^.\w])(max|min|mean|skew|cv|jain)\b`)
+)
+
+// LagDoubts returns a doubt for each assertion that takes unknown lags of a real
+// group for 0. A scenario cannot tell those from measured ones.
+func (s *Case) LagDoubts() (doubts []string) {
+	g := &s.Scenario.Group
+	if s.Origin == nil || s.Origin.unknownLags == 0 || !diagnose.Has(g, lagInput) {
+		return nil
+	}
+	weighted := diagnose.Has(g, strategy.InputWeights)
+	for _, a := range s.Scenario.Assertions {
+		if lagVariables.MatchString(a.String()) || weighted && weightVariables.MatchString(a.String()) {
+			doubts = append(doubts, fmt.Sprintf("assertion %s: the lag of %s is unknown, and counts as 0",
+				a, output.Count(s.Origin.unknownLags, "partition")))
+		}
+	}
+	return doubts
+}
