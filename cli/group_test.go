@@ -30,8 +30,12 @@ func TestCheckWithoutGroups(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
 	var out, errs bytes.Buffer
 	code := Main(t.Context(), []string{"group", "check", "--brokers", c.Addrs()[0]}, Streams{Out: &out, Err: &errs})
-	const want = "nothing was checked: the cluster has no consumer groups"
-	if code != 1 || !strings.Contains(errs.String(), want) {
-		t.Errorf("group check = exit %d, %q, want exit 1, %q", code, errs.String(), want)
+	const want = "doubt: nothing was checked: the cluster has no consumer groups"
+	if code != exitOK || !strings.Contains(errs.String(), want) {
+		t.Errorf("group check = exit %d, %q, want exit 0, %q", code, errs.String(), want)
+	}
+	strict := []string{"group", "check", "--strict", "--brokers", c.Addrs()[0]}
+	if code := Main(t.Context(), strict, Streams{Out: &out, Err: &errs}); code != exitAssertion {
+		t.Errorf("group check --strict = exit %d, want %d", code, exitAssertion)
 	}
 }

@@ -48,8 +48,8 @@ func (c *checked) unreadable() (errs []string) {
 // testCheck runs "group check" on groups with different problems, and on some
 // healthy groups.
 func (s *suite) testCheck(t *testing.T) {
-	if empty := s.run(t, "group", "check"); empty.code != exitError {
-		t.Errorf("group check without groups = exit %d, want %d", empty.code, exitError)
+	if empty := s.run(t, "group", "check"); empty.code != exitOK {
+		t.Errorf("group check without groups = exit %d, want %d", empty.code, exitOK)
 	}
 	s.populate(t)
 	for _, topic := range []string{"grown", "busy", "single"} {
@@ -185,6 +185,12 @@ func (s *suite) testCheckDenied(t *testing.T) {
 	bob.until(t, func(a answer) bool {
 		return a.code == exitError && strings.Contains(a.out, "not checked: skewed: lag is unknown: missing ACL")
 	}, "group", "check", "--ignore", "unbalanced")
+	for flag, want := range map[string]int{"--strict=false": exitOK, "--strict": exitAssertion} {
+		a := bob.run(t, "group", "describe", "skewed", "--assert-owned", flag)
+		if a.code != want || !strings.HasPrefix(a.out, `Doubt: topic "orders" cannot be described`) {
+			t.Errorf("--assert-owned %s = exit %d, %s, want exit %d and a doubt", flag, a.code, a.out, want)
+		}
+	}
 	allow(sarama.AclResourceTopic, "*")
 	allow(sarama.AclResourceCluster, "kafka-cluster")
 	a := bob.until(t, func(a answer) bool {

@@ -55,7 +55,13 @@ type Report struct {
 	Checked  int
 	Findings []Finding     // the problems found, most severe first
 	Failed   []live.Result // groups that could not be fully read or judged
-	Notes    []string      // messages about parts of the check that could not be done
+	Notes    []string      // remarks that are not findings
+	Doubts   []string      // the notes about parts of the check that could not be done
+}
+
+func (r *Report) addDoubt(text string) {
+	r.Notes = append(r.Notes, text)
+	r.Doubts = append(r.Doubts, text)
 }
 
 // A Cluster holds the functions through which a check reads from Kafka.
@@ -124,12 +130,12 @@ func Run(ctx context.Context, cluster Cluster, o Options) (*Report, error) {
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
 	case errors.Is(err, stored.ErrTooMany):
-		report.Notes = append(report.Notes,
-			"past rebalances and commits were checked only in part: __consumer_offsets has more than a million "+
+		report.addDoubt(
+			"past rebalances and commits were checked only in part: __consumer_offsets has more than a million " +
 				"records from the last 10 minutes; name the groups to read fewer")
 	case err != nil:
-		report.Notes = append(report.Notes,
-			"past rebalances and commits were not checked, but --watch=1m judges those that it sees: "+err.Error())
+		report.addDoubt(
+			"past rebalances and commits were not checked, but --watch=1m judges those that it sees: " + err.Error())
 	}
 	var historyFrom time.Time
 	if err == nil {

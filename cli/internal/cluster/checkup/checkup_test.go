@@ -190,8 +190,8 @@ func TestRun(t *testing.T) {
 				if took := time.Since(start); !slices.Equal(kinds, c.want) || took.Seconds() != c.seconds {
 					t.Errorf("%+v after %v, want %v after %v s", report.Findings, took, c.want, c.seconds)
 				}
-				if noted := strings.Contains(strings.Join(report.Notes, ""), "denied"); noted != (c.activity == nil) {
-					t.Errorf("notes: %q", report.Notes)
+				if noted := strings.Contains(strings.Join(report.Doubts, ""), "denied"); noted != (c.activity == nil) {
+					t.Errorf("doubts = %q, want one only if the history is denied", report.Doubts)
 				}
 			})
 		})

@@ -67,7 +67,7 @@ func (r *Report) add(w *watched, o *Options) {
 	case serious && err == nil && len(r.Findings) == before:
 		err = errors.New("undecided: " + doubt)
 	case doubt != "":
-		r.Notes = append(r.Notes, "group "+w.last.Name+": "+doubt)
+		r.addDoubt("group " + w.last.Name + ": " + doubt)
 	}
 	if err != nil {
 		r.Checked--
@@ -93,6 +93,9 @@ func (r *Report) addFindings(w *watched, o *Options) {
 	}
 	for _, remark := range g.Remarks {
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: %s", g.Name, remark))
+	}
+	for _, remark := range g.Unknowns {
+		r.Doubts = append(r.Doubts, fmt.Sprintf("group %s: %s", g.Name, remark))
 	}
 	r.noteDeploy(g)
 	if len(assignors) > 0 && len(g.Members) > 0 && g.Protocol != "" && !slices.Contains(assignors, g.Protocol) {
@@ -161,7 +164,7 @@ func (r *Report) addBalance(g *live.Group, found func(Finding, string, ...any)) 
 	b, err := g.Balance()
 	switch {
 	case err != nil:
-		r.Notes = append(r.Notes, "balance was not checked: "+err.Error())
+		r.addDoubt("balance was not checked: " + err.Error())
 	case b.Even || b.Moves == 0:
 	case !judge.ByCounts(g.Protocol):
 		r.Notes = append(r.Notes, fmt.Sprintf("group %s: members have %s; %s",

@@ -192,10 +192,13 @@ func (g *Group) classicMembers(d *sarama.GroupDescription) {
 		if r, ok := remarks[m.ID]; ok {
 			m.Problem, m.SetAside = r.Err.Error(), r.SetAside || errors.Is(r.Err, protocol.ErrNoMetadata)
 		}
+		if m.SetAside {
+			g.Unknowns = append(g.Unknowns, remarks[m.ID].String())
+		}
 		given, err := protocol.DecodeAssignment(d.Members[said.ID].MemberAssignment)
 		if err != nil {
 			m.Problem = err.Error()
-			g.Remarks = append(g.Remarks, fmt.Sprintf("member %q: cannot decode its assignment: %v", m.ID, err))
+			g.addUnknown(fmt.Sprintf("member %q: cannot decode its assignment: %v", m.ID, err))
 		}
 		m.Owned = tidy(given.Partitions)
 		g.Deploy.Add(m.ID, deploy.DecodeRole(given.UserData))

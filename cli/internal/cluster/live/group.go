@@ -45,6 +45,9 @@ type Group struct {
 	// Remarks has one sentence for each anomaly or read failure. Remarks about
 	// members come before remarks about topics.
 	Remarks []string
+	// Unknowns repeats the remarks about a subscription, an assignment or a
+	// subscribed topic that could not be read.
+	Unknowns []string
 	// Load is nil unless [Options.Load] is set and a member has published a
 	// load report. LoadErr says why the reports could not be fetched.
 	Load    *Load
@@ -87,6 +90,12 @@ type Member struct {
 	// Problem describes any defect in its metadata.
 	SetAside bool
 	Problem  string
+}
+
+// addUnknown adds a remark that is also one of [Group.Unknowns].
+func (g *Group) addUnknown(remark string) {
+	g.Remarks = append(g.Remarks, remark)
+	g.Unknowns = append(g.Unknowns, remark)
 }
 
 // Moving reports whether the group is rebalancing. A classic group's assignment

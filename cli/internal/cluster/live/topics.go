@@ -125,8 +125,7 @@ func (g *Group) matchPatterns(meta *sarama.MetadataResponse) {
 		if !ok {
 			re, err := regexp.Compile("^(?:" + m.Pattern + ")$")
 			if err != nil {
-				g.Remarks = append(g.Remarks,
-					fmt.Sprintf("member %q: cannot determine which topics its pattern matches: %v", m.ID, err))
+				g.addUnknown(fmt.Sprintf("member %q: cannot determine which topics its pattern matches: %v", m.ID, err))
 			}
 			for _, t := range meta.Topics {
 				if err == nil && !t.IsInternal && re.MatchString(t.Name) {
@@ -148,7 +147,12 @@ func (g *Group) matchPatterns(meta *sarama.MetadataResponse) {
 // that is unknown.
 func (g *Group) describeTopic(t *Topic, meta *sarama.TopicMetadata, racks map[int32]string) int {
 	remark := func(format string, args ...any) {
-		g.Remarks = append(g.Remarks, fmt.Sprintf("topic %q ", t.Name)+fmt.Sprintf(format, args...))
+		text := fmt.Sprintf("topic %q ", t.Name) + fmt.Sprintf(format, args...)
+		if t.Subscribed && !t.Gone {
+			g.addUnknown(text)
+		} else {
+			g.Remarks = append(g.Remarks, text)
+		}
 	}
 	switch {
 	case meta == nil || errors.Is(meta.Err, sarama.ErrUnknownTopicOrPartition) || errors.Is(meta.Err, sarama.ErrInvalidTopic):

@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -30,6 +31,7 @@ type checkOptions struct {
 	table   string
 	watch   time.Duration
 	format  output.Format
+	doubts  doubt.List
 
 	connectFlags []string // the user's connection flags, repeated in suggested commands
 }
@@ -63,8 +65,10 @@ For behind, lag must rise over about a minute and four commits, by 100 records
 and 5% of the records that arrived. Past lag is estimated from record
 timestamps; --watch measures it.
 
-Undecided and unreadable groups are listed as not checked. There, * stands for
-the groups of a broker that could not be queried.
+What the command could not know is a doubt, and comes first. Examples are hidden
+groups, unreadable history, a cluster without groups, and --ignore with every
+kind. Undecided and unreadable groups are doubts that begin with "not checked".
+There, * stands for the groups of a broker that could not be queried.
 
 If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. Use at
@@ -72,7 +76,8 @@ least a minute, and twice your longest commit interval.
 
 The exit code is 3 if there are findings. Without findings, the exit code is 1
 if the command could not query a broker, could not check a group that you named,
-or could not check any group at all.
+or could not check any group, although there may be some. Other doubts fail only
+with --strict.
 
 Required ACLs: Describe on the groups and their topics. To see past rebalances
 and commits, the command also needs Read on the topic __consumer_offsets.
@@ -103,7 +108,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 					return cmdutil.Usage("--ignore %q: the kinds of findings are %v", kind, checkup.Kinds)
 				}
 			}
-			own := []string{"group", "watch", "expect-assignor", "ignore", "member-table", "output"}
+			own := []string{"group", "watch", "expect-assignor", "ignore", "member-table", "output", "strict"}
 			err := cmd.Flags().ParseAll(io.Args, func(f *pflag.Flag, value string) error {
 				if !slices.Contains(own, f.Name) {
 					o.connectFlags = append(o.connectFlags, "--"+f.Name+"="+value)
@@ -124,6 +129,7 @@ func newCheck(io *iostreams.Streams) *cobra.Command {
 	flags.StringSliceVar(&o.expect, "expect-assignor", nil,
 		"report groups whose assignor is none of these `NAMES`, separated by commas")
 	flags.StringSliceVar(&o.ignore, "ignore", nil, "do not report these `KINDS` of findings, separated by commas")
+	o.doubts.AddFlag(cmd)
 	membertable.AddFlag(cmd, &o.table)
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON, output.YAML)
 	connect.AddFlags(cmd, &o.connect)
@@ -136,6 +142,7 @@ type checkDocument struct {
 	Findings   []checkup.Finding `json:"findings"`
 	NotChecked []notChecked      `json:"not_checked"`
 	Notes      []string          `json:"notes"`
+	Doubts     []string          `json:"doubts,omitempty"`
 }
 
 type notChecked struct {
@@ -161,11 +168,18 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	if err != nil {
 		return err
 	}
-	doc := checkDocument{report.Checked, []checkup.Finding{}, []notChecked{}, append([]string{}, report.Notes...)}
 	listsAll, known := live.ListsAllGroups(ctx, client)
-	if len(o.groups) == 0 && known && !listsAll {
-		doc.Notes = slices.Insert(doc.Notes, 0,
-			"groups that you may not describe are hidden and were not checked; Describe on the cluster names them")
+	hidden := len(o.groups) == 0 && known && !listsAll
+	if hidden {
+		const text = "groups that you may not describe are hidden and were not checked; " +
+			"Describe on the cluster names them"
+		report.Notes = slices.Insert(report.Notes, 0, text)
+		report.Doubts = slices.Insert(report.Doubts, 0, text)
+	}
+	o.addDoubts(report, listsAll)
+	doc := checkDocument{
+		Checked: report.Checked, Findings: []checkup.Finding{}, NotChecked: []notChecked{},
+		Notes: append([]string{}, report.Notes...), Doubts: o.doubts.All(),
 	}
 	if warning := table.Unmatched(members); warning != "" {
 		doc.Notes = append(doc.Notes, warning)
@@ -184,6 +198,7 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	if err := o.print(&doc); err != nil {
 		return err
 	}
+	doubted := o.doubts.Finish(o.io)
 	unlisted := slices.ContainsFunc(report.Failed, func(r live.Result) bool { return r.Name == live.AnyGroup })
 	switch {
 	case len(affected) > 0:
@@ -191,12 +206,46 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 			output.Count(report.Checked+len(report.Failed), "group"))
 	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || unlisted):
 		return errors.New("not all groups could be checked")
-	case report.Checked == 0 && (!listsAll || len(o.groups) > 0):
+	case report.Checked == 0 && (hidden || len(o.groups) > 0):
 		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")
-	case report.Checked == 0:
-		return errors.New("nothing was checked: the cluster has no consumer groups")
 	}
-	return nil
+	return doubted
+}
+
+// addDoubts adds what a check could not know.
+func (o *checkOptions) addDoubts(report *checkup.Report, listsAll bool) {
+	switch {
+	case report.Checked+len(report.Failed)+len(o.groups) > 0:
+	case listsAll:
+		o.doubts.Add("nothing was checked: the cluster has no consumer groups")
+	default:
+		o.doubts.Add("nothing was checked: the cluster has no consumer groups that you can see")
+	}
+	if !slices.ContainsFunc(checkup.Kinds, o.canFind) {
+		o.doubts.Add("nothing was checked: --ignore leaves no kind of finding")
+	}
+	for _, r := range report.Failed {
+		o.doubts.Add("not checked: " + r.Name + ": " + oneLine(r.Err.Error()))
+	}
+	for _, text := range report.Doubts {
+		o.doubts.Add(oneLine(text))
+	}
+}
+
+// canFind reports whether the flags allow a kind of finding.
+func (o *checkOptions) canFind(kind checkup.Kind) bool {
+	return !slices.Contains(o.ignore, string(kind)) && (kind != checkup.Assignor || len(o.expect) > 0)
+}
+
+func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+// withoutDoubts returns the notes that are not shown as doubts.
+func withoutDoubts(notes []string, doubts *doubt.List) []string {
+	shown := map[string]bool{}
+	for _, text := range doubts.All() {
+		shown[text] = true
+	}
+	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return shown[output.Clean(oneLine(note))] })
 }
 
 // progress overwrites the status line on a terminal.
@@ -238,7 +287,7 @@ func (o *checkOptions) print(doc *checkDocument) error {
 		}
 		return output.Print(o.io.Out, o.format, text)
 	}
-	var text []byte
+	text := o.doubts.AppendHeadline(nil, term(o.io, o.format))
 	line := func(cells ...output.Cell) {
 		for i := range cells {
 			cells[i].Text = output.Clean(cells[i].Text)
@@ -256,11 +305,8 @@ func (o *checkOptions) print(doc *checkDocument) error {
 		}
 	}
 	var notes []string
-	for _, n := range doc.NotChecked {
-		notes = append(notes, "not checked: "+n.Group+": "+strings.Join(strings.Fields(n.Error), " "))
-	}
-	for _, note := range doc.Notes {
-		notes = append(notes, "note: "+strings.Join(strings.Fields(note), " "))
+	for _, note := range withoutDoubts(doc.Notes, &o.doubts) {
+		notes = append(notes, "note: "+oneLine(note))
 	}
 	if len(notes) > maxRows {
 		notes = append(notes[:truncatedRows],

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -32,6 +34,7 @@ type describeOptions struct {
 	table   *membertable.Table
 	commits commitHistory
 	leader  leaderCache
+	doubts  doubt.List
 }
 
 const describeLong = `Describe a consumer group. Show each member's partitions and lag, and any
@@ -60,6 +63,9 @@ finish. If the rebalance takes longer than --wait, the exit code is 1.
 If a member's metadata cannot be decoded, the member is marked "set aside". A
 group leader would assign no partitions to such a member.
 
+With --assert-owned, such a member is a doubt, and so is a subscribed topic that
+cannot be described. Doubts come first, and fail only with --strict.
+
 Required ACLs: Describe on the group and on its topics. To show measured load,
 also Describe on the group GROUP.assignkit-load. To name the leader, also
 Describe and Read on the topic __consumer_offsets.`
@@ -74,7 +80,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		Short: "Show a group's members, assignment, lag and balance",
 		Long:  describeLong,
 		Example: `  assignctl group describe billing --brokers embedded
-  assignctl group describe billing --brokers embedded --assert-owned
+  assignctl group describe billing --brokers embedded --assert-owned --strict
   assignctl group describe billing --brokers embedded -o json`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
@@ -88,7 +94,10 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			strict := cmd.Flags().Lookup("strict").Value.String() == "true"
 			switch {
+			case strict && !opts.assertOwned:
+				return cmdutil.Usage("--strict requires --assert-owned")
 			case opts.assertOwned && cmd.Flags().Changed("watch"):
 				return cmdutil.Usage("--watch cannot be used with --assert-owned")
 			case cmd.Flags().Changed("watch") && opts.watch < minWatch:
@@ -104,6 +113,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 	flags.StringVarP(&opts.group, "group", "g", "", "the `NAME` of the group, as an alternative to the argument")
 	flags.BoolVar(&opts.assertOwned, "assert-owned", false,
 		"exit with 3 if a partition has no owner or the group has no members")
+	opts.doubts.AddFlag(cmd)
 	flags.DurationVar(&opts.watch, "watch", 0, "refresh every `DURATION` until interrupted")
 	flags.Lookup("watch").NoOptDefVal = "2s"
 	flags.DurationVar(&opts.wait, "wait", 30*time.Second, "wait at most `DURATION` for a rebalance to finish")
@@ -138,11 +148,23 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		}
 		o.commits.markStandalone(ctx, client, g)
 		o.findLeader(ctx, client, g)
-		if err := o.show(g); err != nil || !o.assertOwned {
-			return err
+		if o.assertOwned {
+			return o.showAndAssert(g)
 		}
-		return assertOwned(g)
+		return o.show(g)
 	})
+}
+
+// showAndAssert shows a group with its doubts, and applies --assert-owned.
+func (o *describeOptions) showAndAssert(g *live.Group) error {
+	for _, text := range g.Unknowns {
+		o.doubts.Add(oneLine(text))
+	}
+	if err := o.show(g); err != nil {
+		return err
+	}
+	doubted := o.doubts.Finish(o.io)
+	return cmp.Or(assertOwned(g), doubted)
 }
 
 // readSettled reads the group, waiting for any rebalance to end. Table output
@@ -188,10 +210,13 @@ func (o *describeOptions) render(g *live.Group) ([]byte, error) {
 		return nil, err
 	}
 	if o.format != output.JSON && o.format != output.YAML {
+		g.Remarks = withoutDoubts(g.Remarks, &o.doubts)
 		r := newReport(g, b, o)
-		return r.append(nil), nil
+		return r.append(o.doubts.AppendHeadline(nil, term(o.io, o.format))), nil
 	}
-	doc, err := output.EncodeJSON(groupDocument(g, b))
+	described := groupDocument(g, b)
+	described.Doubts = o.doubts.All()
+	doc, err := output.EncodeJSON(described)
 	if err == nil && o.format == output.YAML {
 		return output.AppendYAML(nil, doc)
 	}
@@ -211,27 +236,13 @@ func assertOwned(g *live.Group) error {
 	case len(free) > 0:
 		return cmdutil.Assertion("group %s has %s without an owner: %s", name,
 			output.Count(strategy.Count(free), "partition"), output.Partitions("", free))
-	}
-	return checkPartitionsKnown(g)
-}
-
-// checkPartitionsKnown returns an error if finding no unowned partition proves
-// nothing, because the subscribed topics are hidden or have no partitions.
-func checkPartitionsKnown(g *live.Group) error {
-	name := output.Clean(g.Name)
-	partitions := 0
-	for _, t := range g.Topics {
-		if !t.Subscribed || t.Gone {
-			continue
-		}
-		if t.Denied {
-			return fmt.Errorf("cannot check that every partition of group %s has an owner: "+
-				"missing ACL: Describe on Topic %s", name, output.Clean(t.Name))
-		}
-		partitions += len(t.Owner)
-	}
-	if partitions == 0 {
+	case len(g.Unknowns) == 0 && !hasPartitions(g):
 		return cmdutil.Assertion("group %s has no partitions to check: no member subscribes to a known topic", name)
 	}
 	return nil
+}
+
+// hasPartitions reports whether a subscribed topic has a known partition.
+func hasPartitions(g *live.Group) bool {
+	return slices.ContainsFunc(g.Topics, func(t live.Topic) bool { return t.Subscribed && !t.Gone && len(t.Owner) > 0 })
 }

@@ -25,6 +25,7 @@ type description struct {
 	Remarks      []string           `json:"remarks"`
 	Load         *loadDoc           `json:"load,omitempty"`
 	Leader       string             `json:"leader,omitempty"`
+	Doubts       []string           `json:"doubts,omitempty"`
 }
 
 type balanceDoc struct {

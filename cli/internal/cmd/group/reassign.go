@@ -69,11 +69,7 @@ func (o *reassignOptions) run(ctx context.Context, client *connect.Client) error
 		}
 		name, unowned := output.Clean(g.Name), g.Unconsumed()
 		if len(unowned) == 0 {
-			if err := checkPartitionsKnown(g); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintf(o.io.Out, "group %s was reassigned; every partition has an owner\n", name)
-			return err
+			return o.printSuccess(g)
 		}
 		problem := fmt.Sprintf("group %s still has partitions without an owner: %s", name,
 			output.Partitions("", unowned))
@@ -87,6 +83,23 @@ func (o *reassignOptions) run(ctx context.Context, client *connect.Client) error
 			return ctx.Err()
 		}
 	}
+}
+
+// printSuccess reports a rebalance after which no known partition is unowned.
+func (o *reassignOptions) printSuccess(g *live.Group) error {
+	warnings := g.Unknowns
+	if len(warnings) == 0 && !hasPartitions(g) {
+		warnings = []string{"no member subscribes to a known topic"}
+	}
+	for _, warning := range warnings {
+		fmt.Fprintf(o.io.Err, "%s: warning: %s\n", o.io.Name, output.Clean(warning))
+	}
+	text := "group " + output.Clean(g.Name) + " was reassigned"
+	if len(warnings) == 0 {
+		text += "; every partition has an owner"
+	}
+	_, err := fmt.Fprintln(o.io.Out, text)
+	return err
 }
 
 // reassign triggers one rebalance and returns the group's state after it.

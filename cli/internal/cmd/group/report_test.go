@@ -268,11 +268,9 @@ func TestAnUnknownStrategyGetsNoVerdict(t *testing.T) {
 func TestAssertOwnedNeedsKnownPartitions(t *testing.T) {
 	owned := live.Topic{Name: "t", Subscribed: true, Owner: []int32{0}}
 	gone := live.Topic{Name: "u", Subscribed: true, Gone: true}
-	denied := live.Topic{Name: "v", Subscribed: true, Denied: true, Owner: []int32{0}}
 	for want, topics := range map[string][]live.Topic{
-		"<nil>":                            {owned, gone, {Name: "old", Denied: true}},
-		"no partitions to check":           {gone},
-		"missing ACL: Describe on Topic v": {owned, denied},
+		"<nil>":                  {owned, gone, {Name: "old", Denied: true}},
+		"no partitions to check": {gone},
 	} {
 		err := assertOwned(&live.Group{Name: "g", Members: []live.Member{{ID: "a"}}, Topics: topics})
 		if !strings.Contains(fmt.Sprint(err), want) {
