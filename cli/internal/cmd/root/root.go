@@ -38,7 +38,10 @@ func Run(ctx context.Context, args []string, io *iostreams.Streams) error {
 	cmd := NewCommand(io)
 	cmd.PersistentPreRun = func(*cobra.Command, []string) { started = true }
 	cmd.SetArgs(args)
-	found, err := cmd.ExecuteContextC(ctx)
+	found, err := checkPaths(cmd, args)
+	if err == nil {
+		found, err = cmd.ExecuteContextC(ctx)
+	}
 	if found.Flags().Lookup("strategy") != nil {
 		err = plugin.Advise(io, err)
 	}
