@@ -47,6 +47,7 @@ func (o *Options) AddEventFlags(cmd *cobra.Command) {
 			if err != nil {
 				return err
 			}
+			o.warnOddItems(f.name, text)
 			o.Events = append(o.Events, e)
 			return nil
 		})
@@ -124,9 +125,6 @@ func deployEvent(text string) (simulation.Event, error) {
 			return nil, fmt.Errorf("%s: %q is not a number", key, value)
 		}
 		option := strings.ReplaceAll(key, "_", "-")
-		if given[option] {
-			return nil, fmt.Errorf("%s is given twice", key)
-		}
 		given[option] = true
 		switch option {
 		case "surge":

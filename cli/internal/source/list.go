@@ -12,6 +12,9 @@ var (
 	quotedItem = regexp.MustCompile(`^\s*"((?:[^"]|"")*)"\s*(,|$)`)
 	// strayQuote matches a quote at the edge of an item or of its value.
 	strayQuote = regexp.MustCompile(`^([^=]*=\s*)?["'“‘„]|["”]$`)
+	// inchLabel matches a label whose only double quote ends its value, as in
+	// label.disk=3.5". That quote is not stray.
+	inchLabel = regexp.MustCompile(`^(?:[^"'“‘„=]*:\s*)?(label\.[^"=]*=\s*[^\s"'“‘„][^"“„]*["”])$`)
 )
 
 // List splits a comma-separated flag value, and trims spaces around the items.
@@ -42,7 +45,7 @@ func splitList(text string) ([]listItem, error) {
 		switch {
 		case item.text == "":
 			return nil, fmt.Errorf("%q has an empty item", text)
-		case !item.quoted && strayQuote.MatchString(item.text):
+		case !item.quoted && strayQuote.MatchString(item.text) && !inchLabel.MatchString(item.text):
 			return nil, fmt.Errorf(`%q has a stray quote; put double quotes around a whole item, as in a,"label.p=0,1"`,
 				item.text)
 		}

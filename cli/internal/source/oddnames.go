@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -36,6 +37,29 @@ func (o *Options) warnOddNames() {
 				warn(m.ID, "member")
 			}
 		}
+	}
+}
+
+// warnOddItems warns about items of a valid list that may be typing mistakes: a
+// label that ends in a quote, and a repeated option of --deploy.
+func (o *Options) warnOddItems(flag, list string) {
+	warn := func(text string) { o.Say(fmt.Sprintf("%s: warning: --%s: %s", o.IO.Name, flag, output.Clean(text))) }
+	given := map[string]bool{}
+	for list != "" {
+		item, rest, _ := cutItem(list)
+		list = rest
+		if match := inchLabel.FindStringSubmatch(item.text); match != nil && !item.quoted {
+			warn("the quote in " + match[1] + " is part of the value")
+		}
+		key, value, isOption := strings.Cut(item.text, "=")
+		if flag != "deploy" || !isOption {
+			continue
+		}
+		key = strings.ReplaceAll(key, "_", "-")
+		if given[key] {
+			warn(key + " is given twice; " + value + " replaces the earlier value")
+		}
+		given[key] = true
 	}
 }
 

@@ -147,7 +147,11 @@ func (o *Options) addMembers(text string) error {
 	}
 	var err error
 	o.Members, err = members(text)
-	return err
+	if err != nil {
+		return err
+	}
+	o.warnOddItems("members", text)
+	return nil
 }
 
 // Check rejects conflicting options.
