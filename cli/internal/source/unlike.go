@@ -40,12 +40,16 @@ func readsWeights(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 	if slices.Contains(strategy.InputsOf(a), strategy.InputWeights) {
 		return true
 	}
-	g = preview.Declared(a, g)
+	if len(g.Members) == 0 {
+		return false
+	}
+	probe := preview.ProbeOf(ctx, a)
+	g = probe.Sample(preview.Declared(a, g))
 	plain := g.Clone()
 	for i := range plain.Topics {
 		plain.Topics[i].Weights = nil
 	}
-	return len(g.Members) > 0 && preview.ProbeOf(ctx, a).Differs(g, plain)
+	return probe.Differs(g, plain)
 }
 
 // addsMembers reports whether a step has a member that the input lacks.

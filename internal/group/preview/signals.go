@@ -28,7 +28,7 @@ func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
 
 // Undeclared returns signals that would change the assignment if the assignor
 // declared them. To bound the cost, it tries only the first, middle and last of
-// the group's states that have other signals.
+// the group's states that have other signals, and only a sample of a large one.
 func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Group) []string {
 	declared := strategy.SignalsOf(a)
 	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool {
@@ -37,8 +37,9 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 	if n := len(states); n > 3 {
 		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
 	}
+	probe := ProbeOf(ctx, a)
 	for _, g := range states {
-		names := ProbeOf(ctx, a).Undeclared(g, declared)
+		names := probe.Undeclared(probe.Sample(g), declared)
 		if len(names) > 0 {
 			return names
 		}
@@ -47,9 +48,12 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 }
 
 // NameUndeclared adds to an assignor's error the undeclared signals with which
-// it would not have failed.
+// it would not have failed. It probes the whole group, as a sample may not fail.
 func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group, err error) error {
-	names := Undeclared(ctx, a, g)
+	if len(g.Members) == 0 {
+		return err
+	}
+	names := ProbeOf(ctx, a).Undeclared(g, strategy.SignalsOf(a))
 	if len(names) == 0 {
 		return err
 	}
