@@ -26,7 +26,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = client.Close() }() // nothing was written, so the error does not matter
+	o.client = client
 	g, err := live.Read(ctx, client, o.Group, live.Options{Load: true})
 	if err != nil {
 		return nil, err
@@ -51,6 +51,15 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 		scenario.UserDataFor = g.Protocol
 	}
 	return []Case{{Scenario: scenario, Origin: origin}}, nil
+}
+
+// Close closes the connection that [Options.Load] leaves open for
+// [Options.MeasureRates]. Dialling twice would fail if a secret comes from a pipe.
+func (o *Options) Close() {
+	if o.client != nil {
+		_ = o.client.Close() // nothing was written, so the error does not matter
+		o.client = nil
+	}
 }
 
 // Say writes a note to standard error.

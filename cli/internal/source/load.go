@@ -40,6 +40,7 @@ type Case struct {
 
 // Load returns the cases that the command line names, at least one, with the
 // events from its flags. It prints notes and assumptions to standard error.
+// A command that can read a cluster must call [Options.Close], even on failure.
 func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	table, err := membertable.Open(o.MemberTable)
 	if err != nil {

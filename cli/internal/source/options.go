@@ -46,6 +46,8 @@ type Options struct {
 	AnyMembers bool   // accept a group without members
 	KeepRoles  bool   // members that wait in a deploy keep waiting, unless there are events
 	Counts     bool   // the output counts partitions unless --weights is given
+
+	client *connect.Client // the connection to a live group's cluster, or nil
 }
 
 // AddGroupFlags registers the flags that select or describe the group.

@@ -35,7 +35,9 @@ type Origin struct {
 	clientIDs map[string]string // client IDs, keyed by member ID
 	roles     deploy.Roles
 
-	unknownLags int // partitions whose lag is unknown, and counts as 0
+	unknownLags  int  // partitions whose lag is unknown, and counts as 0
+	unknownRates int  // likewise, if rates were measured
+	roughRates   bool // some rates come from a short watch
 }
 
 func (origin *Origin) addClient(member, instance, client string) {

@@ -26,6 +26,9 @@ func (s *Case) unlikeLeader(
 	case s.addsMembers(steps):
 		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
 	}
+	if s.Origin != nil && declaresRate(a) {
+		notes = append(notes, s.Origin.rateNotes(name)...)
+	}
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if s.Origin != nil && weighted && readsWeights(ctx, a, steps[len(steps)-1].Group) {
 		notes = append(notes, name+" reads weights, which are lags here. A real leader has no weights; "+

@@ -1,0 +1,26 @@
+package source
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestRateNotes(t *testing.T) {
+	both := map[strategy.TopicPartition]float64{{Topic: "t"}: 1, {Topic: "t", Partition: 1}: 0}
+	for want, rates := range map[string]live.Rates{
+		"[]":                          {PerSecond: both},
+		"rates from only 2s":          {PerSecond: both, Rough: true},
+		"unknown rate of 1 partition": {PerSecond: map[strategy.TopicPartition]float64{{Topic: "t"}: 1}},
+	} {
+		s := Case{Origin: &Origin{}}
+		s.Scenario.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 2}}
+		s.setRates(rates)
+		if got := fmt.Sprint(s.Origin.rateNotes("It")); !strings.Contains(got, want) {
+			t.Errorf("notes = %s, want %s", got, want)
+		}
+	}
+}
