@@ -161,6 +161,7 @@ func (o *options) check(cmd *cobra.Command) error {
 }
 
 func run(ctx context.Context, o *options) (err error) {
+	defer o.Close()
 	inputs, err := o.Load(ctx)
 	if err != nil {
 		return err
@@ -190,6 +191,7 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	defer func(parsed strategy.Assignor) { err = errors.Join(err, strategy.Close(parsed)) }(a)
 	specs.Attend(o.IO, a)
+	o.MeasureRates(ctx, s, a)
 	if usesModel {
 		a = s.JoinersLast(a)
 	}

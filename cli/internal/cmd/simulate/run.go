@@ -211,6 +211,7 @@ func (r *runner) candidateOf(result *simulation.Result) candidate {
 }
 
 func run(ctx context.Context, o *options) (err error) {
+	defer o.Close()
 	inputs, err := o.Load(ctx)
 	if err != nil {
 		return err
@@ -225,6 +226,7 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
 	specs.Attend(o.IO, r.assignors()...)
+	o.MeasureRates(ctx, &inputs[0], r.assignors()...)
 	r.question, r.protocols = o.question, &o.protocols
 	r.full = o.full
 	r.doubts = &o.doubts
