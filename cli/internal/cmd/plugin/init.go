@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -224,6 +225,14 @@ func moduleVersion() string {
 	if !ok {
 		return ""
 	}
+	return requiredVersion(info)
+}
+
+// dryRunTag is the tag that release/build makes up for a dry run.
+const dryRunTag = "v0.0.0-dryrun"
+
+// requiredVersion returns the version by which Go finds a build's source, or "".
+func requiredVersion(info *debug.BuildInfo) string {
 	m := &info.Main
 	for _, d := range info.Deps {
 		if d.Path == module {
@@ -233,5 +242,21 @@ func moduleVersion() string {
 	if m.Path != module || m.Replace != nil || !strings.HasPrefix(m.Version, "v") || strings.Contains(m.Version, "+dirty") {
 		return ""
 	}
+	if m.Version == dryRunTag {
+		return pseudoVersion(info)
+	}
 	return m.Version
+}
+
+// pseudoVersion returns Go's name for a build's commit, or "" if it is unknown.
+func pseudoVersion(info *debug.BuildInfo) string {
+	settings := map[string]string{}
+	for _, s := range info.Settings {
+		settings[s.Key] = s.Value
+	}
+	committed, err := time.Parse(time.RFC3339, settings["vcs.time"])
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("v0.0.0-%s-%.12s", committed.UTC().Format("20060102150405"), settings["vcs.revision"])
 }
