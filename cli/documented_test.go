@@ -61,6 +61,8 @@ func readInOneShell(ts *testscript.TestScript, pages ...string) {
 		text := texts[o.page]
 		got := ts.ReadFile(fmt.Sprintf("%s/.output%d", ts.Getenv("WORK"), i))
 		switch {
+		case strings.HasPrefix(o.page, guide) && strings.Contains(got, ": doubt: "):
+			ts.Fatalf("%s:%d: got:\n%s\nwant no doubt in the guide", o.page, lineAt(text, o.from), got)
 		case shows(text[o.from:o.to], got):
 		case *update:
 			texts[o.page] = text[:o.from] + got + text[o.to:]

@@ -11,15 +11,11 @@ func (s *Case) Roles(step int) deploy.Roles {
 	return s.roles
 }
 
-// applyDeploy lets a real group's members keep their roles, or says that they do
-// not. Events would make the roles stale.
+// applyDeploy lets a real group's members keep their roles. Events would make
+// the roles stale.
 func (o *Options) applyDeploy(s *Case) {
-	switch {
-	case s.Origin == nil || len(s.Origin.roles) == 0:
-	case o.KeepRoles && len(s.Scenario.Events) == 0:
+	if s.Origin != nil && len(s.Origin.roles) > 0 && o.KeepRoles && len(s.Scenario.Events) == 0 {
 		s.roles = s.Origin.roles
 		s.roles.Show(s.Scenario.Group.Members)
-	default:
-		o.Say(o.IO.Name + ": a deploy is under way; this preview assumes that no member waits for another")
 	}
 }

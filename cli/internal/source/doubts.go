@@ -27,7 +27,7 @@ func (s *Case) Doubts(
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
-	doubts = s.unlikeLeader(ctx, spec, a, steps)
+	doubts = append(s.inputDoubts(), s.unlikeLeader(ctx, spec, a, steps)...)
 	if slices.ContainsFunc(steps, func(s simulation.Step) bool { return s.Fallback != "" }) {
 		doubts = append(doubts, FallbackDoubt(spec))
 	}
@@ -56,6 +56,18 @@ func (s *Case) Doubts(
 		note += ". Without a backlog, no member counts as being behind, however high its utilisation"
 	}
 	return append(names, absent...), append(doubts, note)
+}
+
+// inputDoubts returns the doubts that apply to any strategy.
+func (s *Case) inputDoubts() (doubts []string) {
+	if s.Origin != nil && len(s.Origin.roles) > 0 && s.roles == nil {
+		doubts = append(doubts, "a deploy is under way; this preview assumes that no member waits for another")
+	}
+	if s.Past != nil && s.Past.Missing > 0 {
+		doubts = append(doubts, "the trace lacks "+output.Count(s.Past.Missing, "generation")+
+			", so some steps may combine several changes")
+	}
+	return doubts
 }
 
 // MissingDoubt says that a strategy reads inputs that are missing.

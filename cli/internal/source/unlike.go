@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// unlikeLeader returns notes on the inputs that an assignor gets in a preview of
+// unlikeLeader returns doubts about the inputs that an assignor gets in a preview of
 // a real group, but that the group's leader would not give it.
 func (s *Case) unlikeLeader(
 	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,

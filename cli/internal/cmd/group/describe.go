@@ -94,9 +94,8 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		},
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			strict := cmd.Flags().Lookup("strict").Value.String() == "true"
 			switch {
-			case strict && !opts.assertOwned:
+			case opts.doubts.Strict() && !opts.assertOwned:
 				return cmdutil.Usage("--strict requires --assert-owned")
 			case opts.assertOwned && cmd.Flags().Changed("watch"):
 				return cmdutil.Usage("--watch cannot be used with --assert-owned")

@@ -48,7 +48,8 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("protocol", "report each step's cost under these protocols: `NAME`,... (zookeeper, eager, "+
 		"cooperative, handover, consumer)", o.add)
-	flags.Func("timing", "set simulated durations: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms", o.time)
+	flags.Func("timing", "set simulated durations: `KEY=VALUE`,... such as heartbeat=3s,round-trip=2ms",
+		func(text string) error { return o.time(cmd, text) })
 	flags.Func("seed",
 		"with --protocol: use the seed `N` for random timings, such as when members send heartbeats", o.seed)
 	flags.BoolVar(&o.Crash, "crash", false,
@@ -143,7 +144,7 @@ func (o *Options) seed(text string) error {
 // timeout that brokers accept by default.
 const maxTiming = 30 * time.Minute
 
-func (o *Options) time(text string) error {
+func (o *Options) time(cmd *cobra.Command, text string) error {
 	o.set = append(o.set, "--timing")
 	c := &o.Config
 	timings := map[string]*time.Duration{
@@ -164,7 +165,7 @@ func (o *Options) time(text string) error {
 			return fmt.Errorf("%q is not KEY=VALUE, such as heartbeat=3s", item)
 		}
 		if slices.Contains(o.keys[earlier:], key) {
-			return fmt.Errorf("%s is given twice", key)
+			cmd.PrintErrf("%s: warning: --timing: %s is given twice; the last value counts\n", cmd.Root().Name(), key)
 		}
 		o.keys = append(o.keys, key)
 		if key == "phases" {
