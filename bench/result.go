@@ -129,7 +129,7 @@ func missingInputs(ctx context.Context, a strategy.Assignor, steps []simulation.
 		groups[i] = steps[i].Group
 	}
 	names := diagnose.Absent(diagnose.Reads(a), groups...)
-	names = append(names, diagnose.AbsentTopics(a, groups...)...)
+	names = append(names, diagnose.AbsentOfTopics(a, groups...)...)
 	for _, signal := range preview.Undeclared(ctx, a, groups...) {
 		names = append(names, diagnose.UndeclaredPrefix+signal)
 	}

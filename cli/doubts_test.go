@@ -68,6 +68,7 @@ func newWorkspace(t *testing.T) workspace {
 		"group.yaml": group, "empty.yaml": group + "assert: []", "one.yaml": group + "assert: [skew == 0]",
 		"racks.yaml": strings.Replace(group, ", payments: 2", "", 1),
 		"right.yaml": fmt.Sprintf(rule, "payments"), "typo.yaml": fmt.Sprintf(rule, "payment"),
+		"lag.yaml":  "name: lag\nweight: partition.lag",
 		"known.txt": describedGroup("0"), "unknown.txt": describedGroup("-"),
 		"cases.jsonl": fmt.Sprintf(aCase, "t", "t") + fmt.Sprintf(aCase, "u", "u"),
 		"idle.jsonl":  fmt.Sprintf(aCase, "t", "gone") + fmt.Sprintf(aCase, "u", "u"),
@@ -119,28 +120,48 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 	registerFragile()
 	const asserting = "simulate DIR/group.yaml --assert "
 	for name, c := range map[string]struct{ command, part, quiet, want string }{
-		"fallback":         {"simulate --topics t=32 --members 14 --join 2 -s fragile", "n 2", "n 1", "fallback decided"},
-		"wrapped fallback": {"bench -w herd --seeds 1 -s fragile?cooperative", "herd", "DIR/group.yaml", "fallback decided"},
+		"fallback": {
+			"simulate --topics t=32 --members 14 --join 2 -s fragile", "n 2", "n 1", "fallback decided",
+		},
+		"wrapped fallback": {
+			"bench -w herd --seeds 1 -s fragile?cooperative", "herd", "DIR/group.yaml", "fallback decided",
+		},
 		"rule's topic":     {"simulate DIR/group.yaml -s rules:DIR/typo.yaml", "typo", "right", "topic payment"},
 		"workload's topic": {"bench -w DIR/racks.yaml -s rules:DIR/right.yaml", "racks", "group", "topic payments"},
+		"rule's lag": {
+			"simulate DIR/group.yaml -s rules:DIR/lag.yaml", "group", "racks", "lag of topic payments",
+		},
 		"missing label": {
-			"simulate --topics payments=1,t=2 --members a,label.z=pci -s rules:DIR/right.yaml", "z=", "zone=", "labels.zone",
+			"simulate --topics payments=1,t=2 --members a,label.z=pci -s rules:DIR/right.yaml",
+			"z=", "zone=", "labels.zone",
 		},
 		"own strategy": {
-			"simulate --import DIR/known.txt --join z --assert skew<=1", "<=1", "<=4", "own strategy breaks an assertion",
+			"simulate --import DIR/known.txt --join z --assert skew<=1",
+			"<=1", "<=4", "own strategy breaks an assertion",
 		},
 		"imported lag": {
-			"simulate --import DIR/unknown.txt --assert all(partitions,.lag<1000)", "unknown", "known", "1 partition is unknown",
+			"simulate --import DIR/unknown.txt --assert all(partitions,.lag<1000)",
+			"unknown", "known", "1 partition is unknown",
 		},
-		"topic's lag":   {asserting + "all(partitions,.lag<9)", ".lag", `.topic!="orders"||.lag`, `"payments" is unknown`},
-		"lag's default": {asserting + "partitions[5].lag==0", "partitions[5].lag==0", "(partitions[5].lag??7)==7", "lag of"},
-		"member":        {asserting + `none(members,.id=="wbe-1"&&.load>3)`, "wbe", "web", `the member "wbe-1"`},
-		"label's value": {asserting + `none(members,.labels.zone=="wbe"&&.load>3)`, "wbe", "web", `zone label "wbe"`},
+		"topic's lag": {
+			asserting + "all(partitions,.lag<9)", ".lag", `.topic!="orders"||.lag`, `"payments" is unknown`,
+		},
+		"lag's default": {
+			asserting + "partitions[5].lag==0", "partitions[5].lag==0", "(partitions[5].lag??7)==7", "lag of",
+		},
+		"member": {asserting + `none(members,.id=="wbe-1"&&.load>3)`, "wbe", "web", `the member "wbe-1"`},
+		"label's value": {
+			asserting + `none(members,.labels.zone=="wbe"&&.load>3)`, "wbe", "web", `zone label "wbe"`,
+		},
 		"topic's racks": {asserting + "rack_misses==0", "group", "racks", `racks of topic "payments" are unknown`},
-		"member's rack": {"simulate DIR/racks.yaml --assert rack_misses==0 --join new", "new", "new,rack=x", "no rack"},
+		"member's rack": {
+			"simulate DIR/racks.yaml --assert rack_misses==0 --join new", "new", "new,rack=x", "no rack",
+		},
 		"no assertions": {"simulate DIR/empty.yaml", "empty", "one", "nothing is checked"},
 		"none in bench": {"bench -w DIR/empty.yaml", "empty", "one", "nothing is checked"},
-		"one workload":  {"bench -w herd,DIR/racks.yaml --seeds 1 --assert rack_misses<=300", "herd,", "", "has no value"},
+		"one workload": {
+			"bench -w herd,DIR/racks.yaml --seeds 1 --assert rack_misses<=300", "herd,", "", "has no value",
+		},
 		"one case": {
 			`simulate DIR/cases.jsonl --assert none(partitions,.topic=="u"&&.owner=="")`, `=="u"`, `!="u"`, `topic "u"`,
 		},
@@ -159,6 +180,8 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 			if strings.Contains(c.command, "--assert") {
 				w.run(0, c.command+" --junit DIR/junit.xml")
 				w.expect(w.read("junit.xml"), "<skipped", c.want)
+			}
+			if name != "failover" {
 				w.run(3, c.command+" --junit DIR/junit.xml --strict")
 				w.expect(w.read("junit.xml"), "<failure", c.want)
 			}
@@ -216,6 +239,22 @@ func TestOldBaselineProvesNoInput(t *testing.T) {
 	}
 }
 
+func TestComparisonSaysWhatItCouldNotKnow(t *testing.T) {
+	w := newWorkspace(t)
+	const command = "bench -w growth --topics payments=24 --label zone=pci,web -s rules:DIR/right.yaml "
+	saved, _ := w.run(0, command+"--seeds 1 -o json")
+	w.write("old.json", saved)
+	w.run(0, command+"--seeds 1 --strict --compare DIR/old.json")
+	stdout, _ := w.run(3, command+"--seeds 2 --strict --compare DIR/old.json")
+	w.expect(stdout, "Doubt: some seeds are not in")
+
+	w.write("right.yaml", w.read("typo.yaml"))
+	stdout, _ = w.run(3, command+"--seeds 1 --strict --compare DIR/old.json")
+	if strings.Contains(stdout, "better,") || !strings.Contains(stdout, "differs,") {
+		t.Errorf("got:\n%s\nwant figures that differ, and none that is better", stdout)
+	}
+}
+
 func TestRecipesHaveNoDoubts(t *testing.T) {
 	scenarios, err := filepath.Glob("../examples/rules/*.scenario.yaml")
 	if len(scenarios) == 0 {
@@ -230,7 +269,8 @@ func TestRecipesHaveNoDoubts(t *testing.T) {
 }
 
 func TestPlainRegretPointsToThePolicys(t *testing.T) {
-	const command = "simulate --topics payments=4 --members a,label.zone=pci,b,capacity=1 -s rules:DIR/right.yaml --assert "
+	const command = "simulate --topics payments=4 --members a,label.zone=pci,b,capacity=1 " +
+		"-s rules:DIR/right.yaml --assert "
 	w := newWorkspace(t)
 	_, stderr := w.run(3, command+"regret+unassigned==0")
 	w.expect(stderr, "policy.regret, which is 0")

@@ -23,7 +23,8 @@ func TestLivePreviewHasRates(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "busy.yaml")
-	err := os.WriteFile(file, []byte(`{name: busy, eligible: '(partition.rate == 0.5) == (member.rack == "x")'}`), 0o600)
+	const policy = `{name: busy, eligible: '(partition.rate == 0.5) == (member.rack == "x")'}`
+	err := os.WriteFile(file, []byte(policy), 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -78,7 +78,8 @@ func (v *variables) noteRead(path string, element any) {
 }
 
 func lagDoubt(topic string) string {
-	return fmt.Sprintf("the lag of topic %q is unknown, and counts as 0; to accept that, write (.lag ?? 0)", clip(topic))
+	return fmt.Sprintf("the lag of topic %q is unknown, and counts as 0; to accept that, write (.lag ?? 0)",
+		clip(topic))
 }
 
 // rackDoubt names a member or topic whose rack misses cannot be counted, or

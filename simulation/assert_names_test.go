@@ -29,6 +29,7 @@ func TestAbsentNames(t *testing.T) {
 			`none(members, (.labels.zone ?? "a") == "b")`,
 			`all(partitions, .owner in ["a", "b"])`,
 			`none(members, .rack == "x" && .labels.tier == "gold" && .id startsWith "a" && .load > 2)`,
+			`all(members, .load < int(.labels.max ?? "9"))`,
 			`all(partitions, (.lag ?? 3) == 3)`,
 		},
 		"doubt": {
@@ -36,6 +37,7 @@ func TestAbsentNames(t *testing.T) {
 			`let own = filter(partitions, .topic != "dlq"); all(own, .owner != "")`,
 			`none(partitions, .topic in ["t", "u"] && .owner == "")`,
 			`none(partitions, .owner startsWith "b")`,
+			`none(members, (.labels.tier ?? "") == "glod")`,
 			`owner("t", 0) != "b"`,
 			`none(members, .rack == "y")`,
 			`none(members, .instance == "i")`,

@@ -7,6 +7,13 @@ import "github.com/expr-lang/expr/ast"
 // not listed has an [Unclear] effect.
 type effects map[ast.Node]Effect
 
+// Visit marks the values that have a default, as the author expects their absence.
+func (e effects) Visit(node *ast.Node) {
+	if n, ok := (*node).(*ast.BinaryNode); ok && n.Operator == "??" {
+		e[n.Left] = Exempts
+	}
+}
+
 func (e effects) mark(node ast.Node, effect Effect) {
 	e[node] = effect
 	switch n := node.(type) {
@@ -50,8 +57,6 @@ func (e effects) markOperands(n *ast.BinaryNode, effect Effect) {
 	case "!=":
 		e.mark(n.Left, -effect*towards(n.Right))
 		e.mark(n.Right, -effect*towards(n.Left))
-	case "??": // the author expects the value to be absent
-		e.mark(n.Left, Exempts)
 	}
 }
 

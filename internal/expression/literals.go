@@ -52,6 +52,7 @@ func findLiterals(source string) []Literal {
 	}
 	finder := literalFinder{effects: effects{}}
 	finder.effects.mark(tree.Node, Exempts)
+	ast.Walk(&tree.Node, finder.effects)
 	ast.Walk(&tree.Node, &finder)
 	return finder.found
 }
@@ -97,6 +98,10 @@ func (f *literalFinder) add(subject ast.Node, operator string, value ast.Node, e
 // fieldOf returns the [Literal.Field] that n reads, or "".
 func fieldOf(n ast.Node) string {
 	switch n := n.(type) {
+	case *ast.BinaryNode:
+		if text, ok := n.Right.(*ast.StringNode); ok && n.Operator == "??" && text.Value == "" {
+			return fieldOf(n.Left)
+		}
 	case *ast.CallNode:
 		return path(n.Callee)
 	case *ast.MemberNode:

@@ -37,7 +37,7 @@ func (s *Case) Doubts(
 			", and gets it neither here nor in a live group; "+diagnose.DeclareAdvice)
 	}
 	absent := diagnose.Absent(diagnose.Reads(a), groups...)
-	absent = append(absent, diagnose.AbsentTopics(a, groups...)...)
+	absent = append(absent, diagnose.AbsentOfTopics(a, groups...)...)
 	if note := s.unmeasured(spec, a, steps); note != "" {
 		names, doubts = append(names, "measured load"), append(doubts, note)
 		absent = slices.DeleteFunc(absent, func(name string) bool {
@@ -64,10 +64,14 @@ func (s *Case) inputDoubts() (doubts []string) {
 		doubts = append(doubts, "a deploy is under way; this preview assumes that no member waits for another")
 	}
 	if s.Past != nil && s.Past.Missing > 0 {
-		doubts = append(doubts, "the trace lacks "+output.Count(s.Past.Missing, "generation")+
-			", so some steps may combine several changes")
+		doubts = append(doubts, GapDoubt(s.Past.Missing))
 	}
 	return doubts
+}
+
+// GapDoubt says that a trace lacks generations.
+func GapDoubt(missing int) string {
+	return "the trace lacks " + output.Count(missing, "generation") + ", so some steps may combine several changes"
 }
 
 // MissingDoubt says that a strategy reads inputs that are missing.
@@ -77,7 +81,7 @@ func MissingDoubt(spec string, names []string) string {
 
 // FallbackDoubt says that a fallback has decided in a strategy's place.
 func FallbackDoubt(spec string) string {
-	return "strategy " + spec + " failed, and its fallback decided; run it without the fallback to see the error"
+	return "strategy " + spec + " failed, and its fallback decided, so some figures are the fallback's"
 }
 
 // These match the variables of assertions that rest on lags, and on weights.

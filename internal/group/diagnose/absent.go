@@ -1,9 +1,11 @@
 package diagnose
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -40,12 +42,44 @@ func isOptional(name string, reads []string) bool {
 	return false
 }
 
-// TopicPrefix marks a topic in a list of missing inputs.
-const TopicPrefix = "topic "
+const topicPrefix = "topic "
 
-// AbsentTopics returns the topics that an assignor's policy names, and that a group
-// lacks in all of the given states. Each name has the [TopicPrefix].
-func AbsentTopics(a strategy.Assignor, states ...*strategy.Group) (names []string) {
+// IsOfTopic reports whether a missing input is a result of [AbsentOfTopics].
+func IsOfTopic(input string) bool { return strings.Contains(input, topicPrefix) }
+
+// AbsentOfTopics is like [Absent], for the topics that an assignor's policy names,
+// and for its signals that only some topics have.
+func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
+	names := absentTopics(a, states)
+	for _, signal := range strategy.SignalsOf(a) {
+		if signal == strategy.SignalActive || workload.IsSignal(signal) { // these have defaults
+			continue
+		}
+		if topic := topicWithout(signal, states); topic != "" {
+			names = append(names, signalPrefix+signal+" of "+topicPrefix+topic)
+		}
+	}
+	return names
+}
+
+// topicWithout returns the first topic that never has a signal which others have,
+// or "".
+func topicWithout(signal string, states []*strategy.Group) string {
+	has := map[string]bool{}
+	for _, g := range states {
+		for _, t := range g.Topics {
+			byWeights := signal == strategy.SignalLag && len(t.Weights) > 0
+			has[t.Name] = has[t.Name] || len(t.Signals[signal]) > 0 || byWeights
+		}
+	}
+	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(has)), func(name string) bool { return has[name] })
+	if len(lacking) == 0 || len(lacking) == len(has) {
+		return ""
+	}
+	return lacking[0]
+}
+
+func absentTopics(a strategy.Assignor, states []*strategy.Group) (names []string) {
 	namer, ok := strategy.As[optional.TopicNamer](a)
 	if !ok {
 		return nil
@@ -55,7 +89,7 @@ func AbsentTopics(a strategy.Assignor, states ...*strategy.Group) (names []strin
 			return slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == name })
 		}
 		if !slices.ContainsFunc(states, has) {
-			names = append(names, TopicPrefix+name)
+			names = append(names, topicPrefix+name)
 		}
 	}
 	return names

@@ -43,6 +43,8 @@ type options struct {
 	failWorse  bool
 	format     output.Format
 
+	fileDoubts map[string][]string // by workload
+
 	empty string // name of a flag that was given an empty value
 }
 
@@ -79,7 +81,7 @@ run with that file:
 --assert takes an expression, as in simulate. In every workload, the expression
 must be true after each step. A scenario's own assertions are checked too.
 Failed assertions are listed after the normal output, and the exit code is 3.
-With --strict, so it is after a doubt: something that a run could not know.
+With --strict, a doubt also exits with 3: something that a run could not know.
 
 The tables have these columns:
 
@@ -98,7 +100,7 @@ const example = `  assignctl bench --list
 // NewCommand returns the command. If runF is not nil, the command calls it
 // instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	opts := &options{io: io}
+	opts := &options{io: io, fileDoubts: map[string][]string{}}
 	if runF == nil {
 		runF = run
 	}

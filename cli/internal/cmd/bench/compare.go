@@ -61,6 +61,7 @@ type contrast struct {
 	runs           int   // number of runs that both baselines contain
 	missing, added []key // keys found only in the old results, and only in the new results
 	apart          []key // keys found in both sets of results, but with no seed in common
+	partly         []key // keys of which the old results lack some seeds
 	gaps           []gap // in the runs that both contain
 	withoutInput   int   // number of those runs in which the strategy now lacks an input
 }
@@ -79,11 +80,21 @@ func compare(before, after *baseline) *contrast {
 		}
 		c.runs += len(seeds)
 		c.gaps = append(c.gaps, gapsIn(before, after, k, seeds)...)
+		if len(seeds) < len(after.runs[k]) && !isFile(k.workload) { // a file gives the same result for every seed
+			c.partly = append(c.partly, k)
+		}
+		lostInput := false
 		for _, seed := range seeds {
-			c.withoutInput += oneIf(len(after.missingInputs[runID{k, seed}]) > 0)
+			was, is := before.missingInputs[runID{k, seed}], after.missingInputs[runID{k, seed}]
+			c.withoutInput += oneIf(len(is) > 0)
+			isNew := func(input string) bool { return !slices.Contains(was, input) }
+			lostInput = lostInput || slices.ContainsFunc(is, isNew)
 		}
 		for _, d := range differences(before.totals(k, seeds), after.totals(k, seeds)) {
 			d.Workload, d.Strategy = k.workload, k.strategy
+			if lostInput && d.Verdict == better { // a rule that no longer applies costs nothing
+				d.Verdict = other
+			}
 			c.differences = append(c.differences, d)
 		}
 	}

@@ -86,6 +86,9 @@ func (c *contrast) doubts(name string) (list []string) {
 	if len(c.apart) > 0 {
 		list = append(list, "run with different seeds in "+name+": "+keys(c.apart))
 	}
+	if len(c.partly) > 0 {
+		list = append(list, "some seeds are not in "+name+": "+keys(c.partly))
+	}
 	for _, g := range c.gaps {
 		list = append(list, "not compared: "+g.String())
 	}

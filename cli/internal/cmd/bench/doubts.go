@@ -18,11 +18,14 @@ func doubtsOf(r *bench.Result) (list []string) {
 		list = append(list, source.FallbackDoubt(r.Strategy))
 	}
 	if len(r.MissingInputs) > 0 {
-		advice := "Generated workloads take --label, --racks and --topics; other inputs need a scenario or a trace"
-		if slices.ContainsFunc(r.MissingInputs, isUndeclared) {
-			advice = "A live group measures no undeclared signal either; " + diagnose.DeclareAdvice
+		text := source.MissingDoubt(r.Strategy, r.MissingInputs)
+		switch {
+		case slices.ContainsFunc(r.MissingInputs, isUndeclared):
+			text += ". A live group measures no undeclared signal either; " + diagnose.DeclareAdvice
+		case !isFile(r.Workload):
+			text += ". Generated workloads take --label, --racks and --topics; other inputs need a scenario or a trace"
 		}
-		list = append(list, source.MissingDoubt(r.Strategy, r.MissingInputs)+". "+advice)
+		list = append(list, text)
 	}
 	return append(list, r.Doubts...)
 }

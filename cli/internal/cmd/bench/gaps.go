@@ -55,7 +55,7 @@ func gapsIn(before, after *baseline, k key, seeds []uint64) (list []gap) {
 // topics nor undeclared signals. A missing input is a doubt in any case.
 func (b *baseline) had(id runID, input string) bool {
 	listed := b.runs[id.key][id.seed].LeaderRackMisses != notSaved &&
-		!isUndeclared(input) && !strings.HasPrefix(input, diagnose.TopicPrefix)
+		!isUndeclared(input) && !diagnose.IsOfTopic(input)
 	return listed && !slices.Contains(b.missingInputs[id], input)
 }
 

@@ -36,7 +36,7 @@ func (t *tables) headline() string {
 	case len(balanced) > 0:
 		sentences = append(sentences, t.winner(balanced))
 		sentences = append(sentences, evenerRival(candidates, lastTied(balanced))...)
-		sentences = append(sentences, unevenRival(candidates, balanced)...)
+		sentences = append(sentences, t.unevenRival(candidates, balanced)...)
 	case len(candidates) > 0:
 		sentences = append(sentences, t.tradeOff(candidates))
 	}
@@ -45,7 +45,7 @@ func (t *tables) headline() string {
 		switch {
 		case s.excluded != "":
 			unranked = append(unranked, s.strategy+" "+s.excluded)
-		case len(better) == 0 && len(balanced) > 0 && !s.uneven && s.unknown != "":
+		case len(better) == 0 && len(balanced) > 0 && !s.uneven() && s.unknown != "":
 			unranked = append(unranked, fmt.Sprintf("%s (moves %s, skew up to %s), because %s",
 				s.strategy, output.Number(s.moves), output.Number(s.skew), s.unknown))
 		}
@@ -60,11 +60,11 @@ func (t *tables) headline() string {
 // have reached its own optimum.
 func (t *tables) upset(s, balanced standing) string {
 	status := "has no verdict on its balance, because " + s.unknown
-	if s.uneven {
+	if s.uneven() {
 		status = "sometimes missed its own best balance"
 	}
-	return fmt.Sprintf("%s made %s, with a skew of up to %s. %s stayed balanced by its own aim, but made %s, "+
-		"with a skew of up to %s. %[1]s %[7]s.", s.strategy, t.moves(s), output.Number(s.skew),
+	return fmt.Sprintf("%s made %s, with a skew of up to %s. %s stayed balanced by its own aim and made %s, "+
+		"but its skew reached %s. %[1]s %[7]s.", s.strategy, t.moves(s), output.Number(s.skew),
 		balanced.strategy, output.Number(balanced.moves), output.Number(balanced.skew), status)
 }
 
@@ -116,8 +116,8 @@ func followsLoad(r *row) bool { return r.totals[0].Policy.Balances == strategy.B
 
 // unevenRival describes the unbalanced strategy with the fewest moves, if it
 // moved less than the winner or the winner has no balanced rival.
-func unevenRival(candidates, balanced []standing) []string {
-	uneven := where(candidates, func(s standing) bool { return s.uneven })
+func (t *tables) unevenRival(candidates, balanced []standing) []string {
+	uneven := where(candidates, standing.uneven)
 	if len(uneven) == 0 {
 		return nil
 	}
@@ -128,7 +128,9 @@ func unevenRival(candidates, balanced []standing) []string {
 	}
 	switch {
 	case s.moves < balanced[0].moves:
-		if balanced[0].isEvener(s) { // an equal skew, as from one uneven workload, shows nothing
+		if len(t.suite.Workloads) > 1 { // the worst skew may come from a workload that it has balanced
+			fault += fmt.Sprintf(" in %d of %d runs", s.missed, s.runs)
+		} else if !s.ownAim && balanced[0].isEvener(s) {
 			fault += fmt.Sprintf(" (skew up to %s, against %s)", output.Number(s.skew), output.Number(balanced[0].skew))
 		}
 		return []string{fmt.Sprintf("%s made only %s, but %s.", s.strategy, output.Number(s.moves), fault)}
@@ -143,7 +145,7 @@ func (t *tables) tradeOff(list []standing) string {
 	fewest := list[0]
 	evenest := slices.MinFunc(list, bySkew)
 	opening := strategyNames(list) + " did not stay balanced."
-	if slices.ContainsFunc(list, func(s standing) bool { return !s.uneven }) {
+	if slices.ContainsFunc(list, func(s standing) bool { return !s.uneven() }) {
 		opening = "Balance is not proven for " + strategyNames(list) + "."
 	}
 	text := fmt.Sprintf("%s %s made %s, with a skew of up to %s",
@@ -153,6 +155,10 @@ func (t *tables) tradeOff(list []standing) string {
 		return text + "."
 	case !evenest.isEvener(fewest):
 		others := where(list, func(s standing) bool { return s != fewest })
+		if len(t.suite.Workloads) > 1 {
+			return fmt.Sprintf("%s; %s had no lower total or worst skew, but single workloads may differ.",
+				text, strategyNames(others))
+		}
 		return fmt.Sprintf("%s; %s did no better in either.", text, strategyNames(others))
 	}
 	return fmt.Sprintf("%s; %s made %s, but kept the skew to %s.",

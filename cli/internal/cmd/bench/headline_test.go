@@ -43,6 +43,10 @@ func TestHeadline(t *testing.T) {
 	workloads.suite.Workloads = make([]bench.Workload, 2)
 	workloads.rows = append(workloads.rows, workloads.rows[0])
 
+	rivals := tablesOf(even, runWith(1, 2))
+	rivals.suite.Workloads = workloads.suite.Workloads
+	rivals.rows = append(rivals.rows, tablesOf(even, even).rows...)
+
 	const alone = "a stayed balanced, with 5 voluntary moves."
 	for _, test := range []struct {
 		tables *tables
@@ -60,7 +64,7 @@ func TestHeadline(t *testing.T) {
 		{tablesOf(ownAim, runWith(1, 4)), "a stayed balanced by its own aim, with 2 voluntary moves. " +
 			"b made only 1, but did not stay balanced."},
 		{tablesOf(ownAim, unjudged), "b made 0 voluntary moves, with a skew of up to 0. a stayed balanced by its " +
-			"own aim, but made 2, with a skew of up to 4. b has no verdict on its balance, because it follows " +
+			"own aim and made 2, but its skew reached 4. b has no verdict on its balance, because it follows " +
 			"measured load."},
 		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 voluntary move, " +
 			"with a skew of up to 4; b made 8, but kept the skew to 2."},
@@ -76,6 +80,8 @@ func TestHeadline(t *testing.T) {
 		{noLag, "Not ranked: a ran without signal lag."},
 		{interrupted, "No strategy is ranked, because some runs did not finish."},
 		{seeds, "a did not stay balanced. a made a median of 6 voluntary moves, with a skew of up to 3."},
+		{rivals, "a stayed balanced, with 10 voluntary moves over all workloads and seeds. " +
+			"b made only 6, but did not stay balanced in 1 of 2 runs."},
 		{workloads, "a stayed balanced, with 10 voluntary moves over all workloads and seeds."},
 	} {
 		if got := test.tables.headline(); got != test.want {

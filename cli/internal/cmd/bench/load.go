@@ -158,6 +158,9 @@ func (o *options) open(file string) (bench.Workload, error) {
 		if err != nil {
 			return bench.Workload{}, err
 		}
+		if p.Missing > 0 {
+			o.fileDoubts[file] = []string{source.GapDoubt(p.Missing)}
+		}
 		summary := fmt.Sprintf("trace of group %s, generations %d to %d", output.Clean(p.Group), p.First, p.Last)
 		return checked(bench.Of(file, summary, &p.Scenario), &p.Scenario)
 	}

@@ -108,7 +108,7 @@ func (o *options) runAll(ctx context.Context, s *bench.Suite, w writer, pages *b
 		done++
 		bar.show(done, r.Workload)
 		failed, excused := subjects.Excuse(ctx, r.Asserted, r.Failed)
-		r.Failed, r.Doubts = failed, append(r.Doubts, excused...)
+		r.Failed, r.Doubts = failed, slices.Concat(o.fileDoubts[r.Workload], r.Doubts, excused)
 		w.verdicts().add(r)
 		doubts.add(r)
 		if err := pages.add(r); err != nil {
@@ -209,9 +209,9 @@ func (v *verdicts) err() error {
 		more)
 }
 
-// checkJUnit rejects --junit if there are no assertions.
+// checkJUnit rejects --junit if nothing in it could fail.
 func (o *options) checkJUnit(s *bench.Suite) error {
-	if o.junit == "" {
+	if o.junit == "" || o.doubts.Strict() {
 		return nil
 	}
 	asserts, err := o.hasAssertions(s)

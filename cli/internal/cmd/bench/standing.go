@@ -10,16 +10,18 @@ import (
 
 // A standing is what the headline knows about all runs of one strategy.
 type standing struct {
-	strategy string
-	moves    float64 // voluntary moves, as the first table shows them
-	skew     float64 // in the worst step of any run
-	ownAim   bool    // balance goes by the strategy's own aim or constraints
-	uneven   bool    // some run is known to miss the best balance
-	unknown  string  // why some run has no verdict on its balance, or ""
-	excluded string  // what keeps the strategy out of any ranking, or ""
+	strategy     string
+	moves        float64 // voluntary moves, as the first table shows them
+	skew         float64 // in the worst step of any run
+	ownAim       bool    // balance goes by the strategy's own aim or constraints
+	missed, runs int     // the runs that are known to miss the best balance, and all
+	unknown      string  // why some run has no verdict on its balance, or ""
+	excluded     string  // what keeps the strategy out of any ranking, or ""
 }
 
-func (s standing) balanced() bool { return !s.uneven && s.unknown == "" }
+func (s standing) uneven() bool { return s.missed > 0 }
+
+func (s standing) balanced() bool { return !s.uneven() && s.unknown == "" }
 
 // isEvener reports whether s has the lower skew, as far as the printed figures show.
 func (s standing) isEvener(than standing) bool {
@@ -53,14 +55,14 @@ func (t *tables) standings() (list []standing) {
 
 // newStanding returns a standing with the median of the moves.
 func newStanding(spec string, totals []bench.Total) standing {
-	s := standing{strategy: spec}
+	s := standing{strategy: spec, runs: len(totals)}
 	var moves []float64
 	for i := range totals {
 		v := verdictOf(&totals[i])
 		moves = append(moves, float64(totals[i].Voluntary))
 		s.skew = max(s.skew, totals[i].Skew)
 		s.ownAim = s.ownAim || !v.Plain
-		s.uneven = s.uneven || v.Known && !v.Even()
+		s.missed += oneIf(v.Known && !v.Even())
 		if !v.Known {
 			s.unknown = v.WhyUnknown()
 		}

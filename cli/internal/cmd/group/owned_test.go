@@ -38,7 +38,9 @@ func TestAssertOwnedDoubtsAHiddenTopic(t *testing.T) {
 }
 
 func TestReassignClaimsOnlyWhatItKnows(t *testing.T) {
-	for g, known := range map[*live.Group]bool{ownedGroup(): true, ownedGroup(hiddenRemark): false, {Name: "g"}: false} {
+	for g, known := range map[*live.Group]bool{
+		ownedGroup(): true, ownedGroup(hiddenRemark): false, {Name: "g"}: false,
+	} {
 		streams, out, errs := iostreams.Test("")
 		o := reassignOptions{io: streams}
 		err := o.printSuccess(g)

@@ -149,7 +149,7 @@ func (o *options) check() error {
 		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	case o.save == "-" || o.save != "" && !o.Anonymise:
 		return cmdutil.Usage("--save requires --anonymise and a file name")
-	case o.junit != "" && len(o.assertions) == 0:
+	case o.junit != "" && len(o.assertions) == 0 && !o.doubts.Strict():
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
 	return cmp.Or(o.protocols.Check(false), o.Check(), input.CheckOutputs([]string{o.Trace}, o.save, o.html, o.junit))

@@ -113,19 +113,24 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 		if i > 0 {
 			dst = append(dst, '\n')
 		}
-		title := fmt.Sprintf("%s, %s, %s: the coordinator dies", output.Clean(f.event), output.Clean(f.strategy), f.protocol)
+		title := fmt.Sprintf("%s, %s, %s: the coordinator dies",
+			output.Clean(f.event), output.Clean(f.strategy), f.protocol)
 		dst = append(term.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
 		g := &output.Grid{Columns: []output.Column{
-			{Title: "DIES WHEN"}, {Title: "AFTER", Right: true}, {Title: "SUCCESSOR READS"}, {Title: "SETTLED", Right: true}, {Title: "LONGEST GAP", Right: true},
+			{Title: "DIES WHEN"}, {Title: "AFTER", Right: true}, {Title: "SUCCESSOR READS"},
+			{Title: "SETTLED", Right: true}, {Title: "LONGEST GAP", Right: true},
 			{Title: "ENDS IN", Right: true},
 		}}
 		for k, s := range f.stories {
 			if k == 0 {
-				g.Row(output.Cell{Text: "(never)"}, output.Cell{}, output.Cell{}, output.Cell{Text: protocols.Span(s.Calm.Settle)}, output.Cell{Text: protocols.Span(s.Calm.LongestGap)})
+				g.Row(output.Cell{Text: "(never)"}, output.Cell{}, output.Cell{},
+					output.Cell{Text: protocols.Span(s.Calm.Settle)},
+					output.Cell{Text: protocols.Span(s.Calm.LongestGap)})
 			}
 			g.Row(output.Cell{Text: phaseText[s.Phase]}, output.Cell{Text: protocols.Span(s.Died)},
 				output.Cell{Text: recoveredState(s)}, output.Cell{Text: protocols.Span(s.Cost.Settle)},
-				output.Cell{Text: protocols.Span(s.Cost.LongestGap)}, output.Cell{Text: "generation " + strconv.Itoa(int(s.Final))})
+				output.Cell{Text: protocols.Span(s.Cost.LongestGap)},
+				output.Cell{Text: "generation " + strconv.Itoa(int(s.Final))})
 		}
 		if i == len(all)-1 || o.format == output.Wide {
 			g.Legend = failoverLegend
@@ -153,7 +158,8 @@ func (o *options) writeFailover(all []failover) error {
 	d := &page.Data{Title: "Coordinator failover", Command: o.IO.Command(), Doubts: o.doubts.Shown()}
 	for i := range all {
 		f := &all[i]
-		t := page.Table{Caption: fmt.Sprintf("%s, %s, %s: the coordinator dies", f.event, f.strategy, f.protocol), Columns: []page.Column{
+		caption := fmt.Sprintf("%s, %s, %s: the coordinator dies", f.event, f.strategy, f.protocol)
+		t := page.Table{Caption: caption, Columns: []page.Column{
 			{Title: "Dies when"}, {Title: "After (s)"},
 			{Title: "Successor reads", Help: "The last generation whose assignment was stored."},
 			{Title: "Settled (s)", Help: "Time until the group is stable again."},
@@ -164,8 +170,10 @@ func (o *options) writeFailover(all []failover) error {
 		for _, s := range f.stories {
 			t.Rows = append(t.Rows, []page.Cell{page.Text(phaseText[s.Phase]), page.Number(s.Died.Seconds()),
 				page.Text(recoveredState(s)), page.Number(s.Cost.Settle.Seconds()),
-				page.Number(s.Cost.LongestGap.Seconds()), page.Number(s.Cost.Unowned.Seconds()), page.Number(float64(s.Cost.Rounds)), page.Number(float64(s.Final))})
-			d.Sequences = append(d.Sequences, sequence(s).drawn(fmt.Sprintf("%s, %s: %s", f.strategy, f.protocol, phaseText[s.Phase])))
+				page.Number(s.Cost.LongestGap.Seconds()), page.Number(s.Cost.Unowned.Seconds()),
+				page.Number(float64(s.Cost.Rounds)), page.Number(float64(s.Final))})
+			title := fmt.Sprintf("%s, %s: %s", f.strategy, f.protocol, phaseText[s.Phase])
+			d.Sequences = append(d.Sequences, sequence(s).drawn(title))
 		}
 		d.Tables = append(d.Tables, t)
 	}
@@ -213,11 +221,13 @@ func failoverDocuments(all []failover) []failoverDocument {
 	list := make([]failoverDocument, len(all))
 	for i := range all {
 		f := &all[i]
-		list[i] = failoverDocument{Strategy: f.strategy, Protocol: f.protocol, Event: f.event, Phases: []phaseDocument{}}
+		list[i] = failoverDocument{Strategy: f.strategy, Protocol: f.protocol, Event: f.event,
+			Phases: []phaseDocument{}}
 		for _, s := range f.stories {
 			list[i].Calm = protocols.Document(f.protocol, &s.Calm)
-			d := phaseDocument{Phase: s.Phase, Died: protocols.Milliseconds(s.Died), State: s.State.String(), Reads: readDocument{s.Read.Generation, len(s.Read.Members)},
-				Cost: protocols.Document(f.protocol, &s.Cost), Final: s.Final}
+			d := phaseDocument{Phase: s.Phase, Died: protocols.Milliseconds(s.Died), State: s.State.String(),
+				Reads: readDocument{s.Read.Generation, len(s.Read.Members)},
+				Cost:  protocols.Document(f.protocol, &s.Cost), Final: s.Final}
 			for _, w := range s.Members {
 				seen := []observationDocument{}
 				for _, observation := range w.Seen {

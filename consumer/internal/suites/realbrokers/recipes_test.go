@@ -95,7 +95,7 @@ func windowRecipe(t *testing.T, c *realCluster) {
 					r.Offset, len(w.Entries), w.Entries[0].Offset, from)
 			}
 			if r.Offset == 1500 {
-				m.Consumer.Stop()
+				m.Stop()
 			}
 			return nil
 		})
