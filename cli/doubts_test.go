@@ -276,3 +276,16 @@ func TestPlainRegretPointsToThePolicys(t *testing.T) {
 	w.expect(stderr, "policy.regret, which is 0")
 	w.run(0, command+"policy.regret==0 --strict")
 }
+
+func TestGapInATraceIsADoubt(t *testing.T) {
+	w := newWorkspace(t)
+	whole := workspace{t, "../internal/format/trace/testdata"}.read("rebalances.jsonl")
+	isSecond := func(line string) bool { return strings.Contains(line, `"group":"billing","generation":2`) }
+	w.write("whole.jsonl", whole)
+	w.write("gap.jsonl", strings.Join(slices.DeleteFunc(strings.Split(whole, "\n"), isSecond), "\n"))
+	for _, command := range []string{"replay", "simulate --trace", "bench -w"} {
+		w.run(0, command+" DIR/whole.jsonl --strict")
+		_, stderr := w.run(3, command+" DIR/gap.jsonl --strict")
+		w.expect(stderr, "the trace lacks 1 generation")
+	}
+}
