@@ -44,12 +44,13 @@ var registerFragile = sync.OnceValue(func() *fragile {
 // describedGroup prints a range group with four topics, and loads of 4, 4 and 0
 // once a third member has joined. lag is that of its last partition.
 func describedGroup(lag string) string {
-	text := "GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS\ng localhost:9092 (1) range Stable 2\n\n" +
+	const head = "GROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS\ng localhost:9092 (1) range Stable 2\n\n" +
 		"GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\n"
+	var rows strings.Builder
 	for i := range 7 {
-		text += fmt.Sprintf("g t%d %d 9 9 0 a-%[2]d /127.0.0.1 a\n", i/2, i%2)
+		fmt.Fprintf(&rows, "g t%d %d 9 9 0 a-%[2]d /127.0.0.1 a\n", i/2, i%2)
 	}
-	return text + fmt.Sprintf("g t3 1 %s 0 %[1]s a-1 /127.0.0.1 a\n", lag)
+	return head + rows.String() + fmt.Sprintf("g t3 1 %s 0 %[1]s a-1 /127.0.0.1 a\n", lag)
 }
 
 // A workspace is a directory with input files, which commands name as DIR.

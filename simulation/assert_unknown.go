@@ -29,7 +29,7 @@ func unknownChecks() map[string]func(env, element any) error {
 		"voluntary_minimum", "moved.voluntary_minimum", "policy.voluntary_minimum")
 	for _, input := range figureInputs {
 		for _, path := range input.paths {
-			checks[path] = func(env, element any) error {
+			checks[path] = func(env, element any) error { //nolint:unparam // the type of all checks
 				env.(*variables).noteRead(path, element)
 				return nil
 			}
