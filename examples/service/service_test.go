@@ -173,7 +173,8 @@ func lastRecord(t *testing.T, brokers []string, topic string) (last *consumer.Me
 }
 
 func TestPageShowsThisProgram(t *testing.T) {
-	source := strings.Join(strings.Fields(readFile(t, "main.go")+readFile(t, "retry.go")), " ")
+	source := readFile(t, "main.go") + readFile(t, "retry.go") + readFile(t, "../../consumer/health/example_test.go")
+	source = strings.Join(strings.Fields(source), " ")
 	_, recipe, found := strings.Cut(readFile(t, "../../docs/consume/handle-errors.md"), "## Retry topics")
 	if !found {
 		t.Fatal("docs/consume/handle-errors.md has no section on retry topics, want one")
