@@ -210,6 +210,11 @@ func (g *realGroup) bereft() {
 	}
 	g.cluster.Kill(slices.Index(g.cluster.Addrs(), coordinator.Addr()))
 	p.kill()
+	// A new coordinator can miss a rise of its log's high watermark as it loads.
+	// It then holds back responses until its next write, so let the survivor commit.
+	for partition := range int32(4) {
+		g.client.Produce(g.t, "orders", partition, "order")
+	}
 	g.owns(4)
 	awaitEnd(g.t, pid)
 }
