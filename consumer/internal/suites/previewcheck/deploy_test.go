@@ -70,12 +70,18 @@ func compareDeploy(t *testing.T, p policy, deploy simulation.Deploy, closeTimeou
 	for _, step := range steps {
 		words := strings.Fields(step.Event)
 		action, id := words[2], words[3]
+		before := live.added.Load()
 		if action == "join" {
 			live.join(strategy.Member{ID: id, Topics: topics})
 		} else {
 			live.beginShutdown(id)
 		}
 		time.Sleep(stepInterval)
+		if len(live.members) == 0 {
+			// When all members stop, one's LeaveGroup races with the others' SyncGroup.
+			// The losers rejoin, and are assigned partitions on their way out.
+			live.added.Store(before)
+		}
 	}
 	time.Sleep(closeTimeout)
 	live.settle()
