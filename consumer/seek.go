@@ -81,7 +81,8 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 //     are finished. If it is revoked first, the next owner gets this record.
 //
 // If two handlers seek, the seek of the earlier record wins. If the partition
-// changes owner first, a skip by the later handler stands.
+// changes owner first, a skip by the later handler stands. Once a revocation has
+// begun, a seek forward skips nothing, and the next owner gets this record.
 func (m *Message) Seek(to callbacks.Start) error {
 	switch {
 	case !m.leased():

@@ -115,7 +115,11 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, by *partition.Seeker, late
 	if by != nil {
 		seek.ByRecord, seek.Record = true, by.Offset
 	}
+	seek.Revoking = d.Stopped()
 	result := d.queue.Seek(seek)
+	if result.Required != nil {
+		d.Progress.Require(*result.Required)
+	}
 	return !result.Reposition, func() error { return d.reportSeek(seek, result) }
 }
 

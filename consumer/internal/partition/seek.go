@@ -89,7 +89,7 @@ func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Sta
 		return
 	}
 	if w.Stopped() && w.parallel == nil {
-		w.lateSeekAt.Store(w.Progress.InFlight())
+		w.Progress.Require(w.Progress.InFlight())
 	}
 	w.Seek(to, e.epoch)
 }

@@ -25,6 +25,9 @@ type Seek struct {
 	// applied yet.
 	Pending       bool
 	PendingOffset int64
+	// Revoking says that the partition is being revoked. A handler's seek then
+	// skips nothing, as shutdown may yet break that handler.
+	Revoking bool
 	// Later performs the seek if the queue postpones it. Later runs on its own
 	// goroutine.
 	Later func()
@@ -38,6 +41,9 @@ type SeekResult struct {
 	Skipped    int  // number of unfinished records that the seek skipped
 	Kept       bool // the unfinished records before the new position will still be handled
 	Ignored    bool // the seeking handler's record is finished, or another caller has skipped it
+	// Required is the record of a handler that repositions a partition during its
+	// revocation, or nil. The last commit must not pass it.
+	Required *int64
 }
 
 // A jump is a seek by which the handler of one record skipped later ones.
@@ -119,7 +125,7 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 	absorbs := own < q.barrier && !refetch
 	overridden := own > q.barrier || own < q.barrier && s.Pending
 	switch {
-	case overridden, absorbs && s.Offset == own:
+	case overridden, absorbs && s.Offset == own, s.Revoking && s.Offset > own && !refetch:
 		t.repeat()
 		return SeekResult{}
 	case absorbs && own < s.Offset && s.Offset <= q.end:
@@ -128,11 +134,14 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 	}
 	t.repeat() // keep the record unfinished, in case the partition moves before the seek is applied
 	q.barrier, q.later = own, nil
-	if q.firstUnfinished() >= own {
-		return SeekResult{Reposition: true}
+	switch {
+	case q.firstUnfinished() < own:
+		q.later = s.Later
+		return SeekResult{Kept: true}
+	case s.Revoking:
+		return SeekResult{Reposition: true, Required: &own}
 	}
-	q.later = s.Later
-	return SeekResult{Kept: true}
+	return SeekResult{Reposition: true}
 }
 
 // jumpedOver reports whether a handler of a record in [from, to) has skipped the

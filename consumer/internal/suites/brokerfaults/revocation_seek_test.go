@@ -122,3 +122,33 @@ func TestLateSeekSkipsNoFailedRecord(t *testing.T) {
 		})
 	})
 }
+
+// With Workers, a handler seeks past its record, and then fails to write it.
+func TestLateSeekOfAWorkerSkipsNoFailedRecord(t *testing.T) {
+	for name, target := range map[string]func() callbacks.Start{
+		"next record": func() callbacks.Start { return offset(1) },
+		"not fetched": func() callbacks.Start { return offset(15) },
+		"latest":      func() callbacks.Start { return callbacks.Start{From: callbacks.FromLatest} },
+		"now":         func() callbacks.Start { return callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+				withOrders(t, 1, 10, func(w *world) {
+					var c *consumer.Consumer
+					s := setup{config: keyed(3, 1), built: func(built *consumer.Consumer) { c = built }}
+					s.config.GroupProtocol = protocol
+					s.handler = func(_ context.Context, m *consumer.Message) error {
+						c.Stop()
+						time.Sleep(time.Second)
+						w.Produce(at(0), 10)
+						w.expectWrapped(m.Seek(target()))
+						return errSink
+					}
+					<-w.start(s).Done
+					w.start(setup{config: s.config})
+					w.expectHandled(time.Minute, w.Log(at(0)).Records)
+				})
+			})
+		})
+	}
+}
