@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -85,7 +86,8 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 				offsets.Postpone(p, errNoPartition)
 			}
 		}
-		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, min(startPatience, m.startTimeout()/3))
+		patience := starts.Patience{Timeout: min(startPatience, m.startTimeout()/3)}
+		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, patience)
 	}
 	if err != nil {
 		return offsets, fmt.Errorf("consumer: fetching committed offsets: %w", err)

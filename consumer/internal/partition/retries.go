@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -113,7 +114,8 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending b
 	}
 	offsets, err := r.opts.fetchOffsets(ctx, parts, 0)
 	if err == nil {
-		err = offsets.ResolveStarts(ctx, r.opts.Starts, parts, topics.RequestTimeout)
+		patience := starts.Patience{Timeout: topics.RequestTimeout, Background: true}
+		err = offsets.ResolveStarts(ctx, r.opts.Starts, parts, patience)
 	}
 	if err != nil {
 		return false, err

@@ -79,7 +79,7 @@ func (o *Offsets) Postpone(p strategy.TopicPartition, why error) {
 // ResolveStarts adds the default starts of the owned partitions that have no
 // committed offset. See [starts.Tracker.Resolve].
 func (o *Offsets) ResolveStarts(
-	ctx context.Context, t *starts.Tracker, parts []strategy.TopicPartition, patience time.Duration,
+	ctx context.Context, t *starts.Tracker, parts []strategy.TopicPartition, patience starts.Patience,
 ) (err error) {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
 		_, committed := o.Committed[p]

@@ -25,15 +25,16 @@ type Result struct {
 	Unresolved map[strategy.TopicPartition]error // these must be tried again
 }
 
+// Patience limits the waits of [Tracker.Resolve].
+type Patience struct {
+	Timeout time.Duration // for the leaders, and again for the commit
+	// Background says that no rebalance waits, so a search by time may take longer.
+	Background bool
+}
+
 // Resolve returns the starts of owned partitions that have no committed offset,
-// and stores them. Patience limits the wait for the leaders, and that for the
-// commit. Resolve fails only if it cannot fetch the group's offsets.
-//
-// A patience above [RefreshTimeout] means that no rebalance waits for the call.
-// A search by time then gets as long as it needs.
-func (t *Tracker) Resolve(
-	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
-) (Result, error) {
+// and stores them. It fails only if it cannot fetch the group's offsets.
+func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, patience Patience) (Result, error) {
 	t.opts.Topics.Confirm(ctx, parts, false)
 	t.forgetChosen(parts)
 	f, err := t.fetch(ctx, topics.NamesOf(parts)) // other partitions may show which ones were added
@@ -48,7 +49,7 @@ func (t *Tracker) Resolve(
 	}
 	t.warnOfGuesses(vacant)
 	t.warnOfLateStarts(vacant)
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
 	defer cancel()
 	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
 	r := Result{map[strategy.TopicPartition]Start{}, map[strategy.TopicPartition]error{}}
@@ -65,14 +66,14 @@ func (t *Tracker) Resolve(
 
 // lookUpOwned is like lookUp, with the patience of [Tracker.Resolve].
 func (t *Tracker) lookUpOwned(
-	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
+	ctx context.Context, parts []strategy.TopicPartition, patience Patience,
 ) map[strategy.TopicPartition]error {
-	if patience > RefreshTimeout {
-		return t.lookUp(ctx, parts, patience)
+	if patience.Background {
+		return t.lookUp(ctx, parts, patience.Timeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
 	defer cancel()
-	return t.lookUp(ctx, parts, patience)
+	return t.lookUp(ctx, parts, patience.Timeout)
 }
 
 // forgetChosen drops the starts that the application set in earlier assignments.

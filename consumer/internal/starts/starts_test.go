@@ -86,7 +86,7 @@ func (m *member) progress(p int32) {
 
 func (m *member) expectStart(parts []strategy.TopicPartition, want int64) {
 	m.T.Helper()
-	result, err := m.Resolve(m.T.Context(), parts, time.Second)
+	result, err := m.Resolve(m.T.Context(), parts, starts.Patience{Timeout: time.Second})
 	m.Is(err, nil)
 	m.Equal(result.Starts[parts[0]].Start, partition.AtOffset(want))
 }
