@@ -26,6 +26,9 @@ func Clean(name string) string {
 	return quoted[1 : len(quoted)-1]
 }
 
+// OneLine replaces each run of white space, including newlines, with one space.
+func OneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
 // CleanText is like [Clean], but preserves newlines.
 func CleanText(text string) string {
 	lines := strings.Split(text, "\n")

@@ -46,9 +46,7 @@ func (s *Case) unmeasured(spec string, a strategy.Assignor, steps []simulation.S
 	case s.Origin == nil && s.Past == nil:
 		note += fmt.Sprintf(" In a scenario, give topics the signal %s.", strategy.SignalLoadWork)
 	case s.Origin != nil && s.Origin.LoadErr != nil:
-		note += " They may do so already, but " + output.Clean(oneLine(s.Origin.LoadErr))
+		note += " They may do so already, but " + output.Clean(output.OneLine(s.Origin.LoadErr.Error()))
 	}
 	return note
 }
-
-func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }

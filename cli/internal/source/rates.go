@@ -18,7 +18,7 @@ func (o *Options) MeasureRates(ctx context.Context, s *Case, assignors ...strate
 	}
 	rates, err := live.MeasureRates(ctx, o.client, s.Scenario.Group.Topics)
 	if err != nil && ctx.Err() == nil {
-		o.Say(o.IO.Name + ": measuring the signal rate failed: " + output.Clean(oneLine(err)))
+		o.Say(o.IO.Name + ": measuring the signal rate failed: " + output.Clean(output.OneLine(err.Error())))
 	}
 	if len(rates.PerSecond) > 0 {
 		s.setRates(rates)

@@ -225,10 +225,10 @@ func (o *checkOptions) addDoubts(report *checkup.Report, listsAll bool) {
 		o.doubts.Add("nothing was checked: --ignore leaves no kind of finding")
 	}
 	for _, r := range report.Failed {
-		o.doubts.Add("not checked: " + r.Name + ": " + oneLine(r.Err.Error()))
+		o.doubts.Add("not checked: " + r.Name + ": " + output.OneLine(r.Err.Error()))
 	}
 	for _, text := range report.Doubts {
-		o.doubts.Add(oneLine(text))
+		o.doubts.Add(output.OneLine(text))
 	}
 }
 
@@ -237,15 +237,13 @@ func (o *checkOptions) canFind(kind checkup.Kind) bool {
 	return !slices.Contains(o.ignore, string(kind)) && (kind != checkup.Assignor || len(o.expect) > 0)
 }
 
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
-
 // withoutDoubts returns the notes that are not shown as doubts.
 func withoutDoubts(notes []string, doubts *doubt.List) []string {
 	shown := map[string]bool{}
 	for _, text := range doubts.All() {
 		shown[text] = true
 	}
-	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return shown[output.Clean(oneLine(note))] })
+	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return shown[output.Clean(output.OneLine(note))] })
 }
 
 // progress overwrites the status line on a terminal.
@@ -306,7 +304,7 @@ func (o *checkOptions) print(doc *checkDocument) error {
 	}
 	var notes []string
 	for _, note := range withoutDoubts(doc.Notes, &o.doubts) {
-		notes = append(notes, "note: "+oneLine(note))
+		notes = append(notes, "note: "+output.OneLine(note))
 	}
 	if len(notes) > maxRows {
 		notes = append(notes[:truncatedRows],

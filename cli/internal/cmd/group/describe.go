@@ -157,7 +157,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 // showAndAssert shows a group with its doubts, and applies --assert-owned.
 func (o *describeOptions) showAndAssert(g *live.Group) error {
 	for _, text := range g.Unknowns {
-		o.doubts.Add(oneLine(text))
+		o.doubts.Add(output.OneLine(text))
 	}
 	if err := o.show(g); err != nil {
 		return err

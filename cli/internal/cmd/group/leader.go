@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/connect"
@@ -49,7 +48,7 @@ func (o *describeOptions) findLeader(ctx context.Context, client *connect.Client
 	}
 	g.Leader = c.id
 	if c.err != nil && g.HasPolicy() {
-		g.Remarks = append(g.Remarks, "the leader is not known: "+strings.Join(strings.Fields(c.err.Error()), " "))
+		g.Remarks = append(g.Remarks, "the leader is not known: "+output.OneLine(c.err.Error()))
 	}
 }
 

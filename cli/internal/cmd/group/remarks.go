@@ -73,7 +73,7 @@ func (h *commitHistory) markStandalone(ctx context.Context, client *connect.Clie
 	g.CommitsUnknown = h.err != nil
 	if g.CommitsUnknown {
 		g.Remarks = append(g.Remarks, "consumers may commit without joining; reading recent commits failed: "+
-			strings.Join(strings.Fields(h.err.Error()), " "))
+			output.OneLine(h.err.Error()))
 		return
 	}
 	a := h.activity[g.Name]
