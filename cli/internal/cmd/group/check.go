@@ -243,7 +243,8 @@ func withoutDoubts(notes []string, doubts *doubt.List) []string {
 	for _, text := range doubts.All() {
 		shown[text] = true
 	}
-	return slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return shown[output.Clean(output.OneLine(note))] })
+	isShown := func(note string) bool { return shown[output.Clean(output.OneLine(note))] }
+	return slices.DeleteFunc(slices.Clone(notes), isShown)
 }
 
 // progress overwrites the status line on a terminal.
