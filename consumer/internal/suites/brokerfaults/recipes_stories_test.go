@@ -203,6 +203,22 @@ func TestRecipeOfAWindowReachesBelowTheLog(t *testing.T) {
 	})
 }
 
+func TestRecipeRefusesOldStateWithoutASnapshot(t *testing.T) {
+	withRecipe(t, resumeRecipe, setup{}, func(g *recipeGroup) {
+		g.Produce(at(0), 100)
+		g.DeleteRecords(at(0), 50)
+		g.saved.put(at(0), recipes.Buffer{Count: 20, Next: 20})
+		a := g.join()
+		time.Sleep(time.Minute)
+		if !a.Ended() {
+			g.t.Fatal("the member runs with a gap in its state, want an error")
+		}
+		if err := a.Result(); !strings.Contains(fmt.Sprint(err), "the log starts at 50") {
+			g.t.Errorf("Run = %v, want an error that names the log's start", err)
+		}
+	})
+}
+
 func TestRecipeRefusesAnOldSnapshot(t *testing.T) {
 	withRecipe(t, resumeRecipe, setup{}, func(g *recipeGroup) {
 		ids := g.Produce(at(0), 100)

@@ -85,7 +85,8 @@ func SkipOld(ctx context.Context, a *callbacks.Assignment) error {
 }
 
 // A Store holds state, and snapshots that may be newer. Both methods return the
-// offset after the state's last record, or 0 if there is no state.
+// offset after the state's last record, or 0 if there is no state. Without a
+// snapshot, RestoreSnapshot must leave the saved state alone.
 type Store interface {
 	SavedOffset(strategy.TopicPartition) int64
 	RestoreSnapshot(context.Context, strategy.TopicPartition) (int64, error)
@@ -100,14 +101,15 @@ func Resume(ctx context.Context, a *callbacks.Assignment, s Store) error {
 		return err
 	}
 	for p, logStart := range first {
-		next := s.SavedOffset(p)
+		saved := s.SavedOffset(p)
+		next := saved
 		if next < logStart {
 			next, err = s.RestoreSnapshot(ctx, p)
 			if err != nil {
 				return err
 			}
 		}
-		if next == 0 { // a new service has no state to leave a gap in
+		if saved == 0 && next == 0 { // a new service has no state to leave a gap in
 			next = logStart
 		}
 		if next < logStart {
