@@ -33,6 +33,7 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 	if err != nil {
 		return err
 	}
+	defer m.problems.Resume()
 	return m.table.Pause(partitions, false)
 }
 
@@ -53,7 +54,11 @@ func (c *Consumer) setAllPaused(paused bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.allPaused = paused
-	if c.member != nil {
-		c.member.table.PauseAll(paused)
+	if c.member == nil {
+		return
+	}
+	c.member.table.PauseAll(paused)
+	if !paused {
+		c.member.problems.Resume()
 	}
 }

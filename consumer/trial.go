@@ -23,7 +23,10 @@ func (m *member) watchTrial(ctx context.Context) {
 	for wait.Sleep(ctx, time.Second) {
 		o := m.observeTrial()
 		v := monitor.Step(time.Now(), o)
-		handled = handled || o.Handled
+		if o.Handled {
+			handled = true
+			m.problems.Resume()
+		}
 		if handled && v.Proven {
 			m.provenByRecord.Store(true)
 		}

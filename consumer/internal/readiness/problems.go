@@ -103,7 +103,18 @@ func (p *Problems) Pause(key any) {
 	}
 	is.paused = true
 	p.all[key] = is
+	if _, kept := p.all[pauseKey{}]; !kept {
+		p.all[pauseKey{}] = is
+	}
 }
+
+// pauseKey holds a copy of a paused failure. A revocation clears the original,
+// and a member that stays paused would never fail again.
+type pauseKey struct{}
+
+// Resume forgets the paused failure of a partition that has moved. Call it when
+// records can reach the handler again.
+func (p *Problems) Resume() { p.Clear(pauseKey{}) }
 
 func (p *Problems) keepsPaused() bool { return p.KeepsPaused != nil && p.KeepsPaused() }
 

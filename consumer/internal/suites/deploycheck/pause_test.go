@@ -42,6 +42,25 @@ func TestPauseHidesNoFailureFromATrial(t *testing.T) {
 	}
 }
 
+func TestPausedFailureOutlastsItsPartition(t *testing.T) {
+	eachRollout(t, failingDeliveries, func(w *world) {
+		fail := func(context.Context) error { return errFault }
+		c := w.deploy(image{}, image{step: fail, onFailure: (*consumer.Consumer).PauseAll})
+		c.runFor(2 * time.Minute)
+		first := w.pods[3]
+		if err := first.consumer.SetCapacity(0); err != nil {
+			w.t.Fatal(err)
+		}
+		c.runFor(5 * time.Minute)
+		if owned := first.consumer.Owned(); len(owned) > 0 {
+			w.t.Fatalf("Owned = %v, want none", owned)
+		}
+		c.expectHalted()
+		first.consumer.ResumeAll() // no record comes to show that it works
+		w.expectReady(first)
+	})
+}
+
 func (w *world) expectReady(pods ...*pod) {
 	w.t.Helper()
 	for _, p := range pods {
