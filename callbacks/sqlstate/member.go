@@ -120,7 +120,9 @@ func (m *Member) drop(list []strategy.TopicPartitions) (group string, gone map[s
 // records can be processed again. Rewind does not move the consumer. The
 // consumer reads from the new offset only after you call Seek, or at its next
 // assignment. Outside a handler, call Pause, Seek, Rewind and Resume in that
-// order, so that a batch in flight cannot undo the change.
+// order, so that a batch in flight cannot undo the change. A loop that gathers
+// several Polls must drop the partition's earlier batches itself: they are no
+// longer in flight, so storing them would undo it.
 func (m *Member) Rewind(ctx context.Context, p strategy.TopicPartition, next int64) error {
 	group, c, err := m.held(p)
 	if err == nil && next < 0 {
