@@ -51,6 +51,9 @@ import (
 // seek then counts as an operator's, and skips the failed record with a warning.
 // It does so even if that handler has called it on another goroutine.
 //
+// During a revocation, no seek skips records. One that would do so fails with
+// [ErrNotOwned], or a warning says that its target is not committed.
+//
 // When the partition moves to a new position, it forgets what was finished. It
 // first waits for running calls, and up to RevokeTimeout for acknowledgements.
 func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"math"
 	"sync"
 	"time"
 
@@ -116,10 +117,10 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, by *partition.Seeker, late
 		seek.ByRecord, seek.Record = true, by.Offset
 	}
 	seek.Revoking = d.Stopped()
-	result := d.queue.Seek(seek)
-	if result.Required != nil {
-		d.Progress.Require(*result.Required)
+	if seek.Revoking && to.From == callbacks.FromLatest { // it leads forward, whatever its offset
+		seek.Offset = math.MaxInt64
 	}
+	result := d.queue.Seek(seek)
 	return !result.Reposition, func() error { return d.reportSeek(seek, result) }
 }
 
@@ -127,6 +128,8 @@ func (d *workerDispatcher) Absorb(to callbacks.Start, by *partition.Seeker, late
 // error.
 func (d *workerDispatcher) reportSeek(seek pool.Seek, result pool.SeekResult) error {
 	switch {
+	case result.Refused:
+		return partition.RefusedSeek(d.At)
 	case result.Ignored && seek.ByRecord:
 		return partition.StaleSeek(d.At, "this message's record is already finished or skipped")
 	case result.Ignored:

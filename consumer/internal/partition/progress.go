@@ -17,14 +17,12 @@ type Progress struct {
 	inFlight    atomic.Int64
 	batchEnd    atomic.Int64 // the offset after the latest batch
 	retries     atomic.Uint64
-	required    atomic.Int64 // see Require
 }
 
 // Init sets the state in which nothing is processed or in flight.
 func (p *Progress) Init() {
 	p.Reset(NoOffset)
 	p.Idle()
-	p.Require(NoOffset)
 }
 
 // Reset sets the committable offset after a seek or a truncation. The offset
@@ -58,19 +56,6 @@ func (p *Progress) Advance(next int64) { p.committable.Store(next) }
 
 // Committable returns the offset after the processed records, or NoOffset.
 func (p *Progress) Committable() int64 { return p.committable.Load() }
-
-// Require keeps a seek's commit from passing the record at offset until it is
-// finished. It is for seeks in a revocation, as shutdown may yet break the handler.
-func (p *Progress) Require(offset int64) { p.required.Store(offset) }
-
-// limitSeek returns the offset to commit for a seek to target.
-func (p *Progress) limitSeek(target int64) int64 {
-	required := p.required.Load()
-	if required == NoOffset || p.Committable() > required {
-		return target
-	}
-	return min(required, target)
-}
 
 // InFlight returns the first offset that is in flight, or NoOffset.
 func (p *Progress) InFlight() int64 { return p.inFlight.Load() }

@@ -67,6 +67,31 @@ func (w *Worker) takesSeeks() bool {
 	return !w.Stopped() || w.Progress.InFlight() != NoOffset && !w.table.opts.Marks
 }
 
+// limitLateSeek returns the offset to commit for a seek to target. After Stop, a
+// seek passes no unfinished record, as shutdown may yet break its handler.
+func (w *Worker) limitLateSeek(target int64) int64 {
+	switch first := w.lateSeekAt.Load(); {
+	case first == NoOffset:
+	case w.parallel != nil: // any of the records in flight may fail
+		return min(w.Progress.Committable(), target)
+	case w.Progress.Committable() <= first:
+		return min(first, target)
+	}
+	return target
+}
+
+// warnOfLimitedSeek reports a seek that succeeded, but whose target is not committed.
+func (w *Worker) warnOfLimitedSeek() {
+	to := w.Target()
+	if to != nil && to.From == callbacks.FromOffset && w.Processed() < to.Offset {
+		w.table.opts.Log.Warn("a seek during the revocation skips no unfinished record; repeat it on the next owner",
+			"partition", Name(w.At), "target", to.Offset, "offset", w.Processed())
+	}
+}
+
+// RefusedSeek returns the error of a seek that comes too late in a revocation.
+func RefusedSeek(p strategy.TopicPartition) error { return notOwned("seek", p) }
+
 // StaleSeek returns the error of a seek through an outdated message. It matches
 // [ErrSeeked], whose own text is about commits.
 func StaleSeek(p strategy.TopicPartition, why string) error {
@@ -88,8 +113,8 @@ func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Sta
 		e.seek = &to
 		return
 	}
-	if w.Stopped() && w.parallel == nil {
-		w.Progress.Require(w.Progress.InFlight())
+	if w.Stopped() {
+		w.lateSeekAt.Store(w.Progress.InFlight())
 	}
 	w.Seek(to, e.epoch)
 }

@@ -163,6 +163,9 @@ func (t *Table) ResolveSeeks(
 	}
 	t.mu.Unlock()
 	lookups.Wait()
+	for _, w := range workers {
+		w.warnOfLimitedSeek()
+	}
 	return workers
 }
 

@@ -44,6 +44,9 @@ type Worker struct {
 	logStart   atomic.Int64 // as the fetches before the last seek saw it
 	readFailed atomic.Bool  // the last fetch has failed for good; set when the worker ends
 
+	// lateSeekAt is the first offset in flight at a seek after Stop, or NoOffset.
+	lateSeekAt atomic.Int64
+
 	// lookup is held to open a seek's fetch, as a partition can have only one.
 	lookup sync.Mutex
 
@@ -74,6 +77,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	var handlers context.Context
 	handlers, w.cancel = context.WithCancelCause(t.opts.Shutdown.Handlers)
 	w.Init(handlers, t.opts.Shutdown.Handlers, at, t.opts.Positions)
+	w.lateSeekAt.Store(NoOffset)
 	if start.Resumed {
 		w.Committed.Store(start.Offset)
 	}
@@ -304,7 +308,7 @@ func (w *Worker) processedLocked() int64 {
 	case w.target == nil:
 		return w.Progress.Committable()
 	case w.target.From == callbacks.FromOffset:
-		return w.Progress.limitSeek(w.target.Offset)
+		return w.limitLateSeek(w.target.Offset)
 	}
 	return NoOffset
 }

@@ -25,8 +25,8 @@ type Seek struct {
 	// applied yet.
 	Pending       bool
 	PendingOffset int64
-	// Revoking says that the partition is being revoked. A handler's seek then
-	// skips nothing, as shutdown may yet break that handler.
+	// Revoking says that the partition is being revoked. A seek then skips
+	// nothing, as shutdown may yet break a handler that has asked for it.
 	Revoking bool
 	// Later performs the seek if the queue postpones it. Later runs on its own
 	// goroutine.
@@ -41,9 +41,7 @@ type SeekResult struct {
 	Skipped    int  // number of unfinished records that the seek skipped
 	Kept       bool // the unfinished records before the new position will still be handled
 	Ignored    bool // the seeking handler's record is finished, or another caller has skipped it
-	// Required is the record of a handler that repositions a partition during its
-	// revocation, or nil. The last commit must not pass it.
-	Required *int64
+	Refused    bool // the seek could only skip records, and the partition is being revoked
 }
 
 // A jump is a seek by which the handler of one record skipped later ones.
@@ -78,17 +76,22 @@ func (q *Queue) Seek(s Seek) SeekResult {
 	}
 	switch previous := q.find(s.Offset - 1); {
 	case s.Pending && (target == nil || s.Offset <= s.PendingOffset):
-	case target != nil && (s.Pending || first < s.Offset && !onlyBlocker(previous, target, first)):
+	case target != nil && (s.Pending || first < s.Offset && (s.Revoking || !onlyBlocker(previous, target, first))):
 		target.repeat()
 		return SeekResult{Kept: true}
 	case target != nil && previous != nil && previous.skipped: // nothing is left to skip
 		target.repeat()
 		return SeekResult{}
+	case s.Revoking && (previous != nil || s.Offset >= q.end):
+		return SeekResult{Refused: true}
 	case previous != nil:
 		return SeekResult{Skipped: q.skip(-1, s.Offset)}
 	}
 	q.barrier, q.later = noBarrier, nil
 	result := SeekResult{Reposition: true}
+	if s.Revoking { // the last commit stops at the first unfinished record
+		return result
+	}
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < s.Offset; e = e.Next() {
 		result.Skipped++
 	}
@@ -134,14 +137,11 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 	}
 	t.repeat() // keep the record unfinished, in case the partition moves before the seek is applied
 	q.barrier, q.later = own, nil
-	switch {
-	case q.firstUnfinished() < own:
-		q.later = s.Later
-		return SeekResult{Kept: true}
-	case s.Revoking:
-		return SeekResult{Reposition: true, Required: &own}
+	if q.firstUnfinished() >= own {
+		return SeekResult{Reposition: true}
 	}
-	return SeekResult{Reposition: true}
+	q.later = s.Later
+	return SeekResult{Kept: true}
 }
 
 // jumpedOver reports whether a handler of a record in [from, to) has skipped the

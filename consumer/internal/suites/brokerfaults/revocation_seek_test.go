@@ -106,6 +106,8 @@ func TestLateSeekSkipsNoFailedRecord(t *testing.T) {
 		withOrders(t, 1, 100, func(w *world) {
 			var c *consumer.Consumer
 			s := setup{api: via, built: func(built *consumer.Consumer) { c = built }}
+			var log logText
+			s.config.Logger = log.logger()
 			var sought atomic.Bool
 			s.handler = func(_ context.Context, m *consumer.Message) error {
 				if !sought.Swap(true) {
@@ -117,6 +119,9 @@ func TestLateSeekSkipsNoFailedRecord(t *testing.T) {
 				return errSink
 			}
 			<-w.start(s).Done
+			if n := log.count("a seek during the revocation"); n != 1 {
+				w.t.Errorf("%d warnings of the seek, want 1", n)
+			}
 			w.start(setup{})
 			w.expectHandled(time.Minute, w.Log(at(0)).Records)
 		})
@@ -125,30 +130,41 @@ func TestLateSeekSkipsNoFailedRecord(t *testing.T) {
 
 // With Workers, a handler seeks past its record, and then fails to write it.
 func TestLateSeekOfAWorkerSkipsNoFailedRecord(t *testing.T) {
-	for name, target := range map[string]func() callbacks.Start{
-		"next record": func() callbacks.Start { return offset(1) },
-		"not fetched": func() callbacks.Start { return offset(15) },
-		"latest":      func() callbacks.Start { return callbacks.Start{From: callbacks.FromLatest} },
-		"now":         func() callbacks.Start { return callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()} },
-	} {
-		t.Run(name, func(t *testing.T) {
-			forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
-				withOrders(t, 1, 10, func(w *world) {
-					var c *consumer.Consumer
-					s := setup{config: keyed(3, 1), built: func(built *consumer.Consumer) { c = built }}
-					s.config.GroupProtocol = protocol
-					s.handler = func(_ context.Context, m *consumer.Message) error {
-						c.Stop()
-						time.Sleep(time.Second)
-						w.Produce(at(0), 10)
-						w.expectWrapped(m.Seek(target()))
-						return errSink
-					}
-					<-w.start(s).Done
-					w.start(setup{config: s.config})
-					w.expectHandled(time.Minute, w.Log(at(0)).Records)
+	for _, target := range []string{"next", "unfetched", "latest", "now"} {
+		for _, caller := range []string{"handler", "goroutine"} {
+			t.Run(target+", "+caller, func(t *testing.T) {
+				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+					withOrders(t, 1, 10, func(w *world) { seekPastAndFail(w, protocol, target, caller) })
 				})
 			})
-		})
+		}
 	}
+}
+
+func seekPastAndFail(w *world, protocol consumer.GroupProtocol, target, caller string) {
+	var c *consumer.Consumer
+	s := setup{config: keyed(3, 1), built: func(built *consumer.Consumer) { c = built }}
+	s.config.GroupProtocol = protocol
+	s.handler = func(_ context.Context, m *consumer.Message) error {
+		c.Stop()
+		time.Sleep(time.Second)
+		w.Produce(at(0), 10)
+		now := callbacks.Start{From: callbacks.FromTimestamp, Time: time.Now()}
+		to := map[string]callbacks.Start{"next": offset(1), "unfetched": offset(15), "latest": latest, "now": now}
+		if caller == "handler" {
+			w.expectWrapped(m.Seek(to[target]))
+			return errSink
+		}
+		result := make(chan error)
+		go func() { result <- c.Seek(at(0), to[target]) }()
+		if target == "now" { // it might lead back
+			w.expectWrapped(<-result)
+		} else {
+			w.expectWrapped(<-result, consumer.ErrNotOwned)
+		}
+		return errSink
+	}
+	<-w.start(s).Done
+	w.start(setup{config: s.config})
+	w.expectHandled(time.Minute, w.Log(at(0)).Records)
 }
