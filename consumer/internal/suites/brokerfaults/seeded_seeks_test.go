@@ -33,6 +33,9 @@ type seeker struct {
 	allowed   int64 // the highest value of owed since the last check
 	inFlight  int64 // the same for the tick before, whose commit may be on its way
 	committed int64 // at the last check
+
+	// Messages share a Place until a seek repositions their partition.
+	place, outdated *consumer.Place
 }
 
 // Once a seek has returned, no offset that the member chooses passes a record
@@ -137,7 +140,8 @@ func (k *seeker) restart() *app {
 func (k *seeker) handle(c *consumer.Consumer, m *consumer.Message) (finished bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if m.Offset != k.owed {
+	k.place = m.Place
+	if m.Offset != k.owed || m.Place == k.outdated {
 		return false
 	}
 	if !k.calm && k.random.IntN(12) == 0 {
@@ -171,6 +175,9 @@ func (k *seeker) seek(target int64, seek func(callbacks.Start) error) bool {
 	k.note("seek from %d to %d (%v): %v", k.owed, target, to.From, err)
 	if err == nil {
 		k.owed = target
+		if k.setup.config.Workers == 0 { // workers have no batches, and may seek without repositioning
+			k.outdated = k.place
+		}
 	}
 	if k.setup.api == viaTransact && to.From != callbacks.FromOffset {
 		k.allowed = k.highest // see looksUp
