@@ -78,6 +78,19 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	if !d.intercept(messages) || !d.begin(messages) {
 		return d.reading()
 	}
+	defer d.watch.Stop(len(messages))
+	processed := d.process(messages)
+	if !processed || d.Stopped() {
+		return false
+	}
+	d.turn.YieldIfOver() // only now, so that waiting partitions hold no copy of a batch
+	return !d.Stopped()
+}
+
+// process handles a new batch, and applies the failure policy. If the first call
+// succeeds, the stopwatch keeps running. It returns false if the partition's
+// goroutine must exit.
+func (d batchDispatcher) process(messages []Message) bool {
 	spare := newCopier()
 	defer spare.release()
 	original := spare.copy(messages)
@@ -88,11 +101,16 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 		d.failed(d.handlerError(err, original), attempts, "split")
 		return d.narrow(original, err)
 	}
-	if err := d.call(messages); err != nil && !d.retry(err, original, d.call, d.cfg.Failure.Retries, giveUp) {
-		return false
+	err := d.enter(messages)
+	if err != nil {
+		d.watch.Stop(len(messages))
+		settled := d.retry(err, original, d.call, d.cfg.Failure.Retries, giveUp)
+		if !settled {
+			return false
+		}
 	}
 	d.advance(original)
-	return !d.Stopped()
+	return true
 }
 
 // begin waits while the partition is paused, and then marks the messages as in
@@ -107,14 +125,17 @@ func (d batchDispatcher) advance(messages []Message) {
 	d.Progress.Advance(messages[len(messages)-1].offset + 1)
 }
 
-// call gives messages to the handler as one batch.
+// call passes failed records to the handler again. Load measurement includes
+// the time of this retry, but does not count the records a second time.
 func (d batchDispatcher) call(messages []Message) error {
-	b, records := newBatch(messages), len(messages)
-	if messages[0].retries > 0 { // on a retry, measure the time but do not count the records again
-		records = 0
-	}
+	defer d.watch.Stop(0)
+	return d.enter(messages)
+}
+
+// enter starts the stopwatch, and gives messages to the handler as one batch.
+func (d batchDispatcher) enter(messages []Message) error {
+	b := newBatch(messages)
 	d.watch.Start()
-	defer d.watch.Stop(records)
 	err := enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
 	return d.noteResult(err)
 }

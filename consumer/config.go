@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/extension"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/suggest"
@@ -259,7 +260,13 @@ type Config struct {
 	// Buffer bounds the bytes that are prefetched for all partitions together,
 	// give or take one record batch per partition. See also [ErrBatchTooLarge].
 	// With Workers, half of Buffer is reserved for records that the workers
-	// have not finished. The default is 256 MiB.
+	// have not finished.
+	//
+	// The default is an eighth of the memory limit, and at most 256 MiB. That
+	// limit is the lower of GOMEMLIMIT and the container's. The default stays
+	// 256 MiB if you raise PartitionBuffer, a field of Batch, Parallel.MaxPending,
+	// or Sarama's Consumer.Fetch.Default or MaxBytes. So it does with a
+	// Consumer.Fetch.Min above 1 MiB.
 	Buffer int64
 
 	// --- Monitoring ---
@@ -281,7 +288,9 @@ type Config struct {
 
 	defaultAssignors bool // Assignors was nil
 	ownAssignors     bool // the caller has set Assignors
-	usesLoad         bool // an assignor uses a load signal
+
+	lowMemoryLimit int64 // the memory limit, if Buffer was unset and the limit is too low for 256 MiB
+	usesLoad       bool  // an assignor uses a load signal
 
 	extension extension.Options // set for packages saramagroup and transact
 }
@@ -395,6 +404,7 @@ func (c *Config) validate() error {
 	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, heartbeat)
 	errs = append(errs, c.checkDurations(true)...)
 	errs = append(errs, c.checkBuffers())
+	c.chooseBuffer(process.Container.MemoryLimit())
 	if c.Callbacks == nil {
 		c.Callbacks = callbacks.Funcs{}
 	}
@@ -460,13 +470,6 @@ func (c *Config) checkModes() (errs []error) {
 		errs = append(errs, fmt.Errorf("consumer: invalid OutOfRange value %d", c.OutOfRange))
 	}
 	return errs
-}
-
-func (c *Config) checkBuffers() error {
-	if c.PartitionBuffer < 0 || c.Buffer < 0 {
-		return errors.New("consumer: PartitionBuffer and Buffer must not be negative")
-	}
-	return nil
 }
 
 // checkDurations sets the default of each duration and validates it. The

@@ -104,6 +104,7 @@ func (c *Consumer) startLocked(ctx context.Context, cfg *Config, d delivery) (ru
 	c.ran, c.member = true, m
 	return func() error {
 		if err == nil {
+			m.logBuffer()
 			m.warnIfEager()
 			err = c.runMembers(ctx, m)
 		}

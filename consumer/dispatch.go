@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/meter"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/pool"
+	"github.com/assignkit/assignkit/consumer/internal/process"
 )
 
 // chunk is how many messages are allocated at a time. It is small, so that the
@@ -37,9 +38,10 @@ type sink struct {
 	fencedAt time.Time        // when a store first reported a later claim
 	place    *Place           // shared by the messages delivered since the last seek
 	watch    *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
+	turn     process.Turn     // of the partition's goroutine
 }
 
-func (*sink) Idle()                   {}
+func (s *sink) Idle()                 { s.turn.Reset() }
 func (*sink) Changed()                {}
 func (*sink) QueuesWhilePaused() bool { return false }
 
@@ -207,7 +209,9 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		saved := *m
 		spare.save(&saved)
 		d.watch.Start()
-		if err := enterRecord(d.sink, d.handle, m); err == nil {
+		err := enterRecord(d.sink, d.handle, m)
+		d.turn.YieldIfOver()
+		if err == nil {
 			d.watch.Lap()
 			d.recordHandled.set()
 		} else {

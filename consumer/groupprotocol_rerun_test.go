@@ -28,6 +28,7 @@ func TestConsumerProtocol(t *testing.T) { embeddedtest.Rerun(t, bothProtocols...
 
 func init() {
 	bothProtocols = []func(*testing.T){
+		TestBufferFollowsTheMemoryLimit,
 		// The callbacks' contract.
 		TestRun, TestMembersComeAndGo, TestOneCallbackAtATime, TestCallbackIsGivenUp, TestLossWaitsForHandlers,
 		TestAssignFails, TestAssignIsRetriedPastItsTime, TestCloseInACallback, TestHandlerContextCauses,

@@ -34,15 +34,9 @@ type Parallel struct {
 	MaxPending int
 }
 
-const (
-	// defaultMaxPending is the default of [Parallel.MaxPending]. A commit's
-	// metadata has room to describe about this many unfinished records.
-	defaultMaxPending = 1000
-	// defaultPendingBytes is the default of [Config.PartitionBuffer].
-	defaultPendingBytes = 4 << 20
-	// defaultBuffer is the default of [Config.Buffer].
-	defaultBuffer = 256 << 20
-)
+// defaultMaxPending is the default of [Parallel.MaxPending]. A commit's metadata
+// has room to describe about this many unfinished records.
+const defaultMaxPending = 1000
 
 var (
 	errWorkersNeedRun = errors.New("consumer: Config.Workers works only with Run, " +
@@ -56,10 +50,6 @@ var (
 func misconfigured(cause string) error {
 	return fmt.Errorf("consumer: %w: %s", callbacks.ErrMisconfigured, cause)
 }
-
-// halfBuffer is the share of Buffer that prefetching gets with Workers. The other
-// half is for unfinished records.
-func (c *Config) halfBuffer() int64 { return max(1, cmp.Or(c.Buffer, defaultBuffer)/2) }
 
 // An offsetStore is a Config.Callbacks that stores one offset for each
 // partition. Package sqlstate implements it.

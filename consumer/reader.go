@@ -115,6 +115,7 @@ func (r *Reader) start(ctx context.Context, deliver handlerDelivery) error {
 	}
 	r.mu.Unlock()
 	if err == nil {
+		run.logBuffer()
 		err = r.runAll(ctx, run, deliver)
 	}
 	r.mu.Lock()

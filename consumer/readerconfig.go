@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -74,7 +75,7 @@ type ReaderConfig struct {
 	TopicInterval time.Duration
 
 	PartitionBuffer int64 // bytes prefetched for one partition; the default is 4 MiB
-	Buffer          int64 // bytes prefetched for all partitions together; the default is 256 MiB
+	Buffer          int64 // bytes prefetched for all partitions together; see [Config.Buffer] for the default
 
 	Observer Observer     // receives events; may be nil
 	Logger   *slog.Logger // the default is slog.Default()
@@ -109,6 +110,7 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	errs = append(errs, base.checkModes()...)
 	errs = append(errs, base.checkBuffers(), base.fromSarama(), base.Failure.check(), base.Batch.check())
 	errs = append(errs, base.checkDurations(false)...)
+	base.chooseBuffer(process.Container.MemoryLimit())
 	c.Ranges = slices.Clone(c.Ranges)
 	for i := range c.Ranges {
 		c.Ranges[i].Partitions = slices.Clone(c.Ranges[i].Partitions)

@@ -27,7 +27,7 @@ func workersTo(h Handler, cfg *Config) workerDelivery {
 			sink: s, handle: h, ledger: finished.NewLedger(s.Progress.Advance), failing: map[*job]bool{},
 		}
 		d.queue = shared.NewQueue(pool.Options{
-			MaxRecords: cfg.Parallel.MaxPending, MaxBytes: cmp.Or(cfg.PartitionBuffer, defaultPendingBytes),
+			MaxRecords: cfg.Parallel.MaxPending, MaxBytes: cmp.Or(cfg.PartitionBuffer, fetch.DefaultPartitionBuffer),
 			AckTimeout: cfg.RevokeTimeout, RepeatAfter: cfg.Failure.Backoff,
 			Handlers: s.Handlers, InFlight: s.Progress.BeginBatch, Probing: s.logProbing,
 			Succeeded: s.recordHandled.set,
@@ -233,7 +233,11 @@ func (j *job) Handle(c *pool.Call) error {
 		call := j.Account.BeginCall()
 		defer call.End(records)
 	}
-	return enterRecord(j.sink, j.handle, m)
+	err := enterRecord(j.sink, j.handle, m)
+	if err == nil {
+		c.YieldIfOver()
+	}
+	return err
 }
 
 // Failed applies the failure policy, like one iteration of [sink.retry].

@@ -47,7 +47,7 @@ type Config[K comparable, V any] struct {
 
 	TopicInterval   time.Duration     // how often to refresh topic metadata; default 10 s
 	PartitionBuffer int64             // prefetch limit per partition, in bytes; default 4 MiB
-	Buffer          int64             // prefetch limit for all partitions; default 256 MiB
+	Buffer          int64             // prefetch limit for all partitions; see [consumer.Config.Buffer]
 	Observer        consumer.Observer // receives the reader's events; may be nil
 	Logger          *slog.Logger      // default slog.Default()
 	// Sarama holds the connection and fetch settings, as for a

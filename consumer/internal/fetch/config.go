@@ -13,8 +13,11 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// DefaultPartitionBuffer is the default of [Config.PartitionBuffer].
-const DefaultPartitionBuffer = 4 << 20
+// The defaults of [Config.PartitionBuffer] and [Config.Buffer].
+const (
+	DefaultPartitionBuffer = 4 << 20
+	DefaultBuffer          = 256 << 20
+)
 
 // Config configures a [Fetcher]. Zero values select the defaults. Negative
 // values are invalid.
@@ -83,7 +86,7 @@ func (c *Config) validate() error {
 		orDefault("PartitionBytes", &c.PartitionBytes, 1<<20),
 		orDefault("MaxWait", &c.MaxWait, 500*time.Millisecond),
 		orDefault("PartitionBuffer", &c.PartitionBuffer, DefaultPartitionBuffer),
-		orDefault("Buffer", &c.Buffer, 256<<20),
+		orDefault("Buffer", &c.Buffer, DefaultBuffer),
 		orDefault("Refresh", &c.Refresh, 10*time.Second),
 		orDefault("Timeout", &c.Timeout, 5*time.Second),
 		orDefault("Backoff", &c.Backoff, 100*time.Millisecond),

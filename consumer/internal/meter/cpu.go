@@ -1,9 +1,7 @@
 package meter
 
 import (
-	"fmt"
 	"math"
-	"os"
 	"runtime"
 	"time"
 )
@@ -40,19 +38,4 @@ func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 		return int(math.Ceil(processors))
 	}
 	return 0
-}
-
-// quotaFile has the CPU limit of a container with cgroup v2. GOMAXPROCS rounds that
-// limit up, and is never below 2.
-const quotaFile = "/sys/fs/cgroup/cpu.max"
-
-// readQuota returns the CPU limit in a cgroup file as a number of processors,
-// or 0 if there is no limit.
-func readQuota(path string) float64 {
-	text, _ := os.ReadFile(path) // the file exists only with cgroup v2
-	var quota, period float64
-	if _, err := fmt.Sscan(string(text), &quota, &period); err != nil || period <= 0 {
-		return 0
-	}
-	return quota / period
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"sync"
 	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/process"
 )
 
 // A Meter measures one member. It is safe for concurrent use.
@@ -55,7 +57,7 @@ type Options struct {
 func New(opts Options) *Meter {
 	m := &Meter{
 		opts: opts, began: time.Now(), serves: cmp.Or(opts.MaxSlots, unlimited), slots: max(1, opts.MaxSlots),
-		slowdown: 1, cpu: cpuLimit{quota: readQuota(quotaFile)},
+		slowdown: 1, cpu: cpuLimit{quota: process.Container.CPULimit()},
 	}
 	m.head.next = &m.head
 	m.head.previous = &m.head

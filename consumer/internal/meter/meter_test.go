@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -111,7 +112,7 @@ func TestAContainersQuota(t *testing.T) {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c, got := cpuLimit{quota: readQuota(path)}, 0
+		c, got := cpuLimit{quota: process.Cgroup(filepath.Dir(path)).CPULimit()}, 0
 		for second := range time.Duration(4) {
 			got = c.update(time.Second, (second+1)*time.Second/2, 8)
 		}

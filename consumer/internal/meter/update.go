@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/group/workload"
 )
 
@@ -79,7 +80,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 
 func (m *Meter) updateSlots(now time.Duration) {
 	found, peak := m.limit.update((now - m.updated).Seconds(), m.running)
-	processors := m.cpu.update(now-m.updated, processTime(), m.calls)
+	processors := m.cpu.update(now-m.updated, process.CPUTime(), m.calls)
 	serves := min(cmp.Or(found, unlimited), cmp.Or(processors, unlimited), cmp.Or(m.opts.MaxSlots, unlimited))
 	m.slots = serves
 	if found == 0 { // without a sign of a limit, trust only the calls that were seen at once

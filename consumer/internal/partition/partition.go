@@ -194,3 +194,15 @@ func Unreadable(p strategy.TopicPartition, err error) error {
 
 // isClosed reports whether a fetch ended because we closed it.
 func isClosed(err error) bool { return errors.Is(err, fetch.ErrClosed) }
+
+// Take returns the next batch of f. If it has to wait, it first calls the
+// dispatcher's Idle method.
+func (p *Partition) Take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, error) {
+	if ctx.Err() == nil {
+		if b, ok := f.TryNext(); ok {
+			return b, nil
+		}
+	}
+	p.Dispatcher.Idle()
+	return f.Next(ctx)
+}

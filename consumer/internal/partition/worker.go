@@ -237,7 +237,7 @@ func AtOffset(offset int64) callbacks.Start {
 func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 	for !w.Repositioned() {
 		f := w.Fetch.Load()
-		b, err := w.take(ctx, f)
+		b, err := w.Take(ctx, f)
 		if err != nil {
 			if !isClosed(err) || !w.restarted.Swap(false) {
 				return nil, err
@@ -260,18 +260,6 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 		}
 	}
 	return nil, fetch.ErrClosed
-}
-
-// take returns the next batch. If it has to wait, it first calls the
-// dispatcher's Idle method.
-func (w *Worker) take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, error) {
-	if ctx.Err() == nil {
-		if b, ok := f.TryNext(); ok {
-			return b, nil
-		}
-	}
-	w.Dispatcher.Idle()
-	return f.Next(ctx)
 }
 
 // resumePoint returns the position at which to reopen a closed fetch.

@@ -3,6 +3,8 @@ package pool
 import (
 	"container/list"
 	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/process"
 )
 
 // A Call is one attempt to handle a record. It is in flight until its handler
@@ -13,7 +15,8 @@ type Call struct {
 	task      *task         // nil once the call has ended
 	element   *list.Element // this call's entry in Queue.inFlight
 	began     time.Time
-	goroutine string // id of the worker goroutine that is running the call, if any
+	goroutine string        // id of the worker goroutine that is running the call, if any
+	turn      *process.Turn // of that goroutine
 
 	returned, deferred, acknowledged bool
 	err                              error
@@ -23,6 +26,10 @@ type Call struct {
 	expiresAt time.Time
 	expired   bool // the acknowledgement is no longer awaited
 }
+
+// YieldIfOver yields the processor if the worker's turn is over. Only
+// [Job.Handle] may call it.
+func (c *Call) YieldIfOver() { c.turn.YieldIfOver() }
 
 // Defer keeps the call in flight until Acknowledge. It returns false if the
 // handler has already returned.

@@ -9,6 +9,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
@@ -119,17 +120,19 @@ func (p *Pool) wake() {
 
 func (p *Pool) work() {
 	self := goroutineID()
+	var turn process.Turn
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for {
 		p.starting = false
 		for q := p.choose(); q != nil; q = p.choose() {
 			p.turns.MoveToBack(q.turn)
-			p.runNext(q, self)
+			p.runNext(q, self, &turn)
 		}
 		if p.queues == 0 {
 			return
 		}
+		turn.Reset()
 		p.sleeping++
 		p.idle.Wait()
 	}
@@ -138,9 +141,10 @@ func (p *Pool) work() {
 // runNext runs a queue's next call. It frees the worker even if the application
 // ends the goroutine with runtime.Goexit. In that case the record stays
 // unfinished.
-func (p *Pool) runNext(q *Queue, goroutine string) {
+func (p *Pool) runNext(q *Queue, goroutine string, turn *process.Turn) {
 	c, returned := q.take(), false
 	c.goroutine = goroutine
+	c.turn = turn
 	p.occupy(q, 1)
 	p.wake()
 	defer func() {

@@ -270,7 +270,7 @@ func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
 		if r.Limit.Time != none && !inc.endAsked {
 			ctx, cancel = context.WithDeadlineCause(ctx, r.end.Time, errEndTime)
 		}
-		b, err := f.Next(ctx)
+		b, err := r.Take(ctx, f)
 		cancel()
 		switch {
 		case err == nil:

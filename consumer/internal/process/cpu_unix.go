@@ -1,14 +1,14 @@
 //go:build unix
 
-package meter
+package process
 
 import (
 	"syscall"
 	"time"
 )
 
-// processTime returns the CPU time of the process, or 0 if it is unknown.
-func processTime() time.Duration {
+// CPUTime returns the CPU time of the process, or 0 if it is unknown.
+func CPUTime() time.Duration {
 	var usage syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
 		return 0

@@ -1,0 +1,70 @@
+package consumer
+
+import (
+	"errors"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
+)
+
+// limitPerBuffer is the ratio of the memory limit to the default Buffer. Garbage
+// doubles the buffer's memory, and the application needs some too.
+const limitPerBuffer = 8
+
+func (c *Config) checkBuffers() error {
+	if c.PartitionBuffer < 0 || c.Buffer < 0 {
+		return errors.New("consumer: PartitionBuffer and Buffer must not be negative")
+	}
+	return nil
+}
+
+// chooseBuffer sets an unset Buffer, for a memory limit in bytes.
+func (c *Config) chooseBuffer(limit int64) {
+	if c.Buffer != 0 {
+		return
+	}
+	c.Buffer = fetch.DefaultBuffer
+	if limit/limitPerBuffer >= c.Buffer {
+		return
+	}
+	c.lowMemoryLimit = limit
+	if c.largeSetting() == "" {
+		c.Buffer = max(1, limit/limitPerBuffer)
+	}
+}
+
+// largeSetting names a setting that asks for large buffers, fetches or batches,
+// which a small Buffer would defeat. It returns "" if there is none.
+func (c *Config) largeSetting() string {
+	usual := conn.SaramaDefaults().Consumer.Fetch
+	own := c.saramaConfig().Consumer.Fetch
+	switch {
+	case c.PartitionBuffer > fetch.DefaultPartitionBuffer:
+		return "PartitionBuffer"
+	case own.Default > usual.Default, own.Min > usual.Default, own.MaxBytes > usual.MaxBytes:
+		return "Consumer.Fetch"
+	case c.Batch.MaxRecords > chunk, c.Batch.MaxWait > 0:
+		return "Batch"
+	case c.Parallel.MaxPending > defaultMaxPending:
+		return "Parallel.MaxPending"
+	}
+	return ""
+}
+
+// halfBuffer is the share of Buffer that prefetching gets with Workers. The other
+// half is for unfinished records.
+func (c *Config) halfBuffer() int64 { return max(1, c.Buffer/2) }
+
+// logBuffer logs what [Config.chooseBuffer] has made of a low memory limit.
+func (r *runner) logBuffer() {
+	if r.cfg.lowMemoryLimit == 0 {
+		return
+	}
+	log := r.log.With("buffer_bytes", r.cfg.Buffer, "memory_limit_bytes", r.cfg.lowMemoryLimit)
+	if setting := r.cfg.largeSetting(); setting != "" {
+		log.Info("buffer not sized for the memory limit, as a setting asks for more; set Buffer to lower it",
+			"setting", setting)
+	} else {
+		log.Info("buffer sized for the memory limit")
+	}
+}
