@@ -83,7 +83,7 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 	if !processed || d.Stopped() {
 		return false
 	}
-	d.turn.YieldIfOver() // only now, so that waiting partitions hold no copy of a batch
+	d.turn.YieldIfOver(len(messages)) // only now, so that waiting partitions hold no copy of a batch
 	return !d.Stopped()
 }
 
@@ -91,7 +91,7 @@ func (d batchDispatcher) Dispatch(b *fetch.Batch) bool {
 // succeeds, the stopwatch keeps running. It returns false if the partition's
 // goroutine must exit.
 func (d batchDispatcher) process(messages []Message) bool {
-	spare := newCopier()
+	spare := newCopier(len(messages))
 	defer spare.release()
 	original := spare.copy(messages)
 	giveUp := func(err error, attempts int) bool {
@@ -136,6 +136,7 @@ func (d batchDispatcher) call(messages []Message) error {
 func (d batchDispatcher) enter(messages []Message) error {
 	b := newBatch(messages)
 	d.watch.Start()
+	d.turn.Resume()
 	err := enterInline(d.sink, b.first, func() error { return d.handle(d.Handlers, b) })
 	return d.noteResult(err)
 }

@@ -36,13 +36,15 @@ func (c *Config) chooseBuffer(limit int64) {
 // largeSetting names a setting that asks for large buffers, fetches or batches,
 // which a small Buffer would defeat. It returns "" if there is none.
 func (c *Config) largeSetting() string {
-	usual := conn.SaramaDefaults().Consumer.Fetch
-	own := c.saramaConfig().Consumer.Fetch
+	conf, defaults := c.saramaConfig(), conn.SaramaDefaults()
+	own, usual := conf.Consumer.Fetch, defaults.Consumer.Fetch
 	switch {
 	case c.PartitionBuffer > fetch.DefaultPartitionBuffer:
 		return "PartitionBuffer"
 	case own.Default > usual.Default, own.Min > usual.Default, own.MaxBytes > usual.MaxBytes:
 		return "Consumer.Fetch"
+	case conf.ChannelBufferSize > defaults.ChannelBufferSize:
+		return "ChannelBufferSize"
 	case c.Batch.MaxRecords > chunk, c.Batch.MaxWait > 0:
 		return "Batch"
 	case c.Parallel.MaxPending > defaultMaxPending:
@@ -54,6 +56,16 @@ func (c *Config) largeSetting() string {
 // halfBuffer is the share of Buffer that prefetching gets with Workers. The other
 // half is for unfinished records.
 func (c *Config) halfBuffer() int64 { return max(1, c.Buffer/2) }
+
+// channelRecords limits the records in all channels of a saramagroup member, as
+// Buffer does not count them. Records of 1 KiB then add a quarter to a Buffer that
+// was sized for the memory limit. Otherwise there is no limit, and the result is 0.
+func (c *Config) channelRecords() int {
+	if c.lowMemoryLimit == 0 || c.largeSetting() != "" {
+		return 0
+	}
+	return int(c.Buffer / (4 << 10))
+}
 
 // logBuffer logs what [Config.chooseBuffer] has made of a low memory limit.
 func (r *runner) logBuffer() {

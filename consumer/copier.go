@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"math/bits"
 	"slices"
 	"sync"
 
@@ -19,6 +20,7 @@ import (
 // have deleted it. Decompressing it again would work, but only for compressed
 // batches without interceptors, where the copy is a small share of the cost.
 type copier struct {
+	pool     *sync.Pool // set by newCopier
 	messages []Message
 	data     []byte
 	headers  []sarama.RecordHeader
@@ -26,12 +28,21 @@ type copier struct {
 	lists    [][]*sarama.RecordHeader
 }
 
-// copiers pools the copy buffers, so that idle partitions hold no memory.
-var copiers = sync.Pool{New: func() any { return new(copier) }}
+// copiers pools the copy buffers, so that idle partitions hold no memory. Each
+// power of two in the number of records has its own pool. Otherwise every small
+// batch would in time hold the buffer of a large one.
+var copiers [bits.UintSize]sync.Pool
 
-func newCopier() *copier { return copiers.Get().(*copier) }
+// newCopier returns a pooled copier for the given number of records.
+func newCopier(records int) *copier {
+	pool := &copiers[bits.Len(uint(records))]
+	if c, ok := pool.Get().(*copier); ok {
+		return c
+	}
+	return &copier{pool: pool}
+}
 
-func (c *copier) release() { copiers.Put(c) }
+func (c *copier) release() { c.pool.Put(c) }
 
 // copy returns deep copies of the messages, with a nil Place field. The copies
 // are valid until the next call.

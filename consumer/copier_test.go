@@ -43,3 +43,12 @@ func TestCopierRestoresAnOverwrittenMessage(t *testing.T) {
 		}
 	}
 }
+
+func TestASmallBatchGetsNoLargeBuffer(t *testing.T) {
+	large := newCopier(chunk)
+	large.copy(make([]Message, chunk))
+	large.release()
+	if got := cap(newCopier(10).messages); got >= chunk {
+		t.Errorf("a copier for 10 records has room for %d, want fewer than %d", got, chunk)
+	}
+}

@@ -188,9 +188,10 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 	p := d.Partition
 	defer p.Progress.Idle()
 	defer d.watch.Stop(0)
-	spare := newCopier()
+	spare := newCopier(1)
 	defer spare.release()
 	messages := d.messages(b)
+	d.turn.Resume()
 	for i := range messages {
 		if p.Stopped() {
 			return false
@@ -210,7 +211,7 @@ func (d recordDispatcher) Dispatch(b *fetch.Batch) bool {
 		spare.save(&saved)
 		d.watch.Start()
 		err := enterRecord(d.sink, d.handle, m)
-		d.turn.YieldIfOver()
+		d.turn.YieldIfOver(1)
 		if err == nil {
 			d.watch.Lap()
 			d.recordHandled.set()

@@ -173,7 +173,7 @@ func (p *poller) deliver(taken []*offer) (batches []*Batch) {
 		if first := o.held[0].retries == 0; first && !o.intercept(o.held) {
 			ok = false
 		}
-		o.spare = newCopier()
+		o.spare = newCopier(len(o.held))
 		batches, copies[i] = append(batches, newBatch(o.held)), o.spare.copy(o.held)
 	}
 	p.mu.Lock()

@@ -90,6 +90,7 @@ func (c *Config) fromSarama() error {
 	if c.extension.DropIn {
 		rest := *s
 		rest.ApiVersionsRequest = true
+		rest.ChannelBufferSize = zero.ChannelBufferSize
 		return errors.Join(refused(&rest, zero), c.checkDropIn(), validSarama(s))
 	}
 	return errors.Join(refused(s, zero), checkVersion(s, zero), validSarama(s))

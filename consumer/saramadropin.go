@@ -36,7 +36,7 @@ func (d dropInDelivery) isInUse() bool { return d.InSession() }
 func (d dropInDelivery) bind(m *member) {
 	d.Bind(dropin.Member{
 		Member: m.sessionParts(d.autoCommit), Quit: m.loop.Quit, GiveUp: m.loop.GiveUp, Began: m.starts.Began,
-		SetSeeds: m.brokers.SetSeeds, TopicProblems: m.topics.Problems,
+		SetSeeds: m.brokers.SetSeeds, TopicProblems: m.topics.Problems, ChannelRecords: m.cfg.channelRecords(),
 	})
 }
 

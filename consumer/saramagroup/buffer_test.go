@@ -1,10 +1,14 @@
 package saramagroup_test
 
 import (
+	"runtime/debug"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
@@ -111,4 +115,29 @@ func TestAPoolOnOneChannelSkipsNothing(t *testing.T) {
 			}}
 		})
 	})
+}
+
+// Buffer does not count the records in the channels.
+func TestChannelsShareALowMemoryLimit(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	for name, test := range map[string]struct {
+		partitions int32
+		size, want int
+	}{
+		"few partitions":  {2, 256, 256},
+		"many partitions": {64, 256, 128},
+		"a smaller size":  {64, 1, 1},
+		"a larger size":   {64, 1000, 1000},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, test.partitions)
+			r.adjust = func(c *sarama.Config) { c.ChannelBufferSize = test.size }
+			sizes := make(chan int, test.partitions)
+			r.consume(t.Context(), r.group("a"), &handler{consume: func(_ session, c claim) error {
+				sizes <- cap(c.Messages())
+				return nil
+			}})
+			r.equal("the channel's capacity", <-sizes, test.want)
+		})
+	}
 }

@@ -44,7 +44,7 @@ func translate(c *consumer.Config, config *sarama.Config) (ignored []string) {
 	group.Rebalance.Strategy, group.Rebalance.GroupStrategies = nil, zero.Consumer.Group.Rebalance.GroupStrategies
 	group.Member.UserData, s.Consumer.Return.Errors = nil, false
 	group.Rebalance.Retry, offsets.Retry = zero.Consumer.Group.Rebalance.Retry, zero.Consumer.Offsets.Retry
-	s.Consumer.MaxProcessingTime, s.ChannelBufferSize = zero.Consumer.MaxProcessingTime, zero.ChannelBufferSize
+	s.Consumer.MaxProcessingTime = zero.Consumer.MaxProcessingTime
 
 	for name, changed := range map[string]bool{
 		"Consumer.Fetch.Max":              reset(&s.Consumer.Fetch.Max, 0),

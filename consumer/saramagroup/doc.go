@@ -24,6 +24,11 @@
 // you lower Fetch.Default, it prefetches twice that or twice Fetch.Min,
 // whichever is larger.
 //
+// Under a memory limit below 2 GiB, all partitions together prefetch an eighth
+// of it; see [consumer.Config.Buffer]. Their channels together then hold about
+// 32 records for each MiB of the limit, and at least 16 each. Neither applies if
+// you raise ChannelBufferSize.
+//
 // A field that you change between two calls of Consume takes effect through a
 // new member, and so a rebalance.
 //

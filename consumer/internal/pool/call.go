@@ -29,7 +29,7 @@ type Call struct {
 
 // YieldIfOver yields the processor if the worker's turn is over. Only
 // [Job.Handle] may call it.
-func (c *Call) YieldIfOver() { c.turn.YieldIfOver() }
+func (c *Call) YieldIfOver() { c.turn.YieldIfOver(1) }
 
 // Defer keeps the call in flight until Acknowledge. It returns false if the
 // handler has already returned.

@@ -25,18 +25,34 @@ func TestTurnLength(t *testing.T) {
 	}
 }
 
-func TestWaitingForRecordsEndsNoTurn(t *testing.T) {
+func TestWhenATurnEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, waits := range []bool{false, true} {
+		for name, test := range map[string]struct {
+			took           time.Duration
+			calls, records int
+			before         func(*Turn) // the call returns
+			yields         bool
+		}{
+			"a short call":          {took: shortestTurn / 2, calls: 1, records: 1},
+			"many short calls":      {took: shortestTurn / 10, calls: 11, records: 1, yields: true},
+			"a longer call":         {took: time.Millisecond, calls: 1, records: 1, yields: true},
+			"a call that blocks":    {took: timeSlice, calls: 3, records: 1},
+			"an empty handler":      {took: freeTime, calls: 1000, records: 1},
+			"the same with batches": {took: 400 * freeTime, calls: 10, records: 400},
+			"waiting for records":   {took: time.Millisecond, calls: 3, records: 1, before: (*Turn).Reset},
+			"decoding":              {took: time.Millisecond, calls: 3, records: 1, before: (*Turn).Resume},
+		} {
 			var turn Turn
-			turn.YieldIfOver()
-			if waits {
-				turn.Reset()
+			turn.YieldIfOver(1)
+			for range test.calls {
+				time.Sleep(test.took)
+				if test.before != nil {
+					test.before(&turn)
+				}
+				turn.YieldIfOver(test.records)
 			}
-			time.Sleep(time.Second)
-			turn.YieldIfOver()
-			if yielded := turn.length > shortestTurn; yielded == waits {
-				t.Errorf("waits for records: %t; yielded: %t, want %t", waits, yielded, !waits)
+			if yielded := turn.left > shortestTurn; yielded != test.yields {
+				t.Errorf("%s: yielded is %t, want %t", name, yielded, test.yields)
 			}
 		}
 	})

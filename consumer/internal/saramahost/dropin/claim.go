@@ -32,9 +32,21 @@ type claim struct {
 	lingering func() <-chan *sarama.ConsumerMessage
 }
 
+// minChannelShare keeps a handler from waiting for the sender at each record.
+const minChannelShare = 16
+
+// channelSizeLocked returns the capacity of a new claim's channel.
+func (d *Sessions) channelSizeLocked() int {
+	size := d.opts.Config.ChannelBufferSize
+	if d.member.ChannelRecords == 0 {
+		return size
+	}
+	return min(size, max(minChannelShare, d.member.ChannelRecords/len(d.feeds)))
+}
+
 func (s *groupSession) newClaim(f *feed) *claim {
 	c := &claim{
-		session: s, feed: f, buffer: newBuffer(s.parent.opts.Config.ChannelBufferSize),
+		session: s, feed: f, buffer: newBuffer(s.parent.channelSizeLocked()),
 		finished: make(chan struct{}), lingering: sync.OnceValue(closingSoon),
 	}
 	c.ctx, c.cancel = context.WithCancel(s.Context())

@@ -64,6 +64,8 @@ type Member struct {
 	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
 	SetSeeds      func(addrs []string)
 	TopicProblems func() []error
+	// ChannelRecords is divided among the claims' channels. 0 means no limit.
+	ChannelRecords int
 }
 
 // Sessions runs the sessions of one member.
