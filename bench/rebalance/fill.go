@@ -67,6 +67,9 @@ func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
 		kgo.SeedBrokers(l.Brokers...), kgo.ProducerBatchCompression(codec),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100),
 	}
+	if l.Memory {
+		opts = append(opts, kgo.ProducerBatchMaxBytes(memoryBatch))
+	}
 	var err error
 	w.client, err = kgo.NewClient(append(opts, more...)...)
 	return w, err

@@ -49,6 +49,8 @@ type load struct {
 	// Stamped records have a key and a [stamp], so that latency and loss can be
 	// measured. It needs a Rate.
 	Stamped bool `json:"stamped"`
+	// Memory selects a [slowHandler] and a memory limit.
+	Memory bool `json:"memory"`
 }
 
 const (
@@ -86,6 +88,7 @@ type tally struct {
 	readValues bool                      // add reads every byte of each value
 	complete   sync.WaitGroup            // counts the partitions that are not fully read
 	first      atomic.Pointer[time.Time] // when the first record arrived
+	slow       *slowHandler              // nil unless memory is measured
 
 	// If the load has a Rate, only these fields are used. They can be
 	// sampled while the reader runs.
@@ -110,10 +113,17 @@ func newTally(l load) *tally {
 	if l.Stamped {
 		t.arrivals = newArrivals(l)
 	}
+	if l.Memory {
+		t.slow = newSlowHandler(l)
+	}
 	return t
 }
 
 func (t *tally) add(partition int32, value []byte) {
+	if t.slow != nil {
+		t.slow.handle(value)
+		return
+	}
 	if t.arrivals != nil {
 		t.arrivals.add(partition, value)
 	}
@@ -329,7 +339,7 @@ func child(text string, out, complaints io.Writer) int {
 	started := time.Now()
 	t := newTally(l)
 	failed := make(chan error, 1)
-	for _, r := range slices.Concat(readers, dropInReaders, logEndReaders) {
+	for _, r := range slices.Concat(readers, dropInReaders, logEndReaders, memoryReaders) {
 		if r.name == l.Reader {
 			go func() { failed <- r.read(context.Background(), l, t) }()
 		}
@@ -337,9 +347,12 @@ func child(text string, out, complaints io.Writer) int {
 	done := make(chan usage, 1)
 	go func() {
 		wait := func() (usage, error) { return backlog(l, t, started) }
-		if l.Stamped {
+		switch {
+		case l.Memory:
+			wait = t.slow.measure
+		case l.Stamped:
 			wait = func() (usage, error) { return measureLogEnd(l, t) }
-		} else if l.Rate > 0 {
+		case l.Rate > 0:
 			wait = func() (usage, error) { return steadyState(l, t) }
 		}
 		if u, err := wait(); err != nil {
@@ -386,6 +399,7 @@ type cost struct {
 	sent float64 // bytes sent per second; 0 when reading a backlog
 
 	latency latency // zero unless records are stamped
+	peak    float64 // resident MiB; 0 unless memory is measured
 }
 
 // isolate reads the records that l describes in a child process. When reading a
@@ -411,6 +425,9 @@ func isolate(ctx context.Context, l load) (_ cost, err error) {
 	}
 	cmd := exec.CommandContext(ctx, program)
 	cmd.Env = append(os.Environ(), childVariable+"="+string(text))
+	if l.Memory && l.Reader != unlimitedReader {
+		cmd.Env = append(cmd.Env, "GOMEMLIMIT="+memoryLimit)
+	}
 	var out, complaints bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	if err := cmd.Run(); err != nil {
@@ -424,5 +441,8 @@ func isolate(ctx context.Context, l load) (_ cost, err error) {
 		u.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 	}
 	records, seconds := float64(u.Records), u.Took.Seconds()
-	return cost{float64(u.CPU.Nanoseconds()) / records, records / seconds, float64(u.Sent) / seconds, u.Latency}, nil
+	return cost{
+		cpu: float64(u.CPU.Nanoseconds()) / records, rate: records / seconds, sent: float64(u.Sent) / seconds,
+		latency: u.Latency, peak: u.Peak,
+	}, nil
 }

@@ -43,6 +43,7 @@ func TestPlan(t *testing.T) {
 		{"-scenario network", "network on three brokers"},
 		{"-scenario network|join -brokers 1", "join on one broker"},
 		{"-scenario network|join -client java", "join on one broker"},
+		{"-scenario memory|log-end", "throughput on one broker, memory on three brokers"},
 		{"-scenario crowd", "crowd on one broker"},
 		{"-scenario signal -brokers 3", "signal on three brokers"},
 		{"-scenario crash -client franz", "crash on one broker"},

@@ -21,6 +21,7 @@ type shape struct {
 	rate        int     // records a second that arrive during the measurement; 0 for a backlog
 	dropIn      bool    // the readers are dropInReaders
 	logEnd      bool    // the results are in logEndTable
+	memory      bool    // the results are in memoryTable
 
 	round time.Duration // estimated time to run every reader once
 }
@@ -62,6 +63,8 @@ var shapes = []shape{
 		name: logEndName + "-backlog", title: "short backlog", logEnd: true,
 		partitions: 2000, size: 500, share: 1.0 / 3, run: 1, round: 5 * time.Second,
 	},
+	memoryShape(12, false), memoryShape(64, false), memoryShape(300, false),
+	memoryShape(12, true), memoryShape(64, true), memoryShape(300, true),
 }
 
 // Readers that the tables compare.
@@ -97,6 +100,12 @@ type Shape struct {
 // readers returns the names of the readers that are measured on this workload.
 func (s *shape) readers() []string {
 	switch {
+	case s.memory:
+		var names []string
+		for _, c := range memoryColumns {
+			names = append(names, c.reader)
+		}
+		return names
 	case s.dropIn:
 		return []string{dropInBaseline, dropInReader}
 	case s.logEnd && s.rate > 0:
@@ -128,6 +137,11 @@ func (s *shape) load(o *options, brokers []string) load {
 	l.Topic = fmt.Sprintf("load-%d-%d-%t", l.Partitions, l.Size, l.Zstd)
 	if s.dropIn {
 		l.Topic, l.FromFirst = s.name, true
+	}
+	if s.memory {
+		l.Topic = s.name
+		l.Memory = true
+		l.LiveHeap = 0
 	}
 	l.Each = int64(float64(o.records)*s.share+0.5) / int64(l.Partitions)
 	l.Stamped = s.logEnd && s.rate > 0
@@ -167,6 +181,11 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 		l := s.load(m.options, brokers)
 		if err := fill(ctx, l); err != nil {
 			return err
+		}
+		if l.Memory {
+			if err := fill(ctx, load{Brokers: brokers, Topic: copiesTopic, Partitions: loadPartitions}); err != nil {
+				return err
+			}
 		}
 		if l.Stamped {
 			if err := warmBroker(ctx, l); err != nil {
@@ -223,6 +242,10 @@ func (m *runner) takeTurns(ctx context.Context, s *shape, l load, rounds int) ([
 				to.P99 = append(to.P99, ms(c.latency.P99))
 				more += fmt.Sprintf(", p50 %.1f ms, p99 %.1f ms", ms(c.latency.P50), ms(c.latency.P99))
 			}
+			if l.Memory {
+				to.Peak = append(to.Peak, c.peak)
+				more = fmt.Sprintf(", %.0f MiB", c.peak)
+			}
 			m.say("%s, %s, %d of %d: %.0f ns a record, %.0f records/s%s",
 				s.name, name, round+1, rounds, c.cpu, c.rate, more)
 		}
@@ -257,14 +280,14 @@ func (r *Report) shapeTables() []table {
 	var all []table
 	for _, s := range shapes[1:] {
 		switch {
-		case s.dropIn, s.logEnd: // each of these kinds shares one table
+		case s.dropIn, s.logEnd, s.memory: // each of these kinds shares one table
 		case s.rate > 0:
 			all = append(all, trickleTable(&s, r.shape(s.name)))
 		default:
 			all = append(all, backlogTable(&s, r.shape(s.name)))
 		}
 	}
-	return append(all, r.dropInTable(), r.logEndTable())
+	return append(all, r.dropInTable(), r.logEndTable(), r.memoryTable())
 }
 
 func backlogTable(s *shape, result Shape) table {

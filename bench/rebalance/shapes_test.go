@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"io"
 	"math/rand/v2"
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,10 +23,13 @@ import (
 func TestShapes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
 	m := &runner{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
-	if err := m.throughput(t.Context(), cluster.Addrs(), shapes[1:], 1); err != nil {
+	list := slices.DeleteFunc(slices.Clone(shapes[1:]), func(s shape) bool {
+		return s.memory && (s.name != "memory-12-zstd" || runtime.GOOS != "linux")
+	})
+	if err := m.throughput(t.Context(), cluster.Addrs(), list, 1); err != nil {
 		t.Fatal(err)
 	}
-	for _, s := range shapes[1:] {
+	for _, s := range list {
 		loads := m.report.shape(s.name).Loads
 		if len(loads) != len(s.readers()) {
 			t.Errorf("%s: results of %d readers, want %d", s.name, len(loads), len(s.readers()))
@@ -32,6 +37,9 @@ func TestShapes(t *testing.T) {
 		for _, l := range loads {
 			if l.Problem != "" || l.CPU[0] <= 0 || l.Rate[0] <= 0 || s.rate > 0 && l.Sent[0] <= 0 {
 				t.Errorf("%s: %+v", s.name, l)
+			}
+			if s.memory && (len(l.Peak) != 1 || l.Peak[0] < 1) {
+				t.Errorf("%s: %+v, want the peak memory of one round", s.name, l)
 			}
 			if s.logEnd && s.rate > 0 && (len(l.P50) != 1 || len(l.P99) != 1) {
 				t.Errorf("%s: %+v, want the latencies of one round", s.name, l)

@@ -13,7 +13,7 @@ import (
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
 		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),
-		r.logEndTable(), r.networkTable(),
+		r.logEndTable(), r.networkTable(), r.memoryTable(),
 	}
 	for _, t := range tables {
 		if len(t.problems) > 0 {

@@ -51,6 +51,7 @@ type usage struct {
 	CPU     time.Duration `json:"cpu"`  // 0 for a backlog, where the parent measures the whole process
 	Sent    int64         `json:"sent"` // bytes
 	Latency latency       `json:"latency"`
+	Peak    float64       `json:"peak"` // resident MiB
 }
 
 // steadyState waits for the first record and the warm-up, and then measures
