@@ -53,10 +53,8 @@ type batchDelivery struct {
 
 func batchesTo(h BatchHandler) batchDelivery {
 	newDispatcher := func(s *sink) partition.Dispatcher { return batchDispatcher{s, h, s.Fill} }
-	return batchDelivery{handlerDelivery{newDispatcher: newDispatcher}, h}
+	return batchDelivery{handlerDelivery{newDispatcher: newDispatcher, batches: true}, h}
 }
-
-func (batchDelivery) properties() deliveryProperties { return deliveryProperties{batches: true} }
 
 func (d batchDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispatcher {
 	return batchDispatcher{s, d.handle, w.Fill}

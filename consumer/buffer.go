@@ -53,15 +53,26 @@ func (c *Config) largeSetting() string {
 	return ""
 }
 
-// halfBuffer is the share of Buffer that prefetching gets with Workers. The other
-// half is for unfinished records.
+// bufferFitsLimit reports whether Buffer was sized for the memory limit.
+func (c *Config) bufferFitsLimit() bool { return c.lowMemoryLimit > 0 && c.largeSetting() == "" }
+
+// prefetchBuffer returns the share of Buffer that prefetching gets. With Workers,
+// half is for unfinished records. In a small pod, so it is for the copies of
+// batches that retries need.
+func (c *Config) prefetchBuffer(d delivery) int64 {
+	if c.Workers > 0 || d.properties().batches && c.bufferFitsLimit() {
+		return c.halfBuffer()
+	}
+	return c.Buffer
+}
+
 func (c *Config) halfBuffer() int64 { return max(1, c.Buffer/2) }
 
 // channelRecords limits the records in all channels of a saramagroup member, as
 // Buffer does not count them. Records of 1 KiB then add a quarter to a Buffer that
 // was sized for the memory limit. Otherwise there is no limit, and the result is 0.
 func (c *Config) channelRecords() int {
-	if c.lowMemoryLimit == 0 || c.largeSetting() != "" {
+	if !c.bufferFitsLimit() {
 		return 0
 	}
 	return int(c.Buffer / (4 << 10))

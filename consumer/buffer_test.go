@@ -43,3 +43,14 @@ func TestChooseBuffer(t *testing.T) {
 		}
 	}
 }
+
+func TestBatchesHalveOnlyALoweredBuffer(t *testing.T) {
+	for limit, want := range map[int64][2]int64{256 << 20: {32 << 20, 16 << 20}, 2 << 30: {256 << 20, 256 << 20}} {
+		var cfg Config
+		cfg.chooseBuffer(limit)
+		got := [2]int64{cfg.prefetchBuffer(recordsTo(nil)), cfg.prefetchBuffer(batchesTo(nil).handlerDelivery)}
+		if got != want {
+			t.Errorf("with a limit of %d, Run and RunBatches prefetch %d, want %d", limit, got, want)
+		}
+	}
+}

@@ -61,6 +61,11 @@ func (deliveryDefaults) end(*member) error              { return nil }
 type handlerDelivery struct {
 	deliveryDefaults
 	newDispatcher func(*sink) partition.Dispatcher
+	batches       bool
+}
+
+func (d handlerDelivery) properties() deliveryProperties {
+	return deliveryProperties{batches: d.batches}
 }
 
 func (d handlerDelivery) dispatcher(s *sink, _ *partition.Worker) partition.Dispatcher {

@@ -70,7 +70,7 @@ func newMember(ctx context.Context, c *Consumer, cfg *Config, d delivery, from o
 		return nil, err
 	}
 	m := &member{consumer: c, delivery: d, started: time.Now()}
-	if err := m.init(cfg, from, m.fetchReported); err != nil {
+	if err := m.init(cfg, d, from, m.fetchReported); err != nil {
 		return nil, err
 	}
 	m.shutdown = shutdown.New(ctx, cfg.CloseTimeout, cfg.CloseTimeout/membership.LeaveShare)

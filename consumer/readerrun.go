@@ -41,7 +41,7 @@ type readerRun struct {
 // succeeds, the caller must call the run method.
 func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery, from origin) (*readerRun, error) {
 	r := &readerRun{}
-	if err := r.init(reader.base, from, r.fetchReported); err != nil {
+	if err := r.init(reader.base, deliver, from, r.fetchReported); err != nil {
 		return nil, err
 	}
 	r.fail, r.runContext = r.setFailure, ctx

@@ -67,7 +67,7 @@ type runner struct {
 
 // init sets up the runner without connecting to a broker. If it succeeds, the
 // caller must call close.
-func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err error) {
+func (r *runner) init(cfg *Config, d delivery, from origin, report func(fetch.Report)) (err error) {
 	r.cfg = cfg
 	r.log = cfg.Logger
 	r.conf = cfg.saramaConfig()
@@ -83,7 +83,7 @@ func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err 
 	r.brokers = conn.NewDirectory(nil)
 	r.brokers.OnReset = r.gate.Break
 	r.metadata = topics.NewCache(r.conf, r.brokers, r.connectFailed)
-	r.fetcher, err = fetch.New(r.fetchConfig(report))
+	r.fetcher, err = fetch.New(r.fetchConfig(d, report))
 	if err != nil {
 		return err
 	}
@@ -91,16 +91,16 @@ func (r *runner) init(cfg *Config, from origin, report func(fetch.Report)) (err 
 	r.events.failed = func(err error) {
 		r.logRepeated(slog.LevelError, "an observer, trace writer or CommitAsync callback failed", "error", err)
 	}
-	d := &r.watchdog
-	d.StuckAfter, d.StalledAfter = cfg.StuckAfter, cfg.StalledAfter
-	d.Returned = func(p strategy.TopicPartition) { r.observe(HandlerReturned{Partition: p}) }
-	d.Restarted = func(p strategy.TopicPartition, silence time.Duration, next int64) {
+	w := &r.watchdog
+	w.StuckAfter, w.StalledAfter = cfg.StuckAfter, cfg.StalledAfter
+	w.Returned = func(p strategy.TopicPartition) { r.observe(HandlerReturned{Partition: p}) }
+	w.Restarted = func(p strategy.TopicPartition, silence time.Duration, next int64) {
 		r.observe(FetchRestarted{Partition: p, For: silence, Next: next})
 	}
 	return nil
 }
 
-func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
+func (r *runner) fetchConfig(d delivery, report func(fetch.Report)) fetch.Config {
 	conf, cfg := r.conf, r.cfg
 	c := fetch.Config{
 		Sarama:          conf,
@@ -116,15 +116,12 @@ func (r *runner) fetchConfig(report func(fetch.Report)) fetch.Config {
 		PartitionBytes:  conf.Consumer.Fetch.Default,
 		MaxWait:         conf.Consumer.MaxWaitTime,
 		PartitionBuffer: cfg.PartitionBuffer,
-		Buffer:          cfg.Buffer,
+		Buffer:          cfg.prefetchBuffer(d),
 		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
 		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace an unresponsive connection well before its partitions count
 		// as stalled.
 		Timeout: min(max(cfg.StalledAfter/3, time.Second), 5*time.Second),
-	}
-	if cfg.Workers > 0 {
-		c.Buffer = cfg.halfBuffer()
 	}
 	// Sarama holds one fetch for each partition, and a fetch may fill only half of
 	// a partition's buffer. Unless Fetch.Default is lowered, the usual buffer stays:

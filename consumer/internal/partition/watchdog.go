@@ -30,6 +30,8 @@ type Watchdog struct {
 	Returned  func(p strategy.TopicPartition)
 	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
 
+	// Only Run writes these fields. It holds mu to change what Problems reads, but
+	// not to ask a dispatcher: a probe would then wait behind busy workers.
 	mu      sync.Mutex
 	seen    map[*Partition]*observation
 	resumed time.Time // when the process last resumed after being suspended
@@ -74,8 +76,6 @@ func (d *Watchdog) Run(ctx context.Context) {
 // suspended does not count towards the timeouts.
 func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 	parts := d.Partitions()
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	if suspended > 0 {
 		d.resumed = now
 	}
@@ -88,17 +88,22 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 			o.callSince, o.healthySince = o.callSince.Add(suspended), o.healthySince.Add(suspended)
 		}
 		seen[p] = o
-		d.checkCall(now, p, o)
+		call := p.Dispatcher.Oldest()
+		d.mu.Lock()
+		d.checkCall(now, p, o, call)
 		d.checkFetch(now, p, o)
+		d.mu.Unlock()
 		if parallel, ok := p.Dispatcher.(ParallelDispatcher); ok {
 			parallel.Check()
 		}
 	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
 	d.seen = seen
 }
 
-func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation) {
-	switch call := p.Dispatcher.Oldest(); {
+func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation, call Call) {
+	switch {
 	case o.callSince.IsZero() || call != o.call:
 		if o.stuck {
 			d.Returned(p.At)

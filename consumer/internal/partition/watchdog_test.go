@@ -59,3 +59,30 @@ func TestWatchdogDiscountsSuspension(t *testing.T) {
 		})
 	}
 }
+
+// probing is a dispatcher that calls a function when it is checked.
+type probing struct {
+	Dispatcher
+	probe func()
+}
+
+func (d probing) Oldest() Call {
+	d.probe()
+	return Call{Offset: NoOffset}
+}
+
+func TestProblemsWaitForNoDispatcher(t *testing.T) {
+	var d Watchdog
+	free := false
+	p := &Partition{Dispatcher: probing{probe: func() {
+		free = d.mu.TryLock()
+		if free {
+			d.mu.Unlock()
+		}
+	}}}
+	d.Partitions = func() []*Partition { return []*Partition{p} }
+	d.check(time.Now(), 0)
+	if !free {
+		t.Error("the watchdog holds its lock while it asks a dispatcher, want the lock free for Problems")
+	}
+}
