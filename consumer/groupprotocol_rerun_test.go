@@ -129,7 +129,8 @@ func init() {
 			TestPrepareIsSkipped,
 		},
 		"It calls Rejoin.": {
-			TestGenerationsDuringCallback, TestPause, TestPausedAtTheEnd,
+			TestGenerationsDuringCallback, TestPause, TestPausedAtTheEnd, TestRejoinSendsTheLatestUserData,
+			TestRestlessUserDataSettles, TestUserDataOfASlowPlugin,
 		},
 		"It needs labels, a capacity or nudges, which the broker cannot pass on.": {
 			TestNudgedByWhoLeaves, TestNudgesOfStrangers, TestNudgesUnheard, TestSetCapacity, TestTrace,

@@ -332,7 +332,7 @@ func (m *member) run(ctx context.Context) error {
 	watchers.Go(func() { m.watchCluster(watching, m.loop.Abandon) })
 	watchers.Go(func() { m.loop.WatchNetwork(watching, m.cfg.CloseTimeout/membership.LeaveShare, m.probeBrokers) })
 	watchers.Go(func() { m.prepareClose(watching) })
-	m.planner.StartPlugins(watching, &watchers, &m.problems)
+	m.planner.StartPlugins(watching, &watchers, &m.problems, func() { m.loop.TopicsChanged(false) })
 	m.planner.WatchPolicies(watching)
 	if m.cfg.Revision != "" {
 		watchers.Go(func() { m.watchTrial(watching) })

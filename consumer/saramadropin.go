@@ -37,6 +37,7 @@ func (d dropInDelivery) bind(m *member) {
 	d.Bind(dropin.Member{
 		Member: m.sessionParts(d.autoCommit), Quit: m.loop.Quit, GiveUp: m.loop.GiveUp, Began: m.starts.Began,
 		SetSeeds: m.brokers.SetSeeds, TopicProblems: m.topics.Problems, ChannelRecords: m.cfg.channelRecords(),
+		Leads: func() bool { return m.loop.Status().Leader },
 	})
 }
 

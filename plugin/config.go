@@ -22,8 +22,8 @@ type Config struct {
 	// CallTimeout limits each Assign call, unless its context has an earlier
 	// deadline. The default is 5 s.
 	CallTimeout time.Duration
-	// NoticeTimeout limits each UserData and OnAssignment call. The default is
-	// 1 s.
+	// NoticeTimeout limits each UserData and OnAssignment call, not counting the
+	// plugin's start. The default is 1 s.
 	NoticeTimeout time.Duration
 	// Memory limits the writable memory of a plugin process, in bytes. It is
 	// enforced only on Linux. The process also gets GOMEMLIMIT, the soft limit

@@ -112,9 +112,12 @@ func (a *Assignor) keptVersion() string {
 }
 
 // imageFor returns the version that ctx pins, or else the latest.
-func (s *supervisor) imageFor(ctx context.Context) *image {
+func (s *supervisor) imageFor(ctx context.Context) *image { return s.imageOf(s.pinned(ctx)) }
+
+// pinned returns the version that ctx pins, or "". It needs no lock.
+func (s *supervisor) pinned(ctx context.Context) string {
 	version, _ := ctx.Value(pinKey{s}).(string)
-	return s.imageOf(version)
+	return version
 }
 
 func (s *supervisor) imageOf(version string) *image {

@@ -53,6 +53,12 @@ func (n *notices) work() {
 	}
 }
 
+func (n *notices) pending() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.idle != nil
+}
+
 // wait blocks until all queued calls have finished.
 func (n *notices) wait(ctx context.Context) error {
 	n.mu.Lock()

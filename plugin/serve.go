@@ -5,7 +5,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	hclog "github.com/hashicorp/go-hclog"
@@ -36,6 +38,9 @@ const closeTime = 300 * time.Millisecond
 //     wrap the assignor in [strategy.Cooperative] before serving it.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.
 //
+// The plugin ignores SIGTERM and Ctrl-C. They often reach its host too, which
+// needs the plugin until it has handed its partitions over.
+//
 // Serve replaces slog's default logger, so log records reach the host's log
 // with their level. Standard output and standard error are logged there line by
 // line.
@@ -51,6 +56,7 @@ func Serve(a strategy.Assignor) {
 	}
 	stdout, stderr := os.Stdout, os.Stderr
 	slog.SetDefault(slog.New(newLogHandler(os.Stderr)))
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM) // children would inherit signal.Ignore
 	collectLate()
 	go endWithHost(os.Stdin, a)
 	goplugin.Serve(&goplugin.ServeConfig{

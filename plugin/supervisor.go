@@ -60,6 +60,14 @@ func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
 // call runs f against the version that ctx pins. If the process has died, it
 // retries once with a new process.
 func (s *supervisor) call(ctx context.Context, op string, f func(context.Context, client) error) error {
+	return s.callWithin(ctx, 0, op, f)
+}
+
+// callWithin is like call, with a time limit that begins once a process runs. 0
+// means no limit.
+func (s *supervisor) callWithin(
+	ctx context.Context, limit time.Duration, op string, f func(context.Context, client) error,
+) error {
 	var crash *Error // set if the first process crashed
 	if err := ctx.Err(); err != nil {
 		return s.fail(op, err)
@@ -72,7 +80,12 @@ func (s *supervisor) call(ctx context.Context, op string, f func(context.Context
 		case err != nil:
 			return err
 		}
-		err = s.ask(ctx, p, op, f)
+		asking, cancel := ctx, func() {}
+		if limit != 0 {
+			asking, cancel = context.WithTimeout(ctx, limit)
+		}
+		err = s.ask(asking, p, op, f)
+		cancel()
 		if err == nil && crash != nil {
 			s.log.Warn("plugin crashed; the retry succeeded", "op", op, "cause", crash.Err, "wrote", crash.Stderr)
 		}

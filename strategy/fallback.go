@@ -37,7 +37,7 @@ type Failure struct {
 	Assignor   string // the name of the assignor that failed
 	Position   int    // 0 for FallbackAssignor.First, 1 for the first fallback, and so on
 	// Next names the assignor that is tried next. After the last assignor, it
-	// is "last resort", or "none" if the caller used Try.
+	// is "last resort", or "none" if the caller does without that, as with Try.
 	Next  string
 	Cause Cause
 	Err   error // an [*InvalidError], a [*PanicError], [ErrUnanswered], or Assign's own error
@@ -179,6 +179,8 @@ func (f *FallbackAssignor) try(ctx context.Context, g *Group, t *Table, afterLas
 		next := afterLast
 		if i+1 < len(assignors) {
 			next = assignors[i+1].Name()
+		} else if i == 0 && cause == CauseError && optional.HasFinalErrors(ctx) {
+			next = noAssignor
 		}
 		optional.NoteFallback(ctx, next)
 		f.report(Failure{
@@ -293,7 +295,11 @@ func (f *FallbackAssignor) report(x Failure) {
 	if errors.As(x.Err, &panicked) {
 		attrs = append(attrs, slog.String("stack", string(panicked.Stack)))
 	}
-	f.logger().LogAttrs(context.Background(), slog.LevelWarn, "assignor failed; trying the next", attrs...)
+	message := "assignor failed; trying the next"
+	if x.Next == noAssignor {
+		message = "assignor failed"
+	}
+	f.logger().LogAttrs(context.Background(), slog.LevelWarn, message, attrs...)
 	if f.OnFailure != nil {
 		f.OnFailure(x)
 	}

@@ -5,12 +5,14 @@ package strategy
 // [Member.UserData]. By default, a member sends none.
 type UserDataProvider interface {
 	// UserData returns the data for the member's next join. It is called before
-	// the first join and after each assignment. For one member, calls never
-	// overlap with each other or with [Notifier.OnAssignment]. topics is the
-	// member's sorted subscription, and must not be modified or retained.
+	// each rebalance, and the consumer also calls it after each assignment. For
+	// one member, calls never overlap with each other or with
+	// [Notifier.OnAssignment]. topics is the member's sorted subscription, and
+	// must not be modified or retained.
 	//
-	// If UserData returns an error, the error is logged and the member joins
-	// without user data. A join waits only briefly for UserData.
+	// A join waits only briefly for UserData, and an error is logged. In both
+	// cases the consumer sends the data that it got after the last assignment.
+	// Without that, and in other clients, the member joins without user data.
 	UserData(topics []string) ([]byte, error)
 }
 

@@ -3,6 +3,7 @@ package saramagroup
 import (
 	"context"
 	"maps"
+	"reflect"
 	"slices"
 	"sync"
 
@@ -46,6 +47,19 @@ type assignor struct {
 
 	mu       sync.Mutex // Sarama never calls a member's strategy concurrently
 	received []byte     // user data of the last assignment
+}
+
+// offersOwnStrategy reports whether an assignor runs a strategy that is not one of
+// Sarama's. Only such a strategy can depend on more than the group.
+func offersOwnStrategy(list []strategy.Assignor) bool {
+	return slices.ContainsFunc(list, func(a strategy.Assignor) bool {
+		adapted, ok := strategy.As[*assignor](a)
+		if !ok {
+			return false
+		}
+		t := reflect.TypeOf(adapted.strategy)
+		return t.Kind() != reflect.Pointer || t.Elem().PkgPath() != reflect.TypeFor[sarama.Config]().PkgPath()
+	})
 }
 
 func (a *assignor) Name() string        { return a.strategy.Name() }

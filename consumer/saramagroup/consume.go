@@ -36,6 +36,7 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 			return err
 		}
 		began, err := g.runSession(ctx, topics, handler)
+		g.member.replans = began && ctx.Err() != nil && offersOwnStrategy(g.settings.consumer.Assignors)
 		failure := g.afterSession(ctx)
 		switch {
 		case err != nil && failure != nil:

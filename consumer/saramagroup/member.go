@@ -31,6 +31,7 @@ type member struct {
 	sessions      *dropin.Sessions
 	brokerAssigns bool
 	topics        []string
+	replans       bool        // the last Consume was cancelled, and the strategy may read outside data
 	idle          *time.Timer // makes the member leave if Consume is not called again; nil before that
 
 	running context.Context
@@ -138,10 +139,13 @@ func (m *member) startIdling(timeout time.Duration) {
 // if that needs a new member.
 func (m *member) resume(topics []string, rebalanceTimeout time.Duration) bool {
 	inTime := m.idle.Stop()
-	if !inTime || slices.Equal(topics, m.topics) {
-		return inTime
+	if !inTime {
+		return false
 	}
-	patience := max(2*rebalanceTimeout, brokerPatience) // a rebalance with the old topics may come first
+	patience := max(2*rebalanceTimeout, brokerPatience) // another rebalance may come first
+	if slices.Equal(topics, m.topics) {
+		return m.replan(patience)
+	}
 	if m.brokerAssigns {
 		patience = brokerPatience
 	}
@@ -152,6 +156,19 @@ func (m *member) resume(topics []string, rebalanceTimeout time.Duration) bool {
 		err = m.consumer.Rejoin("the subscription changed")
 	}
 	return err == nil // a new member reports an invalid topic
+}
+
+// replan starts a rebalance if a leader's Consume was cancelled. Sarama's programs
+// do that to have their strategy plan again. It returns false if the member has
+// ended.
+func (m *member) replan(patience time.Duration) bool {
+	parts := m.sessions.Member()
+	if !m.replans || parts == nil || !parts.Leads() {
+		return true
+	}
+	m.sessions.Replanning(patience)
+	err := m.consumer.Rejoin("Consume was called again")
+	return err == nil
 }
 
 // dropStopped forgets a member that has stopped or is leaving. It returns the

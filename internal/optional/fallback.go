@@ -17,3 +17,15 @@ func NoteFallback(ctx context.Context, next string) {
 		note(next)
 	}
 }
+
+type finalKey struct{}
+
+// WithFinalErrors returns a context for the Assign of a strategy.FallbackAssignor
+// without fallbacks. It says that the caller uses no last resort after an error,
+// so that the failure's report names none.
+func WithFinalErrors(ctx context.Context) context.Context {
+	return context.WithValue(ctx, finalKey{}, true)
+}
+
+// HasFinalErrors reports whether ctx comes from [WithFinalErrors].
+func HasFinalErrors(ctx context.Context) bool { return ctx.Value(finalKey{}) != nil }

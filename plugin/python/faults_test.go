@@ -49,6 +49,16 @@ func TestKilled(t *testing.T) {
 	}
 }
 
+func TestOutlastsSIGTERM(t *testing.T) {
+	a, _ := open(t, plugin.Config{}, toFirst)
+	for _, todo := range []string{`os.kill(os.getpid(), signal.SIGTERM)`, ""} {
+		_, err := a.Assign(t.Context(), doing(todo))
+		if starts := a.Stats().Starts; err != nil || starts != 1 {
+			t.Errorf("Assign = %v after %d starts, want nil from the first process", err, starts)
+		}
+	}
+}
+
 // checkRestart waits for a new process, whose first call must succeed.
 func checkRestart(t *testing.T, a *plugin.Assignor) {
 	t.Helper()

@@ -95,6 +95,9 @@ type Planner struct {
 	collector *collector
 	inputs    diagnose.Inputs
 	required  atomic.Pointer[requirement]
+
+	pluginContext context.Context // set by StartPlugins if there are any
+	awaited       atomic.Int32    // plugins with user data whose first start has not ended
 }
 
 // New returns a planner that stops measuring signals when ctx is done.
@@ -231,58 +234,6 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 		}
 	}
 	return all
-}
-
-// UserData collects each assignor's user data for the next JoinGroup. It also
-// lists the assignors that use [strategy.SignalUptime]. It passes both results
-// to the done callback, on another goroutine. If an earlier call of an
-// assignor's UserData or OnAssignment method is stuck, this method returns
-// false and never calls done.
-func (p *Planner) UserData(done func(byAssignor map[string][]byte, useUptime []string)) bool {
-	_, ok := p.hooks.Add("UserData", func() {
-		data, useUptime := map[string][]byte{}, []string(nil)
-		for i, a := range p.opts.Assignors {
-			// If an assignor fails, the member joins without that assignor's
-			// user data.
-			p.opts.guard("getting an assignor's user data", p.names[i], func() (err error) {
-				data[p.names[i]], err = policy.JoinData(a, p.opts.Topics.Subscribed())
-				return err
-			})
-		}
-		for i, a := range p.opts.Assignors {
-			if slices.Contains(p.opts.signalsOf(a, p.watches[p.names[i]]), strategy.SignalUptime) {
-				useUptime = append(useUptime, p.names[i])
-			}
-		}
-		done(data, useUptime)
-	})
-	return ok
-}
-
-// Notify passes the member's assignment to the assignor's OnAssignment hook.
-// The returned function waits until the hook returns or times out.
-func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
-	done, ok := p.hooks.Add("OnAssignment", func() {
-		assignor := p.assignors[assignorName]
-		if assignor == nil {
-			return
-		}
-		var err error
-		r.Group = p.opts.Group
-		r.UserData, err = p.formats[assignorName].ReceivedData(r.UserData)
-		if err != nil {
-			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
-		}
-		p.opts.guard("notifying an assignor", assignorName, func() error {
-			strategy.Notify(assignor, r)
-			return nil
-		})
-	})
-	return func() {
-		if ok {
-			p.hooks.Await(done)
-		}
-	}
 }
 
 // guard calls into an assignor, and logs an error or a panic.

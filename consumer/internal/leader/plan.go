@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -51,6 +52,14 @@ func (p *Plan) assign(ctx context.Context, o *Options, round *policy.Round, name
 			o.guard("calling OnFailure", f.Assignor, func() error { p.assignor.OnFailure(f); return nil })
 		}
 	}
+	// A strategy written for another client returns an error to reject a group,
+	// for example if the topics are not co-partitioned. Do not use the
+	// last-resort assignment then, because it would ignore that requirement.
+	_, foreign := strategy.As[protocol.Foreign](p.assignor.First)
+	rejects := foreign && len(p.assignor.Then) == 0
+	if rejects {
+		ctx = optional.WithFinalErrors(ctx)
+	}
 	began := time.Now()
 	err := o.Call(func() error {
 		d, err := round.Decide(ctx)
@@ -65,11 +74,7 @@ func (p *Plan) assign(ctx context.Context, o *Options, round *policy.Round, name
 	p.Took = time.Since(began)
 	p.Spec = name
 	o.guard("describing an assignor", name, func() error { p.noteDecider(o.SpecOf); return nil })
-	// A strategy written for another client returns an error to reject a group,
-	// for example if the topics are not co-partitioned. Do not use the
-	// last-resort assignment then, because it would ignore that requirement.
-	if _, foreign := strategy.As[protocol.Foreign](p.assignor.First); foreign && len(p.assignor.Then) == 0 &&
-		len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
+	if rejects && len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
 		return p.Failures[0].Err
 	}
 	return nil

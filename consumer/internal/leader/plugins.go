@@ -21,7 +21,12 @@ type pluginProblem string
 // StartPlugins starts the assignors' plugins on goroutines of the wait group, so
 // that a broken one shows before the member leads. The member is not ready during
 // the first attempt, nor while it would leave partitions unread as leader.
-func (p *Planner) StartPlugins(ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems) {
+//
+// It calls started when [Planner.AwaitsPlugins] may have changed. Call it before
+// [Planner.UserData].
+func (p *Planner) StartPlugins(
+	ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems, started func(),
+) {
 	for i, a := range p.opts.Assignors {
 		if len(policy.Plugins(a)) == 0 {
 			continue
@@ -29,8 +34,20 @@ func (p *Planner) StartPlugins(ctx context.Context, group *sync.WaitGroup, probl
 		key := pluginProblem(p.names[i])
 		problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", key))
 		group.Go(func() { p.startPlugins(ctx, a, key, problems) })
+		p.pluginContext = ctx
+		if userData, _ := policy.HasHooks(a); userData {
+			p.awaited.Add(1)
+			group.Go(func() {
+				_ = policy.StartForUserData(ctx, a) // startPlugins reports a failure
+				p.awaited.Add(-1)
+				started()
+			})
+		}
 	}
 }
+
+// AwaitsPlugins reports whether the first join must wait for a plugin's start.
+func (p *Planner) AwaitsPlugins() bool { return p.awaited.Load() > 0 }
 
 func (p *Planner) startPlugins(
 	ctx context.Context, a strategy.Assignor, key pluginProblem, problems *readiness.Problems,

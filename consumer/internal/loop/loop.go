@@ -123,8 +123,8 @@ type Loop struct {
 
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64
-	lastUserData uint64 // sequence number of the latest request for assignors' user data
-	awaitNotify  func() // waits for the assignor's latest OnAssignment hook
+	lastUserData uint64                 // sequence number of the latest request for assignors' user data
+	awaitNotify  atomic.Pointer[func()] // waits for the assignor's latest OnAssignment hook
 
 	callback       *membership.Callback // the running callback, or nil
 	cancelCallback context.CancelCauseFunc
@@ -143,7 +143,7 @@ type Loop struct {
 func New(opts Options) *Loop {
 	l := &Loop{
 		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
-		commits: map[uint64]func([]wire.Code){}, awaitNotify: func() {},
+		commits: map[uint64]func([]wire.Code){},
 	}
 	l.stopping, l.stop = context.WithCancel(context.Background())
 	l.status.Store(&membership.Status{Generation: strategy.NoGeneration})

@@ -29,6 +29,9 @@ func (l *Loop) LossReason() callbacks.LossReason {
 	if l.abandoned.Load() {
 		return callbacks.LossClusterChanged
 	}
+	if l.Status().AssignorFailed {
+		return callbacks.LossFailed
+	}
 	switch l.Status().LossCode {
 	case wire.IllegalGeneration:
 		return callbacks.LossOutrun

@@ -55,10 +55,11 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		hints, _, _ := protocol.DecodeUserData(a.UserData) // the planner logs decoding errors
 		p.Topics.Delegate(hints.Watched)
 		p.Starts.Adopt(&hints)
-		l.awaitNotify = p.Planner.Notify(a.Protocol, strategy.Received{
+		await := p.Planner.Notify(a.Protocol, strategy.Received{
 			Generation: a.Generation, Member: status.MemberID,
 			Partitions: strategy.ByTopic(a.Partitions), UserData: a.UserData,
 		})
+		l.awaitNotify.Store(&await)
 		if a.Inherited {
 			go l.checkInherited(a.Protocol, status.MemberID)
 		}
@@ -102,6 +103,8 @@ func (l *Loop) try(in membership.Input) membership.Output {
 			previous, l.wasOut = strategy.NoGeneration, false
 		}
 		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
+	}
+	if out.Assigned != nil || out.RefreshUserData {
 		l.requestUserData()
 	}
 	if out.RefreshPattern && !p.Topics.RefreshForJoin() {
@@ -145,10 +148,10 @@ func (l *Loop) runCallback(cb *membership.Callback) {
 	}
 	l.callback, l.cancelCallback = cb, cancel
 	l.rebalances.callbacks = append(l.rebalances.callbacks, cb)
-	awaitNotify, manager := l.awaitNotify, l.parts.Assignments
+	manager := l.parts.Assignments
 	go func() {
 		defer manager.Enter(change)()
-		awaitNotify()
+		l.AwaitNotify()
 		var err error
 		var failed bool
 		switch cb.Kind {
@@ -252,15 +255,23 @@ func (l *Loop) send(requests []membership.Request, status *membership.Status) {
 	}
 }
 
+// AwaitNotify waits until the assignor's latest OnAssignment hook has returned or
+// timed out. Any goroutine may call it.
+func (l *Loop) AwaitNotify() {
+	if await := l.awaitNotify.Load(); await != nil {
+		(*await)()
+	}
+}
+
 // requestUserData asks the assignors for the user data of the next JoinGroup
 // request. The state machine delays that request until the data arrives.
 func (l *Loop) requestUserData() {
 	l.lastUserData++
 	number := l.lastUserData
-	asked := l.parts.Planner.UserData(func(byAssignor map[string][]byte, useUptime []string) {
+	asked := l.parts.Planner.UserData(func(data membership.UserData) {
 		l.Post(func() {
 			if number == l.lastUserData { // ignore results for an earlier assignment
-				l.step(membership.UserData{ByName: byAssignor, Uptime: useUptime})
+				l.step(data)
 			}
 		})
 	})

@@ -20,7 +20,7 @@ func (l *Loop) TopicsChanged(wait bool) {
 }
 
 // updateTopics passes the subscription to the state machine, and makes it join
-// the group once it may subscribe to all topics.
+// the group once it may subscribe to all topics, and plugins can supply user data.
 func (l *Loop) updateTopics() {
 	view := l.parts.Topics.View()
 	complete := l.withhold(&view)
@@ -44,7 +44,7 @@ func (l *Loop) updateTopics() {
 	if changed {
 		l.requestUserData()
 	}
-	if complete {
+	if complete && !l.parts.Planner.AwaitsPlugins() {
 		l.start()
 	}
 }

@@ -86,6 +86,8 @@ type Host struct {
 	// led is true once this member has computed an assignment as leader, which
 	// means that its current settings have been applied.
 	led atomic.Bool
+	// starting is true from StartPlugins until the first join.
+	starting atomic.Bool
 
 	mu       sync.Mutex
 	topics   []string          // subscribed topics at the last join, sorted
@@ -124,6 +126,7 @@ func (h *Host) StartPlugins() {
 	if len(policy.Plugins(h.assignor)) == 0 {
 		return
 	}
+	h.starting.Store(true)
 	go func() {
 		ctx := context.Background() // closing a plugin ends its start
 		err := policy.StartPlugins(ctx, h.assignor)

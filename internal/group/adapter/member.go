@@ -1,6 +1,7 @@
 package adapter
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"slices"
@@ -35,14 +36,7 @@ func (h *Host) UserData(topics []string) []byte {
 		return data
 	}
 	u := h.description()
-	var own []byte
-	if h.runHook("UserData", func() {
-		var err error
-		own, err = policy.JoinData(h.assignor, slices.Clone(topics))
-		h.Skipped("assignor", err)
-	}) {
-		u.Assignor = own
-	}
+	u.Assignor = h.assignorData(topics)
 	SetPolicy(u, h.watch.Load())
 	data, err := u.AppendBinary(nil)
 	h.Skipped("assignor", err)
@@ -65,6 +59,29 @@ func (h *Host) UserData(topics []string) []byte {
 		u.Previous = &last
 		data, err = u.AppendBinary(data[:0])
 		h.Skipped("previous partitions", err)
+	}
+	return data
+}
+
+// assignorData calls the UserData hook. No group waits for a first join, so that
+// one also waits for the plugin's start.
+func (h *Host) assignorData(topics []string) []byte {
+	first := h.starting.Swap(false)
+	if first {
+		err := policy.StartForUserData(context.Background(), h.assignor)
+		if err != nil {
+			h.Skipped("assignor", err)
+			return nil
+		}
+	}
+	var data []byte
+	finished := h.runHook("UserData", func() {
+		var err error
+		data, err = policy.JoinData(h.assignor, slices.Clone(topics))
+		h.Skipped("assignor", err)
+	})
+	if !finished {
+		return nil
 	}
 	return data
 }

@@ -36,6 +36,7 @@ func (m *Machine) computed(in Computed) {
 	if in.Err != nil {
 		// The group accepts no commits until it has an assignment, which this
 		// leader cannot supply. So the partitions are lost, not revoked.
+		m.assignorFailed = true
 		m.lose()
 		if m.state != Leaving {
 			m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "the assignor failed", err: in.Err})

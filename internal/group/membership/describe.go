@@ -109,6 +109,9 @@ func DescribeOutput(o *Output) []string {
 	if o.RefreshPattern {
 		add("look")
 	}
+	if o.RefreshUserData {
+		add("user data")
+	}
 	if o.Refused != nil {
 		add("refused: %v", o.Refused)
 	}

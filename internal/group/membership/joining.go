@@ -18,15 +18,19 @@ func (m *Machine) advanceJoining() {
 	if m.inFlight[slotGroup] != nil || m.now < max(m.retryAt, m.dataBy, m.metadataBy) {
 		return
 	}
-	if m.dataBy > 0 {
-		m.userData, m.dataBy = nil, 0 // the old user data describes an earlier assignment
+	if m.needsRefresh() {
+		m.refreshUserData()
+		return
 	}
+	m.settleUserData()
 	offers, err := m.offers()
 	if err != nil {
 		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
 		return
 	}
-	m.rejoinReason = Reason{}
+	if !m.dataPredatesRejoin() { // otherwise another rebalance must follow
+		m.rejoinReason = Reason{}
+	}
 	m.gatherBy = 0
 	m.metadataBy = 0
 	m.plan = nil

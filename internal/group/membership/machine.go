@@ -23,6 +23,7 @@ type Machine struct {
 	round           int32    // generation of the last join response
 	seen            int32    // highest generation seen under this member id
 	missed          bool     // the member missed a generation, so its partitions may have had other owners
+	assignorFailed  bool     // see [Status.AssignorFailed]
 	protocol        string   // the assignor named in the last join response
 	leader          string   // the leader named in the last join response
 
@@ -38,6 +39,7 @@ type Machine struct {
 
 	// The contents and timing of the next join.
 	userData      map[string][]byte
+	data          dataCollection
 	baselines     *protocol.Baselines
 	uptime        []string        // assignors whose user data includes the member's start time
 	dataBy        Time            // time until which the next join waits for the assignors' user data
@@ -102,9 +104,7 @@ func (m *Machine) handleInput(in Input) {
 	case Subscribe:
 		m.subscribe(in)
 	case UserData:
-		m.userData = in.ByName
-		m.uptime = in.Uptime
-		m.dataBy = 0
+		m.setUserData(in)
 	case Metadata:
 		m.applyMetadata(in.Topics)
 	case PatternRefreshed:
@@ -218,6 +218,8 @@ func (m *Machine) Status() Status {
 	s.Succession = m.rollout.Succession
 	s.AwaitsTrial = m.rollout.Unproven && !m.rollout.started
 	s.FailedTrial = m.trial.failed
+	s.Leader = m.leader != "" && m.leader == m.memberID
+	s.AssignorFailed = m.assignorFailed
 	return s
 }
 

@@ -133,7 +133,9 @@ type Status struct {
 	AwaitsTrial bool
 	// FailedTrial says that the member is not ready, as its revision has handed
 	// partitions back and the member has not proven itself since.
-	FailedTrial bool
+	FailedTrial    bool
+	Leader         bool // the member led its last rebalance
+	AssignorFailed bool // the member leaves, because it had no assignment to send as leader
 }
 
 func (m *member) status(p strategy.Protocol) Status {

@@ -60,13 +60,6 @@ func (m *Machine) keptThroughRound() bool {
 	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.generation && !m.missed
 }
 
-// awaitUserData makes the next join wait for fresh user data.
-func (m *Machine) awaitUserData() {
-	if m.cfg.UserData > 0 {
-		m.dataBy = m.now + m.cfg.UserData
-	}
-}
-
 // described returns the member's labels, capacity and draining flag.
 func (m *Machine) described() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}

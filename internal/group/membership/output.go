@@ -66,6 +66,8 @@ type Output struct {
 	// pattern. Send a [PatternRefreshed] input even if there is no pattern,
 	// because a classic member's next join waits for that input.
 	RefreshPattern bool
+	// RefreshUserData asks for a [UserData] input.
+	RefreshUserData bool
 
 	// Refresh asks for a metadata refresh. Report the result with [Metadata] or
 	// [Subscribe].

@@ -97,3 +97,78 @@ func TestStartedIsTold(t *testing.T) {
 		}
 	}
 }
+
+func changingData(text string) UserData {
+	in := userData(text)
+	in.Changing = true
+	return in
+}
+
+// newRefreshRig returns a member that got its assignment, and then the user data
+// "earlier".
+func newRefreshRig(t *testing.T) *rig {
+	r := newRig(t, Config{UserData: time.Second})
+	r.reply(wire.FindCoordinatorReply{Node: 1})
+	r.step(changingData("first"))
+	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
+	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
+	r.step(CallbackDone{ID: r.out.Callback.ID})
+	r.step(changingData("earlier"))
+	return r
+}
+
+func (r *rig) wantSent(want string) {
+	r.t.Helper()
+	if got, _ := r.sentAlong(); got != want || r.out.RefreshUserData != (want == "") {
+		r.t.Fatalf("the join has %q, want %q or else a refresh; output: %q", got, want, DescribeOutput(&r.out))
+	}
+}
+
+func TestJoinRefreshesUserData(t *testing.T) {
+	for name, test := range map[string]struct {
+		result Input
+		want   string
+	}{
+		"fresh":   {changingData("fresh"), "fresh"},
+		"emptied": {UserData{ByName: map[string][]byte{"c": nil}, Changing: true}, "nothing"},
+		"failed":  {UserData{ByName: map[string][]byte{}, Changing: true}, "earlier"},
+		"stuck":   {UserData{}, "earlier"},
+		"late":    {Tick{}, "earlier"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRefreshRig(t)
+			r.step(Rejoin{Reason: "test"})
+			r.wantSent("")
+			r.now += time.Second
+			r.step(test.result)
+			r.wantSent(test.want)
+			r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
+			r.wantSent(test.want)
+		})
+	}
+}
+
+func TestSecondRoundRefreshesNoUserData(t *testing.T) {
+	r := newRefreshRig(t)
+	r.step(Rejoin{Reason: "test"})
+	r.step(changingData("fresh"))
+	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
+	r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
+	r.step(CallbackDone{ID: r.out.Callback.ID})
+	r.step(changingData("after the first round"))
+	r.wantSent("after the first round")
+}
+
+func TestRejoinDuringARefreshGetsItsOwn(t *testing.T) {
+	r := newRefreshRig(t)
+	r.step(Rejoin{Reason: "one change"})
+	r.step(Rejoin{Reason: "another"})
+	r.step(changingData("one change"))
+	r.wantSent("one change")
+	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
+	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
+	r.step(changingData("both"))
+	r.wantSent("")
+	r.step(changingData("both"))
+	r.wantSent("both")
+}

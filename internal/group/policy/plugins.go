@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,6 +39,19 @@ func StartPlugins(ctx context.Context, a strategy.Assignor) error {
 		errs = append(errs, p.Start(ctx))
 	}
 	return errors.Join(errs...)
+}
+
+// StartForUserData starts the plugin that supplies an assignor's user data, if
+// any, and waits for it. A hook's time limit then need not cover the start.
+func StartForUserData(ctx context.Context, a strategy.Assignor) error {
+	p, ok := strategy.As[Plugin](a)
+	if !ok {
+		return nil
+	}
+	if userData, _ := p.Hooks(); !userData {
+		return nil
+	}
+	return p.Start(optional.ForHooks(ctx))
 }
 
 // ReportStartFailure logs an error of [StartPlugins]. It reports whether the

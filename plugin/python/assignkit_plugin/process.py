@@ -28,6 +28,7 @@ def run(service, stdout: int) -> None:
     """Serves until standard input closes, then exits. stdout is the file descriptor for the handshake."""
     faulthandler.enable()
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # the host handles Ctrl-C and stops its plugins
+    signal.signal(signal.SIGTERM, lambda *_: None)  # likewise under systemd; children would inherit SIG_IGN
     threading.Thread(target=_end_with_host, daemon=True).start()
     handler = logging.StreamHandler(sys.stderr)
     handler.setFormatter(JSONLines())

@@ -146,7 +146,8 @@ func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.Consu
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	arriving := !d.idle && len(d.feeds) == 0 // the offsets of its partitions are being fetched
-	outdated := (arriving || !slices.Equal(d.assignedFor, topics)) && time.Now().Before(d.resubscribeBy)
+	superseded := d.id == d.replanned || !slices.Equal(d.assignedFor, topics)
+	outdated := (arriving || superseded) && time.Now().Before(d.resubscribeBy)
 	if !d.ready || outdated || d.member.Shutdown.HasBegun() || d.HasQuit() {
 		return nil
 	}
@@ -168,6 +169,14 @@ func (d *Sessions) Resubscribed(patience time.Duration) {
 	defer d.mu.Unlock()
 	d.resubscribeBy = time.Now().Add(patience)
 	time.AfterFunc(patience, d.changed.Notify)
+}
+
+// Replanning is like Resubscribed, but the session waits for any new assignment.
+func (d *Sessions) Replanning(patience time.Duration) {
+	d.mu.Lock()
+	d.replanned = d.id
+	d.mu.Unlock()
+	d.Resubscribed(patience)
 }
 
 // wants reports whether Consume was called for a partition's topic. The member

@@ -64,6 +64,7 @@ type Member struct {
 	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
 	SetSeeds      func(addrs []string)
 	TopicProblems func() []error
+	Leads         func() bool // reports whether the member is its group's leader
 	// ChannelRecords is divided among the claims' channels. 0 means no limit.
 	ChannelRecords int
 }
@@ -94,7 +95,8 @@ type Sessions struct {
 	// topics, the next session waits until they match, or until resubscribeBy.
 	assignedFor   []string
 	resubscribeBy time.Time
-	joining       *joining // set while Consume waits to call Setup
+	replanned     session.Identity // an id that must change first, likewise
+	joining       *joining         // set while Consume waits to call Setup
 	// committing holds the topics for which the group is known to commit.
 	committing map[string]bool
 	// carried holds where partitions without a commit stopped at the last eager

@@ -25,6 +25,7 @@ import (
 type Loop interface {
 	Identity() (memberID string, generation int32)
 	LossReason() callbacks.LossReason
+	AwaitNotify()
 	// SessionCause returns the error with which Sarama would cancel a session's
 	// context in the member's current state.
 	SessionCause() error
@@ -67,6 +68,7 @@ func (m *Member) RevokesAll() bool { return m.Eager || m.Shutdown.HasBegun() || 
 // Call runs Setup or Cleanup. If the call takes too long, the readiness check
 // fails until it returns.
 func (m *Member) Call(name string, f func() error) error {
+	m.Loop.AwaitNotify() // without partitions, no callback has waited for it
 	returned := m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))
 	defer returned()
 	return m.Enter(f)

@@ -56,6 +56,9 @@ func (m *Member) Identity() (memberID string, generation int32) { return "member
 // LossReason implements [session.Loop].
 func (*Member) LossReason() callbacks.LossReason { return callbacks.LossExpired }
 
+// AwaitNotify implements [session.Loop].
+func (*Member) AwaitNotify() {}
+
 // SessionCause implements [session.Loop].
 func (*Member) SessionCause() error { return sarama.ErrRebalanceInProgress }
 

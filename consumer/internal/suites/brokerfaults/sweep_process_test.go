@@ -230,7 +230,7 @@ func (p *sweepProcess) config() (consumer.Config, error) {
 		return cfg, nil
 	}
 	file, err := rules.Open(p.rules, cfg.Logger)
-	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(file)}
+	cfg.Assignors = []strategy.Assignor{strategy.Cooperative(restless{file})}
 	cfg.Labels = map[string]string{"role": p.role}
 	return cfg, err
 }
@@ -438,3 +438,10 @@ func (h sweepLogHandler) Handle(_ context.Context, record slog.Record) error {
 	h.run.note("%s logs %v: %s", h.name, record.Level, strings.Join(words, " "))
 	return nil
 }
+
+// A restless assignor has new user data for every join.
+type restless struct{ strategy.Assignor }
+
+func (r restless) Unwrap() strategy.Assignor { return r.Assignor }
+
+func (restless) UserData([]string) ([]byte, error) { return time.Now().MarshalBinary() }

@@ -1,0 +1,103 @@
+package leader
+
+import (
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// UserData collects each assignor's user data for the next JoinGroup, and passes
+// it to done on another goroutine. If an earlier hook is stuck, it may return
+// false instead.
+func (p *Planner) UserData(done func(membership.UserData)) bool {
+	failures := make([]error, len(p.names))
+	enqueue := func() bool {
+		_, ok := p.hooks.Add("UserData", func() { done(p.collectUserData(failures)) })
+		return ok
+	}
+	ctx := p.pluginContext
+	if ctx == nil {
+		return enqueue()
+	}
+	go func() { // in the queue, a slow start would count as a hang, and cost an OnAssignment
+		for i, a := range p.opts.Assignors {
+			failures[i] = policy.StartForUserData(ctx, a)
+		}
+		if ctx.Err() == nil && !enqueue() {
+			done(membership.UserData{})
+		}
+	}()
+	return true
+}
+
+// collectUserData asks the assignors whose plugins have not failed to start.
+func (p *Planner) collectUserData(failures []error) membership.UserData {
+	all := membership.UserData{ByName: map[string][]byte{}}
+	for i, a := range p.opts.Assignors {
+		name := p.names[i]
+		p.opts.guard("getting an assignor's user data", name, func() error {
+			all.Changing = all.Changing || hasChangingData(a)
+			if failures[i] != nil {
+				return failures[i]
+			}
+			data, err := policy.JoinData(a, p.opts.Topics.Subscribed())
+			if err == nil {
+				all.ByName[name] = data
+			}
+			return err
+		})
+		if slices.Contains(p.opts.signalsOf(a, p.watches[name]), strategy.SignalUptime) {
+			all.Uptime = append(all.Uptime, name)
+		}
+	}
+	return all
+}
+
+// hasChangingData reports whether an assignor's user data can change between
+// assignments.
+func hasChangingData(a strategy.Assignor) bool {
+	provider, _ := strategy.As[strategy.UserDataProvider](a)
+	if adapted, ok := provider.(saramaAssignor); ok {
+		_, changing := adapted.AssignsExactlyAs().(sarama.SubscriptionUserDataBalanceStrategy)
+		return changing
+	}
+	changing, _ := policy.HasHooks(a)
+	return changing
+}
+
+// A saramaAssignor adapts a Sarama strategy, and has hooks even if that has none.
+type saramaAssignor interface {
+	protocol.Foreign
+	AssignsExactlyAs() any
+}
+
+// Notify passes the member's assignment to the assignor's OnAssignment hook.
+// The returned function waits until the hook returns or times out.
+func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
+	done, ok := p.hooks.Add("OnAssignment", func() {
+		assignor := p.assignors[assignorName]
+		if assignor == nil {
+			return
+		}
+		var err error
+		r.Group = p.opts.Group
+		r.UserData, err = p.formats[assignorName].ReceivedData(r.UserData)
+		if err != nil {
+			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
+		}
+		p.opts.guard("notifying an assignor", assignorName, func() error {
+			strategy.Notify(assignor, r)
+			return nil
+		})
+	})
+	return func() {
+		if ok {
+			p.hooks.Await(done)
+		}
+	}
+}
