@@ -52,19 +52,24 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 }
 
 // awaitNotices waits for pending OnAssignment calls, and for the start that they
-// may need.
+// may need. Like those calls, it tries again if the process has crashed.
 func (a *Assignor) awaitNotices(ctx context.Context) error {
-	if !a.notices.pending() {
-		return nil
-	}
-	if p, err := a.supervisor.acquire(ctx); err == nil { // the calls report a failure
-		a.supervisor.release(p)
-	}
-	ctx, cancel := context.WithTimeout(ctx, a.timeouts.notice)
-	defer cancel()
-	if err := a.notices.wait(ctx); err != nil {
-		return a.supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
-			ErrUnresponsive, err))
+	for retried := false; a.notices.pending(); retried = true {
+		p, err := a.supervisor.acquire(ctx)
+		if err == nil { // the calls report a failure
+			a.supervisor.release(p)
+		}
+		waiting, cancel := context.WithTimeout(ctx, a.timeouts.notice)
+		err = a.notices.wait(waiting)
+		cancel()
+		if err == nil {
+			break
+		}
+		crashed := p != nil && p.runner.how() != ""
+		if retried || !crashed {
+			return a.supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
+				ErrUnresponsive, err))
+		}
 	}
 	return nil
 }

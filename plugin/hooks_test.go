@@ -59,7 +59,7 @@ func TestPluginOutlastsSIGTERM(t *testing.T) {
 	s := newStage(t)
 	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "remembering")
 	warm(t, a)
-	if err := syscall.Kill(-pid(t, a), syscall.SIGTERM); err != nil {
+	if err := syscall.Kill(pid(t, a), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 	err := ask(a)
