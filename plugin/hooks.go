@@ -65,7 +65,7 @@ func (a *Assignor) awaitNotices(ctx context.Context) error {
 		if err == nil {
 			break
 		}
-		crashed := p != nil && p.runner.how() != ""
+		crashed := p != nil && a.supervisor.hasCrashed(p)
 		if retried || !crashed {
 			return a.supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
 				ErrUnresponsive, err))

@@ -225,6 +225,13 @@ func (s *supervisor) lost(p *process, cause error) {
 	s.failed(p.image, cause)
 }
 
+// hasCrashed reports whether process p was lost in a crash.
+func (s *supervisor) hasCrashed(p *process) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return p.image.current != p && errors.Is(p.image.cause, ErrCrashed)
+}
+
 // failed records a failure and schedules a restart. The caller holds s.mu.
 func (s *supervisor) failed(i *image, err error) {
 	now := time.Now()

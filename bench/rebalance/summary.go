@@ -125,7 +125,7 @@ func (r *Report) costSummary() table {
 		if i > 0 {
 			loads = r.shape(s.name).Loads
 		}
-		if len(loads) == 0 || s.dropIn || s.logEnd {
+		if len(loads) == 0 || s.dropIn || s.memory || s.logEnd {
 			continue
 		}
 		row := []string{s.title}
