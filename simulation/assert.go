@@ -31,13 +31,15 @@ type Assertion struct {
 // ParseAssertion compiles an expression. A compile error spans several lines
 // and points to the problem.
 func ParseAssertion(source string) (*Assertion, error) {
-	return compileAssertion(source, expression.Position{})
+	return compileAssertion(source, expression.Position{}, "")
 }
 
-func compileAssertion(source string, at expression.Position) (*Assertion, error) {
+// compileAssertion compiles an expression. For unfolded, see [expression.Written].
+func compileAssertion(source string, at expression.Position, unfolded string) (*Assertion, error) {
 	p, err := expression.Compile(source, expression.Options{
 		Env: &variables{}, Want: expression.Bool, At: at, Functions: []expression.Function{ownerFunction},
 		Checks: unknownChecks(), Missing: isMissing, Counterexample: noteCounterexample,
+		Assertion: true, Written: expression.Written{Unfolded: unfolded},
 	})
 	var known *expression.Error
 	if errors.As(err, &known) {
@@ -65,6 +67,8 @@ func addHint(e *expression.Error) {
 	}))
 	switch {
 	case e.Hint != "":
+	case strings.HasPrefix(e.Problem, "cannot apply ! "):
+		e.Hint = "put the condition in parentheses, as in not (a == b)"
 	case list:
 		e.Hint = "use len(members) or len(partitions) for a count"
 	case fields == "step":
@@ -186,7 +190,20 @@ func assert(
 			}
 		}
 	}
-	return failures, doubts, nil
+	return failures, append(doubts, misreadings(run, assertions)...), nil
+}
+
+// misreadings returns the doubts about what the evaluated assertions mean.
+func misreadings(run *expression.Evaluator, assertions []*Assertion) (doubts []string) {
+	for _, a := range assertions {
+		for _, text := range a.program.Doubts() {
+			doubts = append(doubts, a.doubt(text))
+		}
+		if text := run.Doubt(a.program); text != "" {
+			doubts = append(doubts, a.doubt(text))
+		}
+	}
+	return doubts
 }
 
 func (a *Assertion) doubt(text string) string { return "assertion " + clipSource(a.text) + ": " + text }

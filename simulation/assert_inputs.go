@@ -99,8 +99,13 @@ func (v *variables) rackDoubt(path string) string {
 	return ""
 }
 
-// isMissing lets ?? give a default to an unknown lag.
+// isMissing reports whether a field counts as nil for ?? and in comparisons.
 func isMissing(_, variable any, field string) bool {
-	p, ok := variable.(partitionVariable)
-	return ok && field == "lag" && !p.hasLag
+	switch v := variable.(type) {
+	case partitionVariable:
+		return field == "lag" && !v.hasLag || field == "owner" && v.Owner == ""
+	case memberVariable:
+		return field == "rack" && v.Rack == "" || field == "instance" && v.Instance == ""
+	}
+	return false
 }

@@ -3,8 +3,10 @@ package simulation
 import (
 	"errors"
 	"strings"
+	"sync"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/format/strictyaml"
 )
 
 // assertions decodes a single expression or a list of expressions.
@@ -13,6 +15,7 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 	if len(list) > MaxAssertions {
 		return nil, d.at(n, "more than %d assertions", MaxAssertions)
 	}
+	lines := sync.OnceValue(func() []string { return strings.Split(d.text, "\n") })
 	out := make([]*Assertion, len(list))
 	for i, item := range list {
 		switch item.kind {
@@ -26,8 +29,15 @@ func (d *decoder) assertions(n *node) ([]*Assertion, error) {
 		if err != nil {
 			return nil, d.at(item, "assert: %v", err)
 		}
+		unfolded := item.text
+		if strings.Contains(item.text, "//") {
+			unfolded = strictyaml.Unfold(item.origin, lines())
+		}
+		if strictyaml.DroppedNot(item.origin) {
+			item.text, unfolded = "! "+item.text, "! "+unfolded
+		}
 		at, indent, exact := d.textAt(item)
-		a, err := compileAssertion(item.text, at)
+		a, err := compileAssertion(item.text, at, unfolded)
 		var known *expression.Error
 		switch {
 		case err == nil:

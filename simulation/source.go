@@ -7,6 +7,8 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"go.yaml.in/yaml/v4"
+
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
@@ -19,6 +21,8 @@ type node struct {
 	comment      string  // the comment after an unquoted scalar
 	items        []*node // a list's items
 	pairs        []pair  // a mapping's entries
+
+	origin *yaml.Node // of a scalar
 }
 
 type pair struct{ key, value *node }

@@ -78,7 +78,7 @@ func (s *source) node(y *yaml.Node) (*node, error) {
 			n.items = append(n.items, item)
 		}
 	case yaml.ScalarNode:
-		n.text = y.Value
+		n.text, n.origin = y.Value, y
 		n.quoted = y.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0
 		if !n.quoted {
 			n.comment = y.LineComment

@@ -40,7 +40,7 @@ func arithmeticFunctions(o Options) []expr.Option {
 		expr.Function("·-", func(a ...any) (any, error) { return add(a[0], runtime.Negate(a[1])) }, untyped),
 		expr.Function("·*", multiply, untyped),
 		expr.Function("·/", divide, (func(any, any) float64)(nil)),
-		expr.Function("·compare", compare, (func(any, any) int)(nil)),
+		expr.Function("·compare", compare, (func(any, any, any) int)(nil)),
 		expr.Function("·sum", sum, (func(any) any)(nil)),
 		expr.Function("·finite", func(a ...any) (any, error) { return finite(a[0]) }, (func(any) any)(nil)),
 		expr.Function("·int", o.toInt, (func(any) int)(nil)),
@@ -62,7 +62,8 @@ func (a arithmetic) Visit(n *ast.Node) {
 			*n = call("·finite", node, node)
 		case "<", "<=", ">", ">=":
 			if !isNumber(node.Left.Type()) && !isNumber(node.Right.Type()) {
-				node.Left, node.Right = call("·compare", node, node.Left, node.Right), &ast.IntegerNode{}
+				env := &ast.IdentifierNode{Value: "$env"}
+				node.Left, node.Right = call("·compare", node, node.Left, node.Right, env), &ast.IntegerNode{}
 			}
 		}
 	case *ast.BuiltinNode:
@@ -157,23 +158,32 @@ func sum(x ...any) (total any, err error) {
 }
 
 // compare orders two values, and compares numeric strings as numbers. Labels
-// are always strings, and users expect "16" to be greater than "4".
+// are always strings, and users expect "16" to be greater than "4". The third
+// argument is the environment.
 func compare(x ...any) (any, error) {
 	a, b, ok := both[string](x[0], x[1])
 	switch {
 	case ok:
-		if m, ok := parseNumber(a); ok {
-			if n, ok := parseNumber(b); ok && m != n {
-				return cmp.Compare(m, n), nil
-			}
+		order := compareText(a, b)
+		if host, ok := x[2].(interface{ running() *Evaluator }); ok && host.running() != nil {
+			host.running().checkOrder(a, b, order)
 		}
-		return cmp.Compare(a, b), nil
+		return order, nil
 	case runtime.Less(x[0], x[1]):
 		return -1, nil
 	case runtime.More(x[0], x[1]):
 		return 1, nil
 	}
 	return 0, nil
+}
+
+func compareText(a, b string) int {
+	if m, ok := parseNumber(a); ok {
+		if n, ok := parseNumber(b); ok && m != n {
+			return cmp.Compare(m, n)
+		}
+	}
+	return cmp.Compare(a, b)
 }
 
 func parseNumber(text string) (float64, bool) {

@@ -76,6 +76,13 @@ type Options struct {
 	// FromText is the syntax that error hints suggest for converting text to a
 	// number. The default is "float(...)".
 	FromText string
+	// UniqueKey is the syntax that doubts suggest for a [Key] that joins nothing.
+	UniqueKey string
+	Written   Written
+
+	// Assertion makes "a; b" require both conditions. It also makes a "" from a
+	// function or a list count as nil, as Missing does for fields.
+	Assertion bool
 
 	// Missing reports whether a variable's field holds a placeholder for an
 	// unknown value. The ?? operator and comparisons with nil then treat the
@@ -109,6 +116,10 @@ type Program struct {
 
 	optional map[string]bool // paths that are tested for nil
 	literals func() []Literal
+
+	doubts       []string
+	namesVersion bool // the source has the word "version"
+	bareCount    bool // count is called without a condition
 }
 
 // Compile checks and compiles an expression. Any error is an [*Error].
@@ -151,6 +162,7 @@ func Compile(source string, o Options) (p *Program, err error) {
 	switch {
 	case errors.As(err, &known):
 		problem, hint := explain(known.Message, o)
+		hint = cmp.Or(keyHint(source, known.From), hint)
 		return nil, fault(source, o.At, known.Line, known.Column, problem, hint)
 	case err != nil:
 		first, _, _ := strings.Cut(err.Error(), "\n") // drop the stack trace
@@ -166,11 +178,16 @@ func Compile(source string, o Options) (p *Program, err error) {
 		source: source, at: o.At, want: o.Want, env: reflect.TypeOf(o.Env), program: compiled,
 		looks: g.looks, inner: g.inner, through: g.through, optional: g.optional,
 		literals: sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
+		doubts:   findDoubts(source, checked.Node(), o), bareCount: g.bareCount,
+		namesVersion: strings.Contains(strings.ToLower(source), "version"),
 	}, nil
 }
 
 // Source returns the expression's text.
 func (p *Program) Source() string { return p.source }
+
+// What returns the expression's [Position.What].
+func (p *Program) What() string { return p.at.What }
 
 // LooksAt reports whether the result can depend on path. A path names a
 // variable ("member"), a field ("partition.number") or a map entry

@@ -7,6 +7,7 @@ import (
 	"math"
 	"reflect"
 	"strconv"
+	"strings"
 	"sync/atomic"
 
 	"github.com/expr-lang/expr/file"
@@ -39,6 +40,9 @@ type Evaluator struct {
 	ended atomic.Bool
 	ctx   context.Context
 	stop  func() bool
+
+	program *Program            // of the current evaluation
+	doubts  map[*Program]string // see [Evaluator.Doubt]
 }
 
 // NewEvaluator returns an evaluator that stops when ctx is done or after budget
@@ -93,6 +97,7 @@ func (e *Evaluator) run(p *Program, env any) (any, error) {
 		return nil, fmt.Errorf("expression: compiled for %v, run on %T", p.env, env)
 	}
 	e.taken = 0
+	e.program = p
 	if err := e.count(); err != nil {
 		return nil, p.failed(err)
 	}
@@ -112,6 +117,10 @@ func (p *Program) failed(err error) error {
 		return e
 	}
 	problem, hint := explain(known.Message, Options{Env: reflect.Zero(p.env).Interface()})
+	// The compiler accepts such a count, which works for an empty list.
+	if p.bareCount && strings.HasPrefix(problem, "interface conversion") && strings.HasSuffix(problem, "not boolean") {
+		problem = "count needs a condition; len(...) counts all elements"
+	}
 	line, column := known.Line, known.Column
 	for _, cause := range []error{ErrBudget, context.Canceled, context.DeadlineExceeded} {
 		if errors.Is(err, cause) {

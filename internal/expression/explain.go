@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/assignkit/assignkit/internal/suggest"
 )
@@ -76,6 +77,23 @@ func explain(message string, o Options) (problem, hint string) {
 		return "unexpected end of expression", "a bracket or an operand is missing"
 	}
 	return strings.ReplaceAll(plainTypes(message), "compilation failed: ", ""), ""
+}
+
+// dottedKey matches a key such as node-pool or kubernetes.io/os after a dot. A dot
+// after its last part would make that a variable.
+var dottedKey = regexp.MustCompile(`\b(labels|signals)\??\.([\w./-]+[-/][A-Za-z]\w*)(?:$|[^\w.(])`)
+
+// keyHint suggests brackets if the error at a character offset is in a map's key
+// that expr reads as arithmetic. Otherwise it returns "".
+func keyHint(source string, offset int) string {
+	for _, m := range dottedKey.FindAllStringSubmatchIndex(source, -1) {
+		from := utf8.RuneCountInString(source[:m[4]])
+		key := source[m[4]:m[5]]
+		if offset >= from && offset < from+len(key) {
+			return fmt.Sprintf("did you mean %s[%q]?", source[m[2]:m[3]], key)
+		}
+	}
+	return ""
 }
 
 // conversion suggests a fix for an operator whose operands have the wrong

@@ -49,6 +49,8 @@ type guard struct {
 	decisive []file.Location     // see [decisiveLoops]
 	fromText string              // see Options
 	hosts    map[string]Function // the caller's functions, by name
+
+	bareCount bool // count is called without a condition
 }
 
 // options returns the expr options for type checking if g is nil, and for the
@@ -68,6 +70,9 @@ func options(o Options, g *guard) []expr.Option {
 			}, withEnv(f.Types)...))
 		}
 	}
+	if o.Assertion {
+		options = append(options, expr.Patch(conjunctions{}))
+	}
 	if g == nil {
 		return options
 	}
@@ -75,8 +80,9 @@ func options(o Options, g *guard) []expr.Option {
 		expr.Function(stepName, step, (func(any) bool)(nil)),
 		expr.Function(testName, o.tested, (func(any, bool, any, bool) bool)(nil)),
 		expr.Function(lookupName, o.lookup, (func(any, any, any) any)(nil)),
+		expr.Function(emptyName, nilIfEmpty, (func(any) any)(nil)),
 		expr.Function(checkName, o.check, (func(any, string, any) bool)(nil)),
-		expr.Patch(g), expr.Patch(checks{g, o}), expr.Patch(missing{g, map[string]bool{}}),
+		expr.Patch(g), expr.Patch(checks{g, o}), expr.Patch(missing{g, map[string]bool{}, o.Assertion}),
 		expr.Patch(arithmetic{g.root}), expr.Patch(characters{}), expr.Patch(counterexamples{g, o}))
 }
 
@@ -230,6 +236,7 @@ func (g *guard) builtin(n *ast.BuiltinNode) {
 			g.refuse(n, n.Name+" takes numbers, not text", "convert each with float(#), or use "+g.fromText)
 		}
 	case "count":
+		g.bareCount = g.bareCount || len(n.Arguments) == 1
 		if len(n.Arguments) == 1 && n.Arguments[0].Type() == reflect.TypeFor[[]string]() {
 			g.refuse(n, "count needs a condition", "len(...) counts all elements")
 		}

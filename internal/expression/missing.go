@@ -8,13 +8,18 @@ import (
 	"github.com/expr-lang/expr/vm/runtime"
 )
 
-const lookupName = "·lookup"
+const (
+	lookupName = "·lookup"
+	emptyName  = "·empty"
+)
 
 // missing is a visitor that makes absent values evaluate to nil on the left of
 // ?? and in comparisons with nil. Everywhere else, an absent value is "" or 0.
 type missing struct {
 	*guard
 	tested map[string]bool // variables that were tested for nil, including the loop variable "#"
+
+	emptyIsNil bool // see [Options.Assertion]
 }
 
 // Visit implements [ast.Visitor]. The walk reaches the uses of a variable
@@ -74,6 +79,11 @@ func (m missing) binary(node *ast.BinaryNode) {
 			m.nullable(&node.Right)
 		}
 	case "in":
+		if list, ok := node.Right.(*ast.BuiltinNode); ok && list.Name == "map" && isNil(node.Left) && m.emptyIsNil {
+			if body, ok := list.Arguments[1].(*ast.PredicateNode); ok {
+				m.nullableText(&body.Node)
+			}
+		}
 		if list, ok := node.Right.(*ast.ArrayNode); ok && slices.ContainsFunc(list.Nodes, isNil) {
 			m.nullable(&node.Left)
 		}
@@ -100,6 +110,11 @@ func (m missing) nullable(n *ast.Node) {
 		}
 	case *ast.PointerNode:
 		m.tested["#"] = true
+		m.nullableText(n)
+	case *ast.CallNode:
+		if path(node.Callee) != lookupName { // which tells an empty label from an absent one
+			m.nullableText(n)
+		}
 	case *ast.ChainNode:
 		c := *node
 		m.nullable(&c.Node)
@@ -129,6 +144,19 @@ func (m missing) nullable(n *ast.Node) {
 	case *ast.UnaryNode, *ast.SliceNode:
 		m.computed(node)
 	}
+}
+
+func (m missing) nullableText(n *ast.Node) {
+	if m.emptyIsNil {
+		*n = call(emptyName, *n, *n)
+	}
+}
+
+func nilIfEmpty(x ...any) (any, error) {
+	if x[0] == "" {
+		return nil, nil //nolint:nilnil // nil represents an absent value
+	}
+	return x[0], nil
 }
 
 // computed rejects a nil test on a value that is calculated from a map entry.
