@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -52,6 +53,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 	if err != nil {
 		return nil, err
 	}
+	ctx = optional.CollectDoubts(ctx)
 	m := &measured{Assignor: a, other: q.Other, time: o.Time}
 	s, err := simulation.Run(ctx, q.Scenario, spec, m)
 	if err != nil {
@@ -92,6 +94,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 			return nil, err
 		}
 	}
+	r.Doubts = optional.Doubts(ctx, spec)
 	r.MissingInputs = missingInputs(ctx, a, s.Steps)
 	return r, r.assert(ctx, s, append(q.Scenario.Assertions[:len(q.Scenario.Assertions):len(q.Scenario.Assertions)], o.Assertions...))
 }
@@ -99,7 +102,7 @@ func run(ctx context.Context, w Workload, seed uint64, spec string, a strategy.A
 // assert checks the steps that the measured assignor handled.
 func (r *Result) assert(ctx context.Context, s *simulation.Result, assertions []*simulation.Assertion) error {
 	failures, doubts, err := simulation.AssertWithDoubts(ctx, s, assertions)
-	r.Doubts = doubts
+	r.Doubts = append(r.Doubts, doubts...)
 	if err != nil || len(assertions) == 0 {
 		return err
 	}

@@ -113,10 +113,11 @@ const (
 type places map[string]expression.Position
 
 // New compiles rules. The error lists every problem found.
-func New(c Config) (*Assignor, error) { return compile(c, nil) }
+func New(c Config) (*Assignor, error) { return compile(c, nil, nil) }
 
-// compile is like New, but adds the fields' file positions to errors.
-func compile(c Config, at places) (*Assignor, error) {
+// compile is like New, but adds the fields' file positions to errors, and checks
+// what YAML has removed from them.
+func compile(c Config, at places, written map[string]expression.Written) (*Assignor, error) {
 	a := &Assignor{config: c, reports: &reports{logger: c.Logger, rules: c.Name, told: map[string]bool{}}}
 	if c.Wire == "" {
 		a.config.Wire = c.Name
@@ -142,7 +143,8 @@ func compile(c Config, at places) (*Assignor, error) {
 		p, err := expression.Compile(rule.source, expression.Options{
 			Env: rule.env, Want: rule.want, At: at.of(rule.name), Functions: functionsFor(rule.source),
 			Elsewhere: []string{"member", "partition", "group"}, FromText: `number(member.labels, "name", 1)`,
-			Missing: missing,
+			Missing: missing, Written: written[rule.name],
+			UniqueKey: `partition.topic + "/" + string(partition.number)`,
 		})
 		if err != nil {
 			errs = append(errs, err)

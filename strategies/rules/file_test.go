@@ -46,6 +46,8 @@ func TestFileIsReplaced(t *testing.T) {
 		{func() { write("name: r\nwire: other\n") }, "a[] b[0 1 2]", `the wire name is now \"other\"`},
 		{func() { _ = os.Remove(path) }, "a[] b[0 1 2]", "keeping the old rules"},
 		{func() {}, "a[] b[0 1 2]", ""},
+		{func() { write("name: r\neligible: ! (member.id == 'b')") }, "a[] b[0 1 2]", "YAML drops"},
+		{func() {}, "a[] b[0 1 2]", ""},
 		{func() { write("name: r\ntogether: partition.topic\neligible: member.id == \"a\"") }, "a[0 1 2] b[]",
 			"rules reloaded"},
 	} {

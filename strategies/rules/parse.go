@@ -43,7 +43,7 @@ func read(path string) ([]byte, error) {
 // line and column of each problem. Unknown fields are rejected, because
 // ignoring part of the rules would change their meaning.
 func Parse(file string, text []byte) (*Assignor, error) {
-	p := parser{file: file, at: places{}}
+	p := parser{file: file, at: places{}, written: map[string]expression.Written{}}
 	if len(text) > MaxFile {
 		return nil, p.fail(1, 1, "the file has more than %d bytes", MaxFile)
 	}
@@ -74,16 +74,17 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	if _, ok := p.at["name"]; !ok {
 		return nil, p.fail(root.Line, root.Column, "the rules have no name; add name: my-rules")
 	}
-	return compile(p.config, p.at)
+	return compile(p.config, p.at, p.written)
 }
 
 // A parser turns the YAML nodes of a rules file into a [Config].
 type parser struct {
 	strictyaml.Reader
-	file   string
-	lines  []string
-	config Config
-	at     places
+	file    string
+	lines   []string
+	config  Config
+	at      places
+	written map[string]expression.Written // by field
 }
 
 func (p *parser) fail(line, column int, format string, args ...any) error {
@@ -154,6 +155,9 @@ func (p *parser) expression(field string, to *string) func(*yaml.Node) error {
 			}
 		}
 		p.at[field] = at
+		p.written[field] = expression.Written{
+			DroppedNot: strictyaml.DroppedNot(n), Unfolded: strictyaml.Unfold(n, p.lines),
+		}
 		*to = n.Value
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -56,6 +57,7 @@ func newRun(ctx context.Context, a *Assignor, t *strategy.Table) *run {
 // problem evaluates some rules, and returns the solver's input. The rule
 // eligible must come first.
 func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem, error) {
+	defer r.reportDoubts()
 	input := solverinput.Of
 	if r.config.LeaderRacks {
 		input = solverinput.OfLeaders
@@ -72,6 +74,27 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 		}
 	}
 	return p, nil
+}
+
+// reportDoubts reports the rules that do not mean what they seem to. A preview
+// collects them, and any other host gets one warning for each.
+func (r *run) reportDoubts() {
+	for _, p := range r.programs() {
+		for _, text := range p.Doubts() {
+			r.reportDoubt(p.What(), text, text)
+		}
+		if text := r.e.Doubt(p); text != "" {
+			r.reportDoubt(p.What(), "order", text) // the text varies with the members' labels
+		}
+	}
+}
+
+func (r *run) reportDoubt(rule, kind, text string) {
+	kind = "doubt " + rule + " " + kind
+	if !optional.AddDoubt(r.ctx, kind, rule+": "+text) {
+		r.reports.once(kind, "a rule may not mean what it seems to; using it unchanged",
+			slog.String("rule", rule), slog.String("doubt", text))
+	}
 }
 
 // about adds the name of the current member, the current partition or both to

@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -19,7 +20,8 @@ const lagInput = "signal " + strategy.SignalLag
 
 // Doubts returns the names of the inputs that an assignor reads but gets in no
 // step, and all doubts about its steps. Those also cover fallbacks, and inputs that
-// only stand in for a real group's.
+// only stand in for a real group's. The steps must have run with ctx, from
+// [optional.CollectDoubts].
 func (s *Case) Doubts(
 	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
 ) (names, doubts []string) {
@@ -28,6 +30,7 @@ func (s *Case) Doubts(
 		groups[i] = steps[i].Group
 	}
 	doubts = append(s.inputDoubts(), s.unlikeLeader(ctx, spec, a, steps)...)
+	doubts = append(doubts, optional.Doubts(ctx, spec)...)
 	if slices.ContainsFunc(steps, func(s simulation.Step) bool { return s.Fallback != "" }) {
 		doubts = append(doubts, FallbackDoubt(spec))
 	}

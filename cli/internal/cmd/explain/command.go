@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -195,6 +196,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if usesModel {
 		a = s.JoinersLast(a)
 	}
+	ctx = optional.CollectDoubts(ctx)
 	result, err := simulation.Run(ctx, scenario, spec, a)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -60,6 +61,7 @@ func run(ctx context.Context, o *options) (err error) {
 		}
 	}
 	for i, a := range assignors {
+		ctx := optional.CollectDoubts(ctx)
 		result, err := simulation.Run(ctx, &r.loaded.Scenario, list[i], a)
 		if err != nil {
 			return err

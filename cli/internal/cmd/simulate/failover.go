@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -33,6 +34,7 @@ func (o *options) runFailover(ctx context.Context, r *runner, inputs []source.Ca
 	}
 	var all []failover
 	for _, c := range r.strategies {
+		ctx := optional.CollectDoubts(ctx)
 		result, err := simulation.Run(ctx, &inputs[0].Scenario, c.spec, c.assignor)
 		if err != nil {
 			return err

@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -156,6 +157,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 		out.deploys = append(out.deploys, nil)
 	}
 	for _, c := range r.strategies {
+		ctx := optional.CollectDoubts(ctx)
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
 		if err != nil {
 			return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -127,6 +128,7 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, c counts) ([]co
 	for k := range r.strategies {
 		s := &r.strategies[k]
 		out[k].Strategy, out[k].Own = s.spec, s.own
+		ctx := optional.CollectDoubts(ctx)
 		var best, ownBest record
 		// Start one size below the range, because computing the Helps field
 		// needs a smaller size to compare with.

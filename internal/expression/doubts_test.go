@@ -1,0 +1,159 @@
+package expression_test
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/rules"
+)
+
+const quiet, fails = "", "does not hold"
+
+// misreadings has fields of rules files and of scenarios, each with a part of its
+// only doubt, failure or error. Assertions see one unassigned partition, a-0.
+var misreadings = []struct{ field, want string }{
+	{`assert: unassigned == 0; rounds < 9`, fails},
+	{`assert: let n = 0; unassigned == n; let m = 9; rounds < m`, fails},
+	{`assert: all(partitions, {.owner != ""; .number < 9})`, fails},
+	{`assert: unassigned == 1; rounds < 9;`, quiet},
+	{`assert: unassigned; rounds < 9`, "with &&"},
+	{`eligible: member.rack == "x"; partition.number < 9`, "with &&"},
+	{`eligible: let r = member.rack; r != "a;b";`, quiet},
+
+	{`assert: all(partitions, .owner != nil)`, fails},
+	{`assert: all(partitions, let o = .owner; o != nil)`, fails},
+	{`assert: 'all(map(partitions, .owner), # != nil)'`, fails},
+	{`assert: nil not in map(partitions, .owner)`, fails},
+	{`assert: owner("a", 0) != nil`, fails},
+	{`assert: all(members, .instance != nil)`, fails},
+	{`assert: owner("a", 1) != nil && owner("a", 0) == "" && (owner("a", 0) ?? "") == ""`, quiet},
+	{`assert: all(members, .rack != nil && .labels.empty != nil)`, quiet},
+
+	{`assert: ! (unassigned == 1)`, fails},
+	{`assert: [strategy != "é", ! (unassigned == 1)]`, fails},
+	{"assert:\n- !\n  (unassigned == 1)", fails},
+	{`assert: ! (unassigned == 1) || rounds < 9`, quiet},
+	{`assert: ! 'unassigned == 1'`, quiet},
+	{`assert: ! unassigned == 1`, "not (a == b)"},
+	{`eligible: ! (member.rack == "x")`, `write not (member.rack == "x")`},
+	{`eligible: ! member.rack == "x"`, `write not (member.rack == "x")`},
+	{`allow_unread: ! partition.active`, `write not partition.active`},
+	{`eligible: '! (member.rack == "y")'`, quiet},
+	{"eligible: |\n  ! (member.rack == \"y\")", quiet},
+
+	{`assert: max <= len(partitions) // 2`, "int(a / b)"},
+	{`limit: 100 // group.members`, "int(a / b)"},
+	{`together: partition.number // 2 % 3 // pairs`, "int(a / b)"},
+	{`limit: group.partitions // 2 would be too few`, quiet},
+	{`assert: rounds <= 9 // max`, quiet},
+	{`limit: 64 // 8 * 8`, quiet},
+	{`limit: 64 // 2025-01-31`, quiet},
+	{`limit: 64 /* // 2 */`, quiet},
+	{"limit: |\n  group.partitions\n  // 2", quiet},
+	{`eligible: member.rack != "é // 2" // 2`, quiet},
+	{"eligible: >\n  member.rack == \"x\" // near\n  && partition.active", "| block"},
+	{"eligible: true // near\n  // and busy\n  && partition.active # both", "| block"},
+	{"assert:\n- '\n  rounds < 9 // it''s fast\n  && unassigned == 0'", "| block"},
+	{"eligible: |\n  true // near\n  && partition.active", quiet},
+	{"eligible: >\n  true // near\n    && partition.active", quiet},
+	{"eligible: >\n  true\n  && true // && partition.active\n  // no more", quiet},
+	{"eligible: true // a comment that\n  an editor has wrapped", quiet},
+
+	{`together: partition.number / 2`, "int(partition.number / 2)"},
+	{`together: let n = partition.number / 2; partition.topic + string(n)`, "int(partition.number / 2)"},
+	{`eligible: partition.number / 2 == 0`, "int(partition.number / 2)"},
+	{`together: floor(partition.number / 2)`, quiet},
+	{`together: (partition.number - partition.number % 2) / 2`, quiet},
+	{`together: partition.number / partition.count`, quiet},
+	{`weight: partition.number / 2`, quiet},
+	{`assert: len(partitions) / 2 == 4`, quiet},
+
+	{`together: partition.topic in ["a", "b"]`, `? "unit" : partition.topic`},
+	{`together: 'partition.topic == "a" ? "unit" : partition.topic + "/" + string(partition.number)'`, quiet},
+	{`together: True`, quiet},
+
+	{`eligible: partition.number not in [3-5]`, "3..5"},
+	{`assert: none(partitions, .number in [9, 1-2])`, "1..2"},
+	{`eligible: partition.number not in [4-1, -2, partition.count-5]`, quiet},
+
+	{`together: partition.number ^ 1`, "power"},
+	{`weight: partition.number ^ 2`, quiet},
+
+	{`eligible: member.labels.memory >= "16Gi"`, "trimSuffix"},
+	{`eligible: member.labels.memory >= "1Ti"`, "trimSuffix"},
+	{`eligible: member.labels.cpu >= "500m"`, "trimSuffix"},
+	{`assert: all(members, .labels.memory >= "16Gi")`, "trimSuffix"},
+	{`eligible: member.labels.cpu >= "1.10"`, "split"},
+	{`eligible: member.labels.version >= "1.12"`, "split"},
+	{`eligible: ("v1.9.2" >= "v1.11.0")`, "split"},
+	{`eligible: member.labels.memory >= "4Gi" && member.labels.version >= "1.8"`, quiet},
+	{`eligible: member.labels.cpu >= "1.25" && member.labels.cpu < "16"`, quiet},
+	{`eligible: ("m-9" > "m-10" && "2025-01-31" < "2025-10-01" && "" < "8Gi" && "9a" > "10a")`, quiet},
+	{`eligible: ("10.0.0.9" > "10.0.0.10" && "0.5" > "0.20")`, quiet},
+	{`eligible: float(trimSuffix(member.labels.memory, "Gi")) >= 4`, quiet},
+
+	{`eligible: member.labels.node-pool == "a"`, `labels["node-pool"]`},
+	{`eligible: member.labels.node-group == "a"`, `labels["node-group"]`},
+	{`assert: all(members, .labels.kubernetes.io/os == "a")`, `labels["kubernetes.io/os"]`},
+	{`weight: partition.signals.queue-depth`, `signals["queue-depth"]`},
+	{`capacity: member.labels.cpu/group.members`, "convert text"},
+	{`assert: count(members) == 1`, "len(...)"},
+	{`assert: count(filter(members, .load > 0)) > 0`, "len(...)"},
+	{`assert: count(filter(members, .load > 99)) == 0`, quiet},
+}
+
+func TestMisreadings(t *testing.T) {
+	for _, c := range misreadings {
+		for _, newline := range []string{"\n", "\r\n", "\r"} {
+			got := remarksOn(t, strings.ReplaceAll("\ufeff"+c.field+"\n", "\n", newline))
+			if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
+				t.Errorf("%s with %q: got %q, want %q", c.field, newline, got, c.want)
+				break
+			}
+		}
+	}
+}
+
+// remarksOn runs a field twice, and returns its warnings, doubts, failures and errors.
+func remarksOn(t *testing.T, field string) []string {
+	scenario := "topics: {a: 4, b: 4}\n" +
+		"members: [{id: m, rack: x, labels: {memory: 8Gi, cpu: '1.9', version: '1.9', empty: ''}}]\n"
+	if strings.Contains(field, "assert:") {
+		scenario, field = field+scenario, "eligible: partition.topic != 'a' || partition.number > 0\n"
+	}
+	s, err := simulation.Read("scenario.yaml", strings.NewReader(scenario))
+	if err != nil {
+		return []string{err.Error()}
+	}
+	path := filepath.Join(t.TempDir(), "rules.yaml")
+	if err := os.WriteFile(path, []byte(field+"name: r\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var log strings.Builder
+	a, err := rules.Open(path, slog.New(slog.NewTextHandler(&log, nil)))
+	if err != nil {
+		return []string{err.Error()}
+	}
+	var result *simulation.Result
+	for range 2 {
+		result, err = simulation.Run(t.Context(), s, "rules", a)
+		if err != nil {
+			return []string{err.Error()}
+		}
+	}
+	failures, remarks, err := simulation.AssertWithDoubts(t.Context(), result, s.Assertions)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range failures {
+		remarks = append(remarks, failures[i].String())
+	}
+	for line := range strings.Lines(log.String()) {
+		remarks = append(remarks, strings.ReplaceAll(line, `\"`, `"`))
+	}
+	return remarks
+}
