@@ -14,7 +14,11 @@ import (
 
 // A partition's records fit into one of Go's time slices, so without a yield
 // each partition would finish before another goroutine runs.
-const busyPartitions, busyRecords, busyTime = 50, 24, 250 * time.Microsecond
+const (
+	busyPartitions = 50
+	busyRecords    = 24
+	busyTime       = 250 * time.Microsecond
+)
 
 // A busyHandler computes, once every partition has a call in flight.
 type busyHandler struct {
