@@ -92,7 +92,8 @@ func TestStartedIsTold(t *testing.T) {
 			t.Fatal(err)
 		}
 		u, _, err := protocol.DecodeUserData(s.UserData)
-		if want := len(told) > 0 && told[0] == "c"; err != nil || want != u.Started.Equal(began) || want == u.Started.IsZero() {
+		if want := len(told) > 0 && told[0] == "c"; err != nil ||
+			want != u.Started.Equal(began) || want == u.Started.IsZero() {
 			t.Errorf("where %q is told, it began at %v, %v", told, u.Started, err)
 		}
 	}
