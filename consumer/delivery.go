@@ -48,7 +48,6 @@ type deliveryProperties struct {
 // deliveryDefaults has defaults for all methods of [delivery] but dispatcher.
 type deliveryDefaults struct{}
 
-func (deliveryDefaults) properties() deliveryProperties { return deliveryProperties{} }
 func (deliveryDefaults) bind(*member)                   {}
 func (deliveryDefaults) isInUse() bool                  { return true }
 func (deliveryDefaults) rebalanceBegan()                {}

@@ -5,16 +5,22 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// UserData is what the assignors add to a JoinGroup request.
+type UserData struct {
+	ByName   map[string][]byte // lacks the assignors that have failed; nil if none could be asked
+	Changing bool              // an assignor's data can change between assignments
+	Uptime   []string          // the assignors that use [strategy.SignalUptime]
+}
+
 // UserData collects each assignor's user data for the next JoinGroup, and passes
 // it to done on another goroutine. If an earlier hook is stuck, it may return
 // false instead.
-func (p *Planner) UserData(done func(membership.UserData)) bool {
+func (p *Planner) UserData(done func(UserData)) bool {
 	failures := make([]error, len(p.names))
 	enqueue := func() bool {
 		_, ok := p.hooks.Add("UserData", func() { done(p.collectUserData(failures)) })
@@ -29,15 +35,15 @@ func (p *Planner) UserData(done func(membership.UserData)) bool {
 			failures[i] = policy.StartForUserData(ctx, a)
 		}
 		if ctx.Err() == nil && !enqueue() {
-			done(membership.UserData{})
+			done(UserData{})
 		}
 	}()
 	return true
 }
 
 // collectUserData asks the assignors whose plugins have not failed to start.
-func (p *Planner) collectUserData(failures []error) membership.UserData {
-	all := membership.UserData{ByName: map[string][]byte{}}
+func (p *Planner) collectUserData(failures []error) UserData {
+	all := UserData{ByName: map[string][]byte{}}
 	for i, a := range p.opts.Assignors {
 		name := p.names[i]
 		p.opts.guard("getting an assignor's user data", name, func() error {

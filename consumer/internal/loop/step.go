@@ -268,10 +268,10 @@ func (l *Loop) AwaitNotify() {
 func (l *Loop) requestUserData() {
 	l.lastUserData++
 	number := l.lastUserData
-	asked := l.parts.Planner.UserData(func(data membership.UserData) {
+	asked := l.parts.Planner.UserData(func(data leader.UserData) {
 		l.Post(func() {
 			if number == l.lastUserData { // ignore results for an earlier assignment
-				l.step(data)
+				l.step(membership.UserData(data))
 			}
 		})
 	})
