@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -99,7 +100,8 @@ func TestRestlessUserDataSettles(t *testing.T) {
 // generation of its last assignment.
 type slowPlugin struct {
 	*talker
-	readyAt atomic.Pointer[time.Time]
+	readyAt  atomic.Pointer[time.Time]
+	upgraded atomic.Bool
 }
 
 func newSlowPlugin() *slowPlugin {
@@ -118,6 +120,9 @@ func (p *slowPlugin) restart()                           { p.readyAt.Store(new(t
 func (*slowPlugin) Hooks() (userData, onAssignment bool) { return true, true }
 
 func (p *slowPlugin) Start(ctx context.Context) error {
+	if version := optional.Supplier(ctx); version != nil && p.upgraded.Load() {
+		*version = "2"
+	}
 	select {
 	case <-time.After(time.Until(*p.readyAt.Load())):
 		return nil
@@ -132,6 +137,15 @@ func TestUserDataOfASlowPlugin(t *testing.T) {
 		r := newDataRig(t, p.talker, p)
 		r.wantSeen("after 0")
 		p.restart()
+		r.rejoinWith("after 1")
+		r.rejoinWith("after 2")
+	})
+	embeddedtest.RunVirtual(t, "upgrade", func(t *testing.T) {
+		p := newSlowPlugin()
+		r := newDataRig(t, p.talker, p)
+		r.wantSeen("after 0")
+		p.upgraded.Store(true)
+		p.OnAssignment(strategy.Received{}) // the new version remembers nothing
 		r.rejoinWith("after 1")
 		r.rejoinWith("after 2")
 	})

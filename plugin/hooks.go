@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/plugin/internal/wire"
@@ -19,9 +18,10 @@ func (a *Assignor) Hooks() (userData, onAssignment bool) {
 }
 
 // UserData returns the plugin's user data for a join, or nil if the plugin
-// sends none. It waits up to [Config.StartTimeout] for the plugin to start. Pending
-// OnAssignment calls then get [Config.NoticeTimeout], and so does the call itself.
-// A new process first gets the last OnAssignment again.
+// sends none. It waits up to [Config.StartTimeout] for the plugin to start, unless
+// its last start has failed. Pending OnAssignment calls then get
+// [Config.NoticeTimeout], and so does the call itself. A restarted process first
+// gets the last OnAssignment again.
 //
 // A rollback supplies the data even while its hosts keep the newer version. It
 // could otherwise never pass a dry run, if it cannot read that version's data.
@@ -33,6 +33,11 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	ctx := a.pinKept(context.Background())
 	if !a.supervisor.says(ctx).userData {
 		return nil, nil
+	}
+	if a.supervisor.failsToStart(ctx) { // the whole group would wait for each attempt
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, a.timeouts.notice)
+		defer cancel()
 	}
 	if err := a.awaitNotices(ctx); err != nil {
 		return nil, err
@@ -49,6 +54,21 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 		a.supervisor.log.Warn("getting a rollback's user data failed; using the newer version's", "error", err)
 	}
 	return a.askUserData(ctx, topics)
+}
+
+// startSupplier waits for the version that supplies user data, and names it.
+func (a *Assignor) startSupplier(ctx context.Context, version *string) error {
+	s := a.supervisor
+	if rollback, pending := a.pinRollback(ctx); pending {
+		*version = s.pinned(rollback)
+		return nil // the kept version stands in if this one does not run
+	}
+	ctx = a.pinKept(ctx)
+	*version = s.pinned(ctx)
+	if s.failsToStart(ctx) {
+		return nil
+	}
+	return s.awaitStart(ctx)
 }
 
 // awaitNotices waits for pending OnAssignment calls, and for the start that they
@@ -77,12 +97,23 @@ func (a *Assignor) awaitNotices(ctx context.Context) error {
 // askUserData calls the version that ctx pins.
 func (a *Assignor) askUserData(ctx context.Context, topics []string) ([]byte, error) {
 	var data []byte
-	err := a.supervisor.callWithin(ctx, a.timeouts.notice, "user data", func(ctx context.Context, c client) error {
-		a.repeatNotice(ctx, c)
+	last := a.lastNotice.Load()
+	missed := false
+	ask := func(ctx context.Context, c client) error {
+		missed = last.isNewTo(a.supervisor.pinned(ctx), c)
+		if missed {
+			return last.deliver(ctx, c)
+		}
 		r, err := c.UserData(ctx, wire.UserDataRequest(topics))
 		data = r.GetUserData()
 		return err
-	})
+	}
+	err := a.supervisor.callWithin(ctx, a.timeouts.notice, "user data", ask)
+	if missed { // the hook gets its own time limit
+		a.reportNotice(last, err)
+		last = nil
+		err = a.supervisor.callWithin(ctx, a.timeouts.notice, "user data", ask)
+	}
 	return data, err
 }
 
@@ -96,11 +127,10 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 		return
 	}
 	r.UserData = slices.Clone(r.UserData) // the caller may reuse r
-	n := &notice{request: wire.OnAssignmentRequest(r)}
-	deliver := func(ctx context.Context, c client) error { return n.deliver(ctx, c, a.supervisor.pinned(ctx)) }
+	n := &notice{request: wire.OnAssignmentRequest(r), version: a.supervisor.pinned(ctx)}
 	dropped, queued := a.notices.add(a.supervisor.background, func() {
 		a.lastNotice.Store(nil) // so that no UserData repeats an older one meanwhile
-		err := a.supervisor.callWithin(ctx, a.timeouts.notice, "on assignment", deliver)
+		err := a.supervisor.callWithin(ctx, a.timeouts.notice, "on assignment", n.deliver)
 		a.lastNotice.Store(n)
 		a.reportNotice(n, err)
 	})
@@ -109,31 +139,25 @@ func (a *Assignor) OnAssignment(r strategy.Received) {
 	}
 }
 
-// A notice is an assignment, with the processes that have heard of it.
+// A notice is an assignment for one version of the plugin. No other version gets
+// it, since that may not know the format of its user data.
 type notice struct {
 	request *pluginproto.OnAssignmentRequest
-	heard   sync.Map    // the client that last heard it, by the plugin's version
-	failed  atomic.Bool // a process has failed on it, and would again
+	version string
+	heardBy atomic.Value // the client of the last process that got it
+	failed  atomic.Bool  // that process has failed on it, and the next would too
 }
 
-func (n *notice) deliver(ctx context.Context, c client, version string) error {
+// isNewTo reports whether a process should get the notice, which may be nil.
+func (n *notice) isNewTo(version string, c client) bool {
+	return n != nil && n.version == version && !n.failed.Load() && n.heardBy.Load() != c
+}
+
+func (n *notice) deliver(ctx context.Context, c client) error {
 	_, err := c.OnAssignment(ctx, n.request)
 	n.failed.Store(err != nil)
-	n.heard.Store(version, c)
+	n.heardBy.Store(c)
 	return err
-}
-
-// repeatNotice tells a new process of the last assignment, on which its user data
-// may depend. If the process dies of that, its next call fails too.
-func (a *Assignor) repeatNotice(ctx context.Context, c client) {
-	n := a.lastNotice.Load()
-	if n == nil || n.failed.Load() || !a.supervisor.says(ctx).onAssignment {
-		return
-	}
-	version := a.supervisor.pinned(ctx)
-	if heard, _ := n.heard.Load(version); heard != c {
-		a.reportNotice(n, n.deliver(ctx, c, version))
-	}
 }
 
 func (a *Assignor) reportNotice(n *notice, err error) {

@@ -45,6 +45,24 @@ func (s *supervisor) acquire(ctx context.Context) (*process, error) {
 	}
 }
 
+// awaitStart is like acquire, for a caller that needs no process yet.
+func (s *supervisor) awaitStart(ctx context.Context) error {
+	p, err := s.acquire(ctx)
+	if err == nil {
+		s.release(p)
+	}
+	return err
+}
+
+// failsToStart reports whether the last start of the version that ctx pins has
+// failed.
+func (s *supervisor) failsToStart(ctx context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := s.imageFor(ctx)
+	return i != nil && i.current == nil && i.backoff.failures > 0 && errors.Is(i.cause, ErrStart)
+}
+
 // enter returns the running process or, if there is none, a start attempt to
 // wait for. It begins an attempt unless one is in progress.
 func (s *supervisor) enter(ctx context.Context) (*process, *attempt, error) {

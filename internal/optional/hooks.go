@@ -2,11 +2,17 @@ package optional
 
 import "context"
 
-type hooksKey struct{}
+type supplierKey struct{}
 
-// ForHooks returns a context with which a plugin's Start starts the version that
-// gets the hooks' calls. During an upgrade, that is not the latest.
-func ForHooks(ctx context.Context) context.Context { return context.WithValue(ctx, hooksKey{}, true) }
+// ForUserData returns a context with which a plugin's Start starts the version that
+// supplies user data, and stores its name in version. During an upgrade, that is
+// not the latest.
+func ForUserData(ctx context.Context, version *string) context.Context {
+	return context.WithValue(ctx, supplierKey{}, version)
+}
 
-// IsForHooks reports whether ctx comes from [ForHooks].
-func IsForHooks(ctx context.Context) bool { return ctx.Value(hooksKey{}) != nil }
+// Supplier returns the pointer that [ForUserData] got, or nil.
+func Supplier(ctx context.Context) *string {
+	version, _ := ctx.Value(supplierKey{}).(*string)
+	return version
+}

@@ -20,10 +20,13 @@ type UserData struct {
 // UserData collects each assignor's user data for the next JoinGroup, and passes
 // it to done on another goroutine. If an earlier hook is stuck, it may return
 // false instead.
-func (p *Planner) UserData(done func(UserData)) bool {
-	failures := make([]error, len(p.names))
+//
+// A refresh leaves out a plugin that was upgraded since the last other call. The
+// new version has heard no assignment, and its data has passed no dry run.
+func (p *Planner) UserData(refresh bool, done func(UserData)) bool {
+	suppliers := make([]supplier, len(p.names))
 	enqueue := func() bool {
-		_, ok := p.hooks.Add("UserData", func() { done(p.collectUserData(failures)) })
+		_, ok := p.hooks.Add("UserData", func() { done(p.collectUserData(refresh, suppliers)) })
 		return ok
 	}
 	ctx := p.pluginContext
@@ -32,7 +35,7 @@ func (p *Planner) UserData(done func(UserData)) bool {
 	}
 	go func() { // in the queue, a slow start would count as a hang, and cost an OnAssignment
 		for i, a := range p.opts.Assignors {
-			failures[i] = policy.StartForUserData(ctx, a)
+			suppliers[i].version, suppliers[i].err = policy.StartForUserData(ctx, a)
 		}
 		if ctx.Err() == nil && !enqueue() {
 			done(UserData{})
@@ -41,15 +44,24 @@ func (p *Planner) UserData(done func(UserData)) bool {
 	return true
 }
 
+// A supplier is the result of [policy.StartForUserData].
+type supplier struct {
+	version string
+	err     error
+}
+
 // collectUserData asks the assignors whose plugins have not failed to start.
-func (p *Planner) collectUserData(failures []error) UserData {
+func (p *Planner) collectUserData(refresh bool, suppliers []supplier) UserData {
+	if !refresh {
+		p.suppliers = suppliers
+	}
 	all := UserData{ByName: map[string][]byte{}}
 	for i, a := range p.opts.Assignors {
 		name := p.names[i]
 		p.opts.guard("getting an assignor's user data", name, func() error {
 			all.Changing = all.Changing || hasChangingData(a)
-			if failures[i] != nil {
-				return failures[i]
+			if s := suppliers[i]; s.err != nil || s.version != p.suppliers[i].version {
+				return s.err
 			}
 			data, err := policy.JoinData(a, p.opts.Topics.Subscribed())
 			if err == nil {

@@ -96,6 +96,7 @@ type Planner struct {
 	inputs    diagnose.Inputs
 	required  atomic.Pointer[requirement]
 
+	suppliers     []supplier      // of the user data that is refreshed; only hooks use it
 	pluginContext context.Context // set by StartPlugins if there are any
 	awaited       atomic.Int32    // plugins with user data whose first start has not ended
 }

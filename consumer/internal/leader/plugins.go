@@ -38,7 +38,7 @@ func (p *Planner) StartPlugins(
 		if userData, _ := policy.HasHooks(a); userData {
 			p.awaited.Add(1)
 			group.Go(func() {
-				_ = policy.StartForUserData(ctx, a) // startPlugins reports a failure
+				_, _ = policy.StartForUserData(ctx, a) // startPlugins reports a failure
 				p.awaited.Add(-1)
 				started()
 			})

@@ -105,7 +105,7 @@ func (l *Loop) try(in membership.Input) membership.Output {
 		p.Assignments.Received(out.Assigned.Partitions, previous, out.Assigned.Generation)
 	}
 	if out.Assigned != nil || out.RefreshUserData {
-		l.requestUserData()
+		l.requestUserData(out.Assigned == nil)
 	}
 	if out.RefreshPattern && !p.Topics.RefreshForJoin() {
 		l.step(membership.PatternRefreshed{})
@@ -265,10 +265,10 @@ func (l *Loop) AwaitNotify() {
 
 // requestUserData asks the assignors for the user data of the next JoinGroup
 // request. The state machine delays that request until the data arrives.
-func (l *Loop) requestUserData() {
+func (l *Loop) requestUserData(refresh bool) {
 	l.lastUserData++
 	number := l.lastUserData
-	asked := l.parts.Planner.UserData(func(data leader.UserData) {
+	asked := l.parts.Planner.UserData(refresh, func(data leader.UserData) {
 		l.Post(func() {
 			if number == l.lastUserData { // ignore results for an earlier assignment
 				l.step(membership.UserData(data))

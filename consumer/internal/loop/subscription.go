@@ -42,7 +42,7 @@ func (l *Loop) updateTopics() {
 		Baselines: l.parts.Starts.Baselines(view.Selector, view.Subscribed),
 	})
 	if changed {
-		l.requestUserData()
+		l.requestUserData(false)
 	}
 	if complete && !l.parts.Planner.AwaitsPlugins() {
 		l.start()
@@ -54,7 +54,7 @@ func (l *Loop) start() {
 	if !l.started {
 		l.started = true
 		l.step(membership.Start{})
-		l.requestUserData()
+		l.requestUserData(false)
 	}
 }
 

@@ -68,7 +68,7 @@ func (h *Host) UserData(topics []string) []byte {
 func (h *Host) assignorData(topics []string) []byte {
 	first := h.starting.Swap(false)
 	if first {
-		err := policy.StartForUserData(context.Background(), h.assignor)
+		_, err := policy.StartForUserData(context.Background(), h.assignor)
 		if err != nil {
 			h.Skipped("assignor", err)
 			return nil

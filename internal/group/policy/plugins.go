@@ -43,15 +43,16 @@ func StartPlugins(ctx context.Context, a strategy.Assignor) error {
 
 // StartForUserData starts the plugin that supplies an assignor's user data, if
 // any, and waits for it. A hook's time limit then need not cover the start.
-func StartForUserData(ctx context.Context, a strategy.Assignor) error {
+// It returns the plugin's version.
+func StartForUserData(ctx context.Context, a strategy.Assignor) (version string, err error) {
 	p, ok := strategy.As[Plugin](a)
 	if !ok {
-		return nil
+		return "", nil
 	}
-	if userData, _ := p.Hooks(); !userData {
-		return nil
+	if userData, _ := p.Hooks(); userData {
+		err = p.Start(optional.ForUserData(ctx, &version))
 	}
-	return p.Start(optional.ForHooks(ctx))
+	return version, err
 }
 
 // ReportStartFailure logs an error of [StartPlugins]. It reports whether the
