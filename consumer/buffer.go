@@ -56,26 +56,31 @@ func (c *Config) largeSetting() string {
 // bufferFitsLimit reports whether Buffer was sized for the memory limit.
 func (c *Config) bufferFitsLimit() bool { return c.lowMemoryLimit > 0 && c.largeSetting() == "" }
 
-// prefetchBuffer returns the share of Buffer that prefetching gets. With Workers,
-// half is for unfinished records. In a small pod, so it is for the copies of
-// batches that retries need.
+// maxCopyReserve is what the copies of batches need beyond the room that an eighth
+// of the limit leaves, with 300 partitions in 256 MiB.
+const maxCopyReserve = 16 << 20
+
+// prefetchBuffer returns the share of Buffer that prefetching gets.
 func (c *Config) prefetchBuffer(d delivery) int64 {
-	if c.Workers > 0 || d.properties().batches && c.bufferFitsLimit() {
+	switch {
+	case c.Workers > 0: // the rest is for unfinished records
 		return c.halfBuffer()
+	case d.properties().batches && c.bufferFitsLimit():
+		return max(c.halfBuffer(), c.Buffer-maxCopyReserve)
 	}
 	return c.Buffer
 }
 
 func (c *Config) halfBuffer() int64 { return max(1, c.Buffer/2) }
 
-// channelRecords limits the records in all channels of a saramagroup member, as
-// Buffer does not count them. Records of 1 KiB then add a quarter to a Buffer that
+// channelRecords limits the records that a saramagroup member's claims hold, as
+// Buffer does not count them. Records of 1 KiB then at most double a Buffer that
 // was sized for the memory limit. Otherwise there is no limit, and the result is 0.
 func (c *Config) channelRecords() int {
 	if !c.bufferFitsLimit() {
 		return 0
 	}
-	return int(c.Buffer / (4 << 10))
+	return int(c.Buffer >> 10)
 }
 
 // logBuffer logs what [Config.chooseBuffer] has made of a low memory limit.

@@ -44,8 +44,10 @@ func TestChooseBuffer(t *testing.T) {
 	}
 }
 
-func TestBatchesHalveOnlyALoweredBuffer(t *testing.T) {
-	for limit, want := range map[int64][2]int64{256 << 20: {32 << 20, 16 << 20}, 2 << 30: {256 << 20, 256 << 20}} {
+func TestBatchesReserveOnlyPartOfALoweredBuffer(t *testing.T) {
+	for limit, want := range map[int64][2]int64{
+		128 << 20: {16 << 20, 8 << 20}, 1 << 30: {128 << 20, 112 << 20}, 2 << 30: {256 << 20, 256 << 20},
+	} {
 		var cfg Config
 		cfg.chooseBuffer(limit)
 		got := [2]int64{cfg.prefetchBuffer(recordsTo(nil)), cfg.prefetchBuffer(batchesTo(nil).handlerDelivery)}

@@ -266,7 +266,7 @@ type Config struct {
 	// limit is the lower of GOMEMLIMIT and the container's. The default stays
 	// 256 MiB if you raise PartitionBuffer, a field of Batch, Parallel.MaxPending,
 	// or Sarama's Consumer.Fetch.Default or MaxBytes. So it does with a
-	// Consumer.Fetch.Min above 1 MiB. RunBatches reserves half of a lowered
+	// Consumer.Fetch.Min above 1 MiB. RunBatches reserves up to 16 MiB of a lowered
 	// default for the copies that retries need.
 	Buffer int64
 

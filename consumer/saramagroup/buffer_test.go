@@ -124,10 +124,10 @@ func TestChannelsShareALowMemoryLimit(t *testing.T) {
 		partitions int32
 		size, want int
 	}{
-		"few partitions":  {2, 256, 256},
-		"many partitions": {64, 256, 128},
-		"a smaller size":  {64, 1, 1},
-		"a larger size":   {64, 1000, 1000},
+		"few partitions":  {64, 256, 256},
+		"many partitions": {128, 256, 176},
+		"a smaller size":  {128, 1, 1},
+		"a larger size":   {128, 1000, 1000},
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			r := newRig(t, embeddedCluster(t), &saramagroup.Options{}, test.partitions)

@@ -25,9 +25,9 @@
 // whichever is larger.
 //
 // Under a memory limit below 2 GiB, all partitions together prefetch an eighth
-// of it; see [consumer.Config.Buffer]. Their channels together then hold about
-// 32 records for each MiB of the limit, and at least 16 each. Neither applies if
-// you raise ChannelBufferSize.
+// of it; see [consumer.Config.Buffer]. Above about 100 partitions for each 256 MiB
+// of the limit, their channels get shorter too: 29 records at 300 partitions, and
+// at least 16. Neither applies if you raise ChannelBufferSize.
 //
 // A field that you change between two calls of Consume takes effect through a
 // new member, and so a rebalance.

@@ -20,7 +20,7 @@ var (
 	waiting atomic.Int64 // goroutines that have yielded
 	// queued admits only some of them to the run queue, so that others need not
 	// wait for a call of each of thousands of partitions.
-	queued = make(chan struct{}, 32*runtime.GOMAXPROCS(0))
+	queued = make(chan struct{}, 16*runtime.GOMAXPROCS(0))
 )
 
 // A Turn makes a goroutine yield between handler calls. Otherwise a heartbeat
@@ -94,9 +94,9 @@ func (t *Turn) yield() {
 
 // turnLength divides one time slice of each processor among the goroutines that
 // take turns. They get more if others used much CPU time during their wait, or
-// goroutines that never yield would starve them. A third of that time is little
-// enough for their own long turns to shrink again.
+// goroutines that never yield would starve them. They get less than all of that
+// time, so that their own long turns shrink again.
 func turnLength(processors int, goroutines int64, used time.Duration) time.Duration {
-	round := max(time.Duration(processors)*timeSlice, used/3)
+	round := max(time.Duration(processors)*timeSlice, used*2/3)
 	return max(shortestTurn, round/time.Duration(goroutines))
 }

@@ -16,8 +16,8 @@ func TestTurnLength(t *testing.T) {
 		"alone":                         {2, 1, 0, 20 * ms},
 		"among others that take turns":  {2, 40, 20 * ms, ms / 2},
 		"on a large machine":            {64, 320, 640 * ms, 2 * ms},
-		"among thousands":               {2, 5000, 500 * ms, shortestTurn},
-		"beside those that never yield": {2, 10, 300 * ms, 10 * ms},
+		"among thousands":               {2, 5000, 300 * ms, shortestTurn},
+		"beside those that never yield": {2, 10, 300 * ms, 20 * ms},
 	} {
 		if got := turnLength(test.processors, test.goroutines, test.used); got != test.want {
 			t.Errorf("%s: a turn lasts %v, want %v", name, got, test.want)

@@ -32,8 +32,10 @@ type claim struct {
 	lingering func() <-chan *sarama.ConsumerMessage
 }
 
-// minChannelShare keeps a handler from waiting for the sender at each record.
-const minChannelShare = 16
+const (
+	minChannelShare = 16 // keeps a handler from waiting for the sender at each record
+	besideChannel   = 80 // records that a claim keeps in memory outside its channel: about one producer batch
+)
 
 // channelSizeLocked returns the capacity of a new claim's channel.
 func (d *Sessions) channelSizeLocked() int {
@@ -41,7 +43,7 @@ func (d *Sessions) channelSizeLocked() int {
 	if d.member.ChannelRecords == 0 {
 		return size
 	}
-	return min(size, max(minChannelShare, d.member.ChannelRecords/len(d.feeds)))
+	return min(size, max(minChannelShare, d.member.ChannelRecords/len(d.feeds)-besideChannel))
 }
 
 func (s *groupSession) newClaim(f *feed) *claim {
