@@ -169,8 +169,12 @@ func TestConditionsApplyToAllClients(t *testing.T) {
 			t.Errorf("heartbeats every %v and %v, want 1s", o.settings.Heartbeat, o.deploys.Heartbeat)
 		}
 		for _, s := range shapes {
-			if got := s.load(&o, nil).LiveHeap; got != want {
-				t.Errorf("%s with %v: a live heap of %d bytes, want %d", s.name, flags, got, want)
+			heap := want
+			if s.memory { // only the client's own memory counts there
+				heap = 0
+			}
+			if got := s.load(&o, nil).LiveHeap; got != heap {
+				t.Errorf("%s with %v: a live heap of %d bytes, want %d", s.name, flags, got, heap)
 			}
 		}
 	}
