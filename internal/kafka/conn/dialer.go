@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"syscall"
+	"time"
 
 	"github.com/IBM/sarama"
 )
@@ -14,12 +16,22 @@ type Dialer interface {
 	Dial(network, addr string) (net.Conn, error)
 }
 
-// DialerOf returns the dialer that conf selects.
-func DialerOf(conf *sarama.Config) Dialer {
+// DialerOf returns the application's dialer if conf has one, or else a [Redialer].
+func DialerOf(conf *sarama.Config) Dialer { return DialerWithUserTimeout(conf, 0) }
+
+// DialerWithUserTimeout is like [DialerOf], but Linux ends a dial or a connection
+// whose packets are not acknowledged within the timeout. That tells a dead path
+// from a slow broker, whose host still acknowledges. Zero sets no timeout, and
+// the application's dialer never gets one.
+func DialerWithUserTimeout(conf *sarama.Config, timeout time.Duration) Dialer {
 	if conf.Net.Proxy.Enable {
 		return conf.Net.Proxy.Dialer
 	}
-	return &net.Dialer{Timeout: conf.Net.DialTimeout, KeepAlive: conf.Net.KeepAlive, LocalAddr: conf.Net.LocalAddr}
+	d := &net.Dialer{Timeout: conf.Net.DialTimeout, KeepAlive: conf.Net.KeepAlive, LocalAddr: conf.Net.LocalAddr}
+	if timeout > 0 {
+		d.Control = func(_, _ string, socket syscall.RawConn) error { return setUserTimeout(socket, timeout) }
+	}
+	return Redialer(d.DialContext)
 }
 
 // DialBroker dials addr with conf's dialer, for at most Net.DialTimeout.
