@@ -6,8 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/offsetrule"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -63,7 +62,7 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 func (r *Renewer) report(codes []wire.Code) {
 	for _, code := range codes {
 		if code != wire.None && code != wire.UnknownMemberID {
-			r.warnings.Warn(r.Log, "renewing committed offsets failed", "error", sarama.KError(code))
+			r.warnings.Warn(r.Log, "renewing committed offsets failed", "error", groupclient.CommitError(code))
 			return
 		}
 	}

@@ -74,7 +74,8 @@ type Client struct {
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
 
-	early atomic.Pointer[earlyConn] // nil until the first lookup has succeeded
+	early         atomic.Pointer[earlyConn] // nil until the first lookup has succeeded
+	rediscovering atomic.Bool               // the coordinator was lost, and no dial has reached one since
 
 	byID         atomic.Bool      // the latest coordinator accepts commits by topic id
 	outsideLimit wire.CommitLimit // limits the size of CommitOutside's requests; guarded by outside.turn

@@ -179,6 +179,7 @@ func (a *connection) send(ctx context.Context, r *membership.Request, epoch uint
 func (a *connection) find(ctx context.Context) (wire.Reply, error) {
 	first := !a.lookedUp
 	a.lookedUp = true
+	a.client.rediscovering.Store(!first)
 	a.client.dropEarly()
 	found, err := a.client.find(ctx, first)
 	if first && err == nil && found.Code == wire.None {

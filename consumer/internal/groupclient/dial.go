@@ -26,11 +26,17 @@ func (l *Client) dial(ctx context.Context, node int32, timeout *conn.Timeout) (s
 	if addr == "" {
 		return socket{}, fmt.Errorf("group client: the address of broker %d is not known", node)
 	}
+	if l.rediscovering.Load() {
+		var stop func()
+		ctx, stop = l.untilFailover(ctx, addr)
+		defer stop()
+	}
 	c, err := l.open(ctx, addr, timeout.Get())
 	if err != nil {
 		timeout.Observe(0, err)
 		return socket{}, err
 	}
+	l.rediscovering.Store(false)
 	l.byID.Store(c.Version(kmsg.OffsetCommit) >= firstByID)
 	return socket{c}, nil
 }
@@ -71,8 +77,12 @@ func (l *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorRepl
 	case resp.ErrorCode != 0:
 		return wire.FindCoordinatorReply{Code: wire.Code(resp.ErrorCode), Node: -1}, nil
 	}
-	l.cfg.Brokers.Set(resp.NodeID, net.JoinHostPort(resp.Host, strconv.Itoa(int(resp.Port))))
+	l.cfg.Brokers.Set(resp.NodeID, addrOf(resp))
 	return wire.FindCoordinatorReply{Node: resp.NodeID}, nil
+}
+
+func addrOf(found *kmsg.FindCoordinatorResponse) string {
+	return net.JoinHostPort(found.Host, strconv.Itoa(int(found.Port)))
 }
 
 func (l *Client) findAt(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {

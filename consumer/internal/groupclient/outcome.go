@@ -50,3 +50,18 @@ func failedRequest(err error) kmsg.Key {
 	}
 	return kmsg.OffsetFetch
 }
+
+// CommitError returns the error for the code of a failed commit.
+func CommitError(code wire.Code) error {
+	if code == wire.RequestTimedOut {
+		return timeoutError{}
+	}
+	return sarama.KError(code)
+}
+
+// A timeoutError replaces Sarama's text, which names the server as its source.
+// The member sets the same code itself when no response arrives.
+type timeoutError struct{}
+
+func (timeoutError) Error() string { return "the coordinator has not accepted the commit in time" }
+func (timeoutError) Unwrap() error { return sarama.ErrRequestTimedOut }

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
+	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -100,7 +101,7 @@ func (t *Tracker) store(
 	refused = map[strategy.TopicPartition]error{}
 	for i, code := range codes {
 		if code != wire.None {
-			err = sarama.KError(code)
+			err = groupclient.CommitError(code)
 			refused[offsets[i].TopicPartition] = err
 		}
 	}
