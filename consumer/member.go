@@ -211,6 +211,7 @@ func (m *member) wireCommitter() {
 	if w := m.cfg.extension.Results; w != nil {
 		m.committer.Transactions = w
 		w.UsePartitions(m.table, &m.positions)
+		w.UseShutdown(m.shutdown)
 	}
 }
 

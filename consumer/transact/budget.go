@@ -1,6 +1,7 @@
 package transact
 
 import (
+	"errors"
 	"math"
 	"time"
 )
@@ -11,6 +12,7 @@ type budget struct {
 	bytes    int64         // size limit of one transaction
 	timeout  time.Duration // transaction timeout for the next producer
 	previous time.Duration // the timeout before it was last raised
+	excused  bool          // a connection has timed out since the last commit
 }
 
 func newBudget(timeout time.Duration) budget {
@@ -33,6 +35,7 @@ func (b *budget) take(parts []*part) []*part {
 // committed raises the size limit after a quick transaction. The limit grows
 // slowly, because a quota allows short bursts above its rate.
 func (b *budget) committed(parts []*part, took time.Duration) {
+	b.excused = false
 	if size := sizeOf(parts); took < b.timeout/4 && b.bytes/2 < size {
 		b.bytes = max(b.bytes, size) / 4 * 5
 	}
@@ -42,8 +45,15 @@ func (b *budget) committed(parts []*part, took time.Duration) {
 // size limit. The new limit is the amount that can be written in half the
 // timeout at the observed rate. If the transaction held the output of a single
 // input batch, it cannot be split, so the timeout is doubled instead.
+//
+// A dial that times out says nothing about the size. Nor does a connection that
+// does so, unless the next one does too.
 func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
-	if took < b.timeout {
+	if took < b.timeout || errors.Is(err, errDialTimedOut) {
+		return false
+	}
+	if errors.Is(err, errConnTimedOut) && !b.excused {
+		b.excused = true
 		return false
 	}
 	b.bytes = int64(float64(written) * b.timeout.Seconds() / took.Seconds() / 2)

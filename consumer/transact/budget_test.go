@@ -39,3 +39,22 @@ func TestBudget(t *testing.T) {
 		t.Errorf("the timeout is %v after the brokers refused a longer one", b.timeout)
 	}
 }
+
+func TestBudgetAfterSilence(t *testing.T) {
+	parts := []*part{{bytes: 1000}}
+	b := newBudget(time.Second)
+	fail := func(err error, want bool) {
+		t.Helper()
+		if got := b.failed(parts, 0, time.Minute, err); got != want {
+			t.Errorf("after %q, limits adjusted = %t, want %t", err, got, want)
+		}
+	}
+	fail(errConnTimedOut, false)
+	fail(errDialTimedOut, false)
+	b.committed(parts, time.Millisecond)
+	fail(errConnTimedOut, false)
+	fail(errConnTimedOut, true)
+	if b.timeout != 2*time.Second {
+		t.Errorf("the timeout is %v, want 2s", b.timeout)
+	}
+}

@@ -36,6 +36,7 @@ const (
 )
 
 // abortTime limits how long Run waits for a transaction abort during shutdown.
+// CloseTimeout may end the wait sooner.
 const abortTime = 5 * time.Second
 
 // commit commits transactions, one after another, until ctx ends.
@@ -88,7 +89,7 @@ func (s *Session) abort(ctx context.Context) {
 	if !s.unfinished {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTime)
+	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), s.shutdown.Deadline(time.Now().Add(abortTime)))
 	defer cancel()
 	err := s.connect(ctx)
 	if err != nil {
@@ -160,13 +161,10 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 		s.budget.committed(parts, took)
 		return true, nil
 	}
-	s.gathered.report(err)
-	if s.onlyRenews {
-		s.retries.Warn(s.log, "renewing committed offsets failed", "error", err)
-	} else if ctx.Err() == nil {
-		s.retries.Warn(s.log, "transaction failed; retrying while the member owns the partitions",
-			"partitions", len(offsets(parts, mark)), "error", err)
+	if became >= broken {
+		err = p.dialer.watch.explain(err)
 	}
+	s.reportFailure(ctx, len(offsets(parts, mark)), err)
 	if became >= broken {
 		s.disconnect()
 	}

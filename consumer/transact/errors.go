@@ -90,7 +90,7 @@ var (
 	tooLarge = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
 	timedOut = []error{
 		sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState,
-		sarama.ErrTransactionAbortable,
+		sarama.ErrTransactionAbortable, errConnTimedOut,
 	}
 	unavailable = []error{
 		sarama.ErrNotLeaderForPartition, sarama.ErrNotEnoughReplicas, sarama.ErrNotEnoughReplicasAfterAppend,

@@ -36,6 +36,9 @@ func newGuard(s *Session) guard {
 // calls it from Stop.
 func (g guard) StopConnecting() { g.stop() }
 
+// UseShutdown lets the last abort end within CloseTimeout.
+func (g guard) UseShutdown(state *shutdown.State) { g.shutdown = state }
+
 func (g guard) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	g.gathered.enter(a.Added)
 	if err := a.OnReset(g.gathered.flush); err != nil {

@@ -2,18 +2,52 @@ package transact
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // grace is how long transactions may fail before the session is not ready. A
-// brief failure is normal during a rebalance.
+// brief failure is normal during a leader election.
 const grace = time.Second
+
+// stalledAfter is how long output may wait without a failure before the session
+// is not ready.
+func (c *Config) stalledAfter() time.Duration {
+	return min(c.Timeout, cmp.Or(c.Consumer.StalledAfter, partition.DefaultStalledAfter))
+}
+
+// reportFailure passes a transaction's error to the log and to Ready. Any
+// rebalance may overtake a transaction, so that counts only if it keeps happening.
+func (s *Session) reportFailure(ctx context.Context, partitions int, err error) {
+	overtaken := errors.Is(err, sarama.ErrIllegalGeneration) && !s.unfinished
+	if overtaken && s.gathered.waited() < s.cfg.stalledAfter() {
+		s.log.Debug("a rebalance has overtaken a transaction; retrying", "error", err)
+		return
+	}
+	s.gathered.report(err)
+	if s.onlyRenews {
+		s.retries.Warn(s.log, "renewing committed offsets failed", "error", err)
+	} else if ctx.Err() == nil {
+		s.retries.Warn(s.log, "transaction failed; retrying while the member owns the partitions",
+			"partitions", partitions, "error", err)
+	}
+}
+
+// waited returns the time since committing last started or made progress.
+func (g *gathered) waited() time.Duration {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Since(g.moved)
+}
 
 // report records why the current commit attempt failed.
 func (g *gathered) report(err error) {
@@ -25,7 +59,6 @@ func (g *gathered) report(err error) {
 // WriteError returns the reason why output cannot be committed. The consumer's
 // Ready method reports it.
 func (g guard) WriteError() error {
-	limit := min(g.cfg.Timeout, cmp.Or(g.cfg.Consumer.StalledAfter, partition.DefaultStalledAfter))
 	q := g.gathered
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -36,7 +69,7 @@ func (g guard) WriteError() error {
 		return nil
 	case q.trouble != nil && waited > grace:
 		return fmt.Errorf("transact: nothing committed for %v: %w", waited, q.trouble)
-	case waited > limit:
+	case waited > g.cfg.stalledAfter():
 		return fmt.Errorf("transact: nothing committed for %v: a transaction for topics %v is waiting for brokers",
 			waited, slices.Sorted(maps.Keys(firstByTopic(q.under))))
 	}

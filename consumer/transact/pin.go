@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -14,8 +15,9 @@ import (
 // A pinnedDialer keeps Sarama's producer on one cluster. Sarama has no hook for
 // a new connection, so the dialer does the handshakes and the check itself.
 type pinnedDialer struct {
-	pin  *transport.Pin
-	conf *sarama.Config // dials through the pin
+	pin   *transport.Pin
+	watch silenceWatch
+	conf  *sarama.Config // dials through the pin
 
 	// bootstrap serves the first dial. That is for a random bootstrap address,
 	// so any of them will do.
@@ -23,10 +25,10 @@ type pinnedDialer struct {
 }
 
 // newPinnedDialer returns a dialer with conf's settings, and makes conf use it.
-func newPinnedDialer(pin *transport.Pin, conf *sarama.Config) *pinnedDialer {
+func newPinnedDialer(pin *transport.Pin, watch silenceWatch, conf *sarama.Config) *pinnedDialer {
 	own := *conf
 	own.Net.Proxy.Enable, own.Net.Proxy.Dialer = true, pin
-	d := &pinnedDialer{pin: pin, conf: &own}
+	d := &pinnedDialer{pin: pin, watch: watch, conf: &own}
 	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, d
 	plain := &conn.SaramaDefaults().Net
 	conf.Net.TLS, conf.Net.SASL = plain.TLS, plain.SASL
@@ -37,13 +39,15 @@ func newPinnedDialer(pin *transport.Pin, conf *sarama.Config) *pinnedDialer {
 // interrupts it.
 func (d *pinnedDialer) Dial(_, addr string) (net.Conn, error) {
 	if c := d.bootstrap.Swap(nil); c != nil {
-		return c.Stream(), nil
+		return watchedConn{c.Stream(), d.watch}, nil
 	}
+	began := time.Now()
 	c, err := transport.Dial(context.Background(), d.conf, addr, d.conf.Net.ReadTimeout)
+	d.watch.check(errDialTimedOut, began, err)
 	if err != nil {
 		return nil, err
 	}
-	return c.Stream(), nil
+	return watchedConn{c.Stream(), d.watch}, nil
 }
 
 // ClusterID returns the cluster of the session's first producer. The consumer

@@ -46,9 +46,10 @@ func open(ctx context.Context, cfg *Config, id, cluster string, limits windows) 
 	if conf.Producer.Flush.Frequency == 0 && len(limits) == 0 { // each small window would wait for the timer
 		conf.Producer.Flush.Frequency = flushInterval
 	}
-	p := &producer{gate: conn.NewGate(conn.DialerOf(conf))}
+	silence := max(cfg.Timeout, patience)
+	p := &producer{gate: conn.NewGate(conn.DialerWithUserTimeout(conf, silence))}
 	pin := transport.NewPin(p.gate, cluster, func(string, error) {}) // the session logs failed transactions
-	p.dialer = newPinnedDialer(pin, conf)
+	p.dialer = newPinnedDialer(pin, silenceWatch{p.gate, silence}, conf)
 	pausing := func(own func(int, int) time.Duration, otherwise func(int) time.Duration) func(int, int) time.Duration {
 		return func(retries, most int) time.Duration {
 			switch {
@@ -79,7 +80,7 @@ func open(ctx context.Context, cfg *Config, id, cluster string, limits windows) 
 	if cause := context.Cause(ctx); cause != nil {
 		return nil, cause
 	}
-	return nil, advise(err)
+	return nil, p.dialer.watch.explain(advise(err))
 }
 
 func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config) error {

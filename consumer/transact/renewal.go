@@ -75,10 +75,11 @@ func (g *gathered) awaitRenewals(ctx context.Context, isGoing func(*part) bool) 
 }
 
 // withoutFailedRenewals drops the renewals that may have caused a transaction's
-// failure, so that they neither hold up output nor end the session.
+// failure, so that they neither hold up output nor end the session. A silent
+// connection is not their fault, and an idle member may meet one at each renewal.
 func withoutFailedRenewals(parts []*part, failure error) []*part {
 	byRebalance := isAny(failure, refused) || errors.Is(failure, errGone)
-	if byRebalance || errors.Is(failure, errUnknownOutcome) {
+	if byRebalance || isAny(failure, silent) || errors.Is(failure, errUnknownOutcome) {
 		return parts
 	}
 	named, some := errors.AsType[*callbacks.CommitError](failure)

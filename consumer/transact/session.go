@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -40,6 +41,7 @@ type Session struct {
 	consumer   *consumer.Consumer
 	table      *partition.Table
 	positions  *partition.Positions
+	shutdown   *shutdown.State // set before the first transaction
 	user       callbacks.Callbacks
 	log        *slog.Logger
 	retries    wait.LogLimit
@@ -148,7 +150,11 @@ func (s *Session) begin(ctx context.Context) error {
 			return nil // cancellation is not a session failure
 		}
 		reached = reached || !errors.Is(err, errUnreachable)
-		overdue := !reached && attempt > 1 && time.Since(began) >= patience
+		limit := patience
+		if errors.Is(err, syscall.ETIMEDOUT) { // the kernel cuts each dial short
+			limit = 2 * s.cfg.Consumer.Sarama.Net.DialTimeout
+		}
+		overdue := !reached && attempt > 1 && time.Since(began) >= limit
 		if overdue || isLasting(err) || transport.KindOf(err) == transport.LoginRefused {
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -50,4 +51,6 @@ type ResultWriter interface {
 	// UsePartitions receives the member's partitions, and the leader epochs of the
 	// records that are read.
 	UsePartitions(*partition.Table, *partition.Positions)
+	// UseShutdown receives the state of the member's shutdown.
+	UseShutdown(*shutdown.State)
 }
