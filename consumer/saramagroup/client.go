@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -17,6 +18,13 @@ const (
 	closedInterval  = 250 * time.Millisecond
 	brokersInterval = time.Second
 )
+
+// newClient returns a client of the group's own, which dials as the member does.
+func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
+	own := *config
+	own.Net.Proxy.Enable, own.Net.Proxy.Dialer = true, conn.DialerOf(config)
+	return conn.NewClient(addrs, &own)
+}
 
 // watchClient ends a session once the application has closed the client.
 func (g *group) watchClient(ctx context.Context, client sarama.Client, m *member, end context.CancelCauseFunc) {

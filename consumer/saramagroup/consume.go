@@ -1,11 +1,9 @@
 package saramagroup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/IBM/sarama"
 
@@ -104,27 +102,6 @@ func (g *group) prepare(ctx context.Context, topics []string) error {
 		return err
 	}
 	return g.join(topics)
-}
-
-// slowRefresh is when Consume warns. Sarama's client waits 30 s for a response.
-const slowRefresh = 10 * time.Second
-
-// refreshMetadata is the client's refresh, but returns when ctx ends or the group
-// is closed.
-func (g *group) refreshMetadata(ctx context.Context, topics []string) error {
-	refreshing, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(g.closing, cancel)()
-	slow := time.AfterFunc(slowRefresh, func() {
-		g.settings.consumer.Logger.Warn("the metadata refresh of Consume is slow; no session begins meanwhile",
-			"group", g.id, "after", slowRefresh)
-	})
-	defer slow.Stop()
-	err := g.client.refresh(refreshing, topics...)
-	if g.closing.Err() != nil {
-		return sarama.ErrClosedConsumerGroup
-	}
-	return cmp.Or(err, ctx.Err())
 }
 
 // runSession runs one session. The session also ends when ctx ends, the group

@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -52,7 +51,7 @@ func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama
 	if config == nil {
 		config = sarama.NewConfig()
 	}
-	client, err := conn.NewClient(addrs, config) // fails with the same errors as Sarama's constructor
+	client, err := newClient(addrs, config) // fails with the same errors as Sarama's constructor
 	if err != nil {
 		return nil, err
 	}

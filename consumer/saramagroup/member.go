@@ -32,7 +32,7 @@ type member struct {
 	brokerAssigns bool
 	topics        []string
 	replans       bool        // the last Consume was cancelled, and the strategy may read outside data
-	idle          *time.Timer // makes the member leave if Consume is not called again; nil before that
+	idle          *time.Timer // makes the member leave if no further session begins; nil before that
 
 	running context.Context
 	abort   context.CancelFunc // leaves the group without waiting for other members to take over
@@ -122,17 +122,20 @@ func (g *group) run(m *member, config *consumer.Config) {
 // continues reports whether a session on the topics merely follows a rebalance,
 // in which the member has seen no trouble with them.
 func (m *member) continues(topics []string) bool {
-	if !m.sessions.Restarted() || !slices.Equal(topics, m.topics) {
-		return false
-	}
+	return m.sessions.Restarted() && slices.Equal(topics, m.topics) && m.seesItsTopics()
+}
+
+// seesItsTopics reports whether the member is in the group, and has no trouble
+// with its topics.
+func (m *member) seesItsTopics() bool {
 	parts := m.sessions.Member()
-	return parts.InGroup() && len(parts.TopicProblems()) == 0
+	return parts != nil && parts.InGroup() && len(parts.TopicProblems()) == 0
 }
 
 // startIdling makes the member leave after the timeout, unless resume is called.
 // Sarama sends heartbeats only during Consume, so its member would expire then.
 func (m *member) startIdling(timeout time.Duration) {
-	m.idle = time.AfterFunc(timeout, func() { m.sessions.Quit("Consume was not called again") })
+	m.idle = time.AfterFunc(timeout, func() { m.sessions.Quit("no session began within the session timeout") })
 }
 
 // resume prepares an idle member for a session on the topics. It returns false

@@ -48,7 +48,7 @@ func (g *group) reload() error {
 	client := g.client.Client
 	if !g.sharesClient() {
 		var err error
-		client, err = conn.NewClient(g.seeds, g.given)
+		client, err = newClient(g.seeds, g.given)
 		if err != nil {
 			return err
 		}
