@@ -31,8 +31,9 @@ const maxErrorHeader = 1024
 // DeadLetterTo returns a [FailurePolicy.DeadLetter] that produces failed
 // records to a topic. The produced record keeps the original key, value and
 // headers. It gets further headers such as [HeaderError], and the current time
-// as its timestamp. Set the producer's RequiredAcks to WaitForAll, and close
-// the producer after Run has returned.
+// as its timestamp. Set the producer's RequiredAcks to WaitForAll. Do not close
+// the producer before Run has returned. Closing can hang during an outage, and a
+// process that exits may skip it.
 //
 // The function retries through a broker outage, until its context ends or the
 // partition is revoked, lost or repositioned. If the broker rejects the record

@@ -55,11 +55,12 @@ func main() {
 func serve(ctx context.Context, brokers []string, listener net.Listener, delay time.Duration, out io.Writer) error {
 	conf := sarama.NewConfig()
 	conf.Producer.Return.Successes, conf.Producer.RequiredAcks = true, sarama.WaitForAll
+	conf.Net.DialTimeout, conf.Net.ReadTimeout = 10*time.Second, 12*time.Second
+	// The producer ends with the process, as its Close can hang during an outage.
 	producer, err := sarama.NewSyncProducer(brokers, conf)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = producer.Close() }() // a synchronous producer has no unsent records
 	s := &service{producer: producer, delay: delay, out: log.New(out, "", 0)}
 
 	collector := metrics.New(metrics.Config{Group: "billing"})

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -45,6 +46,8 @@ func newCounter(brokers []string, logger *log.Logger) (*counter, error) {
 	conf.Producer.Return.Successes = true
 	conf.Producer.RequiredAcks = sarama.WaitForAll
 	conf.Producer.Partitioner = sarama.NewManualPartitioner
+	conf.Net.DialTimeout, conf.Net.ReadTimeout = 10*time.Second, 12*time.Second
+	// The producer ends with the process, as its Close can hang during an outage.
 	producer, err := sarama.NewSyncProducer(brokers, conf)
 	if err != nil {
 		return nil, err
@@ -53,8 +56,6 @@ func newCounter(brokers []string, logger *log.Logger) (*counter, error) {
 	c.state = &callbacks.PartitionState[*tally]{Prepare: c.prepare, CatchUp: c.catchUp, Load: c.load}
 	return c, nil
 }
-
-func (c *counter) close() { _ = c.producer.Close() } // every change was acknowledged
 
 // prepare restores the counts from the changelog before the partition moves to
 // this member.

@@ -96,12 +96,11 @@ func (d *demo) join(ctx context.Context, logger *log.Logger, adjust func(*counte
 		})
 	})
 	if err != nil {
-		app.close()
-		return nil, err
+		return nil, errors.Join(err, app.producer.Close())
 	}
 	d.stops = append(d.stops, func() error {
-		defer app.close()
-		return stop()
+		err := stop()
+		return errors.Join(err, app.producer.Close())
 	})
 	return c, nil
 }

@@ -36,7 +36,6 @@ func run(ctx context.Context, brokers string) error {
 	if err != nil {
 		return err
 	}
-	defer app.close()
 	c, err := consumer.New(app.config())
 	if err != nil {
 		return err

@@ -23,6 +23,9 @@ const (
 	// missingTime is how long brokers may deny that the topic exists. One that
 	// has just started knows no topics.
 	missingTime = 20 * time.Second
+	// slowTime is when a pending write is reported. Sarama may retry for minutes
+	// before it returns an error.
+	slowTime = 10 * time.Second
 )
 
 // A Sender writes to one topic. It is safe for concurrent use.
@@ -45,7 +48,7 @@ func NewSender(producer sarama.SyncProducer, topic string, enter func(func() err
 // A Letter is one record to write.
 type Letter struct {
 	Build    func() *sarama.ProducerMessage // called for each attempt, as Sarama changes messages
-	Retrying func(error)                    // receives each failure that will be retried
+	Retrying func(error)                    // receives each failure that will be retried, and a slow write
 	Obsolete func() error                   // an error ends the retries
 }
 
@@ -113,35 +116,44 @@ func backOff(ctx context.Context, l Letter, attempt int) (err error) {
 // try makes one attempt. One bad record makes the broker reject its whole
 // batch, so a rejected record is resent in a batch of its own.
 func (s *Sender) try(ctx context.Context, l Letter) error {
-	err := s.produce(ctx, l.Build(), shared)
+	err := s.produce(ctx, l, shared)
 	if transport.KindOf(err) == transport.Rejected {
-		return s.produce(ctx, l.Build(), alone)
+		return s.produce(ctx, l, alone)
 	}
 	return err
 }
 
 // produce is like SendMessage, but returns as soon as ctx ends.
-func (s *Sender) produce(ctx context.Context, m *sarama.ProducerMessage, weight int64) error {
+func (s *Sender) produce(ctx context.Context, l Letter, weight int64) error {
+	m := l.Build()
+	result := make(chan error, 1)
+	go func() { result <- s.sendInTurn(ctx, m, weight) }()
+	slow := time.After(slowTime)
+	for {
+		select {
+		case err := <-result:
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-slow:
+			l.Retrying(fmt.Errorf("producing a dead letter to %s: not acknowledged within %v", s.to.topic, slowTime))
+		}
+	}
+}
+
+// sendInTurn calls the producer. ctx ends only the wait for its turn.
+func (s *Sender) sendInTurn(ctx context.Context, m *sarama.ProducerMessage, weight int64) error {
 	release, err := turns.acquire(ctx, s.to, weight)
 	if err != nil {
 		return err
 	}
-	result := make(chan error, 1)
-	go func() {
-		defer release()
-		err := s.enter(func() error {
-			_, _, err := s.producer.SendMessage(m)
-			return err
-		})
-		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // a closed producer panics
-			err = fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
-		}
-		result <- err
-	}()
-	select {
-	case err := <-result:
+	defer release()
+	err = s.enter(func() error {
+		_, _, err := s.producer.SendMessage(m)
 		return err
-	case <-ctx.Done():
-		return ctx.Err()
+	})
+	if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // a closed producer panics
+		return fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
 	}
+	return err
 }
