@@ -47,6 +47,7 @@ type setup struct {
 	handler consumer.Handler                  // used instead of the handle field; must count records itself
 	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
 	wired   func(*sim.Client)                 // called before the first request
+	adjust  func(*sarama.Config)              // may replace the dialer
 	built   func(*consumer.Consumer)          // called before the consumer runs
 	context context.Context                   // Run's context; the default is cancelled by app.crash
 
@@ -110,6 +111,9 @@ func (w *world) start(s setup) *app {
 func (a *app) build() (run func(context.Context) error, err error) {
 	cfg := a.Watch(a.config)
 	cfg.Group, cfg.Sarama = group, saramaConfig(a.network)
+	if a.adjust != nil {
+		a.adjust(cfg.Sarama)
+	}
 	if cfg.Brokers == nil {
 		cfg.Brokers = []string{sim.Bootstrap}
 	}
