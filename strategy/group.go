@@ -74,6 +74,10 @@ type Member struct {
 	Capacity int32
 	// Draining marks a member that is about to leave. Such a member keeps only
 	// partitions that no other member can take, and its Capacity is ignored.
+	//
+	// In scenarios and on the wire, capacity 0 means draining. Go needs a
+	// separate field, because a struct literal that omits Capacity would
+	// otherwise drain the member.
 	Draining bool
 
 	// Uptime is how long the member has been running, or 0 if it is not
@@ -98,11 +102,6 @@ type TopicPartitions struct {
 func (tp TopicPartitions) Equal(other TopicPartitions) bool {
 	return tp.Topic == other.Topic && slices.Equal(tp.Partitions, other.Partitions)
 }
-
-// Draining is a field of its own. In scenarios and on the wire, capacity 0
-// means draining. In Go, an omitted field is 0 too, so a plain struct literal
-// would drain every member. Member.Capacity 0 therefore means 1, and
-// Member.Draining is separate.
 
 // Share returns the member's effective capacity: 0 for a draining member, and
 // at least 1 for any other.
