@@ -23,6 +23,15 @@ type ConstraintDelegator[C any] interface {
 	ConstrainedBy() C
 }
 
+// A TransparentWrapper is an assignor that adds no policy and no signals to the
+// one that it wraps. The consumer looks through it to recognise a built-in
+// strategy.
+type TransparentWrapper interface {
+	// AssignsExactlyAs returns the wrapped strategy.Assignor or
+	// sarama.BalanceStrategy.
+	AssignsExactlyAs() any
+}
+
 // A LoggerSetter is an assignor whose host can replace its logger.
 type LoggerSetter interface {
 	LogTo(logger *slog.Logger)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -91,7 +92,7 @@ func hasChangingData(a strategy.Assignor) bool {
 // A saramaAssignor adapts a Sarama strategy, and has hooks even if that has none.
 type saramaAssignor interface {
 	protocol.Foreign
-	AssignsExactlyAs() any
+	optional.TransparentWrapper
 }
 
 // Notify passes the member's assignment to the assignor's OnAssignment hook.

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -93,10 +94,10 @@ func (s *shares) sort() {
 
 // IsPlain reports whether a is an eager range, roundrobin or sticky assignor, ours
 // or Sarama's. Those have no policy and no signals for a leader to watch. A wrapper
-// may add either, so it counts only if it is one of ours that says what it runs.
+// may add either, so it counts only if it is an [optional.TransparentWrapper].
 func IsPlain(a strategy.Assignor) bool {
 	var inner any = a
-	if w, ok := a.(interface{ AssignsExactlyAs() any }); ok {
+	if w, ok := a.(optional.TransparentWrapper); ok {
 		inner = w.AssignsExactlyAs()
 	}
 	v := reflect.Indirect(reflect.ValueOf(inner))

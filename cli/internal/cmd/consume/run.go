@@ -22,6 +22,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -190,6 +191,8 @@ func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 
 // Spec implements [consumer.Specified].
 func (s specified) Spec() string { return s.spec }
+
+var _ optional.TransparentWrapper = specified{}
 
 // AssignsExactlyAs lets the consumer recognise a plain assignor.
 func (s specified) AssignsExactlyAs() any { return s.Assignor }
