@@ -160,9 +160,12 @@ func (e *edits) isDue(now time.Time, name string, leads bool) bool {
 	case e.unjudged || name == "":
 		return false
 	case !leads:
-		return e.pins() && name != e.accepted.name && (untried || again && e.has(editPending))
+		edited := e.pins() && name != e.accepted.name
+		retryPending := again && e.has(editPending)
+		return edited && (untried || retryPending)
 	case name == e.decided: // an edit may have been undone
-		return untried && e.tried != "" || name != e.accepted.name
+		triedAnother := untried && e.tried != ""
+		return triedAnother || name != e.accepted.name
 	}
 	return untried || again
 }

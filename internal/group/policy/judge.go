@@ -57,7 +57,9 @@ func (t *dryRun) judgePart(ctx context.Context, r *Round, v version, i int) (*De
 		return nil, failureOf(d.Failures)
 	}
 	earlier, again := errors.AsType[dropError](t.rejected[p.name])
-	if len(d.unread()) == 0 && !again || p.name == old.replaced && !old.forced {
+	dropsNothing := len(d.unread()) == 0 && !again
+	isRollback := p.name == old.replaced && !old.forced
+	if dropsNothing || isRollback {
 		return d, nil
 	}
 	table, err := strategy.Tabulate(r.Group)
