@@ -1,5 +1,9 @@
-# A canary: members of the new version have five percent of the partitions together, however many they are.
-# Each gets a whole number of partitions, so that rounding does not add up. Some get none if there are too few.
+# Gives the members with the label version=canary 5% of the partitions in total,
+# and at least one. To change the share, edit 0.05.
+#
+# Each canary's capacity is a whole number of partitions, so that rounding
+# cannot raise the total. If there are more canaries than partitions in the
+# share, some get none.
 name: canary
 capacity: |
   let canaries = group.members_with["version=canary"];

@@ -1,3 +1,4 @@
-# By size: a member has as much as it has processors. One that does not say is taken to have two.
+# Assigns partitions in proportion to each member's label "cpu". A member counts
+# as 2 CPUs if that label is missing or is not a number.
 name: by-cpu
 capacity: number(member.labels, "cpu", 2)

@@ -15,5 +15,5 @@ members:
 events:
   - join: {id: m4, rack: b, labels: {tier: silver}, signals: {load_speed: 1}}
 assert:
-  - max <= 0.8 # up to here, load prefers a replica's rack
+  - max <= 0.8 # up to 80% utilisation, load prefers a replica's rack
   - all(partitions, .topic != "payments" or .owner in ["m1", "m2"])

@@ -13,4 +13,4 @@ events:
   - join: {id: m4, signals: {load_speed: 1}}
   - leave: m2
 assert:
-  - max <= 0.9 # the heaviest partition alone
+  - max <= 0.9 # the heaviest partition has a member to itself

@@ -1,8 +1,11 @@
-# A StatefulSet: partition n goes to the pod whose ordinal is n modulo the number
-# of pods, so it finds its state on that pod's volume. While that pod is away,
-# the others read it. Set the label host to the pod's name, such as app-2.
-# The highest ordinal gives the number of pods. Write the number itself there if
-# the last pod's absence must not count as scaling down.
+# For a StatefulSet: partition n goes to the pod whose ordinal is n modulo the
+# number of pods, so its state stays on that pod's volume. While that pod is
+# down, the other pods read the partition. Set each member's label "host" to its
+# pod's name, such as app-2.
+#
+# The rule takes the highest ordinal plus 1 as the number of pods. So when the
+# last pod is down, partitions move as in a scale-down. To avoid that, write a
+# fixed number, as in "let pods = 3;".
 name: ordinals
 eligible: |
   let numbered = filter(group.hosts, # matches "-[0-9]{1,4}$");

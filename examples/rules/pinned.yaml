@@ -1,4 +1,9 @@
-# A table: who has which partitions. What nobody is named for goes to anybody, and what is named for a member that is away waits for it.
+# Pins partitions of the topic ledger to static members, by instance id:
+# ledger-a reads 0 and 1, and ledger-b reads 2 and 3. Any subscriber may read
+# the other topics.
+#
+# While one of those members is down, its partitions stay unread. So does any
+# partition of ledger that the table omits, so list them all.
 name: pinned
 eligible: |
   partition.topic != "ledger" ||

@@ -1,3 +1,4 @@
-# At most one partition a member; what is left waits for more members.
+# Gives each member at most one partition. If there are more partitions than
+# members, the rest stay unread until more members join.
 name: single
 limit: 1

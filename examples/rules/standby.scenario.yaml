@@ -6,7 +6,7 @@ members: # they have all just been started
 events:
   - set: {member: "*", uptime: 24h}
   - leave: [a1, a2]
-  - join: {id: a3, labels: {site: first}, uptime: 1} # held down
+  - join: {id: a3, labels: {site: first}, uptime: 1} # must wait ten minutes
   - set: {member: a3, uptime: 9m}
   - set: {member: a3, uptime: 10m}
   - leave: b1

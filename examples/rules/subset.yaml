@@ -1,6 +1,9 @@
-# Each topic is confined to two hosts, so a bad topic cannot slow down the rest.
-# They are those with the highest hash for the topic. A host that comes or goes
-# thus changes only the subsets that it is in. Members need the label host.
+# Confines each topic to two hosts, so that a bad topic cannot slow down the
+# other hosts. Give each member the label "host".
+#
+# A topic goes to the two hosts with the highest hash of topic and host name. So
+# when a host joins or leaves, a topic's pair changes only if that host is one
+# of the two.
 name: subset
 eligible: |
   let topic = partition.topic + "/";

@@ -1,5 +1,9 @@
-# Tenants over members: topics are signals.KIND.TENANT, and a tenant's partitions, whatever their kind, count as much as those of any other:
-# a noisy one with many partitions does not crowd the others out.
+# Spreads a busy tenant's partitions over the members. Topics must be named
+# signals.KIND.TENANT, such as signals.logs.noisy. Other topics stay unread.
+#
+# A partition of the tenant "noisy" weighs five times as much as any other. List
+# your own busy tenants in weight. A partition that needs a new owner prefers a
+# member whose label "tenant" names its tenant, if balance allows.
 name: tenants
 eligible: partition.topic matches "^signals[.][a-z]+[.][a-z]+$"
 weight: '{"noisy": 5}[split(partition.topic, ".")[2]] ?? 1'
