@@ -302,6 +302,12 @@ type Config struct {
 // partitions over in the same way before the member leaves. The group may also
 // contain other Kafka clients, and members that have hand-over turned off. See
 // docs/operate/deploy.md.
+//
+// Under KIP-848, each member describes the group once for each new epoch, and
+// sends more frequent requests during a move. All members' descriptions may
+// together take 2 MiB. Beyond that, or if the requests fail, a member uses the
+// plain protocol. It tries again after 10 minutes, or after up to 4 hours in a
+// very large group.
 type HandOver struct {
 	// Off disables hand-over. Partitions then move by the plain cooperative
 	// protocol.
@@ -339,6 +345,25 @@ const (
 )
 
 // CommitMode says whether the consumer or the application commits offsets.
+//
+// # Offsets that a member chooses
+//
+// Besides the application's progress, a member commits stored starts and
+// renewals; see docs/consume/manage-offsets.md. It follows these rules:
+//
+//   - It never writes an offset that could skip a record of a partition that it
+//     does not own.
+//   - It never renews an offset that the application may have passed.
+//   - Once a seek has returned, no offset that it chooses passes a record that
+//     the seek delivers again.
+//
+// These rules do not cover the limits on that page, a recreated topic or an
+// undetected truncation. Nor do they cover a seek that still waits for Workers
+// or, in package transact, for its offset.
+//
+// Renewals keep the leader epoch and metadata. A failed renewal holds up a
+// revocation for at most 2 s, and package transact may take 5 s more to abort
+// it.
 type CommitMode uint8
 
 // Values of [Config.Commits].

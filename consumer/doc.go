@@ -73,7 +73,8 @@
 // While the member owns a partition, the committed offset decreases only after
 // a seek or a log truncation. If a commit fails because of a rebalance or an
 // unavailable coordinator, the consumer retries it, unless a later offset has
-// replaced it.
+// replaced it. [CommitMode] describes the offsets that a member commits besides
+// your progress.
 //
 // # Shutdown
 //
@@ -86,70 +87,4 @@
 // A static member stays in the group, unless [Config.LeaveOnClose] says
 // otherwise. The member gets its partitions back if it restarts within the
 // session timeout.
-//
-// # Offsets that a member chooses
-//
-// Besides the application's progress, a member commits stored starts and
-// renewals; see docs/consume/manage-offsets.md. It follows these rules:
-//
-//   - It never writes an offset that could skip a record of a partition that it
-//     does not own.
-//   - It never renews an offset that the application may have passed.
-//   - Once a seek has returned, no offset that it chooses passes a record that
-//     the seek delivers again.
-//
-// The exceptions are the limits on that page, a recreated topic and an
-// undetected truncation. So is a seek that waits for Workers or, in package
-// transact, for its offset.
-//
-// Renewals keep the leader epoch and metadata. They also repair an offset that
-// a delayed commit has lowered. After a commit without a response, the member
-// renews every 5 s for two minutes. It also renews two minutes after it has
-// stored or found a start, in case another member stores that start late. A
-// failed renewal holds up a revocation for at most 2 s, and package transact
-// may take 5 s more to abort it.
-//
-// # Metadata refreshes in large groups
-//
-// In a large group, members can leave frequent refreshes to the leader; see
-// docs/consume/run-a-consumer.md. A member still refreshes alone if its
-// subscription or TopicInterval differs from the leader's. So do all members
-// with eager sticky, or under a leader of another client. Under KIP-848 the
-// broker takes the leader's part, unless it cannot match the pattern.
-//
-// # Hand-over under KIP-848
-//
-// Each member describes the group once for each new epoch, and sends more
-// frequent requests during a move. All members' descriptions may together take
-// 2 MiB. Beyond that, or if the requests fail, a member uses the plain
-// protocol. It tries again after 10 minutes, or after up to 4 hours in a very
-// large group.
-//
-// # Slow brokers
-//
-// Failed fetches and metadata requests are retried up to a second apart, and a
-// failed metadata refresh up to 10 s apart. A slow metadata request goes to one
-// more broker each second, until two responses are arriving. A rebalance waits
-// at most 10 s for one, and then uses cached metadata. A partition counts as
-// stalled if finding its leader takes longer than StalledAfter, but the request
-// goes on.
-//
-// When JoinGroup or SyncGroup is resent, the earlier connection stays open, and
-// the first response counts. A member without a member id does not resend its
-// JoinGroup, because that would add or replace a member. While the coordinator
-// refuses a member with an error that may pass, the member warns "joining the
-// group failed; retrying" after 5 s, and then every 30 s.
-//
-// If a partition's leader does not respond to the lookup of a start offset, the
-// member's other partitions wait too: once, for 7 s. If the committed offsets
-// of new partitions cannot be fetched, other callbacks wait for at most 10 s.
-// Those partitions then wait as for a pending offset. So does a partition that
-// OffsetFetch omits.
-//
-// A broker that has just restarted may know no topics, so the consumer asks up
-// to five brokers to confirm a deletion. If only one responds, the topic must
-// stay missing for 5 s, or for TopicInterval if that is shorter. An idle member
-// renews the topic's offsets until a fetch finds it deleted or recreated.
-// Before Kafka 2.8, renewals can reach a topic that is back before the member
-// has confirmed the deletion.
 package consumer

@@ -66,10 +66,16 @@ var (
 
 // startTimeout is how long other assignment changes may wait while Assign
 // fetches offsets.
+//
+// After that, the new partitions wait as for an offset that is pending in a
+// transaction. So does a partition that OffsetFetch omits.
 func (m *Manager) startTimeout() time.Duration { return min(m.opts.RebalanceTimeout/4, 10*time.Second) }
 
 // findStarts fetches the offsets that determine where partitions start. It
 // retries until ctx ends, because an unavailable broker must not end Run.
+//
+// If a partition's leader does not respond to the lookup of a start offset, the
+// member's other partitions wait too: once, for 7 s.
 func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, error) {
 	// OnAssign and commits need the ids of topics that only others have seen.
 	unknown := slices.DeleteFunc(slices.Clone(t.Partitions), m.opts.Topics.Exists)

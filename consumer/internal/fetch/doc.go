@@ -54,4 +54,8 @@
 // of PartitionBuffer. Batches stay compressed until their handler needs them.
 // If a response's bytes stop, the fetch is repeated after its timeout or
 // StalledAfter, whichever is shorter.
+//
+// Failed fetches are retried up to a second apart. A partition counts as
+// stalled if finding its leader takes longer than StalledAfter, but the request
+// goes on.
 package fetch

@@ -12,7 +12,7 @@ import (
 
 // waitsForMembers reports whether the response to a request waits for other
 // members. A join without a member id must not be repeated, because each such
-// request creates a new member.
+// request adds or replaces a member.
 func waitsForMembers(r wire.Request) (waits, repeatable bool) {
 	switch r := r.(type) {
 	case wire.Join:

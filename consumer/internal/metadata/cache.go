@@ -104,6 +104,9 @@ var errRebootstrap = errors.New("it requires a rebootstrap")
 // Refresh requests metadata, and caches and returns the first response from any
 // broker. If no topics are named, it requests all topics and applies the keep
 // filter, which may be nil.
+//
+// A slow request goes to one more broker each second, until two responses are
+// arriving.
 func (c *Cache) Refresh(ctx context.Context, names []string, keep Filter) (*Response, error) {
 	asker, giveBack := c.Borrow()
 	defer giveBack()

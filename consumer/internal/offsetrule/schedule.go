@@ -25,6 +25,9 @@ const (
 //     member may have stored that too.
 //  4. The last commit of a partition does not wait for those times. Nor does it
 //     count as a renewal, as it may cover only some partitions.
+//
+// Rules 2 and 3 are the repairs: they restore an offset that a delayed commit
+// has lowered. Rule 3 also applies to a start that the member has only found.
 type Schedule struct {
 	renewedAt    time.Time
 	repairsUntil time.Time

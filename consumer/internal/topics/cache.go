@@ -174,6 +174,11 @@ type absence struct {
 // unconfirmedGrace is how long a topic must stay missing to count as deleted,
 // if no second broker confirms the deletion. The delay is needed because a
 // restarted broker at first reports no topics.
+//
+// TopicInterval applies instead if it is shorter. An idle member renews the
+// topic's offsets until a fetch finds it deleted or recreated. Before Kafka
+// 2.8, renewals can reach a topic that is back before the member has confirmed
+// the deletion.
 const unconfirmedGrace = 5 * time.Second
 
 // noteAbsentLocked records that s lacks a topic, and reports whether the topic

@@ -16,7 +16,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 )
 
-// RequestTimeout bounds a metadata request with all its retries.
+// RequestTimeout bounds a metadata request with all its retries. A rebalance
+// waits that long for one, and then uses cached metadata.
 const RequestTimeout = 10 * time.Second
 
 const (

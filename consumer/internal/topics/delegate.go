@@ -9,17 +9,21 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
 )
 
-// A refresh costs about 30 bytes for each partition. If that adds up, a member
-// leaves the watch for changes to someone who watches the same topics: the
-// group's leader, or the broker under KIP-848. Both start a rebalance when a
-// topic changes. The member still refreshes now and then, as its ACLs may show
-// it topics that the other cannot see.
-
 // delegatedInterval is the least time between the refreshes of a member that has
 // delegated the watch. It is below the age at which cached metadata is dropped.
 const delegatedInterval = 50 * time.Second
 
 // A delegation is what a watcher needs to decide whether to skip a refresh.
+//
+// A refresh costs about 30 bytes for each partition. If that adds up, a member
+// leaves the watch for changes to someone who watches the same topics: the
+// group's leader, or the broker under KIP-848. Both start a rebalance when a
+// topic changes. The member still refreshes now and then, as its ACLs may show
+// it topics that the other cannot see.
+//
+// A member still refreshes alone if its subscription or TopicInterval differs
+// from the leader's. So do all members with eager sticky, under a leader of
+// another client, or under KIP-848 if the broker cannot match the pattern.
 type delegation struct {
 	size          int       // the partitions in the last response for all topics
 	first, latest time.Time // when all topics were refreshed
