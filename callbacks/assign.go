@@ -13,6 +13,17 @@ import (
 
 // OnAssign is the callback for partitions that are newly assigned to the
 // member.
+//
+// # Pending offsets
+//
+// A partition whose offset is in an open transaction gets its OnAssign when
+// that transaction has ended. Revocations and shutdown go on meanwhile. Until
+// then, the partition is not in the consumer's Owned or Stats, and Pause and
+// Seek return ErrNotOwned. If it moves away first, no callback names it.
+//
+// In an eager group, the member first revokes its other partitions, and then
+// assigns all of them in one call. A SaramaHandler begins a new session. The
+// group does not rebalance.
 type OnAssign interface {
 	// Assigned is called once in each rebalance that adds partitions. The group
 	// has agreed on the new generation by then, and partitions removed in the

@@ -71,28 +71,4 @@
 //     [Event.Generation] or your own epoch.
 //   - Do not modify the slices and maps passed to a callback. You may keep
 //     them.
-//
-// # Concurrent warm-ups
-//
-// [PartitionState.Concurrency] limits how many calls of Prepare run at once.
-// Time spent in the queue counts neither against PrepareTimeout nor against a
-// [Timeout], so each call has its full time. If your own wrapper sets a context
-// deadline, that deadline is not extended.
-//
-// If every Prepare call returns when its context ends, each batch of
-// Concurrency partitions takes at most PrepareTimeout. Once all running calls
-// are a second past their deadline, the timeout of the queued calls starts too.
-// So if all calls hang, the last partition moves after about twice
-// PrepareTimeout.
-//
-// # Pending offsets
-//
-// A partition whose offset is in an open transaction gets its OnAssign when
-// that transaction has ended. Revocations and shutdown go on meanwhile. Until
-// then, the partition is not in the consumer's Owned or Stats, and Pause and
-// Seek return ErrNotOwned. If it moves away first, no callback names it.
-//
-// In an eager group, the member first revokes its other partitions, and then
-// assigns all of them in one call. A SaramaHandler begins a new session. The
-// group does not rebalance.
 package callbacks

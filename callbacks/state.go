@@ -27,6 +27,19 @@ const defaultConcurrency = 8
 // Once the context is done, the remaining partitions fail with its cause. On
 // assignment, their values are not loaded. On revocation, their values are
 // dropped instead of saved.
+//
+// # Concurrent warm-ups
+//
+// [PartitionState.Concurrency] limits how many calls of Prepare run at once.
+// Time spent in the queue counts neither against PrepareTimeout nor against a
+// [Timeout], so each call has its full time. If your own wrapper sets a context
+// deadline, that deadline is not extended.
+//
+// If every Prepare call returns when its context ends, each batch of
+// Concurrency partitions takes at most PrepareTimeout. Once all running calls
+// are a second past their deadline, the timeout of the queued calls starts too.
+// So if all calls hang, the last partition moves after about twice
+// PrepareTimeout.
 type PartitionState[S any] struct {
 	// Load creates or reads the value of a partition. It may set the
 	// partition's start position, for example to an offset stored with the

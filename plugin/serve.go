@@ -44,6 +44,9 @@ const closeTime = 300 * time.Millisecond
 // Serve replaces slog's default logger, so log records reach the host's log
 // with their level. Standard output and standard error are logged there line by
 // line.
+//
+// Unless GOGC is set, Serve lets up to 32 MiB more garbage accumulate between
+// collections.
 func Serve(a strategy.Assignor) {
 	if a == nil {
 		panic("plugin: Serve: no assignor")

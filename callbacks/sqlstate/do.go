@@ -25,6 +25,8 @@ import (
 //
 // f must not commit or roll back the transaction. If f panics, the transaction
 // is rolled back and the panic propagates.
+//
+// The rules for seeks at [Member.Tx] apply to Do too.
 func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error) error {
 	return m.do(ctx, done, m.store.sql.stored, func(tx *sql.Tx, c *claim) ([]byte, error) {
 		return m.kept(c), f(tx)

@@ -56,6 +56,40 @@
 // committed to Kafka automatically. [Config.Topics] restricts the store to some
 // topics; the others use Kafka's offsets.
 //
+// # Databases
+//
+// This package includes no driver. Use any database/sql driver for PostgreSQL
+// (12 or later) or SQLite (3.35 or later). Any isolation level works: on a
+// conflicting write, either the epoch check fails or the database rejects the
+// statement.
+//
+// In PostgreSQL, a process that pauses inside a transaction holds its locks
+// until it resumes or its connection closes. The partition's next owner has to
+// wait. Have the database end such sessions, after a time that your own
+// transactions never spend idle:
+//
+//	ALTER ROLE billing SET idle_in_transaction_session_timeout = '10s';
+//
+// That applies only to new server connections. With pgbouncer, run RECONNECT in its
+// admin console. Do not put the setting into the data source name: pgbouncer refuses
+// or ignores it. If a pooler in transaction mode does not track prepared statements,
+// add default_query_exec_mode=exec to pgx's data source name.
+//
+// SQLite allows one writer at a time, so a process that pauses inside a
+// transaction blocks all others. Connections should wait for locks and begin
+// transactions as writers. With modernc.org/sqlite, use
+// ?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL).
+//
+// If the tables are up to date, the role needs only SELECT, INSERT and UPDATE
+// on the offsets table, and SELECT on the version table.
+//
+// # Seeks and special cases
+//
+// Pass all the records whose results a transaction has, not only the last one.
+// A Poll loop must call GiveBack after [callbacks.ErrRepositioned]. [Member.Tx]
+// explains both rules. [Member] covers truncated logs, recreated topics and
+// skipped records.
+//
 // # Moving to a mirror
 //
 // A mirror may have other offsets, and MirrorMaker renames orders to a.orders by
@@ -96,85 +130,6 @@
 // A partition also resumes if its topic has kept its id. If the mirror ends
 // before the stored offset, the handler fails with a [*StoredError]. Restart
 // once the mirror has caught up.
-//
-// # Databases
-//
-// This package includes no driver. Use any database/sql driver for PostgreSQL
-// (12 or later) or SQLite (3.35 or later). Any isolation level works: on a
-// conflicting write, either the epoch check fails or the database rejects the
-// statement.
-//
-// In PostgreSQL, a process that pauses inside a transaction holds its locks
-// until it resumes or its connection closes. The partition's next owner has to
-// wait. Have the database end such sessions, after a time that your own
-// transactions never spend idle:
-//
-//	ALTER ROLE billing SET idle_in_transaction_session_timeout = '10s';
-//
-// That applies only to new server connections. With pgbouncer, run RECONNECT in its
-// admin console. Do not put the setting into the data source name: pgbouncer refuses
-// or ignores it. If a pooler in transaction mode does not track prepared statements,
-// add default_query_exec_mode=exec to pgx's data source name.
-//
-// SQLite allows one writer at a time, so a process that pauses inside a
-// transaction blocks all others. Connections should wait for locks and begin
-// transactions as writers. With modernc.org/sqlite, use
-// ?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL).
-//
-// If the tables are up to date, the role needs only SELECT, INSERT and UPDATE
-// on the offsets table, and SELECT on the version table.
-//
-// # Seeks
-//
-// Do and Tx roll back records that a seek delivers again. Their error wraps
-// [callbacks.ErrRepositioned], as it does after sqlstate's own seeks. Run and
-// RunBatches log it and continue, regardless of the failure policy.
-//
-// A Poll loop must call GiveBack after that error, because other batches of the
-// Poll may be unstored. If the loop goes on without storing them, the consumer
-// ends with an error, and a restart reads them again. Records that you have
-// filtered out count as unstored. The consumer also ends if the transaction had
-// records of an earlier Poll, as GiveBack returns only those of the last.
-//
-// If the seek leads into the middle of a transaction's records, the consumer
-// ends too, and a restart repeats them. That covers all calls of Tx with one
-// *sql.Tx, and the unstored batches of the same Poll. It also ends if a seek back
-// by time cannot be looked up before the context ends.
-//
-// Pass all the records whose results a transaction has, not only the last one.
-// The member cannot tell the others from records that you have filtered out, so
-// a seek into them would skip their results. Nor does it know records of an
-// earlier Poll that only a later call of Tx would have named, so pass those in
-// one call.
-//
-// To finish only a part of a batch, store it as a [Span], and then seek to the
-// rest and return the seek's error. A Span is stored as it is.
-//
-// # Special cases
-//
-//   - A partition without a stored offset starts as [Config.Start] says. If
-//     that needs Kafka's committed offset and Kafka refuses to return it,
-//     OnAssign fails.
-//   - Run ends with [callbacks.ErrMisconfigured] if the consumer has Workers,
-//     lacks the Member in its Callbacks, or writes a topic outside
-//     [Config.Topics].
-//   - If saving state at a revocation fails, the next owner processes the
-//     records again.
-//   - If the log is truncated at a known offset, the stored offset moves back
-//     to it. Results and state are kept.
-//   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The ids
-//     are in the column "member". To keep offsets when you switch to a copy of
-//     a topic, stop the group and set that column to the empty string. If a row
-//     has a topic id but no cluster id, a new topic id ends Run too.
-//   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
-//     redelivered when its partition moves, unless a later record was stored.
-//     To prevent that, call Do in DeadLetter too.
-//   - Tx seeks and returns a *StoredError if any record is already stored, so
-//     call it before inserts with a unique constraint. If you roll back records
-//     and skip them, they look like lost commits and are delivered once more.
-//   - If you pass a Span with state, sqlstate does not seek after lost commits,
-//     because your state may be in memory. Reload the state and seek, or
-//     restart.
 //
 // [consumer.CommitAuto]:
 // https://pkg.go.dev/github.com/assignkit/assignkit/consumer#CommitMode

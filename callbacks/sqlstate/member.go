@@ -15,6 +15,32 @@ import (
 // and use it as the consumer's callbacks. In a [callbacks.Chain], put the
 // Member before any callbacks that need the stored state. Handlers write to the
 // store through the Member. A Member is safe for concurrent use.
+//
+// # Special cases
+//
+//   - A partition without a stored offset starts as [Config.Start] says. If
+//     that needs Kafka's committed offset and Kafka refuses to return it,
+//     OnAssign fails.
+//   - Run ends with [callbacks.ErrMisconfigured] if the consumer has Workers,
+//     lacks the Member in its Callbacks, or writes a topic outside
+//     [Config.Topics].
+//   - If saving state at a revocation fails, the next owner processes the
+//     records again.
+//   - If the log is truncated at a known offset, the stored offset moves back
+//     to it. Results and state are kept.
+//   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The ids
+//     are in the column "member". To keep offsets when you switch to a copy of
+//     a topic, stop the group and set that column to the empty string. If a row
+//     has a topic id but no cluster id, a new topic id ends Run too.
+//   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
+//     redelivered when its partition moves, unless a later record was stored.
+//     To prevent that, call Do in DeadLetter too.
+//   - Tx seeks and returns a *StoredError if any record is already stored, so
+//     call it before inserts with a unique constraint. If you roll back records
+//     and skip them, they look like lost commits and are delivered once more.
+//   - If you pass a Span with state, sqlstate does not seek after lost commits,
+//     because your state may be in memory. Reload the state and seek, or
+//     restart.
 type Member struct {
 	store *Store
 

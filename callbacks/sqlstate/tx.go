@@ -18,7 +18,7 @@ import (
 // Tx returns a [*FencedError] if the member no longer owns a partition, a
 // [*StoredError] if records were already stored or a seek delivers them again,
 // or the database's error. On any error, Tx has rolled the transaction back. After
-// a seek, a Poll loop must call GiveBack; see the package comment.
+// a seek, a Poll loop must call GiveBack; see below.
 //
 // The member cannot see whether the caller commits. If the caller rolls back
 // after Tx and continues with later records, the member treats the rollback as
@@ -26,6 +26,32 @@ import (
 // are delivered one more time.
 //
 // Pass the handler's context, which is cancelled when the partition is lost.
+//
+// # Seeks
+//
+// Do and Tx roll back records that a seek delivers again. Their error wraps
+// [callbacks.ErrRepositioned], as it does after sqlstate's own seeks. Run and
+// RunBatches log it and continue, regardless of the failure policy.
+//
+// A Poll loop must call GiveBack after that error, because other batches of the
+// Poll may be unstored. If the loop goes on without storing them, the consumer
+// ends with an error, and a restart reads them again. Records that you have
+// filtered out count as unstored. The consumer also ends if the transaction had
+// records of an earlier Poll, as GiveBack returns only those of the last.
+//
+// If the seek leads into the middle of a transaction's records, the consumer
+// ends too, and a restart repeats them. That covers all calls of Tx with one
+// *sql.Tx, and the unstored batches of the same Poll. It also ends if a seek back
+// by time cannot be looked up before the context ends.
+//
+// Pass all the records whose results a transaction has, not only the last one.
+// The member cannot tell the others from records that you have filtered out, so
+// a seek into them would skip their results. Nor does it know records of an
+// earlier Poll that only a later call of Tx would have named, so pass those in
+// one call.
+//
+// To finish only a part of a batch, store it as a [Span], and then seek to the
+// rest and return the seek's error. A Span is stored as it is.
 func (m *Member) Tx(ctx context.Context, tx *sql.Tx, done ...Records) error {
 	if tx == nil {
 		return errNoTx

@@ -13,29 +13,5 @@
 // show topic names and the errors of your record handlers. Serve them on a
 // private port.
 //
-// # Status fields
-//
-// [Status] responds with HTML to a browser, and otherwise with JSON. Fields may
-// be added.
-//
-//   - "group", "member", "generation", "state": The member, as in
-//     [consumer.Stats].
-//   - "revision", "deploy": The member's revision, and for whom it waits in a
-//     rolling deploy. Both are omitted if empty.
-//   - "policy": Only with rules or a plugin: "version", and any "decided" and
-//     "error", as in [consumer.PolicyStats].
-//   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
-//   - "owned": The owned partitions, as {topic: [n]}.
-//   - "partitions": The partitions being read: "topic", "partition", "position",
-//     "committed", "end", "lag", "pending", "paused" and any "error". Unknown
-//     numbers are null. "pending" counts the unfinished records of workers.
-//   - "load": Only if the member measures its load: "utilisation", "slowdown",
-//     "members_needed" on the member that counts them, and "partitions". Each
-//     has "topic", "partition", "share", "too_hot" and, if it is too hot,
-//     "advice".
-//   - "rebalancing": Only during a rebalance: "began", "cause" and "reason".
-//   - "rebalances": The last 20, newest first: the same fields, and
-//     "generation", "seconds", "assignor", "leader", "added" and "removed".
-//
-// docs/reference/metrics.md lists the values of "cause", as rebalance reasons.
+// [Status] lists the fields of its JSON response.
 package health

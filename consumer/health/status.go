@@ -22,7 +22,32 @@ var page = sync.OnceValue(func() *template.Template { return template.Must(templ
 //
 // The handler responds with HTML if the request accepts text/html, as a
 // browser's does, and otherwise with JSON. The status code is 200 even if the
-// member is not ready. The package comment lists the JSON fields.
+// member is not ready.
+//
+// # JSON fields
+//
+// Later releases may add fields.
+//
+//   - "group", "member", "generation", "state": The member, as in
+//     [consumer.Stats].
+//   - "revision", "deploy": The member's revision, and for whom it waits in a
+//     rolling deploy. Both are omitted if empty.
+//   - "policy": Only with rules or a plugin: "version", and any "decided" and
+//     "error", as in [consumer.PolicyStats].
+//   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
+//   - "owned": The owned partitions, as {topic: [n]}.
+//   - "partitions": The partitions being read: "topic", "partition", "position",
+//     "committed", "end", "lag", "pending", "paused" and any "error". Unknown
+//     numbers are null. "pending" counts the unfinished records of workers.
+//   - "load": Only if the member measures its load: "utilisation", "slowdown",
+//     "members_needed" on the member that counts them, and "partitions". Each
+//     has "topic", "partition", "share", "too_hot" and, if it is too hot,
+//     "advice".
+//   - "rebalancing": Only during a rebalance: "began", "cause" and "reason".
+//   - "rebalances": The last 20, newest first: the same fields, and
+//     "generation", "seconds", "assignor", "leader", "added" and "removed".
+//
+// docs/reference/metrics.md lists the values of "cause", as rebalance reasons.
 func Status(s Source, h *History) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Add("Vary", "Accept")

@@ -18,6 +18,22 @@ const Variable = "ASSIGNKIT_SENTINEL_FD"
 // [consumer.Config.Sentinel]. The zero value is ready to use, and it is safe
 // for concurrent use. Several consumers can share a Sentinel, and each gets its
 // own process.
+//
+// # How it works
+//
+// The sentinel runs the same executable as the member and uses about 10 MB of
+// memory. The two processes share a socket pair. The member sends its identity
+// and connection settings over the socket. Passwords and keys are passed only
+// this way.
+//
+// If the member crashes, is killed or runs out of memory, the socket closes.
+// The sentinel then leaves the group for the member and exits. It reacts only
+// to a closed socket: the group's own timeouts handle a process that is stopped
+// or hung. On a graceful shutdown, the consumer tells the sentinel to exit.
+//
+// The sentinel runs in its own Unix session, with a minimal environment and
+// none of the member's open files. It ignores signals such as SIGTERM and
+// SIGINT. If it is killed with SIGKILL, the consumer starts another.
 type Sentinel struct {
 	// Roots holds the root certificates from the consumer's [sarama.Config]
 	// (Net.TLS.Config.RootCAs), in PEM form. The field is needed because

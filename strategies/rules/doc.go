@@ -54,15 +54,6 @@
 //   - limit: the member gets no more partitions than it has.
 //   - together: the partition stays with its owner, or without one.
 //
-// # Reasons for unassigned partitions
-//
-// A partition that no member may own has the reason "ineligible". If a
-// partition or a together set fits no member's limit, the assignor moves others
-// to make room, and never leaves those unassigned for it. If no arrangement has
-// room, the reason is "limit". It is "ineligible" instead if a subscriber of
-// the topic has no partitions at all. If the search for room gives up, the
-// assignment reports that it stopped at "repacking".
-//
 // # Limits
 //
 //   - A file has at most 64 KiB, and no YAML aliases.

@@ -46,6 +46,11 @@ import (
 // reason is [strategy.ReasonLimit]. But if a subscriber of the topic has no
 // partitions at all, the reason is ReasonIneligible instead of ReasonLimit.
 //
+// If a partition or a together set fits no member's limit, the assignor first
+// moves others to make room. It never leaves those unassigned for it. If the
+// search for room gives up, the assignment reports that it stopped at
+// "repacking".
+//
 // Assign fails if a numeric rule returns a value that is not a number, is
 // infinite, or is out of range. The error names the member and partition.
 // Passing a missing label to the rule function number() is not an error. Nor
