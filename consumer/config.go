@@ -346,8 +346,6 @@ const (
 
 // CommitMode says whether the consumer or the application commits offsets.
 //
-// # Offsets that a member chooses
-//
 // Besides the application's progress, a member commits stored starts and
 // renewals; see docs/consume/manage-offsets.md. It follows these rules:
 //

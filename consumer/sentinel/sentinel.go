@@ -19,8 +19,6 @@ const Variable = "ASSIGNKIT_SENTINEL_FD"
 // for concurrent use. Several consumers can share a Sentinel, and each gets its
 // own process.
 //
-// # How it works
-//
 // The sentinel runs the same executable as the member and uses about 10 MB of
 // memory. The two processes share a socket pair. The member sends its identity
 // and connection settings over the socket. Passwords and keys are passed only

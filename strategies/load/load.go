@@ -30,8 +30,6 @@ import (
 // A partition that moves goes to a replica's rack if a member there has room.
 // Racks never cause a move.
 //
-// # Thresholds
-//
 // With this assignor, the consumer's Signals.Interval and HeartbeatInterval
 // both default to 1 s, and Signals.HoldDown to 3 s. The assignor must keep
 // proposing moves for HoldDown before each further rebalance. That wait grows
@@ -61,8 +59,6 @@ import (
 //     within a minute. If it does not, the gauge tries a quarter more members
 //     after ten minutes.
 //
-// # Handler time
-//
 // Retries count as handler time, but pauses and waits between retries do not.
 // What is timed depends on the delivery:
 //
@@ -79,8 +75,6 @@ import (
 // status page flag an unmeasured partition. If none of its records can be
 // timed, the metrics omit its share and the member's utilisation. Package
 // consumer/internal/meter describes the method.
-//
-// # Reports
 //
 // A partition or member without a report gets the typical values of the others.
 // A slow read of the reports, as on a leader that is short of CPU, still
