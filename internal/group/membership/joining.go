@@ -158,6 +158,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	// UNKNOWN_SERVER_ERROR. A different coordinator may succeed.
 	default:
 		m.out.Unexpected = code
+		m.unexpected = true
 		m.loseCoordinator()
 	}
 }

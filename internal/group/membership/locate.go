@@ -33,6 +33,8 @@ func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.found(r) {
 		return
 	}
+	unexpected := m.unexpected
+	m.unexpected = false
 	switch m.state {
 	case Discovering:
 		m.becomeRevoking(m.reason, m.now)
@@ -43,8 +45,12 @@ func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 		}
 		// FindCoordinator may still return a dead broker, so only a successful
 		// heartbeat resets the backoff. The backoff stays short, because the
-		// session timeout is running.
-		attempt := min(m.attempt, rediscoveryDoublings)
+		// session timeout is running. But a broker that keeps returning an
+		// unexpected error is alive, and must not be flooded.
+		attempt := m.attempt
+		if !unexpected {
+			attempt = min(attempt, rediscoveryDoublings)
+		}
 		m.becomeStable()
 		m.attempt = attempt
 		m.heartbeatAt = m.now // check at once that the new coordinator knows the member

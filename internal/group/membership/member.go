@@ -45,6 +45,7 @@ type member struct {
 	sessionKind    sessionKind
 	heartbeatAt    Time
 	heartbeatTries int  // consecutive heartbeats with a transient error
+	unexpected     bool // an unexpected error has caused the current coordinator lookup
 	retryAt        Time // end of the backoff for the current state's request
 	attempt        int
 
