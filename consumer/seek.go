@@ -18,7 +18,7 @@ import (
 // as not processed. The next commit may therefore be lower than the committed
 // offset. With [CommitAuto], the new position is committed even if a revocation
 // or Close follows at once. With [CommitManual], Seek commits nothing.
-// Package transact has further rules, in its package comment.
+// Package transact has further rules, in the comment of its Handler.
 // Committing a message from before the seek fails with [ErrSought].
 //
 // In a handler, use [Message.Seek]. With [Config.Workers], this method acts

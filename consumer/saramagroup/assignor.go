@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -48,6 +49,8 @@ type assignor struct {
 	mu       sync.Mutex // Sarama never calls a member's strategy concurrently
 	received []byte     // user data of the last assignment
 }
+
+var _ optional.TransparentWrapper = (*assignor)(nil)
 
 // offersOwnStrategy reports whether an assignor runs a strategy that is not one of
 // Sarama's. Only such a strategy can depend on more than the group.

@@ -11,7 +11,7 @@ import (
 
 // This file lists all differences from Sarama that the seeded test allows. Each
 // names its row of the table in docs/migrate/from-sarama.md, or its case in the
-// package comment.
+// comment of NewConsumerGroup.
 
 // Row "The handler panics": no script panics, as the control would end the
 // process.

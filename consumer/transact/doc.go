@@ -53,60 +53,10 @@
 //
 // The guarantee covers only records passed to [Output.Produce], not a handler's
 // other side effects. After a crash, handlers run again for all uncommitted
-// records.
-//
-// # Fencing
-//
-// Output records are not duplicated in any of these cases:
-//
-//   - The group rebalances during a transaction. The old generation is
-//     rejected. The member retries with the partitions that it still owns.
-//   - A member detects that its session timeout has passed. It forces a new
-//     generation when it rejoins.
-//   - A partition is lost during a transaction. The member disconnects the
-//     producer and drops that partition's results. Its next producer aborts the
-//     transaction.
-//   - A commit's outcome is unknown, or the producer is fenced. A new producer
-//     with the same ID ends the transaction. A tag in the offset metadata shows
-//     whether it committed.
-//   - The input log is truncated. Results of the old records are committed
-//     before the offsets move back.
+// records. [Session.Run] says what happens after each kind of failure.
 //
 // To use Sarama's producer directly, set CommitManual and call
 // Consumer.TransactionOffsets before each transaction. Be aware that a
 // partition may have moved away and back in the meantime, and that a failed
 // commit may have succeeded.
-//
-// # Write failures
-//
-//   - If an output topic, its leader or enough replicas are unavailable, the
-//     session retries. No partition commits meanwhile. It also retries a refused
-//     login, except at the start.
-//   - If a transaction exceeds [Config.Timeout], as under a quota, the session
-//     uses smaller transactions until writes are fast again. If the output of a
-//     single batch takes too long, the session warns and doubles the timeout, up
-//     to the brokers' limit.
-//   - If a record batch exceeds max.message.bytes, the session sends smaller
-//     batches to that topic.
-//   - If a record is too large or invalid, or ACLs deny its topic, Run ends
-//     with a [*ProduceError].
-//
-// Before Run returns, it spends up to 5 s aborting any open transaction.
-//
-// Ready fails once transactions have been failing for a second. It also fails
-// if results stay uncommitted for Timeout or Consumer.StalledAfter, whichever
-// is shorter. Lag and Stats count a record as processed only after its results
-// are committed.
-//
-// # Seeks
-//
-// A seek back, or into the batch in flight, is committed by the partition's
-// next transaction, which may be a renewal. A seek further forward is committed
-// with the partition's next batch, or before its revocation.
-//
-// After a seek back by time or to the earliest record, the batch stays in
-// flight until the partition's leader has named the offset. Batches that were
-// finished before the seek can be committed meanwhile. A stop waits up to 10 s
-// for that offset, and reports a seek that it loses. A target below the log's
-// start is committed as that start.
 package transact
