@@ -8,6 +8,7 @@ linters:
     - depguard
     - errorlint
     - exptostd
+    - forbidigo
     - gocritic
     - godot
     - intrange
@@ -22,6 +23,10 @@ linters:
     - usestdlibvars
     - wastedassign
   settings:
+    forbidigo:
+      analyze-types: true
+      forbid:
+        - {pattern: '^kfake\.Cluster\.Fault$', msg: 'use embeddedtest.Inject or Forbid, which check the hits'}
     # A package imports only its own layer and those below. Tests, examples and
     # test support are exempt. docs/architecture.md lists the layers.
     depguard:
@@ -182,6 +187,8 @@ linters:
     rules:
       - path: _test\.go
         linters: [errcheck, misspell, unparam, revive]
+      - path-except: _test\.go
+        linters: [forbidigo]
 
 formatters:
   enable:

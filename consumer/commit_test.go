@@ -27,9 +27,12 @@ func TestCommitFails(t *testing.T) { embeddedtest.Virtual(t, testCommitFails) }
 func testCommitFails(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 	var tries atomic.Int32
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1, When: func(r kmsg.Request) bool {
-		return r.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset == 5 && tries.Add(1) == 1
-	}})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1,
+		When: func(r kmsg.Request) bool {
+			return r.(*kmsg.OffsetCommitRequest).Topics[0].Partitions[0].Offset == 5 && tries.Add(1) == 1
+		},
+	})
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.Sees("the failure", func(e consumer.Event) bool {
 		c, ok := e.(consumer.CommitFailed)

@@ -28,7 +28,7 @@ func TestCloseSaysWhatItGaveUp(t *testing.T) { embeddedtest.Virtual(t, testClose
 
 func testCloseSaysWhatItGaveUp(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	cluster.Fake().Fault(kfake.Fault{
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 		Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 	})
 	for i := range 8 {
@@ -175,7 +175,7 @@ func TestCloseReportsAFailedCommitBesideAStoredStart(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 		byMember := func(r kmsg.Request) bool { return r.(*kmsg.OffsetCommitRequest).MemberID != "" }
-		cluster.Fake().Fault(kfake.Fault{
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetCommit}, Topic: "orders", Partitions: []int32{1}, When: byMember,
 			Err: kerr.UnknownServerError, Count: -1,
 		})

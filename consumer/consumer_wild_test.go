@@ -66,7 +66,7 @@ func TestWild03NoLossBeforeAnAssignment(t *testing.T) {
 	} {
 		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{keyFor(t, kmsg.JoinGroup)}, Err: code})
+			embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{keyFor(t, kmsg.JoinGroup)}, Err: code})
 			a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 			if err := a.Result(); !errors.Is(err, want) || !errors.Is(err, sarama.KError(code.Code)) {
 				t.Errorf("Run returned %v", err)
@@ -91,7 +91,7 @@ func testWild03NoLossOfWhatWasNotAnnounced(t *testing.T) {
 	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 	a := start(t, "a", cfg, nil)
 	<-fetching
-	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 	a.Sees("another round", func(e consumer.Event) bool {
 		r, ok := e.(consumer.RebalanceBegan)
 		return ok && strings.Contains(r.Reason, "does not know the member")
@@ -178,7 +178,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	a.WaitRecords(5)
 	fake := cluster.Fake()
 	searching, release := hold(fake, kmsg.FindCoordinator)
-	fake.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
+	embeddedtest.Inject(t, fake, kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
 	<-searching
 	ctx, cancel := context.WithCancel(t.Context())
 	result := make(chan error, 1)
@@ -192,7 +192,7 @@ func testWild09ASearchOutlivesTheCommitThatWaitsForIt(t *testing.T) {
 	}
 	close(release)
 	a.Sees("the coordinator", func(e consumer.Event) bool { _, ok := e.(consumer.CoordinatorFound); return ok })
-	beats := fake.Fault(kfake.Fault{Keys: heartbeats, Observe: true, TopLevel: true, Count: -1})
+	beats := embeddedtest.Inject(t, fake, kfake.Fault{Keys: heartbeats, Observe: true, TopLevel: true, Count: -1})
 	a.polls("heartbeats", func() bool { return beats.Hits() > 3 })
 	if err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 5}}); err != nil {
 		t.Error(err)
@@ -242,7 +242,7 @@ func TestWild11CommitSaysThatTheMemberIsOut(t *testing.T) {
 			cfg.Commits = consumer.CommitManual
 			a := start(t, "a", cfg, nil)
 			a.WaitRecords(5)
-			cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: code})
+			embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: code})
 			err := a.Commit(t.Context(), map[strategy.TopicPartition]callbacks.Offset{{Topic: "orders"}: {Offset: 3}})
 			if !errors.Is(err, consumer.ErrNotOwned) {
 				t.Errorf("the commit returned %v", err)

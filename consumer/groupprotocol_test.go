@@ -121,7 +121,7 @@ func TestGroupProtocolEndsRun(t *testing.T) {
 func TestPartitionsMoveWithoutDescribe(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
-		cluster.Fake().Fault(kfake.Fault{
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Err: kerr.GroupAuthorizationFailed, Count: -1,
 		})
 		a := start(t, "a", assignedByBroker(cluster.Addrs()), nil)
@@ -147,7 +147,7 @@ func TestHandOverAfterCoversPrepare(t *testing.T) {
 		a.WaitOwned(2)
 		cfg, w := warmUpWith(cfg, takes(4*time.Second))
 		cfg.Rack = "b"
-		prefetches := cluster.Fake().Fault(kfake.Fault{
+		prefetches := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1,
 			When: func(r kmsg.Request) bool { return r.(*kmsg.FetchRequest).Rack == "b" },
 		})

@@ -127,12 +127,17 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, false, 300},
 		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, true, 300},
 		{kmsg.Heartbeat, kerr.CoordinatorLoadInProgress, false, 200},
-		{kmsg.Heartbeat, kerr.UnknownServerError, false, 200},
+		{kmsg.Heartbeat, kerr.UnknownServerError, false, 300}, // each attempt checks two new connections
 		{kmsg.OffsetCommit, kerr.TopicAuthorizationFailed, false, 200},
 	} {
 		name := c.key.Name() + map[bool]string{true: " of a reader"}[c.reader]
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster, cfg := heldGroup(t)
+			topic := "held"
+			if c.key == kmsg.Heartbeat { // it names no topic
+				c.key, topic = keyFor(t, c.key), ""
+			}
+			fault := kfake.Fault{Keys: []kmsg.Key{c.key}, Topic: topic, Err: c.err, Count: -1}
 			log := &lineCounter{lines: map[string]int{}}
 			cfg.Logger = slog.New(log)
 			cfg.TopicInterval = 0
@@ -152,7 +157,7 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 				return nil, nil, false
 			})
 			if c.err != nil {
-				cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{c.key}, Topic: "held", Err: c.err, Count: -1})
+				embeddedtest.Inject(t, cluster.Fake(), fault)
 			}
 			if c.reader {
 				startHeldReader(t, cfg, consumer.Range{Topic: "held"})

@@ -24,12 +24,15 @@ import (
 // putOut makes the coordinator treat a member as unknown.
 func putOut(cluster *embedded.Cluster, m *member) {
 	id := m.Stats().Member
-	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID, When: func(r kmsg.Request) bool {
-		if beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
-			return beat.MemberID == id
-		}
-		return r.(*kmsg.HeartbeatRequest).MemberID == id
-	}})
+	embeddedtest.Inject(m.T, cluster.Fake(), kfake.Fault{
+		Keys: heartbeats, Err: kerr.UnknownMemberID,
+		When: func(r kmsg.Request) bool {
+			if beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
+				return beat.MemberID == id
+			}
+			return r.(*kmsg.HeartbeatRequest).MemberID == id
+		},
+	})
 }
 
 // The member is removed from its group during an OnRevoke that is slow to
@@ -132,7 +135,7 @@ func TestHandlerContextCauses(t *testing.T) {
 		want   error
 	}{
 		"lost": {func(_ *member, c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
+			embeddedtest.Inject(t, c, kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 		}, partition.ErrLost},
 		"revoked": {func(m *member, _ *kfake.Cluster) { m.Stop() }, partition.ErrUndrained},
 	} {
@@ -180,7 +183,9 @@ func TestCloseTimeoutCancelsAReadersHandler(t *testing.T) {
 func TestReadyNamesAPendingCommit(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, oneRecord)
-		cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.RequestTimedOut, Count: -1})
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.RequestTimedOut, Count: -1,
+		})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.StalledAfter, cfg.CloseTimeout = time.Second, time.Second
 		a := start(t, "a", cfg, nil)

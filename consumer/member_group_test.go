@@ -36,7 +36,9 @@ func TestForeignCommitIsNotSent(t *testing.T) {
 		b := start(t, "b", cfg, nil)
 		b.WaitOwned(1)
 		b.BecomesReady()
-		sent := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
+		sent := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1,
+		})
 		moved := map[strategy.TopicPartition]callbacks.Offset{
 			{Topic: "orders", Partition: b.Owned()[0].Partitions[0]}: {Offset: 7},
 		}
@@ -239,10 +241,10 @@ func TestCoordinatorLostSaysWhy(t *testing.T) {
 			t.Cleanup(func() { close(release) })
 		}, "does not respond"},
 		{"moved", func(_ *testing.T, c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
+			embeddedtest.Inject(t, c, kfake.Fault{Keys: heartbeats, Err: kerr.NotCoordinator})
 		}, "no longer coordinates"},
 		{"broken", func(t *testing.T, c *kfake.Cluster) {
-			c.ControlKey(int16(keyFor(t, kmsg.Heartbeat)), func(kmsg.Request) (kmsg.Response, error, bool) {
+			embeddedtest.Control(t, c, keyFor(t, kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) {
 				return nil, errors.New("hang up"), true
 			})
 		}, "EOF"},

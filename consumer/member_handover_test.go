@@ -276,7 +276,7 @@ func testReadAheadEnds(t *testing.T) {
 	cfg.Sarama = embeddedtest.NewConfig()
 	cfg.Sarama.RackID = "of b" // identifies b's requests
 	cfg.Sarama.Consumer.MaxWaitTime = 10 * time.Millisecond
-	reads := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1,
+	reads := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1,
 		When: func(r kmsg.Request) bool {
 			return r.(*kmsg.FetchRequest).Rack == "of b"
 		}})

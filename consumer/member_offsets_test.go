@@ -26,7 +26,7 @@ func TestCommittedOffsetsAreWaitedFor(t *testing.T) {
 
 func testCommittedOffsetsAreWaitedFor(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
-	fault := cluster.Fake().Fault(kfake.Fault{
+	fault := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 		Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 	})
 	cfg := config(cluster.Addrs(), "g", "orders")
@@ -66,8 +66,8 @@ func TestCommittedHidesWorkersMetadata(t *testing.T) {
 }
 
 // refuse makes OffsetFetch fail for a topic until the fault is removed.
-func refuse(c *embedded.Cluster, topic string) *kfake.FaultHandle {
-	return c.Fake().Fault(kfake.Fault{
+func refuse(t *testing.T, c *embedded.Cluster, topic string) *kfake.FaultHandle {
+	return embeddedtest.Inject(t, c.Fake(), kfake.Fault{
 		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1,
 	})
 }
@@ -87,7 +87,7 @@ func testCommittedOfOneTopicRefused(t *testing.T) {
 	}
 	embeddedtest.Produce(t, cluster, "orders", 0, 2)
 	embeddedtest.Produce(t, cluster, "secret", 1, 2)
-	fault := refuse(cluster, "secret")
+	fault := refuse(t, cluster, "secret")
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders", "secret"), nil)
 	a.WaitRecords(2)
 	secret := strategy.TopicPartition{Topic: "secret", Partition: 1}
@@ -134,7 +134,7 @@ func TestCommittedRefusedNotNeeded(t *testing.T) {
 
 func testCommittedRefusedNotNeeded(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "secret", Partitions: 3, Records: []int{5}})
-	refuse(cluster, "secret")
+	refuse(t, cluster, "secret")
 	cfg := config(cluster.Addrs(), "g", "secret")
 	cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 		return a.SetStart(strategy.TopicPartition{Topic: "secret"},

@@ -29,8 +29,8 @@ var heldPartition = strategy.TopicPartition{Topic: "held"}
 
 // holdOffset makes OffsetFetch report a pending commit for partition 0 of the
 // topic "held", as an open transaction does.
-func holdOffset(c *embedded.Cluster) *kfake.FaultHandle {
-	return c.Fake().Fault(kfake.Fault{
+func holdOffset(t *testing.T, c *embedded.Cluster) *kfake.FaultHandle {
+	return embeddedtest.Inject(t, c.Fake(), kfake.Fault{
 		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Partitions: []int32{0},
 		Err: kerr.UnstableOffsetCommit, Count: -1,
 		When: func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).RequireStable },
@@ -142,7 +142,7 @@ func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 		t.Run(via, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 				cfg.Callbacks, cfg.TopicInterval = needsOffsets(t), 0
-				transaction := holdOffset(cluster)
+				transaction := holdOffset(t, cluster)
 				m, _ := startVia(t, via, cfg)
 				m.WaitRecords(2)
 				expectWaiting(t, m.Ready)
@@ -168,7 +168,7 @@ func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 
 func TestBrieflyPendingOffsetKeepsAssignmentWhole(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
-		cluster.Fake().Fault(kfake.Fault{
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.UnstableOffsetCommit, Count: 4,
 		})
 		m := start(t, "a", cfg, nil)
@@ -181,7 +181,7 @@ func TestBrieflyPendingOffsetKeepsAssignmentWhole(t *testing.T) {
 
 func TestPartitionWithPendingOffsetLeavesWithoutCallbacks(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		closed := start(t, "closed", cfg, nil)
 		closed.WaitRecords(2)
 		takesAtMost(t, time.Second, "Close", closed.closes)
@@ -204,7 +204,7 @@ func TestPendingOffsetInEagerGroup(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, cfg := heldGroup(t)
 		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		m, setups := startVia(t, "SaramaHandler", cfg)
 		m.WaitRecords(2)
 		transaction.Remove()
@@ -226,7 +226,7 @@ func TestDeferredOnAssignFails(t *testing.T) {
 			}
 			return nil
 		}}
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(2)
 		transaction.Remove()
@@ -242,13 +242,15 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			if _, held := a.Committed[heldPartition]; held {
 				once.Do(func() {
-					cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, TopLevel: true, Err: kerr.UnknownMemberID})
+					embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+						Keys: heartbeats, TopLevel: true, Err: kerr.UnknownMemberID,
+					})
 					takesAtMost(t, 10*time.Second, "cancelling", func() { <-ctx.Done() })
 				})
 			}
 			return nil
 		}}
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(2)
 		transaction.Remove()
@@ -273,10 +275,12 @@ func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 					}
 					return nil
 				}}
-				cluster.Fake().Fault(kfake.Fault{
-					Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.CoordinatorLoadInProgress, Count: -1,
-					When: func(kmsg.Request) bool { return fails("OffsetFetch") },
-				})
+				if fault == "OffsetFetch" {
+					embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+						Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.CoordinatorLoadInProgress,
+						Count: -1, When: func(kmsg.Request) bool { return fails("OffsetFetch") },
+					})
+				}
 				m := start(t, "a", cfg, nil)
 				m.WaitRecords(1)
 				failing.Store(true)
@@ -311,10 +315,10 @@ func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
 			refused.Add(int32(len(a.Refused)))
 			return nil
 		}}
-		acl := refuse(cluster, "held")
+		acl := refuse(t, cluster, "held")
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(1)
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		acl.Remove()
 		m.WaitRecords(2)
 		expectWaiting(t, m.Ready)
@@ -344,12 +348,14 @@ func startHeldReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range
 func TestReaderWithPendingOffset(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, cfg := heldGroup(t)
-		transaction := holdOffset(cluster)
+		transaction := holdOffset(t, cluster)
 		reader, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"})
 		m.WaitRecords(1)
 		expectWaiting(t, reader.Ready)
 		time.Sleep(time.Second)
-		renewals := cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1})
+		renewals := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1,
+		})
 		time.Sleep(time.Minute)
 		if renewals.Hits() < 3 {
 			t.Errorf("the offset of held-1 was renewed %d times in a minute", renewals.Hits())
@@ -363,12 +369,13 @@ func TestReaderWithPendingOffset(t *testing.T) {
 func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, cfg := heldGroup(t)
-		outage := cluster.Fake().Fault(kfake.Fault{
+		outage := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 		})
 		_, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"},
 			consumer.Range{Topic: "other", From: callbacks.Start{From: callbacks.FromOffset, Offset: 3}})
 		m.WaitRecords(1)
+		embeddedtest.Eventually(t, "a refusal", func() bool { return outage.Hits() > 0 })
 		outage.Remove()
 		m.WaitRecords(3)
 	})
@@ -383,7 +390,7 @@ func TestPendingOffsetOfPreparedPartition(t *testing.T) {
 	} {
 		embeddedtest.RunVirtual(t, outcome, func(t *testing.T) {
 			cluster, cfg, _ := prepareGroup(t)
-			transaction := cluster.Fake().Fault(kfake.Fault{
+			transaction := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 				Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Err: kerr.UnstableOffsetCommit, Count: -1,
 			})
 			cfg, calls := warmUpWith(cfg, takes(time.Second))

@@ -70,11 +70,11 @@ func testBrokerThatIsBehind(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
-	behind := fake.Fault(kfake.Fault{
+	behind := embeddedtest.Inject(t, fake, kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition,
 	})
 	a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
-	looks := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+	looks := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
 	a.polls("more looks", func() bool { return looks.Hits() > 3 })
 	if log := a.Noted(); len(log) != 1 {
 		t.Errorf("callbacks %q", log)

@@ -87,13 +87,15 @@ func manyPartitions(n int32) (list []int32) {
 
 // A range that cannot be read ends Run with an error that names the cause.
 func TestReaderRefuses(t *testing.T) {
-	deny := func(c *kfake.Cluster) {
-		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	deny := func(t *testing.T, c *kfake.Cluster) {
+		embeddedtest.Inject(t, c, kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Metadata}, Err: kerr.TopicAuthorizationFailed, Count: -1,
+		})
 	}
 	for _, test := range []struct {
 		name  string
 		ask   consumer.Range
-		fault func(*kfake.Cluster)
+		fault func(*testing.T, *kfake.Cluster)
 		is    error
 		want  string
 	}{
@@ -103,17 +105,21 @@ func TestReaderRefuses(t *testing.T) {
 		{"many partitions", consumer.Range{Topic: "orders", Partitions: manyPartitions(1000), To: now}, nil, consumer.ErrNoPartition, "0 to 1\nreading orders: 988 more partitions do not exist"},
 		{"behind the end", consumer.Range{Topic: "orders", Partitions: []int32{1}, From: fromOffset(6)}, nil, consumer.ErrRange, "it begins at offset 6, and the log ends at 5"},
 		{"not allowed to see", consumer.Range{Topic: "orders"}, deny, consumer.ErrTopicUnauthorized, "READ and DESCRIBE"},
-		{"not allowed to read", consumer.Range{Topic: "orders"}, func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		{"not allowed to read", consumer.Range{Topic: "orders"}, func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{
+				Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.TopicAuthorizationFailed, Count: -1,
+			})
 		}, consumer.ErrTopicUnauthorized, "READ and DESCRIBE"},
-		{"not allowed to ask", consumer.Range{Topic: "orders"}, func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		{"not allowed to ask", consumer.Range{Topic: "orders"}, func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{
+				Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.TopicAuthorizationFailed, Count: -1,
+			})
 		}, consumer.ErrTopicUnauthorized, "READ and DESCRIBE"},
 	} {
 		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
 			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			if test.fault != nil {
-				test.fault(c.Fake())
+				test.fault(t, c.Fake())
 			}
 			err := read(t, readerConfig(c.Addrs(), test.ask), nil).Result()
 			if _, ok := errors.AsType[*consumer.RangeError](err); !ok || !errors.Is(err, test.is) || !strings.Contains(err.Error(), test.want) {

@@ -193,7 +193,7 @@ func TestReaderPassesOverWhatIsGone(t *testing.T) {
 
 func testReaderPassesOverWhatIsGone(t *testing.T) {
 	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	c.Fake().ControlKey(int16(kmsg.Fetch), func(q kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Fetch, func(q kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		request := q.(*kmsg.FetchRequest)
 		for _, topic := range request.Topics {

@@ -89,7 +89,7 @@ func testReadyFenced(t *testing.T) {
 	m := start(t, "a", cfg, nil)
 	m.WaitOwned(1)
 	m.BecomesReady()
-	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
 	if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
 		t.Errorf("Run returned %v", err)
 	}
@@ -109,7 +109,7 @@ func testReadyExpired(t *testing.T) {
 	m.WaitOwned(1)
 	m.BecomesReady()
 	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
-	cluster.Fake().Fault(kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
 	m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
 	<-entered
 	m.notReady("removed from the group")
@@ -160,6 +160,7 @@ func testReadyAfterADeletion(t *testing.T) {
 
 // An obstacle keeps a consumer or reader from making progress, until it is removed.
 type obstacle struct {
+	t       *testing.T
 	cluster *embedded.Cluster
 	removed atomic.Bool
 	remove  func()
@@ -175,7 +176,9 @@ func (o *obstacle) fail(err error) error {
 }
 
 func (o *obstacle) refuse(key kmsg.Key, err *kerr.Error) {
-	o.remove = o.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1}).Remove
+	o.remove = embeddedtest.Inject(o.t, o.cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{key}, Err: err, Count: -1,
+	}).Remove
 }
 
 // overcome waits until the ready function's error contains each of the words.
@@ -196,7 +199,7 @@ func (o *obstacle) overcome(t *testing.T, ready func() error, words ...string) {
 }
 
 func newObstacle(t *testing.T) *obstacle {
-	return &obstacle{
+	return &obstacle{t: t,
 		cluster: startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}}), topic: "orders",
 		remove: func() {}, handle: func(context.Context, *consumer.Message) error { return nil },
 	}
@@ -334,7 +337,9 @@ func testNotReadyInAnEndlessRebalance(t *testing.T) {
 	m := start(t, "a", cfg, nil)
 	m.WaitRecords(3)
 	o.refuse(kmsg.JoinGroup, kerr.RebalanceInProgress)
-	o.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress})
+	embeddedtest.Inject(t, o.cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress,
+	})
 	o.overcome(t, m.Ready, "rebalance has not ended")
 }
 

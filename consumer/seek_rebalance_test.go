@@ -192,7 +192,9 @@ func testSeekBackIsCommittedAgain(t *testing.T) {
 	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
 	a.WaitRecords(10)
 	a.polls("it to be committed", func() bool { return a.Stats().Partitions[0].Committed == 10 })
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: 1})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: 1,
+	})
 	if err := errors.Join(a.Pause(at(0)), a.Seek(at(0), from(3))); err != nil {
 		t.Fatal(err)
 	}
@@ -348,7 +350,7 @@ func loseSeek(t *testing.T, fault kfake.Fault) {
 	cfg.CloseTimeout = 2 * time.Second
 	m := start(t, "a", cfg, nil)
 	m.WaitRecords(10)
-	cluster.Fake().Fault(fault)
+	embeddedtest.Inject(t, cluster.Fake(), fault)
 	if err := m.Seek(strategy.TopicPartition{Topic: "orders"},
 		callbacks.Start{From: callbacks.FromEarliest}); err != nil {
 		t.Fatal(err)

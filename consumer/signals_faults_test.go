@@ -209,9 +209,12 @@ func TestCommittedOffsetsAreRefused(t *testing.T) {
 
 func testCommittedOffsetsAreRefused(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
-	cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed, When: func(r kmsg.Request) bool {
-		return !r.(*kmsg.OffsetFetchRequest).RequireStable // only the lag measurement omits RequireStable
-	}})
+	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed,
+		When: func(r kmsg.Request) bool {
+			return !r.(*kmsg.OffsetFetchRequest).RequireStable // only the lag measurement omits RequireStable
+		},
+	})
 	s := newSpy(strategy.SignalLag)
 	a := start(t, "a", calm(signalConfig(cluster, s)), nil)
 	a.WaitRecords(6)

@@ -501,11 +501,8 @@ func testPatternAsksOnce(t *testing.T) {
 	a := start(t, "a", cfg, nil)
 	a.WaitRecords(1) // from here on, only topic refreshes request metadata
 	fake := cluster.Fake()
-	all := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
-	named := fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
+	all := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+	embeddedtest.Forbid(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
 		When: func(r kmsg.Request) bool { return len(r.(*kmsg.MetadataRequest).Topics) > 0 }})
 	a.polls("looks", func() bool { return all.Hits() > 5 })
-	if n := named.Hits(); n > 0 {
-		t.Errorf("asked %d times for topics by name", n)
-	}
 }

@@ -119,7 +119,7 @@ func TestFollowerJudgesAnEdit(t *testing.T) {
 			f := newFleet(t)
 			if c.fault.Err != nil {
 				c.fault.Keys = []kmsg.Key{kmsg.DescribeGroups}
-				f.cluster.Fake().Fault(c.fault)
+				embeddedtest.Inject(t, f.cluster.Fake(), c.fault)
 			}
 			follower := f.editThenLead(c.tiers)
 			follower.wantLog(t, "the new policy is rejected", c.rejected)
@@ -131,7 +131,8 @@ func TestFollowerJudgesAnEdit(t *testing.T) {
 func TestFollowerJudgesNoEditWithoutMembers(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		f := newFleet(t)
-		f.cluster.Fake().ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fake := f.cluster.Fake()
+		embeddedtest.Control(t, fake, kmsg.DescribeGroups, func(r kmsg.Request) (kmsg.Response, error, bool) {
 			response := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
 			name := r.(*kmsg.DescribeGroupsRequest).Groups[0]
 			response.Groups = []kmsg.DescribeGroupsResponseGroup{{Group: name, State: "Stable"}}

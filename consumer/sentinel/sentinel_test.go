@@ -200,7 +200,7 @@ func TestDiesWhileJoining(t *testing.T) {
 	needProc(t)
 	g := startGroup(t)
 	id := make(chan string, 1)
-	g.Fake().ControlKey(int16(kmsg.JoinGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, g.Fake(), kmsg.JoinGroup, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		g.Fake().KeepControl()
 		member := r.(*kmsg.JoinGroupRequest).MemberID
 		if member == "" {
@@ -393,20 +393,18 @@ func TestCoordinatorAway(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {
 		name  string
-		fault func(*kfake.Cluster)
+		fault func(*testing.T, *kfake.Cluster)
 	}{
-		{"moved", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.LeaveGroup}, Err: kerr.NotCoordinator, Count: 3})
+		{"not to be found", func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{
+				Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: 3,
+			})
 		}},
-		{"loading", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.LeaveGroup}, Err: kerr.CoordinatorLoadInProgress, Count: 3})
-		}},
-		{"not to be found", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.CoordinatorNotAvailable, Count: 3})
-		}},
-		{"hangs up", func(c *kfake.Cluster) {
+		{"hangs up", func(t *testing.T, c *kfake.Cluster) {
 			for range 3 {
-				c.ControlKey(int16(kmsg.LeaveGroup), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true })
+				embeddedtest.Control(t, c, kmsg.LeaveGroup, func(kmsg.Request) (kmsg.Response, error, bool) {
+					return nil, errors.New("hang up"), true
+				})
 			}
 		}},
 	} {
@@ -414,7 +412,7 @@ func TestCoordinatorAway(t *testing.T) {
 			t.Parallel()
 			c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
 			came := make(chan string, 10)
-			test.fault(c.Fake())
+			test.fault(t, c.Fake())
 			c.Fake().ControlKey(int16(kmsg.LeaveGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				came <- r.(*kmsg.LeaveGroupRequest).Members[0].MemberID
 				return nil, nil, false

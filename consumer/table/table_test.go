@@ -448,7 +448,9 @@ func testNotReadyWhenItIsNotKeptUpToDate(t *testing.T) {
 	s := open(t, 1)
 	prices, _ := run(t, s.config())
 	wait(t, prices)
-	fault := s.cluster.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.LeaderNotAvailable, Count: -1})
+	fault := embeddedtest.Inject(t, s.cluster.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.LeaderNotAvailable, Count: -1,
+	})
 	embeddedtest.Eventually(t, "a reason", func() bool {
 		return errors.Is(prices.Ready(), table.ErrNotReady) &&
 			strings.Contains(prices.Ready().Error(), "cannot be read")

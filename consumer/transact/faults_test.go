@@ -28,9 +28,11 @@ import (
 )
 
 // answer fakes the responses to the next requests with a key.
-func answer(c *embedded.Cluster, key kmsg.Key, times int, with func(kmsg.Request) kmsg.Response) *atomic.Int64 {
+func answer(
+	t *testing.T, c *embedded.Cluster, key kmsg.Key, times int, with func(kmsg.Request) kmsg.Response,
+) *atomic.Int64 {
 	answered := new(atomic.Int64)
-	c.Fake().ControlKey(int16(key), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), key, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		if answered.Load() >= int64(times) {
 			return nil, nil, false
@@ -122,7 +124,7 @@ func TestWriteFails(t *testing.T) {
 	embeddedtest.RunVirtual(t, "not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
 	embeddedtest.RunVirtual(t, "refused for good", func(t *testing.T) {
 		c := startCluster(t, 1, 10)
-		answer(c, kmsg.Produce, 1<<30, produce(kerr.MessageTooLarge))
+		answer(t, c, kmsg.Produce, 1<<30, produce(kerr.MessageTooLarge))
 		err := start(t, config(c, "a"), copying).Result()
 		if e, ok := errors.AsType[*transact.ProduceError](err); !ok || e.Topic != out || e.From.Topic != in || !errors.Is(err, sarama.ErrMessageSizeTooLarge) {
 			t.Errorf("%v", err)
@@ -136,7 +138,7 @@ func TestWriteFails(t *testing.T) {
 func (f failure) triedAgain(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 2, records)
-	answered := answer(c, f.key, f.times, f.with)
+	answered := answer(t, c, f.key, f.times, f.with)
 	a := start(t, config(c, "a"), copying)
 	waitCommitted(t, c, 2, 2*records)
 	a.closes()
@@ -153,7 +155,7 @@ func testCommittedUnnoticed(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 1, records)
 	var requests atomic.Int64
-	c.Fake().ControlKey(int16(kmsg.EndTxn), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.EndTxn, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		if requests.Add(1) != 1 {
 			return nil, nil, false
@@ -306,7 +308,7 @@ func TestGoesUncommitted(t *testing.T) { embeddedtest.Virtual(t, testGoesUncommi
 
 func testGoesUncommitted(t *testing.T) {
 	c := startCluster(t, 1, 100)
-	answered := answer(c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
+	answered := answer(t, c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")
 	// Sarama backs off under a mutex, which would stop virtual time.
 	cfg.Consumer.Sarama.Producer.Transaction.Retry.BackoffFunc = func(int, int) time.Duration { return 0 }
@@ -329,7 +331,7 @@ func testGoesUncommitted(t *testing.T) {
 func TestCannotBegin(t *testing.T) {
 	embeddedtest.RunVirtual(t, "unauthorised", func(t *testing.T) {
 		c := startCluster(t, 1, 1)
-		answer(c, kmsg.InitProducerID, 1, initProducer(kerr.TransactionalIDAuthorizationFailed))
+		answer(t, c, kmsg.InitProducerID, 1, initProducer(kerr.TransactionalIDAuthorizationFailed))
 		if err := start(t, config(c, "a"), copying).Result(); !errors.Is(err, transact.ErrUnauthorized) {
 			t.Errorf("%v", err)
 		}

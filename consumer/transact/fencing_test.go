@@ -66,7 +66,7 @@ func TestOldCoordinator(t *testing.T) {
 		c := startCluster(t, 1, 10)
 		forbidUnfencedCommits(t, c)
 		var requests atomic.Int64
-		c.Fake().ControlKey(int16(kmsg.ApiVersions), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.ApiVersions, func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			response := r.ResponseKind().(*kmsg.ApiVersionsResponse)
 			kversion.V2_4_0().EachMaxKeyVersion(func(key, version int16) {

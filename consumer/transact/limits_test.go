@@ -94,7 +94,7 @@ func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
 	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.NotLeaderForPartition} {
 		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			c := startCluster(t, 1, 10)
-			answered := answer(c, kmsg.Produce, 1<<30, produce(code))
+			answered := answer(t, c, kmsg.Produce, 1<<30, produce(code))
 			a := start(t, config(c, "a"), copying)
 			a.awaitUnready("topic out", "partition", sarama.KError(code.Code).Error())
 			answered.Store(1 << 30)
@@ -126,7 +126,7 @@ func testWriteFailsWithoutLeader(t *testing.T) {
 		}
 		brokers = append(brokers, kmsg.MetadataResponseBroker{NodeID: b.ID(), Host: host, Port: int32(number)})
 	}
-	c.Fake().ControlKey(int16(kmsg.Metadata), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		topics := r.(*kmsg.MetadataRequest).Topics
 		if len(topics) != 1 || topics[0].Topic == nil || *topics[0].Topic != out {
@@ -176,7 +176,7 @@ func testWriteFailsForLargeBatch(t *testing.T) {
 	c := startCluster(t, 1, records)
 	var refused atomic.Bool
 	var last, waits atomic.Int64 // the time of the last request, and how often time passed before one
-	c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Produce, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		if now := time.Now().UnixNano(); last.Swap(now) != now {
 			waits.Add(1)
@@ -207,7 +207,7 @@ func TestFatalErrorAbortsTransaction(t *testing.T) {
 
 func testFatalErrorAbortsTransaction(t *testing.T) {
 	c := startCluster(t, 1, 10)
-	answer(c, kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.GroupAuthorizationFailed))
+	answer(t, c, kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.GroupAuthorizationFailed))
 	a := start(t, config(c, "a"), copying)
 	if err := a.Result(); !errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 		t.Fatal(err)

@@ -27,14 +27,14 @@ func testLostInTransaction(t *testing.T) {
 	c := startCluster(t, 1, records)
 	var away atomic.Bool
 	var last atomic.Pointer[kmsg.HeartbeatRequest]
-	c.Fake().ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Heartbeat, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		last.Store(r.(*kmsg.HeartbeatRequest))
 		resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
 		resp.ErrorCode = kerr.NotCoordinator.Code
 		return resp, nil, away.Load()
 	})
-	c.Fake().ControlKey(int16(kmsg.JoinGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.JoinGroup, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		join := r.(*kmsg.JoinGroupRequest)
 		join.SessionTimeoutMillis = 60_000 // the coordinator's session timeout exceeds the member's

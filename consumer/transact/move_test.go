@@ -17,7 +17,7 @@ func TestMoveToAnotherClusterEndsRun(t *testing.T) {
 		c := startCluster(t, 1, 5)
 		a := start(t, config(c, "a"), copying)
 		waitCommitted(t, c, 1, 5)
-		answer(c, kmsg.Metadata, 1<<30, func(r kmsg.Request) kmsg.Response {
+		answer(t, c, kmsg.Metadata, 1<<30, func(r kmsg.Request) kmsg.Response {
 			response := r.ResponseKind().(*kmsg.MetadataResponse)
 			response.ClusterID = new("standby")
 			return response

@@ -21,9 +21,9 @@ import (
 
 // withLogin returns a configuration with SASL. The brokers refuse its logins
 // while refuse is set.
-func withLogin(c *embedded.Cluster, refuse *atomic.Bool) transact.Config {
-	answer(c, kmsg.SASLHandshake, 1<<30, kmsg.Request.ResponseKind)
-	answer(c, kmsg.SASLAuthenticate, 1<<30, func(r kmsg.Request) kmsg.Response {
+func withLogin(t *testing.T, c *embedded.Cluster, refuse *atomic.Bool) transact.Config {
+	answer(t, c, kmsg.SASLHandshake, 1<<30, kmsg.Request.ResponseKind)
+	answer(t, c, kmsg.SASLAuthenticate, 1<<30, func(r kmsg.Request) kmsg.Response {
 		response := r.ResponseKind().(*kmsg.SASLAuthenticateResponse)
 		if refuse.Load() {
 			response.ErrorCode = kerr.SaslAuthenticationFailed.Code
@@ -41,10 +41,10 @@ func TestRefusedLoginPasses(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c := startCluster(t, 1, 5)
 		var refuse atomic.Bool
-		a := start(t, withLogin(c, &refuse), copying)
+		a := start(t, withLogin(t, c, &refuse), copying)
 		waitCommitted(t, c, 1, 5)
 		refuse.Store(true)
-		answer(c, kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)) // the session needs a new producer
+		answer(t, c, kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)) // the session needs a new producer
 		embeddedtest.Produce(t, c, in, 0, 5)
 		a.awaitUnready("SASL")
 		refuse.Store(false)
@@ -58,7 +58,7 @@ func TestRefusedFirstLoginEndsRun(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		var refuse atomic.Bool
 		refuse.Store(true)
-		cfg := withLogin(startCluster(t, 1, 0), &refuse)
+		cfg := withLogin(t, startCluster(t, 1, 0), &refuse)
 		began := time.Now()
 		err := start(t, cfg, copying).Result()
 		if !errors.Is(err, sarama.ErrSASLAuthenticationFailed) || time.Since(began) > time.Second {
@@ -93,10 +93,10 @@ func TestOutcomeCheckIsRetried(t *testing.T) {
 		c := startCluster(t, 1, 5)
 		a := start(t, config(c, "a"), copying)
 		waitCommitted(t, c, 1, 5)
-		fault := c.Fake().Fault(kfake.Fault{
+		fault := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: in, Err: kerr.UnknownTopicOrPartition, Count: -1,
 		})
-		answer(c, kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced))
+		answer(t, c, kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced))
 		embeddedtest.Produce(t, c, in, 0, 5)
 		a.awaitUnready("does not exist")
 		fault.Remove()
@@ -111,7 +111,7 @@ func TestWriteFailsWhileThrottled(t *testing.T) {
 	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c := startCluster(t, 1, 1)
-		answer(c, kmsg.Produce, 3, produce(kerr.PolicyViolation))
+		answer(t, c, kmsg.Produce, 3, produce(kerr.PolicyViolation))
 		a := start(t, config(c, "a"), copying)
 		waitCommitted(t, c, 1, 1)
 		a.closes()

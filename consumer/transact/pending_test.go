@@ -26,7 +26,7 @@ func TestPendingOffset(t *testing.T) {
 			a.closes()
 			embeddedtest.Produce(t, c, in, 0, 5)
 			embeddedtest.Produce(t, c, in, 1, 5)
-			transaction := c.Fake().Fault(kfake.Fault{
+			transaction := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
 				Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: in, Partitions: []int32{0},
 				Err: kerr.UnstableOffsetCommit, Count: -1,
 				When: func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).RequireStable },

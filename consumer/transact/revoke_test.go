@@ -95,7 +95,7 @@ func testSeekBack(t *testing.T) {
 		return copying(ctx, b, o)
 	})
 	waitCommitted(t, c, 1, records)
-	failed := answer(c, kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError))
+	failed := answer(t, c, kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError))
 	at := strategy.TopicPartition{Topic: in}
 	if err := a.Consumer().Seek(at, callbacks.Start{From: callbacks.FromOffset, Offset: 0}); err != nil {
 		t.Fatal(err)

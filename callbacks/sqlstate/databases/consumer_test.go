@@ -174,7 +174,9 @@ func TestDual(t *testing.T) {
 		if err := a.DeleteConsumerGroupOffset("test", "orders", 0); err != nil {
 			t.Fatal(err)
 		}
-		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1})
+		embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.OffsetMetadataTooLarge, Count: -1,
+		})
 		var failures atomic.Int64
 		m = store.Member()
 		cfg := config(t, c, m, "orders")

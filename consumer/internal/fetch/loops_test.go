@@ -285,7 +285,9 @@ func TestFaultsPass(t *testing.T) {
 		for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets} {
 			embeddedtest.RunVirtual(t, e.Message+" to "+key.Name(), func(t *testing.T) {
 				c := cluster(t, 2, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
-				c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: "orders", Partitions: []int32{0}, Err: e, Count: 3})
+				embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+					Keys: []kmsg.Key{key}, Topic: "orders", Partitions: []int32{0}, Err: e, Count: 3,
+				})
 				s := embeddedFetcher(t, c, fetch.Config{})
 				troubled, other := s.open("orders", 0, earliest), s.open("orders", 1, earliest)
 				wantOffsets(t, offsets(t, other, 10), 0, 10)

@@ -155,7 +155,9 @@ func TestOutOfRangeForAMoment(t *testing.T) { embeddedtest.Virtual(t, testOutOfR
 
 func testOutOfRangeForAMoment(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.OffsetOutOfRange, Count: 2})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Fetch}, Topic: "orders", Err: kerr.OffsetOutOfRange, Count: 2,
+	})
 	s := embeddedFetcher(t, c, fetch.Config{OutOfRange: fetch.Fail})
 	wantOffsets(t, offsets(t, s.open("orders", 0, from(3)), 7), 3, 10)
 	if n := count(s, func(fetch.OutOfRangeReport) bool { return true }); n != 0 {
@@ -168,7 +170,9 @@ func TestUnauthorized(t *testing.T) {
 		embeddedtest.RunVirtual(t, key.Name(), func(t *testing.T) {
 			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "open", Partitions: 1, Records: []int{1}})
 			s := embeddedFetcher(t, c, fetch.Config{})
-			fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1})
+			fault := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+				Keys: []kmsg.Key{key}, Topic: "orders", Err: kerr.TopicAuthorizationFailed, Count: -1,
+			})
 			p := s.open("orders", 0, earliest)
 			reported(s, func(r fetch.Trouble) bool {
 				return r.Partition == at("orders", 0) && errors.Is(r.Err, fetch.ErrUnauthorized)
@@ -186,7 +190,9 @@ func TestNoLeader(t *testing.T) { embeddedtest.Virtual(t, testNoLeader) }
 func testNoLeader(t *testing.T) {
 	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
 	s := embeddedFetcher(t, c, fetch.Config{})
-	fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.LeaderNotAvailable, Count: -1})
+	fault := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.LeaderNotAvailable, Count: -1,
+	})
 	p := s.open("orders", 0, earliest)
 	reported(s, func(r fetch.Trouble) bool {
 		return r.Partition == at("orders", 0) && errors.Is(r.Err, fetch.ErrNoLeader)

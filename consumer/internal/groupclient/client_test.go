@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
@@ -37,9 +38,9 @@ func offsets(id uint64, node int32, body wire.Request) membership.Request {
 
 // silence makes the cluster ignore requests with the given key. The returned
 // channel receives a value for each such request.
-func silence(c *embedded.Cluster, key kmsg.Key) <-chan struct{} {
+func silence(t *testing.T, c *embedded.Cluster, key kmsg.Key) <-chan struct{} {
 	came := make(chan struct{}, 100)
-	c.Fake().ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), key, func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		came <- struct{}{}
 		return nil, nil, true
@@ -123,7 +124,9 @@ func testCodes(t *testing.T) {
 	if len(r.Codes) != 3 || r.Codes[0] != wire.None || r.Codes[1] != wire.UnknownTopicOrPartition || r.Codes[2] != wire.None {
 		t.Errorf("commit: %v", r.Codes)
 	}
-	c.Fake().ControlKey(int16(kmsg.OffsetCommit), func(r kmsg.Request) (kmsg.Response, error, bool) { return r.ResponseKind(), nil, true })
+	embeddedtest.Control(t, c.Fake(), kmsg.OffsetCommit, func(r kmsg.Request) (kmsg.Response, error, bool) {
+		return r.ResponseKind(), nil, true
+	})
 	commit.Offsets = commit.Offsets[:1]
 	if r := ask[wire.CommitReply](t, l, arrived, offsets(9, node, commit)); len(r.Codes) != 1 || r.Codes[0] != wire.NetworkException {
 		t.Errorf("a commit whose answer is empty: %v", r.Codes)
@@ -153,7 +156,7 @@ func testBreakEndsAJoin(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
-	came := silence(c, kmsg.JoinGroup)
+	came := silence(t, c, kmsg.JoinGroup)
 	l.Send(group(2, node, joining("")))
 	<-came
 	l.Send(group(3, node, joining(""))) // this request queues behind the first, and Break drops both
@@ -173,7 +176,7 @@ func testThrottled(t *testing.T) {
 	c := start(t, 1)
 	l, arrived := open(t, connect(t, c.Addrs(), c.Config("test")))
 	node := locate(t, l, arrived)
-	c.Fake().ControlKey(int16(kmsg.Heartbeat), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Heartbeat, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
 		resp.ThrottleMillis = 3_600_000
@@ -199,10 +202,10 @@ func testCloseEndsAll(t *testing.T) {
 	client := connect(t, c.Addrs(), c.Config("test"))
 	l, arrived := open(t, client)
 	node := locate(t, l, arrived)
-	joins := silence(c, kmsg.JoinGroup)
-	commits := silence(c, kmsg.OffsetCommit)
-	finds := silence(c, kmsg.FindCoordinator)
-	fetches := silence(c, kmsg.OffsetFetch)
+	joins := silence(t, c, kmsg.JoinGroup)
+	commits := silence(t, c, kmsg.OffsetCommit)
+	finds := silence(t, c, kmsg.FindCoordinator)
+	embeddedtest.Forbid(t, c.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}})
 	l.Send(group(2, node, joining("")))
 	l.Send(offsets(3, node, wire.Commit{Group: "billing", Offsets: []wire.Offset{at("orders", 0, 1)}}))
 	l.Send(membership.Request{ID: 4, Lane: membership.Any, Node: -1, Body: wire.FindCoordinator{Group: "billing"}})
@@ -214,7 +217,7 @@ func testCloseEndsAll(t *testing.T) {
 	if len(arrived) != 0 {
 		t.Errorf("delivered: %+v", (<-arrived).Input)
 	}
-	if _, err := l.Committed(t.Context(), parts("orders", 1)); err == nil || len(fetches) != 0 {
+	if _, err := l.Committed(t.Context(), parts("orders", 1)); err == nil {
 		t.Errorf("a fetch after the end: %v", err)
 	}
 	l.Close()
@@ -230,7 +233,7 @@ func testDisconnected(t *testing.T) {
 	node := locate(t, l, arrived)
 	beat := wire.Heartbeat{Group: "billing", MemberID: "nobody"}
 	came, both := make(chan struct{}), make(chan struct{})
-	c.Fake().ControlKey(int16(kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Heartbeat, func(kmsg.Request) (kmsg.Response, error, bool) {
 		close(came)
 		<-both
 		return nil, context.Canceled, true
@@ -270,7 +273,9 @@ func testIdleConnectionClosed(t *testing.T) {
 	node := locate(t, l, arrived)
 	body := wire.Commit{Group: "billing", Generation: -1, Offsets: []wire.Offset{at("orders", 0, 1)}}
 	ask[wire.CommitReply](t, l, arrived, offsets(2, node, body))
-	c.Fake().ControlKey(int16(kmsg.OffsetCommit), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, context.Canceled, true })
+	embeddedtest.Control(t, c.Fake(), kmsg.OffsetCommit, func(kmsg.Request) (kmsg.Response, error, bool) {
+		return nil, context.Canceled, true
+	})
 	if r := ask[wire.CommitReply](t, l, arrived, offsets(3, node, body)); r.Codes[0] != wire.None {
 		t.Errorf("commit: %v", r.Codes)
 	}
@@ -286,7 +291,7 @@ func testJoinIsSentOnce(t *testing.T) {
 	node := locate(t, l, arrived)
 	ask[wire.HeartbeatReply](t, l, arrived, group(2, node, wire.Heartbeat{Group: "billing", MemberID: "nobody"}))
 	joins := make(chan struct{}, 10)
-	c.Fake().ControlKey(int16(kmsg.JoinGroup), func(kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.JoinGroup, func(kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		joins <- struct{}{}
 		return nil, context.Canceled, true

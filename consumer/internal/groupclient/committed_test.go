@@ -43,29 +43,41 @@ func stored(t *testing.T, c *embedded.Cluster) *groupclient.Client {
 
 // Transient errors are retried.
 func TestCommittedRetries(t *testing.T) {
-	hangUp := func(key kmsg.Key) func(*kfake.Cluster) {
-		return func(c *kfake.Cluster) {
+	// With an open connection, only a refusal leads to a lookup.
+	afterAMove := func(inLookup func(*testing.T, *kfake.Cluster)) func(*testing.T, *kfake.Cluster) {
+		return func(t *testing.T, c *kfake.Cluster) {
+			fault(kmsg.OffsetFetch, kerr.NotCoordinator)(t, c)
+			inLookup(t, c)
+		}
+	}
+	hangUp := func(key kmsg.Key) func(*testing.T, *kfake.Cluster) {
+		return func(t *testing.T, c *kfake.Cluster) {
 			for range 3 {
-				c.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, context.Canceled, true })
+				embeddedtest.Control(t, c, key, func(kmsg.Request) (kmsg.Response, error, bool) {
+					return nil, context.Canceled, true
+				})
 			}
 		}
 	}
 	for _, test := range []struct {
 		name  string
-		fault func(*kfake.Cluster)
+		fault func(*testing.T, *kfake.Cluster)
 	}{
-		{"nothing", func(*kfake.Cluster) {}},
-		{"no coordinator", fault(kmsg.FindCoordinator, kerr.CoordinatorNotAvailable)},
+		{"nothing", func(*testing.T, *kfake.Cluster) {}},
+		{"no coordinator", afterAMove(fault(kmsg.FindCoordinator, kerr.CoordinatorNotAvailable))},
 		{"not coordinator", fault(kmsg.OffsetFetch, kerr.NotCoordinator)},
 		{"loading", fault(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)},
-		{"unstable", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.UnstableOffsetCommit, Count: 3})
+		{"unstable", func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{
+				Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1},
+				Err: kerr.UnstableOffsetCommit, Count: 3,
+			})
 		}},
 		{"connection closed", hangUp(kmsg.OffsetFetch)},
-		{"connection closed to whom is asked first", hangUp(kmsg.FindCoordinator)},
-		{"coordinator moved", func(c *kfake.Cluster) { c.RehashCoordinators() }},
-		{"an answer lacks a partition", func(c *kfake.Cluster) {
-			c.ControlKey(int16(kmsg.OffsetFetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		{"connection closed to whom is asked first", afterAMove(hangUp(kmsg.FindCoordinator))},
+		{"coordinator moved", func(_ *testing.T, c *kfake.Cluster) { c.RehashCoordinators() }},
+		{"an answer lacks a partition", func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Control(t, c, kmsg.OffsetFetch, func(r kmsg.Request) (kmsg.Response, error, bool) {
 				return r.ResponseKind(), nil, true
 			})
 		}},
@@ -74,7 +86,7 @@ func TestCommittedRetries(t *testing.T) {
 			c := start(t, 3)
 			l := stored(t, c)
 			for range 2 { // the first call opens a connection, and the second starts with an open connection
-				test.fault(c.Fake())
+				test.fault(t, c.Fake())
 				found, err := l.Committed(t.Context(), parts("orders", 3))
 				if err != nil || len(found) != 2 || found[parts("orders", 2)[0]].Offset != 7 || found[parts("orders", 2)[1]].Offset != 9 {
 					t.Errorf("committed: %v, %v", found, err)
@@ -164,7 +176,9 @@ func TestCommittedUnknownPartition(t *testing.T) {
 func testCommittedUnknownPartition(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.UnknownTopicOrPartition})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.UnknownTopicOrPartition,
+	})
 	found, err := l.Committed(t.Context(), parts("orders", 3))
 	if r, ok := errors.AsType[*groupclient.Refusal](err); !ok || len(r.Partitions) != 1 || len(found) != 1 {
 		t.Errorf("committed: %v, %v", found, err)
@@ -188,7 +202,7 @@ func testCommittedDenied(t *testing.T) {
 		{kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.GroupAuthorizationFailed}, sarama.ErrGroupAuthorizationFailed, "Read on Group billing"},
 		{kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.GroupAuthorizationFailed}, sarama.ErrGroupAuthorizationFailed, "Read on Group billing"},
 	} {
-		c.Fake().Fault(test.fault)
+		embeddedtest.Inject(t, c.Fake(), test.fault)
 		if _, err := l.Committed(t.Context(), parts("orders", 3)); !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.text) {
 			t.Errorf("%v: %v", test.want, err)
 		}
@@ -201,7 +215,10 @@ func TestCommittedRefused(t *testing.T) { embeddedtest.Virtual(t, testCommittedR
 func testCommittedRefused(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
-	fault := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	fault := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Partitions: []int32{1},
+		Err: kerr.TopicAuthorizationFailed, Count: -1,
+	})
 	list := parts("orders", 3)
 	type offsets = map[strategy.TopicPartition]groupclient.Offset
 	type fetch = func(context.Context, []strategy.TopicPartition) (offsets, error)
@@ -229,7 +246,9 @@ func TestCommittedEnds(t *testing.T) { embeddedtest.Virtual(t, testCommittedEnds
 func testCommittedEnds(t *testing.T) {
 	c := start(t, 1)
 	l := stored(t, c)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: 1})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: 1,
+	})
 	enough := errors.New("enough")
 	call := func(when <-chan struct{}) error {
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -246,7 +265,7 @@ func testCommittedEnds(t *testing.T) {
 	}
 	came := make(chan struct{}, 1)
 	c.Fake().ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().ControlKey(int16(kmsg.OffsetFetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.OffsetFetch, func(kmsg.Request) (kmsg.Response, error, bool) {
 			came <- struct{}{}
 			return nil, nil, true
 		})
@@ -282,7 +301,9 @@ func testCommittedMany(t *testing.T) {
 		commit.Offsets = append(commit.Offsets, at(p.Topic, p.Partition, int64(p.Partition)))
 	}
 	ask[wire.CommitReply](t, l, arrived, offsets(2, node, commit))
-	requests := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Observe: true, TopLevel: true, Count: -1})
+	requests := embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.OffsetFetch}, Observe: true, TopLevel: true, Count: -1,
+	})
 	found, err := l.Committed(t.Context(), all)
 	if err != nil || len(found) != len(all) || found[all[19_999]].Offset != 19_999 {
 		t.Errorf("%d are committed: %v", len(found), err)

@@ -61,7 +61,7 @@ func TestConsumerProtocolEmptyResponses(t *testing.T) {
 func testConsumerProtocolEmptyResponses(t *testing.T) {
 	c := start(t, 1)
 	for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupDescribe} {
-		c.Fake().ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), key, func(r kmsg.Request) (kmsg.Response, error, bool) {
 			return r.ResponseKind(), nil, true
 		})
 	}
@@ -103,7 +103,7 @@ func (d patientDialer) DialContext(ctx context.Context, network, addr string) (n
 func TestConsumerProtocolSilentAuthentication(t *testing.T) {
 	t.Parallel()
 	c := start(t, 1)
-	silence(c, kmsg.SASLHandshake)
+	silence(t, c, kmsg.SASLHandshake)
 	conf := c.Config("test")
 	conf.Net.SASL.Enable = true
 	conf.Net.SASL.User = "alice"

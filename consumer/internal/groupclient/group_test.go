@@ -110,18 +110,22 @@ func static(t *testing.T, client sarama.Client, quietly bool) {
 func TestFaults(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		fault func(*kfake.Cluster)
+		fault func(*testing.T, *kfake.Cluster)
 	}{
-		{"not coordinator", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: 3})
+		{"not coordinator", func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: 3})
 		}},
-		{"loading", func(c *kfake.Cluster) {
-			c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: 3})
+		{"loading", func(t *testing.T, c *kfake.Cluster) {
+			embeddedtest.Inject(t, c, kfake.Fault{
+				Keys: []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: 3,
+			})
 		}},
-		{"coordinator moved", func(c *kfake.Cluster) { c.RehashCoordinators() }},
-		{"connections closed", func(c *kfake.Cluster) {
+		{"coordinator moved", func(_ *testing.T, c *kfake.Cluster) { c.RehashCoordinators() }},
+		{"connections closed", func(t *testing.T, c *kfake.Cluster) {
 			for _, key := range []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit, kmsg.FindCoordinator} {
-				c.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, context.Canceled, true })
+				embeddedtest.Control(t, c, key, func(kmsg.Request) (kmsg.Response, error, bool) {
+					return nil, context.Canceled, true
+				})
 			}
 		}},
 	} {
@@ -131,7 +135,7 @@ func TestFaults(t *testing.T) {
 			a, b := join(t, client, nil), join(t, client, nil)
 			embeddedtest.Eventually(t, "both have three", func() bool { return a.settled(3) && b.settled(3) })
 			_, mine, _ := a.identity()
-			test.fault(c.Fake())
+			test.fault(t, c.Fake())
 			for i := range int64(5) {
 				if codes := a.store(at(mine[0].Topic, mine[0].Partition, 10+i)); codes[0] != wire.None {
 					t.Fatalf("commit %d: %v", i, codes)

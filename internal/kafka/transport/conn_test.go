@@ -52,7 +52,7 @@ func TestVersionIsAnUpperBound(t *testing.T) {
 func TestSilenceEndsARequest(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, c := dial(t, sarama.MaxVersion)
-		cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, cluster.Fake(), kmsg.Metadata, func(kmsg.Request) (kmsg.Response, error, bool) {
 			return nil, nil, true
 		})
 		if _, err := metadata(t.Context(), c, 10*time.Millisecond); !errors.Is(err, conn.ErrSilent) {
@@ -65,7 +65,7 @@ func TestContextEndsARequest(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, c := dial(t, sarama.MaxVersion)
 		ctx, cancel := context.WithCancel(t.Context())
-		cluster.Fake().ControlKey(kmsg.Metadata.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, cluster.Fake(), kmsg.Metadata, func(kmsg.Request) (kmsg.Response, error, bool) {
 			cancel()
 			return nil, nil, true
 		})

@@ -37,7 +37,7 @@ func TestExpiredToken(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startFake(t)
 		for _, key := range []kmsg.Key{kmsg.SASLHandshake, kmsg.SASLAuthenticate} {
-			cluster.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			embeddedtest.Control(t, cluster, key, func(r kmsg.Request) (kmsg.Response, error, bool) {
 				cluster.KeepControl()
 				response := r.ResponseKind()
 				if refusal, ok := response.(*kmsg.SASLAuthenticateResponse); ok {

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 func TestSurvey(t *testing.T) {
@@ -31,7 +32,7 @@ func TestSurvey(t *testing.T) {
 func TestSurveyOutlivesABrokerThatDoesNotList(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.ListGroups, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 		resp.ErrorCode = kerr.CoordinatorLoadInProgress.Code

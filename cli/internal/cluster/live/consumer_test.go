@@ -40,7 +40,8 @@ func TestConsumerProtocol(t *testing.T) {
 			},
 		}
 		asked := 0
-		c.Fake().ControlKey(int16(kmsg.ConsumerGroupDescribe), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		const key = kmsg.ConsumerGroupDescribe
+		embeddedtest.Control(t, c.Fake(), key, func(req kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			asked++
 			if asked > 2 {
@@ -71,7 +72,7 @@ func TestConsumerProtocol(t *testing.T) {
 			t.Errorf("%+v, %v", s, err)
 		}
 
-		c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.ListGroups, func(req kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 			resp.Groups = []kmsg.ListGroupsResponseGroup{

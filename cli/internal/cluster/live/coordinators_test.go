@@ -27,7 +27,7 @@ func coordinated(t *testing.T, answer func(group string, leader int32) int32) (*
 		embeddedtest.Move(t, c, grouplog.Topic, p, p%3)
 	}
 	hosts := c.Addrs()
-	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.FindCoordinator, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		r := req.(*kmsg.FindCoordinatorRequest)
 		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
@@ -70,7 +70,7 @@ func place(p *live.Placement) string {
 func TestCoordinators(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, client := coordinated(t, same)
-		c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.ListGroups, func(req kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 			resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "coord-g1", ProtocolType: "consumer"}}
@@ -142,7 +142,7 @@ func TestCoordinatorsDenied(t *testing.T) {
 			!strings.Contains(g.Err.Error(), "Describe on Group secret") || p.Groups[1].Broker == nil {
 			t.Errorf("%s", place(p))
 		}
-		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic,
+		embeddedtest.Inject(t, c.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic,
 			Err: kerr.TopicAuthorizationFailed, Count: -1})
 		p, _, err = live.Coordinators(t.Context(), client, []string{"coord-g1"})
 		if err != nil || !errors.Is(p.Unknown, connect.ErrDenied) ||

@@ -11,13 +11,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // loseLeader answers requests for all topics with one topic, whose partition 1
 // is offline.
-func loseLeader(c *embedded.Cluster, topic string) {
+func loseLeader(t *testing.T, c *embedded.Cluster, topic string) {
 	addr := netip.MustParseAddrPort(c.Addrs()[0])
-	c.Fake().ControlKey(int16(kmsg.Metadata), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		if req.(*kmsg.MetadataRequest).Topics != nil {
 			return nil, nil, false
@@ -35,7 +36,7 @@ func loseLeader(c *embedded.Cluster, topic string) {
 func TestOfflinePartitionHidesNoGroups(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	loseLeader(c, "unrelated")
+	loseLeader(t, c, "unrelated")
 	groups, err := live.List(t.Context(), client)
 	if err != nil || len(groups) != 3 {
 		t.Errorf("list: %+v, %v", groups, err)
@@ -53,7 +54,7 @@ func TestOfflinePartitionHidesNoGroups(t *testing.T) {
 func TestOfflineOffsetsPartitionIsReported(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	loseLeader(c, grouplog.Topic)
+	loseLeader(t, c, grouplog.Topic)
 	reports := func(err error) bool {
 		return err != nil && strings.Contains(err.Error(), "__consumer_offsets has no leader for 1 of its 2 partitions")
 	}

@@ -122,8 +122,9 @@ func TestNoGroup(t *testing.T) {
 		err.Error() != `group "something else" does not exist; available groups: audit, billing, shipping` {
 		t.Error(err)
 	}
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListGroups}, TopLevel: true, Err: kerr.ClusterAuthorizationFailed,
-		Count: -1})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.ListGroups}, TopLevel: true, Err: kerr.ClusterAuthorizationFailed, Count: -1,
+	})
 	_, err = live.Read(t.Context(), client, "biling", live.Options{})
 	if !errors.Is(err, live.ErrNoGroup) {
 		t.Error(err)
@@ -222,7 +223,7 @@ func TestOddMetadata(t *testing.T) {
 func TestDenied(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	h := c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments",
+	h := embeddedtest.Inject(t, c.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "payments",
 		Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g := read(t, client, "billing")
 	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0],
@@ -237,13 +238,13 @@ func TestDenied(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	h.Remove()
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "payments",
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "payments",
 		Err: kerr.TopicAuthorizationFailed, Count: -1})
 	g = read(t, client, "billing")
 	if len(g.Remarks) != 1 || !strings.Contains(g.Remarks[0], "the log end offsets of 6 partitions are unknown: ") {
 		t.Errorf("%q", g.Remarks)
 	}
-	c.Fake().Fault(kfake.Fault{Group: "billing", Err: kerr.GroupAuthorizationFailed, Count: -1})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{Group: "billing", Err: kerr.GroupAuthorizationFailed, Count: -1})
 	_, err := live.Read(t.Context(), client, "billing", live.Options{})
 	if !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), "Describe on Group billing") {
 		t.Error(err)
@@ -254,8 +255,9 @@ func TestDenied(t *testing.T) {
 func TestMovedLeader(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Partitions: []int32{2},
-		Err: kerr.NotLeaderForPartition})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "orders", Partitions: []int32{2}, Err: kerr.NotLeaderForPartition,
+	})
 	g := read(t, client, "billing")
 	if g.Topics[0].Lag(2) != 7 || len(g.Remarks) != 0 {
 		t.Errorf("lag %d, remarks %q", g.Topics[0].Lag(2), g.Remarks)
@@ -266,11 +268,15 @@ func TestMovedLeader(t *testing.T) {
 func TestNotReady(t *testing.T) {
 	t.Parallel()
 	c, client := sample(t)
-	c.Fake().Fault(
-		kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Group: "billing", Err: kerr.CoordinatorNotAvailable},
-		kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "billing", Err: kerr.CoordinatorLoadInProgress},
-		kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "billing", Err: kerr.NotCoordinator},
-	)
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.FindCoordinator}, Group: "billing", Err: kerr.CoordinatorNotAvailable,
+	})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "billing", Err: kerr.CoordinatorLoadInProgress,
+	})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.DescribeGroups}, Group: "billing", Err: kerr.NotCoordinator,
+	})
 	if g := read(t, client, "billing"); len(g.Members) != 3 {
 		t.Errorf("%+v", g)
 	}
@@ -335,7 +341,7 @@ func TestHangingCoordinator(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, _ := start(t)
 		other := dial(t, c, "--timeout", "1m")
-		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.DescribeGroups, func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			return nil, nil, true // never respond
 		})
@@ -362,7 +368,7 @@ func TestThrottled(t *testing.T) {
 		// Sarama sleeps under a mutex, so it must wake before the cleanup.
 		defer time.Sleep(3 * time.Minute)
 		c := embeddedtest.Start(t, embedded.Options{})
-		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.DescribeGroups, func(r kmsg.Request) (kmsg.Response, error, bool) {
 			resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
 			resp.ThrottleMillis = 60_000
 			c.Fake().KeepControl()
@@ -396,14 +402,14 @@ func readWithin(t *testing.T, c *embedded.Cluster, timeout time.Duration) error 
 func TestUnreadable(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, client := start(t)
-		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.DescribeGroups, func(kmsg.Request) (kmsg.Response, error, bool) {
 			return &garbled{}, nil, true
 		})
 		_, err := live.Read(t.Context(), client, "billing", live.Options{})
 		if err == nil || !strings.Contains(err.Error(), "cannot decode the response of the broker at "+c.Addrs()[0]) {
 			t.Error(err)
 		}
-		c.Fake().ControlKey(int16(kmsg.DescribeGroups), func(kmsg.Request) (kmsg.Response, error, bool) {
+		embeddedtest.Control(t, c.Fake(), kmsg.DescribeGroups, func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.Fake().KeepControl()
 			return nil, context.Canceled, true
 		})

@@ -199,7 +199,9 @@ func TestRefused(t *testing.T) {
 		embeddedtest.RunVirtual(t, key.Name(), func(t *testing.T) {
 			c, client := start(t)
 			write(t, c, here, all()...)
-			c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+			embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+				Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1,
+			})
 			_, err := stored.Read(t.Context(), client, here, func(*stored.Entry) {})
 			if !errors.Is(err, connect.ErrDenied) ||
 				!strings.Contains(err.Error(), "Read on Topic __consumer_offsets") {
@@ -214,7 +216,9 @@ func TestEnds(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c, client := start(t)
 		write(t, c, here, all()...)
-		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: -1})
+		embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: -1,
+		})
 		const timeout = time.Second
 		impatient, err := dial(t, c, timeout)
 		if err == nil {

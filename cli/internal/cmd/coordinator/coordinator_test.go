@@ -173,7 +173,7 @@ func TestContradiction(t *testing.T) {
 
 func testContradiction(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{Brokers: 2}, embedded.Topic{Name: grouplog.Topic, Partitions: 1})
-	c.Fake().ControlKey(int16(kmsg.FindCoordinator), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.FindCoordinator, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		resp := req.ResponseKind().(*kmsg.FindCoordinatorResponse)
 		resp.NodeID = 1
@@ -201,7 +201,9 @@ func TestDenied(t *testing.T) {
 
 func testDenied(t *testing.T) {
 	c := one(t)
-	c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+	embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Metadata}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1,
+	})
 	for _, args := range [][]string{{}, {"--records", "--partitions", "50"}} {
 		out, err := execute(append(args, "-g", "billing", "--brokers", c.Addrs()[0])...)
 		if !errors.Is(err, connect.ErrDenied) || !strings.Contains(err.Error(), "Describe on Topic "+
@@ -232,7 +234,7 @@ func TestHiddenOffsetsTopic(t *testing.T) {
 
 func testHiddenOffsetsTopic(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
-	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.ListGroups, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 		resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g"}}
 		return resp, nil, true

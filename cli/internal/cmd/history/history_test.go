@@ -108,8 +108,9 @@ func TestDenied(t *testing.T) {
 func testDenied(t *testing.T) {
 	for key, acl := range map[kmsg.Key]string{kmsg.Metadata: "Describe", kmsg.Fetch: "Read"} {
 		c := cluster(t, embedded.Generation{Number: 1})
-		c.Fake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed,
-			Count: -1})
+		embeddedtest.Inject(t, c.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{key}, Topic: grouplog.Topic, Err: kerr.TopicAuthorizationFailed, Count: -1,
+		})
 		if out, err := execute(t, c); !errors.Is(err, connect.ErrDenied) ||
 			!strings.Contains(err.Error(), acl+" on Topic __consumer_offsets") || out != "" {
 			t.Errorf("%s: %v\n%s", key.Name(), err, out)
@@ -155,7 +156,7 @@ func TestHiddenOffsetsTopic(t *testing.T) {
 
 func testHiddenOffsetsTopic(t *testing.T) {
 	c := embeddedtest.Start(t, embedded.Options{})
-	c.Fake().ControlKey(int16(kmsg.ListGroups), func(req kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.ListGroups, func(req kmsg.Request) (kmsg.Response, error, bool) {
 		resp := req.ResponseKind().(*kmsg.ListGroupsResponse)
 		resp.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g"}}
 		return resp, nil, true

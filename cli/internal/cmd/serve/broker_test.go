@@ -81,7 +81,7 @@ func testBrokerRacksFollowMetadata(t *testing.T) {
 		q.Members[i].Rack, q.Members[i].Subscribed = rack, []int32{0}
 	}
 	var leader atomic.Int32 // the leader's broker ID; a negative value makes the request fail
-	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		topic := kmsg.MetadataResponseTopic{TopicID: q.Topics[0].ID, Topic: kmsg.StringPtr("payments")}
 		for p := range q.Topics[0].Partitions {

@@ -339,7 +339,7 @@ func testNewTopic(t *testing.T) {
 	}
 	q.Topics[0] = pipe.Topic{ID: c.Fake().TopicInfo("new").TopicID, Partitions: 2}
 	var lookups atomic.Int32
-	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		asked := r.(*kmsg.MetadataRequest).Topics
 		if len(asked) == 0 || asked[0].Topic != nil || lookups.Add(1) > 2 {
@@ -363,7 +363,7 @@ func TestTopicNotAuthorized(t *testing.T) {
 func testTopicNotAuthorized(t *testing.T) {
 	c := cluster(t)
 	q := request(c)
-	c.Fake().ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
 		response := r.ResponseKind().(*kmsg.MetadataResponse)
 		for _, topic := range r.(*kmsg.MetadataRequest).Topics {

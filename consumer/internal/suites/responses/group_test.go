@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // rebalance makes a running member rejoin its group. The member keeps its
@@ -76,7 +77,7 @@ func TestFindCoordinator(t *testing.T) {
 	table{
 		key: kmsg.FindCoordinator, grouped: true, atStart: true, running: true,
 		trigger: func(s *stage) {
-			s.cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator})
+			embeddedtest.Inject(t, s.cluster, kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator})
 		},
 		rows: []row{{
 			faults: codes(kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.NotCoordinator),

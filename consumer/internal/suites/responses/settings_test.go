@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // The consumer package tests Consumer.Interceptors, and that ReadCommitted
@@ -162,7 +163,7 @@ func TestClientSettings(t *testing.T) {
 		name := fmt.Sprintf("MetricRegistry with %d failed syncs", syncFailures)
 		setting(t, name, func(t *testing.T, s *stage, c *sarama.Config) {
 			for range syncFailures {
-				s.cluster.ControlKey(kmsg.SyncGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				embeddedtest.Control(t, s.cluster, kmsg.SyncGroup, func(r kmsg.Request) (kmsg.Response, error, bool) {
 					response := r.ResponseKind().(*kmsg.SyncGroupResponse)
 					response.ErrorCode = kerr.RebalanceInProgress.Code
 					return response, nil, true

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
 // Net.LocalAddr and Net.KeepAlive need real sockets. The test searches its own
@@ -28,7 +29,7 @@ func TestSocketSettings(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cluster.Close()
-	fetched := cluster.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1})
+	fetched := embeddedtest.Inject(t, cluster, kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1})
 	conf := sarama.NewConfig()
 	conf.Net.LocalAddr, conf.Net.KeepAlive = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}, keepAlive*time.Second
 	c, err := consumer.New(consumer.Config{

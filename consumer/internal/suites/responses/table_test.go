@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -236,7 +237,7 @@ func (s *stage) inject(key kmsg.Key, f fault, times int64) (remove func() int64)
 		if times > 0 {
 			b.Count = int(times)
 		}
-		h := s.cluster.Fault(b)
+		h := embeddedtest.Inject(s.T, s.cluster, b)
 		return func() int64 { h.Remove(); return int64(h.Hits()) }
 	}
 	var hits atomic.Int64
