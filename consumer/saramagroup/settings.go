@@ -31,6 +31,7 @@ func (o *Options) newSettings(groupID string, given, ofClient *sarama.Config) (*
 	c.Interceptors = slices.Clone(c.Interceptors)
 	c.Group.Rebalance.GroupStrategies = slices.Clone(c.Group.Rebalance.GroupStrategies)
 	used := *ofClient
+	used.Net.Proxy = given.Net.Proxy // not the dialer of newClient
 	used.MetricRegistry = s.registry
 	var err error
 	s.consumer, err = o.consumerConfig(groupID, &used)
