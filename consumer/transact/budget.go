@@ -3,6 +3,7 @@ package transact
 import (
 	"errors"
 	"math"
+	"syscall"
 	"time"
 )
 
@@ -45,15 +46,8 @@ func (b *budget) committed(parts []*part, took time.Duration) {
 // size limit. The new limit is the amount that can be written in half the
 // timeout at the observed rate. If the transaction held the output of a single
 // input batch, it cannot be split, so the timeout is doubled instead.
-//
-// A dial that times out says nothing about the size. Nor does a connection that
-// does so, unless the next one does too.
 func (b *budget) failed(parts []*part, written int64, took time.Duration, err error) bool {
-	if took < b.timeout || errors.Is(err, errDialTimedOut) {
-		return false
-	}
-	if errors.Is(err, errConnTimedOut) && !b.excused {
-		b.excused = true
+	if took < b.timeout || b.excuse(parts, err) {
 		return false
 	}
 	b.bytes = int64(float64(written) * b.timeout.Seconds() / took.Seconds() / 2)
@@ -61,6 +55,24 @@ func (b *budget) failed(parts []*part, written int64, took time.Duration, err er
 		b.previous, b.timeout = b.timeout, 2*b.timeout
 	}
 	return true
+}
+
+// smallTransaction is a size that no working connection is too slow for.
+const smallTransaction = 64 << 10
+
+// excuse reports whether a failure says nothing about the transaction's size.
+// The kernel's timeout is excused only once, as a proxy in front of a slow link
+// can cause it too, by not reading.
+func (b *budget) excuse(parts []*part, err error) bool {
+	if !isAny(err, silent) {
+		return false
+	}
+	if errors.Is(err, errDialTimedOut) || sizeOf(parts) < smallTransaction {
+		return true
+	}
+	first := !b.excused
+	b.excused = true
+	return first && errors.Is(err, syscall.ETIMEDOUT)
 }
 
 // refuseTimeout undoes the last increase of the timeout, after the brokers have

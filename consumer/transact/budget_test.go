@@ -1,6 +1,8 @@
 package transact
 
 import (
+	"errors"
+	"syscall"
 	"testing"
 	"time"
 
@@ -41,20 +43,27 @@ func TestBudget(t *testing.T) {
 }
 
 func TestBudgetAfterSilence(t *testing.T) {
-	parts := []*part{{bytes: 1000}}
-	b := newBudget(time.Second)
-	fail := func(err error, want bool) {
-		t.Helper()
-		if got := b.failed(parts, 0, time.Minute, err); got != want {
-			t.Errorf("after %q, limits adjusted = %t, want %t", err, got, want)
+	unacknowledged := errors.Join(errConnTimedOut, syscall.ETIMEDOUT)
+	for _, c := range []struct {
+		bytes    int64
+		err      error
+		adjusted [2]bool // after the first and the second failure
+	}{
+		{1000, errConnTimedOut, [2]bool{false, false}},
+		{1000, unacknowledged, [2]bool{false, false}},
+		{1 << 20, errDialTimedOut, [2]bool{false, false}},
+		{1 << 20, unacknowledged, [2]bool{false, true}},
+		{1 << 20, errConnTimedOut, [2]bool{true, true}},
+	} {
+		parts := []*part{{bytes: c.bytes}}
+		b := newBudget(time.Second)
+		for range 2 {
+			for i, want := range c.adjusted {
+				if got := b.failed(parts, 0, time.Minute, c.err); got != want {
+					t.Errorf("%d bytes, %q, failure %d: adjusted = %t, want %t", c.bytes, c.err, i+1, got, want)
+				}
+			}
+			b.committed(parts, time.Millisecond)
 		}
-	}
-	fail(errConnTimedOut, false)
-	fail(errDialTimedOut, false)
-	b.committed(parts, time.Millisecond)
-	fail(errConnTimedOut, false)
-	fail(errConnTimedOut, true)
-	if b.timeout != 2*time.Second {
-		t.Errorf("the timeout is %v, want 2s", b.timeout)
 	}
 }

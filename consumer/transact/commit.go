@@ -76,11 +76,20 @@ func (s *Session) connect(ctx context.Context) (err error) {
 	return err
 }
 
+// disconnect closes the producer. That can take a second, which a shutdown needs
+// for its abort, so it then goes on in the background.
 func (s *Session) disconnect() {
-	if s.producer != nil {
-		s.producer.close()
-		s.producer = nil
+	p := s.producer
+	if p == nil {
+		return
 	}
+	s.producer = nil
+	p.gate.Shut(errOver)
+	if s.shutdown != nil && s.shutdown.HasBegun() {
+		s.running.Go(p.close)
+		return
+	}
+	p.close()
 }
 
 // abort closes the producer and ends an open transaction, even if ctx has ended.

@@ -93,12 +93,21 @@ func (p *producer) connect(ctx context.Context, cfg *Config, conf *sarama.Config
 	if err != nil {
 		return fmt.Errorf("transact: %w", err)
 	}
+	p.gate.AfterShut(p.interruptThrottles)
 	p.AsyncProducer, err = sarama.NewAsyncProducerFromClient(&fencingClient{Client: p.client})
 	if err != nil {
 		return fmt.Errorf("transact: initializing the producer for transactional ID %s: %w",
 			conf.Producer.Transaction.ID, err)
 	}
 	return nil
+}
+
+// interruptThrottles wakes the requests that wait for a broker's throttle time.
+// They do not notice that their connection was closed.
+func (p *producer) interruptThrottles() {
+	for _, b := range p.client.Brokers() {
+		_ = b.Close() // it may not be open
+	}
 }
 
 // patience is how long a broker has to answer before the next one is asked.

@@ -69,6 +69,7 @@ type Session struct {
 	nameless   bool      // for tests: commit without the member's identity
 	midway     func()    // for tests: runs between writing and committing; may be nil
 
+	running sync.WaitGroup  // the goroutines that Run waits for
 	stopped context.Context // cancelled by Stop
 	stop    context.CancelFunc
 	ended   chan struct{} // closed when Run has returned
@@ -152,8 +153,7 @@ func (s *Session) TransactionalID() string { return s.id }
 //     single batch takes too long, the session warns and doubles the timeout, up
 //     to the brokers' limit.
 //   - If a connection times out, the session replaces all of its producer's
-//     connections and retries. Only a second timeout in a row counts as a
-//     transaction that was too large.
+//     connections and retries.
 //   - If a record batch exceeds max.message.bytes, the session sends smaller
 //     batches to that topic.
 //   - If a record is too large or invalid, or ACLs deny its topic, Run ends
@@ -180,11 +180,10 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 	}
 	s.cluster = s.producer.dialer.pin.ClusterID()
 	committing, end := context.WithCancelCause(context.WithoutCancel(ctx))
-	var running sync.WaitGroup
-	running.Go(func() { s.commit(committing) })
+	s.running.Go(func() { s.commit(committing) })
 	err := s.consumer.RunBatches(ctx, s.batches(h))
 	end(errOver) // all partitions are released, so nothing is left to commit
-	running.Wait()
+	s.running.Wait()
 	return errors.Join(s.gathered.failure(), err, s.unaborted)
 }
 

@@ -62,6 +62,9 @@ func (g *Gate) Shut(cause error) {
 	g.Break()
 }
 
+// AfterShut calls f on its own goroutine once the gate is shut.
+func (g *Gate) AfterShut(f func()) { context.AfterFunc(g.ctx, f) }
+
 // Break closes all open connections. Later dials still work.
 func (g *Gate) Break() {
 	g.mu.Lock()
