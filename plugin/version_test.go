@@ -4,7 +4,10 @@ package plugin
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
+	"time"
 )
 
 func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
@@ -39,5 +42,24 @@ func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
 	want := "2@" + next.SHA256[AnyPlatform][:12]
 	if got, _, err := a.PolicyVersion(); got != want || err != nil {
 		t.Errorf("the version is %s with %v, want %s", got, err, want)
+	}
+}
+
+func TestReloadRefusesAnExecutableOverwrittenInPlace(t *testing.T) {
+	cfg, c, _ := upgrading(t, script{})
+	path := filepath.Join(cfg.Folders[0], FilePrefix+"p")
+	// Two writes within one tick of the file system's clock get the same time.
+	installed := time.Now().Add(-time.Hour)
+	if err := os.Chtimes(path, installed, installed); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Reload(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte("#!/bin/sh\n"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Errorf("Reload returned %v, want ErrChanged", err)
 	}
 }

@@ -216,6 +216,17 @@ func TestParameters(t *testing.T) {
 			t.Errorf("%s: loads %v, stopped %q, want %v, %q", c.spec, got, answer.Stopped, c.loads, c.stopped)
 		}
 	}
+	if got := assign(t, sticky.Assignor{Budget: 1, Within: byParity}, half).Stopped; got != "balance" {
+		t.Errorf("with Within and a budget of 1, Stopped = %q, want balance", got)
+	}
+}
+
+func TestExplainsAPartitionThatTheAssignmentOmits(t *testing.T) {
+	of := strategy.TopicPartition{Topic: "busy"}
+	e, err := sticky.Assignor{}.Explain(t.Context(), lopsided(), &strategy.Assignment{}, of)
+	if err != nil || e.Fate != strategy.FateUnassigned {
+		t.Errorf("Fate, error = %s, %v, want %s", e.Fate, err, strategy.FateUnassigned)
+	}
 }
 
 func TestErrors(t *testing.T) {
