@@ -323,6 +323,9 @@ func TestChooseExplains(t *testing.T) {
 		if err != nil || e.Why != want {
 			t.Errorf("%s: Why, error = %q, %v, want %q", name, e.Why, err, want)
 		}
+		if e.Holder() != nil && e.Decided != strategy.ObjectivePreference {
+			t.Errorf("%s: Decided = %s, want %s", name, e.Decided, strategy.ObjectivePreference)
+		}
 	}
 }
 

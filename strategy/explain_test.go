@@ -75,6 +75,10 @@ func TestDerive(t *testing.T) {
 		{"placed with the least loaded", six, []Member{reads("a", "t", 0, 1), reads("b", "t")},
 			gives(map[string][]int32{"a": {0, 1}, "b": {2}}), 2, Terms{}, FatePlaced, ObjectiveBalance,
 			"b gets t-2, which had no owner"},
+		{"placed, and compared with the next least loaded", six,
+			[]Member{reads("a", "t", 0), reads("b", "t", 1, 2), reads("c", "t")},
+			gives(map[string][]int32{"a": {0}, "b": {1, 2}, "c": {3}}), 3, Terms{}, FatePlaced, ObjectiveBalance,
+			"In the best alternative, a would have 2 partitions"},
 		{"placed by order", six, []Member{reads("a", "t"), reads("b", "t")},
 			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder,
 			"the order of partitions and members breaks the tie"},
@@ -94,6 +98,9 @@ func TestDerive(t *testing.T) {
 		{"limit", six, []Member{reads("a", "t")},
 			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit}), 0, Terms{}, FateUnassigned, ObjectiveLimit,
 			"has reached its partition limit"},
+		{"For counts only if withheld", six, []Member{reads("a", "t")},
+			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit, For: "a"}), 0, Terms{}, FateUnassigned,
+			ObjectiveLimit, "has reached its partition limit"},
 		{"only draining", six, []Member{drains(reads("a", "t"))},
 			gives(nil, Unassigned{Topic: "t", Reason: ReasonDraining}), 0, Terms{}, FateUnassigned, ObjectiveDraining, "only draining members"},
 		{"nobody reads it", six, []Member{reads("a", "u")}, gives(nil), 0, Terms{}, FateUnassigned, ObjectiveSubscription, "no member subscribes to t"},
@@ -187,6 +194,16 @@ func TestExplainCooperative(t *testing.T) {
 	g.Members[0].Owned[0].Partitions, g.Members[1].Expecting = []int32{0}, []TopicPartitions{{"t", []int32{1}}}
 	if e := explain(); e.Fate != FatePlaced || e.Before != "" || e.Owner != "b" || e.Decided != ObjectivePromise {
 		t.Errorf("%+v", e)
+	}
+}
+
+func TestExplainAPromiseToTheFirstMember(t *testing.T) {
+	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}, Members: []Member{reads("a", "t"), reads("b", "t")}}
+	g.Members[0].Expecting = []TopicPartitions{list("t", 0)}
+	answer := gives(map[string][]int32{"a": {0}})
+	e, err := Explain(t.Context(), Cooperative(answeringAs{"first"}), g, answer, TopicPartition{"t", 0})
+	if err != nil || e.Decided != ObjectivePromise {
+		t.Errorf("Decided, error = %s, %v, want %s", e.Decided, err, ObjectivePromise)
 	}
 }
 

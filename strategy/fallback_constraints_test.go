@@ -48,3 +48,44 @@ func TestUnknownConstraintsKeepAPromisedPartitionFromGoingBack(t *testing.T) {
 		}
 	}
 }
+
+// pinning is an assignor whose constraints allow partition 0 only the first
+// member.
+type pinning struct{ answering }
+
+func (pinning) Constraints(context.Context, *Table) (Constraints, error) {
+	return Constraints{Eligible: func(member, partition int) bool { return partition > 0 || member == 0 }}, nil
+}
+
+func TestFallbackEnforcesConstraints(t *testing.T) {
+	fails := answering(func(*Group) (Assignment, error) { return Assignment{}, errBroken })
+	violates := answering(func(*Group) (Assignment, error) {
+		return *gives(map[string][]int32{"a": {1}, "b": {0}}), nil
+	})
+	for name, c := range map[string]struct {
+		fallback *FallbackAssignor
+		causes   []Cause
+		kept     []int32 // of the owner's two partitions
+	}{
+		"the first fails":        {Fallback(pinning{fails}), []Cause{CauseError}, []int32{0, 1}},
+		"the first breaks them":  {Fallback(pinning{violates}), []Cause{CauseInvalid}, []int32{0, 1}},
+		"a fallback breaks them": {Fallback(pinning{fails}, violates), []Cause{CauseError, CauseInvalid}, []int32{0}},
+	} {
+		var causes []Cause
+		c.fallback.Logger = slog.New(slog.DiscardHandler)
+		c.fallback.OnFailure = func(f Failure) { causes = append(causes, f.Cause) }
+		g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}}
+		g.Members = []Member{reads("a", "t", 0, 1), reads("b", "t")}
+		answer, err := c.fallback.Assign(t.Context(), g)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !slices.Equal(causes, c.causes) {
+			t.Errorf("%s: causes = %v, want %v", name, causes, c.causes)
+		}
+		want := []TopicPartitions{{"t", c.kept}}
+		if got := answer.Members["a"]; !slices.EqualFunc(got, want, TopicPartitions.Equal) {
+			t.Errorf("%s: the owner has %v, want %v", name, got, want)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -264,5 +265,21 @@ func TestFallbackRefusesWhatNobodyCanAssign(t *testing.T) {
 	var group *GroupError
 	if _, err := Fallback(lastAsAssignor{}).Assign(t.Context(), &Group{Topics: []Topic{{Name: "t", Partitions: -1}}}); !errors.As(err, &group) {
 		t.Error(err)
+	}
+}
+
+func TestFailureNamesTheLastResortUnlessErrorsAreFinal(t *testing.T) {
+	for want, ctx := range map[string]context.Context{
+		lastResortName: t.Context(),
+		noAssignor:     optional.WithFinalErrors(t.Context()),
+	} {
+		var got string
+		f := Fallback(answering(func(*Group) (Assignment, error) { return Assignment{}, errBroken }))
+		f.Logger = slog.New(slog.DiscardHandler)
+		f.OnFailure = func(x Failure) { got = x.Next }
+		_, err := f.Assign(ctx, twoMembers())
+		if err != nil || got != want {
+			t.Errorf("Next, error = %q, %v, want %q", got, err, want)
+		}
 	}
 }

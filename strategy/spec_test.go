@@ -80,6 +80,8 @@ func TestParseErrors(t *testing.T) {
 		"":                       `strategy "": has no name; choose from test-plain, test-spec`,
 		"test-spek:x":            `unknown strategy "test-spek"; did you mean "test-spec"?`,
 		"cooperative-test-plain": `unknown strategy "cooperative-test-plain"; did you mean "test-plain?cooperative"?`,
+		"test-plain&cooperative": `unknown strategy "test-plain&cooperative"; did you mean "test-plain?cooperative"?`,
+		"test-plain,test-spec":   `unknown strategy "test-plain,test-spec"; give one strategy, not a list`,
 		"zzzzzzzzzzzz":           `unknown strategy "zzzzzzzzzzzz"; choose from test-plain, test-spec`,
 		"test-plain:x": `strategy "test-plain:x": test-plain takes no argument after a colon; ` +
 			`write "test-plain"`,

@@ -115,6 +115,10 @@ func TestValidate(t *testing.T) {
 			unassigned: []Unassigned{{Topic: "t", Partition: 1, Reason: ReasonWithheld}, {Topic: "t", Partition: 2, Reason: ReasonLimit}, {Topic: "u", Reason: ReasonIneligible}}},
 		{name: "draining, and a member that is not", members: members{"a": {list("t", 0)}, "b": {list("t", 1, 2)}}, unassigned: []Unassigned{{Topic: "u", Reason: ReasonDraining}},
 			want: `reason: u-0: draining: the topic has a subscriber that is not draining, or no subscriber`},
+		{name: "empty reason", members: members{"a": {list("t", 0)}, "b": right["b"]},
+			unassigned: []Unassigned{{Topic: "u"}},
+			want: `reason: u-0: is in Unassigned without a Reason ` +
+				`(choose from [draining ineligible limit withheld])`},
 		{name: "no reason", members: members{"a": {list("t", 0)}, "b": {list("t", 1, 2)}}, unassigned: []Unassigned{{Topic: "u", Reason: "because"}},
 			want: `reason: u-0: because: unknown reason; choose from [draining ineligible limit withheld]`},
 	} {
@@ -178,5 +182,14 @@ func TestValidateManyViolations(t *testing.T) {
 func TestReasonsAreSorted(t *testing.T) {
 	if !slices.IsSorted(Reasons()) {
 		t.Error(Reasons())
+	}
+}
+
+func TestOmittedPartitionNamesASubscriber(t *testing.T) {
+	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}, Members: []Member{reads("a", "u"), reads("b", "t")}}
+	err := Validate(g, &Assignment{}, ProtocolEager)
+	const want = `has no owner, but "b" subscribes`
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want it to contain %s", err, want)
 	}
 }
