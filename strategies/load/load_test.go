@@ -417,3 +417,11 @@ func step(cond bool, yes, no float64) float64 {
 	}
 	return no
 }
+
+func TestExplainsAPartitionThatTheAssignmentOmits(t *testing.T) {
+	g := groupOf(member{work: times(1, 0.3)})
+	e, err := load.Assignor{}.Explain(t.Context(), g, &strategy.Assignment{}, strategy.TopicPartition{Topic: "t"})
+	if err != nil || e.Fate != strategy.FateUnassigned {
+		t.Errorf("Fate, error = %s, %v, want %s", e.Fate, err, strategy.FateUnassigned)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
@@ -250,6 +251,21 @@ func BenchmarkAssign(b *testing.B) {
 					}
 				}
 			})
+		}
+	}
+}
+
+func TestExplain(t *testing.T) {
+	g := oneTopic(7, 3)
+	for even, want := range map[bool]string{
+		false: "3 each until none are left, and c1 is member 2 of 3",
+		true:  "as evenly as possible, and c1 is member 2 of 3",
+	} {
+		a := rangeassign.Assignor{Even: even}
+		answer := assign(t, a, g)
+		e, err := a.Explain(t.Context(), g, &answer, strategy.TopicPartition{Topic: "t", Partition: 3})
+		if err != nil || e.Decided != strategy.ObjectiveOrder || !strings.Contains(e.Why, want) {
+			t.Errorf("Decided, Why, error = %s, %q, %v, want order and %q", e.Decided, e.Why, err, want)
 		}
 	}
 }

@@ -37,6 +37,20 @@ func TestOptionAmongTheRules(t *testing.T) {
 	}
 }
 
+func TestConflictingOptions(t *testing.T) {
+	for options, want := range map[string]string{
+		"locality_moves: 1":               "needs locality: true",
+		"locality: true, per_topic: true": "cannot be combined with locality",
+		"locality: true, tolerance: 0.1":  "cannot be combined with locality",
+		"per_topic: true, max_moves: 1":   "cannot be combined with per_topic",
+	} {
+		_, err := rules.Parse("r.yaml", []byte("name: x\noptions: {"+options+"}"))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error = %v, want it to contain %q", options, err, want)
+		}
+	}
+}
+
 func TestParse(t *testing.T) {
 	a, err := rules.Parse("r.yaml", []byte(whole))
 	if err != nil {

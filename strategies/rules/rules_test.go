@@ -142,12 +142,17 @@ func group(labels map[string]string, weights ...float64) *strategy.Group {
 // Each kind of rule affects the assignment.
 func TestRules(t *testing.T) {
 	ab := map[string]string{"a": "1", "b": "3"}
+	located := group(ab, 1, 1)
+	located.Members[0].Rack = "r"
+	located.Members[1].Labels["host"] = "h"
 	for _, c := range []struct {
 		config rules.Config
 		group  *strategy.Group
 		want   string
 	}{
 		{rules.Config{Eligible: `member.labels.x == "3"`}, group(ab, 1, 1, 1), "a[] b[0 1 2]"},
+		{rules.Config{Eligible: `member.rack in group.racks`}, located, "a[0 1] b[]"},
+		{rules.Config{Eligible: `member.labels.host in group.hosts`}, located, "a[] b[0 1]"},
 		{rules.Config{Eligible: `partition.number < 2 || member.id == "a"`, Weight: `1`}, group(ab, 1, 1, 1, 1), "a[2 3] b[0 1]"},
 		{rules.Config{Weight: `partition.lag`}, group(ab, 9, 3, 3, 3), "a[0] b[1 2 3]"},
 		{rules.Config{Weight: `partition.lag / 1000`}, group(ab, 9, 3, 3, 3), "a[0] b[1 2 3]"},
@@ -228,6 +233,53 @@ func TestOptions(t *testing.T) {
 		}
 		if moved := 8 - answer.Count("a"); moved != c.moved {
 			t.Errorf("%+v: %d moved, want %d", c.config, moved, c.moved)
+		}
+	}
+}
+
+func TestSmallGainMovesOnlyWithoutHysteresis(t *testing.T) {
+	g := group(map[string]string{"a": "", "b": ""}, 50, 1, 49)
+	g.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1}}}
+	g.Members[1].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{2}}}
+	for hysteresis, want := range map[float64]string{-1: "a[0] b[1 2]", 0.001: "a[0 1] b[2]"} {
+		a := mustNew(t, rules.Config{Weight: `partition.weight`, Tolerance: -1, Hysteresis: hysteresis})
+		answer, err := a.Assign(t.Context(), g)
+		if got := render(g, &answer); err != nil || got != want {
+			t.Errorf("hysteresis %v: got %s, %v, want %s", hysteresis, got, err, want)
+		}
+	}
+}
+
+// The partition without an owner may be the one that the first round has moved.
+func TestMaxMovesCoversBothCooperativeRounds(t *testing.T) {
+	g := group(map[string]string{"a": "", "b": ""}, 1, 1, 1, 1, 1, 1)
+	g.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3, 4}}}
+	answer, err := strategy.Cooperative(mustNew(t, rules.Config{MaxMoves: 1})).Assign(t.Context(), g)
+	const want = "a[0 1 2 3 4] b[5]"
+	if got := render(g, &answer); err != nil || got != want {
+		t.Errorf("got %s, %v, want %s", got, err, want)
+	}
+}
+
+func TestFailedConstraintAllowsOnlyTheOwner(t *testing.T) {
+	g := group(map[string]string{"a": "", "b": ""}, 1)
+	g.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0}}}
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, config := range map[string]rules.Config{
+		"eligible": {Eligible: `1 % partition.number == 0`},
+		"together": {Together: `1 % partition.number`},
+	} {
+		c, err := mustNew(t, config).Constraints(t.Context(), table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for m, want := range []bool{true, false} {
+			if got := c.Eligible == nil || c.Eligible(m, 0); got != want {
+				t.Errorf("%s fails: Eligible(%d, 0) = %v, want %v", name, m, got, want)
+			}
 		}
 	}
 }

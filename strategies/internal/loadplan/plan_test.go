@@ -125,6 +125,14 @@ func TestPlace(t *testing.T) {
 			members: []member{leaving(0), {work: []float64{0.1, 0}}, {work: times(1, 0.7)}},
 			want:    []move{{0, 2, causeUnowned}},
 		},
+		"the only eligible member makes room": {
+			members: []member{leaving(0.2), {work: times(1, 0.1)}, {}},
+			within: strategy.Constraints{
+				Limit:    limit(1).Limit,
+				Eligible: func(m, i int) bool { return m == 1 || i == 1 },
+			},
+			want: []move{{0, 1, causeLimit}, {1, 2, causeLimit}},
+		},
 		"a member at its limit gets none": {
 			members: []member{leaving(0.2), {work: times(2, 0.1)}, {work: times(1, 0.5)}},
 			within:  limit(2),
@@ -144,6 +152,10 @@ func TestFill(t *testing.T) {
 			members: []member{{work: []float64{0.3, 0.1, 0.3}}, {work: times(2, 0.3)}, {speed: 0.5}},
 			want:    []move{{1, 2, causeFill}},
 		},
+		"a new member gets its share of the quiet ones": {
+			members: []member{{work: []float64{0.5, 0, 0}}, {}},
+			want:    []move{{1, 1, causeFill}},
+		},
 		"a member with little work gets no more": {
 			members: []member{{work: times(4, 0.2)}, {work: times(1, 0.1)}},
 		},
@@ -160,6 +172,9 @@ func TestRelieve(t *testing.T) {
 		"no backlog":                {members: []member{{work: behind.work}, light}},
 		"the other has a delay":     {members: []member{behind, {work: light.work, delay: 2}}},
 		"the other has long bursts": {members: []member{behind, {work: light.work, burst: 2}}},
+		"the other is nearly as busy": {
+			members: []member{{work: times(50, 0.02), backlog: 1}, {work: times(2, 0.43)}},
+		},
 		"a member takes one large partition": {
 			members: []member{{work: times(8, 0.2), backlog: 1}, {work: times(1, 0.1)}},
 			want:    []move{{0, 1, causeOverload}},
@@ -210,6 +225,7 @@ func TestHasEvenCounts(t *testing.T) {
 		want    bool
 	}{
 		"after one move":         {[]member{owning(3), owning(5)}, true},
+		"a member with one":      {[]member{owning(1), owning(3)}, true},
 		"after two moves":        {[]member{owning(2), owning(6)}, false},
 		"a new member":           {[]member{owning(4), owning(4), {}}, true},
 		"an emptied slow member": {[]member{owning(4), owning(4), {speed: 0.5}}, false},
