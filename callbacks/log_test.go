@@ -106,6 +106,7 @@ func TestLogPartitions(t *testing.T) {
 		{orders(1, 3, 4, 5, 6, 9), "added=orders[1,3-6,9] "},
 		{append(orders(1), strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1, 2}}), `added="orders[1] payments[0-2]" `},
 		{orders(evens...), `,524] ... 737 more" count=1000`},
+		{orders(evens[:263]...), `,524] count=263`},
 	} {
 		var out bytes.Buffer
 		cb := callbacks.Log(nil, plain(&out, slog.LevelInfo))

@@ -100,6 +100,10 @@ func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
 			if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != wait {
 				t.Errorf("Assigned returned %v after %v", err, time.Since(began))
 			}
+			began = time.Now()
+			if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != 0 {
+				t.Errorf("the next Assigned returned %v after %v, want nil at once", err, time.Since(began))
+			}
 			time.Sleep(overrun)
 		})
 	}

@@ -100,6 +100,19 @@ func TestPartitionStateGoexit(t *testing.T) {
 	}
 }
 
+func TestPartitionStateWithoutSaveDropsRevokedValues(t *testing.T) {
+	var j journal
+	s := &callbacks.PartitionState[int]{}
+	s.Drop = func(p strategy.TopicPartition, _ int) { j.add("dropped-" + strconv.Itoa(int(p.Partition))) }
+	if err := s.Assigned(t.Context(), assignment(1, 2)); err != nil {
+		t.Fatal(err)
+	}
+	err := s.Revoked(t.Context(), revocation(1))
+	if got := j.String(); err != nil || got != "dropped-1" {
+		t.Errorf("got %q, %v, want dropped-1", got, err)
+	}
+}
+
 func TestPartitionStateDropPanics(t *testing.T) {
 	s := &callbacks.PartitionState[int]{Drop: func(strategy.TopicPartition, int) { panic("x") }}
 	if err := s.Assigned(t.Context(), assignment(1)); err != nil {

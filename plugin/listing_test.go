@@ -142,6 +142,15 @@ func TestFind(t *testing.T) {
 	}
 }
 
+func TestFindLooksBesideTheLockFileByDefault(t *testing.T) {
+	dir := folder(t)
+	write(t, filepath.Join(dir, "assignor-new"), "#!/bin/sh\n", 0o755)
+	got, err := Find(Config{Lock: filepath.Join(dir, DefaultLock)})
+	if err != nil || len(got) != 1 || got[0].Name != "new" {
+		t.Errorf("Find = %+v, %v, want the plugin new", got, err)
+	}
+}
+
 func TestSumKnowsPlatforms(t *testing.T) {
 	elfHead := func(class, data, abi byte, machine uint16) string {
 		head := make([]byte, 64)

@@ -216,7 +216,7 @@ func (f failover) start(
 
 // The store has offset 50 of orders-0. The member gets a partition without a row.
 func TestNewRowBesideAnotherCluster(t *testing.T) {
-	const refused = -1
+	const refused, none = -1, -2
 	rename := regexp.MustCompile(`UPDATE \S+ SET member = '', topic = [^;]*;`)
 	forget := regexp.MustCompile(`UPDATE \S+ SET member = replace[^;]*;`)
 	each(t, func(t *testing.T, db *database) {
@@ -228,11 +228,12 @@ func TestNewRowBesideAnotherCluster(t *testing.T) {
 			afterRemedy           callbacks.Start
 		}{
 			"a renamed mirror":           {"test", "west", "a.orders", 1, refused, rename, fromOffset(50)},
-			"that, without an offset":    {"test", "west", "a.orders", 0, refused, rename, fromOffset(50)},
+			"that, without an offset":    {"test", "west", "a.orders", none, refused, rename, fromOffset(50)},
 			"a mirror with another name": {"test", "west", "copy", 1, refused, rename, fromOffset(50)},
 			"an old topic of its own":    {"test", "west", "refunds", 7, refused, forget, fromOffset(7)},
 			"that, with orders retired":  {"test", "west", "refunds", 7, refused, remove, fromOffset(7)},
-			"a new topic":                {group: "test", cluster: "west", topic: "refunds"},
+			"a new topic":                {"test", "west", "refunds", none, none, nil, callbacks.Start{}},
+			"that, at offset 0":          {group: "test", cluster: "west", topic: "refunds"},
 			"the same cluster":           {group: "test", cluster: "east", topic: "a.orders", committed: 7, want: 7},
 			"another group's first use":  {group: "other", cluster: "west", topic: "a.orders", committed: 7, want: 7},
 		} {
@@ -244,7 +245,7 @@ func TestNewRowBesideAnotherCluster(t *testing.T) {
 				a := assignment(p)
 				a.Group = c.group
 				a.ClusterID = c.cluster
-				if c.committed > 0 {
+				if c.committed != none {
 					a.Committed[p] = callbacks.Offset{Offset: c.committed}
 				}
 				err := store.Member().Assigned(t.Context(), a)
@@ -261,7 +262,7 @@ func TestNewRowBesideAnotherCluster(t *testing.T) {
 				db.exec(t, c.remedy.FindString(err.Error()))
 				got, err = claim()
 				want = c.afterRemedy
-			case c.want > 0:
+			case c.want != none:
 				want = fromOffset(c.want)
 			}
 			if err != nil || got != want {

@@ -208,6 +208,29 @@ func TestLostCommitResponseThenOtherRecords(t *testing.T) {
 	}
 }
 
+func TestRecoveredRecordsAreRefusedAfterALaterWrite(t *testing.T) {
+	db := openSQLite(t)
+	db.results(t)
+	db.store(t, sqlstate.Config{})
+	pool, faults := db.faulty(t)
+	m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
+	assign(t, m, orders(0))
+	faults.losing.Store(true)
+	if err := counting(t, m, span(0, 0, 10)); !errors.Is(err, errLost) {
+		t.Fatalf("got %v, want a lost commit response", err)
+	}
+	if err := counting(t, m, span(0, 0, 5)); err != nil {
+		t.Fatal(err)
+	}
+	if err := db.transact(t.Context(), m, []sqlstate.Records{span(0, 10, 12)}, 1); err != nil {
+		t.Fatal(err)
+	}
+	err := counting(t, m, span(0, 0, 5))
+	if _, ok := errors.AsType[*sqlstate.StoredError](err); !ok {
+		t.Errorf("got %v, want a StoredError", err)
+	}
+}
+
 // assignWithSeek assigns orders-0 to a member, and counts its seeks.
 func assignWithSeek(t *testing.T, m *sqlstate.Member) *atomic.Int64 {
 	t.Helper()

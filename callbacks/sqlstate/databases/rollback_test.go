@@ -87,8 +87,11 @@ func (db *database) transact(ctx context.Context, m *sqlstate.Member, all []sqls
 }
 
 func TestSeekIntoATransactionOfMessages(t *testing.T) {
-	for _, perCall := range []int{1, 10, seekRecords} {
-		t.Run(fmt.Sprint(perCall, " per call"), func(t *testing.T) {
+	for _, test := range []struct {
+		perCall int
+		target  int64
+	}{{1, 80}, {10, 80}, {seekRecords, 80}, {seekRecords, 1}} {
+		t.Run(fmt.Sprint(test.perCall, " per call, to ", test.target), func(t *testing.T) {
 			each(t, func(t *testing.T, db *database) {
 				db.results(t)
 				m := db.store(t, sqlstate.Config{}).Member()
@@ -98,7 +101,7 @@ func TestSeekIntoATransactionOfMessages(t *testing.T) {
 				err := c.RunBatches(t.Context(), func(ctx context.Context, b *consumer.Batch) error {
 					if sought {
 						c.Stop()
-					} else if err := c.Seek(b.At(), fromOffset(80)); err != nil {
+					} else if err := c.Seek(b.At(), fromOffset(test.target)); err != nil {
 						return err
 					}
 					sought = true
@@ -106,9 +109,9 @@ func TestSeekIntoATransactionOfMessages(t *testing.T) {
 					for i := range b.Messages {
 						all = append(all, &b.Messages[i])
 					}
-					return db.transact(ctx, m, all, perCall)
+					return db.transact(ctx, m, all, test.perCall)
 				})
-				expectError(t, err, "a seek to offset 80 splits")
+				expectError(t, err, fmt.Sprintf("a seek to offset %d splits", test.target))
 				run(t, db, cfg, inserting(m), seekRecords)
 				db.once(t, seekRecords)
 			})

@@ -357,6 +357,18 @@ func TestStored(t *testing.T) {
 
 // TestFails checks that nothing is stored if the transaction's function returns
 // an error or panics.
+func TestFailedTxNamesItsFirstPartition(t *testing.T) {
+	db := openPostgreSQL(t)
+	m := db.store(t, sqlstate.Config{}).Member()
+	assign(t, m, orders(0), orders(1))
+	tx := begin(t, db.DB, &sql.TxOptions{ReadOnly: true})
+	err := m.Tx(t.Context(), tx, span(1, 0, 5), span(0, 0, 5))
+	const want = "2 partitions, starting with orders-0"
+	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "rolling back") {
+		t.Errorf("error = %v, want %q and no failed rollback", err, want)
+	}
+}
+
 func TestFails(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		db.results(t)
