@@ -82,7 +82,7 @@ func numbered(id string) (prefix string, number, width int, ok bool) {
 // billing-1 and 2. For an id without that suffix, it returns the id and 1.
 func incarnation(id string) (base string, n int) {
 	i := strings.LastIndexByte(id, '~')
-	if i <= 0 || len(id)-i-1 > 9 || len(id)-i-1 == 0 {
+	if i <= 0 || len(id)-i-1 > 9 {
 		return id, 1
 	}
 	n, err := strconv.Atoi(id[i+1:])
