@@ -8,7 +8,7 @@ import (
 )
 
 func TestAbsentNames(t *testing.T) {
-	member := strategy.Member{ID: "a", Rack: "x", Labels: map[string]string{"tier": "gold"}}
+	member := strategy.Member{ID: "a", Rack: "x", Labels: map[string]string{"tier": "gold", "memory": "512Mi"}}
 	member.Topics = []string{"t"}
 	group := strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 2}}, Members: []strategy.Member{member}}
 	r, err := Run(t.Context(), &Scenario{Group: group}, "sticky", sticky.Assignor{})
@@ -43,6 +43,7 @@ func TestAbsentNames(t *testing.T) {
 			`none(members, .instance == "i")`,
 			`none(members, "u" in .topics)`,
 			`all(members, .labels.tier != "glod")`,
+			`all(members, .labels.memory > "2Gi")`,
 		},
 		"vacuous": {
 			`all(partitions, .topic != "u" || .owner == "b")`,

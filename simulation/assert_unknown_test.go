@@ -31,6 +31,7 @@ func TestAssertionsOnUnknownFigures(t *testing.T) {
 		{keep{}, "moved.excess == 0", "moved.excess " + aim},
 		{keep{}, "policy.voluntary_minimum == 0", "policy.voluntary_minimum " + aim},
 		{keep{}, "!policy.known || policy.regret == 0", ""},
+		{keep{}, "all(partitions, .lag < 3)", "partitions.lag has no value: no topic has lag"},
 		{sticky.Assignor{}, "regret + excess + moved.voluntary_minimum + policy.regret == 0", ""},
 	} {
 		s, err := Read("s.yaml", strings.NewReader("topics: {t: 6}\nmembers: 2\nassert:\n- '"+c.condition+"'"))

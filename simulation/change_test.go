@@ -45,6 +45,18 @@ func TestChange(t *testing.T) {
 	}
 }
 
+func TestChangeString(t *testing.T) {
+	for want, c := range map[string]Change{
+		"drain a; set b":           {Set: []strategy.Member{{ID: "a", Draining: true}, {ID: "b"}}},
+		"leave a, b, c, d":         {Leave: strings.Fields("a b c d")},
+		"leave a, b, c and 2 more": {Leave: strings.Fields("a b c d e")},
+	} {
+		if got := c.String(); got != want {
+			t.Errorf("String() = %q, want %q", got, want)
+		}
+	}
+}
+
 func TestChangeThatCannotBe(t *testing.T) {
 	for want, c := range map[string]Change{
 		`no member "x"`:                      {Leave: []string{"x"}},

@@ -266,3 +266,32 @@ func TestNewMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestRunSortsACopyOfTheSubscription(t *testing.T) {
+	s := small()
+	s.Group.Members[0].Topics = []string{"u", "t", "u"}
+	r, err := Run(t.Context(), s, "spec", keep{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := strings.Join(r.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
+		t.Errorf("the step's subscription = %s, want t u", got)
+	}
+	if got := strings.Join(s.Group.Members[0].Topics, " "); got != "u t u" {
+		t.Errorf("the scenario's subscription = %s, want u t u", got)
+	}
+}
+
+func TestGrowRepeatsTheSignalsOfOnePartition(t *testing.T) {
+	s := small()
+	s.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 1, Signals: map[string][]float64{"depth": {5}}}}
+	s.Events = []Event{Grow{Topics: map[string]int32{"t": 2}}}
+	r, err := Run(t.Context(), s, "spec", keep{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := map[string][]float64{"depth": {5, 5}}
+	if got := r.Steps[1].Group.Topics[0].Signals; !reflect.DeepEqual(got, want) {
+		t.Errorf("Signals = %v, want %v", got, want)
+	}
+}
