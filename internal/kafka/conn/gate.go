@@ -34,6 +34,9 @@ func (g *Gate) Dial(network, addr string) (net.Conn, error) {
 // DialContext implements golang.org/x/net/proxy.ContextDialer. It fails when
 // ctx ends or the gate is shut.
 func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	if cause := g.Cause(); cause != nil { // Sarama's retries would else open hundreds of connections
+		return nil, cause
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
