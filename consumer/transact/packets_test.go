@@ -42,15 +42,21 @@ func TestPacketsVanish(t *testing.T) {
 			network := &cfg.Consumer.Sarama.Net
 			network.DialTimeout, network.ReadTimeout = time.Hour, time.Hour
 			network.Proxy.Enable, network.Proxy.Dialer = true, conn.Redialer(path.DialContext)
-			start(t, cfg, copying)
+			a := start(t, cfg, copying)
+			defer func() { t.Log(&log) }()
 			waitCommitted(t, c, 1, 5)
+			// Only ReadTimeout would notice the loss of that commit's response.
+			embeddedtest.Eventually(t, "no lag", func() bool {
+				lag, known := a.Consumer().Stats().Partitions[0].Lag()
+				return known && lag == 0
+			})
 			fault(path, c.Addrs()[0])
 			embeddedtest.Produce(t, c, in, 0, 5)
+			embeddedtest.Eventually(t, "a warning", func() bool {
+				return strings.Contains(log.String(), "went silent")
+			})
 			waitCommitted(t, c, 1, 10)
 			once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: 10})
-			if want := "connection went silent"; !strings.Contains(log.String(), want) {
-				t.Errorf("want %q in the log:\n%s", want, &log)
-			}
 			path.Restore()
 		})
 	}
