@@ -19,6 +19,7 @@ const (
 	fetchMinShape = logEndName + "-5000" // the only workload with fetchMinReader
 
 	franzPartitionReader = "franz-go per partition"
+	franzPoolReader      = "franz-go pool"
 	workersReader        = "assignkit workers"
 	fetchMinReader       = "assignkit Fetch.Min"
 )
@@ -32,6 +33,7 @@ const (
 // logEndReaders lists the readers that no other workload has.
 var logEndReaders = []reader{
 	{franzPartitionReader, readFranzPartitions},
+	{franzPoolReader, readFranzPool},
 	{workersReader, readAssignkitRecords},
 	{fetchMinReader, readAssignkitRecords},
 }
@@ -114,9 +116,13 @@ func medianCell(list []float64, unit float64) string {
 // peerCell formats a reader's CPU time as a multiple of its peer's.
 func peerCell(loads []Load, reader string) string {
 	peer, label := franzReader, "franz-go"
-	if reader == dropInReader || reader == dropInBaseline {
+	switch reader {
+	case dropInReader, dropInBaseline:
 		peer, label = dropInBaseline, "Sarama"
+	case workersReader:
+		peer, label = franzPoolReader, franzPoolReader
 	}
+
 	ratio, ok := medianRatio(loads, reader, peer, ofCPU)
 	if !ok || reader == peer {
 		return none

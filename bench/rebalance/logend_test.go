@@ -68,6 +68,8 @@ func TestLogEndSummary(t *testing.T) {
 	loads := []Load{
 		{Client: franzReader, CPU: []float64{1e4, 2e4, 4e4}},
 		{Client: recordReader, CPU: []float64{3e4, 1e4, 8e4}, P50: []float64{6, 4, 5}, P99: []float64{9, 70, 8}},
+		{Client: franzPoolReader, CPU: []float64{2e4}},
+		{Client: workersReader, CPU: []float64{3e4}},
 		{Client: dropInBaseline, CPU: []float64{4e4}},
 		{Client: dropInReader, CPU: []float64{1e4}},
 	}
@@ -76,6 +78,7 @@ func TestLogEndSummary(t *testing.T) {
 	err := r.writeSummary(&b)
 	for _, want := range []string{
 		"| 500 records/s | assignkit records | 3 | 30.0 | 2.00 × franz-go | 5.0 | 9.0 |",
+		"| assignkit workers | 1 | 30.0 | 1.50 × franz-go pool |",
 		"| assignkit saramagroup | 1 | 10.0 | 0.25 × Sarama |",
 	} {
 		if err != nil || !strings.Contains(b.String(), want) {

@@ -109,7 +109,7 @@ func (s *shape) readers() []string {
 	case s.dropIn:
 		return []string{dropInBaseline, dropInReader}
 	case s.logEnd && s.rate > 0:
-		names := []string{franzReader, franzPartitionReader, recordReader, workersReader}
+		names := []string{franzReader, franzPartitionReader, recordReader, franzPoolReader, workersReader}
 		if s.name == fetchMinShape {
 			names = append(names, fetchMinReader)
 		}
