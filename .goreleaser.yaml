@@ -29,6 +29,7 @@ archives:
       - {src: README.md, info: *text}
       - {src: CHANGELOG.md, info: *text}
       - {src: SECURITY.md, info: *text}
+      - {src: docs/upgrade.md, info: *text}
 
 sboms:
   - artifacts: archive
