@@ -1,4 +1,4 @@
-// Command quickstart is the README's consumer. It reads the topic orders with an
+// Command quickstart reads the topic orders with package consumer and an
 // assignor of its own, until Ctrl-C or SIGTERM. Its arguments are the brokers'
 // addresses.
 package main

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// modulo gives partition n to the nth member, wrapping around.
+var modulo = strategy.Choose("modulo", func(c strategy.Choice) *strategy.Member {
+	return c.Members[int(c.Partition)%len(c.Members)]
+})
+
+func newGroup(brokers []string, config *sarama.Config, assignor strategy.Assignor) (sarama.ConsumerGroup, error) {
+	options := saramawrap.Options{
+		Assignors: []strategy.Assignor{assignor},
+		Callbacks: callbacks.Funcs{
+			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+				fmt.Println("load state for", a.Added)
+				return nil
+			},
+			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+				fmt.Println("save state for", r.Removed)
+				return nil
+			},
+			OnLost: func(_ context.Context, l *callbacks.Loss) error {
+				fmt.Println("drop state for", l.Removed)
+				return nil
+			},
+		},
+	}
+	return options.NewConsumerGroup(brokers, "billing", config)
+}

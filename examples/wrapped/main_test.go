@@ -1,0 +1,44 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestReadmeShowsThisProgram(t *testing.T) {
+	readUnindented := func(name string) string {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.ReplaceAll(string(text), "\t", "")
+	}
+	source := readUnindented("group.go") + readUnindented("main.go")
+	readme := readUnindented("../../README.md")
+
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readme, -1)
+	if len(blocks) == 0 {
+		t.Fatal("the README has no Go code, want this program's")
+	}
+	for _, block := range blocks {
+		if !strings.Contains(source, block[1]) {
+			t.Errorf("want the README's code in this program:\n%s", block[1])
+		}
+	}
+}
+
+// The test of the README's commands builds the plugin, and runs this program
+// with it.
+func Example() {
+	if err := consume(context.Background(), modulo); err != nil {
+		fmt.Println(err)
+	}
+	// Output:
+	// joining with cooperative-modulo
+	// load state for [{orders [0 1 2]}]
+	// save state for [{orders [0 1 2]}]
+}
