@@ -43,13 +43,14 @@ func alertRules(t *testing.T) []alertRule {
 	return slices.DeleteFunc(allRules(t), func(r alertRule) bool { return r.Alert == "" })
 }
 
+// Teams put their Git host's URL before each path, so it starts at the root.
 func TestAlertsLinkToTheManual(t *testing.T) {
 	manual := strings.ToLower(readFile(t, "../../docs/troubleshooting.md"))
 	for _, r := range alertRules(t) {
-		_, anchor, _ := strings.Cut(r.Annotations["runbook_url"], "/docs/troubleshooting.md#")
+		anchor, isPath := strings.CutPrefix(r.Annotations["runbook_url"], "docs/troubleshooting.md#")
 		heading := "\n## " + strings.ReplaceAll(anchor, "-", " ") + "\n"
-		if r.Annotations["summary"] == "" || !strings.Contains(manual, heading) {
-			t.Errorf("%s has %v, want a summary and a link to a section", r.Alert, r.Annotations)
+		if r.Annotations["summary"] == "" || !isPath || !strings.Contains(manual, heading) {
+			t.Errorf("%s has %v, want a summary and the path of a section", r.Alert, r.Annotations)
 		}
 	}
 }

@@ -1,4 +1,6 @@
 # Prometheus alerts for assignkit's consumers. List this file under rule_files.
+# Each runbook_url is a path in assignkit's repository. To make them links, see
+# docs/operate/monitor.md#runbook-links.
 groups:
   - name: assignkit-consumers
     interval: 30s # GroupDown and PartitionsNotRead count evaluations
@@ -38,7 +40,7 @@ groups:
           and on () assignkit:required_samples:5m
         annotations:
           summary: "No member of {{ $labels.group }} has read for most of the last 5 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-is-down
+          runbook_url: docs/troubleshooting.md#a-group-is-down
       # One bad record can end each owner of its partition in turn, while others read on.
       - alert: PartitionsNotRead
         expr: |
@@ -55,7 +57,7 @@ groups:
           )
         annotations:
           summary: "{{ $labels.group }} has not read {{ $value }} partitions of {{ $labels.topic }} for most of the last 5 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+          runbook_url: docs/troubleshooting.md#a-partition-is-not-read
       - alert: NobodyHasPartitions
         expr: |
           sum by (group, topic) (assignkit_consumer_assigned_partitions) == 0
@@ -63,32 +65,32 @@ groups:
         for: 5m
         annotations:
           summary: "No member of {{ $labels.group }} owns a partition of {{ $labels.topic }}."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+          runbook_url: docs/troubleshooting.md#a-partition-is-not-read
       - alert: PartitionsUnassigned
         expr: assignkit_consumer_unassigned_partitions > 0
         for: 5m
         annotations:
           summary: "The policy of {{ $labels.group }} leaves {{ $value }} partitions without an owner."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+          runbook_url: docs/troubleshooting.md#a-partition-is-not-read
       - alert: PartitionStalled
         expr: time() - assignkit_consumer_last_progress_timestamp_seconds > 5 * 60
         annotations:
           summary: "{{ $labels.group }} has made no progress in {{ $labels.topic }}-{{ $labels.partition }} for 5 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+          runbook_url: docs/troubleshooting.md#a-partition-is-not-read
       - alert: PartitionNotFetched
         expr: |
           time() - assignkit_consumer_last_fetch_timestamp_seconds > 2 * 60
           and assignkit_consumer_buffered_bytes == 0
         annotations:
           summary: "{{ $labels.group }} has got no response for {{ $labels.topic }}-{{ $labels.partition }} for 2 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-partition-is-not-read
+          runbook_url: docs/troubleshooting.md#a-partition-is-not-read
       # Put your own objective here. The age rests on the producer's clock.
       - alert: RecordsWaitTooLong
         expr: max by (group, topic) (assignkit_consumer_oldest_record_age_seconds) > 15 * 60
         for: 5m
         annotations:
           summary: "A record of {{ $labels.topic }} has waited {{ $value | humanizeDuration }} for {{ $labels.group }}."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-falls-behind
+          runbook_url: docs/troubleshooting.md#a-group-falls-behind
       - alert: LagGrows
         expr: |
           deriv(group_topic:assignkit_consumer_lag_records:sum[15m]) > 0
@@ -96,7 +98,7 @@ groups:
         for: 30m
         annotations:
           summary: "The lag of {{ $labels.group }} in {{ $labels.topic }} has grown for 30 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-group-falls-behind
+          runbook_url: docs/troubleshooting.md#a-group-falls-behind
       # Transaction markers can be half of all offsets.
       - alert: RecordsAreGivenUp
         expr: |
@@ -105,19 +107,19 @@ groups:
         for: 10m
         annotations:
           summary: "{{ $labels.group }} has dead-lettered or skipped much of its input for 10 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#records-are-given-up
+          runbook_url: docs/troubleshooting.md#records-are-given-up
       - alert: TrialFailed
         expr: max by (group) (assignkit_consumer_trial_failed) == 1
         for: 5m
         annotations:
           summary: "The new revision of {{ $labels.group }} has failed its trial, so its rollout has halted."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-deploy-is-slow
+          runbook_url: docs/troubleshooting.md#a-deploy-is-slow
       - alert: MemberNotStable
         expr: assignkit_consumer_member_state{state="stable"} == 0
         for: 10m
         annotations:
           summary: "{{ $labels.instance }} has not been a stable member of {{ $labels.group }} for 10 minutes."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#rebalances-do-not-end
+          runbook_url: docs/troubleshooting.md#rebalances-do-not-end
       # Each start or stop explains six rebalances. Second rounds do not count.
       - alert: GroupRebalancesTooOften
         expr: |
@@ -127,23 +129,23 @@ groups:
           > 10 + 6 * group:assignkit_consumer_starts_and_stops:1h
         annotations:
           summary: "{{ $labels.group }} has rebalanced more often than its deploys explain."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#rebalances-do-not-end
+          runbook_url: docs/troubleshooting.md#rebalances-do-not-end
       - alert: CommitsFail
         expr: increase(assignkit_consumer_commit_failures_total[10m]) > 0
         annotations:
           summary: "Commits of {{ $labels.group }} fail on {{ $labels.instance }}."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#records-came-twice
+          runbook_url: docs/troubleshooting.md#records-came-twice
       - alert: SentinelsFail
         expr: increase(assignkit_consumer_sentinel_failures_total[10m]) > 0
         annotations:
           summary: "The sentinel of {{ $labels.instance }} fails, so a crash would cost the whole session timeout."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#a-sentinel-fails
+          runbook_url: docs/troubleshooting.md#a-sentinel-fails
       - alert: PolicyRejected
         expr: assignkit_consumer_policy_rejected == 1
         for: 5m
         annotations:
           summary: "The latest rules or plugin of {{ $labels.group }} are rejected, fail or leave partitions unread on {{ $labels.instance }}."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
       # The first failure may precede the first scrape. Rules and plugins have their own alerts.
       - alert: AssignorFails
         expr: |
@@ -155,12 +157,12 @@ groups:
           unless ignoring (version, decided) assignkit_consumer_policy_info
         annotations:
           summary: "The assignor of {{ $labels.group }} has failed on {{ $labels.instance }}, so a fallback has decided."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
       - alert: AssignorReplaced
         expr: assignkit_consumer_assignor_replaced == 1
         annotations:
           summary: "The broker assigns the partitions of {{ $labels.group }}, and ignores your assignor."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
 
   - name: assignkit-plugins
     rules:
@@ -168,15 +170,15 @@ groups:
         expr: sum by (plugin, cause) (increase(assignkit_plugin_failures_total[15m])) > 2
         annotations:
           summary: "The plugin {{ $labels.plugin }} fails, so a fallback assignor decides."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
       - alert: PluginRefused
         expr: increase(assignkit_plugin_failures_total{cause="refused"}[15m]) > 0
         annotations:
           summary: "The executable of the plugin {{ $labels.plugin }} is refused on {{ $labels.instance }}."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
       - alert: PluginVersionsDiffer
         expr: count by (plugin) (count by (plugin, version) (assignkit_plugin_info)) > 1
         for: 1h
         annotations:
           summary: "Members have run different versions of the plugin {{ $labels.plugin }} for an hour."
-          runbook_url: https://github.com/assignkit/assignkit/blob/main/docs/troubleshooting.md#the-policy-is-not-in-effect
+          runbook_url: docs/troubleshooting.md#the-policy-is-not-in-effect
