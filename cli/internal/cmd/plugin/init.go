@@ -95,9 +95,20 @@ func (o *initOptions) check() error {
 // values is the template data.
 type values struct {
 	Name    string // the plugin's name
-	Version string // assignkit's version, or "" for an unpublished build
+	Version string // assignkit's version, or "" if the build has none
 	Replace string // path for a replace directive, or ""
 }
+
+// replaceAdvice follows a Go project that was created without --replace. A
+// build in a clean clone has a version too, so a version does not prove that Go
+// can download the module.
+const replaceAdvice = `
+assignkit is not a published module. Unless Go fetches it from your own Git
+host, first run this in the project, with your clone's absolute path for DIR:
+  go mod edit -require ` + module + `@v0.0.0 \
+    -replace ` + module + `=DIR
+For a new project, --replace DIR does the same.
+`
 
 // runInit creates a plugin project from the templates, and lists its files.
 func runInit(o *initOptions) error {
@@ -131,9 +142,8 @@ func runInit(o *initOptions) error {
 		text = fmt.Appendf(text, "  %s\n", f.name)
 	}
 	text = append(text, "README.md explains how to build, test and lock it.\n"...)
-	if o.language == "go" && data.Version == "" {
-		text = append(text, "This program is not a released version, so the plugin cannot download a\nmatching "+
-			"assignkit. To build against a local copy, use --replace DIR.\n"...)
+	if o.language == "go" && o.replace == "" {
+		text = append(text, replaceAdvice...)
 	}
 	_, err = o.io.Out.Write(text)
 	return err
@@ -223,7 +233,7 @@ func create(to string, text []byte, mode fs.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// moduleVersion returns this module's version, or "" for an unpublished build.
+// moduleVersion returns this module's version, or "" if the build has none.
 func moduleVersion() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
