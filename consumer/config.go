@@ -297,12 +297,12 @@ type Config struct {
 	dropIn    dropInRules       // set for package saramagroup
 }
 
-// HandOver configures how partitions move between members without a pause in
-// processing. The leader announces a move one rebalance round before making it.
-// The new owner prefetches while the old owner keeps processing. Close hands
-// partitions over in the same way before the member leaves. The group may also
-// contain other Kafka clients, and members that have hand-over turned off. See
-// docs/operate/deploy.md.
+// HandOver configures how partitions move between members with only a short
+// pause in processing. The leader announces a move one rebalance round before
+// making it. The new owner prefetches while the old owner keeps processing.
+// Close hands partitions over in the same way before the member leaves. The
+// group may also contain other Kafka clients, and members that have hand-over
+// turned off. See docs/operate/deploy.md.
 //
 // Under KIP-848, each member describes the group once for each new epoch, and
 // sends more frequent requests during a move. All members' descriptions may

@@ -38,7 +38,7 @@
 //     [Message.Seek], [Consumer.Seek], [Consumer.Pause].
 //   - Control the assignment: [Config.Assignors], [Config.Labels],
 //     [Config.Capacity], [Signals].
-//   - Move partitions without a pause: [HandOver], [callbacks.OnPrepare],
+//   - Move partitions with a short pause: [HandOver], [callbacks.OnPrepare],
 //     [Consumer.Drain].
 //   - Rebalance sooner: [Sentinel] leaves the group for a crashed member, and
 //     [Nudge] notifies members between heartbeats.

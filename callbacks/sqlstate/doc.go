@@ -50,7 +50,7 @@
 // # Kafka's offsets
 //
 // An offset in the store takes precedence over the offset committed to Kafka.
-// With [consumer.CommitAuto], processed offsets are also committed to Kafka, so
+// With consumer.CommitAuto, processed offsets are also committed to Kafka, so
 // that tools can show lag and the group does not expire. A failed Kafka commit
 // is reported and does not affect the store. With CommitManual, nothing is
 // committed to Kafka automatically. [Config.Topics] restricts the store to some
@@ -130,7 +130,4 @@
 // A partition also resumes if its topic has kept its id. If the mirror ends
 // before the stored offset, the handler fails with a [*StoredError]. Restart
 // once the mirror has caught up.
-//
-// [consumer.CommitAuto]:
-// https://pkg.go.dev/github.com/assignkit/assignkit/consumer#CommitMode
 package sqlstate

@@ -8,7 +8,7 @@
 // sessions, and the loop around Consume stays as it is.
 //
 // [Options] enable assignkit's assignors and its hand-over, which moves
-// partitions without a pause. The handler needs no change:
+// partitions with only a short pause. The handler needs no change:
 //
 //	options := saramagroup.Options{Assignors: []strategy.Assignor{load.Assignor{}}}
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)

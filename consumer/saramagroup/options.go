@@ -19,10 +19,10 @@ import (
 // Options add assignkit's features to a group. The zero value adds none.
 type Options struct {
 	// HandOver makes the group use the cooperative rebalance protocol.
-	// Partitions then move without a pause, even when a member calls Close. The
-	// configured strategy still computes the assignment, and its protocol name
-	// gets the prefix "cooperative-". Sarama's sticky strategies are replaced
-	// by assignkit's "cooperative-sticky".
+	// Partitions then move with only a short pause, even when a member calls
+	// Close. The configured strategy still computes the assignment, and its
+	// protocol name gets the prefix "cooperative-". Sarama's sticky strategies
+	// are replaced by assignkit's "cooperative-sticky".
 	//
 	// The handler sees no difference. Unless all configured strategies are
 	// cooperative, each change of the member's partitions ends the session, and

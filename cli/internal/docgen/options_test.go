@@ -20,59 +20,74 @@ var configuration = regexp.MustCompile(`(Config|Options|Assignor)$|^(Sentinel|St
 // fields.
 func optionsPage(t *testing.T) string {
 	var contents, sections strings.Builder
+	var packages []*options
+	targets := linkTargets{}
 	for _, p := range publicPackages(t) {
-		o := &options{t: t, pkg: p, page: &sections}
+		o := &options{t: t, pkg: p, page: &sections, targets: targets}
 		for _, typ := range p.Types {
 			if configuration.MatchString(typ.Name) {
 				o.add(typ)
 			}
 		}
+		targets.addPackage(p, o.listed)
+		packages = append(packages, o)
+	}
+	for _, o := range packages {
 		var links []string
 		for _, typ := range o.listed {
+			o.writeSection(typ)
 			links = append(links, o.link(typ.Name, typ))
 		}
 		if links != nil {
-			contents.WriteString(row("`"+strings.TrimPrefix(p.ImportPath, module)+"`", strings.Join(links, ", ")))
+			contents.WriteString(row("`"+strings.TrimPrefix(o.pkg.ImportPath, module)+"`", strings.Join(links, ", ")))
 		}
 	}
 	return "# Options\n\nThe fields of every public configuration struct. " +
 		"The zero value selects the default. \"0: 45 s\" means a default of 45 seconds.\n\n" +
+		"A link to one of assignkit's names leads to its section here, or else to its source file. " +
+		"To read the whole API, run `go doc` in the clone, as in `go doc ./consumer Consumer.Run` " +
+		"or `go doc -all ./strategy`.\n\n" +
 		"| package | types |\n|---|---|\n" + contents.String() + sections.String()
 }
 
 // options writes the sections about one package.
 type options struct {
-	t      *testing.T
-	pkg    *doc.Package
-	page   *strings.Builder
-	listed []*doc.Type
+	t       *testing.T
+	pkg     *doc.Package
+	page    *strings.Builder
+	listed  []*doc.Type
+	targets linkTargets // of all packages
 }
 
+// add lists a type, and then the types of its fields.
 func (o *options) add(typ *doc.Type) {
 	if !listable(typ) || slices.Contains(o.listed, typ) {
 		return
 	}
 	o.listed = append(o.listed, typ)
-	fmt.Fprintf(o.page, "\n## %s\n\n%s\n", o.title(typ), o.markdown(typ.Doc))
+	for _, f := range fields(typ) {
+		if part := o.lookup(f.Type); part != nil {
+			o.add(part)
+		}
+	}
+}
+
+func (o *options) writeSection(typ *doc.Type) {
+	fmt.Fprintf(o.page, "\n## %s\n\n%s\n", sectionTitle(o.pkg, typ), o.markdown(typ.Doc))
 	if len(typ.Consts) > 0 {
 		o.values(typ)
 		return
 	}
 	o.page.WriteString("| field | type | meaning |\n|---|---|---|\n")
-	var parts []*doc.Type
 	for _, f := range fields(typ) {
 		kind, meaning := "`"+types.ExprString(f.Type)+"`", f.Doc.Text()+f.Comment.Text()
 		if part := o.lookup(f.Type); part != nil {
-			parts = append(parts, part)
 			kind = o.link(kind, part)
 		}
 		if meaning == "" {
-			o.t.Errorf("%s: field %s has no comment", o.title(typ), names(f.Names))
+			o.t.Errorf("%s: field %s has no comment, want one", sectionTitle(o.pkg, typ), names(f.Names))
 		}
 		o.page.WriteString(row(names(f.Names), kind, o.markdown(meaning)))
-	}
-	for _, part := range parts {
-		o.add(part)
 	}
 }
 
@@ -97,12 +112,12 @@ func (o *options) lookup(of ast.Expr) *doc.Type {
 	return nil
 }
 
-func (o *options) title(typ *doc.Type) string {
-	return strings.TrimPrefix(o.pkg.ImportPath, module) + "." + typ.Name
+func sectionTitle(p *doc.Package, typ *doc.Type) string {
+	return strings.TrimPrefix(p.ImportPath, module) + "." + typ.Name
 }
 
 func (o *options) link(text string, to *doc.Type) string {
-	return "[" + text + "](#" + anchor(o.title(to)) + ")"
+	return "[" + text + "](#" + anchor(sectionTitle(o.pkg, to)) + ")"
 }
 
 func listable(typ *doc.Type) bool { return len(fields(typ)) > 0 || len(typ.Consts) > 0 }
@@ -122,13 +137,23 @@ func names(idents []*ast.Ident) string {
 	return strings.Join(list, ", ")
 }
 
-// markdown converts a doc comment. Its links to declarations lead to pkg.go.dev.
+// markdown converts a doc comment.
 func (o *options) markdown(text string) string {
 	printer := o.pkg.Printer()
 	printer.HeadingID = func(*comment.Heading) string { return "" }
-	printer.DocLinkURL = func(link *comment.DocLink) string {
-		link.ImportPath = cmp.Or(link.ImportPath, o.pkg.ImportPath)
+	printer.DocLinkURL = o.docLinkURL
+	return string(printer.Markdown(o.pkg.Parser().Parse(text)))
+}
+
+// docLinkURL leads to pkg.go.dev only for other modules, which are published.
+func (o *options) docLinkURL(link *comment.DocLink) string {
+	to := symbol{cmp.Or(link.ImportPath, o.pkg.ImportPath), link.Recv, link.Name}
+	if !strings.HasPrefix(to.importPath, module) {
 		return link.DefaultURL("https://pkg.go.dev")
 	}
-	return string(printer.Markdown(o.pkg.Parser().Parse(text)))
+	url, ok := o.targets[to]
+	if !ok {
+		o.t.Errorf("a comment in %s links to %v, want a name in a public package", o.pkg.ImportPath, to)
+	}
+	return url
 }

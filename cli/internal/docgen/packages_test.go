@@ -51,6 +51,9 @@ func examples(p *doc.Package) []*doc.Example {
 	return list
 }
 
+// positions locates the declarations that publicPackages returns.
+var positions = token.NewFileSet()
+
 // publicPackages parses the importable packages of all modules. Like
 // pkg.go.dev, it selects the files for Linux.
 func publicPackages(t *testing.T) (list []*doc.Package) {
@@ -71,14 +74,13 @@ func publicPackages(t *testing.T) (list []*doc.Package) {
 		if found.IsCommand() || slices.Equal(found.GoFiles, []string{"doc.go"}) { // nothing to import
 			continue
 		}
-		set := token.NewFileSet()
 		var parsed []*ast.File
 		for _, name := range slices.Concat(found.GoFiles, found.XTestGoFiles) {
-			file, err := parser.ParseFile(set, path.Join(top, dir, name), nil, parser.ParseComments)
+			file, err := parser.ParseFile(positions, path.Join(top, dir, name), nil, parser.ParseComments)
 			must(t, err)
 			parsed = append(parsed, file)
 		}
-		p, err := doc.NewFromFiles(set, parsed, module+dir)
+		p, err := doc.NewFromFiles(positions, parsed, module+dir)
 		must(t, err)
 		list = append(list, p)
 	}

@@ -1,5 +1,5 @@
 // Package handover computes the hints that let a cooperative group move
-// partitions with almost no pause in processing.
+// partitions with only a short pause in processing.
 //
 // A cooperative group moves a partition in two rebalances. The first revokes it
 // from the old owner, and the second assigns it to the new one. With the first
