@@ -14,11 +14,9 @@ import (
 var (
 	// pathOrURL includes placeholders, so that a pattern stays in one piece.
 	pathOrURL = regexp.MustCompile(`(https?://)?[\w./%*${}-]+(#[\w-]+)?`)
-	// ownURL captures the path and the anchor of a URL into this repository.
-	ownURL = regexp.MustCompile(`^https?://(?:github\.com/assignkit/assignkit(?:/(?:blob|tree|raw)/[^/#]+)?` +
-		`|raw\.githubusercontent\.com/assignkit/assignkit/[^/#]+)(?:/([^#]*))?(?:#(.*))?$`)
-	// forgeURL matches the repository's URLs that do not lead to a file.
-	forgeURL = regexp.MustCompile(`/assignkit/assignkit/(actions|commit|issues|pull|releases|security)\b`)
+	// ownURL matches a URL of this module or repository on a public host.
+	ownURL = regexp.MustCompile(`(https?://([\w.-]+/)*(www\.)?github\.com|pkg\.go\.dev/github\.com` +
+		`|raw\.githubusercontent\.com)/assignkit/assignkit\b`)
 	// pathPrefix matches a leading "../", "/" or "$VARIABLE/".
 	pathPrefix = regexp.MustCompile(`^((\.*|\$[\w{}]+)/)+`)
 	// incomplete matches a pattern, or a part of a name that code completes.
@@ -52,8 +50,44 @@ func TestMentions(t *testing.T) {
 	}
 }
 
+// The module and its repository are not published, so links to them are dead.
+func TestNoLinkNeedsPublication(t *testing.T) {
+	for _, name := range files(t, "") {
+		for i, line := range textLines(t, name) {
+			if needsPublication(line) {
+				t.Errorf("%s:%d links to %s, want a path in the clone", name, i+1, ownURL.FindString(line))
+			}
+		}
+	}
+}
+
+func TestOwnURLSyntax(t *testing.T) {
+	for line, want := range map[string]bool{
+		"[Run](https://pkg.go.dev/github.com/assignkit/assignkit/bench#Run)":     true,
+		"// See pkg.go.dev/github.com/assignkit/assignkit.":                      true,
+		"url: https://github.com/assignkit/assignkit/blob/main/README.md":        true,
+		"git clone https://github.com/assignkit/assignkit.git":                   true,
+		"https://raw.githubusercontent.com/assignkit/assignkit/main/LICENSE":     true,
+		"git config url.URL.insteadOf https://github.com/assignkit/assignkit":    false,
+		"go doc github.com/assignkit/assignkit/strategy":                         false,
+		"[sarama.Config](https://pkg.go.dev/github.com/IBM/sarama#Config) holds": false,
+	} {
+		if got := needsPublication(line); got != want {
+			t.Errorf("needsPublication(%q) = %t, want %t", line, got, want)
+		}
+	}
+}
+
+// needsPublication reports whether a line has a public URL of this project.
+// Git's insteadOf setting is exempt, because it redirects that URL.
+func needsPublication(line string) bool {
+	if !strings.Contains(line, "/assignkit/assignkit") || strings.Contains(line, "insteadOf") {
+		return false
+	}
+	return ownURL.MatchString(line)
+}
+
 func TestMentionSyntax(t *testing.T) {
-	const repository = "https://github.com/assignkit/assignkit"
 	pages := map[string]*page{"README.md": {}, "a/README.md": {}, "docs/b/c.md": {}}
 	tests := []struct {
 		from, line string
@@ -64,11 +98,9 @@ func TestMentionSyntax(t *testing.T) {
 		{"a/X.java", "// See README.md.", []link{{"a/README.md", ""}}},
 		{"b/x.py", "# See README.md and c.md#d", []link{{"README.md", ""}, {"docs/b/c.md", "d"}}},
 		{"run", `printf '\ndocs/b' "$PWD/docs/e.svg"`, []link{{"docs/b", ""}, {"docs/e.svg", ""}}},
-		{"x.yaml", repository + "/blob/main/c.md#d", []link{{"c.md", "d"}}},
-		{"x.md", "[a](" + repository + "/tree/main/a)", []link{{"a", ""}}},
-		{"x.md", repository + "#install", []link{{"README.md", "install"}}},
+		{"x.yaml", "runbook_url: docs/b/c.md#d", []link{{"docs/b/c.md", "d"}}},
 		{"x.md", "`docs/gone.md`, or your notes.md", []link{{"docs/gone.md", ""}}},
-		{"x.go", repository + "/issues https://example.com/docs/a.md", nil},
+		{"x.go", "https://example.com/docs/a.md", nil},
 		{"x.go", `"docs/from-%s.md", "docs/from-" + name + ".md", "*.md"`, nil},
 	}
 	for _, test := range tests {
@@ -95,7 +127,7 @@ func textLines(t *testing.T, name string) []string {
 
 // mentions returns the references in a line of the file from.
 func mentions(pages map[string]*page, from, line string) (links []link) {
-	if !strings.Contains(line, "docs/") && !strings.Contains(line, ".md") && !strings.Contains(line, "://") {
+	if !strings.Contains(line, "docs/") && !strings.Contains(line, ".md") {
 		return nil // most lines need no regular expression
 	}
 	for _, word := range pathOrURL.FindAllString(escapes.Replace(line), -1) {
@@ -107,11 +139,11 @@ func mentions(pages map[string]*page, from, line string) (links []link) {
 	return links
 }
 
-// parseMention recognises a URL into this repository, a path in docs and,
-// outside Markdown, the name of any page.
+// parseMention recognises a path in docs and, outside Markdown, the name of any
+// page.
 func parseMention(pages map[string]*page, from, word string) (link, bool) {
 	if strings.Contains(word, "://") {
-		return parseOwnURL(word)
+		return link{}, false
 	}
 	written, fragment, _ := strings.Cut(word, "#")
 	file := pathPrefix.ReplaceAllString(written, "")
@@ -124,17 +156,6 @@ func parseMention(pages map[string]*page, from, word string) (link, bool) {
 		return link{findPage(pages, from, written), fragment}, true
 	}
 	return link{}, false
-}
-
-func parseOwnURL(address string) (link, bool) {
-	match := ownURL.FindStringSubmatch(address)
-	if match == nil || forgeURL.MatchString(address) {
-		return link{}, false
-	}
-	if match[1] == "" {
-		return link{"README.md", match[2]}, true
-	}
-	return link{match[1], match[2]}, true
 }
 
 // findPage looks for a page beside the file from, then at the repository root,
