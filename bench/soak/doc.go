@@ -1,5 +1,5 @@
 // Package soak is empty.
 //
-// Deprecated: It stays only because it was released. Its tests are in
+// Deprecated: It stays only for compatibility. Its tests are in
 // internal/e2e/soak.
 package soak

@@ -20,7 +20,7 @@ import (
 // the table, and "" if unknown.
 //
 // The member column ends with them, which avoids a schema migration. The topic
-// id must come last, where older releases look for it. They erase the ids that
+// id must come last, where older members look for it. They erase the ids that
 // they do not know when they claim a row, so a stored id is never stale.
 type source struct{ cluster, topic string }
 

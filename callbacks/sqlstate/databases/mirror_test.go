@@ -52,7 +52,7 @@ func TestSourceOfAStoredOffset(t *testing.T) {
 			"a mirror without an offset":       {east + topic1, "west", 2, 0, refused},
 			"a mirror with the same topic id":  {east + topic1, "west", 1, 0, 50},
 			"a mirror without topic ids":       {east, "west", 0, 40, refused},
-			"an older release's row":           {"m" + topic1, "east", 1, 0, 50},
+			"an older member's row":            {"m" + topic1, "east", 1, 0, 50},
 			"that row, and another topic id":   {"m" + topic1, "east", 2, 0, refused},
 			"a cluster id with odd characters": {"m cluster-id=a%20b" + topic1, "a b", 2, 0, 0},
 		} {
@@ -90,7 +90,7 @@ func TestSourceOfAStoredOffset(t *testing.T) {
 			if err != nil || got != fromOffset(c.want) {
 				t.Errorf("%s: starts at %+v, %v; want offset %d", name, got, err, c.want)
 			}
-			// Older releases read the topic id at the column's end.
+			// Older members read the topic id at the column's end.
 			readable := "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '% topic-id=______________________'"
 			if c.topic != 0 && db.number(t, readable) != 1 {
 				t.Errorf("%s: the member column does not end with the topic id", name)

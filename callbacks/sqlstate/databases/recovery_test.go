@@ -362,8 +362,7 @@ func TestTopicRecreatedWhileStopped(t *testing.T) {
 }
 
 // TestTopicIDsBesideOlderMembers starts from a row that has no topic id.
-// Midway, a member of an older release, which stores no topic ids, claims the
-// row.
+// Midway, an older member, which stores no topic ids, claims the row.
 func TestTopicIDsBesideOlderMembers(t *testing.T) {
 	each(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})

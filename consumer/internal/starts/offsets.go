@@ -16,7 +16,7 @@ import (
 )
 
 // tagPrefix begins the commit metadata of a stored start. The number of the
-// topic's first added partition follows. Earlier releases wrote the same text
+// topic's first added partition follows. Older members write the same text
 // with offset -1, as a marker. The format must stay compatible.
 const tagPrefix = "assignkit:first-added="
 

@@ -15,7 +15,7 @@ func (m *Machine) advanceStable() {
 	case m.overdue == 0 || m.now < m.overdue:
 	case m.preparation.since > 0:
 		// Do not wait forever for a new owner to report that it is prepared. A
-		// static member may have restarted with an older release that sends no
+		// static member may have restarted with an older build that sends no
 		// such report.
 		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
 	default:

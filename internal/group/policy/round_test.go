@@ -190,8 +190,8 @@ func owners(t *testing.T, g *strategy.Group) string {
 	return string(text)
 }
 
-// splitting withholds each partition by itself, as a plugin that an earlier
-// release has built.
+// splitting withholds each partition by itself, as a plugin does that is built
+// with an older assignkit.
 type splitting struct{}
 
 func (splitting) Name() string                { return "cooperative-splitting" }

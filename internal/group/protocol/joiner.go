@@ -59,7 +59,7 @@ func (j *Joiner) envelope() ([]byte, error) {
 		return nil, err
 	}
 
-	// Some leaders of older releases would take a previous assignment as still
+	// Some older leaders would take a previous assignment as still
 	// owned, unless the assignor's name says that it is cooperative. The
 	// generation takes 4 bytes.
 	room := MaxUserData - len(data)

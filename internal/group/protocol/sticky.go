@@ -109,6 +109,6 @@ func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions,
 }
 
 // NamedCooperative reports whether a protocol name marks a cooperative
-// assignor. Under any other name, leaders of older releases treat
+// assignor. Under any other name, older leaders treat
 // [UserData.Previous] as partitions that the member still owns.
 func NamedCooperative(name string) bool { return strings.HasPrefix(name, cooperativePrefix) }

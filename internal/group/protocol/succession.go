@@ -26,7 +26,7 @@ type Rollout struct {
 // Health says whether a member's handler and OnAssign work.
 type Health uint8
 
-// The values of [Health]. Older releases send none, which reads as 0.
+// The values of [Health]. Older members send none, which reads as 0.
 const (
 	HealthUnknown Health = 0
 	HealthGood    Health = 1 // nothing has kept failing of late
@@ -66,7 +66,7 @@ type Succession struct {
 	// has no partitions, it is not ready. Otherwise it must rejoin once it is proven.
 	Unproven bool
 	// OnTrial says that the group has members of an older revision, and none that
-	// has proven this member's. Earlier releases check only the former.
+	// has proven this member's. Older leaders check only the former.
 	OnTrial bool
 }
 

@@ -24,7 +24,7 @@ func TestSuccessionLayout(t *testing.T) {
 	}
 }
 
-// Earlier releases ignore the extra bytes.
+// Older members ignore the extra bytes.
 func TestTrialFlagsExtendTheirItems(t *testing.T) {
 	u := UserData{
 		Rollout:    Rollout{Revision: "b", Size: 3, Proven: true},

@@ -128,7 +128,7 @@ type UserData struct {
 type Previous struct {
 	Generation int32 // the generation of the assignment
 	Partitions []strategy.TopicPartitions
-	// Released selects a tag that leaders of older releases ignore. A cooperative
+	// Released selects a tag that older leaders ignore. A cooperative
 	// assignor needs it unless it is [NamedCooperative]: some of those leaders
 	// would withhold the partitions for a rebalance that never comes.
 	Released bool

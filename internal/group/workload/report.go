@@ -56,7 +56,7 @@ type Report struct {
 	// partition can use.
 	PartitionSlots float64
 
-	// The remaining fields are optional. Reports of e9ed79df lack them.
+	// The remaining fields are optional. Older members' reports lack them.
 
 	// Delay is the seconds that the member needs for the records that wait now,
 	// or 0 if that is less than LeastDelay.

@@ -31,7 +31,7 @@ func TestVersion1(t *testing.T) {
 	}
 }
 
-// Members of e9ed79df read the first ten fields, and ignore the rest.
+// Older members read the first ten fields, and ignore the rest.
 func TestOptionalFields(t *testing.T) {
 	const text = sample + " delay=3.5 burst=2 done=90 failing unmeasured needed=7.25 from=4 from-done=80" +
 		" up-to=8 vain=1 idle idle-sum=fedcba9876543210"

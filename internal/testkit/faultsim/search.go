@@ -18,7 +18,7 @@ type Faulty struct {
 
 // FirstBad simulates seeds 1 to n on all cores, and stops at the first failure.
 // It returns the failed plan with the lowest seed, or nil. The likely parameter
-// lists seeds to try first, because they have failed before.
+// lists seeds to try first, because they are likely to fail.
 func FirstBad(n int, faulty Faulty, likely ...uint64) *Plan {
 	return firstBad(NewPlan, n, faulty, likely)
 }

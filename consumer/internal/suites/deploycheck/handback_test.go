@@ -28,8 +28,8 @@ const (
 	tolerance = 10 * time.Second
 )
 
-// withoutHandBack returns the control. Its assignments are those of a release that
-// cannot hand back, so no member asks to.
+// withoutHandBack returns the control. Its assignments are those of an older
+// leader that cannot hand back, so no member asks to.
 func withoutHandBack(t *testing.T, s service) service {
 	s.brokers.Intercept = func(r fakecluster.Request) fakecluster.Fault {
 		sync, ok := r.Body.(*kmsg.SyncGroupRequest)
