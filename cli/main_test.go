@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"regexp"
 	"strings"
 	"sync"
 	"syscall"
@@ -127,7 +128,9 @@ func TestProgramName(t *testing.T) {
 		} {
 			var out bytes.Buffer
 			Main(context.Background(), strings.Fields(args), Streams{Name: programName([]string{path}), In: strings.NewReader(""), Out: &out, Err: &out})
-			if !strings.Contains(out.String(), strings.ReplaceAll(says, "NAME", want)) || want != "assignctl" && strings.Contains(out.String(), "assignctl") {
+			withoutPages := regexp.MustCompile(`docs/\S+`).ReplaceAllString(out.String(), "")
+			hasOldName := want != "assignctl" && strings.Contains(withoutPages, "assignctl")
+			if !strings.Contains(out.String(), strings.ReplaceAll(says, "NAME", want)) || hasOldName {
 				t.Errorf("%s as %q: %s", args, path, out.String())
 			}
 		}

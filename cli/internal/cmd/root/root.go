@@ -119,6 +119,9 @@ without a cluster.`,
 	cmd.SetHelpCommand(helpCommand())
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return unknownFlag(io, cmd, err) })
 
+	// Cobra writes the name into the help of completion, so that comes later.
+	rename(cmd, io.Name)
+
 	// Cobra's completion command accepts any argument. Create it now, to make
 	// an unknown shell an error.
 	cmd.InitDefaultCompletionCmd()
@@ -131,15 +134,16 @@ without a cluster.`,
 
 	// These walk the commands, so all must have been added.
 	groupCommands(cmd)
-	rename(cmd, io.Name)
 	shortenSwitches(cmd)
 	return cmd
 }
 
-// rename replaces "assignctl" in the help with the program's name.
+// rename replaces "assignctl" in the help with the program's name. Paths in the
+// manual stay as they are.
 func rename(cmd *cobra.Command, name string) {
-	cmd.Long = strings.ReplaceAll(cmd.Long, "assignctl", name)
-	cmd.Example = strings.ReplaceAll(cmd.Example, "assignctl", name)
+	names := strings.NewReplacer("docs/assignctl/", "docs/assignctl/", "assignctl", name)
+	cmd.Long = names.Replace(cmd.Long)
+	cmd.Example = names.Replace(cmd.Example)
 	for _, c := range cmd.Commands() {
 		rename(c, name)
 	}
