@@ -247,7 +247,7 @@ func TestFallbackNeverWins(t *testing.T) {
 	}
 }
 
-// Older releases did not list these inputs as missing.
+// A baseline without these figures does not list these inputs as missing.
 func TestOldBaselineProvesNoInput(t *testing.T) {
 	w := newWorkspace(t)
 	w.write("label.yaml", "name: p\neligible: member.labels.tier != \"trial\"")

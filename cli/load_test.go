@@ -109,8 +109,8 @@ func reportOf(member string, work float64) string {
 	return r.Encode()
 }
 
-// store commits metadata for the first partitions. The first gets the offset -1,
-// as from a member of e9ed79df.
+// store commits metadata for the first partitions. The first gets the offset
+// -1, which readers must accept too.
 func (g *reportingGroup) store(metadata ...string) {
 	g.t.Helper()
 	offsets := map[int32]sarama.OffsetAndMetadata{}

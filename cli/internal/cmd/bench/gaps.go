@@ -78,7 +78,7 @@ func (b *baseline) had(id runID, input string) bool {
 }
 
 // unsavedFigures names the figures that a total lacks, other than those that
-// an older release did not have.
+// are optional in a baseline.
 func unsavedFigures(totals []bench.Total) (names []string) {
 	for _, f := range allFigures() {
 		expected := slices.Contains(alwaysSaved, f.name) || slices.Contains(zeroIfAbsent, f.name)
