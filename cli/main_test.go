@@ -121,7 +121,7 @@ func TestProgramName(t *testing.T) {
 			"--version":                  "NAME devel",
 			"version":                    "NAME devel",
 			"simulate --help":            "| \\\n    NAME simulate --import -",
-			"assign --help":              "  NAME assign --strategy range groups.jsonl",
+			"assign --help":              "  NAME assign --strategy range-even groups.jsonl",
 			"help":                       "NAME previews how an assignor",
 			"completion bash":            "__start_NAME",
 			"simulate --import - --join": "NAME: ",

@@ -41,9 +41,11 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Use:   "assign --strategy SPEC [FILE|-]...",
 		Short: "Compute assignments for groups given as JSON lines",
 		Long: `Read groups as JSON, one per line. Print each group's assignment as soon as its
-line is read. Every assignment is validated. If a group or its assignment is
-invalid, the output line holds the error instead, and the exit code is 1.
-An assignment that breaks the strategy's own constraints gets a warning.
+line is read. Every assignment is validated.
+
+The exit code is 1 if a group or its assignment is invalid. The output line then
+holds the error instead. An assignment that breaks the strategy's own
+constraints gets a warning.
 
 An input line looks like this:
 
@@ -60,7 +62,7 @@ An output line is one of:
 
   {"assignment": {"a": {"orders": [0, 1]}}, "unassigned": {}}
   {"error": "..."}`,
-		Example: `  assignctl assign --strategy range groups.jsonl
+		Example: `  assignctl assign --strategy range-even groups.jsonl
   assignctl assign --strategy sticky --cooperative < groups.jsonl`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.strategy == "" {

@@ -51,9 +51,10 @@ type options struct {
 }
 
 const long = `Compare strategies on workloads. A workload is a group whose members join and
-leave as they do in production. It is generated from a random seed. Each
-workload runs once for each strategy and seed. Tables show the median result of
-all seeds. If the worst result differs from the median, it follows in
+leave as they do in production. It is generated from a random seed.
+
+Each workload runs once for each strategy and seed. Tables show the median
+result of all seeds. If the worst result differs from the median, it follows in
 parentheses.
 
 To play the workloads on your own group, give it as in simulate: --members with
@@ -61,6 +62,10 @@ To play the workloads on your own group, give it as in simulate: --members with
 a flapping member, a restart of all members, and scaling between half and twice
 its size. A real group's own strategy is compared too, if it has a model, and
 the first sentence says whether another would do better.
+
+Required ACLs for a live group: Describe on the group and on its topics. To use
+measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
+cluster is changed.
 
 Select workloads by full name, by the start of a name up to a slash (rolling,
 grid/nested), or by a pattern ('rolling/*/one'). "profiles" selects the
@@ -98,7 +103,7 @@ The tables have these columns:
 const example = `  assignctl bench --list
   assignctl bench --members 6 --topics orders=24,payments=6
   assignctl bench --brokers embedded --group audit
-  assignctl bench --workload rolling,herd --strategy sticky,range
+  assignctl bench --workload rolling,herd --strategy sticky,range-even
   assignctl bench --workload profiles --strategy sticky --seeds 1 --strict \
     --assert 'policy.excess == 0' --assert 'policy.regret == 0'
   assignctl bench --workload 'grid/nested/*/members=20' --time

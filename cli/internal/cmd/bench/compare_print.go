@@ -45,7 +45,7 @@ func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true},
 		{Title: "CHANGE", Right: true}, {Title: "VERDICT"},
 	}}
-	grid.Legend = output.Legend{"FIGURE": "the metric that differs; bench --help defines each one"}
+	grid.Legend = output.Legend{"FIGURE": "the metric that differs; 'help bench' defines each one"}
 	workload := ""
 	for i := range result.differences {
 		diff := &result.differences[i]
@@ -91,8 +91,8 @@ func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 	return dst
 }
 
-// unrecordedNote is no doubt, because an older release's baseline of the same
-// topics gets it too.
+// unrecordedNote is no doubt, because a baseline that does not record its
+// topics may well have the same ones.
 func (c *comparing) unrecordedNote() string {
 	return output.Clean(c.before.name) + " does not record its topics, so they are taken to be the same; " +
 		"save a new baseline to have them checked"

@@ -14,7 +14,7 @@ import (
 type figure struct {
 	name  string // the metric's name in JSON and CSV output
 	title string
-	help  string // a one-line description, for the table legend and --help
+	help  string // a one-line description, for the table legend and the help
 	kind  kind
 	// lower and higher say which values are better. Both may be false.
 	lower, higher bool

@@ -1,13 +1,15 @@
 package consume
 
-const longHelp = `Join a consumer group with any strategy. Print the records, and report when
-partitions are assigned, revoked or lost. On an interrupt or after --count
-records, the member hands its partitions over, leaves the group and exits with
-0. A second interrupt ends it at once.
-
+const longHelp = `Join a consumer group with any strategy, and print its records and rebalances.
 The command is a real member, so it takes partitions from the others. It commits
-the records that it prints, unless you pass --commit none. The JSON formats are
-in docs/reference/formats.md.
+the records that it prints, unless you pass --commit none.
+
+The exit code of a member is 0 after an interrupt or --count records. It first
+hands its partitions over and leaves the group. A second interrupt ends it at
+once.
+
+The command reports when partitions are assigned, revoked or lost. The JSON
+formats are in docs/reference/formats.md.
 
 --on-assign, --on-revoke and --on-lost run a shell command and wait for it. The
 command receives the partitions as JSON on standard input, and its output goes
@@ -44,8 +46,8 @@ then, the exit code is 130.
 
 If a strategy is a plugin, SIGHUP reloads the lock files. Each plugin whose lock
 entry has changed is then upgraded. If the new version fails to start, the old
-version stays in use. An edited rules file needs no signal. If this member leads,
-it starts a rebalance when the new rules or plugin would move partitions.`
+version stays in use. An edited rules file needs no signal. If this member
+leads, it starts a rebalance when the new rules or plugin would move partitions.`
 
 const examples = `  assignctl consume --brokers embedded --group mine --topics orders --count 3
   assignctl consume --brokers localhost:9092 --group billing --topics orders \

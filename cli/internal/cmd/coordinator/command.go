@@ -31,10 +31,11 @@ type options struct {
 	format     output.Format
 }
 
-const long = `Show which broker coordinates a group, and why. The hash of the group name
-selects a partition of __consumer_offsets, and that partition's leader is the
-coordinator. The table shows the hash, the partition and its replicas, and
-whether the cluster reports the same coordinator. Nothing is changed.
+const long = `Show which broker coordinates a group, and why. Nothing is changed.
+
+The hash of the group name selects a partition of __consumer_offsets, and that
+partition's leader is the coordinator. The table shows the hash, the partition
+and its replicas, and whether the cluster reports the same coordinator.
 
 Without --brokers, --profile or their variables, the command works offline. It
 then takes the topic's partition count from --partitions. The default is 50, as

@@ -57,8 +57,9 @@ const defaultDuration = 20 * time.Second
 
 const long = `Run consumer groups against an in-memory cluster while members join, leave and
 crash. Each strategy has its own group on the same topics, and all groups go
-through the same changes at the same time. The members are real consumers that
-read real records; nothing is simulated.
+through the same changes at the same time.
+
+The members are real consumers that read real records; nothing is simulated.
 
 On a terminal, the screen shows one group's assignment, with statistics for all
 groups below it. The keys are:
@@ -109,7 +110,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		Short: "Watch consumer groups rebalance on an in-memory cluster",
 		Long:  long,
 		Example: `  assignctl demo --duration 4s --pace 500ms
-  assignctl demo --strategy 'sticky?cooperative,range' --topics orders=12 \
+  assignctl demo --strategy 'sticky?cooperative,range-even' --topics orders=12 \
     --members 3 --seed 7 --duration 4s --pace 500ms --html demo.html
   assignctl demo --duration 3s -o json
   assignctl demo --scene load --duration 4s`,

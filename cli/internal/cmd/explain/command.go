@@ -43,7 +43,9 @@ type options struct {
 
 const long = `Explain why a strategy assigns a partition to its owner. The output shows the
 eligible members, the partition's load, and the objective that decided the
-owner. It also shows what would change if the partition moved to each other
+owner.
+
+The output also shows what would change if the partition moved to each other
 member. --member asks why a particular member did not get the partition. It
 refuses a name that several members share.
 
@@ -57,6 +59,10 @@ group rebalanced now. By default, tables use the group's own strategy, while
 JSON and YAML use sticky. In a deploy with revisions, the output also says who
 waits for whom. An event such as --join would change that decision of the
 leader, so the deploy is ignored if you add events. simulate always ignores it.
+
+Required ACLs for a live group: Describe on the group and on its topics. To use
+measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
+cluster is changed.
 
 "decided by" names what chose the owner:
 

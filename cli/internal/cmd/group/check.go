@@ -38,8 +38,10 @@ type checkOptions struct {
 
 const checkLong = `Check all consumer groups in a cluster, or only the groups that you name. The
 groups with the worst problems are listed first. Each finding names the command
-that shows the details. For unowned partitions in a KIP-848 group, it also names
-the command that makes the broker assign them.
+that shows the details.
+
+For unowned partitions in a KIP-848 group, the finding also names the command
+that makes the broker assign them. The kinds of finding are:
 
   stuck       the group stays in a rebalance
   unowned     partitions have no owner, although a member subscribes to them

@@ -58,7 +58,9 @@ leader. Coordinators do not report it, so the command reads __consumer_offsets
 for up to 3 s. -o wide also adds racks, topics and labels.
 
 During a rebalance, the command shows the members and waits for the rebalance to
-finish. If the rebalance takes longer than --wait, the exit code is 1.
+finish.
+
+The exit code is 1 if a rebalance takes longer than --wait.
 
 If a member's metadata cannot be decoded, the member is marked "set aside". A
 group leader would assign no partitions to such a member.

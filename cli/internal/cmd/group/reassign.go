@@ -19,8 +19,10 @@ do that by itself after its assignor has failed, or after you edit the policy.
 
 The command joins the group, takes no partitions and leaves at once. It then
 waits for the rebalance. If partitions still have no owner, it tries again,
-because the broker's assignor can take half a minute to recover. The exit code
-is 3 if they have none in the end. Classic groups are refused.
+because the broker's assignor can take half a minute to recover.
+
+The exit code is 3 if partitions have no owner in the end. Classic groups are
+refused.
 
 Required ACLs: Describe and Read on the group, and Describe on its topics and on
 the topic ` + live.ReassignTopic + `, which need not exist.`

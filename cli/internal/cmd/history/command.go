@@ -39,8 +39,10 @@ type options struct {
 
 const long = `Show a group's past rebalances, one row per generation. Each row shows the time,
 the cause, membership changes, the assignor, the partitions that moved and the
-balance. The command flags members that keep rejoining, rebalance storms, idle
-members and avoidable moves. Nothing in the cluster is changed.
+balance. Nothing in the cluster is changed.
+
+The command flags members that keep rejoining, rebalance storms, idle members
+and avoidable moves.
 
 With --brokers or --profile, the command reads the group's records in
 __consumer_offsets. This works for any client and for both group protocols. The

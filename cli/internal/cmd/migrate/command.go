@@ -29,9 +29,10 @@ type options struct {
 const maxMembers = 200
 
 const long = `Preview a rolling deploy that changes a group's list of strategies. Members
-restart one at a time with the new list. Each step shows which strategy the
-coordinator chooses, first while the member is down and then after the member
-has rejoined.
+restart one at a time with the new list.
+
+Each step shows which strategy the coordinator chooses, first while the member
+is down and then after the member has rejoined.
 
 Each step also counts the cooperative members, which keep their partitions
 during a rebalance. A member is cooperative if every strategy in its list is
@@ -39,8 +40,10 @@ cooperative.
 
 The coordinator considers only the strategies that all members support. Each
 member votes for the first such strategy in its own list. A member that shares
-no strategy with the others is rejected with INCONSISTENT_GROUP_PROTOCOL. The
-command then suggests a safe sequence of deploys and exits with 3.
+no strategy with the others is rejected with INCONSISTENT_GROUP_PROTOCOL.
+
+The exit code is 3 if a member is rejected. The command then suggests a safe
+sequence of deploys.
 
 Repeat --to for consecutive deploys. Name strategies as in simulate. To name
 another client's assignor, use cooperative-sticky or a Kafka class name such as
@@ -54,11 +57,12 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Use:   "migrate",
 		Short: "Preview a change of strategy over a rolling deploy",
 		Long:  long,
-		Example: `  assignctl migrate --from range --to cooperative-sticky,range \
+		Example: `  assignctl migrate --from range-even --to cooperative-sticky,range-even \
     --to cooperative-sticky
-  assignctl migrate --from sticky,range --to range-even --members 5 --static
-  assignctl migrate --from range,cooperative-sticky --to cooperative-sticky \
-    -o json`,
+  assignctl migrate --from sticky,range-even --to range-even \
+    --members 5 --static
+  assignctl migrate --from range-even,cooperative-sticky \
+    --to cooperative-sticky -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd.Context(), o) },
 	}
@@ -79,9 +83,10 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func run(ctx context.Context, o *options) error {
 	switch {
 	case o.from == "":
-		return cmdutil.Usage("--from is missing; give the members' current strategies, such as --from range")
+		return cmdutil.Usage("--from is missing; give the members' current strategies, such as --from range-even")
 	case len(o.to) == 0:
-		return cmdutil.Usage("--to is missing; give the members' new strategies, such as --to cooperative-sticky,range")
+		return cmdutil.Usage("--to is missing; give the members' new strategies, " +
+			"such as --to cooperative-sticky,range-even")
 	case o.members < 1 || o.members > maxMembers:
 		return cmdutil.Usage("--members %d: must be between 1 and %d", o.members, maxMembers)
 	}

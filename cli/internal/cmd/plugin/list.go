@@ -23,8 +23,9 @@ func newList(io *iostreams.Streams) *cobra.Command {
 		Use:   "list",
 		Short: "List locked and installed plugins",
 		Long: `List the plugins in a lock file, and any other plugins in the same directory as
-that file. No plugin is started. STATE shows whether a plugin can run on this
-machine:
+that file. No plugin is started.
+
+STATE shows whether a plugin can run on this machine:
 
   ok                     the executable matches the lock file
   not locked             the lock file has no entry for the plugin

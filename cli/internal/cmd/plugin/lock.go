@@ -44,8 +44,10 @@ func newLock(io *iostreams.Streams, runF func(context.Context, *lockOptions) err
 		Short: "Allow executables to run as plugins, by pinning their SHA-256",
 		Long: `Allow executables to run as plugins. The command starts each executable, reads
 its description and tests it on a few groups. The command then prints the
-plugin's permissions and adds the plugin to the lock file. If any executable
-fails, nothing is locked. Commit the lock file to version control.
+plugin's permissions and adds the plugin to the lock file.
+
+If any executable fails, nothing is locked. Commit the lock file to version
+control.
 
 The default lock file is assignors.lock, in the same directory as the
 executables. Programs look for the executables in the lock file's directory.

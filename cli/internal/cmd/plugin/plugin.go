@@ -25,14 +25,13 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 		Use:   "plugin",
 		Short: "Create, lock and test assignor plugins",
 		Long: `Create, lock and test plugins. A plugin is an assignor in a separate executable.
+A plugin runs with all of the user's permissions. Lock only plugins you trust.
 
 A plugin called NAME has the executable assignor-NAME. The executable runs only
 if its SHA-256 is listed in the lock file, assignors.lock. To use the plugin as
 a strategy, give this specification:
 
-  plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]
-
-A plugin runs with all of the user's permissions. Lock only plugins you trust.`,
+  plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]`,
 		Example: `  assignctl plugin init pinned
   assignctl plugin lock plugins/assignor-pinned
   assignctl plugin list --lock plugins/assignors.lock`,

@@ -46,8 +46,8 @@ the order of the input. The plugin can be written in any language.
 The built-in groups lack your topics and labels. To test a plugin's constraints,
 give --like a scenario that has them.
 
-For each violation, the command prints an example group that "assignctl assign"
-can read. The exit code is then 3.
+The exit code is 3 if the plugin breaks a rule. For each violation, the command
+prints an example group that "assignctl assign" can read.
 
 An argument that contains "/" or begins with "assignor-" is a PATH. The
 executable at that path runs even if it is not locked. Any other argument is a

@@ -30,9 +30,11 @@ func newVerify(io *iostreams.Streams) *cobra.Command {
 		Use:   "verify [PATH...]",
 		Short: "Check that every locked plugin is present and unchanged",
 		Long: `Check that every plugin in the lock file is present for this platform and has
-the locked SHA-256. No plugin is started. The exit code is 3 if any plugin fails
-the check, so a deployment script can stop early. A lock file without plugins is
-a doubt, which fails only with --strict.
+the locked SHA-256. No plugin is started.
+
+The exit code is 3 if any plugin fails the check, so a deployment script can
+stop early. A lock file without plugins is a doubt, which fails only with
+--strict.
 
 To check a release on one machine, name its executables. They may be built for
 any platform. The command compares only their checksums with the lock file, and

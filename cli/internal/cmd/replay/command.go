@@ -65,7 +65,7 @@ anonymised trace to a file that you can share.
 ` + protocols.Help + `
 `
 
-const example = `  assignctl replay rebalances.jsonl --strategy sticky,range
+const example = `  assignctl replay rebalances.jsonl --strategy sticky,range-even
   assignctl replay rebalances.jsonl --strategy 'sticky?cooperative' \
     --assert 'moved.excess == 0' --html replay.html
   assignctl replay rebalances.jsonl --protocol eager,cooperative,handover

@@ -94,7 +94,7 @@ func columns() string {
 		}
 		fmt.Fprintf(&b, "  %-*s  %s\n", width, title, c.help)
 	}
-	b.WriteString("\nFor the columns of each step, see 'assignctl simulate --help'.\n")
+	b.WriteString("\nFor the columns of each step, see 'assignctl help simulate'.\n")
 	return b.String()
 }
 

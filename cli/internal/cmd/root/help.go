@@ -39,12 +39,53 @@ silently. On systems without SIGPIPE, the exit code is then 141.`,
 	}
 }
 
-// helpCommand replaces Cobra's help command, so that an unknown topic is an
-// error.
-func helpCommand() *cobra.Command {
+// helpText lays out a command's help. The first paragraph of Long is the
+// purpose, and precedes the usage, examples and flags. The other paragraphs are
+// the details, from which ending makes the text after the flags.
+func helpText(cmd *cobra.Command, ending func(cmd *cobra.Command, details string) string) string {
+	description := strings.TrimSpace(cmp.Or(cmd.Long, cmd.Short))
+	if cmd.IsAdditionalHelpTopicCommand() {
+		return description + "\n"
+	}
+	purpose, details, _ := strings.Cut(description, "\n\n")
+	text := purpose + "\n\n" + cmd.UsageString()
+	if details == "" {
+		return text
+	}
+	return text + "\n" + ending(cmd, details) + "\n"
+}
+
+// allDetails ends the output of "help COMMAND", for users without the manual.
+func allDetails(_ *cobra.Command, details string) string { return details }
+
+// essentials ends the output of --help. It keeps the paragraphs that begin with
+// exit codes or ACLs, and says where the others are.
+func essentials(cmd *cobra.Command, details string) string {
+	var text strings.Builder
+	for paragraph := range strings.SplitSeq(details, "\n\n") {
+		if strings.HasPrefix(paragraph, "The exit code ") || strings.HasPrefix(paragraph, "Required ACLs") {
+			text.WriteString(paragraph + "\n\n")
+		}
+	}
+
+	program := cmd.Root().Name()
+	path := strings.TrimPrefix(cmd.CommandPath(), program)
+	page := "assignctl" + strings.ReplaceAll(path, " ", "_")
+	if strings.HasPrefix(path, " completion ") {
+		page = "assignctl_completion" // the shells share one page
+	}
+	fmt.Fprintf(&text, "For the full description, run '%s help%s'.\n", program, path)
+	fmt.Fprintf(&text, "Manual: docs/reference/commands/%s.md", page)
+	return text.String()
+}
+
+// helpCommand replaces Cobra's help command, so that it prints all details and
+// an unknown topic is an error.
+func helpCommand(program string) *cobra.Command {
 	return &cobra.Command{
-		Use:   "help [COMMAND]",
-		Short: "Show help for a command or topic",
+		Use:     "help [COMMAND]",
+		Short:   "Show the full help for a command or topic",
+		Example: fmt.Sprintf("  %[1]s help simulate\n  %[1]s help group check\n  %[1]s help exit-codes", program),
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 			var names []string
 			if parent, _, err := cmd.Root().Find(args); err == nil {
@@ -74,7 +115,8 @@ func helpCommand() *cobra.Command {
 			// runs.
 			found.InitDefaultHelpFlag()
 			found.InitDefaultVersionFlag()
-			return found.Help()
+			cmd.Print(helpText(found, allDetails))
+			return nil
 		},
 	}
 }

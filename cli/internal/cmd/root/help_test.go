@@ -1,6 +1,7 @@
 package root
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,6 +56,52 @@ func TestRenamedProgramKeepsManualPaths(t *testing.T) {
 		}
 		if strings.Contains(renamed, "-new-new") || strings.Contains(renamed, "assignctl ") {
 			t.Errorf("want the name assignctl-new throughout, got:\n%s", renamed)
+		}
+	})
+}
+
+func TestHelpStartsWithPurposeUsageAndExamples(t *testing.T) {
+	const screenLines = 24
+	opening := regexp.MustCompile(`^(.{1,80}\n){1,3}\nUsage:\n(  .+\n)+\nExamples:\n(  .{1,78}\n)+`)
+	eachCommand(t, func(t *testing.T, _ *cobra.Command, path string) {
+		for _, args := range []string{path + " --help", "help" + path} {
+			help := outputOf(t, "assignctl", args)
+			first := opening.FindString(help)
+			rest := help[len(first):]
+			if first == "" || !strings.HasPrefix(rest, "\n") || !strings.Contains(rest, "\nFlags:\n") {
+				t.Fatalf("%s: want 1 to 3 lines of purpose, usage, examples and flags, got:\n%s", args, help)
+			}
+			if lines := strings.Count(first, "\n"); lines > screenLines {
+				t.Errorf("%s: the examples end at line %d, want at most %d", args, lines, screenLines)
+			}
+		}
+	})
+}
+
+// Someone with only the executable has no manual.
+func TestHelpCommandPrintsTheWholeDescription(t *testing.T) {
+	eachCommand(t, func(t *testing.T, cmd *cobra.Command, path string) {
+		full := outputOf(t, "assignctl", "help"+path)
+		short := outputOf(t, "assignctl", path+" --help")
+		pointer := "'assignctl help" + path + "'"
+		for paragraph := range strings.SplitSeq(strings.TrimSpace(cmd.Long), "\n\n") {
+			if !strings.Contains(full, paragraph) {
+				t.Errorf("help lacks %q, want every paragraph", paragraph)
+			}
+			if !strings.Contains(short, paragraph) && !strings.Contains(short, pointer) {
+				t.Errorf("--help lacks %q, want it or %s", paragraph, pointer)
+			}
+		}
+	})
+}
+
+func TestHelpNamesPagesThatExist(t *testing.T) {
+	pages := regexp.MustCompile(`docs/\S+\.md`)
+	eachCommand(t, func(t *testing.T, _ *cobra.Command, path string) {
+		for _, page := range pages.FindAllString(outputOf(t, "assignctl", path+" --help"), -1) {
+			if _, err := os.Stat("../../../../" + page); err != nil {
+				t.Errorf("%v, want a page of the manual", err)
+			}
 		}
 	})
 }

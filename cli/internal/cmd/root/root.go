@@ -79,7 +79,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 group, and which partitions move when members join or leave. It works with or
 without a cluster.`,
 		Example: `  assignctl simulate --topics orders=12 --members 3 --join 1 \
-    --strategy range,sticky
+    --strategy range-even,sticky
   assignctl group check --brokers embedded
   assignctl strategies
   assignctl help exit-codes`,
@@ -116,26 +116,39 @@ without a cluster.`,
 		version.NewCommand(io),
 		exitCodes(),
 	)
-	cmd.SetHelpCommand(helpCommand())
+	cmd.SetHelpCommand(helpCommand(io.Name))
+	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) { cmd.Print(helpText(cmd, essentials)) })
 	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return unknownFlag(io, cmd, err) })
 
 	// Cobra writes the name into the help of completion, so that comes later.
 	rename(cmd, io.Name)
-
-	// Cobra's completion command accepts any argument. Create it now, to make
-	// an unknown shell an error.
-	cmd.InitDefaultCompletionCmd()
-	for _, c := range cmd.Commands() {
-		if c.Name() == "completion" {
-			c.Args = cobra.NoArgs
-			c.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
-		}
-	}
+	addCompletion(cmd)
 
 	// These walk the commands, so all must have been added.
 	groupCommands(cmd)
 	shortenSwitches(cmd)
 	return cmd
+}
+
+// addCompletion creates Cobra's completion command early, to give it examples
+// and to make an unknown shell an error.
+func addCompletion(root *cobra.Command) {
+	root.InitDefaultCompletionCmd()
+	example := func(shell string) string {
+		extension := strings.Replace(shell, "powershell", "ps1", 1)
+		return "  " + root.Name() + " completion " + shell + " > completion." + extension
+	}
+	for _, c := range root.Commands() {
+		if c.Name() != "completion" {
+			continue
+		}
+		c.Args = cobra.NoArgs
+		c.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+		c.Example = example("bash") + "\n  " + root.Name() + " help completion bash"
+		for _, shell := range c.Commands() {
+			shell.Example = example(shell.Name())
+		}
+	}
 }
 
 // rename replaces "assignctl" in the help with the program's name. Paths in the

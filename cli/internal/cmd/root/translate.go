@@ -52,7 +52,7 @@ func asSimulate(args []string) []string {
 	addUnless("--topics", "orders=12")
 	addUnless("--members", "3")
 	addUnless("--join", "1", source.EventFlags()...)
-	addUnless("--strategy", "sticky,range,roundrobin", "-s")
+	addUnless("--strategy", "sticky,range-even,roundrobin", "-s")
 	_, line = withoutTraits(line)
 	return line
 }

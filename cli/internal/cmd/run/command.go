@@ -35,9 +35,9 @@ soon as the container's first process exits. Consumers find the sentinel
 automatically, whether they run in the program or in its child processes. They
 only need to set consumer.Config.Sentinel.
 
-This command forwards signals to the program and exits with the program's exit
-code. The exit code is 128+N if signal N killed the program, 127 if the program
-was not found, and 126 if the program cannot be executed.
+The exit code is that of the program, to which this command forwards signals. It
+is 128+N if signal N killed the program, 127 if the program was not found, and
+126 if the program cannot be executed.
 
 When it runs as PID 1, this command also reaps orphaned processes. The program's
 output is unchanged. Whenever the sentinel removes a member from a group, it

@@ -79,7 +79,10 @@ to sticky. JSON and YAML add the group's own strategy as an extra result, marked
 
 For such a group, tables measure load by partition count. MAX-LAG and MIN-LAG
 show the highest and lowest lag per member. New members subscribe to all topics.
-Nothing in the cluster is changed.
+
+Required ACLs for a live group: Describe on the group and on its topics. To use
+measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
+cluster is changed.
 
 The scenario's events run first. Events given as flags follow, in command-line
 order. Select existing members by name, or with a pattern such as 'billing-*'.
@@ -145,21 +148,21 @@ The table of steps has these columns:
 `
 
 const example = `  assignctl simulate --topics orders=12 --members 3 --join 1 \
-    --strategy range,roundrobin,sticky
+    --strategy range-even,roundrobin,sticky
   assignctl simulate --topics orders=12,payments=6 --members a,b,c \
     --leave a --grow orders=24 -o wide
   assignctl simulate --topics orders=126 --what-if members=1..20
   assignctl simulate --topics orders=12 --members 3 --join 1 \
     --assert 'skew <= 1' --assert 'moved.excess == 0'
   assignctl simulate deploy.yaml --strategy sticky -o json
-  assignctl simulate deploy.yaml --strategy sticky,range --html deploy.html
+  assignctl simulate deploy.yaml --strategy sticky,range-even --html deploy.html
   assignctl simulate --topics orders=100 --members 10 --join 1 \
     --protocol eager,cooperative,handover --timing revoke=200ms
   assignctl simulate --brokers embedded --group billing --join 1
   kafka-consumer-groups.sh --bootstrap-server localhost:9092 \
     --describe --group billing --members --verbose | \
     assignctl simulate --import - --join 2
-  assignctl simulate --trace rebalances.jsonl --strategy sticky,range`
+  assignctl simulate --trace rebalances.jsonl --strategy sticky,range-even`
 
 // NewCommand returns the simulate command. A non-nil runF replaces its action.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {

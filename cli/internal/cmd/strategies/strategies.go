@@ -40,7 +40,7 @@ rebalancing.
 
 ` + specs.KafkaNamesHelp,
 		Example: `  assignctl strategies
-  assignctl strategies range
+  assignctl strategies range-even
   assignctl strategies -o json`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {

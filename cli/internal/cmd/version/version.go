@@ -50,6 +50,7 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "version",
 		Short:             "Print the version and build information",
+		Example:           "  assignctl version\n  assignctl version -o json",
 		Args:              cobra.NoArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(*cobra.Command, []string) error {
