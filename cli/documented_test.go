@@ -82,12 +82,15 @@ const endJobs = `trap 'jobs -p >"$WORK/.jobs"; kill $(cat "$WORK/.jobs") 2>/dev/
 const patiently = "--start-timeout 1m --timeout 1m "
 
 var (
-	fencedBlock  = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```")
-	fileComment  = regexp.MustCompile(`^(?:#|//) ([\w./-]+\.(?:go|yaml))\n`)
-	prompted     = regexp.MustCompile(`(?m)^\$ .*\n(?:> .*\n)*`)
-	prompts      = regexp.MustCompile(`(?m)^[$>] `)
-	ownBrokers   = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
-	clonePaths   = strings.NewReplacer("go run ./cmd/assignctl", "assignctl", "--replace .", `--replace "$PROJECT"`)
+	fencedBlock = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```")
+	fileComment = regexp.MustCompile(`^(?:#|//) ([\w./-]+\.(?:go|yaml))\n`)
+	prompted    = regexp.MustCompile(`(?m)^\$ .*\n(?:> .*\n)*`)
+	prompts     = regexp.MustCompile(`(?m)^[$>] `)
+	ownBrokers  = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
+	clonePaths  = strings.NewReplacer(
+		"go run ./cmd/assignctl", "assignctl",
+		"--replace ../assignkit", `--replace "$PROJECT"`,
+		"--replace .", `--replace "$PROJECT"`)
 	withPatience = strings.NewReplacer(
 		"assignctl plugin test ", "assignctl plugin test "+patiently,
 		"assignctl plugin lock ", "assignctl plugin lock "+patiently)

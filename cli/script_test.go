@@ -145,7 +145,7 @@ func examples(ts *testscript.TestScript, neg bool, args []string) {
 	block, _, _ = strings.Cut(block, "\n\n")
 	for line := range strings.SplitSeq(continued.ReplaceAllString(block, ""), "\n") {
 		ts.Logf("example: %s", strings.TrimSpace(line))
-		ts.Check(ts.Exec("sh", "-c", ownBrokers.ReplaceAllString(withPatience.Replace(strings.TrimSpace(line)), "")))
+		ts.Check(ts.Exec("sh", "-c", ownBrokers.ReplaceAllString(inThisClone(strings.TrimSpace(line)), "")))
 	}
 }
 

@@ -49,7 +49,7 @@ func newInit(io *iostreams.Streams) *cobra.Command {
 		Short: "Create a new plugin project, with a test",
 		Long: `Create a plugin project in Go or Python. It contains a working assignor, a test
 and a README with build instructions. Existing files are never overwritten.`,
-		Example: `  assignctl plugin init pinned
+		Example: `  assignctl plugin init pinned --replace ../assignkit
   assignctl plugin init tenants --language python --dir plugins/tenants`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {

@@ -32,7 +32,7 @@ if its SHA-256 is listed in the lock file, assignors.lock. To use the plugin as
 a strategy, give this specification:
 
   plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]`,
-		Example: `  assignctl plugin init pinned
+		Example: `  assignctl plugin init pinned --replace ../assignkit
   assignctl plugin lock plugins/assignor-pinned
   assignctl plugin list --lock plugins/assignors.lock`,
 		Args: cmdutil.UnknownCommand,
