@@ -34,7 +34,7 @@ func consumeWithPlugin(ctx context.Context, lockFile string) error {
 	if err != nil {
 		return err
 	}
-	defer catalog.Close()
+	defer func() { _ = catalog.Close() }()
 
 	team, err := catalog.Load("team")
 	if err != nil {
@@ -57,7 +57,7 @@ func consume(ctx context.Context, assignor strategy.Assignor) error {
 	if err != nil {
 		return err
 	}
-	defer group.Close()
+	defer func() { _ = group.Close() }()
 
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
