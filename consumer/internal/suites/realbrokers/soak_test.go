@@ -39,6 +39,8 @@ type soak struct {
 	alive []*soaked
 	all   []*soaked
 
+	lastKill time.Time
+
 	mu    sync.Mutex
 	spans []*span
 }
@@ -58,6 +60,10 @@ type soaked struct {
 }
 
 const soakTopic, soakPartitions = "soak", 6
+
+// soakSession is short, so that the group soon removes a member that is cut
+// off. A coordinator's failover can take longer.
+const soakSession = 6 * time.Second
 
 func kafkaSoak(t *testing.T, c *realCluster) {
 	seed := *soakSeed
@@ -80,9 +86,7 @@ func kafkaSoak(t *testing.T, c *realCluster) {
 	w.stop()
 	s.c.waitCommitted(t, soakTopic, soakTopic, soakPartitions)
 	for _, m := range s.alive {
-		if err := m.CloseResult(); err != nil {
-			t.Errorf("%s: %v", m.Name, err)
-		}
+		s.leave(m)
 	}
 	s.check()
 	s.checkCommits()
@@ -94,11 +98,7 @@ func (s *soak) act() {
 	case n < 3 && len(s.alive) < 4 || len(s.alive) == 0:
 		s.start()
 	case n < 5 && len(s.alive) > 1:
-		m := s.take()
-		s.t.Logf("%s leaves", m.Name)
-		if err := m.CloseResult(); err != nil {
-			s.t.Errorf("%s: %v", m.Name, err)
-		}
+		s.leave(s.take())
 	case n < 6 && len(s.alive) > 1:
 		m := s.take()
 		s.t.Logf("%s is cut off", m.Name)
@@ -106,11 +106,29 @@ func (s *soak) act() {
 	case n < 8 && s.dead < 0:
 		s.dead = s.rand.IntN(3)
 		s.t.Logf("broker %d is killed", s.dead)
+		s.lastKill = time.Now()
 		s.c.Kill(s.dead)
 	case n >= 8 && s.dead >= 0:
 		s.t.Logf("broker %d is restarted", s.dead)
 		s.c.Restart(s.dead)
 		s.dead = -1
+	}
+}
+
+// leave closes a member. If a failover outlasts its session meanwhile, Close
+// rightly reports that the last commit is missing. Any other error fails.
+func (s *soak) leave(m *soaked) {
+	s.t.Logf("%s leaves", m.Name)
+	began := time.Now()
+	err := m.CloseResult()
+
+	// The session runs from the last heartbeat, shortly before the kill.
+	expiry := s.lastKill.Add(soakSession)
+	outlasted := began.Before(expiry) && time.Until(expiry) < time.Second
+	if outlasted && errors.Is(err, callbacks.ErrNotOwned) {
+		s.t.Logf("%s's session expired in the failover: %v", m.Name, err)
+	} else if err != nil {
+		s.t.Errorf("closing %s: %v, want no error", m.Name, err)
 	}
 }
 
@@ -126,7 +144,7 @@ func (s *soak) start() {
 	m := &soaked{line: &line{conns: map[net.Conn]bool{}}}
 	name := fmt.Sprint("m", len(s.all))
 	cfg := named(s.c, name, soakTopic, soakTopic)
-	cfg.SessionTimeout = 6 * time.Second
+	cfg.SessionTimeout = soakSession
 	cfg.RebalanceTimeout = 10 * time.Second
 	cfg.HeartbeatInterval = 200 * time.Millisecond
 	cfg.CloseTimeout = 20 * time.Second
