@@ -53,7 +53,7 @@ func consume(ctx context.Context, assignor strategy.Assignor) error {
 	defer cluster.Close()
 
 	fmt.Println("joining with", assignor.Name())
-	group, err := newGroup(cluster.ListenAddrs(), sarama.NewConfig(), assignor)
+	group, err := options(assignor).NewConsumerGroup(cluster.ListenAddrs(), "billing", sarama.NewConfig())
 	if err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	source := readUnindented("group.go") + readUnindented("main.go")
+	source := readUnindented("options.go") + readUnindented("main.go")
 	readme := readUnindented("../../README.md")
 
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readme, -1)

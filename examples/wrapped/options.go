@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/strategy"
@@ -16,8 +14,8 @@ var modulo = strategy.Choose("modulo", func(c strategy.Choice) *strategy.Member 
 	return c.Members[int(c.Partition)%len(c.Members)]
 })
 
-func newGroup(brokers []string, config *sarama.Config, assignor strategy.Assignor) (sarama.ConsumerGroup, error) {
-	options := saramawrap.Options{
+func options(assignor strategy.Assignor) saramawrap.Options {
+	return saramawrap.Options{
 		Assignors: []strategy.Assignor{assignor},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -34,5 +32,4 @@ func newGroup(brokers []string, config *sarama.Config, assignor strategy.Assigno
 			},
 		},
 	}
-	return options.NewConsumerGroup(brokers, "billing", config)
 }
