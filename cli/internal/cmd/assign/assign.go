@@ -62,7 +62,9 @@ An output line is one of:
 
   {"assignment": {"a": {"orders": [0, 1]}}, "unassigned": {}}
   {"error": "..."}`,
-		Example: `  assignctl assign --strategy range-even groups.jsonl
+		Example: `  echo '{"topics": {"t": 3}, "members": [{"id": "a", "topics": ["t"]}]}' | \
+    assignctl assign --strategy sticky
+  assignctl assign --strategy range-even groups.jsonl
   assignctl assign --strategy sticky --cooperative < groups.jsonl`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.strategy == "" {

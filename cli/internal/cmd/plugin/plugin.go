@@ -33,6 +33,7 @@ a strategy, give this specification:
 
   plugin:NAME[?lock=FILE&folder=DIR&fallback=SPEC&timeout=MILLISECONDS]`,
 		Example: `  assignctl plugin init pinned --replace ../assignkit
+  (cd assignor-pinned && go mod tidy && go build -o ../plugins/)
   assignctl plugin lock plugins/assignor-pinned
   assignctl plugin list --lock plugins/assignors.lock`,
 		Args: cmdutil.UnknownCommand,

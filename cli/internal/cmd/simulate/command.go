@@ -208,7 +208,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&o.failover, "failover", false,
 		"simulate a coordinator failure in the first rebalance that follows the initial assignment")
 	flags.BoolVar(&o.full, "full", false,
-		"show large groups in full, and run large ones with revisions and in other orders too")
+		"show every row of a large group, and also try it with revisions and other orders of member IDs")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	o.AddClusterFlags(cmd)
 
