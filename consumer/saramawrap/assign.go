@@ -23,6 +23,8 @@ type ownership struct {
 	partitions []strategy.TopicPartitions
 	marks      *markingSession // nil until OnAssign is called
 	endedAt    chan time.Time  // gets the time at which the session ended
+
+	starts map[strategy.TopicPartition]callbacks.Offset // those that OnAssign has set
 }
 
 func newOwnership(g *group, session sarama.ConsumerGroupSession, partitions []strategy.TopicPartitions) *ownership {
@@ -39,23 +41,24 @@ func (o *ownership) event() callbacks.Event {
 }
 
 // timeout is how long the group surely waits once the member learns of a
-// rebalance. The rebalance may have begun a heartbeat interval earlier.
+// rebalance. The rebalance may have begun a heartbeat interval earlier, and the
+// heartbeat may have waited for a fetch.
 func (o *ownership) timeout() time.Duration {
 	g := &o.config.Consumer.Group
-	return max(g.Rebalance.Timeout-g.Heartbeat.Interval, g.Rebalance.Timeout/2)
+	delay := g.Heartbeat.Interval + o.config.Consumer.MaxWaitTime
+	return max(g.Rebalance.Timeout-delay, g.Rebalance.Timeout/2)
 }
 
 // begin calls OnAssign, and applies its starts. The session's end does not cancel
 // it: the application may be waiting for Setup, and may exit if Consume fails.
 func (o *ownership) begin(ctx context.Context) error {
+	committed, err := o.fetchCommitted()
+	if err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.timeout())
 	defer cancel()
-
-	// Sarama has fetched these offsets too, but does not reveal them.
-	committed, err := o.brokers.committed(ctx, o.session.Claims())
-	if err != nil {
-		return fmt.Errorf("saramawrap: fetching committed offsets: %w", err)
-	}
 	o.marks = newMarkingSession(o.session, o.partitions, committed)
 
 	a := &callbacks.Assignment{
@@ -77,4 +80,26 @@ func (o *ownership) begin(ctx context.Context) error {
 		return fmt.Errorf("saramawrap: looking up the starts that OnAssign has set: %w", err)
 	}
 	return nil
+}
+
+// fetchCommitted gets the offsets that Sarama has fetched too, but does not reveal.
+// It returns errJoinAgain if the session ends while the coordinator is unavailable.
+func (o *ownership) fetchCommitted() (committed map[strategy.TopicPartition]callbacks.Offset, err error) {
+	live, stop := o.untilClosed(o.session.Context())
+	defer stop()
+
+	err = o.persist(live, "fetching committed offsets", isUnavailable, func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, o.timeout())
+		defer cancel()
+		committed, err = o.brokers.committed(ctx, o.session.Claims())
+		return err
+	})
+	if isUnavailable(err) {
+		o.log.Warn("fetching committed offsets failed until the session ended", "error", err)
+		return nil, errJoinAgain
+	}
+	if err != nil {
+		return nil, fmt.Errorf("saramawrap: fetching committed offsets: %w", err)
+	}
+	return committed, nil
 }

@@ -2,10 +2,12 @@ package saramawrap_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -82,6 +84,66 @@ func TestFailingFollowerRebalancesNothing(t *testing.T) {
 
 	if _, generation := r.settle(a, b); generation != 2 {
 		t.Errorf("the generation = %d, want 2", generation)
+	}
+}
+
+// Some services give each call of Consume a timeout.
+func TestCancelledFollowerRebalancesNothing(t *testing.T) {
+	r := newRig(t, 2, 0)
+	assignor := strategy.Cooperative(sticky.Assignor{})
+	a := r.start("a", with(assignor))
+	r.settle(a)
+	b := r.start("b", with(assignor))
+	_, before := r.settle(a, b)
+
+	// The caller's cause says nothing about this member.
+	for _, cause := range []error{nil, context.DeadlineExceeded, sarama.ErrUnknownMemberId} {
+		b.interrupt(cause)
+		r.settle(a, b)
+	}
+
+	if _, after := r.settle(a, b); after != before {
+		t.Errorf("the generation = %d, want %d", after, before)
+	}
+	b.expectSteps(strings.Repeat("assign setup cleanup revoke ", 3) + "assign setup")
+}
+
+// Followers that are between sessions do not hear of a rebalance. Their joins must
+// still name their latest partitions.
+func TestStickyAfterFollowersFail(t *testing.T) {
+	r := newRig(t, 18, 0)
+	assignor := strategy.Cooperative(sticky.Assignor{})
+	apps := []*app{r.start("leader", with(assignor))}
+	r.settle(apps...)
+
+	var failed atomic.Bool
+	rejoining := r.newGate()
+	for _, name := range []string{"c", "b", "a"} {
+		s := with(assignor)
+		s.consume = func() {
+			if failed.Load() {
+				rejoining.pass()
+			}
+		}
+		apps = append(apps, r.start(name, s))
+		r.settle(apps...)
+	}
+	before, _ := r.settle(apps...)
+
+	failed.Store(true)
+	followers := apps[1:]
+	for _, a := range followers {
+		a.failures <- errStore
+		a.Wait("OnRevoke", func() bool { return a.Count() == 0 })
+	}
+	apps[0].stop()
+	rejoining.open()
+
+	after, _ := r.settle(followers...)
+	for member, has := range after {
+		if slices.ContainsFunc(before[member], func(p int32) bool { return !slices.Contains(has, p) }) {
+			t.Errorf("%s went from %v to %v, want it to lose nothing", member, before[member], has)
+		}
 	}
 }
 
@@ -216,9 +278,13 @@ func TestEdit(t *testing.T) {
 	a, b := r.start("a", p.member("gold")), r.start("b", p.member("silver"))
 	r.await(assignment{"a": {0}, "b": {1}}, a, b)
 
+	session := *a.session.Load()
 	p.write(silverFirst)
 	r.await(assignment{"a": {1}, "b": {0}}, a, b)
 	_, generation := r.settle(a, b)
+	if cause := context.Cause(session.Context()); !errors.Is(cause, sarama.ErrRebalanceInProgress) {
+		t.Errorf("the session ended with %v, want a rebalance", cause)
+	}
 
 	// The follower rejects it too, as it may lead next.
 	p.write(`member.labels.tier == "glod"`)

@@ -236,7 +236,7 @@ func TestLosses(t *testing.T) {
 	} {
 		t.Run(code.Message, func(t *testing.T) {
 			r := newRig(t, 1, 0)
-			a := r.start("a", setup{once: true})
+			a := r.start("a", setup{once: true, failover: time.Second})
 			r.settle(a)
 
 			r.refuseHeartbeats(code)

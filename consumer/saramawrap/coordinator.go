@@ -3,45 +3,20 @@ package saramawrap
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// brokers sends the callbacks' requests on the connections of Sarama's client.
+// brokers sends the wrapper's requests on the connections of Sarama's client.
 type brokers struct {
 	client sarama.Client
 	group  string
-}
-
-// retry calls attempt until it needs no repeat, as often as Sarama retries its own
-// requests. Those cannot be cancelled, so an attempt may outlast ctx.
-func retry[T any](ctx context.Context, config *sarama.Config, attempt func() (_ T, repeat bool, _ error)) (T, error) {
-	var result T
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for left := config.Metadata.Retry.Max; ; left-- {
-			var repeat bool
-			result, repeat, err = attempt()
-			if !repeat || left <= 0 || !wait.Sleep(ctx, config.Metadata.Retry.Backoff) {
-				return
-			}
-		}
-	}()
-
-	select {
-	case <-done:
-		return result, err
-	case <-ctx.Done():
-		return *new(T), context.Cause(ctx)
-	}
 }
 
 // ask sends a request to the coordinator, and follows it if it has moved.
@@ -65,27 +40,54 @@ func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, er
 	})
 }
 
-// passes reports whether a coordinator's error is worth a retry.
-func passes(code sarama.KError) bool {
-	kind := wire.Code(code).Kind()
-	return kind == wire.Moved || kind == wire.Transient
+// confirm returns nil if the member is in the group's current generation, and the
+// time at which it asked. p is any partition of the member.
+func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.TopicPartition) (time.Time, error) {
+	return ask(ctx, b, func(coordinator *sarama.Broker) (time.Time, error) {
+		asked := time.Now()
+		if err := b.heartbeat(coordinator, e); err != nil {
+			return asked, err
+		}
+
+		// A coordinator that is loading its groups accepts any heartbeat, but it
+		// refuses to fetch offsets. So only a heartbeat after a fetch is proof.
+		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}})
+		if isUnavailable(err) {
+			return asked, err
+		}
+
+		asked = time.Now()
+		return asked, b.heartbeat(coordinator, e)
+	})
 }
 
-// heartbeat returns nil if the member is in the group's current generation.
-func (b brokers) heartbeat(ctx context.Context, e callbacks.Event) error {
+// hasMovedOn reports whether the coordinator says that the member's generation is
+// over. It asks only once, as Sarama is about to join.
+func (b brokers) hasMovedOn(e callbacks.Event) bool {
+	coordinator, err := b.client.Coordinator(b.group)
+	if err != nil {
+		return false
+	}
+
+	err = b.heartbeat(coordinator, e)
+	code, responded := errors.AsType[sarama.KError](err)
+	if err != nil && !responded {
+		balance.Reconnect(b.client, coordinator)
+	}
+	return code == sarama.ErrRebalanceInProgress || lossReason(code) != callbacks.LossFailed
+}
+
+func (b brokers) heartbeat(coordinator *sarama.Broker, e callbacks.Event) error {
 	request := &sarama.HeartbeatRequest{GroupId: b.group, MemberId: e.Member, GenerationId: e.Generation}
 	request.GroupInstanceId = b.instanceID()
 	if request.GroupInstanceId != nil {
 		request.Version = 3 // the first with an instance id
 	}
 
-	_, err := ask(ctx, b, func(coordinator *sarama.Broker) (*sarama.HeartbeatResponse, error) {
-		response, err := coordinator.Heartbeat(request)
-		if err == nil && response.Err != sarama.ErrNoError {
-			err = response.Err
-		}
-		return response, err
-	})
+	response, err := coordinator.Heartbeat(request)
+	if err == nil && response.Err != sarama.ErrNoError {
+		return response.Err
+	}
 	return err
 }
 
@@ -100,29 +102,35 @@ func (b brokers) instanceID() *string {
 func (b brokers) committed(
 	ctx context.Context, claims map[string][]int32,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
-	request := sarama.NewOffsetFetchRequest(b.client.Config().Version, b.group, claims)
 	return ask(ctx, b, func(coordinator *sarama.Broker) (map[strategy.TopicPartition]callbacks.Offset, error) {
-		response, err := coordinator.FetchOffset(request)
-		if err != nil {
-			return nil, err
-		}
-		if code := response.GroupError(); !errors.Is(code, sarama.ErrNoError) {
-			return nil, code
-		}
-
-		offsets := map[strategy.TopicPartition]callbacks.Offset{}
-		for p := range callbacks.Each(partitionlist.FromMap(claims)) {
-			switch block := response.GetBlock(p.Topic, p.Partition); {
-			case block == nil:
-				return nil, sarama.ErrIncompleteResponse
-			case block.Err != sarama.ErrNoError:
-				return nil, &callbacks.PartitionError{Op: "fetch the offset of", Partition: p, Err: block.Err}
-			case block.Offset >= 0:
-				offsets[p] = callbacks.Offset{Offset: block.Offset, Metadata: block.Metadata}
-			}
-		}
-		return offsets, nil
+		return b.fetchOffsets(coordinator, claims)
 	})
+}
+
+func (b brokers) fetchOffsets(
+	coordinator *sarama.Broker, claims map[string][]int32,
+) (map[strategy.TopicPartition]callbacks.Offset, error) {
+	request := sarama.NewOffsetFetchRequest(b.client.Config().Version, b.group, claims)
+	response, err := coordinator.FetchOffset(request)
+	if err != nil {
+		return nil, err
+	}
+	if code := response.GroupError(); !errors.Is(code, sarama.ErrNoError) {
+		return nil, code
+	}
+
+	offsets := map[strategy.TopicPartition]callbacks.Offset{}
+	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
+		switch block := response.GetBlock(p.Topic, p.Partition); {
+		case block == nil:
+			return nil, sarama.ErrIncompleteResponse
+		case block.Err != sarama.ErrNoError:
+			return nil, &callbacks.PartitionError{Op: "fetch the offset of", Partition: p, Err: block.Err}
+		case block.Offset >= 0:
+			offsets[p] = callbacks.Offset{Offset: block.Offset, Metadata: block.Metadata}
+		}
+	}
+	return offsets, nil
 }
 
 // commit returns the partitions that the coordinator has refused, or an error for

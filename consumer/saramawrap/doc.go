@@ -20,8 +20,9 @@
 //
 //   - 1. OnLost runs only after the claims and Cleanup have returned. The
 //     partitions of a deleted topic get OnRevoke.
-//   - 2. Only its deadline ends a callback's context, not a loss or a shutdown. If
-//     Sarama's heartbeats fail, they do not resume before the next session.
+//   - 2. A loss or a shutdown does not end a callback's context. If Sarama's
+//     heartbeats fail, they do not resume before the next session. If that happens
+//     or the last commit hangs, OnRevoke's context ends by the session timeout.
 //   - 3. Errors of OnRevoke and OnLost go to the logger. A panic in the handler
 //     ends the process, as in Sarama.
 //   - 4. No partition is retained in a rebalance.

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -62,9 +64,14 @@ type group struct {
 	offers    *offers
 	callbacks callbacks.Callbacks // nil if the application has none
 	log       *slog.Logger
+	failover  time.Duration
 
-	stopWatching context.CancelFunc
-	closeClient  func() error // nil if the client is the caller's
+	// mustCheck makes the next check of starts wait for slow leaders.
+	mustCheck atomic.Bool
+
+	open        context.Context // ends when Close is called
+	markClosed  context.CancelFunc
+	closeClient func() error // nil if the client is the caller's
 }
 
 // A reconfiguredClient gives Sarama's group its own configuration, so that the
@@ -90,7 +97,7 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 	if err != nil {
 		return nil, err
 	}
-	g := &group{ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers}
+	g := &group{ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover}
 	g.log = cmp.Or(o.Logger, slog.Default()).With("group", groupID)
 
 	if o.Callbacks != nil {
@@ -101,9 +108,8 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 		g.log.Warn("OnPrepare will not be called", "fix", "use package saramagroup with HandOver")
 	}
 
-	watching, stop := context.WithCancel(context.Background())
-	g.stopWatching = stop
-	offers.start(watching)
+	g.open, g.markClosed = context.WithCancel(context.Background())
+	offers.start(g.open)
 	return g, nil
 }
 
@@ -111,20 +117,36 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 func (g *group) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
 	ctx, endOwner := owner.New(ctx)
 	defer endOwner()
+	running, stop := g.untilClosed(ctx)
+	defer stop()
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 
 	for {
-		err := g.ConsumerGroup.Consume(ctx, topics, &hooks{group: g, handler: handler, ctx: ctx, end: end})
+		h := &hooks{group: g, handler: handler, ctx: ctx, end: end, running: running}
+		err := g.ConsumerGroup.Consume(ctx, topics, h)
 		if !errors.Is(err, errJoinAgain) {
 			return err
 		}
+		if running.Err() != nil {
+			return nil // as Sarama does for a session that has begun
+		}
+	}
+}
+
+// untilClosed returns a context that Close ends too.
+func (g *group) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(g.open, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
 	}
 }
 
 // Close waits for a running session and its callbacks, and leaves the group.
 func (g *group) Close() error {
-	g.stopWatching()
+	g.markClosed()
 	err := g.ConsumerGroup.Close()
 	if g.closeClient == nil {
 		return err

@@ -3,6 +3,7 @@ package saramawrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
 	"github.com/IBM/sarama"
@@ -10,9 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/partitionlist"
 )
 
-// errReassign is the cause of a session's end, which Sarama sends to the
-// coordinator as the reason for the next join.
-var errReassign = errors.New("the assignor asks for a rebalance")
+// errReassign is the cause of a session's end. Handlers know it as a rebalance.
+var errReassign = fmt.Errorf("the assignor asks for a rebalance: %w", sarama.ErrRebalanceInProgress)
 
 // hooks is the handler that Sarama gets for one session.
 type hooks struct {
@@ -20,6 +20,7 @@ type hooks struct {
 	handler sarama.ConsumerGroupHandler
 	ctx     context.Context // of the call of Consume
 	end     context.CancelCauseFunc
+	running context.Context // ends at a shutdown, but not by end
 
 	accepted  bool                        // the session is one for the application
 	waiting   sync.WaitGroup              // for an assignor's request to end the session
@@ -60,6 +61,9 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 }
 
 func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
+	if h.ownership != nil && h.ownership.skipsBacklog(claim) {
+		return h.ownership.restartAtLogStart(claim)
+	}
 	return h.handler.ConsumeClaim(h.session, claim)
 }
 
@@ -70,13 +74,13 @@ func (h *hooks) Cleanup(session sarama.ConsumerGroupSession) (err error) {
 		err = h.handler.Cleanup(h.session)
 	}
 	if h.ownership != nil {
-		h.ownership.end(h.ctx)
+		h.ownership.end(h.ctx, h.running)
 	}
 
 	h.waiting.Wait()
 	rebalancing := errors.Is(context.Cause(session.Context()), sarama.ErrRebalanceInProgress)
-	if h.accepted && !rebalancing && h.ctx.Err() == nil {
-		h.group.offers.sessionFailed()
+	if h.accepted && !rebalancing {
+		h.group.offers.endedAlone()
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -215,20 +216,30 @@ func (r *kafkaRig) saveAndResume() {
 	}
 }
 
-// The group recovers, and still applies edits.
+// The members save their state, read nothing again, and still apply edits.
 func TestKafkaCoordinatorKilled(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{Brokers: 3})
 	r := newKafkaRig(t, k, "killed", 6)
 	p := r.newPolicy(goldFirst)
-	a, b := r.start("a", p.member("gold")), r.start("b", p.member("silver"))
+	l := newLedger()
+	start := func(name, tier string) *app {
+		s := l.resume(r.rig, byOffset)
+		member := p.member(tier)
+		s.Assignors, s.Labels = member.Assignors, member.Labels
+		return r.start(name, s)
+	}
+	a, b := start("a", "gold"), start("b", "silver")
 	r.await(r.simulate(p), a, b)
-	a.WaitRecords(1)
+	a.WaitRecords(20)
 
 	coordinator, err := r.client.Coordinator(r.name)
 	r.must(err)
 	k.Kill(slices.Index(r.addrs, coordinator.Addr()))
-
 	p.write(silverFirst)
 	r.await(r.simulate(p), a, b)
-	r.expectAllHandled()
+
+	r.expectAllHandledOnce()
+	if steps := a.steps() + " " + b.steps(); strings.Contains(steps, "lost") {
+		t.Errorf("got %q, want no OnLost", steps)
+	}
 }

@@ -37,7 +37,22 @@ func (b brokers) listOffsets(
 		}
 		return l, len(topics) > 0, nil
 	})
+	return l.result(partitions, cause)
+}
 
+// listOnce is listOffsets without retries.
+func (b brokers) listOnce(
+	ctx context.Context, partitions []strategy.TopicPartition, at callbacks.Start,
+) (map[strategy.TopicPartition]int64, error) {
+	l, cause := retry(ctx, b.client.Config(), func() (listing, bool, error) {
+		return b.lookUp(partitions, at), false, nil
+	})
+	return l.result(partitions, cause)
+}
+
+// result returns the offsets that were found. If cause is set, the lookup was cut
+// short, and all partitions fail with it.
+func (l listing) result(partitions []strategy.TopicPartition, cause error) (map[strategy.TopicPartition]int64, error) {
 	var errs []error
 	for _, p := range partitions {
 		if err := cmp.Or(cause, l.failed[p]); err != nil {

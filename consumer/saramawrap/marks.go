@@ -76,7 +76,8 @@ func (s *markingSession) ResetOffset(topic string, partition int32, offset int64
 	s.ConsumerGroupSession.ResetOffset(topic, partition, offset, metadata)
 
 	m := s.markOf(topic, partition)
-	if m != nil && offset <= m.next.Load() {
+	if m != nil && offset < m.next.Load() {
+		m.start.Store(-1) // the handler may read up to the start again
 		m.next.Store(offset)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -23,6 +24,7 @@ var errJoinAgain = errors.New("saramawrap: joining again")
 type offers struct {
 	strategies []sarama.BalanceStrategy
 	assignors  []*eagerStrategy
+	brokers    brokers
 	static     bool
 	rebalance  chan struct{} // holds an assignor's request for a rebalance
 
@@ -33,11 +35,15 @@ type offers struct {
 
 	joined    bool // an earlier join has succeeded
 	repeating bool // the next join must equal the last one
+	alone     bool // this follower's last session ended without a rebalance
 }
 
 func (o *Options) newOffers(groupID string, client sarama.Client) (*offers, error) {
 	config := client.Config()
-	all := &offers{static: config.Consumer.Group.InstanceId != "", rebalance: make(chan struct{}, 1)}
+	all := &offers{
+		brokers: brokers{client, groupID}, static: config.Consumer.Group.InstanceId != "",
+		rebalance: make(chan struct{}, 1),
+	}
 	if len(o.Assignors) == 0 {
 		all.strategies = balance.Configured(config)
 		return all, nil
@@ -48,7 +54,8 @@ func (o *Options) newOffers(groupID string, client sarama.Client) (*offers, erro
 		if err != nil {
 			return nil, fmt.Errorf("saramawrap: %w", err)
 		}
-		s := &eagerStrategy{Strategy: &balance.Strategy{Host: host, Client: client, Group: groupID}, offers: all}
+		hosted := &balance.Strategy{Host: host, Client: client, Group: groupID, GroupsClient: true}
+		s := &eagerStrategy{Strategy: hosted, offers: all}
 		all.assignors = append(all.assignors, s)
 		all.strategies = append(all.strategies, s)
 	}
@@ -102,6 +109,7 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 	// the policy. Kafka rebalances for an unchanged join only if it is the leader's.
 	o.repeating = o.static && !o.joined && !o.led && o.deliver != nil
 	o.joined = true
+	o.alone = false
 	if o.repeating {
 		return errJoinAgain
 	}
@@ -113,9 +121,21 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 	return nil
 }
 
-// sessionFailed makes a follower repeat its last join. A new one would name the
-// latest assignment, so each retry of a failing handler would rebalance the group.
-func (o *offers) sessionFailed() { o.repeating = !o.led && len(o.rebalance) == 0 }
+// endedAlone notes a session that a handler, the caller or a fault has ended.
+func (o *offers) endedAlone() { o.alone = !o.led }
+
+// beforeJoin decides whether a follower repeats its last join. A new one names the
+// latest assignment. Sticky assignors need that in a rebalance, but in a stable
+// group it would cause one.
+func (o *offers) beforeJoin() {
+	if !o.alone {
+		return
+	}
+
+	last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
+	o.repeating = len(o.rebalance) == 0 && !o.brokers.hasMovedOn(last)
+	o.alone = o.repeating // Sarama may retry the join
+}
 
 // An eagerStrategy runs an assignor under the eager protocol.
 type eagerStrategy struct {
@@ -133,13 +153,17 @@ func (*eagerStrategy) SupportedProtocols() []sarama.RebalanceProtocol {
 
 // SubscriptionUserData precedes each join.
 func (s *eagerStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
-	if !s.offers.repeating || !slices.Equal(topics, s.topics) {
-		s.topics = topics
-		s.sent = s.Host.UserData(topics)
+	if s == s.offers.assignors[0] {
+		s.offers.beforeJoin()
 	}
-
 	s.offers.led = false
 	s.offers.deliver = nil
+	if s.offers.repeating && slices.Equal(topics, s.topics) {
+		return s.sent, nil
+	}
+
+	s.topics = topics
+	s.sent = s.Host.UserData(topics)
 	select {
 	case <-s.offers.rebalance: // this join serves the request
 	default:

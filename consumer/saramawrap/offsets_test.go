@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -70,25 +72,6 @@ func TestStarts(t *testing.T) {
 				}
 			})
 		}
-	}
-}
-
-// A partition without saved state starts at offset 0, which retention has removed.
-// Sarama would go on at the log's end.
-func TestStartBeforeTheLog(t *testing.T) {
-	r := newRig(t, 1, 10)
-	r.commit(0, 8, "")
-	r.must(embeddedtest.Admin(t, r.cluster).DeleteRecords(r.name, map[int32]int64{0: 5}))
-
-	s := setup{adjust: func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }}
-	s.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-		return a.SetStart(r.at(0), callbacks.Start{From: callbacks.FromOffset})
-	}}
-	a := r.start("a", s)
-	a.WaitRecords(5)
-
-	if got, warnings := a.Handled()[0], a.logs.Count("level=WARN"); got != "orders-0@5" || warnings != 1 {
-		t.Errorf("got %s first, and %d warnings; want orders-0@5 and one", got, warnings)
 	}
 }
 
@@ -178,6 +161,49 @@ func TestCommitInOnRevoke(t *testing.T) {
 				t.Errorf("got %v, want only partition 1 to fail", err)
 			}
 		})
+	}
+}
+
+// The commit may be past the session's first offset by now.
+func TestPositionsAfterAReset(t *testing.T) {
+	r := newRig(t, 1, 3)
+	r.commit(0, 1, "")
+	var positions map[strategy.TopicPartition]int64
+	var s setup
+	s.Callbacks = callbacks.Funcs{OnRevoke: func(_ context.Context, x *callbacks.Revocation) error {
+		positions = x.Positions
+		return nil
+	}}
+	a := r.start("a", s)
+	a.WaitRecords(2)
+
+	(*a.session.Load()).ResetOffset(r.name, 0, 1, "")
+	a.stop()
+
+	if want := map[strategy.TopicPartition]int64{r.at(0): 1}; !maps.Equal(positions, want) {
+		t.Errorf("Positions = %v, want %v", positions, want)
+	}
+}
+
+// A commit can arrive between Sarama's fetch and the wrapper's.
+func TestStartAtALateCommit(t *testing.T) {
+	r := newRig(t, 1, 10)
+	r.commit(0, 5, "")
+	var fetches atomic.Int32
+	s := through(startingAt(5), func(x *faultnet.Exchange) {
+		if x.Request.Key() != kmsg.OffsetFetch.Int16() || fetches.Add(1) > 1 {
+			return
+		}
+		if response, ok := x.Forward().(*kmsg.OffsetFetchResponse); ok {
+			response.Topics[0].Partitions[0].Offset = 2
+		}
+	})
+
+	a := r.start("a", s)
+	a.WaitRecords(1)
+
+	if got := a.Handled()[0]; got != "orders-0@5" {
+		t.Errorf("the first record is %s, want orders-0@5", got)
 	}
 }
 

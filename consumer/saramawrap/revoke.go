@@ -11,61 +11,54 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// end calls OnRevoke or OnLost, if OnAssign was called. ctx is that of Consume.
-func (o *ownership) end(ctx context.Context) {
+// end calls OnRevoke or OnLost, if OnAssign was called. ctx is that of Consume, and
+// running ends at a shutdown.
+func (o *ownership) end(ctx, running context.Context) {
 	if o.marks == nil {
 		return
 	}
 
-	deadline, err := o.confirm(ctx)
-	if err == nil && o.config.Consumer.Offsets.AutoCommit.Enable {
-		o.session.Commit() // Sarama's last commit would come only after OnRevoke
-	}
-	if err == nil && !time.Now().Before(deadline) {
-		err = sarama.ErrRebalanceTimedOut
-	}
-
+	proof, err := o.confirm(ctx, running)
 	ctx = context.WithoutCancel(ctx)
 	if err != nil {
 		o.lose(ctx, err)
 		return
 	}
-	o.revoke(ctx, deadline)
+
+	owned, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if o.config.Consumer.Offsets.AutoCommit.Enable {
+		o.commitMarks(proof.expiry, func() { cancel(errCommitHangs) })
+	}
+
+	switch {
+	case owned.Err() != nil:
+		o.lose(ctx, context.Cause(owned))
+	case !time.Now().Before(proof.deadline):
+		o.lose(ctx, sarama.ErrRebalanceTimedOut)
+	default:
+		o.revoke(owned, proof.deadline)
+	}
 }
 
-// confirm returns until when the member surely owns the partitions, or why it may
-// have lost them.
-func (o *ownership) confirm(ctx context.Context) (deadline time.Time, err error) {
-	cause := context.Cause(o.session.Context())
-	if lossReason(cause) != callbacks.LossFailed {
-		return deadline, cause // the coordinator has said so
-	}
+var errCommitHangs = errors.New("a commit has held up the heartbeats for the session timeout")
 
-	timeout := o.timeout()
-	if !isOrderly(cause) && !errors.Is(cause, context.Cause(ctx)) {
-		// Sarama has given up its heartbeats, as it may while a coordinator restarts.
-		timeout = min(timeout, o.config.Consumer.Group.Session.Timeout)
-	}
+// commitMarks commits now, as Sarama's last commit would come only after OnRevoke.
+// Heartbeats queue behind a commit that hangs. So it waits only briefly, and calls
+// expire if the commit has no response by the expiry.
+func (o *ownership) commitMarks(expiry time.Time, expire func()) {
+	expiring := time.AfterFunc(time.Until(expiry), expire)
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer expiring.Stop()
+		o.session.Commit()
+	}()
 
-	// Sarama keeps only the first cause. The member may have been removed since, as
-	// after a slow claim or a frozen process, so ask the coordinator.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.config.Consumer.Group.Session.Timeout)
-	defer cancel()
-	asked := time.Now()
-	err = o.brokers.heartbeat(ctx, o.event())
-	if errors.Is(err, sarama.ErrRebalanceInProgress) {
-		endedAt := <-o.endedAt
-		return endedAt.Add(timeout), nil
+	select {
+	case <-done:
+	case <-time.After(o.config.Consumer.Group.Session.Timeout / 10):
 	}
-	return asked.Add(timeout), err
-}
-
-// isOrderly reports whether Sarama ends a session with this cause while its
-// heartbeats go on. Close and a failed Setup give context.Canceled.
-func isOrderly(cause error) bool {
-	return errors.Is(cause, context.Canceled) || errors.Is(cause, sarama.ErrRebalanceInProgress) ||
-		errors.Is(cause, sarama.ErrSessionPartitionCountChanged) ||
-		errors.Is(cause, sarama.ErrSessionConsumeClaimExited)
 }
 
 func (o *ownership) revoke(ctx context.Context, deadline time.Time) {

@@ -1,6 +1,7 @@
 package saramawrap_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,12 +22,17 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // These tests run on real time, as Sarama's group holds mutexes while it waits.
-func TestMain(m *testing.M) { embeddedtest.Main(m) }
+func TestMain(m *testing.M) {
+	tune.Parallel(16)
+	embeddedtest.Main(m)
+}
 
 // A rig is one group on one topic, which both have the rig's name.
 type rig struct {
@@ -43,7 +49,11 @@ type rig struct {
 // newRig starts an in-process cluster with so many records in each partition.
 func newRig(t *testing.T, partitions, records int) *rig {
 	t.Parallel()
-	options := embedded.Options{Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(time.Second)}}
+	return startRig(t, 1, partitions, records)
+}
+
+func startRig(t *testing.T, brokers, partitions, records int) *rig {
+	options := embedded.Options{Brokers: brokers, Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(time.Second)}}
 	topic := embedded.Topic{Name: "orders", Partitions: int32(partitions), Records: []int{records}}
 	cluster := embeddedtest.Start(t, options, topic)
 	return &rig{
@@ -108,6 +118,24 @@ type setup struct {
 	handle func(sarama.ConsumerGroupSession, *sarama.ConsumerMessage)
 	claim  func() error // its error ends a claim at its start
 	once   bool         // call Consume only once
+
+	cleanup   func(sarama.ConsumerGroupSession)
+	consume   func()        // precedes each call of Consume
+	topic     string        // replaces the rig's
+	unwatched bool          // do not add callbacks that note their calls
+	failover  time.Duration // replaces the wrapper's
+}
+
+// through lets edit see each request of a member.
+func through(s setup, edit func(*faultnet.Exchange)) setup {
+	adjust := s.adjust
+	s.adjust = func(c *sarama.Config) {
+		faultnet.Through(c).SetEdit(edit)
+		if adjust != nil {
+			adjust(c)
+		}
+	}
+	return s
 }
 
 // An app runs the usual loop. Its Log has callbacks, Setup and Cleanup, and the
@@ -119,11 +147,14 @@ type app struct {
 	group   sarama.ConsumerGroup
 	logs    apitest.Log
 	session atomic.Pointer[sarama.ConsumerGroupSession] // nil between sessions
+
+	cancelConsume atomic.Pointer[context.CancelCauseFunc] // ends the latest call, but not the loop
+	failures      chan error                              // each ends a running claim
 }
 
 func (r *rig) start(name string, s setup) *app {
 	r.Helper()
-	a := &app{Member: membertest.New(r.T, name), setup: s, rig: r}
+	a := &app{Member: membertest.New(r.T, name), setup: s, rig: r, failures: make(chan error)}
 	config := r.config()
 	config.ClientID = name
 	if s.adjust != nil {
@@ -131,13 +162,18 @@ func (r *rig) start(name string, s setup) *app {
 	}
 
 	s.Logger = slog.New(slog.NewTextHandler(&a.logs, nil))
-	s.Callbacks = a.WatchCallbacks(s.Callbacks)
+	if !s.unwatched {
+		s.Callbacks = a.WatchCallbacks(s.Callbacks)
+	}
 	if s.open == nil {
 		s.open = s.NewConsumerGroup
 	}
 	var err error
 	a.group, err = s.open(r.addrs, r.name, config)
 	r.must(err)
+	if s.failover > 0 {
+		saramawrap.SetFailover(a.group, s.failover)
+	}
 
 	a.Go(a.loop)
 	r.Cleanup(func() {
@@ -151,7 +187,7 @@ func (r *rig) start(name string, s setup) *app {
 
 func (a *app) loop(ctx context.Context) error {
 	for ctx.Err() == nil {
-		err := a.group.Consume(ctx, []string{a.rig.name}, a)
+		err := a.consumeOnce(ctx)
 		if a.once {
 			return err
 		}
@@ -165,6 +201,19 @@ func (a *app) loop(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (a *app) consumeOnce(ctx context.Context) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	a.cancelConsume.Store(&cancel)
+	if a.consume != nil {
+		a.consume()
+	}
+	return a.group.Consume(ctx, []string{cmp.Or(a.topic, a.rig.name)}, a)
+}
+
+// interrupt cancels Consume, which the loop then calls again.
+func (a *app) interrupt(cause error) { (*a.cancelConsume.Load())(cause) }
 
 // stop closes the group, and checks that every OnAssign has had its counterpart.
 func (a *app) stop() {
@@ -183,9 +232,12 @@ func (a *app) Setup(s sarama.ConsumerGroupSession) error {
 	return nil
 }
 
-func (a *app) Cleanup(sarama.ConsumerGroupSession) error {
+func (a *app) Cleanup(s sarama.ConsumerGroupSession) error {
 	a.session.Store(nil)
 	a.Notef("cleanup")
+	if a.cleanup != nil {
+		a.cleanup(s)
+	}
 	return nil
 }
 
@@ -196,15 +248,26 @@ func (a *app) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerG
 		}
 	}
 
-	for m := range claim.Messages() {
-		if a.handle != nil {
-			a.handle(s, m)
+	for {
+		select {
+		case err := <-a.failures:
+			return err
+		case m, open := <-claim.Messages():
+			if !open {
+				return nil
+			}
+			a.process(s, m)
 		}
-		a.rig.noteHandled(fmt.Sprintf("%d@%d", m.Partition, m.Offset))
-		s.MarkMessage(m, "")
-		a.NoteRecord(m.Topic, m.Partition, m.Offset)
 	}
-	return nil
+}
+
+func (a *app) process(s sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) {
+	if a.handle != nil {
+		a.handle(s, m)
+	}
+	a.rig.noteHandled(fmt.Sprintf("%d@%d", m.Partition, m.Offset))
+	s.MarkMessage(m, "")
+	a.NoteRecord(m.Topic, m.Partition, m.Offset)
 }
 
 // steps returns the first word of each entry of the Log.

@@ -1,12 +1,10 @@
 package saramawrap_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
@@ -15,50 +13,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A ledger stores each partition's count of records. Only the latest owner may
-// save one.
-type ledger struct {
-	mu     sync.Mutex
-	counts map[strategy.TopicPartition]int64
-	owners map[strategy.TopicPartition]*int64
-}
-
-// member counts records in memory, and resumes at the saved count.
+// member is sticky, and resumes at the saved count.
 func (l *ledger) member(r *rig) setup {
-	state := &callbacks.PartitionState[*int64]{
-		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*int64, error) {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			l.owners[p] = new(l.counts[p])
-			return l.owners[p], a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: l.counts[p]})
-		},
-		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, count *int64) error {
-			l.mu.Lock()
-			defer l.mu.Unlock()
-			if l.owners[p] != count {
-				r.Errorf("%v got OnRevoke after another member's OnAssign, want OnLost", p)
-			}
-			l.counts[p] = *count
-			return nil
-		},
-	}
-
-	s := with(strategy.Cooperative(sticky.Assignor{}))
-	s.Callbacks = state
-	s.handle = func(_ sarama.ConsumerGroupSession, m *sarama.ConsumerMessage) {
-		count, _ := state.Get(r.at(m.Partition))
-		if *count != m.Offset {
-			r.Errorf("partition %d delivers offset %d, want %d", m.Partition, m.Offset, *count)
-		}
-		*count = m.Offset + 1
-	}
+	s := l.resume(r, byOffset)
+	s.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
 	s.adjust = func(c *sarama.Config) { c.Metadata.Retry.Backoff = time.Millisecond }
 	return s
 }
@@ -77,7 +41,7 @@ func TestSeeded(t *testing.T) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			r := newRig(t, 4, 1)
 			random := rand.New(rand.NewPCG(uint64(seed), 0))
-			l := &ledger{counts: map[strategy.TopicPartition]int64{}, owners: map[strategy.TopicPartition]*int64{}}
+			l := newLedger()
 			apps := []*app{r.start("first", l.member(r))}
 
 			for step := range 8 {

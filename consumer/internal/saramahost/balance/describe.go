@@ -26,7 +26,7 @@ func (s *Strategy) instanceIDs() map[string]string {
 		return nil
 	}
 	ids, done := map[string]string{}, make(chan error, 1)
-	go func() { done <- lookUpInstances(s.Client, s.Group, ids) }() // Sarama's calls cannot be cancelled
+	go func() { done <- s.lookUpInstances(ids) }() // Sarama's calls cannot be cancelled
 	var err error
 	select {
 	case err = <-done:
@@ -40,11 +40,11 @@ func (s *Strategy) instanceIDs() map[string]string {
 	return ids
 }
 
-func lookUpInstances(client sarama.Client, group string, ids map[string]string) error {
-	if version := client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
+func (s *Strategy) lookUpInstances(ids map[string]string) error {
+	if version := s.Client.Config().Version; !version.IsAtLeast(sarama.V2_4_0_0) {
 		return errors.New("the Version of Sarama's client is below 2.4" + conn.VersionHint(version))
 	}
-	g, err := describeGroup(client, group)
+	g, err := describeGroup(s.Client, s.Group, !s.GroupsClient)
 	if err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func lookUpInstances(client sarama.Client, group string, ids map[string]string) 
 // Describe gives a follower the group as its leader would see it; see
 // [policy.Watch.Describe]. It needs a Client, whose calls cannot be cancelled.
 func (s *Strategy) Describe(context.Context) (*policy.Description, error) {
-	g, err := describeGroup(s.Client, s.Group)
+	g, err := describeGroup(s.Client, s.Group, true)
 	switch {
 	case transport.Lasts(err):
 		return nil, policy.ErrNoGroup
@@ -110,12 +110,14 @@ func (s *Strategy) describeTopics(names []string) ([]strategy.Topic, error) {
 	}
 
 	topics, _ := listTopics(partitions)
-	return s.withRacks(topics), nil
+	return s.withRacks(topics, true), nil
 }
 
-func describeGroup(client sarama.Client, group string) (*sarama.GroupDescription, error) {
-	if err := client.RefreshCoordinator(group); err != nil {
-		return nil, err
+func describeGroup(client sarama.Client, group string, refresh bool) (*sarama.GroupDescription, error) {
+	if refresh {
+		if err := client.RefreshCoordinator(group); err != nil {
+			return nil, err
+		}
 	}
 	broker, err := client.Coordinator(group)
 	if err != nil {
@@ -129,7 +131,7 @@ func describeGroup(client sarama.Client, group string) (*sarama.GroupDescription
 	response, err := broker.DescribeGroups(request)
 	switch {
 	case err != nil:
-		_ = broker.Close() // stop Sarama from reusing the broken connection
+		Reconnect(client, broker)
 		return nil, err
 	case len(response.Groups) != 1:
 		return nil, fmt.Errorf("the coordinator described %d groups instead of one", len(response.Groups))
@@ -137,4 +139,11 @@ func describeGroup(client sarama.Client, group string) (*sarama.GroupDescription
 		return nil, sarama.KError(response.Groups[0].ErrorCode)
 	}
 	return response.Groups[0], nil
+}
+
+// Reconnect replaces a broken connection. Closing it is not enough: in a join,
+// Sarama holds on to the coordinator, and does not open it again.
+func Reconnect(client sarama.Client, broker *sarama.Broker) {
+	_ = broker.Close()               // Sarama may have closed it already
+	_ = broker.Open(client.Config()) // the next request reports a failure
 }

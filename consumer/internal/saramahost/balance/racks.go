@@ -16,7 +16,7 @@ import (
 // withRacks adds the racks of partitions, which Sarama does not pass to a
 // strategy. If the lookup fails, withRacks logs the error, and some racks may
 // be missing.
-func (s *Strategy) withRacks(topics []strategy.Topic) []strategy.Topic {
+func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) []strategy.Topic {
 	if s.Client == nil || len(topics) == 0 {
 		return topics
 	}
@@ -24,7 +24,7 @@ func (s *Strategy) withRacks(topics []strategy.Topic) []strategy.Topic {
 	done := make(chan []strategy.Topic, 1)
 	go func() { // Sarama's calls cannot be cancelled
 		found := slices.Clone(topics)
-		if err := lookUpRacks(s.Client, found); err != nil {
+		if err := lookUpRacks(s.Client, found, refresh); err != nil {
 			s.Host.Logger().Warn(failed, "error", err)
 		}
 		done <- found
@@ -40,12 +40,15 @@ func (s *Strategy) withRacks(topics []strategy.Topic) []strategy.Topic {
 
 // lookUpRacks sets the racks of each topic's partitions. If the metadata
 // refresh fails, it uses the client's cached metadata.
-func lookUpRacks(client sarama.Client, topics []strategy.Topic) error {
-	names := make([]string, len(topics))
-	for i := range topics {
-		names[i] = topics[i].Name
+func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) error {
+	var failure error
+	if refresh {
+		names := make([]string, len(topics))
+		for i := range topics {
+			names[i] = topics[i].Name
+		}
+		failure = client.RefreshMetadata(names...)
 	}
-	failure := client.RefreshMetadata(names...)
 
 	racks := map[int32]string{}
 	for _, b := range client.Brokers() {

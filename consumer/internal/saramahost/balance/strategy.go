@@ -25,6 +25,10 @@ type Strategy struct {
 	Client  sarama.Client // looks up racks and instance ids; may be nil
 	Group   string
 	Timeout time.Duration // of a lookup; 0 for the default
+	// GroupsClient says that Sarama's group uses Client too. It has then refreshed
+	// the coordinator and the topics before Plan. If a second refresh failed,
+	// Sarama would close the connection that it needs for SyncGroup.
+	GroupsClient bool
 
 	mu   sync.Mutex
 	sent map[string][]byte // the user data of the last assignment, keyed by member ID
@@ -61,7 +65,7 @@ func (s *Strategy) Plan(
 	}
 
 	list, sparse := listTopics(topics)
-	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: s.withRacks(list)}
+	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: s.withRacks(list, !s.GroupsClient)}
 	result, err := s.Host.Assign(context.Background(), join, round)
 	if err != nil {
 		return nil, fmt.Errorf("consumer: %w", err)

@@ -1,0 +1,194 @@
+package saramawrap_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+)
+
+// patient waits for a failover for longer than any test.
+var patient = setup{once: true, failover: time.Hour}
+
+func (a *app) awaitFailoverWait() {
+	a.T.Helper()
+	embeddedtest.Eventually(a.T, "the member waits for a coordinator", func() bool {
+		return a.logs.Count("confirming ownership failed; retrying") > 0
+	})
+}
+
+func TestOnRevokeAfterAFailover(t *testing.T) {
+	r := newRig(t, 1, 0)
+	a := r.start("a", patient)
+	r.settle(a)
+
+	away := r.refuseHeartbeats(kerr.NotCoordinator)
+	a.awaitFailoverWait()
+	away.Remove()
+
+	r.must(a.Result())
+	a.expectSteps("assign setup cleanup revoke")
+}
+
+// The rebalance has its own time, however long the failover took.
+func TestRebalanceAfterAFailover(t *testing.T) {
+	tune.Slow(t)
+	r := newRig(t, 1, 0)
+	s := patient
+	s.adjust = func(c *sarama.Config) { c.Consumer.Group.Session.Timeout = shortSession }
+	var code atomic.Int32
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if request, ok := x.Request.(*kmsg.HeartbeatRequest); ok {
+			x.Response = &kmsg.HeartbeatResponse{Version: request.Version, ErrorCode: int16(code.Load())}
+		}
+	}))
+	r.settle(a)
+
+	code.Store(int32(kerr.NotCoordinator.Code))
+	a.awaitFailoverWait()
+	time.Sleep(shortSession)
+	code.Store(int32(kerr.RebalanceInProgress.Code))
+
+	r.must(a.Result())
+	a.expectSteps("assign setup cleanup revoke")
+}
+
+func TestShutdownDoesNotWaitForAFailover(t *testing.T) {
+	for name, stop := range map[string]func(*app){"cancel": func(a *app) { a.Cancel() }, "Close": (*app).stop} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			a := r.start("a", patient)
+			r.settle(a)
+			r.refuseHeartbeats(kerr.NotCoordinator)
+			a.awaitFailoverWait()
+
+			stop(a)
+
+			r.must(a.Result())
+			a.expectSteps("assign setup cleanup lost(failed)")
+		})
+	}
+}
+
+// While Kafka loads a group, it accepts the heartbeats of members that it will not
+// know afterwards.
+func TestLoadingCoordinatorProvesNothing(t *testing.T) {
+	for want, afterwards := range map[string]*kerr.Error{"revoke": nil, "lost(expired)": kerr.UnknownMemberID} {
+		t.Run(want, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			a := r.start("a", patient)
+			r.settle(a)
+			loading := embeddedtest.Inject(t, r.cluster.Fake(),
+				kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
+
+			a.failures <- errStore
+			a.awaitFailoverWait()
+			if afterwards != nil {
+				r.refuseHeartbeats(afterwards)
+			}
+			loading.Remove()
+
+			r.must(a.Result())
+			a.expectSteps("assign setup cleanup " + want)
+		})
+	}
+}
+
+// The fetch only shows that the coordinator has loaded the group.
+func TestDeletedTopicGetsOnRevoke(t *testing.T) {
+	r := newRig(t, 1, 1)
+	a := r.start("a", patient)
+	a.WaitRecords(1)
+
+	r.must(r.cluster.Fake().DeleteTopic(r.name))
+	a.Cancel()
+
+	r.must(a.Result())
+	a.expectSteps("assign setup cleanup revoke")
+}
+
+// OnRevoke begins while the member still owns its partition, and its context ends
+// before the member's session can.
+func TestLastCommitHangs(t *testing.T) {
+	tune.Slow(t)
+	r := newRig(t, 1, 1)
+	committing := r.newGate()
+	ended := make(chan error, 1)
+	s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.Group.Session.Timeout = shortSession }}
+	s.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
+		if members := r.cluster.Fake().GroupInfo(r.name).Members; len(members) != 1 {
+			t.Errorf("the group has %d members in OnRevoke, want this one", len(members))
+		}
+		<-ctx.Done()
+		ended <- ctx.Err()
+		return nil
+	}}
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.OffsetCommit.Int16() {
+			committing.pass()
+		}
+	}))
+	a.WaitRecords(1)
+
+	a.Cancel()
+	a.waitFor("revoke")
+	err := <-ended
+	committing.open()
+
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the context of OnRevoke ended with %v, want a cancellation before its deadline", err)
+	}
+}
+
+// A heartbeat may wait for a fetch, and the rebalance does not.
+func TestDeadlineAllowsForAFetch(t *testing.T) {
+	r := newRig(t, 1, 0)
+	limits := make(chan time.Duration, 1)
+	s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.MaxWaitTime = 20 * time.Second }}
+	s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, _ *callbacks.Assignment) error {
+		deadline, _ := ctx.Deadline()
+		limits <- time.Until(deadline)
+		return errStore
+	}}
+
+	r.start("a", s)
+
+	if limit := <-limits; limit > 40*time.Second {
+		t.Errorf("OnAssign has %v, want at most 40s of the rebalance's minute", limit)
+	}
+}
+
+// The application does not see a session that ends before the wrapper has the
+// committed offsets.
+func TestCoordinatorGoesBeforeOnAssign(t *testing.T) {
+	r := newRig(t, 1, 1)
+	var fetches, joins atomic.Int32
+	a := r.start("a", through(setup{once: true}, func(x *faultnet.Exchange) {
+		switch kmsg.Key(x.Request.Key()) {
+		case kmsg.SyncGroup:
+			joins.Add(1)
+		case kmsg.OffsetFetch:
+			if fetches.Add(1) > 1 && joins.Load() == 1 { // the first is Sarama's
+				refuse(x, false)
+			}
+		case kmsg.Heartbeat:
+			if fetches.Load() > 1 && joins.Load() == 1 {
+				refuse(x, false)
+			}
+		}
+	}))
+
+	a.WaitRecords(1)
+	a.expectSteps("assign setup")
+}

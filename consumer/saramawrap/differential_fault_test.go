@@ -1,0 +1,137 @@
+package saramawrap_test
+
+import (
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+)
+
+// A fault is what happens to so many requests.
+type fault struct {
+	name  string
+	times int
+}
+
+var (
+	refused = fault{"refused", 1}
+	outage  = fault{"outage", 10} // more refusals than two rounds of Sarama's retries
+	denied  = fault{"denied", 1}
+	cut     = fault{"cut", 1}
+	hangs   = fault{"hangs", 1} // for longer than the session timeout
+
+	faults = []fault{refused, outage, denied, cut, hangs}
+)
+
+// A window picks the requests that get a story's fault.
+type window struct {
+	story
+
+	mu           sync.Mutex
+	open, closed bool
+	passing      []kmsg.Key
+	left         int
+}
+
+func (w *window) openAt(o opening) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if o == w.moment.opens && !w.open {
+		w.open, w.passing, w.left = true, w.moment.after, w.fault.times
+	}
+}
+
+// close ends the window if it has opened.
+func (w *window) close() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.closed = w.open
+}
+
+func (w *window) isClosed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.closed
+}
+
+// picks sees each request of the member.
+func (w *window) picks(key kmsg.Key) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case !w.open || w.closed:
+	case key == kmsg.JoinGroup && w.moment.opens != inConsume:
+		w.closed = true
+	case len(w.passing) > 0:
+		if key == w.passing[0] {
+			w.passing = w.passing[1:]
+		}
+	case key == w.request && w.left > 0:
+		w.left--
+		w.closed = w.left == 0 && w.moment.trigger == nothing
+		return true
+	}
+	return false
+}
+
+// refuse responds as a broker that lacks the role, or that denies access.
+func refuse(x *faultnet.Exchange, deny bool) {
+	group, topic := kerr.NotCoordinator.Code, kerr.NotLeaderForPartition.Code
+	lookup, metadata := kerr.CoordinatorNotAvailable.Code, kerr.LeaderNotAvailable.Code
+	if deny {
+		group, topic = kerr.GroupAuthorizationFailed.Code, kerr.TopicAuthorizationFailed.Code
+		lookup, metadata = group, topic
+	}
+
+	// These would change the group, so the broker must not see them.
+	switch request := x.Request.(type) {
+	case *kmsg.HeartbeatRequest:
+		x.Response = &kmsg.HeartbeatResponse{Version: request.Version, ErrorCode: group}
+	case *kmsg.JoinGroupRequest:
+		x.Response = &kmsg.JoinGroupResponse{Version: request.Version, ErrorCode: group}
+	case *kmsg.SyncGroupRequest:
+		x.Response = &kmsg.SyncGroupResponse{Version: request.Version, ErrorCode: group}
+	case *kmsg.OffsetCommitRequest:
+		x.Response = refusedCommit(request, group)
+	}
+
+	switch response := x.Forward().(type) {
+	case *kmsg.DescribeGroupsResponse:
+		response.Groups[0].ErrorCode = group
+	case *kmsg.FindCoordinatorResponse:
+		response.ErrorCode = lookup
+		for i := range response.Coordinators {
+			response.Coordinators[i].ErrorCode = lookup
+		}
+	case *kmsg.OffsetFetchResponse:
+		response.ErrorCode, response.Topics = group, nil
+		for i := range response.Groups {
+			response.Groups[i].ErrorCode, response.Groups[i].Topics = group, nil
+		}
+	case *kmsg.MetadataResponse:
+		for i := range response.Topics {
+			response.Topics[i].ErrorCode, response.Topics[i].Partitions = metadata, nil
+		}
+	case *kmsg.ListOffsetsResponse:
+		for _, listed := range response.Topics {
+			for i := range listed.Partitions {
+				listed.Partitions[i].ErrorCode = topic
+			}
+		}
+	}
+}
+
+func refusedCommit(request *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitResponse {
+	response := &kmsg.OffsetCommitResponse{Version: request.Version}
+	for _, topic := range request.Topics {
+		result := kmsg.OffsetCommitResponseTopic{Topic: topic.Topic}
+		for _, p := range topic.Partitions {
+			partition := kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
+			result.Partitions = append(result.Partitions, partition)
+		}
+		response.Topics = append(response.Topics, result)
+	}
+	return response
+}
