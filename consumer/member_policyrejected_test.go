@@ -184,17 +184,11 @@ func rollBack(t *testing.T, after time.Duration, restartLeader bool) {
 		g.start(0)
 	}
 	time.Sleep(5 * time.Minute)
-	g.wantShare(0, 6)
-	g.wantShare(1, 6)
-	if restartLeader {
-		return // the broker returns its last assignment, which lacks the partitions that were to move
-	}
-
 	if got := fmt.Sprint(g.members[0].Owned(), g.members[1].Owned()); got != before {
 		t.Errorf("the owners are %s, want %s as before the edit", got, before)
 	}
 	for _, e := range membertest.EventsOf[consumer.RebalanceEnded](g.members[1].Member)[1:] {
-		if len(e.Removed) > 0 {
+		if len(e.Removed) > 0 && !restartLeader { // it may stand in while the restarted member prepares
 			t.Errorf("the follower gave up %v, want nothing", e.Removed)
 		}
 	}

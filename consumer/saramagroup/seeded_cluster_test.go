@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/IBM/sarama"
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -29,10 +28,7 @@ type seededCluster struct {
 
 // startSeededCluster starts a cluster in the state that the script begins with.
 func startSeededCluster(t *testing.T, s *seededScript) *seededCluster {
-	options := embedded.Options{
-		Brokers: s.brokers, Dialer: embeddedtest.Dialer{},
-		Fake: []kfake.Opt{kfake.ListenFn(embeddedtest.ListenInMemory)},
-	}
+	options := embedded.Options{Brokers: s.brokers, Listen: embeddedtest.ListenInMemory, Dialer: embeddedtest.Dialer{}}
 	c := &seededCluster{t: t, script: s}
 	c.Cluster = embeddedtest.Start(t, options,
 		embedded.Topic{Name: "a", Partitions: int32(len(s.partitions) - 1)}, embedded.Topic{Name: "b", Partitions: 1})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"time"
 
@@ -21,11 +22,13 @@ const requestTimeout = 10 * time.Second
 // topics.
 type Options struct {
 	Brokers int // defaults to 1
-	// Fake holds extra options for kfake.
+	// Fake holds extra options for kfake. Use Listen instead of kfake.ListenFn,
+	// which would bypass the correction of JoinGroup responses.
 	Fake []kfake.Opt
-	// Dialer connects clients to the brokers. Set it if Fake has a
-	// kfake.ListenFn that does not listen on TCP. [Cluster.Config] uses Dialer
-	// as Sarama's proxy dialer.
+	// Listen opens a broker's listener. The default is [net.Listen].
+	Listen func(network, address string) (net.Listener, error)
+	// Dialer connects clients to the brokers. Set it if Listen does not listen
+	// on TCP. [Cluster.Config] uses Dialer as Sarama's proxy dialer.
 	Dialer conn.Dialer
 }
 
@@ -49,12 +52,21 @@ func Start(ctx context.Context, o Options) (*Cluster, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	opts := append([]kfake.Opt{kfake.NumBrokers(max(1, o.Brokers)), kfake.ClusterID("assignkit-embedded")}, o.Fake...)
-	fake, err := kfake.NewCluster(opts...)
+	if o.Listen == nil {
+		o.Listen = net.Listen
+	}
+
+	restarts := &leaderRestarts{listen: o.Listen, predecessors: map[instance]predecessor{}}
+	opts := []kfake.Opt{
+		kfake.NumBrokers(max(1, o.Brokers)), kfake.ClusterID("assignkit-embedded"), kfake.ListenFn(restarts.listener),
+	}
+	fake, err := kfake.NewCluster(append(opts, o.Fake...)...)
 	if err != nil {
 		return nil, err
 	}
 	keepGenerationOnRestart(fake)
+	restarts.watch(fake)
+
 	c := &Cluster{fake: fake, leaves: holdLeaves(fake), dialer: o.Dialer, end: func() {}}
 	c.client, err = sarama.NewClient(fake.ListenAddrs(), c.Config("embedded"))
 	if err != nil {

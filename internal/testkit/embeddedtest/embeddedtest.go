@@ -13,7 +13,6 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/IBM/sarama"
-	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -73,8 +72,9 @@ func Throttled(t testing.TB) {
 // virtual time. Otherwise it returns them unchanged.
 func OnNetwork(t testing.TB, o embedded.Options) embedded.Options {
 	if isVirtual(t) {
-		// The test's options come last, so that it can bring its own listener.
-		o.Fake = append([]kfake.Opt{kfake.ListenFn(ListenInMemory)}, o.Fake...)
+		if o.Listen == nil {
+			o.Listen = ListenInMemory
+		}
 		o.Dialer = Dialer{}
 	}
 	return o

@@ -94,8 +94,8 @@ func Listen(t testing.TB) net.Listener {
 	return l
 }
 
-// ListenInMemory is a listen function for kfake.ListenFn. It ignores its
-// arguments and takes a new port.
+// ListenInMemory is a listen function for [embedded.Options] and kfake. It
+// ignores its arguments and takes a new port.
 func ListenInMemory(_, _ string) (net.Listener, error) {
 	l := &listener{addr: newMemoryAddr()}
 	l.changed.L = &l.mu

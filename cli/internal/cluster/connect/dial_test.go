@@ -70,6 +70,9 @@ func fake(t *testing.T, opts ...kfake.Opt) string {
 func startFake(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
 	t.Helper()
 	o := embeddedtest.OnNetwork(t, embedded.Options{Fake: append(opts, kfake.NumBrokers(1))})
+	if o.Listen != nil {
+		o.Fake = append(o.Fake, kfake.ListenFn(o.Listen))
+	}
 	c, err := kfake.NewCluster(o.Fake...)
 	if err != nil {
 		t.Fatal(err)

@@ -16,7 +16,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -198,8 +197,10 @@ func request(c *embedded.Cluster) *pipe.Request {
 
 var allOrders = []pipe.Partitions{{Topic: 1, Numbers: []int32{7, 6, 5, 4, 3, 2, 1, 0}}}
 
-func cluster(t testing.TB, opts ...kfake.Opt) *embedded.Cluster {
-	return embeddedtest.Start(t, embedded.Options{Fake: opts},
+func cluster(t testing.TB) *embedded.Cluster { return clusterWith(t, embedded.Options{}) }
+
+func clusterWith(t testing.TB, options embedded.Options) *embedded.Cluster {
+	return embeddedtest.Start(t, options,
 		embedded.Topic{Name: "payments", Partitions: 4}, embedded.Topic{Name: "orders", Partitions: 8})
 }
 
@@ -386,7 +387,7 @@ func testClusterStartsLater(t *testing.T) {
 	q.Timeout = 50 * time.Millisecond
 	q.Topics[0].Name = ""
 	p.expectError(q, "topic ID AAAAAAAAAAAAAAAAAAAAAA timed out")
-	c := cluster(t, kfake.ListenFn(func(_, _ string) (net.Listener, error) { return listener, nil }))
+	c := clusterWith(t, embedded.Options{Listen: func(_, _ string) (net.Listener, error) { return listener, nil }})
 	p.expect(request(c), "[2 4] [2 4]", "")
 }
 
