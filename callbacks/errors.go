@@ -9,7 +9,8 @@ import (
 
 var (
 	// ErrEnded is returned when a callback sets a start position, lists offsets
-	// or commits after it has returned or timed out.
+	// or commits after it has returned or timed out. A [PartitionState] also
+	// returns it if Load outlasts its consumer.
 	ErrEnded = errors.New("callback has already returned or timed out")
 	// ErrNotOwned is returned when a callback sets the start position of a
 	// partition that was not added. It is also returned when a callback commits

@@ -131,13 +131,7 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 		if err != nil {
 			return err
 		}
-
-		// Another consumer may have loaded the partition meanwhile.
-		err = s.put(partition, value, caller)
-		if err != nil {
-			s.drop(partition, value)
-		}
-		return err
+		return s.keep(partition, value, caller)
 	})
 }
 
@@ -158,11 +152,12 @@ func (s *PartitionState[S]) dropLeftover(p strategy.TopicPartition) {
 	}
 }
 
-// checkVacant returns [ErrHeld] if p has a value. The caller must hold s.mu.
+// checkVacant returns [ErrHeld] if p has a value, unless its consumer has ended.
+// The caller must hold s.mu.
 func (s *PartitionState[S]) checkVacant(p strategy.TopicPartition, caller owner.ID) error {
 	held, ok := s.held[p]
 	switch {
-	case !ok:
+	case !ok, held.loader.HasEnded():
 		return nil
 	case held.loader.Differs(caller):
 		return fmt.Errorf("%w: another consumer, of group %q, holds it in the same PartitionState; "+
@@ -187,10 +182,28 @@ func (s *PartitionState[S]) load(
 	return s.Load(ctx, a, p)
 }
 
-// put adds a value, unless p has one.
-func (s *PartitionState[S]) put(p strategy.TopicPartition, value S, caller owner.ID) error {
+// keep adds a loaded value, or else drops it. During the load, another consumer
+// may have loaded the partition too, and either may have ended.
+func (s *PartitionState[S]) keep(p strategy.TopicPartition, value S, caller owner.ID) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	leftover, replaces := s.held[p]
+	err := s.put(p, value, caller)
+	s.mu.Unlock()
+
+	switch {
+	case err != nil:
+		s.drop(p, value)
+	case replaces:
+		s.drop(p, leftover.value)
+	}
+	return err
+}
+
+// put sets the value of a vacant partition. The caller must hold s.mu.
+func (s *PartitionState[S]) put(p strategy.TopicPartition, value S, caller owner.ID) error {
+	if caller.HasEnded() { // no callback would release the value
+		return ErrEnded
+	}
 	if err := s.checkVacant(p, caller); err != nil {
 		return err
 	}

@@ -194,3 +194,61 @@ func TestStateOfAnEndedConsumerIsDropped(t *testing.T) {
 	s.succeed(second.assign, first.revoke)
 	s.expect("b", "drop:a")
 }
+
+// A consumer's Load may return just before or long after the consumer ends.
+func TestLateLoadDoesNotBlockTheSuccessor(t *testing.T) {
+	for _, steps := range []string{"end a b", "end b a", "a end b", "b end a"} {
+		t.Run(steps, func(t *testing.T) {
+			bubble(t, func(t *testing.T) { testLateLoad(t, strings.Fields(steps)) })
+		})
+	}
+}
+
+// testLateLoad starts the Load of members a and b. A step either ends a's
+// consumer, or lets a member's Load return.
+func testLateLoad(t *testing.T, steps []string) {
+	s := newSharing(t)
+	proceed := map[string]chan struct{}{"a": make(chan struct{}), "b": make(chan struct{})}
+	s.state.Load = func(_ context.Context, a *callbacks.Assignment, _ strategy.TopicPartition) (string, error) {
+		<-proceed[a.Member]
+		return a.Member, nil
+	}
+
+	ctx, end := owner.New(t.Context())
+	first := sharer{ctx, callbacks.Event{Group: "billing", Member: "a"}, &s.state}
+	second := sharer{newConsumer(t.Context()), callbacks.Event{Group: "billing", Member: "b"}, &s.state}
+	result := make(chan error, 1)
+	go func() { _ = first.assign() }()
+	go func() { result <- second.assign() }()
+	synctest.Wait()
+
+	for _, step := range steps {
+		if step == "end" {
+			end()
+			continue
+		}
+		close(proceed[step])
+		synctest.Wait()
+	}
+
+	if err := <-result; err != nil {
+		t.Errorf("the successor's Assigned = %v, want no error", err)
+	}
+	s.expect("b", "drop:a")
+}
+
+func TestLateLoadWithoutSuccessorIsDropped(t *testing.T) {
+	s := newSharing(t)
+	ctx, end := owner.New(t.Context())
+	s.state.Load = func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (string, error) {
+		end()
+		return "a", nil
+	}
+
+	err := sharer{ctx, callbacks.Event{Group: "billing", Member: "a"}, &s.state}.assign()
+
+	if !errors.Is(err, callbacks.ErrEnded) {
+		t.Errorf("Assigned = %v, want ErrEnded", err)
+	}
+	s.expect("", "drop:a")
+}
