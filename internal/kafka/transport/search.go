@@ -94,18 +94,33 @@ func (e dialError) Unwrap() error { return e.error }
 func searchAgain(
 	ctx context.Context, c *Conn, request kmsg.Request, timeout time.Duration,
 ) (*kmsg.ListOffsetsResponse, error) {
-	dialing, cancel := context.WithTimeoutCause(ctx, timeout, conn.Silence(timeout))
-	defer cancel()
-
-	accepted := false
-	fresh, err := DialNotify(dialing, c.conf, c.addr, timeout, func() { accepted = true })
-	if err != nil && !accepted && ctx.Err() == nil {
-		return nil, dialError{err}
-	}
+	fresh, err := redial(ctx, c, timeout)
 	if err != nil {
 		return nil, err
 	}
 	defer fresh.Close()
 
 	return Do[*kmsg.ListOffsetsResponse](ctx, fresh, request, SearchTimeout)
+}
+
+// redial opens another connection to c's broker. The host must accept it within
+// the timeout. The login may take as long as a search, because a slow login
+// does not show that the first search is lost.
+func redial(ctx context.Context, c *Conn, timeout time.Duration) (*Conn, error) {
+	// A token provider has no time limit of its own.
+	limit := max(timeout, SearchTimeout)
+	limited, stop := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
+	defer stop()
+
+	dialing, cancel := context.WithCancelCause(limited)
+	defer cancel(nil)
+	unanswered := time.AfterFunc(timeout, func() { cancel(conn.Silence(timeout)) })
+	defer unanswered.Stop()
+
+	accepted := false
+	fresh, err := DialNotify(dialing, c.conf, c.addr, timeout, func() { accepted = unanswered.Stop() })
+	if err != nil && !accepted && ctx.Err() == nil {
+		return nil, dialError{err}
+	}
+	return fresh, err
 }
