@@ -220,11 +220,10 @@ func (l *Lock) Add(entry Locked) {
 
 	old := l.Plugins[index]
 	if _, script := entry.SHA256[AnyPlatform]; old.descriptionKey() == entry.descriptionKey() && !script {
-		for platform, sum := range old.SHA256 {
-			if _, ok := entry.SHA256[platform]; !ok {
-				entry.SHA256[platform] = sum
-			}
-		}
+		sums := map[string]string{}
+		maps.Copy(sums, old.SHA256)
+		maps.Copy(sums, entry.SHA256)
+		entry.SHA256 = sums
 	}
 	l.Plugins[index] = entry
 }

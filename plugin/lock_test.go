@@ -214,6 +214,20 @@ func TestAddToLock(t *testing.T) {
 	}
 }
 
+func TestAddWithoutChecksumsKeepsTheOldOnes(t *testing.T) {
+	entry := anEntry("pinned")
+	want := entry.SHA256
+	lock := &Lock{}
+	lock.Add(entry)
+
+	entry.SHA256 = nil
+	lock.Add(entry)
+
+	if got := lock.Plugins[0].SHA256; !reflect.DeepEqual(got, want) {
+		t.Errorf("SHA256 = %v, want %v", got, want)
+	}
+}
+
 func TestBadLockIsNotWritten(t *testing.T) {
 	path := filepath.Join(folder(t), DefaultLock)
 	write(t, path, "as it was", 0o644)
