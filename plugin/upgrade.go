@@ -47,6 +47,7 @@ func (s *supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 	}
 	s.image = next
 	s.gone = nil
+	s.refused = nil
 	s.adopt(proc)
 	s.retireUnkept()
 	return nil

@@ -45,6 +45,25 @@ func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
 	}
 }
 
+// A start rereads the lock file, and so can upgrade the plugin without a reload.
+func TestUpgradeAtStartEndsARefusal(t *testing.T) {
+	cfg, c, a := upgrading(t, script{})
+	next := script{version: "2"}.put(t, cfg.Folders[0], "p")
+	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+		t.Fatalf("Reload returned %v, want ErrChanged", err)
+	}
+
+	relock(t, cfg, &Lock{Plugins: []Locked{next}})
+	if err := ask(a); err != nil {
+		t.Fatal(err)
+	}
+
+	want := "2@" + next.SHA256[AnyPlatform][:12]
+	if got, _, err := a.PolicyVersion(); got != want || err != nil {
+		t.Errorf("the version is %s with %v, want %s without an error", got, err, want)
+	}
+}
+
 func TestReloadRefusesAnExecutableOverwrittenInPlace(t *testing.T) {
 	cfg, c, _ := upgrading(t, script{})
 	path := filepath.Join(cfg.Folders[0], FilePrefix+"p")
