@@ -101,10 +101,7 @@ func (s *specLoader) load(spec strategy.Spec) (*Assignor, error) {
 
 	if spec.Value("timeout", "") != "" {
 		assignor.timeouts.call = time.Duration(millis) * time.Millisecond
-
-		// The plugin may take as long to start as its longest call.
-		longest := &assignor.supervisor.longestCall
-		longest.Store(max(longest.Load(), int64(assignor.timeouts.call)))
+		assignor.supervisor.extendStartTimeout(assignor.timeouts.call)
 	}
 
 	// Closing the assignor also gives up its share of the catalog.

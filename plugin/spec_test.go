@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -206,3 +208,25 @@ var registerBehind = sync.OnceFunc(func() {
 		New: func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{}, nil },
 	})
 })
+
+// Specifications may be parsed concurrently, and share one supervisor.
+func TestStartTimeoutNeverShrinks(t *testing.T) {
+	s := newSupervisor("p", slog.New(slog.DiscardHandler), nil)
+	defer s.close()
+
+	var next atomic.Int64
+	var parsers sync.WaitGroup
+	for range 4 {
+		parsers.Go(func() {
+			for range 100_000 {
+				timeout := time.Duration(next.Add(1))
+				s.extendStartTimeout(timeout)
+				if got := s.leastStartTimeout(); got < timeout {
+					t.Errorf("the start timeout is %v, want at least %v", got, timeout)
+					return
+				}
+			}
+		})
+	}
+	parsers.Wait()
+}

@@ -145,7 +145,7 @@ func (s *supervisor) start(ctx context.Context, op string, img *image, out *outp
 
 	params.out = out
 	params.tasks = &s.tasks
-	params.timeout = max(params.timeout, time.Duration(s.longestCall.Load()))
+	params.timeout = max(params.timeout, s.leastStartTimeout())
 	proc, err := s.startProcess(params, ctx)
 	if err == nil {
 		err = img.check(proc.described)
@@ -162,6 +162,20 @@ func (s *supervisor) start(ctx context.Context, op string, img *image, out *outp
 	failure := s.fail(op, err)
 	failure.Stderr = out.last()
 	return nil, failure
+}
+
+// extendStartTimeout lets the plugin take at least as long to start as a call
+// with this timeout may take.
+func (s *supervisor) extendStartTimeout(call time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.longestCall = max(s.longestCall, call)
+}
+
+func (s *supervisor) leastStartTimeout() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.longestCall
 }
 
 // discard kills a process that never became the current process.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -28,9 +27,6 @@ type supervisor struct {
 	// relock, if set, rereads the lock file and upgrades the plugin if its
 	// entry has changed.
 	relock func(context.Context) error
-	// longestCall is the longest call timeout that any specification sets for
-	// this plugin, in nanoseconds. The start timeout is at least this long.
-	longestCall atomic.Int64
 
 	closed context.Context // cancelled when the supervisor closes, to abort starts in progress
 	end    context.CancelFunc
@@ -41,11 +37,14 @@ type supervisor struct {
 	replaced []*image // the earlier versions that hosts keep, oldest first
 	keepers  map[*keeper]bool
 	gone     error             // why the plugin may no longer run
-	refused  error             // why the last reload or restart could not upgrade the plugin
+	refused  error             // why the last reload could not upgrade the plugin; nil after an upgrade
 	running  map[*process]bool // all live processes, including those that an upgrade replaced
 	stats    Stats
 
 	keepRunning bool // the plugin has run, or Start was called
+	// longestCall is the longest call timeout that any specification sets for
+	// this plugin. The start timeout is at least this long.
+	longestCall time.Duration
 }
 
 func newSupervisor(name string, log *slog.Logger, i *image) *supervisor {
