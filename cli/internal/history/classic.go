@@ -109,7 +109,9 @@ func (c *classic) decode(member *Member, stored *grouplog.GroupMember, previous 
 	if previous != nil && slices.Equal(previous.member.Topics, member.Topics) {
 		member.Topics = previous.member.Topics
 	}
-	if previous != nil && bytes.Equal(previous.assignment, stored.Assignment) {
+
+	// A malformed assignment is decoded again, which yields its problem.
+	if previous != nil && previous.member.Problem == "" && bytes.Equal(previous.assignment, stored.Assignment) {
 		member.Assigned = previous.member.Assigned
 		member.Deploy = previous.member.Deploy
 		return

@@ -4,8 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"pgregory.net/rapid"
+
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestStoredMembersHaveUptimeAndRack(t *testing.T) {
@@ -25,6 +28,39 @@ func TestStoredMembersHaveUptimeAndRack(t *testing.T) {
 	if m.Uptime != time.Minute || m.Rack != "r" {
 		t.Errorf("got the uptime %v and the rack %q, want 1m and r", m.Uptime, m.Rack)
 	}
+}
+
+// Reusing the last generation's members only saves memory and time.
+func TestMemberDoesNotDependOnEarlierGenerations(t *testing.T) {
+	malformed := []byte{0, 0, 0}
+	subscriptions := [][]byte{malformed}
+	assignments := [][]byte{malformed, nil}
+	for _, topic := range []string{"orders", "payments"} {
+		subscription, _ := (&protocol.Subscription{Topics: []string{topic}}).AppendBinary(nil)
+		subscriptions = append(subscriptions, subscription)
+
+		partitions := []strategy.TopicPartitions{{Topic: topic, Partitions: []int32{0}}}
+		assignment, _ := (&protocol.Assignment{Partitions: partitions}).AppendBinary(nil)
+		assignments = append(assignments, assignment)
+	}
+
+	rapid.Check(t, func(t *rapid.T) {
+		caching := newClassic()
+		for range 4 {
+			stored := &grouplog.GroupValue{ProtocolType: "consumer", Members: []grouplog.GroupMember{{
+				ID:           "a",
+				Host:         rapid.SampledFrom([]string{"h1", "h2"}).Draw(t, "host"),
+				Subscription: rapid.SampledFrom(subscriptions).Draw(t, "subscription"),
+				Assignment:   rapid.SampledFrom(assignments).Draw(t, "assignment"),
+			}}}
+
+			got := caching.snapshot(stored, time.Time{}, 0).Members[0]
+			want := newClassic().snapshot(stored, time.Time{}, 0).Members[0]
+			if !same(got, want) {
+				t.Fatalf("got %+v, want %+v", got, want)
+			}
+		}
+	})
 }
 
 func TestOnlyTheLeadersPolicyIsACause(t *testing.T) {
