@@ -57,6 +57,7 @@ func checkRecorded(table *strategy.Table, assignment *strategy.Assignment) error
 		return err
 	}
 
+	// Every broken rule is listed, however many violations there are.
 	invalid.Violations = slices.DeleteFunc(invalid.Violations, func(v strategy.Violation) bool {
 		switch v.Rule {
 		case strategy.RuleOwned, strategy.RuleReason, strategy.RuleComplete, strategy.RuleOrder:

@@ -55,8 +55,8 @@ func (v Violation) String() string {
 }
 
 // InvalidError lists the violations in an assignment. They are sorted, so the
-// same assignment always gives the same error. It lists at most 10,000 and
-// counts the rest.
+// same assignment always gives the same error. It lists at most 10,000, among
+// them at least one for each broken rule, and counts the rest.
 type InvalidError struct {
 	Violations []Violation
 	More       int // the number of violations that are not listed
@@ -150,6 +150,7 @@ type validator struct {
 	topics   map[int32]subscriberCounts
 	ids      map[string]int // member indexes, built on first use
 	found    []Violation
+	listed   map[Rule]int // the number of violations in found, by rule
 	more     int
 
 	withholds bool // the assignment withholds at least one partition
@@ -161,11 +162,30 @@ const listedUnassigned = -2
 func (v *validator) report(rule Rule, member, topic string, partition int32, format string, args ...any) {
 	if len(v.found) == maxViolations {
 		v.more++
-		return
+		if v.listed[rule] > 0 {
+			return
+		}
+		v.makeRoom()
 	}
 
 	detail := fmt.Sprintf(format, args...)
 	v.found = append(v.found, Violation{Rule: rule, Member: member, Topic: topic, Partition: partition, Detail: detail})
+	if v.listed == nil {
+		v.listed = map[Rule]int{}
+	}
+	v.listed[rule]++
+}
+
+// makeRoom removes the latest violation whose rule stays listed. Callers branch
+// on the rules, so the violations of one must not crowd out another.
+func (v *validator) makeRoom() {
+	for i, violation := range slices.Backward(v.found) {
+		if v.listed[violation.Rule] > 1 {
+			v.listed[violation.Rule]--
+			v.found = slices.Delete(v.found, i, i+1)
+			return
+		}
+	}
 }
 
 // members checks Assignment.Members.

@@ -179,6 +179,33 @@ func TestValidateManyViolations(t *testing.T) {
 	}
 }
 
+func TestManyViolationsHideNoRule(t *testing.T) {
+	g := &Group{
+		Topics:  []Topic{{Name: "t", Partitions: 2 * maxViolations}},
+		Members: []Member{{ID: "a", Topics: []string{"t"}}},
+	}
+	nonexistent := slices.Repeat([]int32{-1}, maxViolations)
+	a := &Assignment{Members: map[string][]TopicPartitions{
+		"a": {list("t", nonexistent...), list("t", 0, 0), list("u", 0)}, "stranger": nil,
+	}}
+
+	err := Validate(g, a, ProtocolEager)
+
+	invalid, ok := errors.AsType[*InvalidError](err)
+	if !ok {
+		t.Fatalf("Validate = %v, want an InvalidError", err)
+	}
+	for _, rule := range []Rule{RulePartition, RuleOrder, RuleOnce, RuleTopic, RuleMember, RuleComplete} {
+		if !invalid.Breaks(rule) {
+			t.Errorf("Breaks(%s) = false, want true", rule)
+		}
+	}
+	if want := 2*maxViolations + 3; len(invalid.Violations) != maxViolations || invalid.More != want {
+		t.Errorf("got %d violations and %d more, want %d and %d",
+			len(invalid.Violations), invalid.More, maxViolations, want)
+	}
+}
+
 func TestReasonsAreSorted(t *testing.T) {
 	if !slices.IsSorted(Reasons()) {
 		t.Error(Reasons())
