@@ -117,7 +117,7 @@ func (b *broker) die(state coordinator.State) {
 	}
 	b.up = false
 	b.pending = map[uint64]origin{}
-	c.note("coordinator", "", "dies", c.now, c.now)
+	c.note(Coordinator, Coordinator, "dies", c.now, c.now)
 	for _, p := range c.order {
 		for _, lane := range []membership.Lane{membership.Group, membership.Offsets} {
 			p.lose(origin{p: p, lane: int(lane), serial: p.serials[lane]})
@@ -126,7 +126,7 @@ func (b *broker) die(state coordinator.State) {
 	c.after(f.takeover, func() {
 		b.node++
 		b.elect()
-		c.note("coordinator", "", fmt.Sprintf("the new coordinator loaded generation %d with %d members",
+		c.note(Coordinator, Coordinator, fmt.Sprintf("the new coordinator loaded generation %d with %d members",
 			f.recovered.Generation, len(f.recovered.Members)), c.now, c.now)
 	})
 }

@@ -43,8 +43,11 @@ type Observation struct {
 	Text string
 }
 
-// A Message is a request or a response. If To is empty, the Message instead
-// describes a local event at the sender.
+// Coordinator is the coordinator's name in a [Message]. No member has an empty id.
+const Coordinator = ""
+
+// A Message is a request or a response. If From and To are both [Coordinator],
+// the Message instead describes an event within the coordinator.
 type Message struct {
 	Sent, Arrives time.Duration
 	From, To      string

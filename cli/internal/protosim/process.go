@@ -190,7 +190,7 @@ func (p *process) send(r membership.Request) {
 	body := r.Body
 	arrives := p.c.now + p.c.cfg.RoundTrip/2
 	if text := describeMessage(body); text != "" {
-		p.c.note(p.spec.ID, "coordinator", text, p.c.now, arrives)
+		p.c.note(p.spec.ID, Coordinator, text, p.c.now, arrives)
 	}
 	p.c.at(arrives, func() {
 		b := p.c.broker
@@ -216,7 +216,7 @@ func (p *process) deliver(o origin, body wire.Reply) {
 	}
 	text := describeMessage(body)
 	if text != "" {
-		p.c.note("coordinator", p.spec.ID, text, p.c.now, at)
+		p.c.note(Coordinator, p.spec.ID, text, p.c.now, at)
 	}
 	p.c.at(at, func() {
 		if p.serials[o.lane] == o.serial {

@@ -44,7 +44,7 @@ func sequence(crash *protosim.FailoverResult) *diagram {
 		out.lanes = append(out.lanes, w.Member)
 	}
 	coordinator := len(out.lanes)
-	lane["coordinator"] = coordinator
+	lane[protosim.Coordinator] = coordinator
 	out.lanes = append(out.lanes, "coordinator")
 
 	var (
@@ -54,7 +54,7 @@ func sequence(crash *protosim.FailoverResult) *diagram {
 	)
 	for _, message := range crash.Messages {
 		switch {
-		case message.To == "": // an event within the coordinator
+		case message.From == message.To: // an event within the coordinator
 			unavailable = message.Text == "dies"
 			if unavailable {
 				afterCrash = len(out.rows) + 1
