@@ -1,7 +1,10 @@
 package plugin
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 
 	"github.com/spf13/cobra"
 
@@ -51,10 +54,17 @@ func runList(o *listOptions) error {
 	if err != nil {
 		return err
 	}
+
+	// A missing lock file is no error, as the list also shows what could be
+	// locked. But its name may be mistyped.
+	if _, err := os.Stat(o.place.lock); o.place.lock != "" && errors.Is(err, fs.ErrNotExist) {
+		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, output.CleanText(noLock(o.place.lock).Error()))
+	}
 	if advice := lockAdvice(o.io, ""); advice != "" {
 		fmt.Fprintf(o.io.Err, "%s: this list covers only the default lock file, %s%s\n",
 			o.io.Name, host.DefaultLock, output.CleanText(advice))
 	}
+
 	if o.format == output.JSON || o.format == output.YAML {
 		doc, err := document(found)
 		if err != nil {
