@@ -97,7 +97,7 @@ func init() {
 	}
 	oneProtocol = map[string][]func(*testing.T){
 		"It needs a client-side assignor.": {
-			TestNewPartitionIsNotDeleted, TestEagerAssignorIsLoggedOnce,
+			TestNewPartitionIsNotDeleted, TestEagerAssignorIsLoggedOnce, TestUnassignedWarningNamesTheFailure,
 			TestActive, TestAssignorLooksElsewhere, TestAssignorMethodsAreGuarded, TestAssignorThatDoesNotReturn,
 			TestBadSignals, TestCloseInAnAssignor, TestCommittedOffsetsAreRefused, TestCommittedOffsetsAreSilent,
 			TestDecision, TestDescriptionBesideSticky, TestEagerGroup, TestLag, TestLeaderMovesBetweenMeasurements,

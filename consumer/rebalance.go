@@ -86,16 +86,29 @@ func (r *rebalanceReporter) ended(rebalance *loop.Rebalance) {
 
 	// Only the leader has the whole assignment, and can see what has no owner.
 	if decision := event.Decision; decision != nil {
-		if unassigned := diagnose.UnassignedOf(decision.Group, decision.Assignment); len(unassigned.Partitions) > 0 {
-			m.observe(PartitionsUnassigned{
-				Generation: event.Generation, Assignor: decision.Assignor,
-				Partitions: strategy.ByTopic(unassigned.Partitions), Reasons: unassigned.Reasons,
-			})
-		}
+		r.unassigned(event.Generation, decision)
 	}
 
 	m.delivery.rebalanceEnded(rebalance)
 	r.record(&event, rebalance.Plan)
+}
+
+// unassigned reports the partitions that a decision leaves without an owner.
+func (r *rebalanceReporter) unassigned(generation int32, decision *Decision) {
+	suspects := diagnose.Suspects{}.After(decision.Failures)
+	unassigned := diagnose.UnassignedOf(decision.Group, decision.Assignment, suspects)
+	if len(unassigned.Partitions) == 0 {
+		return
+	}
+
+	var logArgs []any
+	if unassigned.Hint != "" {
+		logArgs = []any{"hint", unassigned.Hint}
+	}
+	r.member.observe(PartitionsUnassigned{
+		Generation: generation, Assignor: decision.Assignor,
+		Partitions: strategy.ByTopic(unassigned.Partitions), Reasons: unassigned.Reasons,
+	}, logArgs...)
 }
 
 // ownership returns log attributes for the partitions that the member processes

@@ -75,8 +75,8 @@ type Result struct {
 	Took       time.Duration
 
 	missing  []string // inputs that the assignor needs but lacks, except those already warned about
-	hints    []string // inputs that may explain unassigned partitions
 	problems []string // what the round worked around
+	suspects diagnose.Suspects
 	host     *Host
 	join     *protocol.Join
 	decision *policy.Decision
@@ -135,7 +135,8 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	result.Took = time.Since(began)
 
 	h.call("Signals", func() { result.missing = h.inputs.Missing(diagnose.Reads(h.assignor), group) })
-	h.call("Inputs", func() { result.hints = diagnose.HintInputs(h.assignor) })
+	h.call("Inputs", func() { result.suspects = diagnose.SuspectsOf(h.assignor) })
+	result.suspects = result.suspects.After(decision.Failures)
 	result.log()
 	h.followUp(result)
 	return result, nil

@@ -18,7 +18,7 @@ func (r *Result) log() {
 	if len(r.missing) > 0 {
 		log.Warn(diagnose.MissingMessage, "inputs", r.missing)
 	}
-	if u := diagnose.UnassignedOf(r.Group, &r.Assignment, r.hints...); len(u.Partitions) > 0 {
+	if u := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects); len(u.Partitions) > 0 {
 		log.Warn(diagnose.UnassignedMessage, u.LogArgs()...)
 	}
 	if !r.host.opts.Minimal {
@@ -34,7 +34,7 @@ func (r *Result) Warning() string {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))
 	}
-	unassigned := diagnose.UnassignedOf(r.Group, &r.Assignment, r.hints...)
+	unassigned := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects)
 	list = append(list, diagnose.MissingWarning(r.missing), unassigned.Warning())
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -18,32 +17,15 @@ const UnassignedMessage = "the assignor left partitions without an owner"
 type Unassigned struct {
 	Partitions []strategy.TopicPartition // sorted
 	Reasons    map[strategy.Reason]int
-	// Hint names missing inputs, such as labels, that may explain why no member
-	// was eligible.
+	// Hint may explain why no member was eligible. It names the assignor's
+	// failure, or missing inputs such as labels.
 	Hint string
-}
-
-// HintInputs returns the inputs that [Unassigned.Hint] may name for an
-// assignor: those that it declares, or all if it declares nothing.
-func HintInputs(a strategy.Assignor) []string {
-	user, ok := strategy.As[strategy.InputUser](a)
-	// An empty list from a plugin may mean that its author declared nothing.
-	// Rules, which keep their constraints by construction, list all they read.
-	_, complete := user.(optional.ConstraintKeeper)
-	if !ok || len(user.Inputs()) == 0 && !complete {
-		return []string{strategy.InputLabels, strategy.InputMemberRack, strategy.InputRacks}
-	}
-	names := strategy.InputsOf(a)
-	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
-		names = append(names, strategy.InputLabels)
-	}
-	return names
 }
 
 // UnassignedOf summarizes the partitions that an assignment of g leaves without
 // an owner, except withheld and intended ones. The hint names only the given
-// inputs; see [HintInputs].
-func UnassignedOf(g *strategy.Group, a *strategy.Assignment, inputs ...string) Unassigned {
+// suspects.
+func UnassignedOf(g *strategy.Group, a *strategy.Assignment, suspects Suspects) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
 	for _, p := range a.Unassigned {
 		if p.Reason != strategy.ReasonWithheld && !p.Intended {
@@ -52,17 +34,10 @@ func UnassignedOf(g *strategy.Group, a *strategy.Assignment, inputs ...string) U
 		}
 	}
 	slices.SortFunc(u.Partitions, strategy.TopicPartition.Compare)
-	var hints []string
-	for _, h := range []struct{ input, text string }{
-		{strategy.InputLabels, "no member has labels"},
-		{strategy.InputMemberRack, "no member has a rack"},
-		{strategy.InputRacks, "no racks of partitions are known"},
-	} {
-		if u.Reasons[strategy.ReasonIneligible] > 0 && slices.Contains(inputs, h.input) && !Has(g, h.input) {
-			hints = append(hints, h.text)
-		}
+
+	if u.Reasons[strategy.ReasonIneligible] > 0 {
+		u.Hint = suspects.hint(g)
 	}
-	u.Hint = strings.Join(hints, ", ")
 	return u
 }
 

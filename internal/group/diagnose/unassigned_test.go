@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/optional"
@@ -31,9 +32,33 @@ func TestHintNamesDeclaredInputs(t *testing.T) {
 		{strategy.Fallback(inputUser{inputs: []string{strategy.InputMemberRack}}), "no member has a rack"},
 		{constraintKeeper{}, ""},
 	} {
-		got := UnassignedOf(labelled(nil), a, HintInputs(test.assignor)...).Hint
+		got := UnassignedOf(labelled(nil), a, SuspectsOf(test.assignor)).Hint
 		if got != test.want {
 			t.Errorf("%+v: got %q, want %q", test.assignor, got, test.want)
+		}
+	}
+}
+
+func TestHintAfterFailures(t *testing.T) {
+	a := &strategy.Assignment{Unassigned: []strategy.Unassigned{{Topic: "jobs", Reason: strategy.ReasonIneligible}}}
+	first := strategy.Failure{Assignor: "p", Next: "sticky", Err: errors.New("exit status 1\nmore detail")}
+	second := strategy.Failure{Assignor: "sticky", Next: "last resort", Err: errors.New("invalid assignment")}
+	labels := []string{"member.labels.tier"}
+
+	for name, test := range map[string]struct {
+		inputs   []string
+		failures []strategy.Failure
+		want     string
+	}{
+		"no guess":        {nil, []strategy.Failure{first, second}, "assignor p failed (exit status 1)"},
+		"fallback worked": {labels, []strategy.Failure{first}, "no member has labels"},
+		"declared input": {
+			labels, []strategy.Failure{first, second}, "assignor p failed (exit status 1), no member has labels",
+		},
+	} {
+		suspects := SuspectsOf(inputUser{inputs: test.inputs}).After(test.failures)
+		if got := UnassignedOf(labelled(nil), a, suspects).Hint; got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }

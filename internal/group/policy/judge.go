@@ -69,13 +69,13 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 	if err != nil {
 		return nil, err
 	}
-	hints := diagnose.HintInputs(assignor)
+	suspects := diagnose.SuspectsOf(assignor)
 
 	// Without an accepted version to compare with, the partitions that have an
 	// owner now must keep one.
 	if old.pin == nil || old.forced {
 		dropped := Dropped(table, &decision.Assignment, func(i int) bool { return table.Owner(i) != strategy.NoOwner })
-		return decision, unreadError("would leave", decision, dropped, hints...)
+		return decision, unreadError("would leave", decision, dropped, suspects)
 	}
 
 	// Run the accepted policy on the same group, so that the edit is not blamed
@@ -98,7 +98,7 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 	})
 	switch {
 	case len(dropped) > 0:
-		return nil, changed.dropError(unreadError("would leave", decision, dropped, hints...), dropped)
+		return nil, changed.dropError(unreadError("would leave", decision, dropped, suspects), dropped)
 	case earlier.lacksPartitions(table) && slices.Equal(before, handover.Destinations(table, &decision.Assignment)):
 		// Partitions that the edit dropped have left the group, but their
 		// subscriber may only be restarting. The edit moves nothing, so it can

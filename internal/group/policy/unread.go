@@ -41,10 +41,10 @@ func unintended(a *strategy.Assignment) []strategy.Unassigned {
 func (d *Decision) unread() []strategy.Unassigned { return unintended(&d.Assignment) }
 
 // unreadError returns an error that lists the partitions, or nil if there are none.
-func unreadError(verb string, d *Decision, list []strategy.Unassigned, hints ...string) error {
+func unreadError(verb string, d *Decision, list []strategy.Unassigned, suspects diagnose.Suspects) error {
 	if len(list) == 0 {
 		return nil
 	}
-	u := diagnose.UnassignedOf(d.Group, &strategy.Assignment{Unassigned: list}, hints...)
+	u := diagnose.UnassignedOf(d.Group, &strategy.Assignment{Unassigned: list}, suspects)
 	return fmt.Errorf("it %s %s", verb, u.Warning())
 }

@@ -67,15 +67,16 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 	if d == nil {
 		return
 	}
-	var missing, hints []string
+	var missing []string
+	var suspects diagnose.Suspects
 	for _, a := range s.assignors {
 		if a.Name() == e.Assignor {
 			missing = s.inputs.Missing(diagnose.Absent(strategy.InputsOf(a), d.Group), d.Group)
-			hints = diagnose.HintInputs(a)
+			suspects = diagnose.SuspectsOf(a)
 		}
 	}
 	s.warn(diagnose.MissingWarning(missing))
-	unassigned := diagnose.UnassignedOf(d.Group, d.Assignment, hints...).Warning()
+	unassigned := diagnose.UnassignedOf(d.Group, d.Assignment, suspects.After(d.Failures)).Warning()
 	if unassigned != s.unassigned {
 		s.warn(unassigned)
 	}

@@ -50,7 +50,9 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 
 		// A failed assignor is replaced by a stub, so that later rounds do not
 		// wait for it or report it again.
+		var failures []strategy.Failure
 		chain.OnFailure = func(failure strategy.Failure) {
+			failures = append(failures, failure)
 			if _, again := assignors[failure.Position].(hostpolicy.Failed); again {
 				return
 			}
@@ -73,7 +75,8 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 
 		assignment := decision.Assignment
 		if !assignment.Withholds() {
-			unassigned := diagnose.UnassignedOf(group, &assignment, diagnose.HintInputs(s.assignor)...)
+			suspects := diagnose.SuspectsOf(s.assignor).After(failures)
+			unassigned := diagnose.UnassignedOf(group, &assignment, suspects)
 			if warning := unassigned.Warning(); warning != "" {
 				s.warn("%s", warning)
 			}

@@ -318,6 +318,35 @@ func TestFailures(t *testing.T) {
 	}
 }
 
+// A deadPlugin has constraints, and cannot start.
+type deadPlugin struct{ odd }
+
+func init() {
+	strategy.Register("dead", strategy.Definition{
+		Summary: "fails",
+		New: func(strategy.Spec) (strategy.Assignor, error) {
+			return strategy.Fallback(deadPlugin{"error"}, sticky.Assignor{}), nil
+		},
+	})
+}
+
+func (deadPlugin) Constraints(context.Context, *strategy.Table) (strategy.Constraints, error) {
+	return strategy.Constraints{}, errors.New("oops")
+}
+
+func TestUnassignedWarningNamesTheFailure(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := cluster(t)
+		p := start(t, "-s", "dead", "--brokers", c.Addrs()[0])
+		for _, q := range []*pipe.Request{request(nil), request(c)} {
+			got := p.expect(q, "[0 0] [0 0]", "partitions without an owner").Warning
+			if want := "more; assignor odd failed (oops)"; !strings.HasSuffix(got, want) {
+				t.Errorf("the warning is %q, want it to end with %q", got, want)
+			}
+		}
+	})
+}
+
 func TestBadRequests(t *testing.T) {
 	p, q := start(t, "-s", "range"), request(nil)
 	p.expectError(&pipe.Request{Kind: 9}, "unknown kind 9")

@@ -54,7 +54,7 @@ func (o *options) tryEdit(ctx context.Context, sim *runner, edit *candidate, inp
 
 	// The leader also rejects an edit that unintentionally leaves owned
 	// partitions without an owner.
-	unread := dropped(&now.Group, &result.Steps[0].Assignment, diagnose.HintInputs(chain.First))
+	unread := dropped(&now.Group, &result.Steps[0].Assignment, diagnose.SuspectsOf(chain.First))
 	if unread == "" {
 		return
 	}
@@ -76,11 +76,11 @@ func appendRejections(dst []byte, rejections []string, term output.Terminal) []b
 
 // dropped describes the partitions that have an owner in g, and that a leaves
 // unread without intending to. It returns "" if there are none.
-func dropped(g *strategy.Group, a *strategy.Assignment, hints []string) string {
+func dropped(g *strategy.Group, a *strategy.Assignment, suspects diagnose.Suspects) string {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return "" // unreachable, as the simulation has accepted the group
 	}
 	lost := policy.Dropped(t, a, func(i int) bool { return t.Owner(i) != strategy.NoOwner })
-	return diagnose.UnassignedOf(g, &strategy.Assignment{Unassigned: lost}, hints...).Warning()
+	return diagnose.UnassignedOf(g, &strategy.Assignment{Unassigned: lost}, suspects).Warning()
 }
