@@ -43,7 +43,7 @@ type Observation struct {
 	Text string
 }
 
-// Coordinator is the coordinator's name in a [Message]. No member has an empty id.
+// Coordinator names the coordinator in a [Message]. No member has an empty id.
 const Coordinator = ""
 
 // A Message is a request or a response. If From and To are both [Coordinator],
