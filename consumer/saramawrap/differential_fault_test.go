@@ -57,11 +57,12 @@ func (w *window) isClosed() bool {
 }
 
 // picks sees each request of the member.
-func (w *window) picks(key kmsg.Key) bool {
+func (w *window) picks(request kmsg.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	switch {
+	switch key := kmsg.Key(request.Key()); {
 	case !w.open || w.closed:
+	case w.moment.opens == inCleanup && isPeriodic(request): // it would fall into the moment only by chance
 	case key == kmsg.JoinGroup && w.moment.opens != inConsume:
 		w.closed = true
 	case len(w.passing) > 0:
@@ -74,6 +75,11 @@ func (w *window) picks(key kmsg.Key) bool {
 		return true
 	}
 	return false
+}
+
+// isPeriodic tells Sarama's heartbeats from the wrapper's, which have older versions.
+func isPeriodic(request kmsg.Request) bool {
+	return request.Key() == kmsg.Heartbeat.Int16() && request.GetVersion() >= 4
 }
 
 // refuse responds as a broker that lacks the role, or that denies access.

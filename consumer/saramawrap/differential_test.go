@@ -158,7 +158,9 @@ var exceptions = []exception{
 	{
 		"A request of the wrapper hangs for the session timeout.", []cost{rebalances, repeats},
 		"Sarama's heartbeats and commits wait behind it, on the same connection.",
-		func(s story) bool { return s.fault == hangs && (s.confirms() || s.fetchesCommitted() || s.describes()) },
+		func(s story) bool {
+			return s.fault == hangs && (s.confirms() || s.fetchesCommitted() || s.asksForAssignors())
+		},
 	},
 	{
 		"A broker denies the wrapper's OffsetFetch, or the lookup of a start fails.", []cost{consumeErrors, rebalances},
@@ -191,7 +193,10 @@ func (s story) confirms() bool {
 	return s.options.callbacks && s.moment.opens == inCleanup && s.request != kmsg.OffsetCommit
 }
 
-func (s story) describes() bool { return s.options.assignors && s.request == kmsg.DescribeGroups }
+func (s story) asksForAssignors() bool {
+	beforeJoin := !s.leads && s.moment.opens == inCleanup && s.request == kmsg.Heartbeat
+	return s.options.assignors && (beforeJoin || s.request == kmsg.DescribeGroups)
+}
 
 func (s story) fetchesCommitted() bool {
 	return s.options.callbacks && s.moment.name == "assigning" && s.request == kmsg.OffsetFetch
