@@ -11,8 +11,8 @@ type UserDataProvider interface {
 	// must not be modified or retained.
 	//
 	// A join waits only briefly for UserData, and an error is logged. In both
-	// cases the consumer sends the data that it got after the last assignment.
-	// Without that, and in other clients, the member joins without user data.
+	// cases the member sends the latest data that it got, which may predate its
+	// last assignment. If it has never got any, it joins without user data.
 	UserData(topics []string) ([]byte, error)
 }
 

@@ -79,7 +79,7 @@ type AssignorServiceClient interface {
 	OnAssignment(ctx context.Context, in *OnAssignmentRequest, opts ...grpc.CallOption) (*OnAssignmentResponse, error)
 	// Returns the user data for a member's JoinGroup request. Each member's
 	// process calls it before every join, but only if DescribeResponse.user_data
-	// is set. If the call fails, the member joins without user data.
+	// is set. If the call fails, the member sends its latest data, if any.
 	UserData(ctx context.Context, in *UserDataRequest, opts ...grpc.CallOption) (*UserDataResponse, error)
 }
 
@@ -160,7 +160,7 @@ type AssignorServiceServer interface {
 	OnAssignment(context.Context, *OnAssignmentRequest) (*OnAssignmentResponse, error)
 	// Returns the user data for a member's JoinGroup request. Each member's
 	// process calls it before every join, but only if DescribeResponse.user_data
-	// is set. If the call fails, the member joins without user data.
+	// is set. If the call fails, the member sends its latest data, if any.
 	UserData(context.Context, *UserDataRequest) (*UserDataResponse, error)
 	mustEmbedUnimplementedAssignorServiceServer()
 }

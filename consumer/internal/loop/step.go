@@ -311,6 +311,8 @@ func (l *Loop) requestUserData(refresh bool) {
 		l.Post(func() {
 			if current() {
 				l.step(membership.UserData(data))
+			} else {
+				l.step(membership.OutdatedUserData{ByName: data.ByName})
 			}
 		})
 	})

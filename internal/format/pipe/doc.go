@@ -61,7 +61,9 @@
 //	  int32     capacity
 //	  string    conversion
 //	  string    rack
-//	  [string]  subscribed topics; nothing follows unless the kind is 5 or 6
+//	  [string]  subscribed topics; nothing follows if the kind is 3
+//	  bytes     optional, and only if the kind is 4: user data of the response
+//	            to the member's last join; nothing follows
 //	  string    group; nothing follows unless the kind is 5
 //	  string    member id
 //	  int32     generation

@@ -29,6 +29,10 @@ type MemberRequest struct {
 	Rack   string
 	Topics []string
 
+	// LastJoin is the user data of the response to the member's last Join. It is
+	// set only if Kind is Join, and is optional.
+	LastJoin []byte
+
 	// The remaining fields are set only if Kind is Assigned. Poll has Group too.
 	Group, Member string
 	Generation    int32
@@ -61,6 +65,9 @@ func (q *MemberRequest) Encode() []byte {
 	w.string(q.Conversion)
 	w.string(q.Rack)
 	writeList(w, q.Topics, w.string)
+	if q.Kind == Join && q.LastJoin != nil {
+		w.bytes(q.LastJoin)
+	}
 	if q.Kind >= Assigned {
 		w.string(q.Group)
 	}
@@ -83,6 +90,9 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 		Kind: Kind(r.fixed(1)[0]), Timeout: time.Duration(r.int32()) * time.Millisecond,
 		Labels: readList(r, 4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
 		Topics: readList(r, 4, r.string),
+	}
+	if q.Kind == Join && r.offset < len(r.data) {
+		q.LastJoin = r.bytes()
 	}
 	if q.Kind >= Assigned {
 		q.Group = r.string()

@@ -96,6 +96,7 @@ type Host struct {
 	mu       sync.Mutex
 	topics   []string          // subscribed topics at the last join, sorted
 	previous protocol.Previous // the member's last assignment
+	supplied []byte            // the latest valid result of the UserData hook
 }
 
 // New returns a host for the assignor. It wraps the assignor in

@@ -39,17 +39,10 @@ func (h *Host) UserData(topics []string) []byte {
 		return data
 	}
 
-	// If the assignor's data is too large, the member still sends its own
-	// settings.
 	envelope := h.description()
 	envelope.Assignor = h.assignorData(topics)
 	SetPolicy(envelope, h.watch.Load())
-	data, err := envelope.AppendBinary(nil)
-	h.Skipped("assignor", err)
-	if err != nil {
-		envelope.Assignor = nil
-		data, _ = envelope.AppendBinary(nil) // cannot fail, as adapter.New validated the other fields
-	}
+	data, _ := envelope.AppendBinary(nil) // cannot fail, as each field was checked
 
 	switch {
 	case h.opts.Minimal && envelope.Assignor == nil && h.name == protocol.CooperativeStickyName:
@@ -73,7 +66,7 @@ func (h *Host) UserData(topics []string) []byte {
 	default:
 		return data
 	}
-	data, err = envelope.AppendBinary(data[:0])
+	data, err := envelope.AppendBinary(data[:0])
 	h.Skipped("previous partitions", err)
 	return data
 }
@@ -83,33 +76,56 @@ func (h *Host) reportsPrevious() bool {
 	return !h.Cooperative() || h.opts.Eager || h.opts.MayBeEager && protocol.NamedCooperative(h.name)
 }
 
-// assignorData calls the UserData hook. No group waits for a first join, so that
-// one also waits for the plugin's start.
+// assignorData returns the latest data that the UserData hook has supplied. If
+// the hook fails or is late, that is the result of an earlier call.
 func (h *Host) assignorData(topics []string) []byte {
+	h.refreshAssignorData(topics)
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.supplied
+}
+
+// refreshAssignorData calls the UserData hook. No group waits for a first join,
+// so that one also waits for the plugin's start.
+func (h *Host) refreshAssignorData(topics []string) {
 	first := h.starting.Swap(false)
 	if first {
 		_, err := policy.StartForUserData(context.Background(), h.assignor)
 		if err != nil {
 			h.Skipped("assignor", err)
-			return nil
+			return
 		}
 	}
 
 	if h.hooks.Hangs() { // the result would come too late for this join
 		h.reportTimeout("UserData")
-		return nil
+		return
 	}
 
-	var data []byte
-	finished := h.runHook("UserData", func() {
-		var err error
-		data, err = policy.JoinData(h.assignor, slices.Clone(topics))
+	// A result that comes after the timeout serves a later join.
+	h.runHook("UserData", func() {
+		data, err := policy.JoinData(h.assignor, slices.Clone(topics))
+		if err == nil {
+			err = h.SetAssignorData(data)
+		}
 		h.Skipped("assignor", err)
 	})
-	if !finished {
-		return nil
+}
+
+// SetAssignorData sets the data that joins send until the UserData hook supplies
+// other data. It refuses data that is too large.
+func (h *Host) SetAssignorData(data []byte) error {
+	envelope := h.description()
+	envelope.Assignor = data
+	if _, err := envelope.AppendBinary(nil); err != nil {
+		return err
 	}
-	return data
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.supplied = data
+	return nil
 }
 
 // SetPolicy adds the version that a watch reports to a member's user data, if it
@@ -163,15 +179,14 @@ func (h *Host) call(name string, f func()) {
 	}
 }
 
-// runHook calls one of the assignor's hooks, and reports whether the hook
-// finished before its timeout. Behind a hook that hangs, the call runs later.
-func (h *Host) runHook(name string, hook func()) bool {
+// runHook calls one of the assignor's hooks, and waits for it until its timeout.
+// Behind a hook that hangs, the call runs later.
+func (h *Host) runHook(name string, hook func()) {
 	done := h.hooks.Add(name, func() { h.call(name, hook) })
 	finished := h.hooks.Await(done)
 	if !finished {
 		h.reportTimeout(name)
 	}
-	return finished
 }
 
 func (h *Host) reportTimeout(hook string) {

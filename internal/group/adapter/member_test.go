@@ -1,7 +1,11 @@
 package adapter_test
 
 import (
+	"errors"
+	"math/rand/v2"
 	"slices"
+	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -63,4 +67,69 @@ func TestSlowUserDataCostsNoAssignment(t *testing.T) {
 			t.Errorf("got the calls %q, want %q", got, want)
 		}
 	})
+}
+
+// An erraticSupplier has hooks that take a random time, and often fail.
+type erraticSupplier struct {
+	roundrobin.Assignor
+	random *rand.Rand // needs no lock, as hooks never overlap
+	calls  int
+
+	mu     sync.Mutex
+	latest string // the last valid data
+}
+
+func (s *erraticSupplier) delay() {
+	limits := []time.Duration{0, adapter.DefaultTimeout, 3 * adapter.DefaultTimeout, time.Minute}
+	limit := limits[s.random.IntN(len(limits))]
+	time.Sleep(time.Duration(s.random.Int64N(int64(limit) + 1)))
+}
+
+func (s *erraticSupplier) OnAssignment(strategy.Received) { s.delay() }
+
+func (s *erraticSupplier) UserData([]string) ([]byte, error) {
+	s.delay()
+	s.calls++
+	data := []byte(strconv.Itoa(s.calls))
+	switch s.random.IntN(8) {
+	case 0:
+		return data, errors.New("no data")
+	case 1:
+		panic("no data")
+	case 2:
+		return make([]byte, protocol.MaxUserData), nil
+	case 3:
+		data = nil // on purpose
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.latest = string(data)
+	return data, nil
+}
+
+func TestJoinHasTheLatestUserData(t *testing.T) {
+	for seed := range uint64(tune.Cases(400)) {
+		tune.Bubble(t, func(t *testing.T) {
+			supplier := &erraticSupplier{random: rand.New(rand.NewPCG(seed, 0))}
+			var assignor strategy.Assignor = supplier
+			if seed%2 == 0 {
+				assignor = strategy.Cooperative(supplier)
+			}
+			h, _ := adapter.New(assignor, quiet)
+
+			for generation := range int32(10) {
+				sent, _, _ := protocol.DecodeUserData(h.UserData(nil))
+				supplier.mu.Lock()
+				if string(sent.Assignor) != supplier.latest {
+					t.Errorf("seed %d: join %d has %q, want %q", seed, generation, sent.Assignor, supplier.latest)
+				}
+				supplier.mu.Unlock()
+
+				h.OnAssignment(generation, nil, nil)
+				time.Sleep(time.Duration(generation) * time.Second)
+			}
+			time.Sleep(time.Hour) // lets the queued hooks end
+		})
+	}
 }

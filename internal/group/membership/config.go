@@ -97,8 +97,8 @@ type Config struct {
 	Nudge netip.AddrPort
 
 	// UserData limits how long a join waits for the assignors' user data. After
-	// that time, the member joins without the data. If the limit is not 0, the
-	// event loop must send a [UserData] input after [Start] and after each
+	// that time, the member joins with the latest data that it got. If the limit is
+	// not 0, the event loop must send a [UserData] input after [Start] and each
 	// [Output.Assigned].
 	UserData time.Duration
 

@@ -204,7 +204,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	case CutOff:
 		m.cutOff()
 
-	case Tick, UserData, PatternRefreshed, Nudged, Prepared, StopWaiting, Health:
+	case Tick, UserData, OutdatedUserData, PatternRefreshed, Nudged, Prepared, StopWaiting, Health:
 		// Step checks the timers. The other inputs matter only to the classic
 		// protocol.
 	default:

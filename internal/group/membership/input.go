@@ -70,6 +70,10 @@ type UserData struct {
 	Uptime   []string          // names of the assignors whose user data must include the member's start time
 }
 
+// OutdatedUserData is the result of a request that a later one has replaced. A
+// join still waits for the later result, and sends this one if that fails.
+type OutdatedUserData struct{ ByName map[string][]byte }
+
 // Metadata lists the subscribed topics and, on the leader, all topics of the
 // group's assignment. A changed partition count starts a rebalance. If a topic
 // was recreated, its partitions get a Lost and then an Assign callback, without
@@ -203,6 +207,7 @@ type Tick struct{}
 func (Start) input()              {}
 func (Subscribe) input()          {}
 func (UserData) input()           {}
+func (OutdatedUserData) input()   {}
 func (PatternRefreshed) input()   {}
 func (Capacity) input()           {}
 func (Labels) input()             {}

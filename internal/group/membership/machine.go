@@ -106,6 +106,8 @@ func (m *Machine) handleInput(in Input) {
 		m.subscribe(in)
 	case UserData:
 		m.setUserData(in)
+	case OutdatedUserData:
+		m.keepUserData(in.ByName)
 	case Metadata:
 		m.applyMetadata(in.Topics)
 	case PatternRefreshed:

@@ -4,10 +4,10 @@ import "maps"
 
 // A dataCollection tracks the assignors' user data. The event loop collects it
 // after each assignment. That may be days before the next join, so the machine
-// then asks for a refresh, and sends the earlier copy if the refresh fails.
+// then asks for a refresh. If a request fails or is late, the join has the latest
+// data that the member got.
 type dataCollection struct {
-	changing   bool // an assignor's data can change between assignments
-	refreshing bool // the latest request was a refresh
+	changing bool // an assignor's data can change between assignments
 	// settled means that the next join needs no refresh. Retries get none either,
 	// as a join with other bytes would start another rebalance.
 	settled bool
@@ -22,21 +22,25 @@ func (m *Machine) awaitUserData() {
 	}
 }
 
+// setUserData ends the wait for user data.
 func (m *Machine) setUserData(in UserData) {
 	m.dataBy = 0
-	if in.ByName != nil {
-		m.data.changing = in.Changing
+	if in.ByName == nil { // a hook hangs
+		return
 	}
-	if !m.data.refreshing {
-		m.userData = in.ByName
-		m.uptime = in.Uptime
-	} else if in.ByName != nil {
-		merged := map[string][]byte{}
-		maps.Copy(merged, m.userData)
-		maps.Copy(merged, in.ByName)
-		m.userData = merged
-		m.uptime = in.Uptime
-	}
+
+	m.data.changing = in.Changing
+	m.uptime = in.Uptime
+	m.keepUserData(in.ByName)
+}
+
+// keepUserData replaces the data of the named assignors. The others keep theirs,
+// because an assignor may give nothing to a member without data.
+func (m *Machine) keepUserData(byName map[string][]byte) {
+	merged := map[string][]byte{} // the old map may be the caller's
+	maps.Copy(merged, m.userData)
+	maps.Copy(merged, byName)
+	m.userData = merged
 }
 
 // needsRefresh reports whether to ask for user data before the join that is due.
@@ -49,16 +53,12 @@ func (m *Machine) needsRefresh() bool {
 
 func (m *Machine) refreshUserData() {
 	m.awaitUserData()
-	m.data.refreshing = true
 	m.data.settled = true
 	m.out.RefreshUserData = true
 }
 
 // settleUserData ends the wait for a join's user data.
 func (m *Machine) settleUserData() {
-	if m.dataBy > 0 && !m.data.refreshing {
-		m.userData = nil // it describes an earlier assignment
-	}
 	m.dataBy = 0
 	m.data.settled = true
 }

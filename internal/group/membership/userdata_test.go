@@ -65,7 +65,7 @@ func TestJoinWaitsForUserData(t *testing.T) {
 	}
 	r.now++
 	r.step(Tick{})
-	expect(r, "nothing", true) // stale user data is dropped
+	expect(r, "first", true) // the earlier data stands in
 	r.reply(wire.JoinReply{Code: wire.CoordinatorLoading})
 	r.step(userData("late"))
 	r.now += time.Minute / 30
@@ -85,7 +85,12 @@ func TestStartedIsTold(t *testing.T) {
 		r := newRig(t, Config{UserData: time.Second, Started: began})
 		r.reply(wire.FindCoordinatorReply{Node: 1})
 		r.now += time.Second / 2
-		r.step(UserData{Uptime: told})
+		r.step(UserData{ByName: map[string][]byte{}, Uptime: told})
+		r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
+		r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
+		r.step(CallbackDone{ID: r.out.Callback.ID})
+		r.step(UserData{}) // a hook hangs
+		r.step(Rejoin{Reason: "test"})
 		join := r.out.Requests[0].Body.(wire.Join) //nolint:forcetypeassert // it panics, then
 		s, err := protocol.DecodeSubscription(join.Offers[0].Metadata)
 		if err != nil {
@@ -144,6 +149,38 @@ func TestJoinRefreshesUserData(t *testing.T) {
 			r.step(test.result)
 			r.wantSent(test.want)
 			r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
+			r.wantSent(test.want)
+		})
+	}
+}
+
+func TestSecondRoundKeepsUserData(t *testing.T) {
+	for name, test := range map[string]struct {
+		results []Input
+		want    string
+	}{
+		"emptied":  {[]Input{UserData{ByName: map[string][]byte{"c": nil}}}, "nothing"},
+		"failed":   {[]Input{UserData{ByName: map[string][]byte{}}}, "fresh"},
+		"stuck":    {[]Input{UserData{}}, "fresh"},
+		"late":     {nil, "fresh"},
+		"outdated": {[]Input{OutdatedUserData{map[string][]byte{"c": []byte("outdated")}}}, "outdated"},
+		"replaced": {[]Input{OutdatedUserData{map[string][]byte{"c": nil}}, userData("latest")}, "latest"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRefreshRig(t)
+			r.step(Rejoin{Reason: "test"})
+			r.step(changingData("fresh"))
+			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
+			r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
+			r.step(CallbackDone{ID: r.out.Callback.ID})
+
+			for _, result := range test.results {
+				r.step(result)
+			}
+			if _, sent := r.sentAlong(); !sent {
+				r.now += time.Second
+				r.step(Tick{})
+			}
 			r.wantSent(test.want)
 		})
 	}

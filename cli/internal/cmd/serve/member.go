@@ -98,6 +98,14 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 	}
 	self.Rack = q.Rack
 	if q.Kind == pipe.Join {
+		// The jar keeps the member's earlier data, as this process may be shared
+		// or have restarted.
+		earlier, _, err := protocol.DecodeUserData(q.LastJoin)
+		if err == nil {
+			err = host.SetAssignorData(earlier.Assignor)
+		}
+		host.Skipped("last join", err)
+
 		u, _, err := protocol.DecodeUserData(host.UserData(q.Topics))
 		if err != nil {
 			return nil, err

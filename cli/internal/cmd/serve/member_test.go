@@ -28,7 +28,25 @@ type echo struct {
 func (e *echo) OnAssignment(r strategy.Received)         { e.last = fmt.Sprint(r) }
 func (e *echo) UserData(topics []string) ([]byte, error) { return fmt.Append(nil, topics, e.last), nil }
 
+// bySubscription is an assignor whose UserData hook does what the first topic says.
+type bySubscription struct{ odd }
+
+func (bySubscription) UserData(topics []string) ([]byte, error) {
+	switch topics[0] {
+	case "fail":
+		return nil, errors.New("no data")
+	case "panic":
+		panic("no data")
+	case "empty":
+		return nil, nil
+	}
+	return []byte(topics[0]), nil
+}
+
 func init() {
+	strategy.Register("subscribed", strategy.Definition{
+		Summary: "has user data", New: func(strategy.Spec) (strategy.Assignor, error) { return bySubscription{}, nil },
+	})
 	strategy.Register("echo", strategy.Definition{
 		Summary: "has hooks", New: func(strategy.Spec) (strategy.Assignor, error) { return &echo{}, nil },
 	})
@@ -66,6 +84,29 @@ func TestHooks(t *testing.T) {
 	u, _, _ := protocol.DecodeUserData(p.askMember(memberRequest(pipe.Join, "auto", "a=b")).UserData)
 	if want := fmt.Sprintf("[orders payments]{g 7 m %v [9]}", q.Partitions); string(u.Assignor) != want {
 		t.Errorf("got %q, want %q", u.Assignor, want)
+	}
+}
+
+func TestJoinKeepsUserData(t *testing.T) {
+	p := start(t, "-s", "subscribed")
+	join := func(topic string, last []byte) []byte {
+		q := memberRequest(pipe.Join, "auto")
+		q.Topics = []string{topic}
+		q.LastJoin = last
+		return p.askMember(q).UserData
+	}
+
+	last := join("earlier", nil)
+	for topic, want := range map[string]string{"fail": "earlier", "panic": "earlier", "empty": "", "later": "later"} {
+		sent, _, _ := protocol.DecodeUserData(join(topic, last))
+		if string(sent.Assignor) != want {
+			t.Errorf("%s: got %q, want %q", topic, sent.Assignor, want)
+		}
+	}
+
+	sent, _, _ := protocol.DecodeUserData(join("fail", nil))
+	if sent.Assignor != nil {
+		t.Errorf("another member got %q, want no data", sent.Assignor)
 	}
 }
 

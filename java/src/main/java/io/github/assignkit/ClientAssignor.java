@@ -41,6 +41,8 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
     private boolean mayBeEager;
     /** The member's user data, excluding the strategy's data and the last assignment. */
     private byte[] description;
+    /** The user data that assignctl last returned for a join, or null. */
+    private byte[] lastJoin;
     private Set<String> subscribed = Set.of();
     private Previous previous;
     private String memberId;
@@ -127,14 +129,14 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         subscribed = Set.copyOf(topics);
         led = false;
         failed = null;
-        byte[] data = description;
         try {
             if (greeting.hasHooks()) {
-                data = check(lease.supervisor().call(self.join(topics), System.nanoTime())).userData();
+                lastJoin = check(lease.supervisor().call(self.join(topics, lastJoin), System.nanoTime())).userData();
             }
         } catch (IOException e) {
-            LOG.warn("UserData failed; joining group {} without the strategy's data: {}", groupId, e.getMessage());
+            LOG.warn("UserData failed; joining group {} with earlier data, if any: {}", groupId, e.getMessage());
         }
+        byte[] data = lastJoin != null ? lastJoin : description;
         try {
             if (previous != null) {
                 data = previous.addTo(name(), greeting.cooperative(), data);

@@ -20,8 +20,9 @@ record Self(List<String> labels, int capacity, String conversion, String rack) {
         return Wire.memberRequest(DESCRIBE, write(rack, List.of()));
     }
 
-    Request<MemberResponse> join(Collection<String> topics) {
-        return Wire.memberRequest(JOIN, write(rack, topics));
+    /** If the strategy's UserData fails, assignctl takes the strategy's data from lastJoin, which may be null. */
+    Request<MemberResponse> join(Collection<String> topics, byte[] lastJoin) {
+        return Wire.memberRequest(JOIN, write(rack, topics).bytes(lastJoin));
     }
 
     Request<MemberResponse> assigned(Collection<String> topics, Assignment assignment, ConsumerGroupMetadata group) {

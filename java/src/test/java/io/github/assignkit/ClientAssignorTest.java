@@ -10,6 +10,7 @@ import java.io.IOException;
 import java.net.URL;
 import java.net.URLClassLoader;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -56,6 +57,25 @@ class ClientAssignorTest {
         assertTrue(assignor.supportedProtocols().contains(RebalanceProtocol.COOPERATIVE));
         assertEquals(ByteBuffer.wrap(new byte[] {1, 2}), assignor.subscriptionUserData(Set.of()));
         assertEquals("{a=[orders-0], b=[orders-2, orders-3]}", assign(assignor, member(1, 0, 1), member(1)));
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"cat refusal", "exit 1"})
+    void failedJoinKeepsTheUserData(String failure) throws IOException {
+        int memberRequestsAndHooks = 3;
+        process.send("greeting", new Output().string("assignkit").int32(1).string("cooperative-fake").int8(1)
+                .bytes(null).int8(memberRequestsAndHooks));
+        process.send("response", new Output().string(null).bytes(new byte[] {1}));
+        assignor.configure(process.properties());
+
+        byte[] supplied = "supplied".getBytes(StandardCharsets.UTF_8);
+        process.send("response", new Output().string(null).bytes(supplied));
+        assertEquals(ByteBuffer.wrap(supplied), assignor.subscriptionUserData(Set.of()));
+
+        process.send("refusal", new Output().string("no data"));
+        process.on("request", "grep -c supplied request >>repeated; " + failure);
+        assertEquals(ByteBuffer.wrap(supplied), assignor.subscriptionUserData(Set.of()));
+        assertEquals("1", process.lines("repeated").get(0));
     }
 
     @Test
