@@ -40,7 +40,7 @@ func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error)
 // copied and stored with the offset. Nil means no state.
 func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, state []byte) ([]byte, error)) error {
 	return m.do(ctx, done, m.store.sql.withState, func(tx *sql.Tx, c *claim) ([]byte, error) {
-		state, err := f(tx, bytes.Clone(m.stateOf(c)))
+		state, err := f(tx, bytes.Clone(m.readState(c)))
 		return bytes.Clone(state), err
 	})
 }
@@ -149,7 +149,7 @@ func (c Codec[S]) Load(m *Member, p strategy.TopicPartition) (S, error) {
 		var none S
 		return none, err
 	}
-	return c.decode(m.stateOf(held))
+	return c.decode(m.readState(held))
 }
 
 func (c Codec[S]) decode(data []byte) (state S, err error) {

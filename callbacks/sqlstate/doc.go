@@ -87,7 +87,8 @@
 //
 // Pass all the records whose results a transaction has, not only the last one.
 // A Poll loop must call GiveBack after [callbacks.ErrRepositioned]. [Member.Tx]
-// explains both rules. [Member] covers truncated logs, recreated topics and
+// explains both rules. If you keep state in memory, reload it after that error;
+// see [Member.TxState]. [Member] covers truncated logs, recreated topics and
 // skipped records.
 //
 // # Moving to a mirror

@@ -107,6 +107,18 @@ func (e *BehindError) Error() string {
 		"the partition must be read again from the stored offset", name(e.Partition), e.Stored, e.Expected)
 }
 
+// A readError means that a claim could not be brought up to date with its row.
+type readError struct {
+	partition strategy.TopicPartition
+	cause     error
+}
+
+func (e *readError) Error() string {
+	return fmt.Sprintf("sqlstate: reading the offset of %s: %v", name(e.partition), e.cause)
+}
+
+func (e *readError) Unwrap() error { return e.cause }
+
 // missing is reported as the schema version if the tables do not exist.
 const missing = -1
 

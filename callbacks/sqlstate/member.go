@@ -40,9 +40,10 @@ import (
 //   - Tx seeks and returns a *StoredError if any record is already stored, so
 //     call it before inserts with a unique constraint. If you roll back records
 //     and skip them, they look like lost commits and are delivered once more.
-//   - If you pass a Span with state, sqlstate does not seek after lost commits,
-//     because your state may be in memory. Reload the state and seek, or
-//     restart. Pass it by value: with a *Span, sqlstate does seek.
+//   - If you pass a Span by value with state, sqlstate does not seek after lost
+//     commits, because your state may be in memory. Reload the state and seek,
+//     or restart. With other records, also a *Span, it seeks, and you must
+//     reload the state; see [Member.TxState].
 type Member struct {
 	store *Store
 
@@ -60,7 +61,8 @@ type Claim struct {
 	// systems.
 	Epoch int64
 	// Next is the offset of the next record to process, or -1 if the store has
-	// none. It is read at assignment and updated by [Member.Do].
+	// none. It is read at assignment and updated by [Member.Do]. It lags behind
+	// Tx and TxState, whose commits the member does not see.
 	Next int64
 	// State is the stored state, or nil if there is none. It is read and
 	// updated like Next. It must not be modified.
@@ -68,7 +70,7 @@ type Claim struct {
 }
 
 // Claim returns the member's claim on a partition, and reports whether it has
-// one.
+// one. A call counts as reloading the state; see [Member.TxState].
 func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -76,6 +78,8 @@ func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	if c == nil {
 		return Claim{}, false
 	}
+
+	c.stateUnread.Store(false)
 	return c.Claim, true
 }
 

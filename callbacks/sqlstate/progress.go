@@ -2,6 +2,7 @@ package sqlstate
 
 import (
 	"database/sql"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/offsetstore"
@@ -11,11 +12,14 @@ import (
 
 // A claim is a member's ownership of a partition, from assignment until
 // revocation or loss. The member's mutex guards the fields origin, progress,
-// Next and State. The other fields do not change.
+// Next and State. The other fields, except stateUnread, do not change.
 type claim struct {
 	Claim
 	progress
 	origin int64 // the offset at which this owner began storing; -1 while unknown
+	// stateUnread is true from a seek by the member until the application reads
+	// State. Any state in its memory does not match the records that follow.
+	stateUnread atomic.Bool
 
 	claimant   owner.ID
 	member     string
@@ -80,7 +84,8 @@ func (m *Member) prepare(tx *sql.Tx, done []Records, withState bool) ([]write, e
 		if withState {
 			// A Span suggests that the application has built up the state in
 			// memory. A *Span does not count, because its callers may rely on
-			// the seek to recover. A write with state has only one range.
+			// the seek to recover; TxState makes sure that they reload. A write
+			// with state has only one range.
 			_, update.inMemory = done[0].(Span)
 		}
 

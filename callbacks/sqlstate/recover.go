@@ -86,6 +86,10 @@ func (m *Member) recover(ctx context.Context, writes []write, refusal error) err
 		}
 
 		err := m.reload(ctx, update)
+		if _, unread := errors.AsType[*readError](err); unread && update.withState {
+			return err // after the refusal, the application would load an outdated state
+		}
+
 		m.mu.RLock()
 		recovered := update.claim.recovered
 		m.mu.RUnlock()
@@ -110,6 +114,16 @@ type row struct {
 	claimedAt   string
 }
 
+// scan reads the result of the statement "locked". A missing row leaves r
+// unchanged.
+func (r *row) scan(found *sql.Row) error {
+	err := found.Scan(&r.epoch, &r.next, &r.state, &r.claimedAt)
+	if errors.Is(err, sql.ErrNoRows) {
+		return nil
+	}
+	return err
+}
+
 // reload brings a claim up to date with its row. If the database has lost
 // writes, it repositions the consumer and returns a [*BehindError].
 func (m *Member) reload(ctx context.Context, update *write) error {
@@ -120,7 +134,7 @@ func (m *Member) reload(ctx context.Context, update *write) error {
 
 	stored, reclaimed, err := m.store.lockRow(ctx, update, origin)
 	if err != nil {
-		return fmt.Errorf("sqlstate: reading the offset of %s: %w", name(update.Partition), err)
+		return &readError{update.Partition, err}
 	}
 	if stored.epoch != held.Epoch {
 		return &FencedError{Partition: update.Partition, Epoch: held.Epoch, Current: stored.epoch}
@@ -129,19 +143,17 @@ func (m *Member) reload(ctx context.Context, update *write) error {
 	behind := reclaimed || stored.next < update.expected
 	m.mu.Lock()
 	alreadyReported := held.missing > 0 && stored.next == held.floor
+	held.Next = stored.next
+	held.State = stored.state
 	switch {
 	case behind:
 		// Fall back to what the database has, and wait for the lost records.
-		held.Next = stored.next
-		held.State = stored.state
 		held.progress = progress{floor: stored.next, reread: update.expected}
 		if stored.next < update.expected {
 			held.missing = update.expected
 		}
 	case held.pending != nil && stored.next == held.pending.Next:
 		// The write whose outcome was unknown has been committed.
-		held.Next = stored.next
-		held.State = stored.state
 		held.progress = progress{floor: stored.next, recovered: held.pending.Span}
 	}
 	m.mu.Unlock()
@@ -171,13 +183,12 @@ func (s *Store) lockRow(ctx context.Context, update *write, origin int64) (store
 	held := update.claim
 	partition := update.Partition
 	err = s.transact(ctx, func(tx *sql.Tx) error {
-		// The transaction may be a retry. If the row is missing, Scan leaves
+		// The transaction may be a retry. If the row is missing, scan leaves
 		// these values unchanged.
 		stored = row{next: origin}
 		reclaimed = false
 		found := tx.QueryRowContext(ctx, s.sql.locked, update.group, partition.Topic, partition.Partition)
-		err := found.Scan(&stored.epoch, &stored.next, &stored.state, &stored.claimedAt)
-		if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		if err := stored.scan(found); err != nil {
 			return err
 		}
 
@@ -217,6 +228,8 @@ func (m *Member) reposition(update *write, to callbacks.Start, reason error) err
 		return reason
 	}
 
+	// This comes first, as records may arrive before the seek returns.
+	update.claim.stateUnread.Store(true)
 	if err := update.claim.seek(update.Partition, to); err != nil {
 		return errors.Join(reason, err)
 	}

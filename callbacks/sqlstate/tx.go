@@ -115,6 +115,20 @@ func (m *Member) txEach(ctx context.Context, tx *sql.Tx, writes []write) error {
 
 // TxState is like [Member.Tx] for the records of one partition, and also stores
 // the resulting state. Nil means no state.
+//
+// After lost commits or a lost commit response, the member seeks to the stored
+// offset. State in memory then has records twice, or lacks some. So after an
+// error that wraps [callbacks.ErrRepositioned], reload that partition's state
+// with [Member.Claim] or [Codec.Load]. Reload no other partition's, because its
+// claim may lack your last commit.
+//
+// Without a reload after the member's seek, TxState stores nothing, and fails
+// with [callbacks.ErrMisconfigured]. That ends Run and a Poll loop's consumer,
+// and a restart loads the stored state.
+//
+// The member does not seek for a [Span] by value, or for a Sarama handler. After
+// a [*BehindError] or a [*StoredError], reload the state before you go on at the
+// stored offset. TxState does not check that.
 func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []byte) error {
 	if tx == nil {
 		return errNoTx
@@ -127,7 +141,13 @@ func (m *Member) TxState(ctx context.Context, tx *sql.Tx, done Records, state []
 	update := &writes[0]
 	update.state = state
 	if err := m.write(ctx, tx, newRunner(tx, m.store.sql.withState), update); err != nil {
-		return m.reject(ctx, tx, writes, err)
+		refusal := m.reject(ctx, tx, writes, err)
+		return m.refreshAfterSeek(ctx, update, refusal)
+	}
+
+	// This check comes last, so that it refuses only what would be stored.
+	if err := update.claim.checkStateRead(update.Partition); err != nil {
+		return rollBack(tx, err)
 	}
 
 	m.noteWrite(update, tx)

@@ -1,0 +1,66 @@
+// This file keeps state in the application's memory in step with the stored offset.
+
+package sqlstate
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// readState is like stateOf, for state that the application gets to see.
+func (m *Member) readState(c *claim) []byte {
+	c.stateUnread.Store(false)
+	return m.stateOf(c)
+}
+
+// checkStateRead fails if the application has not read the state since the
+// member's last seek.
+func (c *claim) checkStateRead(partition strategy.TopicPartition) error {
+	if !c.stateUnread.Load() {
+		return nil
+	}
+
+	err := misconfigured("%s was moved to its stored offset, but its state was not reloaded; "+
+		"call Member.Claim or Codec.Load after callbacks.ErrRepositioned, or restart", name(partition))
+
+	// A Poll loop that gives back after any error would otherwise retry forever.
+	if c.consumer != nil {
+		c.consumer.WatchPoll(func([]offsetstore.Span, bool) error { return err })
+	}
+	return err
+}
+
+// refreshAfterSeek reads the row into the claim if the application's own seek
+// has refused a TxState. The application reloads its state after any
+// ErrRepositioned, but the claim lacks what TxState has stored. It returns the
+// error for the application.
+func (m *Member) refreshAfterSeek(ctx context.Context, update *write, refusal error) error {
+	_, bySeek := errors.AsType[*seekError](refusal)
+	if !bySeek || !errors.Is(refusal, callbacks.ErrRepositioned) {
+		return refusal
+	}
+
+	var stored row
+	partition := update.Partition
+	err := m.store.transact(ctx, func(tx *sql.Tx) error {
+		found := tx.QueryRowContext(ctx, m.store.sql.locked, update.group, partition.Topic, partition.Partition)
+		return stored.scan(found)
+	})
+	if err != nil { // without ErrRepositioned, so that no outdated state is loaded
+		return &readError{partition, err}
+	}
+
+	// With another epoch, the next write fails or reloads the claim.
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if stored.epoch == update.claim.Epoch {
+		update.claim.Next = stored.next
+		update.claim.State = stored.state
+	}
+	return refusal
+}
