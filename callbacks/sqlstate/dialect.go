@@ -26,6 +26,8 @@ type syntax struct {
 	lockRow string // SELECT suffix that waits for writers of the selected rows
 	exists  string // query for a table by name; %s is "schema." or empty
 	quoted  bool   // the query above needs a quoted, schema-qualified table name
+	// utcNow is an expression for [claimTime.utc]. Its text sorts by time.
+	utcNow string
 	// inProcess is true if the database runs in this process. The store then
 	// caches prepared statements, and avoids the cost of making them
 	// cancellable.
@@ -41,6 +43,7 @@ var syntaxes = map[Dialect]syntax{
 		storage: " WITH (fillfactor = 50)", // leaves room for updates that touch no index
 		lock:    "SELECT pg_advisory_xact_lock(7103394514920512)",
 		lockRow: " FOR UPDATE",
+		utcNow:  `to_char(CURRENT_TIMESTAMP AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')`,
 		// The verb %.0s discards the schema prefix, as the name includes it.
 		exists: "SELECT to_regclass($1) IS NOT NULL%.0s", quoted: true,
 		isConflict: func(err error) bool {
@@ -51,7 +54,7 @@ var syntaxes = map[Dialect]syntax{
 		},
 	},
 	SQLite: {
-		mark: "?", bytes: "BLOB", inProcess: true,
+		mark: "?", bytes: "BLOB", inProcess: true, utcNow: "''",
 		exists: "SELECT count(*) FROM %ssqlite_master WHERE type = 'table' AND name = ?1",
 		isConflict: func(err error) bool {
 			var coded interface{ Code() int } // errors from modernc.org/sqlite have this method
@@ -129,7 +132,7 @@ func newStatements(dialect syntax, schema, table string) *statements {
 	queries.erase = update + "next_offset = NULL" + claimedRow
 
 	queries.current = "SELECT epoch, next_offset FROM " + queries.offsets + row
-	queries.locked = "SELECT epoch, coalesce(next_offset, -1), state, CAST(claimed_at AS TEXT) FROM " +
+	queries.locked = "SELECT epoch, coalesce(next_offset, -1), state, member, CAST(claimed_at AS TEXT) FROM " +
 		queries.offsets + row + dialect.lockRow
 	queries.sources = "SELECT DISTINCT topic, member FROM " + queries.offsets +
 		queries.with(" WHERE consumer_group = #1 AND next_offset > 0")
@@ -188,7 +191,8 @@ func (s *statements) storedAll(n int) string {
 // It uses the offset and member of its parameters only for new rows.
 func (s *statements) claim(n int) string {
 	return s.upsert(n) + "epoch = o.epoch + 1" +
-		" RETURNING topic, kafka_partition, epoch, coalesce(next_offset, -1), state, member, CAST(claimed_at AS TEXT)"
+		" RETURNING topic, kafka_partition, epoch, coalesce(next_offset, -1), state, member," +
+		" CAST(claimed_at AS TEXT), " + s.utcNow
 }
 
 // adopt returns the statement that writes the offset and member of n claimed

@@ -177,7 +177,7 @@ func (s *Store) claim(
 			return err
 		}
 		current := assignedSource(assignment, partition.Topic).completedBy(previous)
-		claimed.member = current.memberColumn(assignment.Member)
+		claimed.member = current.memberColumn(claimed.claimedAt.appendTo(assignment.Member))
 		claimed.floor = claimed.Next
 		claimed.origin = claimed.Next
 
@@ -219,7 +219,8 @@ func (s *Store) fence(
 			consumer: offsetstore.ConsumerOf(ctx, assignment),
 		}
 		err := rows.Scan(&partition.Topic, &partition.Partition,
-			&claimed.Epoch, &claimed.Next, &claimed.State, &claimed.member, &claimed.claimedAt)
+			&claimed.Epoch, &claimed.Next, &claimed.State, &claimed.member,
+			&claimed.claimedAt.local, &claimed.claimedAt.utc)
 		if err != nil {
 			return err
 		}

@@ -34,6 +34,10 @@ import (
 //     are in the column "member". To keep offsets when you switch to a copy of
 //     a topic, stop the group and set that column to the empty string. If a row
 //     has a topic id but no cluster id, a new topic id ends Run too.
+//   - If the database loses a claim, its member restores it, unless another
+//     member has claimed the row since. In PostgreSQL, the column "member" has
+//     each claim's time in UTC for that. A row without it is compared by
+//     claimed_at, which is right only if both sessions had the same time zone.
 //   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
 //     redelivered when its partition moves, unless a later record was stored.
 //     To prevent that, call Do in DeadLetter too.

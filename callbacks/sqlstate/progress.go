@@ -24,7 +24,7 @@ type claim struct {
 	claimant   owner.ID
 	member     string
 	generation int32
-	claimedAt  string                                               // time of the claim, by the database's clock
+	claimedAt  claimTime
 	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
 	consumer   offsetstore.Consumer                                 // may be nil
 }

@@ -111,16 +111,19 @@ func (m *Member) recover(ctx context.Context, writes []write, refusal error) err
 type row struct {
 	epoch, next int64
 	state       []byte
-	claimedAt   string
+	claimedAt   claimTime
 }
 
 // scan reads the result of the statement "locked". A missing row leaves r
 // unchanged.
 func (r *row) scan(found *sql.Row) error {
-	err := found.Scan(&r.epoch, &r.next, &r.state, &r.claimedAt)
+	var member string
+	err := found.Scan(&r.epoch, &r.next, &r.state, &member, &r.claimedAt.local)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil
 	}
+
+	r.claimedAt.utc = parseUTC(member)
 	return err
 }
 
@@ -195,8 +198,8 @@ func (s *Store) lockRow(ctx context.Context, update *write, origin int64) (store
 		// After lost writes, a later claim can have a lower epoch, so compare
 		// the times too. Without seek, lost records cannot be read again.
 		claimLost := stored.epoch < held.Epoch
-		claimedSince := stored.claimedAt > held.claimedAt
-		rowMissing := stored.claimedAt == ""
+		claimedSince := stored.claimedAt.after(held.claimedAt)
+		rowMissing := stored.claimedAt.local == ""
 		if !claimLost || claimedSince || held.seek == nil || rowMissing && held.Epoch > 1 {
 			return nil
 		}

@@ -314,7 +314,7 @@ func TestLostClaimIsNotTakenFromLaterOwner(t *testing.T) {
 		assign(t, store.Member(), orders(0))
 		old := store.Member()
 		assignWithSeek(t, old)
-		db.exec(t, "UPDATE assignkit_offsets SET epoch = 1, claimed_at = '2999-01-01 00:00:00'")
+		db.exec(t, "UPDATE assignkit_offsets SET epoch = 1, member = 'later', claimed_at = '2999-01-01 00:00:00'")
 		if err := old.Do(t.Context(), span(0, 0, 1), nothing); !errors.Is(err, sqlstate.ErrFenced) {
 			t.Errorf("got %v, want ErrFenced", err)
 		}
