@@ -237,7 +237,7 @@ func TestStateInMemory(t *testing.T) {
 	for faultName, fault := range countFaults {
 		for deliveryName, deliver := range deliveries {
 			for _, style := range []counterStyle{neverReloads, readsClaim, loadsByCodec, keepsNothing} {
-				// A Sarama handler repositions itself, so the reload is its duty too.
+				// Without a seek, the member does not check for a reload.
 				if style == neverReloads && strings.Contains(strings.ToLower(deliveryName), "sarama") {
 					continue
 				}
