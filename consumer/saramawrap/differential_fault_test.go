@@ -39,7 +39,9 @@ func (w *window) openAt(o opening) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if o == w.moment.opens && !w.open {
-		w.open, w.passing, w.left = true, w.moment.after, w.fault.times
+		w.open = true
+		w.passing = w.moment.after
+		w.left = w.fault.times
 	}
 }
 
@@ -54,6 +56,12 @@ func (w *window) isClosed() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.closed
+}
+
+func (w *window) hits() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.fault.times - w.left
 }
 
 // picks sees each request of the member.

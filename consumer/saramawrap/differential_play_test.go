@@ -60,7 +60,8 @@ func perform(t *testing.T, s story, wrapped bool) map[cost]int {
 	for _, a := range p.all {
 		costs[consumeErrors] += strings.Count(a.steps(), "error")
 	}
-	p.Logf("costs: %v", costs)
+	p.Logf("%d hits, and costs of %v", p.window.hits(), costs)
+	p.expectHits()
 
 	p.expectOrder()
 	return costs
@@ -258,8 +259,8 @@ func (p *play) writeAndWait() {
 		embeddedtest.Send(p, p.addrs, config, record)
 
 		embeddedtest.Eventually(p, "the new record is handled", func() bool {
-			p.rig.mu.Lock()
-			defer p.rig.mu.Unlock()
+			p.mu.Lock()
+			defer p.mu.Unlock()
 			return p.handled[fmt.Sprintf("%d@%d", partition, p.written)] > 0
 		})
 	}
@@ -267,13 +268,26 @@ func (p *play) writeAndWait() {
 }
 
 func (p *play) countRecords() map[cost]int {
-	p.rig.mu.Lock()
-	defer p.rig.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	costs := map[cost]int{skips: p.written*p.partitions - len(p.handled)}
 	for _, n := range p.handled {
 		costs[repeats] += n - 1
 	}
 	return costs
+}
+
+// expectHits keeps a moment from testing nothing.
+func (p *play) expectHits() {
+	if !p.wrapped || p.options.name != "all" {
+		return
+	}
+
+	// A second refresh could close the connection that SyncGroup needs.
+	want := p.moment.name != "planning" || p.request != kmsg.Metadata
+	if got := p.window.hits() > 0; got != want {
+		p.Errorf("the subject has sent the request in that moment: %v, want %v", got, want)
+	}
 }
 
 // Sessions without partitions have no callbacks.

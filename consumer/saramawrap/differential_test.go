@@ -95,7 +95,7 @@ var (
 
 	moments = []moment{
 		{"running", nothing, atOnce, nil, []kmsg.Key{kmsg.Heartbeat}},
-		{"rebalance", rebalance, inCleanup, nil, ending},
+		{"rebalance", rebalance, inCleanup, nil, []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit}},
 		{"cancellation", cancellation, inCleanup, nil, ending},
 		{"handler failure", handlerFailure, inCleanup, nil, ending},
 		{"shutdown", restart, inCleanup, nil, ending},
@@ -248,10 +248,12 @@ func TestManualListsTheExceptions(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	want := "| When | More | Why |\n|---|---|---|\n"
+	rows := []string{"| When | More | Why |", "|---|---|---|"}
 	for _, e := range exceptions {
-		want += e.row() + "\n"
+		rows = append(rows, e.row())
 	}
+	want := strings.Join(rows, "\n") + "\n"
+
 	if text := strings.ReplaceAll(string(manual), "\r\n", "\n"); !strings.Contains(text+"\n", want+"\n") {
 		t.Errorf("the manual has another table of exceptions, want:\n%s", want)
 	}

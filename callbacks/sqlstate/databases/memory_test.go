@@ -123,7 +123,9 @@ func onConsumer(run func(context.Context, *consumer.Consumer, recordsHandler) er
 
 func inLoop(name string, convert func(*consumer.Batch) sqlstate.Records) delivery {
 	return onConsumer(func(ctx context.Context, c *consumer.Consumer, handle recordsHandler) error {
-		return loops[name](ctx, c, func(ctx context.Context, b *consumer.Batch) error { return handle(ctx, convert(b)) })
+		return loops[name](ctx, c, func(ctx context.Context, b *consumer.Batch) error {
+			return handle(ctx, convert(b))
+		})
 	})
 }
 

@@ -65,7 +65,8 @@ func (s *Strategy) Plan(
 	}
 
 	list, sparse := listTopics(topics)
-	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: s.withRacks(list, !s.GroupsClient)}
+	list = s.withRacks(list, !s.GroupsClient)
+	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: list}
 	result, err := s.Host.Assign(context.Background(), join, round)
 	if err != nil {
 		return nil, fmt.Errorf("consumer: %w", err)
