@@ -1,8 +1,10 @@
 package io.github.assignkit;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
@@ -54,7 +56,7 @@ final class FakeProcess {
     }
 
     void on(String event, String script) throws IOException {
-        Files.writeString(dir.resolve("on-" + event), script + "\n");
+        replace("on-" + event, (script + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
     void greet(String name, boolean cooperative, byte[] memberData) throws IOException {
@@ -63,7 +65,13 @@ final class FakeProcess {
     }
 
     void send(String message, Output body) throws IOException {
-        Files.write(dir.resolve(message), new Output().bytes(body.toArray()).toArray());
+        replace(message, new Output().bytes(body.toArray()).toArray());
+    }
+
+    /** The script may still be reading the old file, and would get the end of a longer one. */
+    private void replace(String file, byte[] content) throws IOException {
+        Path written = Files.write(dir.resolve(file + ".new"), content);
+        Files.move(written, dir.resolve(file), StandardCopyOption.ATOMIC_MOVE);
     }
 
     /** Returns a response that gives each member partitions of topic 0. */
