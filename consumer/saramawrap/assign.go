@@ -3,6 +3,7 @@ package saramawrap
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -25,6 +26,9 @@ type ownership struct {
 	endedAt    chan time.Time  // gets the time at which the session ended
 
 	starts map[strategy.TopicPartition]callbacks.Offset // those that OnAssign has set
+
+	mu        sync.Mutex
+	unchecked map[strategy.TopicPartition]uncheckedStart // until their claims open
 }
 
 func newOwnership(g *group, session sarama.ConsumerGroupSession, partitions []strategy.TopicPartitions) *ownership {
@@ -41,12 +45,10 @@ func (o *ownership) event() callbacks.Event {
 }
 
 // timeout is how long the group surely waits once the member learns of a
-// rebalance. The rebalance may have begun a heartbeat interval earlier, and the
-// heartbeat may have waited for a fetch.
+// rebalance. The rebalance may have begun a heartbeat interval earlier.
 func (o *ownership) timeout() time.Duration {
 	g := &o.config.Consumer.Group
-	delay := g.Heartbeat.Interval + o.config.Consumer.MaxWaitTime
-	return max(g.Rebalance.Timeout-delay, g.Rebalance.Timeout/2)
+	return max(g.Rebalance.Timeout-g.Heartbeat.Interval, g.Rebalance.Timeout/2)
 }
 
 // begin calls OnAssign, and applies its starts. The session's end does not cancel

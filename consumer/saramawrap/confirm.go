@@ -38,8 +38,9 @@ func (o *ownership) confirm(ctx, running context.Context) (proof, error) {
 	case err == nil:
 		p.deadline = asked.Add(o.timeout())
 	case errors.Is(err, sarama.ErrRebalanceInProgress):
+		// The heartbeat that brought the news may have waited behind a fetch.
 		endedAt := <-o.endedAt
-		p.deadline = endedAt.Add(o.timeout())
+		p.deadline = endedAt.Add(max(o.timeout()-o.config.Consumer.MaxWaitTime, o.timeout()/2))
 	default:
 		return proof{}, err
 	}
@@ -62,8 +63,6 @@ func (o *ownership) askCoordinator(running context.Context) (asked time.Time, wa
 	first := strategy.TopicPartition{Topic: o.partitions[0].Topic, Partition: o.partitions[0].Partitions[0]}
 	attempts := 0
 	err = o.persist(ctx, "confirming ownership", isUnavailable, func(ctx context.Context) (err error) {
-		ctx, cancel := context.WithTimeout(ctx, o.config.Consumer.Group.Session.Timeout)
-		defer cancel()
 		attempts++
 		asked, err = o.brokers.confirm(ctx, o.event(), first)
 		return err

@@ -156,17 +156,47 @@ func TestDeadlineAllowsForAFetch(t *testing.T) {
 	r := newRig(t, 1, 0)
 	limits := make(chan time.Duration, 1)
 	s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.MaxWaitTime = 20 * time.Second }}
-	s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, _ *callbacks.Assignment) error {
+	s.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
 		deadline, _ := ctx.Deadline()
 		limits <- time.Until(deadline)
-		return errStore
+		return nil
 	}}
+	s.setup = func(session sarama.ConsumerGroupSession) error {
+		r.refuseHeartbeats(kerr.RebalanceInProgress)
+		<-session.Context().Done() // so that no fetch begins
+		return nil
+	}
 
 	r.start("a", s)
 
 	if limit := <-limits; limit > 40*time.Second {
-		t.Errorf("OnAssign has %v, want at most 40s of the rebalance's minute", limit)
+		t.Errorf("OnRevoke has %v, want at most 40s of the rebalance's minute", limit)
 	}
+}
+
+// Commits that time out hold up each request of the wrapper.
+func TestSlowCoordinatorStillConfirms(t *testing.T) {
+	tune.Slow(t)
+	r := newRig(t, 1, 0)
+	var slow atomic.Bool
+	s := setup{once: true, adjust: func(c *sarama.Config) {
+		c.Consumer.Group.Session.Timeout = 2 * shortSession
+		c.Consumer.Group.Heartbeat.Interval = 2 * time.Second
+	}}
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		confirms := x.Request.Key() == kmsg.Heartbeat.Int16() || x.Request.Key() == kmsg.OffsetFetch.Int16()
+		if slow.Load() && confirms && !isPeriodic(x.Request) {
+			x.Forward()
+			x.Wait(3500 * time.Millisecond)
+		}
+	}))
+	r.settle(a)
+
+	slow.Store(true)
+	a.Cancel()
+
+	r.must(a.Result())
+	a.expectSteps("assign setup cleanup revoke")
 }
 
 // The application does not see a session that ends before the wrapper has the

@@ -43,6 +43,13 @@ func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, er
 // confirm returns nil if the member is in the group's current generation, and the
 // time at which it asked. p is any partition of the member.
 func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.TopicPartition) (time.Time, error) {
+	// Each request has its own time, as each may wait behind a slow commit.
+	limit := b.client.Config().Consumer.Group.Session.Timeout
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	timer := time.AfterFunc(limit, func() { cancel(context.DeadlineExceeded) })
+	defer timer.Stop()
+
 	return ask(ctx, b, func(coordinator *sarama.Broker) (time.Time, error) {
 		asked := time.Now()
 		if err := b.heartbeat(coordinator, e); err != nil {
@@ -51,11 +58,13 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 
 		// A coordinator that is loading its groups accepts any heartbeat, but it
 		// refuses to fetch offsets. So only a heartbeat after a fetch is proof.
+		timer.Reset(limit)
 		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}})
 		if isUnavailable(err) {
 			return asked, err
 		}
 
+		timer.Reset(limit)
 		asked = time.Now()
 		return asked, b.heartbeat(coordinator, e)
 	})

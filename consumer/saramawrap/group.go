@@ -13,6 +13,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/owner"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // NewConsumerGroup replaces [sarama.NewConsumerGroup]. The group uses a copy of
@@ -68,6 +69,9 @@ type group struct {
 
 	// mustCheck makes the next check of starts wait for slow leaders.
 	mustCheck atomic.Bool
+	// deferred has the starts that the last session could not apply. Sarama's lock
+	// guards it.
+	deferred map[strategy.TopicPartition]uncheckedStart
 
 	open        context.Context // ends when Close is called
 	markClosed  context.CancelFunc

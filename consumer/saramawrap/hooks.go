@@ -61,8 +61,10 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 }
 
 func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	if h.ownership != nil && h.ownership.skipsBacklog(claim) {
-		return h.ownership.restartAtLogStart(claim)
+	if h.ownership != nil {
+		if readable, err := h.ownership.checkClaim(claim); !readable {
+			return err // this ends the session
+		}
 	}
 	return h.handler.ConsumeClaim(h.session, claim)
 }

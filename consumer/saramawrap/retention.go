@@ -20,24 +20,29 @@ const checkTimeout = 2 * time.Second
 var earliest = callbacks.Start{From: callbacks.FromEarliest}
 
 // raiseToLogStarts raises the offsets that retention has removed, as Sarama may
-// skip to the log's end. One that cannot be checked is left to skipsBacklog.
-func (o *ownership) raiseToLogStarts(ctx context.Context, offsets map[strategy.TopicPartition]int64) {
+// skip to the log's end. It returns the partitions that it could not check.
+func (o *ownership) raiseToLogStarts(
+	ctx context.Context, offsets map[strategy.TopicPartition]int64,
+) (unchecked []strategy.TopicPartition) {
 	if len(offsets) == 0 {
-		return
+		return nil
 	}
 
 	logStarts, err := o.listLogStarts(ctx, slices.Collect(maps.Keys(offsets)))
-	if unchecked := len(offsets) - len(logStarts); unchecked > 0 {
-		o.log.Warn("checking starts against the log failed; using them as they are",
-			"partitions", unchecked, "error", cmp.Or[error](err, sarama.ErrLeaderNotAvailable))
+	for p, start := range offsets {
+		logStart, listed := logStarts[p]
+		if !listed {
+			unchecked = append(unchecked, p)
+			continue
+		}
+		offsets[p] = o.raise(p, start, logStart)
 	}
 
-	for p, logStart := range logStarts {
-		if offsets[p] < logStart {
-			o.warnOfRetention(p, offsets[p], logStart)
-			offsets[p] = logStart
-		}
+	if len(unchecked) > 0 {
+		o.log.Warn("checking starts against the log failed; their claims will check them",
+			"partitions", len(unchecked), "error", cmp.Or[error](err, sarama.ErrLeaderNotAvailable))
 	}
+	return unchecked
 }
 
 // listLogStarts leaves out the partitions whose leaders do not respond at once.
@@ -47,7 +52,9 @@ func (o *ownership) listLogStarts(
 	led := slices.DeleteFunc(partitions, func(p strategy.TopicPartition) bool {
 		return o.brokers.client.PartitionNotReadable(p.Topic, p.Partition)
 	})
-	if o.mustCheck.Swap(false) {
+
+	// Without ResetInvalidOffsets, a claim before the log never opens.
+	if o.mustCheck.Swap(false) || !o.config.Consumer.Group.ResetInvalidOffsets {
 		return o.brokers.listOffsets(ctx, led, earliest)
 	}
 
@@ -56,37 +63,43 @@ func (o *ownership) listLogStarts(
 	return o.brokers.listOnce(ctx, led, earliest)
 }
 
-// skipsBacklog reports whether Sarama has replaced a start before the log with the
-// log's end.
-func (o *ownership) skipsBacklog(claim sarama.ConsumerGroupClaim) bool {
+// checkClaim reports whether the handler may read a claim. It may not if Sarama has
+// replaced the start with the log's end. A claim cannot seek, so checkClaim then
+// moves the mark into the log, for the next session.
+func (o *ownership) checkClaim(claim sarama.ConsumerGroupClaim) (readable bool, err error) {
 	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
-	start, chosen := o.starts[p]
-	if !chosen || start.Offset != o.marks.markOf(p.Topic, p.Partition).next.Load() {
-		return false // the offset is not OnAssign's
+	start := o.starts[p]
+	skips := claim.InitialOffset() == sarama.OffsetNewest && start.Offset < claim.HighWaterMarkOffset()
+	if !skips || !o.isAtStart(p) {
+		o.noteChecked(p)
+		return true, nil
 	}
-	return claim.InitialOffset() == sarama.OffsetNewest && start.Offset < claim.HighWaterMarkOffset()
-}
-
-// restartAtLogStart moves a claim's mark to the log's start. A claim cannot seek,
-// so the caller must end the session.
-func (o *ownership) restartAtLogStart(claim sarama.ConsumerGroupClaim) error {
 	o.mustCheck.Store(true) // or a leader that is always slow would end every session
 
 	ctx, cancel := context.WithTimeout(context.Background(), o.config.Consumer.Group.Session.Timeout)
 	defer cancel()
-	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
-	start := o.starts[p]
 	logStarts, err := o.brokers.listOffsets(ctx, []strategy.TopicPartition{p}, earliest)
 	if err != nil {
-		return fmt.Errorf("saramawrap: the start %d is before the log: %w", start.Offset, err)
+		return false, fmt.Errorf("saramawrap: the start %d is out of range: %w", start.Offset, err)
 	}
 
-	o.warnOfRetention(p, start.Offset, logStarts[p])
-	o.marks.moveTo(p, callbacks.Offset{Offset: logStarts[p], Metadata: start.Metadata})
-	return nil
+	start.Offset = o.raise(p, start.Offset, logStarts[p])
+	o.marks.moveTo(p, start)
+	o.noteChecked(p)
+	return false, nil
 }
 
-func (o *ownership) warnOfRetention(p strategy.TopicPartition, start, logStart int64) {
-	o.log.Warn("a start is before the log; reading from the log's start",
-		"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
+// isAtStart reports whether a partition's mark is still the start from OnAssign.
+func (o *ownership) isAtStart(p strategy.TopicPartition) bool {
+	start, set := o.starts[p]
+	return set && start.Offset == o.marks.markOf(p.Topic, p.Partition).next.Load()
+}
+
+// raise returns the later offset, and warns if that is the log's start.
+func (o *ownership) raise(p strategy.TopicPartition, start, logStart int64) int64 {
+	if start < logStart {
+		o.log.Warn("a start is before the log; reading from the log's start",
+			"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
+	}
+	return max(start, logStart)
 }

@@ -37,6 +37,20 @@ func startingFrom(start callbacks.Start) setup {
 	return s
 }
 
+// onlyAtFirst sets starts only in the first session, so the next ones depend on the
+// commit.
+func onlyAtFirst(s setup) setup {
+	var started atomic.Bool
+	first := s.Callbacks
+	s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+		if started.Swap(true) {
+			return nil
+		}
+		return first.Assigned(ctx, a)
+	}}
+	return s
+}
+
 // expectLogStart checks that partition 0 is read from offset 8, with a warning.
 func (a *app) expectLogStart() {
 	a.T.Helper()
@@ -68,16 +82,7 @@ func TestUncheckedStartBeforeTheLog(t *testing.T) {
 	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
 	away := r.removeLeader(0)
 
-	// Only the first session has a start, so the next one depends on the commit.
-	var started atomic.Bool
-	s := startingAt(5)
-	first := s.Callbacks
-	s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
-		if started.Swap(true) {
-			return nil
-		}
-		return first.Assigned(ctx, a)
-	}}
+	s := onlyAtFirst(startingAt(5))
 	s.setup = func(sarama.ConsumerGroupSession) error {
 		away.Remove()
 		return nil
@@ -86,13 +91,75 @@ func TestUncheckedStartBeforeTheLog(t *testing.T) {
 	r.start("a", s).expectLogStart()
 }
 
-func TestSlowLeaderEndsOneSession(t *testing.T) {
+// Sarama commits a start at once, and would skip the backlog from there.
+func TestUncheckedStartOutlivesItsSessions(t *testing.T) {
+	for _, committed := range []int64{-1, 3, 9} {
+		t.Run(fmt.Sprint("commit at ", committed), func(t *testing.T) {
+			r := newRig(t, 1, 10)
+			if committed >= 0 {
+				r.commit(0, committed, "")
+			}
+			r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+			away := r.removeLeader(0)
+
+			var sessions atomic.Int32
+			s := onlyAtFirst(startingAt(5))
+			s.setup = func(session sarama.ConsumerGroupSession) error {
+				session.Commit()
+				return nil
+			}
+			s.consume = func() {
+				if sessions.Add(1) != 3 {
+					return
+				}
+				if got := r.committed(0).Offset; got != committed {
+					t.Errorf("another owner would start at %d, want the earlier commit %d", got, committed)
+				}
+				away.Remove()
+			}
+
+			r.start("a", s).expectLogStart()
+		})
+	}
+}
+
+// The log reaches the start just after Sarama has found it out of range.
+func TestStartAtTheGrowingEnd(t *testing.T) {
+	r := newRig(t, 1, 10)
+	var lookups atomic.Int32
+	s := through(onlyAtFirst(startingAt(12)), func(x *faultnet.Exchange) {
+		// The wrapper's check comes first, and then Sarama's lookups of end and start.
+		if x.Request.Key() == kmsg.ListOffsets.Int16() && lookups.Add(1) == 3 {
+			embeddedtest.Produce(t, r.cluster, r.name, 0, 5)
+		}
+	})
+
+	a := r.start("a", s)
+	a.WaitRecords(1)
+
+	if got := a.Handled()[0]; got != "orders-0@12" {
+		t.Errorf("the first record is %s, want orders-0@12", got)
+	}
+}
+
+func TestSlowLeaderIsCheckedInTheEnd(t *testing.T) {
 	tune.Slow(t)
+	for _, resets := range []bool{true, false} {
+		t.Run(fmt.Sprint("ResetInvalidOffsets ", resets), func(t *testing.T) { checkSlowLeader(t, resets) })
+	}
+}
+
+func checkSlowLeader(t *testing.T, resets bool) {
 	r := newRig(t, 1, 10)
 	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
 
 	var checking atomic.Bool
-	s := through(startingAt(5), func(x *faultnet.Exchange) {
+	s := startingAt(5)
+	s.adjust = func(c *sarama.Config) {
+		c.Consumer.Offsets.Initial = sarama.OffsetNewest
+		c.Consumer.Group.ResetInvalidOffsets = resets
+	}
+	s = through(s, func(x *faultnet.Exchange) {
 		if x.Request.Key() == kmsg.ListOffsets.Int16() && checking.Swap(false) {
 			x.Wait(3 * time.Second)
 		}

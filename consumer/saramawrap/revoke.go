@@ -18,6 +18,7 @@ func (o *ownership) end(ctx, running context.Context) {
 		return
 	}
 
+	o.deferUnchecked()
 	proof, err := o.confirm(ctx, running)
 	ctx = context.WithoutCancel(ctx)
 	if err != nil {

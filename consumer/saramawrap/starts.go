@@ -37,7 +37,9 @@ func (o *ownership) applyStarts(
 			return err
 		}
 	}
-	o.raiseToLogStarts(ctx, given)
+	o.resumeDeferred(starts, committed, given)
+	unchecked := o.raiseToLogStarts(ctx, given)
+	o.noteUnchecked(unchecked, given, committed)
 	maps.Copy(offsets, given)
 
 	o.starts = map[strategy.TopicPartition]callbacks.Offset{}
