@@ -14,6 +14,8 @@ func (v storeView) CheckSeek(ctx context.Context, s offsetstore.Span) (int64, er
 	return v.member.table.CheckInFlight(ctx, s.Partition, s.First, s.Next)
 }
 
+func (v storeView) Fail(err error) { v.member.fail(err) }
+
 func (v storeView) WatchPoll(check offsetstore.ReleaseCheck) (held []offsetstore.Span) {
 	polled, polls := v.member.delivery.(*poller)
 	if !polls {

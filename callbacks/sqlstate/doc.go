@@ -41,7 +41,7 @@
 //     to retry a batch after a commit whose outcome is unknown.
 //   - If the database loses commits, as in a failover, the next write for the
 //     partition detects it. The consumer reads the lost records again; see
-//     [BehindError].
+//     [BehindError]. Under a Sarama handler, only Do and DoState detect it.
 //   - A claim stores the ids of the topic and its cluster. A topic that was
 //     recreated in the same cluster starts at offset 0, and keeps its state. In
 //     another cluster, a partition resumes if the group's offset there equals

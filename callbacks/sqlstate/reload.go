@@ -28,9 +28,10 @@ func (c *claim) checkStateRead(partition strategy.TopicPartition) error {
 	err := misconfigured("%s was moved to its stored offset, but its state was not reloaded; "+
 		"call Member.Claim or Codec.Load after callbacks.ErrRepositioned, or restart", name(partition))
 
-	// A Poll loop that gives back after any error would otherwise retry forever.
+	// An application that retries or ignores the error would stall forever.
 	if c.consumer != nil {
-		c.consumer.WatchPoll(func([]offsetstore.Span, bool) error { return err })
+		c.consumer.WatchPoll(func([]offsetstore.Span, bool) error { return err }) // its records stay unprocessed
+		c.consumer.Fail(err)
 	}
 	return err
 }

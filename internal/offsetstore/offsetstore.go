@@ -28,6 +28,9 @@ type Consumer interface {
 	// WatchPoll returns the records that the application holds from Poll. If there
 	// are any, it has check called once, when the application releases them.
 	WatchPoll(check ReleaseCheck) []Span
+
+	// Fail ends the consumer with err.
+	Fail(err error)
 }
 
 // A ReleaseCheck gets the records of a Poll, without those of repositioned

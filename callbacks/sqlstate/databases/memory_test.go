@@ -97,6 +97,14 @@ var deliveries = map[string]delivery{
 	"RunBatches/Span":  inLoop("RunBatches", asSpan),
 	"Poll/Batch":       inLoop("Poll", asBatch),
 	"Poll/Span":        inLoop("Poll", asSpan),
+	"RunBatches/ignoring": onConsumer(func(ctx context.Context, c *consumer.Consumer, handle recordsHandler) error {
+		return c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error {
+			if err := handle(ctx, b); !errors.Is(err, callbacks.ErrMisconfigured) {
+				return err
+			}
+			return nil // as a handler that does not know this error may
+		})
+	}),
 	"SaramaHandler/Span": onConsumer(func(ctx context.Context, c *consumer.Consumer, handle recordsHandler) error {
 		return consumer.SaramaHandler(claimHandler(handle)).Run(ctx, c)
 	}),

@@ -29,6 +29,8 @@ func (c *scriptedConsumer) CheckSeek(context.Context, offsetstore.Span) (int64, 
 
 func (*scriptedConsumer) WatchPoll(offsetstore.ReleaseCheck) []offsetstore.Span { return nil }
 
+func (*scriptedConsumer) Fail(error) {}
+
 func (c *scriptedConsumer) assign(t *testing.T, m *sqlstate.Member) {
 	t.Helper()
 	a := assignment(orders(0))
