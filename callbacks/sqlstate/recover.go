@@ -114,9 +114,11 @@ type row struct {
 	claimedAt   claimTime
 }
 
-// scan reads the result of the statement "locked". A missing row leaves r
-// unchanged.
-func (r *row) scan(found *sql.Row) error {
+// readRow waits for any commit in flight, and reads the row of a write's
+// partition. A missing row leaves r unchanged.
+func (s *Store) readRow(ctx context.Context, tx *sql.Tx, update *write, r *row) error {
+	found := tx.QueryRowContext(ctx, s.sql.locked, update.group, update.Partition.Topic, update.Partition.Partition)
+
 	var member string
 	err := found.Scan(&r.epoch, &r.next, &r.state, &member, &r.claimedAt.local)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -186,12 +188,11 @@ func (s *Store) lockRow(ctx context.Context, update *write, origin int64) (store
 	held := update.claim
 	partition := update.Partition
 	err = s.transact(ctx, func(tx *sql.Tx) error {
-		// The transaction may be a retry. If the row is missing, scan leaves
+		// The transaction may be a retry. If the row is missing, readRow leaves
 		// these values unchanged.
 		stored = row{next: origin}
 		reclaimed = false
-		found := tx.QueryRowContext(ctx, s.sql.locked, update.group, partition.Topic, partition.Partition)
-		if err := stored.scan(found); err != nil {
+		if err := s.readRow(ctx, tx, update, &stored); err != nil {
 			return err
 		}
 

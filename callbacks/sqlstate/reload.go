@@ -47,13 +47,9 @@ func (m *Member) refreshAfterSeek(ctx context.Context, update *write, refusal er
 	}
 
 	var stored row
-	partition := update.Partition
-	err := m.store.transact(ctx, func(tx *sql.Tx) error {
-		found := tx.QueryRowContext(ctx, m.store.sql.locked, update.group, partition.Topic, partition.Partition)
-		return stored.scan(found)
-	})
+	err := m.store.transact(ctx, func(tx *sql.Tx) error { return m.store.readRow(ctx, tx, update, &stored) })
 	if err != nil { // without ErrRepositioned, so that no outdated state is loaded
-		return &readError{partition, err}
+		return &readError{update.Partition, err}
 	}
 
 	// With another epoch, the next write fails or reloads the claim.
