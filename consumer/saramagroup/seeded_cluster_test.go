@@ -196,61 +196,16 @@ func (f seededFault) String() string {
 	return fmt.Sprintf("%s gets code %d", f.key.Name(), int16(f.code))
 }
 
-// inject responds to a request with the fault. Requests that would change the
-// group do not reach the broker. Heartbeats do, so the member cannot expire.
+// inject responds to a request with the fault.
 func (f seededFault) inject(x *faultnet.Exchange) {
-	code := int16(f.code)
-	switch {
-	case code == 0:
+	if f.code == 0 {
 		x.Close()
 		return
-	case f.key == kmsg.JoinGroup, f.key == kmsg.SyncGroup, f.key == kmsg.OffsetCommit:
-		x.Response = x.Request.ResponseKind()
 	}
-	switch r := x.Forward().(type) {
-	case *kmsg.JoinGroupResponse:
-		r.ErrorCode = code
-	case *kmsg.SyncGroupResponse:
-		r.ErrorCode = code
-	case *kmsg.HeartbeatResponse:
-		r.ErrorCode = code
-	case *kmsg.FindCoordinatorResponse:
-		r.ErrorCode = code
-		for i := range r.Coordinators {
-			r.Coordinators[i].ErrorCode = code
-		}
-	case *kmsg.MetadataResponse:
-		for i := range r.Topics {
-			r.Topics[i].ErrorCode, r.Topics[i].Partitions = code, nil
-		}
-	case *kmsg.OffsetFetchResponse:
-		r.ErrorCode, r.Topics = code, nil
-		for i := range r.Groups {
-			r.Groups[i].ErrorCode, r.Groups[i].Topics = code, nil
-		}
-	case *kmsg.OffsetCommitResponse:
-		for _, t := range x.Request.(*kmsg.OffsetCommitRequest).Topics {
-			topic := kmsg.OffsetCommitResponseTopic{Topic: t.Topic, TopicID: t.TopicID}
-			for _, p := range t.Partitions {
-				refusal := kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
-				topic.Partitions = append(topic.Partitions, refusal)
-			}
-			r.Topics = append(r.Topics, topic)
-		}
-	case *kmsg.ListOffsetsResponse:
-		for _, t := range r.Topics {
-			for i := range t.Partitions {
-				t.Partitions[i].ErrorCode, t.Partitions[i].Offset = code, -1
-			}
-		}
-	case *kmsg.FetchResponse:
-		if f.lasts && len(r.Topics) == 0 { // an idle fetch session lists no partition to refuse
-			r.ErrorCode = int16(sarama.ErrFetchSessionIDNotFound)
-		}
-		for _, t := range r.Topics {
-			for i := range t.Partitions {
-				t.Partitions[i].ErrorCode, t.Partitions[i].RecordBatches = code, []byte{}
-			}
-		}
+	x.Refuse(int16(f.code))
+
+	// An idle fetch session lists no partition to refuse.
+	if r, ok := x.Response.(*kmsg.FetchResponse); ok && f.lasts && len(r.Topics) == 0 {
+		r.ErrorCode = int16(sarama.ErrFetchSessionIDNotFound)
 	}
 }

@@ -92,60 +92,20 @@ func isPeriodic(request kmsg.Request) bool {
 
 // refuse responds as a broker that lacks the role, or that denies access.
 func refuse(x *faultnet.Exchange, deny bool) {
-	group, topic := kerr.NotCoordinator.Code, kerr.NotLeaderForPartition.Code
-	lookup, metadata := kerr.CoordinatorNotAvailable.Code, kerr.LeaderNotAvailable.Code
+	refusal, denial := kerr.NotCoordinator, kerr.GroupAuthorizationFailed
+	switch kmsg.Key(x.Request.Key()) {
+	case kmsg.FindCoordinator:
+		refusal = kerr.CoordinatorNotAvailable
+	case kmsg.Metadata:
+		refusal, denial = kerr.LeaderNotAvailable, kerr.TopicAuthorizationFailed
+	case kmsg.ListOffsets:
+		refusal, denial = kerr.NotLeaderForPartition, kerr.TopicAuthorizationFailed
+	case kmsg.Heartbeat:
+		x.Response = x.Request.ResponseKind() // it must not keep the member alive
+	}
+
 	if deny {
-		group, topic = kerr.GroupAuthorizationFailed.Code, kerr.TopicAuthorizationFailed.Code
-		lookup, metadata = group, topic
+		refusal = denial
 	}
-
-	// These would change the group, so the broker must not see them.
-	switch request := x.Request.(type) {
-	case *kmsg.HeartbeatRequest:
-		x.Response = &kmsg.HeartbeatResponse{Version: request.Version, ErrorCode: group}
-	case *kmsg.JoinGroupRequest:
-		x.Response = &kmsg.JoinGroupResponse{Version: request.Version, ErrorCode: group}
-	case *kmsg.SyncGroupRequest:
-		x.Response = &kmsg.SyncGroupResponse{Version: request.Version, ErrorCode: group}
-	case *kmsg.OffsetCommitRequest:
-		x.Response = refusedCommit(request, group)
-	}
-
-	switch response := x.Forward().(type) {
-	case *kmsg.DescribeGroupsResponse:
-		response.Groups[0].ErrorCode = group
-	case *kmsg.FindCoordinatorResponse:
-		response.ErrorCode = lookup
-		for i := range response.Coordinators {
-			response.Coordinators[i].ErrorCode = lookup
-		}
-	case *kmsg.OffsetFetchResponse:
-		response.ErrorCode, response.Topics = group, nil
-		for i := range response.Groups {
-			response.Groups[i].ErrorCode, response.Groups[i].Topics = group, nil
-		}
-	case *kmsg.MetadataResponse:
-		for i := range response.Topics {
-			response.Topics[i].ErrorCode, response.Topics[i].Partitions = metadata, nil
-		}
-	case *kmsg.ListOffsetsResponse:
-		for _, listed := range response.Topics {
-			for i := range listed.Partitions {
-				listed.Partitions[i].ErrorCode = topic
-			}
-		}
-	}
-}
-
-func refusedCommit(request *kmsg.OffsetCommitRequest, code int16) *kmsg.OffsetCommitResponse {
-	response := &kmsg.OffsetCommitResponse{Version: request.Version}
-	for _, topic := range request.Topics {
-		result := kmsg.OffsetCommitResponseTopic{Topic: topic.Topic}
-		for _, p := range topic.Partitions {
-			partition := kmsg.OffsetCommitResponseTopicPartition{Partition: p.Partition, ErrorCode: code}
-			result.Partitions = append(result.Partitions, partition)
-		}
-		response.Topics = append(response.Topics, result)
-	}
-	return response
+	x.Refuse(refusal.Code)
 }

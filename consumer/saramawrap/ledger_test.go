@@ -8,6 +8,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,8 +34,8 @@ func (l *ledger) resume(r *rig, starts startKind) setup {
 		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*int64, error) {
 			count := l.load(p, a.Generation)
 			start := map[startKind]callbacks.Start{
-				byOffset: {From: callbacks.FromOffset, Offset: count},
-				byTime:   {From: callbacks.FromTimestamp, Time: timeOf(count)},
+				byOffset: apitest.FromOffset(count),
+				byTime:   apitest.FromTime(timeOf(count)),
 			}
 			return &count, a.SetStart(p, start[starts])
 		},

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -20,9 +21,7 @@ import (
 
 // startingAt starts every partition at an offset. If that is out of range, Sarama
 // would go on at the log's end.
-func startingAt(offset int64) setup {
-	return startingFrom(callbacks.Start{From: callbacks.FromOffset, Offset: offset})
-}
+func startingAt(offset int64) setup { return startingFrom(apitest.FromOffset(offset)) }
 
 func startingFrom(start callbacks.Start) setup {
 	s := setup{adjust: func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }}
