@@ -16,14 +16,29 @@ import (
 // come from untrusted input.
 type Data struct {
 	Title   string
-	Command string   // the command line that produced the page; optional
-	Doubts  []string // what the run could not know; shown first
+	Command string // the command line that produced the page; optional
+
+	// The page opens with these, in this order. Each may be empty.
+	Description []Fact   // of the user's group
+	Doubts      []string // what the run could not know
+	Verdict     string   // on all cases; a page's only case has it in its Lead
+	Advice      []Advice // how to act on the verdict
+
 	Facts   []string // introductory sentences
 	Tables  []Table  // tables shown above the cases, such as medians of many runs
 	Cases   []Case
 	Details []Table // tables shown below the cases
 
 	Sequences []Sequence // diagrams shown below the tables
+}
+
+// A Fact is one line of a group's description, such as its present loads.
+type Fact struct{ Label, Text string }
+
+// Advice is a sentence, and the line that it tells the user to paste.
+type Advice struct {
+	Text string
+	Line string // may be empty
 }
 
 // A Case holds the results of several strategies for the same events.
