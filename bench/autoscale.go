@@ -2,6 +2,7 @@ package bench
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -33,7 +34,7 @@ func autoscale(seed uint64, least, most int, allowed func(int) int) *Sequence {
 
 // autoscale models a group that follows a daily load cycle with 10% noise. The
 // group is resized every 15 minutes. It shrinks only if two checks in a row
-// find more members than the load needs. allowed rounds a size to one that the
+// find more pods than the load needs. allowed rounds a size to one that the
 // group may have.
 func (p *pods) autoscale(least, most int, allowed func(int) int) {
 	const (
@@ -41,10 +42,10 @@ func (p *pods) autoscale(least, most int, allowed func(int) int) {
 		period = 15 * time.Minute
 	)
 
-	lastWanted := len(p.members)
+	lastWanted := len(p.list)
 	for elapsed := period; elapsed <= day; elapsed += period {
 		p.after(elapsed, func() {
-			// The load, in members, is lowest at both ends of the day.
+			// The load, in pods, is lowest at both ends of the day.
 			// Converting the products prevents fused multiply-adds, with which
 			// some CPUs would round differently.
 			middle := float64(least+most) / 2
@@ -56,7 +57,7 @@ func (p *pods) autoscale(least, most int, allowed func(int) int) {
 			}
 
 			wanted := allowed(min(max(int(math.Round(load)), least), most))
-			floor := min(lastWanted, len(p.members))
+			floor := min(lastWanted, len(p.list))
 			p.scale(max(wanted, floor))
 			lastWanted = wanted
 		})
@@ -67,42 +68,41 @@ func (p *pods) autoscale(least, most int, allowed func(int) int) {
 	p.after(day+period, func() { p.scale(least) })
 }
 
-// scale starts or stops members until the group has the given size. It may stop
-// a member that has not joined yet.
+// scale starts or stops pods until the group has the given number. It may stop
+// a pod that has not joined yet.
 func (p *pods) scale(size int) {
-	for len(p.members) < size {
-		member := *p.add()
-		p.starting[member.ID] = true
+	for len(p.list) < size {
+		added := p.add()
+		p.starting[added.id()] = true
 		p.after(p.downtime(), func() {
-			if p.starting[member.ID] {
-				delete(p.starting, member.ID)
-				p.join(member)
+			if p.starting[added.id()] {
+				delete(p.starting, added.id())
+				p.join(added)
 			}
 		})
 	}
 
-	for len(p.members) > size {
+	for len(p.list) > size {
 		i := p.surplus()
-		id := p.members[i].ID
-		dynamic := isDynamic(p.members[i])
-		p.members = append(p.members[:i:i], p.members[i+1:]...)
+		stopped := p.list[i]
+		p.list = slices.Delete(p.list, i, i+1)
 
 		switch {
-		case p.starting[id]:
-			delete(p.starting, id) // this cancels the scheduled join
-		case dynamic:
-			p.leave(id)
-		default: // a static member stays until its session expires
-			p.after(staticSessionTimeout, func() { p.leave(id) })
+		case p.starting[stopped.id()]:
+			delete(p.starting, stopped.id()) // this cancels the scheduled join
+		case stopped.isDynamic():
+			p.leave(stopped)
+		default: // static members stay until their sessions expire
+			p.after(staticSessionTimeout, func() { p.leave(stopped) })
 		}
 	}
 }
 
-// surplus returns the member to stop when the group shrinks. A user's group
-// gives up its last slot, and so keeps its mix of members.
+// surplus returns the pod to stop when the group shrinks. A user's group gives
+// up its last slot, and so keeps its mix of members.
 func (p *pods) surplus() int {
 	if p.roster != nil {
-		return len(p.members) - 1
+		return len(p.list) - 1
 	}
-	return p.random.IntN(len(p.members))
+	return p.random.IntN(len(p.list))
 }

@@ -77,30 +77,33 @@ func (c *clock) emit(e simulation.Event) {
 	c.times = append(c.times, c.since)
 }
 
-func (c *clock) join(m strategy.Member) {
+func (c *clock) join(started pod) {
 	c.begin()
-	c.pending.Join = append(c.pending.Join, m)
+	c.pending.Join = append(c.pending.Join, started...)
 }
 
-// leave records that a member left or timed out. If the member joined in the
+// leave records that a pod's members left or timed out. If they joined in the
 // same rebalance window, neither change is recorded.
-func (c *clock) leave(id string) {
-	for i := range c.pending.Join {
-		if c.pending.Join[i].ID == id {
-			c.pending.Join = slices.Delete(c.pending.Join, i, i+1)
-			return
-		}
+func (c *clock) leave(stopped pod) {
+	joined := slices.IndexFunc(c.pending.Join, func(m strategy.Member) bool { return m.ID == stopped.id() })
+	if joined >= 0 {
+		c.pending.Join = slices.Delete(c.pending.Join, joined, joined+len(stopped))
+		return
 	}
 
 	c.begin()
-	c.pending.Leave = append(c.pending.Leave, id)
+	for i := range stopped {
+		c.pending.Leave = append(c.pending.Leave, stopped[i].ID)
+	}
 }
 
-// returned records that a static member restarted within its session timeout,
+// returned records that a static pod restarted within its session timeout,
 // which causes no rebalance.
-func (c *clock) returned(id string) {
+func (c *clock) returned(started pod) {
 	c.begin()
-	c.restarted = append(c.restarted, id)
+	for i := range started {
+		c.restarted = append(c.restarted, started[i].ID)
+	}
 }
 
 // setTopics replaces the group's topics.

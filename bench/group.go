@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A run keeps every step, and a rolling deploy has two for each member. These
-// limits keep a run to about a gigabyte.
+// A rolling deploy has two steps for each member. These limits keep a run that
+// keeps its steps to about a gigabyte.
 const (
 	maxMembers    = 1000
 	maxPartitions = 20_000
@@ -40,14 +40,30 @@ const (
 // has no members. It also refuses more than 1,000 members, more than 20,000
 // partitions, or a product of both above two million.
 func ProfilesFor(group *strategy.Group) ([]Workload, error) {
-	if err := checkGroup(group); err != nil {
+	return ProfilesForPods(&simulation.Scenario{Group: *group})
+}
+
+// ProfilesForPods is like [ProfilesFor] for a group whose members share pods.
+// It reads only the Group, Hosts and HostLabel of start.
+//
+// Each workload stops, starts and adds whole pods, so rolling/quarter needs
+// eight pods. An added pod copies a present one, and has a host of its own. A
+// host with both static and dynamic members counts as two pods.
+func ProfilesForPods(start *simulation.Scenario) ([]Workload, error) {
+	// The workloads run later, when the caller may have changed the group.
+	group := start.Group.Clone()
+	start = &simulation.Scenario{Group: *group, Hosts: start.Hosts, HostLabel: start.HostLabel}
+	if err := checkGroup(start); err != nil {
 		return nil, err
 	}
 
-	// The workloads run later, when the caller may have changed the group.
-	group = group.Clone()
-	slots := slotsOf(group.Members)
-	size := len(group.Members)
+	slots := slotsOf(start)
+	size := len(slots) / 2
+	description := describeGroup(group, size)
+	unit := "member"
+	if size < len(group.Members) {
+		unit = "pod"
+	}
 
 	// Each workload uses the random stream of the built-in profile with its
 	// name.
@@ -61,7 +77,7 @@ func ProfilesFor(group *strategy.Group) ([]Workload, error) {
 			return sequence, nil
 		}
 		workloads = append(workloads, Workload{
-			Name: name, Summary: describeGroup(group) + ": " + summary, Source: sourceOf(name), New: generate,
+			Name: name, Summary: description + ": " + summary, Source: sourceOf(name), New: generate,
 		})
 	}
 
@@ -90,8 +106,8 @@ func ProfilesFor(group *strategy.Group) ([]Workload, error) {
 
 	// The first slots have one member of each subscription, and must stay
 	// filled.
-	least, most := max((size+1)/2, countSubscriptions(group.Members)), len(slots)
-	summary := fmt.Sprintf("the group scales between %d and %d members within a day", least, most)
+	least, most := max((size+1)/2, countSubscriptions(slots)), len(slots)
+	summary := fmt.Sprintf("the group scales between %d and %d %ss within a day", least, most, unit)
 	add("autoscale/any", 9, summary, func(p *pods) *Sequence {
 		p.autoscale(least, most, anySize)
 		return p.sequence(group.Topics)
@@ -101,11 +117,11 @@ func ProfilesFor(group *strategy.Group) ([]Workload, error) {
 		p.crash()
 		return p.sequence(group.Topics)
 	})
-	add("flapper", 4, "one member stops and restarts every 8 to 9 s", func(p *pods) *Sequence {
+	add("flapper", 4, "one "+unit+" stops and restarts every 8 to 9 s", func(p *pods) *Sequence {
 		p.flap()
 		return p.sequence(group.Topics)
 	})
-	add("herd", 5, "all members restart within a second", func(p *pods) *Sequence {
+	add("herd", 5, "all "+unit+"s restart within a second", func(p *pods) *Sequence {
 		p.herd()
 		return p.sequence(group.Topics)
 	})
@@ -113,7 +129,8 @@ func ProfilesFor(group *strategy.Group) ([]Workload, error) {
 }
 
 // checkGroup refuses a group that is invalid, or too large to play.
-func checkGroup(group *strategy.Group) error {
+func checkGroup(start *simulation.Scenario) error {
+	group := &start.Group
 	members := len(group.Members)
 	if members == 0 {
 		return errors.New("the group has no members")
@@ -128,7 +145,6 @@ func checkGroup(group *strategy.Group) error {
 			n, count(members, "member"), most)
 	}
 
-	start := simulation.Scenario{Group: *group}
 	return start.Check()
 }
 
@@ -140,7 +156,7 @@ func sourceOf(name string) string {
 }
 
 // describeGroup returns the start of a workload's summary.
-func describeGroup(group *strategy.Group) string {
+func describeGroup(group *strategy.Group, pods int) string {
 	static := 0
 	for _, m := range group.Members {
 		if !isDynamic(m) {
@@ -157,6 +173,10 @@ func describeGroup(group *strategy.Group) string {
 	default:
 		members = fmt.Sprintf("%d members (%d static)", size, static)
 	}
+	if pods < len(group.Members) {
+		members += " in " + count(pods, "pod")
+	}
+
 	partitions := countPartitions(group.Topics)
 	return members + ", " + count(partitions, "partition") + " of " + count(len(group.Topics), "topic")
 }

@@ -93,11 +93,11 @@ func TestWindow(t *testing.T) {
 			p.after(time.Duration(at)*time.Second, func() {
 				switch what {
 				case '-':
-					p.leave(p.members[i-1].ID)
+					p.leave(p.list[i-1])
 				case '+':
 					p.start(i-1, true)
 				case '=':
-					p.returned(p.members[i-1].ID)
+					p.returned(p.list[i-1])
 				}
 			})
 		}

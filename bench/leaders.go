@@ -32,8 +32,8 @@ func leaders(seed uint64) *Sequence {
 	)
 
 	deployment := newPods(seed, 11, members)
-	for i := range deployment.members {
-		deployment.members[i].Rack = rack(i % racks)
+	for i := range members {
+		deployment.member(i).Rack = rack(i % racks)
 	}
 
 	list := topics(topicCount, partitions)
@@ -44,7 +44,7 @@ func leaders(seed uint64) *Sequence {
 		}
 	}
 
-	scenario := &simulation.Scenario{Group: strategy.Group{Name: "bench", Topics: list, Members: deployment.members}}
+	scenario := &simulation.Scenario{Group: strategy.Group{Name: "bench", Topics: list, Members: deployment.members()}}
 	for range rounds {
 		// Partitions are numbered across all topics, to draw a tenth without
 		// repeats.

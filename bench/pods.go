@@ -18,20 +18,29 @@ const (
 	readyDelay           = 5 * time.Second  // the time between one pod's join and the next pod's stop
 )
 
-// pods simulates a deployment whose members stop and start.
+// A pod holds the members of one process, which stop and start together. They
+// are all static or all dynamic.
+type pod []strategy.Member
+
+// id tells one start of a dynamic pod from all others.
+func (p pod) id() string { return p[0].ID }
+
+func (p pod) isDynamic() bool { return isDynamic(p[0]) }
+
+// pods simulates a deployment whose pods stop and start.
 type pods struct {
 	clock
 	random   *rand.Rand
-	members  []strategy.Member        // running or restarting members, in order
+	list     []pod                    // running or restarting pods, in order
 	starts   map[string]int           // the number of starts, by original member id
-	starting map[string]bool          // ids of members that are about to join for the first time
+	starting map[string]bool          // ids of pods that are about to join for the first time
 	replaced func(m *strategy.Member) // if set, changes a member when it restarts
-	roster   *roster                  // nil unless the group is a user's; members[i] then fills slot i
+	roster   *roster                  // nil unless the group is a user's; list[i] then fills slot i
 }
 
 func isDynamic(m strategy.Member) bool { return m.InstanceID == "" }
 
-// newPods creates n members, which subscribe to all topics by default.
+// newPods creates n pods of one member, which subscribes to all topics.
 // Workloads with different streams draw different random numbers from the same
 // seed.
 func newPods(seed, stream uint64, n int) *pods {
@@ -42,23 +51,31 @@ func newPods(seed, stream uint64, n int) *pods {
 	return p
 }
 
-// add adds a member that is not running yet.
-func (p *pods) add() *strategy.Member {
+// add adds a pod that is not running yet.
+func (p *pods) add() pod {
+	var added pod
 	if p.roster != nil {
-		member := p.roster.start(len(p.members))
-		p.members = append(p.members, member)
+		added = p.roster.start(len(p.list))
 	} else {
 		id := fmt.Sprintf("pod-%d", len(p.starts)+1)
 		p.starts[id] = 1
-		p.members = append(p.members, strategy.Member{ID: id, Generation: strategy.NoGeneration})
+		added = pod{{ID: id, Generation: strategy.NoGeneration}}
 	}
-	return &p.members[len(p.members)-1]
+
+	p.list = append(p.list, added)
+	return added
 }
+
+// member returns the only member of pod i in a built-in workload.
+func (p *pods) member(i int) *strategy.Member { return &p.list[i][0] }
+
+// members returns a copy of the members of all pods.
+func (p *pods) members() []strategy.Member { return slices.Concat(p.list...) }
 
 // static gives all members instance ids.
 func (p *pods) static() {
-	for i := range p.members {
-		p.members[i].InstanceID = p.members[i].ID
+	for i := range p.list {
+		p.member(i).InstanceID = p.member(i).ID
 	}
 }
 
@@ -82,14 +99,16 @@ func (p *pods) within(d time.Duration) time.Duration {
 	return time.Duration(p.random.Int64N(int64(d/time.Millisecond))) * time.Millisecond
 }
 
-// renew gives member i its id after a restart. A static member keeps its id.
+// renew gives pod i its members after a restart. A static member keeps its id.
 func (p *pods) renew(i int) {
-	member := &p.members[i]
 	if p.roster != nil {
-		*member = p.roster.start(i)
+		p.list[i] = p.roster.start(i)
 		return
 	}
 
+	// A scheduled leave may still hold the old pod.
+	p.list[i] = slices.Clone(p.list[i])
+	member := p.member(i)
 	if p.replaced != nil {
 		p.replaced(member)
 	}
@@ -103,19 +122,19 @@ func (p *pods) renew(i int) {
 	member.ID = fmt.Sprintf("%s~%d", original, p.starts[original])
 }
 
-// stop shuts member i down gracefully and restarts it after a downtime. The
-// optional callback runs once the member has rejoined. A static member leaves
-// the group only if its session expires.
+// stop shuts pod i down gracefully and restarts it after a downtime. The
+// optional callback runs once the pod has rejoined. Static members leave the
+// group only if their sessions expire.
 func (p *pods) stop(i int, then func()) {
-	member := &p.members[i]
+	old := p.list[i]
 	downtime := p.downtime()
 
-	removed := member.InstanceID == "" || downtime > staticSessionTimeout
-	switch id := member.ID; {
-	case member.InstanceID == "":
-		p.leave(id)
+	removed := old.isDynamic() || downtime > staticSessionTimeout
+	switch {
+	case old.isDynamic():
+		p.leave(old)
 	case removed:
-		p.after(staticSessionTimeout, func() { p.leave(id) })
+		p.after(staticSessionTimeout, func() { p.leave(old) })
 	}
 
 	p.after(downtime, func() {
@@ -126,26 +145,25 @@ func (p *pods) stop(i int, then func()) {
 	})
 }
 
-// start rejoins member i, as a new member if the group has removed it.
+// start rejoins pod i, with new members if the group has removed its old ones.
 func (p *pods) start(i int, removed bool) {
-	member := &p.members[i]
 	p.renew(i)
 	if !removed {
-		p.returned(member.ID)
+		p.returned(p.list[i])
 		return
 	}
-	p.join(*member)
+	p.join(p.list[i])
 }
 
-// roll restarts all members, with up to atOnce restarts in progress. Each
-// replacement must be ready before the next member stops. The optional callback
+// roll restarts all pods, with up to atOnce restarts in progress. Each
+// replacement must be ready before the next pod stops. The optional callback
 // runs once the last replacement is ready.
 func (p *pods) roll(atOnce int, then func()) {
 	next := 0
-	remaining := len(p.members)
+	remaining := len(p.list)
 	var restartNext func()
 	restartNext = func() {
-		if next == len(p.members) {
+		if next == len(p.list) {
 			return
 		}
 		i := next
@@ -162,30 +180,30 @@ func (p *pods) roll(atOnce int, then func()) {
 
 	// Each restart triggers another, so starting atOnce of them keeps that many
 	// going.
-	for range min(atOnce, len(p.members)) {
+	for range min(atOnce, len(p.list)) {
 		p.after(p.within(time.Second), restartNext) // each pod first finishes its record in flight
 	}
 }
 
-// surge replaces all members, with up to atOnce replacements in progress. Each
-// old member stops after its replacement has joined. A static member restarts
+// surge replaces all pods, with up to atOnce replacements in progress. Each
+// old pod stops after its replacement has joined. A static pod restarts
 // in place, because two members cannot share an instance id.
 func (p *pods) surge(atOnce int) {
 	next := 0
 	var replaceNext func()
 	replaceNext = func() {
-		if next == len(p.members) {
+		if next == len(p.list) {
 			return
 		}
 		i := next
 		next++
 
-		if !isDynamic(p.members[i]) {
+		if !p.list[i].isDynamic() {
 			p.stop(i, func() { p.after(readyDelay, replaceNext) })
 			return
 		}
 
-		old := p.members[i].ID
+		old := p.list[i]
 		p.after(p.downtime(), func() {
 			p.start(i, true)
 			p.after(readyDelay, func() {
@@ -195,7 +213,7 @@ func (p *pods) surge(atOnce int) {
 		})
 	}
 
-	for range min(atOnce, len(p.members)) {
+	for range min(atOnce, len(p.list)) {
 		replaceNext()
 	}
 }
@@ -204,14 +222,14 @@ func (p *pods) surge(atOnce int) {
 // members.
 func (p *pods) sequence(topics []strategy.Topic) *Sequence {
 	// Copy the members first, because the scheduled actions change them.
-	start := strategy.Group{Name: "bench", Topics: topics, Members: slices.Clone(p.members)}
+	start := strategy.Group{Name: "bench", Topics: topics, Members: p.members()}
 	p.run()
 	return p.clock.sequence(start)
 }
 
-// deploy is like sequence, for events that replace each member once.
+// deploy is like sequence, for events that replace each pod once.
 func (p *pods) deploy(topics []strategy.Topic) *Sequence {
 	sequence := p.sequence(topics)
-	sequence.Deploy = slices.ContainsFunc(p.members, isDynamic)
+	sequence.Deploy = slices.ContainsFunc(p.list, pod.isDynamic)
 	return sequence
 }

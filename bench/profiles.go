@@ -121,7 +121,7 @@ func (p *pods) crash() {
 	)
 
 	var elapsed time.Duration
-	dead := map[string]bool{} // by member id; a pod that is down cannot crash again
+	dead := map[string]bool{} // by id; a pod that is down cannot crash again
 	for {
 		// The times between independent crashes are exponentially distributed.
 		seconds := p.random.ExpFloat64() / crashesPerWeek * 7 * 24 * 3600
@@ -131,17 +131,17 @@ func (p *pods) crash() {
 		}
 
 		p.after(elapsed, func() {
-			i := p.random.IntN(len(p.members))
-			old := p.members[i].ID
-			if dead[old] {
+			i := p.random.IntN(len(p.list))
+			old := p.list[i]
+			if dead[old.id()] {
 				return
 			}
-			dead[old] = true
+			dead[old.id()] = true
 
 			// A static member sends no LeaveGroup in a planned stop either, so
 			// its crash looks the same to the group.
-			if !isDynamic(p.members[i]) {
-				p.stop(i, func() { delete(dead, old) })
+			if !old.isDynamic() {
+				p.stop(i, func() { delete(dead, old.id()) })
 				return
 			}
 
@@ -157,15 +157,15 @@ func flapper(seed uint64) *Sequence {
 	return p.sequence(deployedTopics())
 }
 
-// flap takes a member down for half of each cycle. It prefers a dynamic member,
+// flap takes a pod down for half of each cycle. It prefers a dynamic pod,
 // because a static one is back before the group notices.
 func (p *pods) flap() {
 	const cycles = 40
-	flapping := p.random.IntN(len(p.members))
-	if !isDynamic(p.members[flapping]) {
-		flapping = max(0, slices.IndexFunc(p.members, isDynamic))
+	flapping := p.random.IntN(len(p.list))
+	if !p.list[flapping].isDynamic() {
+		flapping = max(0, slices.IndexFunc(p.list, pod.isDynamic))
 	}
-	leaves := isDynamic(p.members[flapping])
+	leaves := p.list[flapping].isDynamic()
 
 	remaining := cycles
 	var cycle func()
@@ -177,7 +177,7 @@ func (p *pods) flap() {
 
 		half := 4*time.Second + p.within(500*time.Millisecond)
 		if leaves {
-			p.leave(p.members[flapping].ID)
+			p.leave(p.list[flapping])
 		}
 		p.after(half, func() {
 			p.start(flapping, leaves)
@@ -194,9 +194,9 @@ func herd(seed uint64) *Sequence {
 	return p.sequence(topics(4, 30))
 }
 
-// herd restarts all members within a second.
+// herd restarts all pods within a second.
 func (p *pods) herd() {
-	for i := range p.members {
+	for i := range p.list {
 		p.after(p.within(time.Second), func() { p.stop(i, nil) })
 	}
 }
@@ -237,8 +237,8 @@ func mixed(seed uint64) *Sequence {
 	}
 
 	// A process is a run of consecutive members, one for each topic.
-	for i := range deployment.members {
-		deployment.members[i].Topics = []string{list[i%len(list)].Name}
+	for i := range deployment.list {
+		deployment.member(i).Topics = []string{list[i%len(list)].Name}
 	}
 
 	process := 0
@@ -251,7 +251,7 @@ func mixed(seed uint64) *Sequence {
 		process++
 
 		for i := range sizes {
-			deployment.leave(deployment.members[first+i].ID)
+			deployment.leave(deployment.list[first+i])
 		}
 		deployment.after(deployment.downtime(), func() {
 			for i := range sizes {

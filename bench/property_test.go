@@ -112,7 +112,7 @@ func TestClock(t *testing.T) {
 				}
 				last = p.now
 				if there[x.member] {
-					p.leave(p.members[x.member].ID)
+					p.leave(p.list[x.member])
 				} else {
 					p.start(x.member, true)
 				}
@@ -134,7 +134,7 @@ func TestClock(t *testing.T) {
 			got[m.ID] = true
 		}
 		want := map[string]bool{}
-		for i, m := range p.members {
+		for i, m := range p.members() {
 			if there[i] {
 				want[m.ID] = true
 			}

@@ -3,57 +3,62 @@ package bench
 import (
 	"fmt"
 	"math/rand/v2"
-
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // A roster fills the slots of a user's group during one sequence.
 type roster struct {
 	slots  []slot
 	random *rand.Rand
-	last   []string          // the id of each slot's latest member, or ""
+	last   []pod             // each slot's latest pod, or nil
 	pods   map[string]string // see [Sequence]; it has every id that is taken
 }
 
-// newRosterPods creates the members of the first n slots.
+// newRosterPods creates the pods of the first n slots.
 func newRosterPods(seed, stream uint64, slots []slot, n int) *pods {
 	p := newPods(seed, stream, 0)
-	p.roster = &roster{slots: slots, random: p.random, last: make([]string, len(slots)), pods: map[string]string{}}
+	p.roster = &roster{slots: slots, random: p.random, last: make([]pod, len(slots)), pods: map[string]string{}}
 
 	// Reserve the given names, since a~2 may be another member than a.
 	for _, s := range slots {
-		if !s.addsUUID {
-			p.roster.pods[s.member.ID] = s.member.ID
+		for _, given := range s.templates {
+			if !given.addsUUID {
+				p.roster.pods[given.member.ID] = given.member.ID
+			}
 		}
 	}
 
 	for i := range n {
-		// Only a slot's first member keeps the given uptime.
-		member := p.add()
-		member.Uptime = slots[i].member.Uptime
+		// Only a slot's first members keep the given uptimes.
+		first := p.add()
+		for k := range first {
+			first[k].Uptime = slots[i].templates[k].member.Uptime
+		}
 	}
 	return p
 }
 
-// start returns the next member of slot i.
-func (r *roster) start(i int) strategy.Member {
-	member := r.slots[i].member
-	member.ID = r.nextID(i)
-	member.Uptime = 0
+// start returns the next pod of slot i.
+func (r *roster) start(i int) pod {
+	started := make(pod, len(r.slots[i].templates))
+	for k := range started {
+		started[k] = r.slots[i].templates[k].member
+		started[k].ID = r.nextID(i, k)
+		started[k].Uptime = 0
+		r.pods[started[k].ID] = fmt.Sprint("slot ", i)
+	}
 
-	r.last[i] = member.ID
-	r.pods[member.ID] = fmt.Sprint("slot ", i)
-	return member
+	r.last[i] = started
+	return started
 }
 
-// nextID returns the id of the next member of slot i. A static member keeps its
-// id when it restarts.
-func (r *roster) nextID(i int) string {
-	current := &r.slots[i]
-	restarts := r.last[i] != ""
+// nextID returns the id of member k in the next pod of slot i. A static member
+// keeps its id when it restarts.
+func (r *roster) nextID(i, k int) string {
+	current := &r.slots[i].templates[k]
+	restarts := r.last[i] != nil
 	switch {
 	case restarts && !isDynamic(current.member):
-		return r.last[i]
+		return r.last[i][k].ID
 	case current.addsUUID:
 		return current.member.ID + r.uuid()
 	case !restarts:

@@ -3,15 +3,23 @@ package bench
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A slot is a place in a user's group, which one member after another fills.
+// A slot is a place in a user's group, which one pod after another fills.
 type slot struct {
+	host      string // "" for a single member without one
+	templates []template
+}
+
+// A template describes one member of a slot's pods.
+type template struct {
 	member strategy.Member
 	// addsUUID says that a broker makes up the id. member.ID is then only the
 	// part before the UUID.
@@ -23,28 +31,82 @@ var (
 	generated  = regexp.MustCompile(`^(member-)\d+$`) // by [simulation.NewMembers]
 )
 
-// slotsOf returns a slot for each member, followed by a copy of each. A group
-// that scales fills the first slots.
-func slotsOf(members []strategy.Member) []slot {
-	slots := make([]slot, len(members))
-	for i, m := range members {
-		slots[i] = newSlot(m)
-	}
+// slotsOf returns a slot for each pod, followed by a copy of each. A group that
+// scales fills the first slots.
+func slotsOf(start *simulation.Scenario) []slot {
+	slots := byHost(start.Group.Members, start.Hosts)
 
 	// The order must not depend on the input's order or on its UUIDs.
-	slices.SortFunc(slots, compareSlots)
+	for _, s := range slots {
+		slices.SortFunc(s.templates, compareTemplates)
+	}
+	slices.SortFunc(slots, func(a, b slot) int {
+		return cmp.Or(slices.CompareFunc(a.templates, b.templates, compareTemplates), cmp.Compare(a.host, b.host))
+	})
 
 	// Interleave by subscription last, so that it takes precedence: a group
 	// that shrinks must keep a member of each subscription.
 	slots = interleave(slots, kindOf)
 	slots = interleave(slots, subscriptionOf)
 
-	copies := copySlots(slots)
-	return slices.Concat(slots, copies)
+	slots = slices.Concat(slots, copySlots(slots))
+	for _, s := range slots {
+		s.labelHost(start.HostLabel)
+	}
+	return slots
 }
 
-// newSlot returns a member's slot, without the state of earlier rebalances.
-func newSlot(member strategy.Member) slot {
+// byHost puts the members on each host into one slot. A host with both static
+// and dynamic members gets a slot for each kind, as they restart differently.
+func byHost(members []strategy.Member, hosts map[string]string) (slots []slot) {
+	type key struct {
+		host    string
+		dynamic bool
+	}
+
+	indexOf := map[key]int{}
+	for _, member := range members {
+		place := key{hosts[member.ID], isDynamic(member)}
+		index, seen := indexOf[place]
+		if !seen || place.host == "" {
+			index = len(slots)
+			indexOf[place] = index
+			slots = append(slots, slot{host: place.host})
+		}
+		slots[index].templates = append(slots[index].templates, newTemplate(member))
+	}
+	return slots
+}
+
+// labelHost makes the slot's members send their host in a label, unless the
+// label or the host is "".
+func (s slot) labelHost(label string) {
+	if label == "" || s.host == "" {
+		return
+	}
+
+	for i := range s.templates {
+		member := &s.templates[i].member
+		labels := map[string]string{}
+		maps.Copy(labels, member.Labels)
+		labels[label] = s.host
+		member.Labels = labels
+	}
+}
+
+// key returns equal text for slots whose members have equal keys.
+func (s slot) key(keyOf func(strategy.Member) string) string {
+	keys := make([]string, len(s.templates))
+	for i := range s.templates {
+		keys[i] = keyOf(s.templates[i].member)
+	}
+
+	slices.Sort(keys)
+	return strings.Join(slices.Compact(keys), "\n")
+}
+
+// newTemplate returns a member without the state of earlier rebalances.
+func newTemplate(member strategy.Member) template {
 	member.Generation = strategy.NoGeneration
 	member.UserData = nil
 	member.Owned = nil
@@ -58,12 +120,12 @@ func newSlot(member strategy.Member) slot {
 	if match != nil {
 		member.ID = match[1]
 	}
-	return slot{member: member, addsUUID: match != nil}
+	return template{member: member, addsUUID: match != nil}
 }
 
-// compareSlots puts shorter names first, so that pod-10 stops before pod-9 when
-// the group shrinks.
-func compareSlots(a, b slot) int {
+// compareTemplates puts shorter names first, so that pod-10 stops before pod-9
+// when the group shrinks.
+func compareTemplates(a, b template) int {
 	nameA, nameB := cmp.Or(a.member.InstanceID, a.member.ID), cmp.Or(b.member.InstanceID, b.member.ID)
 	if order := cmp.Or(cmp.Compare(len(nameA), len(nameB)), cmp.Compare(nameA, nameB)); order != 0 {
 		return order
@@ -91,10 +153,11 @@ func subscriptionOf(m strategy.Member) string {
 	return fmt.Sprintf("%q", slices.Sorted(slices.Values(m.Topics)))
 }
 
-func countSubscriptions(members []strategy.Member) int {
+// countSubscriptions counts the slots that differ in what their members read.
+func countSubscriptions(slots []slot) int {
 	seen := map[string]bool{}
-	for _, m := range members {
-		seen[subscriptionOf(m)] = true
+	for _, s := range slots {
+		seen[s.key(subscriptionOf)] = true
 	}
 	return len(seen)
 }
@@ -110,7 +173,7 @@ func interleave(slots []slot, keyOf func(strategy.Member) string) []slot {
 	list := make([]ranked, len(slots))
 	sizes := map[string]int{}
 	for i, s := range slots {
-		key := keyOf(s.member)
+		key := s.key(keyOf)
 		list[i] = ranked{s, key, sizes[key]}
 		sizes[key]++
 	}
@@ -131,23 +194,37 @@ func copySlots(slots []slot) []slot {
 	// A new name may serve as both id and instance id, so it must avoid both.
 	var taken []strategy.Member
 	for _, s := range slots {
-		taken = append(taken, strategy.Member{ID: s.member.ID}, strategy.Member{ID: s.member.InstanceID})
+		for _, t := range s.templates {
+			taken = append(taken, strategy.Member{ID: t.member.ID}, strategy.Member{ID: t.member.InstanceID})
+		}
 	}
-	names := simulation.NewMembers(taken, len(slots))
+	names := simulation.NewMembers(taken, len(taken)/2)
 
-	copies := slices.Clone(slots)
-	for i := range copies {
-		copied := &copies[i]
-		if copied.addsUUID && isDynamic(copied.member) {
-			continue // the UUID tells the copy apart
+	copies := make([]slot, len(slots))
+	for i, s := range slots {
+		copies[i].templates = slices.Clone(s.templates)
+		if s.host != "" {
+			copies[i].host = "copy of " + s.host
 		}
 
-		copied.member.ID = names[0].ID
-		copied.addsUUID = false
-		if !isDynamic(copied.member) {
-			copied.member.InstanceID = copied.member.ID
+		for k := range copies[i].templates {
+			copied := &copies[i].templates[k]
+			if copied.addsUUID && isDynamic(copied.member) {
+				continue // the UUID tells the copy apart
+			}
+			copied.rename(names[0].ID)
+			names = names[1:]
 		}
-		names = names[1:]
 	}
 	return copies
+}
+
+// rename gives the member a fixed id, which a static member also takes for its
+// instance id.
+func (t *template) rename(id string) {
+	t.member.ID = id
+	t.addsUUID = false
+	if !isDynamic(t.member) {
+		t.member.InstanceID = id
+	}
 }

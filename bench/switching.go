@@ -18,8 +18,8 @@ const offers = "offers"
 func switching(seed uint64) *Sequence {
 	deployment := newPods(seed, 10, deployed)
 	offer := func(m *strategy.Member, names string) { m.Labels = map[string]string{offers: names} }
-	for i := range deployment.members {
-		offer(&deployment.members[i], "range")
+	for i := range deployed {
+		offer(deployment.member(i), "range")
 	}
 
 	deployment.replaced = func(m *strategy.Member) { offer(m, "measured,range") }

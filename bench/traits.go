@@ -15,7 +15,8 @@ import (
 // [Workload.With] gives them to a generated workload.
 type Traits struct {
 	// Labels lists the values of each label. Members take them in turn, and keep
-	// them when they restart. A member whose value is "" lacks the label.
+	// them when they restart. The members of a pod share a turn. A member whose
+	// value is "" lacks the label.
 	Labels map[string][]string
 	// Racks are taken in turn by members, and by partition leaders. A partition
 	// has a second replica in the next rack. If the workload has racks of its
@@ -73,6 +74,10 @@ func needsTopics(s *simulation.Scenario) bool {
 // apply returns a copy of a scenario with the traits. pods names the pod of
 // each member id that does not show it.
 func (t Traits) apply(scenario *simulation.Scenario, pods map[string]string) (*simulation.Scenario, error) {
+	if pods == nil {
+		pods = scenario.Hosts
+	}
+
 	rewrite := rewriter{
 		Traits: t, names: map[string]string{}, pods: pods,
 		memberTurns: turns{}, rackTurns: turns{}, topicTurns: turns{},

@@ -17,6 +17,7 @@ type change struct {
 	restart []string          // ids of static members that restart in place
 	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member
+	hosts   map[string]string    // of the members in join, by id
 	topics  func(t *state) error // changes the topics
 	quiet   bool                 // the change triggers no rebalance
 }
@@ -86,7 +87,8 @@ func (t *state) update(step *change) (gone []strategy.Member, err error) {
 	}
 
 	for i := range step.join {
-		m, err := t.admit(step.join[i])
+		joiner := t.place(step.join[i], step.hosts[step.join[i].ID])
+		m, err := t.admit(joiner)
 		if err != nil {
 			return nil, err
 		}
@@ -321,6 +323,21 @@ func (t *state) grow(counts map[string]int32) error {
 	}
 
 	return t.setTopics(topics)
+}
+
+// succeed adds the successor of a dynamic member to a change, on the same host.
+func (t *state) succeed(step *change, old *strategy.Member, taken map[string]bool) {
+	successor := t.replacement(old, taken)
+	step.join = append(step.join, successor)
+
+	host := t.hosts[old.ID]
+	if host == "" {
+		return
+	}
+	if step.hosts == nil {
+		step.hosts = map[string]string{}
+	}
+	step.hosts[successor.ID] = host
 }
 
 // replacement returns a restarted dynamic member, which has a new id and no

@@ -116,11 +116,35 @@ func (d *decoder) join(value *node) (Event, error) {
 		return Join{Count: int(count)}, err
 	}
 
-	members, err := d.members(value, false)
+	if slices.ContainsFunc(value.pairs, func(field pair) bool { return field.key.text == "count" }) {
+		return d.countedJoin(value)
+	}
+
+	members, hosts, err := d.members(value, false)
 	if err == nil && len(members) == 0 {
 		return nil, d.at(value, "join names no members")
 	}
-	return Join{Members: members}, err
+	return Join{Members: members, Hosts: hosts}, err
+}
+
+// countedJoin decodes a Join event from a count and what its members share.
+func (d *decoder) countedJoin(value *node) (Event, error) {
+	var like hostedMember
+	var count int64
+	fields := d.sharedFields(&like)
+	fields["count"] = func(v *node) (err error) {
+		count, err = d.number(v, "a number of members", 1, MaxMembers)
+		return err
+	}
+	if err := d.fields(value, "a join with a count", fields); err != nil {
+		return nil, err
+	}
+
+	event := Join{Count: int(count), Like: &like.Member}
+	if like.host != "" {
+		event.Hosts = []string{like.host}
+	}
+	return event, nil
 }
 
 // deploy decodes a Deploy event from its fields, or from patterns alone.

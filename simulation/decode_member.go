@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -11,17 +12,18 @@ import (
 )
 
 // members decodes a list of members. For the initial group, it also accepts a
-// member count. In an event, it also accepts a single member.
-func (d *decoder) members(value *node, initial bool) ([]strategy.Member, error) {
+// member count. In an event, it also accepts a single member. hosts has the
+// host of each member, or is nil if none has one.
+func (d *decoder) members(value *node, initial bool) (members []strategy.Member, hosts []string, err error) {
 	if initial && isCount(value) {
 		count, err := d.number(value, "a number of members", 0, MaxMembers)
-		return NewMembers(nil, int(count)), err
+		return NewMembers(nil, int(count)), nil, err
 	}
 
 	items := value.items
 	if value.kind != list {
 		if initial {
-			return nil, d.at(value, "members must be a list or a number, not %s", value)
+			return nil, nil, d.at(value, "members must be a list or a number, not %s", value)
 		}
 		items = []*node{value}
 
@@ -36,23 +38,36 @@ func (d *decoder) members(value *node, initial bool) ([]strategy.Member, error) 
 		}
 	}
 	if len(items) > MaxMembers {
-		return nil, d.at(value, "more than %d members", MaxMembers)
+		return nil, nil, d.at(value, "more than %d members", MaxMembers)
 	}
 
-	members := make([]strategy.Member, len(items))
+	members = make([]strategy.Member, len(items))
 	for i, item := range items {
 		member, err := d.member(item)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		members[i] = member
+		members[i] = member.Member
+
+		if member.host != "" && hosts == nil {
+			hosts = make([]string, len(items))
+		}
+		if hosts != nil {
+			hosts[i] = member.host
+		}
 	}
-	return members, nil
+	return members, hosts, nil
+}
+
+// A hostedMember is a member as a file describes it.
+type hostedMember struct {
+	strategy.Member
+	host string
 }
 
 // member decodes a member from its fields, or from its id alone.
-func (d *decoder) member(value *node) (strategy.Member, error) {
-	member := strategy.Member{Generation: strategy.NoGeneration}
+func (d *decoder) member(value *node) (hostedMember, error) {
+	member := hostedMember{Member: strategy.Member{Generation: strategy.NoGeneration}}
 	if value.kind == scalar {
 		if hasProperty(value) {
 			return member, d.at(value,
@@ -66,31 +81,22 @@ func (d *decoder) member(value *node) (strategy.Member, error) {
 	}
 
 	var idNode *node
-	err := d.fields(value, "a member", map[string]func(v *node) error{
+	fields := d.sharedFields(&member)
+	maps.Copy(fields, map[string]func(v *node) error{
 		"id": func(v *node) (err error) {
 			idNode = v
 			member.ID, err = d.name(v, "a member's id")
 			return err
 		},
 		"instance": func(v *node) (err error) { member.InstanceID, err = d.name(v, "an instance id"); return err },
-		"rack":     func(v *node) (err error) { member.Rack, err = d.name(v, "a rack"); return err },
-		"topics":   func(v *node) (err error) { member.Topics, err = d.subscription(v); return err },
-		"capacity": func(v *node) (err error) {
-			member.Capacity, err = d.capacity(v)
-			member.Draining = member.Capacity == 0
-			return err
-		},
-		"labels":  func(v *node) (err error) { member.Labels, err = d.labels(v); return err },
-		"uptime":  func(v *node) (err error) { member.Uptime, err = d.uptime(v); return err },
-		"signals": func(v *node) (err error) { member.Signals, err = d.memberSignals(v); return err },
-		"owned":   func(v *node) (err error) { member.Owned, err = d.owned(v); return err },
+		"owned":    func(v *node) (err error) { member.Owned, err = d.owned(v); return err },
 		"generation": func(v *node) error {
 			generation, err := d.number(v, "a generation", int64(strategy.NoGeneration), maxGeneration)
 			member.Generation = int32(generation)
 			return err
 		},
 	})
-	if err != nil {
+	if err := d.fields(value, "a member", fields); err != nil {
 		return member, err
 	}
 
@@ -99,6 +105,58 @@ func (d *decoder) member(value *node) (strategy.Member, error) {
 	}
 	d.subject(member.ID, idNode)
 	return member, nil
+}
+
+// sharedFields returns the decoders of the fields that several members can have
+// in common.
+func (d *decoder) sharedFields(member *hostedMember) map[string]func(v *node) error {
+	return map[string]func(v *node) error{
+		"host":   func(v *node) (err error) { member.host, err = d.name(v, "a host"); return err },
+		"rack":   func(v *node) (err error) { member.Rack, err = d.name(v, "a rack"); return err },
+		"topics": func(v *node) (err error) { member.Topics, err = d.subscription(v); return err },
+		"capacity": func(v *node) (err error) {
+			member.Capacity, err = d.capacity(v)
+			member.Draining = member.Capacity == 0
+			return err
+		},
+		"labels":  func(v *node) (err error) { member.Labels, err = d.labels(v); return err },
+		"uptime":  func(v *node) (err error) { member.Uptime, err = d.uptime(v); return err },
+		"signals": func(v *node) (err error) { member.Signals, err = d.memberSignals(v); return err },
+	}
+}
+
+// initialMembers decodes the field members into a scenario.
+func (d *decoder) initialMembers(value *node, scenario *Scenario) error {
+	members, hosts, err := d.members(value, true)
+	if err != nil {
+		return err
+	}
+
+	scenario.Group.Members = members
+	if hosts != nil {
+		scenario.Hosts = map[string]string{}
+	}
+	for i, host := range hosts {
+		if host != "" {
+			scenario.Hosts[members[i].ID] = host
+		}
+	}
+	return nil
+}
+
+// pods decodes the field pods, and spreads the scenario's members over them.
+func (d *decoder) pods(value *node, scenario *Scenario) error {
+	members := scenario.Group.Members
+	switch {
+	case len(members) == 0:
+		return d.at(value, "pods needs the field members, with the number of members in all pods together")
+	case scenario.Hosts != nil:
+		return d.at(value, "pods cannot be used if members have the field host; use only one of them")
+	}
+
+	count, err := d.number(value, "a number of pods", 1, int64(len(members)))
+	scenario.Hosts = NewHosts(members, int(count))
+	return err
 }
 
 // property matches a member's property in the syntax of a command-line flag,

@@ -17,7 +17,8 @@ import (
 //
 // Events select members by id or by glob pattern. In a pattern, * matches any
 // characters, ? matches one character, and [abc] or [a-z] matches one from a
-// set. A pattern that matches no member is an error.
+// set. A pattern that matches no id selects the members on the hosts that it
+// matches; see [Scenario.Hosts]. One that matches neither is an error.
 type Event interface {
 	// String describes the event in one line, such as "join billing-3".
 	String() string
@@ -38,18 +39,23 @@ type Join struct {
 	// Like, if not nil, gives the members that Count adds their rack, topics,
 	// capacity, labels, uptime and signals.
 	Like *strategy.Member
+	// Hosts lists the hosts of the new members, which take them in turn. So a
+	// single name adds one pod. A member that gets "" has no host.
+	Hosts []string
 }
 
 // Leave permanently removes all matching members in one step.
 type Leave struct{ Members []string }
 
-// Deploy replaces all matching members in batches, in natural id order
-// (billing-2 before billing-10). Each leave and each join is a separate step.
+// Deploy replaces all matching members in batches of pods, in natural id order
+// (billing-2 before billing-10). A pod is the matching members on one host, or
+// a single member without a host. Each leave and each join of a pod is a
+// separate step, and a replacement stays on its predecessor's host.
 //
 // In each batch, Surge replacements join first. Then Surge + MaxUnavailable
-// members leave, and the remaining replacements join. Static members always
-// restart in place, because two members cannot share an instance id. Their
-// steps cause no rebalance.
+// pods leave, and the remaining replacements join. A pod with a static member
+// never surges, because two members cannot share an instance id. Static members
+// restart in place, and cause no rebalance.
 type Deploy struct {
 	Members        []string
 	Surge          int

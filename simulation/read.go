@@ -106,7 +106,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 
 	scenario := &Scenario{}
 	d.begin(root)
-	var topics, events *node
+	var topics, pods, events *node
 	err := d.fields(root, aScenario, map[string]func(v *node) error{
 		"group": func(v *node) (err error) {
 			scenario.Group.Name, err = d.name(v, "the group's name")
@@ -117,7 +117,9 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 			scenario.Group.Topics, err = d.topicList(v)
 			return err
 		},
-		"members": func(v *node) (err error) { scenario.Group.Members, err = d.members(v, true); return err },
+		"members":    func(v *node) error { return d.initialMembers(v, scenario) },
+		"pods":       later(&pods),
+		"host_label": func(v *node) (err error) { scenario.HostLabel, err = d.name(v, "a label"); return err },
 		"strategy": func(v *node) (err error) {
 			scenario.Strategies, err = d.names(v, "a strategy")
 			for _, item := range items(v) {
@@ -138,6 +140,12 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 	}
 	if len(scenario.Group.Topics) == 0 {
 		return nil, d.at(topics, "there are no topics")
+	}
+
+	if pods != nil {
+		if err := d.pods(pods, scenario); err != nil {
+			return nil, err
+		}
 	}
 
 	// Decode the events last, wherever they are in the file. Each begins a new

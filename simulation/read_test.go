@@ -22,8 +22,8 @@ func TestBadInput(t *testing.T) {
 		{"a\x00b", "x: is not a text file"},
 		{"a\n\xffb", "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
 		{"just text",
-			"x:1:1: a scenario must be a mapping of assert, events, group, members, strategy, topics, not just text"},
-		{"- a", "x:1:1: a scenario must be a mapping of assert, events, group, members, strategy, topics, not a list"},
+			"x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not just text"},
+		{"- a", "x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"members: 3", "x:1:1: there are no topics"},
 		{"topics: {}", "x:1:9: there are no topics"},
 		{"topics: {a: 1}\nmemers: 3", `x:2:1: a scenario has no field "memers"; did you mean "members"?`},
@@ -47,7 +47,7 @@ func TestBadInput(t *testing.T) {
 		{"[a]: 1", "x:1:1: a key must be a string, not a list"},
 		{"{[a]: 1}", "x:1:2: a key must be a string, not a list"},
 		{"[a b: c]",
-			"x:1:1: a scenario must be a mapping of assert, events, group, members, strategy, topics, not a list"},
+			"x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"[,]", "x:1:2: while parsing a flow node that begins in line 1, column 2: did not find expected node content"},
 		{strings.Repeat("[", 100), "x:1:33: exceeded max depth of 32"},
 		{strings.Repeat("- ", 100), "x:1:65: exceeded max depth of 32"},
@@ -101,7 +101,7 @@ func TestBadInput(t *testing.T) {
 		{"topics: {a: 3}\nmembers: {m: 1}", "x:2:10: members must be a list or a number, not a mapping"},
 		{"topics: {a: 3}\nmembers: [m, m]", `x:2:14: member "m" is in the group already`},
 		{"topics: {a: 3}\nmembers: [[m]]",
-			"x:2:11: a member must be a mapping of capacity, generation, id, instance, labels, owned, rack, " +
+			"x:2:11: a member must be a mapping of capacity, generation, host, id, instance, labels, owned, rack, " +
 				"signals, topics, uptime, not a list"},
 		{"topics: {a: 3}\nmembers: [{rack: a}]", "x:2:11: a member has no id"},
 		{"topics: {a: 3}\nmembers: [{id: m, capcity: 1}]", `x:2:19: a member has no field "capcity"; did you mean "capacity"?`},

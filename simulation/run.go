@@ -15,6 +15,8 @@ import (
 type Result struct {
 	Strategy string // the strategy's specification
 	Steps    []Step // the first step is the initial assignment
+	// Hosts maps the id of each member in any step to its host, if it has one.
+	Hosts map[string]string
 }
 
 // A Step is the state of the group after one event, or after one leave or join
@@ -136,6 +138,7 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 		}
 	}
 
+	r.result.Hosts = current.hosts
 	return r.result, nil
 }
 

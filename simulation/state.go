@@ -29,6 +29,9 @@ type state struct {
 	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
+	hosts     map[string]string // by member id; it keeps those of members that have left
+	hostLabel string            // see Scenario.HostLabel
+
 	describe func(*strategy.Member) // adjusts each member before a rebalance; see Scenario.Describe
 
 	userDataFor string // see Scenario.UserDataFor
@@ -62,6 +65,7 @@ func newState(scenario *Scenario) (*state, error) {
 		name:        scenario.Group.Name,
 		known:       map[string]member{},
 		instances:   map[string]string{},
+		hostLabel:   scenario.HostLabel,
 		describe:    scenario.Describe,
 		userDataFor: scenario.UserDataFor,
 	}
@@ -75,7 +79,10 @@ func newState(scenario *Scenario) (*state, error) {
 	if err := start.create(scenario.Group.Topics); err != nil {
 		return nil, wrap(err)
 	}
-	if _, err := start.update(&change{join: scenario.Group.Members}); err != nil {
+	if _, err := start.update(&change{join: scenario.Group.Members, hosts: scenario.Hosts}); err != nil {
+		return nil, wrap(err)
+	}
+	if err := start.checkHosts(scenario.Hosts); err != nil {
 		return nil, wrap(err)
 	}
 	if err := start.countStep(); err != nil {
@@ -104,6 +111,7 @@ func (t *state) clone() *state {
 	c := *t
 	c.known = maps.Clone(t.known)
 	c.instances = maps.Clone(t.instances)
+	c.hosts = maps.Clone(t.hosts)
 	return &c
 }
 
@@ -226,6 +234,14 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 			}
 		}
 
+		// Ids take precedence over hosts.
+		if len(found) == before && len(t.hosts) > 0 {
+			if err := t.spend(len(t.members)); err != nil {
+				return nil, err
+			}
+			found = append(found, t.onHosts(pattern)...)
+		}
+
 		if len(found) == before {
 			return nil, t.unknownMember(pattern)
 		}
@@ -270,7 +286,12 @@ func (t *state) unknownMember(pattern string) error {
 	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
 		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
 	}
-	return fail(pattern, "no member %q%s", pattern, alternatives(pattern, ids(t.members)))
+
+	problem := fmt.Sprintf("no member %q%s", pattern, alternatives(pattern, ids(t.members)))
+	if hosts := t.hostNames(); len(hosts) > 0 {
+		problem += "; its hosts are " + enumerate(hosts)
+	}
+	return fail(pattern, "%s", problem)
 }
 
 // topic returns the index of a topic in t.topics.

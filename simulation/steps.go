@@ -36,7 +36,15 @@ func (e Join) changes(current *state) ([]change, error) {
 	if len(members) == 0 {
 		return []change{{text: "join nobody", quiet: true}}, nil
 	}
-	return []change{{text: "join " + enumerate(ids(members)), join: members}}, nil
+
+	step := change{text: "join " + enumerate(ids(members)), join: members}
+	if len(e.Hosts) > 0 {
+		step.hosts = make(map[string]string, len(members))
+		for i := range members {
+			step.hosts[members[i].ID] = e.Hosts[i%len(e.Hosts)]
+		}
+	}
+	return []change{step}, nil
 }
 
 // generate returns the members that Count adds to the existing ones.
@@ -86,17 +94,18 @@ func (e Deploy) changes(current *state) ([]change, error) {
 	if surge == 0 && unavailable == 0 {
 		unavailable = 1
 	}
-	surge = min(surge, len(found))
-	unavailable = min(unavailable, len(found))
+	pods := current.pods(found)
+	surge = min(surge, len(pods))
+	unavailable = min(unavailable, len(pods))
 
-	// Check the work limit before building the steps. Each replaced member
-	// takes two steps, and each step goes through the whole group.
-	if err := current.afford(2 * int64(len(found)) * int64(len(current.members))); err != nil {
+	// Check the work limit before building the steps. Each replaced pod takes
+	// two steps, and each step goes through the whole group.
+	if err := current.afford(2 * int64(len(pods)) * int64(len(current.members))); err != nil {
 		return nil, err
 	}
 
-	deploy := deployment{state: current, taken: map[string]bool{}, steps: make([]change, 0, 2*len(found))}
-	for batch := range slices.Chunk(found, surge+unavailable) {
+	deploy := deployment{state: current, taken: map[string]bool{}, steps: make([]change, 0, 2*len(pods))}
+	for batch := range slices.Chunk(pods, surge+unavailable) {
 		deploy.batch(batch, surge)
 	}
 	numberSteps(deploy.steps)
@@ -110,44 +119,60 @@ type deployment struct {
 	steps []change
 }
 
-// batch adds the steps that replace one batch of members.
-func (d *deployment) batch(members []*strategy.Member, surge int) {
+// batch adds the steps that replace one batch of pods.
+func (d *deployment) batch(pods []pod, surge int) {
 	// Up to surge replacements join before anybody leaves. That of a static
 	// member cannot, because two members cannot share an instance id.
-	var later []*strategy.Member // members whose replacements join last
-	for i, member := range members {
-		if i < surge && member.InstanceID == "" {
-			d.join(member)
+	var later []pod // pods whose replacements join last
+	for i, old := range pods {
+		if i < surge && !old.hasStatic() {
+			d.join(old)
 		} else {
-			later = append(later, member)
+			later = append(later, old)
 		}
 	}
 
-	// A static member stays in the group while it restarts, so the broker does
-	// not rebalance.
-	for _, member := range members {
-		if member.InstanceID == "" {
-			d.steps = append(d.steps, change{text: "leave " + member.ID, leave: []string{member.ID}})
-		} else {
-			d.steps = append(d.steps, change{text: "leave " + member.ID, restart: []string{member.ID}, quiet: true})
-		}
+	for _, old := range pods {
+		d.leave(old)
 	}
-
-	for _, member := range later {
-		d.join(member)
+	for _, old := range later {
+		d.join(old)
 	}
 }
 
-// join adds the step in which a member's replacement joins. A static member has
-// never left the group, so its step changes nothing.
-func (d *deployment) join(old *strategy.Member) {
-	if old.InstanceID != "" {
-		d.steps = append(d.steps, change{text: "join " + old.ID, quiet: true})
-		return
+// leave adds the step in which a pod stops. A static member stays in the group
+// while it restarts, so the broker does not rebalance for it.
+func (d *deployment) leave(old pod) {
+	step := change{text: "leave " + old.name(old.members[0].ID)}
+	for _, member := range old.members {
+		if member.InstanceID == "" {
+			step.leave = append(step.leave, member.ID)
+		} else {
+			step.restart = append(step.restart, member.ID)
+		}
 	}
 
-	replacement := d.state.replacement(old, d.taken)
-	d.steps = append(d.steps, change{text: "join " + replacement.ID, join: []strategy.Member{replacement}})
+	step.quiet = len(step.leave) == 0
+	d.steps = append(d.steps, step)
+}
+
+// join adds the step in which a pod's replacement joins. Static members have
+// never left the group, so they change nothing.
+func (d *deployment) join(old pod) {
+	var step change
+	for _, member := range old.members {
+		if member.InstanceID == "" {
+			d.state.succeed(&step, member, d.taken)
+		}
+	}
+
+	first := old.members[0].ID
+	if len(step.join) > 0 {
+		first = step.join[0].ID
+	}
+	step.text = "join " + old.name(first)
+	step.quiet = len(step.join) == 0
+	d.steps = append(d.steps, step)
 }
 
 // numberSteps prefixes each step's description with its position, such as
@@ -174,8 +199,7 @@ func (e Restart) changes(current *state) ([]change, error) {
 		if member.InstanceID == "" {
 			step.quiet = false
 			step.leave = append(step.leave, member.ID)
-			replacement := current.replacement(member, taken)
-			step.join = append(step.join, replacement)
+			current.succeed(&step, member, taken)
 		} else {
 			step.restart = append(step.restart, member.ID)
 		}

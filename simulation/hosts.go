@@ -1,0 +1,116 @@
+package simulation
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// NewHosts spreads members over n pods, named pod-1, pod-2 and so on, and
+// returns the value for [Scenario.Hosts]. The members take the pods in turn, in
+// the order of the list. It returns nil if n is less than 1.
+func NewHosts(members []strategy.Member, n int) map[string]string {
+	if n < 1 {
+		return nil
+	}
+
+	hosts := make(map[string]string, len(members))
+	for i := range members {
+		hosts[members[i].ID] = "pod-" + strconv.Itoa(i%n+1)
+	}
+	return hosts
+}
+
+// checkHosts refuses a host for a member that the initial group lacks.
+func (t *state) checkHosts(hosts map[string]string) error {
+	for _, id := range slices.Sorted(maps.Keys(hosts)) {
+		if _, ok := t.known[id]; !ok {
+			return fail(id, "host %q is given to %q, which is no initial member", hosts[id], id)
+		}
+	}
+	return nil
+}
+
+// place records a joining member's host, which may be "". It returns the member
+// with the host in its label, if the scenario has one for that.
+func (t *state) place(joiner strategy.Member, host string) strategy.Member {
+	if host == "" {
+		delete(t.hosts, joiner.ID) // an earlier member may have had this id
+		return joiner
+	}
+
+	if t.hosts == nil {
+		t.hosts = map[string]string{}
+	}
+	t.hosts[joiner.ID] = host
+
+	if t.hostLabel != "" {
+		joiner.Labels = overlaid(joiner.Labels, map[string]string{t.hostLabel: host})
+	}
+	return joiner
+}
+
+// onHosts returns the members whose host has this name or matches it.
+func (t *state) onHosts(pattern string) (found []*strategy.Member) {
+	for i := range t.members {
+		host := t.hosts[t.members[i].ID]
+		matched, _ := matches(pattern, host) // a malformed pattern may still be the exact name
+		if host != "" && (matched || host == pattern) {
+			found = append(found, &t.members[i])
+		}
+	}
+	return found
+}
+
+// hostNames returns the hosts of the present members, in natural order.
+func (t *state) hostNames() []string {
+	var names []string
+	for i := range t.members {
+		if host := t.hosts[t.members[i].ID]; host != "" {
+			names = append(names, host)
+		}
+	}
+
+	slices.SortFunc(names, compareIDs)
+	return slices.Compact(names)
+}
+
+// A pod holds members that stop and start together.
+type pod struct {
+	host    string // "" for a member without one
+	members []*strategy.Member
+}
+
+// pods groups members by host, in the order of each pod's first member. A
+// member without a host is a pod of its own.
+func (t *state) pods(members []*strategy.Member) []pod {
+	var list []pod
+	indexOf := map[string]int{}
+	for _, member := range members {
+		host := t.hosts[member.ID]
+		index, seen := indexOf[host]
+		if !seen || host == "" {
+			index = len(list)
+			indexOf[host] = index
+			list = append(list, pod{host: host})
+		}
+		list[index].members = append(list[index].members, member)
+	}
+	return list
+}
+
+// hasStatic reports whether any of the pod's members is static.
+func (p pod) hasStatic() bool {
+	return slices.ContainsFunc(p.members, func(m *strategy.Member) bool { return m.InstanceID != "" })
+}
+
+// name returns what a step calls the pod. id is that of its first member in
+// the step.
+func (p pod) name(id string) string {
+	if len(p.members) == 1 {
+		return id
+	}
+	return p.host
+}
