@@ -95,5 +95,5 @@ func (p *parser) confluentRow(t *confluentTable, values []string) error {
 	if err != nil {
 		return p.fail("the lag %q is not a whole number", clip(c[lagField]))
 	}
-	return p.add(t.start, ownerRows, true, c)
+	return p.add(t.start, ownerRows, layout{lags: true, instances: true}, c)
 }

@@ -76,7 +76,7 @@ func (p *parser) document(raw []byte) error {
 	}
 	for k, rows := range tables {
 		for _, c := range rows {
-			if err := p.add(p.line, kind(k), true, c); err != nil {
+			if err := p.add(p.line, kind(k), layout{lags: true}, c); err != nil {
 				return err
 			}
 		}

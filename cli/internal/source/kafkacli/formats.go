@@ -32,7 +32,8 @@ func Is(text string) bool {
 			return true
 		}
 	}
-	return false
+	_, line := findRows(text)
+	return line > 0
 }
 
 func formatNames() string {

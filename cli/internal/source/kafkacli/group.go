@@ -29,6 +29,12 @@ type Group struct {
 	BrokerAssigned bool
 	// MembersUnknown is true if the input does not list the group's members.
 	MembersUnknown bool
+	// StaticByID is true if some instance ids were inferred from member ids,
+	// which begin with the instance id in place of the client id.
+	StaticByID bool
+	// InstancesUnknown is true if the input has members but cannot show their
+	// instance ids. Members without one are then only assumed to be dynamic.
+	InstancesUnknown bool
 	// Notes tell the user what was skipped, inferred or contradictory.
 	Notes []string
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/assignkit/assignkit/internal/lazy"
 )
@@ -37,13 +36,6 @@ var (
 const wrapped = "the table is wrapped or cut off; " +
 	"save the command's output to a file instead of copying it from a window"
 
-// headless returns the layouts of offset tables that are recognized without a
-// header, for example after grep has removed it.
-var headless = sync.OnceValue(func() []*table {
-	const header = "TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID CLIENT_HOST CLIENT-ID"
-	return []*table{parseHeader("GROUP " + header), parseHeader(header)}
-})
-
 func hasTables(text string) bool { return tableText().MatchString(text) }
 
 // A tableReader finds tables in the input, line by line.
@@ -53,11 +45,12 @@ type tableReader struct {
 	start   int    // the line number of the table's header
 	first   string // the first word of the table's latest row; "" before the first row
 	paused  bool   // a blank line has followed the latest row
+	skipped bool   // a row without a header was noted, or another parser may read such rows
 	headers map[string]*table
 }
 
 func (p *parser) tables(text string) error {
-	r := tableReader{parser: p, headers: map[string]*table{}}
+	r := tableReader{parser: p, skipped: hasConfluentTable(text), headers: map[string]*table{}}
 	for line := range strings.Lines(text) {
 		p.line++
 		if len(line) > MaxLine {
@@ -93,7 +86,7 @@ func (r *tableReader) read(line string) error {
 		if ok {
 			r.first, _, _ = strings.Cut(row, " ")
 			r.paused = false
-			return r.add(r.start, r.table.kind(), r.table.has[lagField], values)
+			return r.add(r.start, r.table.kind(), r.table.layout(), values)
 		}
 	}
 
@@ -136,14 +129,15 @@ func (r *tableReader) read(line string) error {
 		return r.interruption(row)
 	}
 
-	for _, layout := range headless() {
-		if values, ok := layout.split(row); ok {
-			r.table = layout
+	for _, guess := range headless() {
+		if values, ok := guess.split(row); ok {
+			r.table = guess
 			r.start = r.line
 			r.note("line %d: rows without a header were read as the offsets of kafka-consumer-groups", r.line)
-			return r.add(r.start, ownerRows, true, values)
+			return r.add(r.start, ownerRows, guess.layout(), values)
 		}
 	}
+	r.skipHeadless(row)
 	return nil
 }
 
@@ -171,9 +165,9 @@ func (r *tableReader) remark(line string) (bool, error) {
 	if m := announcement().FindStringSubmatch(line); m != nil {
 		r.current = m[1]
 		if strings.HasSuffix(m[2], "rebalancing") {
-			return true, r.add(r.line, stateRows, false, cells{stateField: "PreparingRebalance"})
+			return true, r.add(r.line, stateRows, layout{}, cells{stateField: "PreparingRebalance"})
 		}
-		return true, r.add(r.line, stateRows, false, cells{stateField: "Empty", sizeField: "0"})
+		return true, r.add(r.line, stateRows, layout{}, cells{stateField: "Empty", sizeField: "0"})
 	}
 	if m := summary().FindStringSubmatch(line); m != nil {
 		if m[1] == "GROUP" {
@@ -182,7 +176,7 @@ func (r *tableReader) remark(line string) (bool, error) {
 		}
 		var c cells
 		c[map[string]field{"STATE": stateField, "BALANCER": strategyField, "MEMBERS": sizeField}[m[1]]] = m[2]
-		return true, r.add(r.line, stateRows, false, c)
+		return true, r.add(r.line, stateRows, layout{}, c)
 	}
 	if m := failure().FindStringSubmatch(line); m != nil && r.failure == nil {
 		r.failure = r.fail("the command failed: %s", clip(m[1]+m[2]))
@@ -212,11 +206,15 @@ func (r *tableReader) interruption(line string) error {
 	case capitals().MatchString(line) && strings.Contains(line, " "):
 		r.table = nil // the header of some other table
 	case r.table.kind() == stateRows:
+		r.skipHeadless(line)
 	case surelyRow().MatchString(line),
 		!r.paused && !message().MatchString(line) && (r.first == "" && r.line == r.start+1 && r.resembles(line) ||
 			first == r.first || maybeRow().MatchString(line)):
 		if u := r.table.unknown; r.first == "" && (len(u) > 1 || len(u) == 1 && !endsInPartOfColumn(u[0])) {
 			return r.unknownTable(u)
+		}
+		if slices.Contains(headless(), r.table) {
+			return r.fail("found %s", offsetRows.problem())
 		}
 		cause := "it may be cut off, wrapped or edited"
 		if len(strings.Fields(line)) > len(r.table.columns) {

@@ -43,9 +43,9 @@ func (p *parser) finish() ([]Group, error) {
 type merger struct {
 	*parser
 	Group
-	rows    [kinds][]row // the rows of the group's latest description
-	hasLags bool
-	size    string // the number of members, as a state table gives it
+	rows   [kinds][]row // the rows of the group's latest description
+	layout layout       // what any table of that description has
+	size   string       // the number of members, as a state table gives it
 }
 
 func (m *merger) note(format string, args ...any) {
@@ -70,7 +70,7 @@ func (m *merger) merge(parsed *history) error {
 		}
 		if i >= first {
 			m.rows[part.kind] = append(m.rows[part.kind], part.rows...)
-			m.hasLags = m.hasLags || part.lags
+			m.layout = m.layout.union(part.layout)
 		}
 	}
 
@@ -89,6 +89,7 @@ func (m *merger) merge(parsed *history) error {
 	}
 	m.members()
 	m.idleMembers()
+	m.inferInstances()
 	m.omitsIdle = !m.showsIdle()
 	if slices.ContainsFunc(m.rows[assignmentRows], reconciling) {
 		m.note("members have not reached their target assignment; partitions in transit start without an owner")
@@ -106,10 +107,7 @@ func (m *merger) merge(parsed *history) error {
 	return err
 }
 
-var (
-	rebalancing = lazy.Regexp(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
-	base64UUID  = lazy.Regexp(`^[\w-]{22}$`)
-)
+var rebalancing = lazy.Regexp(`(?i)rebalance|AwaitingSync|Assigning|Reconciling`)
 
 // reconciling reports whether a member's target assignment differs from its
 // current assignment.
@@ -117,12 +115,6 @@ func reconciling(r row) bool {
 	slices.SortFunc(r.target, strategy.TopicPartition.Compare)
 	owned := slices.SortedFunc(slices.Values(r.partitions), strategy.TopicPartition.Compare)
 	return r.target != nil && !slices.Equal(r.target, owned)
-}
-
-// hasClassicID is false for the bare base64 UUIDs of KIP-848 members. A classic
-// id begins with the client id or the instance id.
-func hasClassicID(m Member) bool {
-	return !base64UUID().MatchString(m.ID) || strings.HasPrefix(m.ID, m.ClientID) || m.ID == strings.ToLower(m.ID)
 }
 
 // latest returns the index of the first table in the newest output about the
@@ -341,7 +333,7 @@ func (m *merger) countPartitions(earlier []*section) error {
 	}
 
 	for _, r := range slices.Concat(m.rows[lagRows], m.rows[ownerRows]) {
-		if !m.hasLags || r.partitions == nil {
+		if !m.layout.lags || r.partitions == nil {
 			continue
 		}
 		topic := &m.Topics[index[r.partitions[0].Topic]]

@@ -2,7 +2,6 @@ package kafkacli
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"strings"
@@ -69,13 +68,7 @@ func Read(name string, r io.Reader) ([]Group, error) {
 	state.line = 0
 	groups, err := state.finish()
 	if err == nil && len(groups) == 0 {
-		notFound := state.fail("found no group or topic; --import reads traces and the output of %s", formatNames())
-		if escapedHeader().MatchString(text) {
-			notFound = state.fail(`the table is inside a string, with line ends written as \n; ` +
-				"extract it first, for example with jq -r")
-		}
-		// A failure seen while parsing says more than the general message.
-		return nil, cmp.Or(state.failure, notFound)
+		return nil, state.nothingFound(text)
 	}
 	return groups, err
 }

@@ -32,11 +32,26 @@ type history struct {
 
 // A section is the rows of one group in one table.
 type section struct {
-	line int // the line number of the header
-	kind kind
-	lags bool // the table has a column of lags
-	rows []row
-	ids  map[string]string // the host and client id of each member so far
+	line   int // the line number of the header
+	kind   kind
+	layout layout
+	rows   []row
+	ids    map[string]string // the host and client id of each member so far
+}
+
+// A layout says what a table's columns can show.
+type layout struct {
+	lags       bool
+	instances  bool
+	clientLast bool // the client id ends the line, so it may be cut unnoticed
+}
+
+func (l layout) union(other layout) layout {
+	return layout{
+		lags:       l.lags || other.lags,
+		instances:  l.instances || other.instances,
+		clientLast: l.clientLast || other.clientLast,
+	}
 }
 
 type row struct {
@@ -55,10 +70,10 @@ func (p *parser) group(name string) *history {
 
 // add validates and records a row. The parameter start is the line number of
 // the table's header.
-func (p *parser) add(start int, k kind, lags bool, c cells) error {
+func (p *parser) add(start int, k kind, l layout, c cells) error {
 	h := p.group(cmp.Or(c[groupField], p.current))
 	if n := len(h.sections); n == 0 || h.sections[n-1].line != start || h.sections[n-1].kind != k {
-		h.sections = append(h.sections, &section{line: start, kind: k, lags: lags, ids: map[string]string{}})
+		h.sections = append(h.sections, &section{line: start, kind: k, layout: l, ids: map[string]string{}})
 	}
 	s := h.sections[len(h.sections)-1]
 	r, err := p.parseRow(c)
@@ -97,8 +112,6 @@ func (p *parser) parseRow(c cells) (r row, err error) {
 	return r, err
 }
 
-var javaID = lazy.Regexp(`[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-
 // identify sets the member id of a row, making it unique within the section.
 func (p *parser) identify(part *section, line *row) error {
 	id := &line.cells[memberField]
@@ -128,7 +141,7 @@ func (p *parser) identify(part *section, line *row) error {
 	// An id may repeat in a table with a row per partition. Its origin tells
 	// whether the rows are about the same member.
 	origin := strings.TrimPrefix(*host, "/") + "/" + line.cells[clientField]
-	if javaID().MatchString(*id) || base64UUID().MatchString(*id) {
+	if endsInUUID().MatchString(*id) || base64UUID().MatchString(*id) {
 		origin = strings.TrimPrefix(*host, "/") // ignore the client id, as pasting may have appended text to it
 	}
 	known, twice := part.ids[*id]

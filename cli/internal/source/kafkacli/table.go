@@ -178,6 +178,18 @@ func (t *table) kind() kind {
 	return noKind
 }
 
+func (t *table) layout() layout {
+	last := len(t.columns) - 1
+	for t.columns[last].field == ignored {
+		last--
+	}
+	return layout{
+		lags:       t.has[lagField],
+		instances:  t.has[instanceField],
+		clientLast: t.columns[last].field == clientField,
+	}
+}
+
 var prefixPart = lazy.Regexp(`([\pL\d]+)|(\s+)|.`)
 
 // prefixLike returns a pattern for line prefixes that have the same punctuation
@@ -226,6 +238,12 @@ func (t *table) split(line string) (c cells, ok bool) {
 			c[f] = v
 		}
 	}
+
+	// A slash does not make librdkafka's member id an address.
+	if strings.Contains(c[hostField], "/") && base64UUID().MatchString(c[hostField]) {
+		return c, false
+	}
+
 	// If the host is missing, the line may have been truncated inside the
 	// member id.
 	return c, !cut || c[memberField] == ""
