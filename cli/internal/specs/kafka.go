@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/brokerassign"
+	"github.com/assignkit/assignkit/cli/internal/clientassign"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -31,11 +32,36 @@ var brokerNames = map[string]strategy.Assignor{
 	"org.apache.kafka.coordinator.group.assignor.RangeAssignor":   brokerassign.Range{},
 }
 
+// A clientModel simulates the assignor of a client other than Java's.
+type clientModel struct {
+	assignor strategy.Assignor
+	summary  string
+}
+
+var clientModels = map[string]clientModel{
+	"sarama-range":        {clientassign.SaramaRange{}, "a model of Sarama's range strategy"},
+	"sarama-roundrobin":   {clientassign.SaramaRoundRobin{}, "a model of Sarama's round-robin strategy"},
+	"kafka-go-range":      {clientassign.KafkaGoRange{}, "a model of kafka-go's range balancer"},
+	"kafka-go-roundrobin": {clientassign.KafkaGoRoundRobin{}, "a model of kafka-go's round-robin balancer"},
+}
+
+// ClientModel returns the model of another client's assignor that has this
+// name. It returns false if there is none, or if a registered strategy has the
+// name.
+func ClientModel(name string) (strategy.Assignor, bool) {
+	if _, registered := strategy.Lookup(name); registered {
+		return nil, false
+	}
+	model, ok := clientModels[name]
+	return model.assignor, ok
+}
+
 // KafkaNamesHelp is the help text about Kafka's assignor names.
 const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), RoundRobinAssignor,
 StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. Previews
 also accept uniform and broker-range, which are models of the broker's assignors
-(KIP-848).`
+(KIP-848), and models of those that differ from Java's in other clients:
+sarama-range, sarama-roundrobin, kafka-go-range and kafka-go-roundrobin.`
 
 // parseClient is like [strategy.Parse], but also accepts Kafka's names for
 // client assignors. A registered strategy of the same name takes precedence.
@@ -48,10 +74,14 @@ func parseClient(spec string) (strategy.Assignor, error) {
 	return strategy.Parse(spec)
 }
 
-// parseAny is like parseClient, but also accepts the broker's assignors.
+// parseAny is like parseClient, but also accepts the models of the broker's and
+// of other clients' assignors.
 func parseAny(spec string) (strategy.Assignor, error) {
 	if _, registered := strategy.Lookup(spec); !registered && brokerNames[spec] != nil {
 		return brokerNames[spec], nil
+	}
+	if model, ok := ClientModel(spec); ok {
+		return model, nil
 	}
 	return parseClient(spec)
 }

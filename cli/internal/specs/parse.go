@@ -17,8 +17,8 @@ import (
 // file is not.
 func Parse(spec string) (strategy.Assignor, error) { return usage(parseForPreview(spec)) }
 
-// ParseForMember is [Parse] for a real member, which cannot use the assignors
-// that only a broker runs.
+// ParseForMember is [Parse] for a real member, which cannot use the models of
+// the broker's and of other clients' assignors.
 func ParseForMember(spec string) (strategy.Assignor, error) { return usage(parseClient(spec)) }
 
 func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {

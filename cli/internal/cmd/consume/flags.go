@@ -75,7 +75,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.addDiagnosticFlags(f)
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
 	connect.AddFlags(cmd, &o.connect)
-	specs.CompleteFlag(cmd, "strategy", true)
+	specs.CompleteMemberFlag(cmd, "strategy", true)
 }
 
 // addGroupFlags adds the flags that select the group, its topics and its

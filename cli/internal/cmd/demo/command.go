@@ -160,7 +160,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	f.Uint64Var(&o.seed, "seed", 1, "random `SEED` for the changes")
 	f.StringVar(&o.html, "html", "", "write an HTML report to `FILE` on exit")
 	output.AddFlag(cmd, &o.format, output.Table, output.JSON)
-	specs.CompleteFlag(cmd, "strategy", true)
+	specs.CompleteMemberFlag(cmd, "strategy", true)
 }
 
 func (o *options) setStrategies(text string) error {

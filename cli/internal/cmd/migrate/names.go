@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -48,6 +49,9 @@ func parseName(item string) (strategyName, error) {
 		name.spec = item
 		return name, nil
 	}
+	if model, ok := specs.ClientModel(item); ok {
+		return strategyName{spec: item, wire: model.Name()}, nil
+	}
 	if wire, kind, ok := strings.Cut(item, "="); ok && !strings.ContainsAny(wire, "?:") {
 		if wire == "" || kind != "eager" && kind != "cooperative" {
 			return strategyName{}, fmt.Errorf("%q is not NAME=eager or NAME=cooperative", item)
@@ -78,7 +82,7 @@ func allCooperative(list []strategyName) bool {
 	return true
 }
 
-func specs(list []strategyName) string {
+func joinSpecs(list []strategyName) string {
 	words := make([]string, len(list))
 	for i, n := range list {
 		words[i] = n.spec

@@ -129,7 +129,7 @@ func (m *migration) failure() error {
 	}
 	var flags []string
 	for _, list := range m.instead() {
-		flags = append(flags, "--to '"+specs(list)+"'")
+		flags = append(flags, "--to '"+joinSpecs(list)+"'")
 	}
 	return cmdutil.Assertion("deploy %d fails: %s is rejected with INCONSISTENT_GROUP_PROTOCOL\nuse two deploys "+
 		"instead, and finish the first before starting the second: %s", s.deploy, name(s.member),

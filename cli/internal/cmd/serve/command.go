@@ -83,7 +83,7 @@ func newCommand(o *options) *cobra.Command {
 	flags.Int32Var(&o.capacity, "capacity", 1,
 		"the Java consumer takes `N` times as much load as a member with capacity 1")
 	connect.AddFlags(cmd, &o.connect)
-	specs.CompleteFlag(cmd, "strategy", false)
+	specs.CompleteMemberFlag(cmd, "strategy", false)
 	return cmd
 }
 

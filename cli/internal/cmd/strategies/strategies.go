@@ -71,13 +71,16 @@ func run(opts *options) error {
 		}
 
 		// An unregistered name may be Kafka's name for one of our strategies.
-		// Otherwise Parse accepts it only if it models a broker's assignor.
+		// Otherwise Parse accepts it only if it names a model.
 		if _, ok := strategy.Lookup(name); !ok {
 			ours, ok := specs.Ours(name)
 			name, _, _ = strings.Cut(cmp.Or(ours, name), "?")
 			if !ok {
 				if _, err := specs.Parse(name); err != nil {
 					return err
+				}
+				if _, ok := specs.ClientModel(name); ok {
+					return cmdutil.Usage("%s models another client's assignor, and has no parameters to list", name)
 				}
 				return cmdutil.Usage("%s models a broker's assignor, and has no parameters to list", name)
 			}
