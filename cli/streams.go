@@ -65,11 +65,25 @@ func (s *Streams) internal() *iostreams.Streams {
 		Name: s.name(), In: s.In, Out: iostreams.NewWriter(s.Out), Err: s.Err,
 		InTerminal: s.InTerminal, OutTerminal: s.OutTerminal, ErrTerminal: s.ErrTerminal,
 		Width: columns(s.Width, getenv), Color: wantsColor(s.OutTerminal, getenv),
+		Merged: s.OutTerminal && s.ErrTerminal || sameFile(s.Out, s.Err),
 	}
 	if s.OutTerminal && getenv("TERM") != "dumb" {
 		internal.Size = func() (int, int) { return size(s.Out, internal.Width) }
 	}
 	return internal
+}
+
+// sameFile reports whether two streams go to one file or pipe, as after 2>&1.
+func sameFile(a, b io.Writer) bool {
+	stat := func(w io.Writer) os.FileInfo {
+		file, ok := w.(*os.File)
+		if !ok {
+			return nil
+		}
+		info, _ := file.Stat() // nil is the same as no file
+		return info
+	}
+	return os.SameFile(stat(a), stat(b))
 }
 
 // size returns the terminal's current size. If the size is unknown, it returns

@@ -38,6 +38,9 @@ func (e Join) changes(current *state) ([]change, error) {
 	}
 
 	step := change{text: "join " + enumerate(ids(members)), join: members}
+	if len(e.Hosts) == 1 && e.Hosts[0] != "" && len(members) > 1 {
+		step.text = fmt.Sprintf("join %d on %s", len(members), e.Hosts[0])
+	}
 	if len(e.Hosts) > 0 {
 		step.hosts = make(map[string]string, len(members))
 		for i := range members {

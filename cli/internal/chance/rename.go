@@ -32,6 +32,14 @@ func (r renaming) group(g *strategy.Group) *strategy.Group {
 	return &renamed
 }
 
+func (r renaming) hosts(hosts map[string]string) map[string]string {
+	renamed := make(map[string]string, len(hosts))
+	for id, host := range hosts {
+		renamed[r.id(id)] = host
+	}
+	return renamed
+}
+
 // event renames the members of a change. nil becomes a step without a rebalance.
 func (r renaming) event(c *simulation.Change) simulation.Event {
 	if c == nil {

@@ -100,6 +100,7 @@ func (s *Script) Run(ctx context.Context, order []string, a strategy.Assignor) (
 
 	scenario := s.start
 	scenario.Group = *forth.group(&scenario.Group)
+	scenario.Hosts = forth.hosts(scenario.Hosts)
 	for _, c := range s.changes {
 		scenario.Events = append(scenario.Events, forth.event(c))
 	}
@@ -109,6 +110,7 @@ func (s *Script) Run(ctx context.Context, order []string, a strategy.Assignor) (
 		return nil, err
 	}
 
+	result.Hosts = s.result.Hosts
 	for i := range result.Steps {
 		result.Steps[i] = back.step(result.Steps[i])
 		result.Steps[i].Event = s.result.Steps[i].Event

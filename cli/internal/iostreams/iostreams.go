@@ -21,6 +21,7 @@ type Streams struct {
 	InTerminal  bool // In is a terminal
 	OutTerminal bool // Out is a terminal
 	ErrTerminal bool // Err is a terminal
+	Merged      bool // one reader sees both Out and Err
 	Width       int  // output width in columns
 	Color       bool // Out may be coloured
 

@@ -3,6 +3,7 @@ package output
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -10,6 +11,12 @@ import (
 
 // ellipsis replaces the omitted part of a shortened name.
 const ellipsis = "…"
+
+// classicID matches the ID that a broker makes of a client ID and a UUID, also
+// after a simulated restart. Its group is the client ID, without a remark in
+// parentheses.
+var classicID = regexp.MustCompile(
+	`^(.+?)(?: \(.*\))?-[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}(?:~\d+)?$`)
 
 // Names maps each name to the form in which it is displayed. Long names are
 // shortened in the middle. A name is always displayed the same way, and
@@ -28,7 +35,7 @@ func ShortNames(names []string, columns int) *Names {
 		taken := make(map[string]string, len(names))
 		unique := true
 		for _, name := range names {
-			short := shorten(Clean(name), most)
+			short := shorten(Clean(name), most, columns)
 			n.shown[name] = short
 			if other, ok := taken[short]; ok && other != name {
 				unique = false
@@ -133,13 +140,22 @@ func longest(names []string) int {
 }
 
 // shorten elides the middle of a name. It keeps more of the start, which is the
-// meaningful part, and enough of the end to distinguish similar names.
-func shorten(name string, most int) string {
+// meaningful part, and enough of the end to distinguish similar names. A
+// member's ID keeps its client ID, if that fits into half of the columns.
+func shorten(name string, most, columns int) string {
 	if width(name) <= most {
 		return name
 	}
+
 	tail := most / 3
 	head := most - tail - 1
+	if match := classicID.FindStringSubmatch(name); match != nil && width(match[1]) <= max(columns/2, 40) {
+		head = max(head, width(match[1]))
+	}
+	if head+1+tail >= width(name) {
+		return name
+	}
+
 	from, used := 0, 0
 	for {
 		r, size := utf8.DecodeRuneInString(name[from:])

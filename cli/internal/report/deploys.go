@@ -2,7 +2,6 @@ package report
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
@@ -85,24 +84,7 @@ func (list Deploys) AddTo(data *page.Data) {
 
 func (d Deploy) eager() bool { return d.WithRevisions != nil && d.WithRevisions.CooperativeForm }
 
-func (d Deploy) dependsOnIDs() bool {
-	head, _, _ := strings.Cut(d.Strategy, "?")
-	name, _, _ := strings.Cut(head, ":")
-	name = name[strings.LastIndex(name, ".")+1:] // without Java's package
-	switch name {
-	case "range", "range-even", "broker-range", "roundrobin", "RangeAssignor", "RoundRobinAssignor":
-		return d.WithRevisions != nil
-	}
-	return false
-}
-
 func (list Deploys) notes() (notes []string) {
-	if slices.ContainsFunc(list, Deploy.eager) {
-		notes = append(notes, "Config.Revision needs a strategy's cooperative form, such as sticky?cooperative.")
-	}
-	if slices.ContainsFunc(list, Deploy.dependsOnIDs) {
-		notes = append(notes, "With revisions, range and roundrobin move more if new member ids sort elsewhere.")
-	}
 	for _, d := range list {
 		note := d.Strategy + ": " + d.Problem
 		if d.Problem != "" && !slices.Contains(notes, note) {

@@ -46,9 +46,12 @@ func AppendSummary(dst []byte, result *simulation.Result, missing []string, term
 	}
 
 	// The final balance alone would hide a worse one in an earlier step.
-	if skew := Worst(events).Skew; len(events) > 1 && skew > last.Metrics.Skew {
+	switch skew := Worst(events).Skew; {
+	case len(events) > 1 && skew > last.Metrics.Skew:
 		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(skew)))
-	} else {
+	case len(start.Moved) > 0:
+		add("; then ") // the balance is not that of the present assignment
+	default:
 		add(", ")
 	}
 	pieces = append(pieces, balance(last)...)
@@ -204,10 +207,8 @@ func reasons(steps []simulation.Step) string {
 	switch {
 	case total.Voluntary == 0:
 		return " (" + all + "forced)"
-	case verdict.Wasteful() && reached && total.Forced > 0 && total.Voluntary > verdict.Excess:
-		text = fmt.Sprintf("%d needed for balance, %d not needed", total.Voluntary-verdict.Excess, verdict.Excess)
 	case verdict.Wasteful():
-		text = fmt.Sprintf("%d not needed", verdict.Excess)
+		text = wasteful(&total, verdict.Excess, reached)
 	case verdict.Bound || !verdict.Frugal():
 		text = fmt.Sprintf("%d voluntary", total.Voluntary)
 	case total.Voluntary < verdict.VoluntaryMinimum:
@@ -225,6 +226,21 @@ func reasons(steps []simulation.Step) string {
 		text = fmt.Sprintf("%d forced, %s", total.Forced, text)
 	}
 	return " (" + text + ")"
+}
+
+// wasteful divides voluntary moves, of which some were not needed.
+func wasteful(total *Totals, excess int, reached bool) string {
+	others := total.Voluntary - excess
+	text := fmt.Sprintf("%d not needed", excess)
+	switch {
+	case others <= 0:
+		return text
+	case !reached:
+		return fmt.Sprintf("%s, %d more not reaching balance", text, others)
+	case total.Forced > 0:
+		return fmt.Sprintf("%d needed for balance, %s", others, text)
+	}
+	return fmt.Sprintf("%d needed, %s", others, text)
 }
 
 // balance describes how evenly the load is spread after a step.

@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/assignkit/assignkit/cli/internal/chance"
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -49,6 +50,7 @@ type givenIDs struct {
 	chosen  map[string]bool   // the names that the user chose
 	real    map[string]string // the IDs of a real group's members, and their client IDs
 	clients map[string]int    // the number of real dynamic members with each client ID
+	copies  map[string]string // the client IDs of the members of new pods; see copyPod
 	random  bool              // IDs do not begin with the client ID, as under KIP-848
 }
 
@@ -58,6 +60,7 @@ func (s *Case) givenIDs() givenIDs {
 	origin := cmp.Or(s.Origin, &Origin{})
 	ids := givenIDs{
 		chosen: map[string]bool{}, real: map[string]string{}, clients: map[string]int{}, random: origin.BrokerAssigned,
+		copies: origin.clientIDs,
 	}
 
 	choose := func(members []strategy.Member) {
@@ -106,10 +109,16 @@ func (ids givenIDs) prefixOf(id string) (prefix string, free bool) {
 
 	first := Predecessor(id)
 	if client, replaces := ids.real[first]; replaces {
+		if prefix, namesPod := clients.BeforePodName(client); namesPod {
+			return prefix, true
+		}
 		if strings.HasPrefix(first, client+"@") { // the import has no member IDs
 			return client + "@", ids.clients[client] > 1
 		}
 		return client + "-", ids.clients[client] > 1
+	}
+	if client := ids.copies[first]; client != "" {
+		return client + "-", true
 	}
 	if ids.chosen[id] || ids.chosen[first] {
 		// A name in a real group stands for a client ID, which others may have too.

@@ -70,10 +70,15 @@ func (s *Case) Doubts(
 	if slices.Contains(absent, "signal "+strategy.SignalLoadBacklog) {
 		note += ". Without a backlog, no member counts as being behind, however high its utilisation"
 	}
+	if s.HasPods() && s.Scenario.HostLabel == "" && slices.ContainsFunc(absent, isLabel) {
+		note += ". To put each member's pod into a label, add --host-label KEY"
+	}
 	names = append(names, absent...)
 	doubts = append(doubts, note)
 	return names, doubts
 }
+
+func isLabel(input string) bool { return strings.HasPrefix(input, strategy.InputLabels) }
 
 // inputDoubts returns the doubts that apply to any strategy.
 func (s *Case) inputDoubts() (doubts []string) {

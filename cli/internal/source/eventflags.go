@@ -16,12 +16,13 @@ var eventFlags = []struct {
 	name, usage string
 	parse       func(string) (simulation.Event, error)
 }{
-	{"join", "add members: a number, or their `NAMES`, then any KEY=VALUE of --set, as in c,rack=a", join},
+	{"join", "add members: a number, or their `NAMES`, then host=POD or any KEY=VALUE of --set, as in 4,host=new",
+		join},
 	{"leave", "remove the members with these `NAMES`",
 		patterns(func(p []string) simulation.Event { return simulation.Leave{Members: p} })},
 	{"restart", "restart the members with these `NAMES`, all at once",
 		patterns(func(p []string) simulation.Event { return simulation.Restart{Members: p} })},
-	{"deploy", "replace members one by one: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
+	{"deploy", "replace members pod by pod: `NAMES`[,surge=N][,max-unavailable=N]; with --static they keep their " +
 		"identity", deployEvent},
 	{"grow", "grow topics to N partitions, or by +N: `TOPIC=N`,...", grow},
 	{"create", "create topics with N partitions: `TOPIC=N`,...", create},

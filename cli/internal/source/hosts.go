@@ -1,7 +1,6 @@
 package source
 
 import (
-	"maps"
 	"net/netip"
 	"path"
 	"slices"
@@ -21,13 +20,6 @@ func hostAddress(host string) string {
 		return address.String()
 	}
 	return host
-}
-
-// SharesHosts reports whether some members share a host, and there is another host.
-// A single one may be a gateway, and leaves nothing to compare.
-func (origin *Origin) SharesHosts() bool {
-	distinct := len(slices.Compact(slices.Sorted(maps.Values(origin.Hosts))))
-	return distinct > 1 && distinct < len(origin.Hosts)
 }
 
 // onHosts returns the members whose host matches a pattern. It returns none if the

@@ -12,8 +12,6 @@ import (
 )
 
 // importGroup reads a group from the output of a Kafka tool, or from a trace.
-// It prints the assumptions that it makes about information missing from the
-// input.
 func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	if isTrace(text) {
 		return o.importTrace(file, text)
@@ -43,7 +41,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	// Most tools print assignments but no subscriptions, so these are assumed.
 	subscriptions := kafkacli.AllTopics
 	assumed := "every member subscribes to all of these topics"
-	counts := ", and no topic has more partitions than shown"
+	counts := "no topic has more partitions than shown"
 	if o.Subscriptions == "owned" {
 		subscriptions = kafkacli.OwnedTopics
 		assumed = "members subscribe only to the topics in which they own partitions"
@@ -54,7 +52,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	}
 
 	group := imported.Strategy(subscriptions)
-	size, loads := o.take(&group)
+	notes := o.take(&group)
 	if subscriptions == kafkacli.AllTopics {
 		for i := range group.Members {
 			group.Members[i].Topics = nil // nil subscribes to all topics, including those created later
@@ -63,21 +61,37 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 
 	origin := &Origin{
 		Protocol: imported.Protocol, BrokerAssigned: imported.BrokerAssigned, Clients: map[string]string{},
-		MayHideIdle: imported.MayHideIdle(),
-		Summary:     fmt.Sprintf("%s: %s; assumed: %s%s%s", name, size, assumed, counts, loads),
+		MayHideIdle: imported.MayHideIdle(), GuessesTopics: subscriptions == kafkacli.AllTopics,
+		notes: notes, instancesUnknown: imported.InstancesUnknown,
 	}
-	o.Say(o.IO.Name + ": " + origin.Summary)
 	for _, t := range imported.Topics {
 		origin.unknownLags += t.UnknownLags()
 	}
 	for _, m := range imported.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID, m.Host)
 	}
-	if subscriptions == kafkacli.AllTopics {
-		origin.Hint = " If members read different topics, add --subscriptions owned. If some are static, " +
-			"include the output of --members."
+	origin.Hint = importHint(origin, len(group.Topics))
+
+	loaded := Case{Scenario: simulation.Scenario{Group: group}, Origin: origin}
+	if len(group.Topics) > 1 {
+		loaded.assume(assumed)
 	}
-	return []Case{{Scenario: simulation.Scenario{Group: group}, Origin: origin}}, nil
+	loaded.assume(counts)
+	if imported.StaticByID {
+		loaded.assume("members whose IDs do not begin with their client ID are static")
+	}
+	return []Case{loaded}, nil
+}
+
+// importHint names what an import may lack, and what could change its assignment.
+func importHint(origin *Origin, topics int) (hint string) {
+	if origin.GuessesTopics && topics > 1 {
+		hint += " If members read different topics, add --subscriptions owned."
+	}
+	if origin.instancesUnknown {
+		hint += " If some members are static, include the output of --members."
+	}
+	return hint
 }
 
 // dropUnread leaves out the topics that no member reads, as the leader does.

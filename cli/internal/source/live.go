@@ -21,7 +21,7 @@ func (o *Options) FromCluster() bool {
 		o.Group != "" && o.Import == "" && o.Trace == "" && o.File == "" && o.Topics == nil && o.Members == nil
 }
 
-// liveGroup reads the group from a cluster, and prints a summary of it.
+// liveGroup reads the group from a cluster.
 func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	client, err := o.Connect.Dial(ctx, o.IO.Err)
 	if err != nil {
@@ -39,8 +39,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	}
 
 	group := described.Strategy()
-	summary := o.liveNote(strings.Join(client.Addrs(), ","), described, &group)
-	o.Say(o.IO.Name + ": " + summary)
+	notes := o.liveNotes(described, &group)
 	for _, remark := range described.Remarks {
 		o.Say(fmt.Sprintf("%s: group %s: %s", o.IO.Name, output.Clean(described.Name), output.Clean(remark)))
 	}
@@ -48,7 +47,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	origin := &Origin{
 		Protocol: described.Protocol, BrokerAssigned: described.Type == live.Consumer, Clients: map[string]string{},
 		LoadErr: described.LoadErr, HasPolicy: described.HasPolicy(), roles: described.Deploy,
-		unknownLags: described.UnknownLags(), Summary: summary,
+		unknownLags: described.UnknownLags(), brokers: strings.Join(client.Addrs(), ","), notes: notes,
 	}
 	for _, m := range described.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID, m.Host)
@@ -59,7 +58,10 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	if described.Type == live.Classic {
 		scenario.UserDataFor = described.Protocol
 	}
-	return []Case{{Scenario: scenario, Origin: origin}}, nil
+
+	loaded := Case{Scenario: scenario, Origin: origin}
+	loaded.assume(o.joinerAssumption(&group))
+	return []Case{loaded}, nil
 }
 
 // Close closes the connection that [Options.Load] leaves open for
@@ -79,23 +81,18 @@ func Say(streams *iostreams.Streams, note string) {
 	fmt.Fprintf(streams.Err, "%s\n", output.Terminal{Width: streams.Width}.Wrap(nil, output.Cell{Text: note}))
 }
 
-// take applies --weights to a group, and returns descriptions of its size and
-// loads.
-func (o *Options) take(g *strategy.Group) (size, loads string) {
-	partitions := 0
+// take applies --weights to a group. It returns a note if loads are then lags.
+func (o *Options) take(g *strategy.Group) (notes []string) {
 	for i := range g.Topics {
 		t := &g.Topics[i]
-		partitions += int(t.Partitions)
 		if o.Weights == "none" {
 			weighNothing(t)
 		}
 		if t.Weights != nil && (o.Weights != "" || !o.Counts) {
-			loads = "; loads are lags, which a strategy may not balance (--weights none uses counts as loads)"
+			notes = []string{"loads are lags, which a strategy may not balance (--weights none uses counts as loads)"}
 		}
 	}
-	size = fmt.Sprintf("%s of %s, %s", output.Count(partitions, "partition"),
-		output.Count(len(g.Topics), "topic"), output.Count(len(g.Members), "member"))
-	return size, loads
+	return notes
 }
 
 // weighNothing removes a topic's weights and lags. It copies the signal map
@@ -108,44 +105,38 @@ func weighNothing(t *strategy.Topic) {
 	}
 }
 
-// liveNote applies --weights to group, and returns a summary of what was read
-// and assumed.
-func (o *Options) liveNote(where string, described *live.Group, group *strategy.Group) string {
-	size, loads := o.take(group)
-	note := fmt.Sprintf("group %s read from %s: %s", output.Clean(described.Name), where, size)
-	switch {
-	case described.Type == live.Consumer:
-		note += fmt.Sprintf("; the broker assigns it (consumer protocol, %s)", output.Clean(described.Protocol))
-	case described.Protocol != "":
-		note += ", strategy " + output.Clean(described.Protocol)
-	}
-
-	if n := strategy.Count(described.Unconsumed()); n > 0 && len(described.Members) > 0 {
-		note += fmt.Sprintf("; partitions without an owner: %d", n)
-	}
+// liveNotes applies --weights to group, and returns the notes on its lags and
+// its measured load.
+func (o *Options) liveNotes(described *live.Group, group *strategy.Group) (notes []string) {
 	if n := described.UnknownLags(); n > 0 {
-		note += fmt.Sprintf("; partitions with unknown lag: %d", n)
+		notes = append(notes, fmt.Sprintf("partitions with unknown lag: %d", n))
 	}
 
-	// If subscriptions differ, it is not obvious what a new member reads.
-	mixed := slices.ContainsFunc(group.Members, func(m strategy.Member) bool {
-		return !slices.Equal(m.Topics, group.Members[0].Topics)
-	})
+	lagNotes := o.take(group)
+	if described.Load == nil {
+		return append(notes, lagNotes...)
+	}
+
+	notes = append(notes, fmt.Sprintf("%d of the members report their load", len(described.Load.Utilisation)))
+	if lagNotes != nil {
+		notes = append(notes, "weights are lags, not the reported load")
+	}
+	return notes
+}
+
+// joinerAssumption says what new members read, if the present ones differ in
+// that. Otherwise it returns "".
+func (o *Options) joinerAssumption(group *strategy.Group) string {
+	differs := func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) }
 	isJoin := func(e simulation.Event) bool {
 		_, joins := e.(simulation.Join)
 		return joins
 	}
-	if mixed && slices.ContainsFunc(o.Events, isJoin) {
-		note += "; assumed: new members subscribe to all of these topics"
-	}
 
-	if described.Load != nil {
-		note += fmt.Sprintf("; %d of the members report their load", len(described.Load.Utilisation))
-		if loads != "" {
-			loads = "; weights are lags, not the reported load"
-		}
+	if slices.ContainsFunc(group.Members, differs) && slices.ContainsFunc(o.Events, isJoin) {
+		return "new members subscribe to all of these topics"
 	}
-	return note + loads
+	return ""
 }
 
 // checkLive rejects a live group that has nothing to simulate.

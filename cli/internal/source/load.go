@@ -37,10 +37,14 @@ type Case struct {
 
 	roles   deploy.Roles // see Roles
 	counted bool         // a count gave the initial members, so their names are made up
+
+	assumed     []string // for the description
+	podsAssumed string   // likewise, or ""
 }
 
 // Load returns the cases that the command line names, at least one, with the
-// events from its flags. It prints notes and assumptions to standard error.
+// events from its flags. It prints notes on the input to standard error, and
+// leaves assumptions to [Case.Describe].
 // A command that can read a cluster must call [Options.Close], even on failure.
 func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	table, err := membertable.Open(o.MemberTable)
@@ -56,6 +60,12 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		scenario := &inputs[i].Scenario
 		if table.Table != nil {
 			scenario.Describe = table.Apply
+		}
+
+		inputs[i].assume(o.applyStatic(&inputs[i]))
+		inputs[i].podsAssumed, err = o.applyPods(&inputs[i])
+		if err != nil {
+			return nil, err
 		}
 
 		// Clip makes append copy the events, which a trace's Past shares. Each
@@ -138,7 +148,7 @@ func (o *Options) source(ctx context.Context) ([]Case, error) {
 		}
 	}
 	group := strategy.Group{Topics: o.Topics, Members: members}
-	return []Case{{Scenario: simulation.Scenario{Group: group}, counted: o.counted}}, nil
+	return []Case{{Scenario: simulation.Scenario{Group: group, Hosts: o.hosts}, counted: o.counted}}, nil
 }
 
 // read opens a file, and calls f with the file's display name and a reader. The

@@ -11,24 +11,36 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// members parses --members. For a count, [simulation.NewMembers] supplies the
-// names.
-func members(text string) (list []strategy.Member, counted bool, err error) {
-	e, err := parseMembers(text)
+// setMembers parses --members. For a count, [simulation.NewMembers] supplies
+// the names.
+func (o *Options) setMembers(text string) error {
+	event, err := parseMembers(text)
 	if err != nil {
-		return nil, false, err
+		return err
 	}
-	e = numberInstances(e, nil)
-	if e.Members != nil {
-		return e.Members, false, nil
+	event = numberInstances(event, nil)
+
+	o.Members = event.Members
+	o.counted = event.Members == nil
+	if o.counted {
+		o.Members = simulation.NewMembers(nil, event.Count)
 	}
-	list = simulation.NewMembers(nil, e.Count)
-	if e.Like != nil {
-		for i := range list {
-			list[i] = withID(*e.Like, list[i].ID)
+	if o.counted && event.Like != nil {
+		for i := range o.Members {
+			o.Members[i] = withID(*event.Like, o.Members[i].ID)
 		}
 	}
-	return list, true, nil
+
+	if event.Hosts == nil {
+		return nil
+	}
+	o.hosts = map[string]string{}
+	for i := range o.Members {
+		if host := event.Hosts[i%len(event.Hosts)]; host != "" {
+			o.hosts[o.Members[i].ID] = host
+		}
+	}
+	return nil
 }
 
 func withID(m strategy.Member, id string) strategy.Member {
@@ -47,7 +59,7 @@ func parseMembers(text string) (simulation.Join, error) {
 
 	seen := map[string]bool{}
 	for _, run := range batches {
-		template, err := run.template()
+		template, host, err := run.template()
 		if err != nil {
 			return event, err
 		}
@@ -62,6 +74,9 @@ func parseMembers(text string) (simulation.Join, error) {
 			if run.properties != nil {
 				event.Like = &template
 			}
+			if host != "" {
+				event.Hosts = []string{host}
+			}
 			event.Count, err = memberCount(run.names[0])
 			return event, err
 		}
@@ -72,7 +87,12 @@ func parseMembers(text string) (simulation.Join, error) {
 			}
 			seen[name] = true
 			event.Members = append(event.Members, withID(template, name))
+			event.Hosts = append(event.Hosts, host)
 		}
+	}
+
+	if strings.Join(event.Hosts, "") == "" {
+		event.Hosts = nil
 	}
 	return event, nil
 }
@@ -141,11 +161,19 @@ func (b *batch) isCount() bool {
 	return len(b.names) == 1 && strings.Trim(b.names[0], "-+.0123456789") == "" && strings.Count(b.names[0], ".") < 3
 }
 
-// template returns a member with the batch's properties and no ID.
-func (b *batch) template() (strategy.Member, error) {
-	m := strategy.Member{Generation: strategy.NoGeneration}
+// template returns a member with the batch's properties and no ID, and its
+// host.
+func (b *batch) template() (m strategy.Member, host string, err error) {
+	m = strategy.Member{Generation: strategy.NoGeneration}
 	var set simulation.Set
-	err := eachProperty(b.properties, func(key, value string) error {
+	err = eachProperty(b.properties, func(key, value string) error {
+		if key == "host" && value == "" {
+			return errors.New("host= needs the name of a pod, as in 4,host=new")
+		}
+		if key == "host" {
+			host = value
+			return nil
+		}
 		if key != "instance" {
 			return setProperty(&set, key, value)
 		}
@@ -170,7 +198,7 @@ func (b *batch) template() (strategy.Member, error) {
 	if set.Uptime != nil {
 		m.Uptime = *set.Uptime
 	}
-	return m, err
+	return m, host, err
 }
 
 func memberCount(text string) (int, error) {

@@ -1,8 +1,7 @@
 // Package source loads the scenario that a command line names: a group and its
 // events. The input may be flags, a scenario file, a file of cases, a running
 // cluster, the output of Kafka's tools or a trace. The package defines the
-// flags that select the input, and prints a summary of the input and of any
-// assumptions.
+// flags that select the input, and describes the group and what was assumed.
 package source
 
 import (
@@ -36,10 +35,12 @@ type Options struct {
 	Anonymise     bool   // anonymise the names in the trace
 
 	MemberTable string // the path of a member table, or ""
+	Pods        string // a number, "address" or "none"; "" leaves the pods to the input
+	HostLabel   string // the label in which members send their host, or ""
 
 	Topics  []strategy.Topic
 	Members []strategy.Member // nil if --members is not given
-	Static  bool              // Members get instance ids
+	Static  bool              // the initial members get instance ids
 	Events  []simulation.Event
 
 	Empty      string // the name of a flag that was given an empty value
@@ -49,6 +50,8 @@ type Options struct {
 
 	client  *connect.Client // the connection to a live group's cluster, or nil
 	counted bool            // --members is a count
+
+	hosts map[string]string // of Members, by ID
 }
 
 // AddGroupFlags registers the flags that select or describe the group.
@@ -56,7 +59,11 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Func("topics", "the group's topics: `TOPIC=N`,... where N is the partition count", o.addTopics)
 	flags.Func("members", "the group's members: a number, or their `NAMES`, with properties as in --join", o.addMembers)
-	flags.BoolVar(&o.Static, "static", false, "give instance IDs to the members in --members, which makes them static")
+	flags.BoolVar(&o.Static, "static", false, "make the members of --members, --import or --brokers static")
+	flags.StringVar(&o.Pods, "pods", "",
+		"spread the members over N pods, whose members stop and start together: `N|address|none` "+
+			"(default: a real group's addresses)")
+	flags.StringVar(&o.HostLabel, "host-label", "", "let each member send its pod's name in the label `KEY`")
 	membertable.AddFlag(cmd, &o.MemberTable)
 	flags.StringVar(&o.Import, "import", "",
 		"read the group from `FILE`, which holds a trace or the output of Kafka's tools, rpk, kafkactl or confluent")
@@ -68,6 +75,8 @@ func (o *Options) AddGroupFlags(cmd *cobra.Command) {
 			"partitions: `all|owned` (default: all topics that have an owner)")
 	flags.StringVar(&o.Weights, "weights", "",
 		"with --brokers, --import or --trace: weight partitions by `lag|none` (default lag, if there is any)")
+	_ = cmd.RegisterFlagCompletionFunc("pods",
+		cobra.FixedCompletions([]string{podsByAddress, noPods}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("weights",
 		cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	_ = cmd.RegisterFlagCompletionFunc("subscriptions",
@@ -149,9 +158,7 @@ func (o *Options) addMembers(text string) error {
 	if o.Members != nil {
 		return cmdutil.Usage("--members is given twice")
 	}
-	var err error
-	o.Members, o.counted, err = members(text)
-	if err != nil {
+	if err := o.setMembers(text); err != nil {
 		return ExplainFullWidth(text, err)
 	}
 	o.warnOddItems("members", text)
@@ -163,6 +170,7 @@ func (o *Options) addMembers(text string) error {
 func (o *Options) Check() error {
 	byFlags := o.Topics != nil || o.Members != nil
 	cluster := o.FromCluster()
+	podsErr := o.checkPods()
 
 	// The first match wins, so specific messages precede general ones.
 	switch {
@@ -198,8 +206,10 @@ func (o *Options) Check() error {
 		return cmdutil.Usage("--group is missing; 'group list' shows the groups")
 	case cluster && o.Subscriptions != "":
 		return cmdutil.Usage("--subscriptions applies only to --import; a cluster reports the real subscriptions")
-	case o.Static && o.Members == nil:
-		return cmdutil.Usage("--static requires --members")
+	case o.Static && o.Members == nil && o.Import == "" && !cluster:
+		return cmdutil.Usage("--static requires --members, --import or --brokers")
+	case podsErr != nil:
+		return podsErr
 	case o.Import == "" && o.Trace == "" && !cluster && (o.Group != "" || o.Weights != ""),
 		o.Import == "" && !cluster && o.Subscriptions != "":
 		return cmdutil.Usage("--group, --subscriptions and --weights require --brokers, --import or --trace")

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/group/deploy"
@@ -31,13 +33,17 @@ type Origin struct {
 	Hosts map[string]string
 	// MayHideIdle is true if the input omits idle members, and the group may have some.
 	MayHideIdle bool
-	// Summary says what was read and assumed, as standard error has it.
-	Summary string
+	// GuessesTopics is true if each member is assumed to subscribe to all topics.
+	GuessesTopics bool
 	// HasPolicy is true if a live group's members use a rules file or a plugin.
 	HasPolicy bool
 
 	clientIDs map[string]string // client IDs, keyed by member ID
 	roles     deploy.Roles
+
+	brokers          string   // of a live group
+	notes            []string // for the description
+	instancesUnknown bool     // the input cannot show instance IDs
 
 	unknownLags  int  // partitions whose lag is unknown, and counts as 0
 	unknownRates int  // likewise, if rates were measured
@@ -85,7 +91,7 @@ func (s *Case) Names() (names []membername.Member) {
 // assignment. If the input does not name the assignor, only a strategy that
 // reproduces the assignment qualifies. If no strategy qualifies, spec is "".
 func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
-	specs := s.Origin.modelSpecs()
+	specs := s.candidateModels()
 	for _, spec := range specs {
 		// Ignore errors here: running the strategy later reports them with more
 		// context.
@@ -102,6 +108,27 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	return specs[0], false
 }
 
+// candidateModels lists the models to try, most likely first. Several may
+// reproduce the assignment and yet differ after a change, so those of the
+// group's client lead.
+func (s *Case) candidateModels() []string {
+	used := s.clients()
+
+	var own, usual, foreign []string
+	for _, spec := range s.Origin.modelSpecs() {
+		switch client := clients.ByModel(spec); {
+		case client == "":
+			usual = append(usual, spec)
+		case slices.Contains(used, client):
+			own = append(own, spec)
+		case used == nil && s.Origin.Protocol != "":
+			// With neither a client nor a name, a match could well be chance.
+			foreign = append(foreign, spec)
+		}
+	}
+	return slices.Concat(own, usual, foreign)
+}
+
 // modelSpecs lists the strategies that the group's protocol name may refer to,
 // most likely first.
 func (origin *Origin) modelSpecs() []string {
@@ -111,11 +138,13 @@ func (origin *Origin) modelSpecs() []string {
 	case name == "" && origin.BrokerAssigned:
 		return []string{"broker-range", "uniform"}
 	case name == "":
-		return []string{"range-even", "roundrobin"}
+		return []string{"range-even", "roundrobin", "kafka-go-range", "sarama-roundrobin", "kafka-go-roundrobin"}
 	case name == "range" && origin.BrokerAssigned:
 		return []string{"broker-range"}
 	case name == "range": // assignkit's range strategy and Kafka's RangeAssignor both use this protocol name
-		return []string{"range-even", "range"}
+		return []string{"range-even", "range", "kafka-go-range"}
+	case name == "roundrobin" && !origin.BrokerAssigned:
+		return []string{name, "sarama-roundrobin", "kafka-go-roundrobin"}
 	case name == "uniform":
 		return []string{name}
 	case name == "cooperative-sticky": // a protocol name has no parameters

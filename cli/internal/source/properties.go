@@ -110,8 +110,12 @@ func setProperty(event *simulation.Set, key, value string) error {
 		}
 		event.Signals[signal] = number
 
+	case key == "host":
+		return fmt.Errorf("a member cannot change its host; to set a label, write label.host=%s", value)
+
 	default:
-		return fmt.Errorf("unknown key %q; use capacity, rack, topics, uptime, label.NAME or signal.NAME", key)
+		return fmt.Errorf("unknown key %q; use capacity, rack, topics, uptime, label.NAME or signal.NAME, "+
+			"and for new members also host or instance", key)
 	}
 	return nil
 }

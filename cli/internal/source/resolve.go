@@ -15,7 +15,7 @@ import (
 func (s *Case) resolve(ctx context.Context, e simulation.Event) simulation.Event {
 	switch e := e.(type) {
 	case simulation.Join:
-		return numberInstances(e, s.Names())
+		return s.copyPod(numberInstances(e, s.Names()))
 	case simulation.Leave:
 		e.Members = s.selectIDs(ctx, e.Members)
 		return e
@@ -45,6 +45,12 @@ func (s *Case) selectIDs(ctx context.Context, patterns []string) (ids []string) 
 		}
 		if found == nil {
 			found = origin.onHosts(pattern, names)
+
+			// The simulation knows a pod's members better, as events may add some.
+			if found != nil && s.Scenario.Hosts[found[0]] == origin.Hosts[found[0]] {
+				ids = append(ids, hostAddress(pattern))
+				continue
+			}
 		}
 		if found == nil {
 			ids = append(ids, pattern)
@@ -74,12 +80,7 @@ func (origin *Origin) withClients(pattern string) (ids []string) {
 // successors maps the ids of a real group's members to those that they have after
 // the events so far. A restarted member keeps its client id and its host.
 func (s *Case) successors(ctx context.Context) map[string]string {
-	replaces := func(e simulation.Event) bool {
-		_, restarts := e.(simulation.Restart)
-		_, deploys := e.(simulation.Deploy)
-		return restarts || deploys
-	}
-	if s.Origin == nil || !slices.ContainsFunc(s.Scenario.Events, replaces) {
+	if s.Origin == nil || !s.restartsMembers() {
 		return nil
 	}
 

@@ -39,7 +39,11 @@ func (f nameFlag) respell(value string) string {
 
 	// Any other flag must stay one: --members cannot be repeated, and each
 	// event is a rebalance of its own.
-	return "--" + f.name + " " + listWord(list)
+	spelling := "--" + f.name + " " + listWord(list)
+	if factors := product.FindStringSubmatch(narrowed); factors != nil && f.name == "members" {
+		spelling += " --pods " + factors[1] // 3x4 is three pods of four
+	}
+	return spelling
 }
 
 // meantItems returns a value's items, with each shorthand read as it was meant.

@@ -42,5 +42,5 @@ func numberInstances(e simulation.Join, existing []membername.Member) simulation
 		members[i] = withID(*e.Like, name)
 		members[i].InstanceID = name
 	}
-	return simulation.Join{Members: members}
+	return simulation.Join{Members: members, Hosts: e.Hosts}
 }

@@ -59,9 +59,9 @@ parentheses.
 
 To play the workloads on your own group, give it as in simulate: --members with
 --topics, --import, or --brokers with --group. It goes through deploys, crashes,
-a flapping member, a restart of all members, and scaling between half and twice
-its size. A real group's own strategy is compared too, if it has a model, and
-the first sentence says whether another would do better.
+a flapping pod, a restart of all pods, and scaling between half and twice its
+size. A real group's own strategy is compared too, if it has a model. The
+verdict says whether another would do better, and the last lines how to switch.
 
 Required ACLs for a live group: Describe on the group and on its topics. To use
 measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
@@ -74,9 +74,7 @@ partition leaders between racks, and "all" selects everything. --list shows the
 names. A workload can also be a scenario file or a consumer's trace. Files are
 not random, so every seed gives the same result.
 
-Kafka's range assignor is range-even here. The default tables show it beside
-range, unless there are assertions. JSON, CSV and --compare leave it out, unless
---strategy names it or the group is your own.
+range-even is Kafka's range assignor.
 
 -o wide and --html add a table of the moves in whole deploys, with and without
 the consumer's Config.Revision.
@@ -102,6 +100,7 @@ The tables have these columns:
 
 const example = `  assignctl bench --list
   assignctl bench --members 6 --topics orders=24,payments=6
+  assignctl bench --members 12 --pods 3 --topics orders=24
   assignctl bench --brokers embedded --group audit
   assignctl bench --workload rolling,herd --strategy sticky,range-even
   assignctl bench --workload profiles --strategy sticky --seeds 1 --strict \
@@ -217,9 +216,11 @@ func emptyFlag(cmd *cobra.Command) string {
 // maxSeeds guards against a mistyped --seeds.
 const maxSeeds = 1000
 
+// printsLines reports whether the output is for programs.
+func (o *options) printsLines() bool { return o.format == output.JSON || o.format == csvFormat }
+
 // check rejects conflicting flags.
 func (o *options) check(cmd *cobra.Command) error {
-	printsLines := o.format == output.JSON || o.format == csvFormat
 	switch {
 	case o.empty != "":
 		return cmdutil.Usage("--%s is empty", o.empty)
@@ -227,7 +228,7 @@ func (o *options) check(cmd *cobra.Command) error {
 		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	case o.seeds < 1 || o.seeds > maxSeeds:
 		return cmdutil.Usage("--seeds %d: must be between 1 and %d", o.seeds, maxSeeds)
-	case o.steps && !printsLines:
+	case o.steps && !o.printsLines():
 		return cmdutil.Usage("--steps requires -o json or -o csv; to see a scenario's steps in a table, use simulate")
 	case o.compare != "" && o.format == csvFormat:
 		return cmdutil.Usage("--compare cannot be used with -o csv; use -o table or -o json")

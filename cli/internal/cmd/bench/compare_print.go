@@ -35,6 +35,7 @@ func (c *comparing) print(r *contrast, complete bool) error {
 // report formats the differences as text.
 func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 	term := c.term()
+	dst = c.own.described().Append(dst, term)
 	dst = c.doubts.AppendHeadline(dst, term)
 	say := func(format string, args ...any) {
 		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')

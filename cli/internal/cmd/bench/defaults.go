@@ -5,34 +5,34 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/bench"
-	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // defaultStrategies lists the strategies to compare if --strategy is not given.
-// Tables add Kafka's range assignor, because readers take "range" for it. JSON,
-// CSV, comparisons and assertions do not: scripts rely on their rows and exit
-// codes.
+// Tables add Kafka's range assignor, because readers take "range" for it. For
+// the user's group they have only that one, which is the one that clients have.
+// Scripts rely on the rows and exit codes of JSON, CSV, comparisons and
+// assertions, so those keep their lists.
 func (o *options) defaultStrategies(s *bench.Suite) ([]string, error) {
-	forScripts := []string{"sticky", "range", "roundrobin"}
-	if o.compare != "" || o.format == output.JSON || o.format == csvFormat {
-		return forScripts, nil
-	}
 	asserts, err := o.hasAssertions(s)
-	if asserts || err != nil {
-		return forScripts, err
+	forScripts := asserts || o.compare != "" || o.printsLines()
+
+	switch {
+	case o.own == nil && forScripts:
+		return []string{"sticky", "range", "roundrobin"}, err
+	case o.own != nil && o.own.Origin != nil && o.own.Origin.BrokerAssigned:
+		return []string{"uniform", "broker-range", "sticky"}, err
+	case o.own != nil && !forScripts:
+		return []string{"sticky", "range-even", "roundrobin"}, err
 	}
-	return tableStrategies, nil
+	return []string{"sticky", "range-even", "range", "roundrobin"}, err
 }
 
-var tableStrategies = []string{"sticky", "range-even", "range", "roundrobin"}
-
-// rangeNote tells the two range strategies apart. It returns "" unless the
-// suite has the one that is not Kafka's.
-func rangeNote(s *bench.Suite) string {
+// rangeNotes tells the two range strategies apart, if the suite has the one
+// that is not Kafka's.
+func rangeNotes(s *bench.Suite) []string {
 	isRange := func(s bench.Strategy) bool { return s.Spec == "range" || strings.HasPrefix(s.Spec, "range?") }
 	if !slices.ContainsFunc(s.Strategies, isRange) {
-		return ""
+		return nil
 	}
-	return "Kafka's range assignor is range-even. The strategy named range rounds each member's share up, " +
-		"so the last members may get nothing."
+	return []string{"Kafka's range assignor is range-even; range rounds each member's share up."}
 }

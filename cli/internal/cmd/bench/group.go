@@ -8,8 +8,10 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,7 +19,8 @@ import (
 // An ownGroup is the user's group, on which the workloads play.
 type ownGroup struct {
 	source.Case
-	workloads []bench.Workload
+	description *description.Group
+	workloads   []bench.Workload
 
 	model *source.OwnStrategy // nil unless a real group's strategy has a model
 	notes []string            // how to read the results
@@ -26,8 +29,9 @@ type ownGroup struct {
 	results tables                    // for the verdict, in any format
 }
 
-// loadGroup reads the group that the flags give, if any.
-func (o *options) loadGroup(ctx context.Context) error {
+// loadGroup reads the group that the flags give, if any. before is the baseline,
+// or nil.
+func (o *options) loadGroup(ctx context.Context, before *baseline) error {
 	f := &o.groupFlags
 	if !f.given() {
 		return nil
@@ -51,8 +55,42 @@ func (o *options) loadGroup(ctx context.Context) error {
 	if g.Origin != nil && f.Weights == "" {
 		g.dropWeights()
 	}
+	if g.Origin != nil && f.Pods == "" && g.HasPods() && before.predatesPods() {
+		g.SplitPods(", as in the baseline (save it again to play whole pods)")
+	}
+
+	// The limits come first, as describing a group takes a while.
 	o.own = g
-	return g.generate()
+	if err := g.generate(); err != nil {
+		return err
+	}
+	return o.describeGroup(ctx)
+}
+
+// describeGroup works out the description of the user's group. For a real
+// group, it goes to standard error unless the output is a report for people.
+func (o *options) describeGroup(ctx context.Context) error {
+	described, err := o.own.Describe(ctx, true)
+	if err != nil {
+		return err
+	}
+	for i, text := range described.Assumed {
+		described.Assumed[i] = forBench.Replace(text)
+	}
+
+	o.own.description = described
+	if o.own.Origin != nil && (o.list || o.printsLines()) {
+		source.Say(o.io, o.io.Name+": "+described.String())
+	}
+	return nil
+}
+
+// described returns the description of the group. g may be nil.
+func (g *ownGroup) described() *description.Group {
+	if g == nil {
+		return nil
+	}
+	return g.description
 }
 
 func groupName(name string) string {
@@ -98,11 +136,16 @@ func (g *ownGroup) dropWeights() {
 
 // generate makes the workloads from the group as it is now.
 func (g *ownGroup) generate() (err error) {
-	group := g.Scenario.Group
+	start := g.Scenario
 	if g.Origin != nil {
-		group.Members = g.withBrokerIDs()
+		start.Group.Members = g.withBrokerIDs()
+
+		start.Hosts = map[string]string{}
+		for i, member := range g.Scenario.Group.Members {
+			start.Hosts[start.Group.Members[i].ID] = g.Scenario.Hosts[member.ID]
+		}
 	}
-	g.workloads, err = bench.ProfilesFor(&group)
+	g.workloads, err = bench.ProfilesForPods(&start)
 	return err
 }
 
@@ -110,19 +153,22 @@ func (g *ownGroup) generate() (err error) {
 // client made up ends in a UUID, which is how [bench.ProfilesFor] knows such an
 // id.
 func (g *ownGroup) withBrokerIDs() []strategy.Member {
-	clients := map[string]string{}
+	clientIDs := map[string]string{}
 	for _, name := range g.Names() {
-		clients[name.ID] = name.Client
+		clientIDs[name.ID] = name.Client
 	}
 
 	members := slices.Clone(g.Scenario.Group.Members)
 	for i := range members {
 		m := &members[i]
-		name := cmp.Or(m.InstanceID, clients[m.ID])
+		name := cmp.Or(m.InstanceID, clientIDs[m.ID])
 		uuid := fmt.Sprintf("00000000-0000-0000-0000-%012d", i)
+		prefix, namesPod := clients.BeforePodName(name)
 		switch {
 		case g.Origin.BrokerAssigned:
 			m.ID = uuid
+		case namesPod && m.InstanceID == "": // the pod's name is as random as the UUID
+			m.ID = prefix + uuid
 		case name != "" && strings.HasPrefix(m.ID, name+"-"):
 			m.ID = name + "-" + uuid
 		}

@@ -40,7 +40,9 @@ func (t *tables) headline(praised string) string {
 			sentences = append(sentences, t.winner(balanced))
 		}
 		sentences = append(sentences, evenerRival(candidates, lastTied(balanced))...)
-		sentences = append(sentences, t.unevenRival(candidates, balanced)...)
+		if praised == "" {
+			sentences = append(sentences, t.unevenRival(candidates, balanced)...)
+		}
 	case len(candidates) > 0:
 		sentences = append(sentences, t.tradeOff(candidates))
 	}

@@ -3,10 +3,12 @@ package bench
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -105,7 +107,10 @@ func (h *htmlReport) write() error {
 	}
 	h.data.Title, h.data.Command = "Strategy benchmark", h.io.Command()
 	h.data.Doubts = h.doubts.Shown()
-	h.data.Facts = append([]string{h.opening(), h.facts()}, h.suiteNotes()...)
+	h.data.Description = h.own.described().Facts()
+	h.data.Verdict = h.opening()
+	h.data.Advice = report.PageAdvice(h.advice())
+	h.data.Facts = slices.Concat([]string{h.facts()}, rangeNotes(h.suite), h.groupNotes())
 	if len(h.suite.Workloads) > 1 {
 		h.data.Tables = []page.Table{h.ofAll()}
 	}
@@ -160,7 +165,7 @@ var marks = map[output.Style]page.Mark{output.Good: page.Good, output.Changed: p
 
 func titleCase(title string) string { return title[:1] + strings.ToLower(title[1:]) }
 
-func sentence(help string) string { return strings.ToUpper(help[:1]) + help[1:] + "." }
+func sentence(help string) string { return capitalise(help) + "." }
 
 // ofSeeds summarizes a workload with each figure's median and, if different,
 // its worst value.
@@ -168,7 +173,7 @@ func (h *htmlReport) ofSeeds(workload string) page.Table {
 	t := growing{page.Table{Caption: workload, Columns: []page.Column{{Title: "Strategy"}}}}
 	for _, w := range h.suite.Workloads {
 		if w.Name == workload {
-			t.Caption = w.Summary
+			t.Caption = h.summaryOf(&w)
 		}
 	}
 	rows := h.of(workload)

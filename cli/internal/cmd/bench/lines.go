@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -44,7 +45,8 @@ type line struct {
 	Doubts []string   `json:"doubts,omitempty"`
 
 	record
-	Own *source.OwnStrategy `json:"own_strategy,omitempty"`
+	Own         *source.OwnStrategy `json:"own_strategy,omitempty"`
+	Description *description.Group  `json:"description,omitempty"`
 }
 
 type failure struct {
@@ -57,6 +59,7 @@ type failure struct {
 func (l *jsonLines) result(r *bench.Result) error {
 	doc := line{Result: *r, Doubts: r.Doubts, record: l.options.recordOf(r.Strategy)}
 	doc.Own = l.options.own.modelOf(r.Strategy)
+	doc.Description = l.options.own.described()
 	if !l.steps {
 		doc.Steps = nil
 	}

@@ -63,6 +63,9 @@ func (r *groupRecord) mismatch(now *groupRecord) string {
 	switch {
 	case renamed || r.Members != now.Members || r.Static != now.Static:
 		return "the baseline is of " + r.String() + ", not " + now.String()
+	case r.pods() != now.pods():
+		return fmt.Sprintf("the baseline plays the group as %s, not %d; see --pods",
+			output.Count(r.pods(), "pod"), now.pods())
 	case r.MembersDigest != now.MembersDigest:
 		return "the baseline's members have other names, racks, labels, capacities or subscriptions"
 	case r.PartitionsDigest != now.PartitionsDigest:

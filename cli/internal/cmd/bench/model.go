@@ -16,18 +16,10 @@ func (g *ownGroup) modelOf(spec string) *source.OwnStrategy {
 	return g.model
 }
 
-// strategies returns the strategies to compare: the named ones or the defaults,
-// after the group's own unless that is named.
-func (g *ownGroup) strategies(named []string) []string {
-	list := named
-	switch {
-	case named != nil:
-	case g.Origin != nil && g.Origin.BrokerAssigned:
-		list = []string{"uniform", "broker-range", "sticky"}
-	default:
-		list = tableStrategies
-	}
-	if g.model == nil || slices.Contains(named, g.model.Spec) {
+// withModel puts the group's own strategy first in a list, unless the user has
+// named it. g may be nil.
+func (g *ownGroup) withModel(list, named []string) []string {
+	if g == nil || g.model == nil || slices.Contains(named, g.model.Spec) {
 		return list
 	}
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -40,16 +41,28 @@ func (t *tables) ownVerdict() (text, recommended string) {
 }
 
 // rankAgainst compares rivals, which are sorted by moves, with the group's own
-// strategy. A rival does better if it wins in moves or skew, and loses in
-// neither.
+// strategy. Balance comes first, because a member that has everything loses
+// little. Otherwise a rival does better if it wins in moves or skew, and loses
+// in neither.
 func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text, recommended string) {
+	balanced := where(rivals, func(s standing) bool { return s.balanced() && !own.isEvener(s) })
+	if own.uneven() && !own.ownAim && len(balanced) > 0 {
+		best := slices.MinFunc(balanced, bySkewAndMoves)
+		return fmt.Sprintf("%s, did not stay balanced. %s did, and so would do better. It made %s.",
+			capitalise(name), best.strategy, t.margin(best, own)), best.strategy
+	}
+
 	winsOne := where(rivals, func(s standing) bool { return s.moves < own.moves || s.isEvener(own) })
-	better := where(winsOne, func(s standing) bool { return s.moves <= own.moves && !own.isEvener(s) })
+	better := where(winsOne, func(s standing) bool {
+		// The worst skew alone can hide an imbalance in other steps.
+		losesBalance := own.isEvener(s) || s.uneven() && !s.isEvener(own)
+		return s.moves <= own.moves && !losesBalance
+	})
 
 	switch {
 	case len(better) > 0:
 		// Few moves come cheap without balance, so the evenest one leads.
-		best := slices.MinFunc(better, func(a, b standing) int { return cmp.Or(bySkew(a, b), byMoves(a, b)) })
+		best := slices.MinFunc(better, bySkewAndMoves)
 		text = fmt.Sprintf("%s would do better than %s. It made %s.", best.strategy, name, t.margin(best, own))
 		if own.ownAim {
 			text += " However, " + own.strategy + " balances something other than the loads that the skew compares."
@@ -57,13 +70,39 @@ func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text
 		return text, best.strategy
 	case len(winsOne) > 0:
 		rival := winsOne[0]
-		return fmt.Sprintf("No strategy here would do better than %s, in both moves and skew. %s made %s.",
+		return fmt.Sprintf("No strategy here would do better than %s, in both moves and balance. %s made %s.",
 			name, rival.strategy, t.margin(rival, own)), ""
 	}
 	return fmt.Sprintf("No strategy here would do better than %s.", name), ""
 }
 
-func byMoves(a, b standing) int { return cmp.Compare(a.moves, b.moves) }
+func bySkewAndMoves(a, b standing) int { return cmp.Or(bySkew(a, b), cmp.Compare(a.moves, b.moves)) }
+
+func capitalise(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+// advice says how to switch the user's group to the best strategy. It returns
+// nil if the verdict recommends none.
+func (t *tables) advice() []clients.Advice {
+	if t.own == nil || !t.finished() {
+		return nil
+	}
+
+	_, recommended := t.ownVerdict()
+	if t.own.Origin == nil && t.strategies == nil {
+		recommended = t.soleWinner()
+	}
+	return t.groupFlags.Advise(t.own.description, t.own.model, recommended)
+}
+
+// soleWinner returns the balanced strategy with the fewest moves, or "" if
+// there is a tie.
+func (t *tables) soleWinner() string {
+	balanced := where(t.standings(), func(s standing) bool { return s.excluded == "" && s.balanced() })
+	if len(balanced) == 0 || len(balanced) > 1 && balanced[1].moves == balanced[0].moves {
+		return ""
+	}
+	return balanced[0].strategy
+}
 
 // margin sets the moves and the skew of s against those of the group's
 // strategy.

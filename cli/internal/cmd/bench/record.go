@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -23,6 +24,7 @@ type groupRecord struct {
 	Name    string `json:"name,omitempty"`
 	Members int    `json:"members"`
 	Static  int    `json:"static"`
+	Pods    int    `json:"pods"` // 0 in a baseline that predates pods
 
 	MembersDigest    string `json:"members_digest"`
 	PartitionsDigest string `json:"partitions_digest"`
@@ -30,6 +32,9 @@ type groupRecord struct {
 	// measurements of a live group may change.
 	SignalDigests map[string]string `json:"signal_digests,omitempty"`
 }
+
+// pods returns the number of pods that the group was played with.
+func (r *groupRecord) pods() int { return cmp.Or(r.Pods, r.Members) }
 
 // recordOf returns the record of a strategy's runs.
 func (o *options) recordOf(spec string) (r record) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
@@ -33,12 +34,7 @@ func (o *options) remarkOnGroup() {
 	}
 
 	own.note(own.IdleNote())
-	if own.Origin.SharesHosts() {
-		own.note("Members of this group share hosts, but the workloads restart each member as a pod of its own. " +
-			"To restart a host's members together, use simulate --restart HOST.")
-	}
 	own.note(own.aimNote())
-	own.note("Each strategy starts from its own assignment. To see what a switch to it would move, use simulate.")
 	if own.Origin.BrokerAssigned {
 		own.note("The broker assigns this group. Strategies other than uniform and broker-range need assignkit's " +
 			"assignor on the brokers, or the classic protocol.")
@@ -61,8 +57,8 @@ func (g *ownGroup) note(text string) {
 	}
 }
 
-// printGroupNotes writes the verdict and the notes to standard error, for
-// outputs that have no place for them.
+// printGroupNotes writes the verdict, the notes and the advice to standard
+// error, for outputs that have no place for them.
 func (o *options) printGroupNotes(w writer) {
 	if _, isTable := w.(*tables); isTable || o.own == nil {
 		return
@@ -74,6 +70,10 @@ func (o *options) printGroupNotes(w writer) {
 		if text != "" {
 			source.Say(o.io, o.io.Name+": "+output.Clean(text))
 		}
+	}
+
+	if verdict != "" {
+		_, _ = o.io.Err.Write(report.AppendAdvice(nil, o.own.results.advice(), output.Terminal{Width: o.io.Width}))
 	}
 }
 
@@ -101,6 +101,7 @@ func (o *options) examineInputs(ctx context.Context, suite *bench.Suite) error {
 	own.inputs = map[string]strategyInputs{}
 	for _, candidate := range suite.Strategies {
 		inputs := strategyInputs{record: recordGroup(&start.Scenario.Group, candidate.Assignor)}
+		inputs.record.Pods = own.description.Pods
 		if own.Origin != nil {
 			ctx := optional.CollectDoubts(ctx)
 			result, err := simulation.Run(ctx, &start.Scenario, candidate.Spec, candidate.Assignor)

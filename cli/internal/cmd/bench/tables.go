@@ -2,10 +2,12 @@ package bench
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -44,7 +46,8 @@ func (t *tables) add(r *bench.Result) {
 
 func (t *tables) verdicts() *verdicts { return &t.v }
 
-// end prints the opening sentences, the tables, their legend and the notes.
+// end prints the group's description, the opening sentences, the tables, their
+// legend, the notes and the advice.
 func (t *tables) end() error {
 	if len(t.rows) == 0 {
 		return nil
@@ -59,7 +62,8 @@ func (t *tables) end() error {
 		grids = append(grids, t.groupGrid(workloads, term))
 	}
 
-	text := t.doubts.AppendHeadline(nil, term)
+	text := t.own.described().Append(nil, term)
+	text = t.doubts.AppendHeadline(text, term)
 	text = append(term.Wrap(text, output.Cell{Text: t.opening()}), '\n')
 	for i, grid := range grids {
 		text = append(text, '\n')
@@ -73,7 +77,7 @@ func (t *tables) end() error {
 			text = append(text, '\n')
 			text = append(term.Wrap(text, output.Cell{Text: summaryNote}), '\n')
 		}
-		for _, note := range t.suiteNotes() {
+		for _, note := range t.groupNotes() {
 			text = append(text, '\n')
 			text = append(term.Wrap(text, output.Cell{Text: note}), '\n')
 		}
@@ -86,29 +90,42 @@ func (t *tables) end() error {
 	if t.format == output.Wide {
 		text = t.deployTable().Append(text, term)
 	}
+	if advice := t.advice(); advice != nil {
+		text = report.AppendAdvice(append(text, '\n'), advice, term)
+	}
 
 	_, err := t.io.Out.Write(text)
 	return err
 }
 
-// suiteNotes returns the notes on the strategies and on the user's group.
-func (t *tables) suiteNotes() (list []string) {
-	if note := rangeNote(t.suite); note != "" {
-		list = append(list, note)
+// groupNotes returns the notes on the user's group.
+func (t *tables) groupNotes() []string {
+	if t.own == nil {
+		return nil
 	}
-	if t.own != nil {
-		list = append(list, t.own.notes...)
-	}
-	return list
+	return t.own.notes
 }
 
-// groups returns the workloads that have results, grouped by table.
+// summaryOf returns a workload's summary, without what the description of the
+// user's group has said.
+func (t *tables) summaryOf(w *bench.Workload) string {
+	if t.own == nil {
+		return w.Summary
+	}
+	_, events, _ := strings.Cut(w.Summary, ": ")
+	return events
+}
+
+// groups returns the workloads that have results, grouped by table. Those of
+// the user's group share one.
 func (t *tables) groups() (list [][]bench.Workload) {
 	for _, w := range t.suite.Workloads {
 		if !slices.ContainsFunc(t.rows, func(r *row) bool { return r.workload == w.Name }) {
 			continue
 		}
-		i := slices.IndexFunc(list, func(g []bench.Workload) bool { return group(g[0].Name) == group(w.Name) })
+		i := slices.IndexFunc(list, func(g []bench.Workload) bool {
+			return t.own != nil || group(g[0].Name) == group(w.Name)
+		})
 		if i < 0 {
 			list = append(list, nil)
 			i = len(list) - 1
@@ -123,6 +140,7 @@ func (t *tables) notes() (list []string) {
 	if len(t.rows[0].totals) > 1 {
 		list = append(list, `Workload rows show the median over seeds; "(N)" or "worst" is the worst seed.`)
 	}
+	list = append(list, rangeNotes(t.suite)...)
 	list = append(list, unrankedNotes(t.rows)...)
 	var all []judge.Verdict
 	for _, r := range t.rows {
@@ -189,7 +207,7 @@ func (t *tables) grid(workloads []bench.Workload, shown []*figure, below bool) *
 		g.Columns = append(g.Columns, output.Column{Title: f.title, Right: true})
 	}
 	for _, w := range workloads {
-		g.Heading(output.Clean(w.Name) + ": " + w.Summary)
+		g.Heading(output.Clean(w.Name) + ": " + t.summaryOf(&w))
 		for _, r := range t.of(w.Name) {
 			cells := []output.Cell{{Text: "  " + output.Clean(r.strategy)}}
 			worst := []output.Cell{{Text: "    worst"}}

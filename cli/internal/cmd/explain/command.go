@@ -181,6 +181,13 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	loaded := &inputs[0]
 	scenario := &loaded.Scenario
+	if loaded.Origin != nil {
+		group, err := loaded.Describe(ctx, false)
+		if err != nil {
+			return err
+		}
+		o.Say(o.IO.Name + ": " + group.String())
+	}
 
 	// For a live or imported group, text output uses the group's current
 	// strategy. JSON and YAML output use the default strategy, because scripts

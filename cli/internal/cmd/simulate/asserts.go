@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -66,4 +67,12 @@ func (r *runner) doubtOwn(ctx context.Context, own *simulation.Result, assertion
 				"exit code, unless you add --strategy %s", &f, quoted(own.Strategy)))
 		}
 	}
+}
+
+// quoted returns a specification as a shell needs it.
+func quoted(spec string) string {
+	if strings.ContainsAny(spec, "?&") {
+		return "'" + spec + "'"
+	}
+	return spec
 }

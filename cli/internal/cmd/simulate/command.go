@@ -86,9 +86,15 @@ cluster is changed.
 
 The scenario's events run first. Events given as flags follow, in command-line
 order. Select existing members by name, or with a pattern such as 'billing-*'.
-A name is a member ID, instance ID, client ID, a real member's host, or an ID as
-tables shorten it, in which three dots can replace the ellipsis. An event
-applies to all members that share the name.
+A name is a member ID, instance ID, client ID, host, or an ID as tables shorten
+it, in which three dots can replace the ellipsis. An event applies to all
+members that share the name.
+
+The members on one host are a pod, which a deploy replaces as a whole. In a real
+group, each address is a pod, unless it is the only one or client IDs show that
+it is a gateway. This describes three pods of four members, and adds a fourth:
+
+  --members 12 --pods 3 --join 4,host=new
 
 A broker makes up the IDs of dynamic members, and many strategies go by their
 order. Where that order is left to chance, the report gives the span of the
@@ -130,8 +136,9 @@ moved, members, partitions, owner(), step and strategy.
 See docs/assignctl/simulate.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
-What a run could not know, such as a missing input, is a doubt. Doubts lead the
-output, and go to standard error too. With --strict, the exit code is then 3.
+What a run could not know, such as a missing input, is a doubt. Doubts precede
+the results. If standard error goes elsewhere, it gets them too. With --strict,
+the exit code is then 3.
 
 ` + protocols.Help + `
 --failover simulates a coordinator failure during a rebalance. It uses the first
@@ -151,6 +158,7 @@ const example = `  assignctl simulate --topics orders=12 --members 3 --join 1 \
     --strategy range-even,roundrobin,sticky
   assignctl simulate --topics orders=12,payments=6 --members a,b,c \
     --leave a --grow orders=24 -o wide
+  assignctl simulate --topics orders=24 --members 12 --pods 3 --deploy '*'
   assignctl simulate --topics orders=126 --what-if members=1..20
   assignctl simulate --topics orders=12 --members 3 --join 1 \
     --assert 'skew <= 1' --assert 'moved.excess == 0'
@@ -208,7 +216,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&o.failover, "failover", false,
 		"simulate a coordinator failure in the first rebalance that follows the initial assignment")
 	flags.BoolVar(&o.full, "full", false,
-		"show every row of a large group, and also try it with revisions and other orders of member IDs")
+		"show every member and partition, and try even a large group with revisions and other orders of member IDs")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	o.AddClusterFlags(cmd)
 

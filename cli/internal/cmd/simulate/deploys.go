@@ -31,6 +31,10 @@ func (r *runner) measureDeploys(
 
 // deployTable lists the strategies for each deploy. The prefix names the case.
 func (c *outcomes) deployTable(prefix string) (table report.Deploys) {
+	if c.noRevisions { // the table exists to show their effect
+		return nil
+	}
+
 	for i, f := range c.findings {
 		for _, d := range f.deploys {
 			name := fmt.Sprintf("%swhole deploy, steps %d to %d", prefix, d.FirstStep, d.LastStep)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -30,16 +31,29 @@ func (r *runner) assume(s *source.Case, text string) {
 	}
 }
 
-// printText prints a report between its doubts and its notes.
-func (o *options) printText(r *runner, report []byte) error {
-	text := append(o.doubts.AppendHeadline(nil, o.term()), report...)
-	_, err := o.IO.Out.Write(r.appendNotes(text, o.term()))
+// printText prints a report after the group's description and the doubts, and
+// before the notes and the advice.
+func (o *options) printText(r *runner, tables []byte) error {
+	term := o.term()
+	text := r.group.Append(nil, term)
+	text = o.doubts.AppendHeadline(text, term)
+	text = append(text, tables...)
+	text = r.appendNotes(text, term)
+	if r.advice != nil {
+		text = report.AppendAdvice(append(text, '\n'), r.advice, term)
+	}
+
+	_, err := o.IO.Out.Write(text)
 	return err
 }
 
-// printDocument prints a document with one field, and the doubts and notes.
+// printDocument prints a document with one field, and the group's description,
+// the doubts and the notes.
 func (o *options) printDocument(r *runner, field string, value any) error {
 	fields := map[string]any{field: value}
+	if r.group != nil {
+		fields["description"] = r.group
+	}
 	if doubts := o.doubts.All(); doubts != nil {
 		fields["doubts"] = doubts
 	}

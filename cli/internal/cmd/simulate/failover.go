@@ -82,7 +82,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 	}
 
 	if o.html != "" {
-		if err := o.writeFailover(all, sim.notes); err != nil {
+		if err := o.writeFailover(all, sim); err != nil {
 			return err
 		}
 	}
@@ -209,9 +209,10 @@ func (f *failover) grid(wide bool) *output.Grid {
 }
 
 // writeFailover writes the HTML report for --failover.
-func (o *options) writeFailover(all []failover, notes []string) error {
+func (o *options) writeFailover(all []failover, sim *runner) error {
 	data := &page.Data{
-		Title: "Coordinator failover", Command: o.IO.Command(), Doubts: o.doubts.Shown(), Facts: notes,
+		Title: "Coordinator failover", Command: o.IO.Command(),
+		Description: sim.group.Facts(), Doubts: o.doubts.Shown(), Facts: sim.notes,
 	}
 	for i := range all {
 		crashes := &all[i]

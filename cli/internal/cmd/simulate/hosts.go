@@ -22,17 +22,17 @@ type hostLoad struct {
 	Lag        float64 `json:"lag,omitempty"`
 }
 
-// hostLoads maps hosts to their loads. Members that events add are under "".
+// hostLoads maps hosts to their loads. Members without one are under "".
 type hostLoads map[string]hostLoad
 
-// A hostReport has the load of each host of a real group. It is the JSON field "hosts".
+// A hostReport has the load of each host. It is the JSON field "hosts".
 type hostReport struct {
 	Now   hostLoads `json:"now"`   // with the partitions that members own in the input
 	After hostLoads `json:"after"` // after the last step
 	Even  hostLoads `json:"even"`  // after the last step, if sticky knew the hosts
 }
 
-// hostMeter measures the hosts of a real group.
+// hostMeter measures the hosts of a group with pods.
 type hostMeter struct {
 	hosts     map[string]string // by member ID
 	lags      report.Lags
@@ -42,11 +42,11 @@ type hostMeter struct {
 // newHostMeter returns nil unless members share hosts. result is any of the case's
 // results.
 func newHostMeter(ctx context.Context, s *source.Case, result *simulation.Result) (*hostMeter, error) {
-	if s.Origin == nil || !s.Origin.SharesHosts() {
+	if !s.HasPods() {
 		return nil, nil
 	}
 
-	h := &hostMeter{hosts: s.Origin.Hosts, lags: report.LagsOf(&s.Scenario.Group)}
+	h := &hostMeter{hosts: result.Hosts, lags: report.LagsOf(&s.Scenario.Group)}
 	start, err := strategy.Tabulate(result.Steps[0].Group)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func newHostMeter(ctx context.Context, s *source.Case, result *simulation.Result
 	for i := range end.Members {
 		m := &end.Members[i]
 		m.Labels = nil
-		if host := h.hostOf(m.ID); host != "" {
+		if host := h.hosts[m.ID]; host != "" {
 			m.Labels = map[string]string{"host": host}
 		}
 	}
@@ -70,17 +70,14 @@ func newHostMeter(ctx context.Context, s *source.Case, result *simulation.Result
 	return h, nil
 }
 
-// hostOf returns a member's host. A replacement stays with its predecessor's pod.
-func (h *hostMeter) hostOf(id string) string { return h.hosts[source.Predecessor(id)] }
-
 func (h *hostMeter) measure(g *strategy.Group, owned map[string][]strategy.TopicPartitions) hostLoads {
 	loads := hostLoads{}
 	for _, m := range g.Members {
-		load := loads[h.hostOf(m.ID)]
+		load := loads[h.hosts[m.ID]]
 		load.Members++
 		load.Partitions += strategy.Count(owned[m.ID])
 		load.Lag += h.lags.Total(owned[m.ID])
-		loads[h.hostOf(m.ID)] = load
+		loads[h.hosts[m.ID]] = load
 	}
 	return loads
 }
@@ -106,18 +103,31 @@ func (l hostLoads) extremes() span {
 	return span{slices.Min(counts), slices.Max(counts)}
 }
 
-// advice says how sticky would even the hosts, or returns "" if it would not.
-func (h *hostReport) advice(spec string) string {
-	if _, unknown := h.After[""]; unknown {
-		return "The hosts of some members are unknown. In the column " + evenHostsName + ", each of them counts as a " +
-			"host of its own."
+// hostAdvice says how sticky would even the hosts, if no strategy has done so.
+// Otherwise it returns "".
+func (c *outcomes) hostAdvice() string {
+	var best span
+	var spec string
+	for i, found := range c.findings {
+		if found.hosts == nil {
+			return ""
+		}
+		if _, unknown := found.hosts.After[""]; unknown {
+			return "" // those members may or may not share a host
+		}
+
+		after := found.hosts.After.extremes()
+		if spec == "" || after.to-after.from < best.to-best.from {
+			best = after
+			spec = c.results[i].Strategy
+		}
 	}
 
-	after, even := h.After.extremes(), h.Even.extremes()
-	if even.to-even.from >= after.to-after.from {
+	even := c.findings[0].hosts.Even.extremes()
+	if even.to-even.from >= best.to-best.from {
 		return ""
 	}
-	return fmt.Sprintf("With %s, hosts get %s partitions each. With %s they would get %s. Each member must then send "+
-		"its host in that label, because the leader does not see addresses.", spec, after.words(), evenHostsName,
-		even.words())
+	return fmt.Sprintf("With %s, hosts get %s partitions each. With %s they would get %s, if each member sent its "+
+		"host in that label. To preview that, add --host-label host --strategy 'sticky?host=host'.",
+		spec, best.words(), evenHostsName, even.words())
 }

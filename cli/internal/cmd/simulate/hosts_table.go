@@ -21,7 +21,8 @@ type hostColumn struct {
 // A hostTable is the hosts' loads as terminals and pages show them.
 type hostTable struct {
 	hosts   []string
-	columns []hostColumn // the input comes first, and then each strategy
+	now     hostLoads
+	columns []hostColumn // the present owners if there are any, and then each strategy
 	lag     bool
 	omitted int // the number of hosts left out
 }
@@ -33,7 +34,10 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 		return nil
 	}
 
-	t := &hostTable{columns: []hostColumn{{"now", first.Now}}}
+	t := &hostTable{now: first.Now}
+	if first.Now.extremes().to > 0 {
+		t.columns = append(t.columns, hostColumn{"now", first.Now})
+	}
 	for i, r := range c.results {
 		t.columns = append(t.columns, hostColumn{r.Strategy, c.findings[i].hosts.After})
 	}
@@ -42,7 +46,7 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 	all := maps.Clone(first.Now)
 	maps.Copy(all, first.After)
 	t.hosts = slices.SortedFunc(maps.Keys(all), output.CompareNames)
-	if t.hosts[0] == "" { // the members that events add come last
+	if t.hosts[0] == "" { // the members without a host come last
 		t.hosts = append(t.hosts[1:], "")
 	}
 	hasLag := func(host string) bool { return first.Now[host].Lag > 0 || first.After[host].Lag > 0 }
@@ -59,7 +63,7 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 
 // members returns a host's number of members at the end, and before if that differs.
 func (t *hostTable) members(host string) string {
-	now, after := t.columns[0].loads[host].Members, t.columns[1].loads[host].Members
+	now, after := t.now[host].Members, t.columns[len(t.columns)-1].loads[host].Members
 	if now == after {
 		return strconv.Itoa(now)
 	}
@@ -114,8 +118,11 @@ func (t *hostTable) append(dst []byte, term output.Terminal) []byte {
 
 	titles, rows := t.texts()
 	g := &output.Grid{}
-	g.Columns = []output.Column{{Title: "HOST"}, {Title: "MEMBERS", Right: true}, {Title: "NOW", Right: true}}
+	g.Columns = []output.Column{{Title: "HOST"}, {Title: "MEMBERS", Right: true}}
 	for _, title := range titles[len(g.Columns):] {
+		if title == "now" {
+			title = "NOW"
+		}
 		g.Columns = append(g.Columns, output.Column{Title: output.Clean(title), Right: true})
 	}
 	for _, row := range rows {

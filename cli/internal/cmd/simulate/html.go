@@ -56,7 +56,9 @@ func (o *options) writeHTML(r *runner) error {
 	if n := len(d.Cases); n > 1 {
 		d.Facts = []string{output.Count(n, "case") + "."}
 	}
+	d.Description = r.group.Facts()
 	d.Doubts = o.doubts.Shown()
+	d.Advice = report.PageAdvice(r.advice)
 	d.Facts = slices.Concat(d.Facts, r.htmlReport.facts, r.notes)
 	r.htmlReport.deploys.AddTo(d)
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, d) }); err != nil {

@@ -5,10 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
@@ -20,7 +22,10 @@ import (
 func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Case) error {
 	var doc document
 	var notes []string
-	doc.last = append(doc.last, `{"results":[`...)
+	if err := doc.open(sim.group); err != nil {
+		return err
+	}
+
 	first := true
 	for i := range inputs {
 		cases, err := sim.run(ctx, &inputs[i])
@@ -47,7 +52,8 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 	notes = append(notes, sim.notes...)
 	doubtsErr := doc.field("doubts", doubts, doubts != nil)
 	notesErr := doc.field("notes", notes, notes != nil)
-	if err := errors.Join(doubtsErr, notesErr); err != nil {
+	adviceErr := doc.field("advice", sim.advice, sim.advice != nil)
+	if err := errors.Join(doubtsErr, notesErr, adviceErr); err != nil {
 		return err
 	}
 	doc.last = append(doc.last, "}\n"...)
@@ -64,6 +70,22 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 			return err
 		}
 	}
+	return nil
+}
+
+// open begins the document with the group's description, if there is one, and
+// then the list of results.
+func (d *document) open(group *description.Group) error {
+	d.last = append(d.last, '{')
+	if group != nil {
+		text, err := output.EncodeJSON(group)
+		if err != nil {
+			return err
+		}
+		d.last = fmt.Appendf(d.last, `"description":%s,`, bytes.TrimSpace(text))
+	}
+
+	d.last = append(d.last, `"results":[`...)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
@@ -22,6 +23,8 @@ type outcomes struct {
 	remarks  []string   // what decides the figures, and so stands beside them
 	lag      bool       // tables show the members' lags
 	standsIn bool       // see [runner]
+	// noRevisions says that the group's clients have no Config.Revision.
+	noRevisions bool
 
 	rejections []string            // see [runner]
 	missing    map[string][]string // the inputs that each strategy lacks
@@ -47,6 +50,7 @@ func (c *outcomes) remark(text string) {
 // run runs a case with every strategy.
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections, missing: map[string][]string{}}
+	out.noRevisions = r.group != nil && clients.LackRevisions(r.group.Clients)
 	if err := r.simulate(ctx, s, out); err != nil {
 		return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 	}
@@ -55,6 +59,9 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	}
 	if err := r.qualify(ctx, s, out); err != nil {
 		return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
+	}
+	if err := r.recommend(out.results); err != nil {
+		return nil, err
 	}
 
 	if !r.htmlReport.wanted {
@@ -122,6 +129,7 @@ func (r *runner) addResult(
 // such as the order of member IDs. It runs last, because its extra runs would
 // change the later results of an assignor that keeps state.
 func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes) error {
+	out.remark(subscriptionNote(input, out.results))
 	out.remark(input.IdleNote())
 	out.remark(dynamicJoinerNote(input, out.results[0]))
 
@@ -145,10 +153,8 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 		}
 
 		found.hosts = meter.report(result)
-		if found.hosts != nil {
-			out.remark(found.hosts.advice(tested.spec))
-		}
 	}
+	out.remark(out.hostAdvice())
 
 	// A script may ignore the notes in JSON. For a real group, the remarks thus
 	// also go to standard error, where its other assumptions are.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -30,14 +30,6 @@ func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	return &candidate{spec: own.Spec, assignor: a, own: own}, nil
 }
 
-// quoted returns a specification as a shell needs it.
-func quoted(spec string) string {
-	if strings.ContainsAny(spec, "?&") {
-		return "'" + spec + "'"
-	}
-	return spec
-}
-
 // aimNote says which aim the model of a sticky group has, or returns "" if the
 // choice does not matter.
 func aimNote(own *candidate, g *strategy.Group) string {
@@ -48,12 +40,7 @@ func aimNote(own *candidate, g *strategy.Group) string {
 	case !own.own.IsSticky() || len(g.Topics) < 2:
 		return ""
 	}
-	other := "sticky?per_topic"
-	if own.spec != defaultStrategy {
-		other += "&cooperative"
-	}
-	return unknown + "This preview assumes even totals per member, over all topics. " +
-		"If the group uses per_topic, add --strategy " + quoted(other) + "."
+	return unknown + "This preview assumes even totals per member, not per_topic."
 }
 
 // previewOwn adds the group's current strategy to the comparison. Tables show
@@ -87,6 +74,10 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	model.unplaced = model.assignor
 	model.assignor = input.JoinersLast(model.assignor)
 	sim.strategies = append(sim.strategies, *model)
+	if !model.own.Inferred {
+		sim.advise = func(spec string) []clients.Advice { return o.Advise(sim.group, model.own, spec) }
+	}
+
 	if o.structured() {
 		if sim.checkSize([]source.Case{*input}) != nil {
 			sim.strategies = sim.strategies[:1]
@@ -117,23 +108,52 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 }
 
 // defaultIsBetter reports whether the default strategy (second in r) beats the
-// group's current strategy (first in r). The strategy that spreads partitions
-// more evenly is better. In a tie, the strategy with fewer moves is better.
+// group's current strategy (first in r).
 func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bool, error) {
-	var regret [2]float64
-	var moves [2]int
-	for i, c := range r.strategies {
+	var results []*simulation.Result
+	for _, c := range r.strategies {
 		result, err := simulation.Run(ctx, s, c.spec, c.assignor)
-		if err == nil {
-			result, err = byCounts(result)
-		}
 		if err != nil {
 			return false, err
 		}
-		total := report.Sum(result.Steps)
-		regret[i], moves[i] = report.LastStep(result).Metrics.Regret, total.Moves()
+		results = append(results, result)
 	}
-	return cmp.Or(cmp.Compare(regret[1], regret[0]), cmp.Compare(moves[1], moves[0])) < 0, nil
+	return beats(results[1], results[0])
+}
+
+// beats reports whether a result is better than another. The one that spreads
+// partitions more evenly is. In a tie, the one with fewer moves is.
+func beats(result, other *simulation.Result) (bool, error) {
+	var regret [2]float64
+	var moves [2]int
+	for i, r := range []*simulation.Result{result, other} {
+		counted, err := byCounts(r)
+		if err != nil {
+			return false, err
+		}
+		total := report.Sum(counted.Steps)
+		regret[i] = report.LastStep(counted).Metrics.Regret
+		moves[i] = total.Moves()
+	}
+	return cmp.Or(cmp.Compare(regret[0], regret[1]), cmp.Compare(moves[0], moves[1])) < 0, nil
+}
+
+// recommend advises the default strategy, if it has beaten a real group's own.
+func (r *runner) recommend(results []*simulation.Result) error {
+	if r.advise == nil || len(results) != 2 {
+		return nil
+	}
+
+	own, alternative := results[0], results[1]
+	if own.Strategy == defaultStrategy { // as in JSON
+		own, alternative = alternative, own
+	}
+
+	better, err := beats(alternative, own)
+	if better {
+		r.advice = r.advise(defaultStrategy)
+	}
+	return err
 }
 
 // accuracyNote returns a note on how accurately the simulation models a real group's

@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -87,10 +88,28 @@ func ownersByName(members map[string][]strategy.TopicPartitions) map[strategy.To
 	return owners
 }
 
-// partitionGrid lists the partitions of one strategy.
-func (v *view) partitionGrid(k int) *output.Grid {
-	g := &output.Grid{Columns: []output.Column{{Title: "PARTITION"}, {Title: "BEFORE"}, {Title: ""}, {Title: "AFTER"}, {Title: "MOVE"}}}
-	for i := range v.partitions[k] {
+// selectPartitions returns the indexes of the partitions to list for the
+// strategies with the indexes ks, or nil if there are none.
+func (v *view) selectPartitions(ks ...int) (rows []int) {
+	if v.partitions == nil {
+		return nil
+	}
+
+	for i := range v.partitions[0] {
+		matters := func(k int) bool { return v.partitions[k][i].moved() || v.partitions[k][i].after == "" }
+		if !v.movesOnly || slices.ContainsFunc(ks, matters) {
+			rows = append(rows, i)
+		}
+	}
+	return rows
+}
+
+// partitionGrid lists some partitions of one strategy.
+func (v *view) partitionGrid(k int, rows []int) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{
+		{Title: "PARTITION"}, {Title: "BEFORE"}, {Title: ""}, {Title: "AFTER"}, {Title: "MOVE"},
+	}}
+	for _, i := range rows {
 		p := &v.partitions[k][i]
 		row := []output.Cell{{Text: p.name}, v.nameCell(p.before, output.Plain), {}, v.afterCell(p), {Text: p.note, Style: output.Changed}}
 		if p.moved() {

@@ -52,9 +52,10 @@ func (c *outcomes) notes(names *output.Names) []string {
 		return append(notes, "sticky only stands in for the group's own strategy, which may move other partitions.")
 	}
 
+	// One hint at per_topic serves all forms of sticky.
 	for _, r := range c.results {
 		if note := lopsidedNote(r, names); note != "" {
-			notes = append(notes, note)
+			return append(notes, note)
 		}
 	}
 	return notes

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
@@ -27,6 +29,13 @@ type runner struct {
 	protocols  *protocols.Options
 	htmlReport htmlReport
 	full       bool // run even large deploys with revisions, and large previews in other orders
+
+	// group is nil if the group is neither real nor has pods. The user has then
+	// typed all that there is to say.
+	group *description.Group
+	// advise is set if sticky runs as the alternative to a real group's strategy.
+	advise func(spec string) []clients.Advice
+	advice []clients.Advice
 
 	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights
@@ -172,6 +181,9 @@ func run(ctx context.Context, o *options) (err error) {
 	if o.structured() {
 		sim.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}
+	if err := o.describe(ctx, sim, inputs); err != nil {
+		return err
+	}
 	if inputs[0].Origin != nil {
 		if err := o.prepareReal(ctx, sim, &inputs[0]); err != nil {
 			return err
@@ -183,6 +195,20 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 	doubtErr := o.doubts.Finish(o.IO)
 	return errors.Join(doubtErr, sim.verdicts.Err())
+}
+
+// describe works out the description of a single case's group.
+func (o *options) describe(ctx context.Context, r *runner, inputs []source.Case) (err error) {
+	input := &inputs[0]
+	if len(inputs) > 1 || input.Origin == nil && !input.HasPods() {
+		return nil
+	}
+
+	r.group, err = input.Describe(ctx, false)
+	if err == nil && input.Origin != nil && r.say != nil {
+		r.say(r.group.String())
+	}
+	return err
 }
 
 // runMode runs and prints what the flags ask for.
@@ -200,9 +226,6 @@ func (o *options) runMode(ctx context.Context, r *runner, inputs []source.Case) 
 		return o.runFailover(ctx, r, inputs)
 	}
 	r.htmlReport.wanted = o.html != ""
-	if origin := inputs[0].Origin; origin != nil && origin.Summary != "" {
-		r.htmlReport.facts = append(r.htmlReport.facts, "Input: "+origin.Summary+".")
-	}
 	if r.verdicts.Keep && !o.doubts.Strict() &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")

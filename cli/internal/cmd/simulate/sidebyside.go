@@ -44,8 +44,8 @@ func (v *view) sideBySide() *tables {
 	if v.large() {
 		t.loads = v.loadGrid(v.all()...)
 	}
-	if v.partitions != nil {
-		t.partitions = v.partitionColumns()
+	if rows := v.selectPartitions(v.all()...); rows != nil {
+		t.partitions = v.partitionColumns(rows)
 	}
 	return t
 }
@@ -115,12 +115,12 @@ func (v *view) changeCell(c *change) output.Cell {
 
 // partitionColumns shows each partition's owner, with one column per strategy.
 // A moved partition also shows its previous owner.
-func (v *view) partitionColumns() *output.Grid {
+func (v *view) partitionColumns(rows []int) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "PARTITION"}}}
 	for _, r := range v.results {
 		g.Columns = append(g.Columns, output.Column{Title: output.Clean(r.Strategy)})
 	}
-	for i := range v.partitions[0] {
+	for _, i := range rows {
 		row := []output.Cell{{Text: v.partitions[0][i].name}}
 		for k := range v.results {
 			p := &v.partitions[k][i]

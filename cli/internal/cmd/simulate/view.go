@@ -22,6 +22,7 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 	}
 
 	noEvents := len(results[0].Steps) == 1
+	v.movesOnly = !noEvents && !v.full && !v.whole
 	v.ownersOnly = noEvents && (len(before(results[0])) == 0 || !v.changesAny())
 	if v.showPartitions() {
 		v.partitions = partitionRows(results)
@@ -60,6 +61,7 @@ type view struct {
 	partitions [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
 	names      *output.Names
 	ownersOnly bool // show who owns what in the end, and no changes
+	movesOnly  bool // leave out the partitions that stay
 	full       bool // do not abbreviate large groups
 	whole      bool // do not abbreviate long lists
 	term       output.Terminal
@@ -92,16 +94,20 @@ func (v *view) stacked(dst []byte) []byte {
 			dst = append(v.loadGrid(k).Append(dst, v.term), '\n')
 		}
 		dst = append(v.memberGrid(k).Append(dst, v.term), '\n')
-		if v.partitions != nil {
-			dst = append(v.partitionGrid(k).Append(dst, v.term), '\n')
+		if rows := v.selectPartitions(k); rows != nil {
+			dst = append(v.partitionGrid(k, rows).Append(dst, v.term), '\n')
 		}
 	}
 	return dst
 }
 
 // showPartitions reports whether to list every partition. There must be an
-// earlier assignment to compare with, and a large group also needs --full.
+// earlier assignment to compare with, and a large group also needs --full. Over
+// several steps most partitions move, so the members' table says enough.
 func (v *view) showPartitions() bool {
+	if v.movesOnly && len(v.results[0].Steps) > 2 {
+		return false
+	}
 	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.MaxRows {
 		return false
 	}

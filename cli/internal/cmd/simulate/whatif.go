@@ -189,6 +189,8 @@ func (r *runner) compareSizes(
 	for size := max(1, sizes.from-1); size <= sizes.to; size++ {
 		scenario := simulation.Scenario{Group: base.Group, Describe: base.Describe, UserDataFor: base.UserDataFor}
 		scenario.Group.Members = members[:size]
+		scenario.Hosts = hostsOf(members[:size], base.Hosts)
+		scenario.HostLabel = base.HostLabel
 		result, err := simulation.Run(ctx, &scenario, tested.spec, tested.assignor)
 		if err != nil {
 			return out, err

@@ -25,6 +25,17 @@ func sharedLabels(members []strategy.Member) map[string]string {
 	return shared
 }
 
+// hostsOf returns the hosts of some members.
+func hostsOf(members []strategy.Member, hosts map[string]string) map[string]string {
+	some := map[string]string{}
+	for i := range members {
+		if host := hosts[members[i].ID]; host != "" {
+			some[members[i].ID] = host
+		}
+	}
+	return some
+}
+
 // plainMembersNote says that added members lack the racks and capacities that
 // present ones have. It returns "" if those have none.
 func plainMembersNote(present []strategy.Member) string {
@@ -51,7 +62,8 @@ func labelDoubt(s *simulation.Scenario, added []strategy.Member) string {
 		". To choose their labels, use --join N,label.NAME=VALUE instead"
 }
 
-// labelNames returns the members' labels, including those from a member table.
+// labelNames returns the members' labels, including those from a member table
+// and the label for hosts.
 func labelNames(s *simulation.Scenario, members []strategy.Member) map[string]bool {
 	names := map[string]bool{}
 	for _, m := range members {
@@ -60,6 +72,9 @@ func labelNames(s *simulation.Scenario, members []strategy.Member) map[string]bo
 		}
 		for name := range m.Labels {
 			names[name] = true
+		}
+		if s.HostLabel != "" && s.Hosts[m.ID] != "" {
+			names[s.HostLabel] = true
 		}
 	}
 	return names

@@ -23,6 +23,7 @@ type List struct {
 	strict bool
 	texts  []string
 	seen   map[string]bool
+	led    int // how many of the texts a report has begun with
 }
 
 // AddFlag adds --strict to a command.
@@ -59,6 +60,7 @@ func (l *List) Shown() []string {
 
 // AppendHeadline writes the lines with which a report for people begins.
 func (l *List) AppendHeadline(dst []byte, term output.Terminal) []byte {
+	l.led = len(l.texts)
 	for _, text := range l.Shown() {
 		dst = term.Wrap(dst, output.Cell{Text: "Doubt: ", Style: output.Changed}, output.Cell{Text: text})
 		dst = append(dst, '\n')
@@ -83,16 +85,20 @@ func (l *List) Suites() []junit.Suite {
 	return []junit.Suite{{Name: "doubts", Cases: slices.Values(cases)}}
 }
 
-// Finish prints the doubts to standard error, after the command's output. With
-// --strict, it returns an error if there are any.
+// Finish prints the doubts to standard error, after the command's output,
+// unless the same reader has seen them in that output. With --strict, it returns
+// an error if there are any.
 func (l *List) Finish(io *iostreams.Streams) error {
 	if len(l.texts) == 0 {
 		return nil
 	}
 	_ = io.Out.Flush() // the writer keeps its error for the last flush
-	for _, text := range l.Shown() {
-		fmt.Fprintf(io.Err, "%s: doubt: %s\n", io.Name, text)
+	if !io.Merged || l.led < len(l.texts) {
+		for _, text := range l.Shown() {
+			fmt.Fprintf(io.Err, "%s: doubt: %s\n", io.Name, text)
+		}
 	}
+
 	if l.strict {
 		return cmdutil.Assertion("%s, and --strict allows none", output.Count(len(l.texts), "doubt"))
 	}

@@ -1,0 +1,240 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/membername"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Describe returns the description of the case's initial group. restarts says
+// that the command restarts members, even if no event of the case does.
+func (s *Case) Describe(ctx context.Context, restarts bool) (*description.Group, error) {
+	start := s.Scenario
+	start.Events = nil
+	if err := start.Check(); err != nil {
+		return nil, err
+	}
+
+	group := &s.Scenario.Group
+	sizes := s.podSizes()
+	described := &description.Group{
+		Name: group.Name, Members: len(group.Members), Topics: len(group.Topics),
+		Pods: len(sizes), PodSizes: description.SpanOf(sizes), Assumed: slices.Clone(s.assumed),
+	}
+	described.Assume(s.podsAssumed)
+	for _, member := range group.Members {
+		if member.InstanceID != "" {
+			described.Static++
+		}
+	}
+	for i := range group.Topics {
+		described.Partitions += int(group.Topics[i].Partitions)
+	}
+
+	if origin := s.Origin; origin != nil {
+		described.Brokers = origin.brokers
+		described.Protocol = s.groupProtocol()
+		described.Strategy = origin.Protocol
+		described.Clients = s.clients()
+		described.Notes = origin.notes
+		if restarts || s.restartsMembers() {
+			described.Assume(s.clientIDAssumption())
+		}
+	}
+
+	err := s.describeLoads(ctx, described)
+	return described, err
+}
+
+// describeLoads adds the present loads and the idle members.
+func (s *Case) describeLoads(ctx context.Context, described *description.Group) error {
+	table, err := strategy.Tabulate(s.countedGroup())
+	if err != nil {
+		return err
+	}
+	present := table.Assignment(table.Keepers())
+	metrics, err := table.Measure(&present)
+	if err != nil {
+		return err
+	}
+
+	// Without owners, the members that sticky leaves idle are those that any
+	// strategy must.
+	hasOwners := metrics.Unassigned < metrics.Partitions
+	if !hasOwners && described.Members > 0 {
+		present, err = sticky.Assignor{}.Assign(ctx, table.Group)
+		if err != nil {
+			return err
+		}
+	}
+
+	var counts []int
+	for _, member := range table.Group.Members {
+		count := present.Count(member.ID)
+		counts = append(counts, count)
+		if count == 0 && !member.Draining {
+			described.Idle++
+		}
+	}
+
+	if hasOwners {
+		slices.SortFunc(counts, func(a, b int) int { return cmp.Compare(b, a) })
+		described.Loads = &description.Load{
+			Span: description.SpanOf(counts), Counts: counts,
+			Balanced: metrics.Unassigned == 0 && metrics.Regret == 0, Unowned: metrics.Unassigned,
+		}
+	}
+	return nil
+}
+
+// countedGroup returns the initial group as its leader sees it, without weights.
+func (s *Case) countedGroup() *strategy.Group {
+	group := s.Scenario.Group
+	group.Topics = slices.Clone(group.Topics)
+	names := make([]string, len(group.Topics))
+	for i := range group.Topics {
+		group.Topics[i].Weights = nil
+		names[i] = group.Topics[i].Name
+	}
+	slices.Sort(names)
+
+	group.Members = slices.Clone(group.Members)
+	for i := range group.Members {
+		member := &group.Members[i]
+		if member.Topics == nil {
+			member.Topics = names
+		}
+		if s.Scenario.Describe != nil {
+			s.Scenario.Describe(member)
+		}
+	}
+	return &group
+}
+
+// groupProtocol returns a real group's protocol, or "" if the input does not
+// show it.
+func (s *Case) groupProtocol() string {
+	hasClassicID := func(m strategy.Member) bool { return membername.ClientOf(m.ID) != m.ID }
+	switch {
+	case s.Origin.BrokerAssigned:
+		return description.Consumer
+	case slices.ContainsFunc(s.Scenario.Group.Members, hasClassicID):
+		return description.Classic
+	}
+	return ""
+}
+
+// clients returns the clients of a real group, or nil unless those of all
+// members are known.
+func (s *Case) clients() (list []clients.Client) {
+	group := &s.Scenario.Group
+	for _, member := range group.Members {
+		client := clients.ByClientID(group.Name, s.clientID(member.ID))
+		if s.Origin.BrokerAssigned {
+			// A user can set the client ID, but not the form of the member ID.
+			client = cmp.Or(clients.ByMemberID(member.ID), client)
+		}
+
+		if client == "" {
+			return nil
+		}
+		list = append(list, client)
+	}
+
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+// clientID returns the client ID of a real group's member. If the input lacks
+// it, the member's ID stands in.
+func (s *Case) clientID(member string) string {
+	return cmp.Or(s.Origin.clientIDs[member], membername.ClientOf(member))
+}
+
+func (s *Case) restartsMembers() bool {
+	return slices.ContainsFunc(s.Scenario.Events, func(e simulation.Event) bool {
+		_, restarts := e.(simulation.Restart)
+		_, deploys := e.(simulation.Deploy)
+		return restarts || deploys
+	})
+}
+
+// clientIDAssumption says what becomes of the client IDs of restarted members,
+// which decide where their IDs sort. It returns "" if that is no guess.
+func (s *Case) clientIDAssumption() string {
+	group := &s.Scenario.Group
+	if s.Origin.BrokerAssigned || len(group.Members) < 2 {
+		return ""
+	}
+
+	hosts := map[string]map[string]bool{} // by client ID
+	for _, member := range group.Members {
+		clientID := s.clientID(member.ID)
+		_, namesPod := clients.BeforePodName(clientID)
+		switch {
+		case member.InstanceID != "" || clients.ByClientID(group.Name, clientID) == clients.Java:
+			continue
+		case namesPod:
+			return "client IDs hold the names of pods, so a restart changes them"
+		case hosts[clientID] == nil:
+			hosts[clientID] = map[string]bool{}
+		}
+		hosts[clientID][cmp.Or(s.Scenario.Hosts[member.ID], member.ID)] = true
+	}
+
+	// A client ID that several pods have comes from their common settings.
+	for _, users := range hosts {
+		if len(users) == 1 {
+			return "a restarted member keeps its client ID"
+		}
+	}
+	return ""
+}
+
+// applyStatic gives instance IDs to the dynamic members of a real group, for
+// --static. It returns what it has assumed, or "".
+func (o *Options) applyStatic(s *Case) string {
+	if s.Origin == nil {
+		return ""
+	}
+
+	dynamic := 0
+	for i := range s.Scenario.Group.Members {
+		member := &s.Scenario.Group.Members[i]
+		if member.InstanceID != "" {
+			continue
+		}
+		dynamic++
+
+		// With its ID for an instance ID, the member keeps its place in the order.
+		if o.Static {
+			member.InstanceID = member.ID
+		}
+	}
+
+	switch {
+	case dynamic == 0:
+		return ""
+	case o.Static:
+		return fmt.Sprintf("--static gives instance IDs to %s", output.Count(dynamic, "member"))
+	case s.Origin.instancesUnknown:
+		return "members are dynamic unless their IDs show otherwise (see --static)"
+	}
+	return ""
+}
+
+// assume adds an assumption for the case's description, unless it is empty.
+func (s *Case) assume(text string) {
+	if text != "" {
+		s.assumed = append(s.assumed, text)
+	}
+}
