@@ -5,12 +5,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
-	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
@@ -22,10 +20,7 @@ import (
 func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Case) error {
 	var doc document
 	var notes []string
-	if err := doc.open(sim.group); err != nil {
-		return err
-	}
-
+	doc.last = append(doc.last, `{"results":[`...)
 	first := true
 	for i := range inputs {
 		cases, err := sim.run(ctx, &inputs[i])
@@ -50,10 +45,11 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 
 	doubts := o.doubts.All()
 	notes = append(notes, sim.notes...)
+	groupErr := doc.field("description", sim.group, sim.group != nil)
 	doubtsErr := doc.field("doubts", doubts, doubts != nil)
 	notesErr := doc.field("notes", notes, notes != nil)
 	adviceErr := doc.field("advice", sim.advice, sim.advice != nil)
-	if err := errors.Join(doubtsErr, notesErr, adviceErr); err != nil {
+	if err := errors.Join(groupErr, doubtsErr, notesErr, adviceErr); err != nil {
 		return err
 	}
 	doc.last = append(doc.last, "}\n"...)
@@ -70,22 +66,6 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 			return err
 		}
 	}
-	return nil
-}
-
-// open begins the document with the group's description, if there is one, and
-// then the list of results.
-func (d *document) open(group *description.Group) error {
-	d.last = append(d.last, '{')
-	if group != nil {
-		text, err := output.EncodeJSON(group)
-		if err != nil {
-			return err
-		}
-		d.last = fmt.Appendf(d.last, `"description":%s,`, bytes.TrimSpace(text))
-	}
-
-	d.last = append(d.last, `"results":[`...)
 	return nil
 }
 

@@ -181,7 +181,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if o.structured() {
 		sim.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}
-	if err := o.describe(ctx, sim, inputs); err != nil {
+	if err := o.describeGroup(ctx, sim, inputs); err != nil {
 		return err
 	}
 	if inputs[0].Origin != nil {
@@ -197,8 +197,8 @@ func run(ctx context.Context, o *options) (err error) {
 	return errors.Join(doubtErr, sim.verdicts.Err())
 }
 
-// describe works out the description of a single case's group.
-func (o *options) describe(ctx context.Context, r *runner, inputs []source.Case) (err error) {
+// describeGroup works out the description of a single case's group.
+func (o *options) describeGroup(ctx context.Context, r *runner, inputs []source.Case) (err error) {
 	input := &inputs[0]
 	if len(inputs) > 1 || input.Origin == nil && !input.HasPods() {
 		return nil
