@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // What an assignor balances; see [Balance.Of] and [PolicyMetrics.Balances].
@@ -34,6 +36,10 @@ type Balance struct {
 	// Gradual says that the assignor limits its moves, and may need several
 	// rebalances to be even. An uneven assignment then gets no verdict.
 	Gradual bool
+	// Host names the member label that identifies a member's host. If it is set,
+	// the best assignment has even members first, and then even hosts. A member
+	// without the label is a host of its own. [BalancesTopics] ignores Host.
+	Host string
 }
 
 // Balancer is an optional interface for an [Assignor] that says what it
@@ -95,6 +101,17 @@ func (b *Balance) capacities(t *Table) []float64 {
 		}
 	}
 	return list
+}
+
+// hosts returns each member's host, or nil if the assignor does not even hosts.
+func (b *Balance) hosts(t *Table) []int32 {
+	if b.Host == "" || b.Of == BalancesTopics {
+		return nil
+	}
+	return balance.NumberHosts(len(t.Group.Members), func(member int) (string, bool) {
+		name, known := t.Group.Members[member].Labels[b.Host]
+		return name, known
+	})
 }
 
 // loads returns the weight that each member owns.

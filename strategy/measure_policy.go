@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 )
 
@@ -27,11 +28,12 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 	}
 
 	aim := balanceOf(ctx, assignor, t)
+	evensHosts := aim.Host != "" && metrics.Partitions > 0
 	switch {
 	case !aim.fits(t):
 		return metrics, fmt.Errorf("the Balance of %s needs a weight for each partition and a capacity "+
 			"for each member, within 0..%v", assignor.Name(), MaxWeight)
-	case !within.IsZero() || aim.Weights != nil || aim.Capacities != nil || aim.Of == BalancesTopics:
+	case !within.IsZero() || aim.Weights != nil || aim.Capacities != nil || aim.Of == BalancesTopics || evensHosts:
 		// The policy has a different optimum from the one that Measure found.
 		metrics.Policy, err = t.measureWithin(answer, within, &aim)
 	case t.hasWeights():
@@ -72,6 +74,7 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	problem := t.problem(within)
 	problem.Capacity = weighted.ScaleCapacities(capacities)
 	problem.SetLeaving(t.Shares())
+	problem.Host = aim.hosts(t)
 	if aim.Weights != nil {
 		problem.Weight = weighted.ScaleWeights(aim.Weights)
 	}
@@ -81,7 +84,8 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	v := validator{table: t, owner: owner}
 	v.constraints(problem)
 	metrics := PolicyMetrics{Constrained: !within.IsZero(), Violations: len(v.found) + v.more, Bound: true}
-	squares := metrics.setLoads(aim.loads(t, owner), capacities)
+	loads := aim.loads(t, owner)
+	squares := metrics.setLoads(loads, capacities)
 	if metrics.Violations > 0 {
 		return metrics, nil
 	}
@@ -91,6 +95,10 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 		optimum = weighted.OptimumPerTopic
 	}
 	best, err := optimum(problem, owner)
+	if best.OfHosts {
+		squares = balance.HostSquares(problem.Host, loads)
+	}
+
 	metrics.Known = best.Known
 	metrics.RegretRatio = best.Excess
 	// Excess is relative to the optimum, which is thus squares/(1+Excess).

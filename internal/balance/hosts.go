@@ -2,6 +2,58 @@ package balance
 
 import "math/bits"
 
+// NumberHosts returns [Problem.Host] for the given number of members. hostOf
+// names a member's host, and reports whether that is known.
+func NumberHosts(members int, hostOf func(member int) (name string, known bool)) []int32 {
+	numberOf := map[string]int32{}
+	hosts := make([]int32, members)
+	for member := range hosts {
+		name, known := hostOf(member)
+		if !known {
+			hosts[member] = None
+			continue
+		}
+
+		number, seen := numberOf[name]
+		if !seen {
+			number = int32(len(numberOf))
+			numberOf[name] = number
+		}
+		hosts[member] = number
+	}
+	return hosts
+}
+
+// HostLoads returns, for each member, the total load on its host. hosts must be
+// a result of [NumberHosts].
+func HostLoads[Load int32 | float64](hosts []int32, loads []Load) []Load {
+	byHost := make([]Load, len(hosts))
+	for member, host := range hosts {
+		if host >= 0 {
+			byHost[host] += loads[member]
+		}
+	}
+
+	totals := make([]Load, len(hosts))
+	for member, host := range hosts {
+		totals[member] = loads[member]
+		if host >= 0 {
+			totals[member] = byHost[host]
+		}
+	}
+	return totals
+}
+
+// HostSquares returns the sum of the hosts' squared loads. hosts must be a
+// result of [NumberHosts].
+func HostSquares[Load int32 | float64](hosts []int32, loads []Load) (sum float64) {
+	// Each member adds its share of its host's square.
+	for member, total := range HostLoads(hosts, loads) {
+		sum += float64(float64(loads[member]) * float64(total))
+	}
+	return sum
+}
+
 // A hostSearch evens out the hosts' total loads while members stay within their
 // bounds. It moves partitions along paths between members of one [block]. A
 // host that receives a partition may pass on a different partition, from any

@@ -96,6 +96,9 @@ type Optimal struct {
 	Loads     []int32
 	Voluntary int64
 	Stopped   Stage
+	// Unproven is true if fewer moves might even out the hosts too; see
+	// "Exactness" in the package comment.
+	Unproven bool
 }
 
 // errProblem is wrapped by every error about a malformed problem.

@@ -65,7 +65,7 @@ func Optimum(p *Problem, options Options) (Optimal, error) {
 	}
 	options.Tolerance = min(options.Tolerance, int32(p.total()))
 
-	if p.Host != nil || options.Locality {
+	if options.Locality {
 		r, err := Solve(p, options) // loads and moves are final only after the last step
 		return Optimal{Loads: r.Loads, Voluntary: r.Voluntary, Stopped: r.Stopped}, err
 	}
@@ -86,12 +86,29 @@ func Optimum(p *Problem, options Options) (Optimal, error) {
 		return Optimal{Loads: placer.quota, Voluntary: lost}, nil
 	}
 
+	if p.Host != nil {
+		return hostOptimum(p, options)
+	}
+
 	net := solveNetwork(p, options, newMeter(options.Budget), p.offsets())
 	optimal := Optimal{Loads: make([]int32, p.Members), Voluntary: net.voluntary(), Stopped: net.stopped}
 	for m, load := range net.load {
 		optimal.Loads[net.caller[m]] = load
 	}
 	return optimal, nil
+}
+
+// hostOptimum is [Optimum] for hosts and unequal members. It places the
+// partitions, because loads and moves are final only after the last step.
+func hostOptimum(p *Problem, options Options) (Optimal, error) {
+	result, err := Solve(p, options)
+	optimal := Optimal{Loads: result.Loads, Voluntary: result.Voluntary, Unproven: !result.Proven}
+
+	// The loads are optimal even if the budget ran out in a later stage.
+	if result.Stopped == Balance {
+		optimal.Stopped = Balance
+	}
+	return optimal, err
 }
 
 // everyone lists all members if p.Start is nil, which means that each

@@ -45,8 +45,8 @@ func (a Assignor) Explain(
 		return explanation, err
 	}
 
-	// Locality and PerTopic change the order of the objectives, which Derive
-	// does not know.
+	// Locality, PerTopic and Host change the order of the objectives, which
+	// Derive does not know.
 	if a.Locality {
 		localized, err := a.localized(ctx, g, of)
 		if err != nil {
@@ -59,6 +59,12 @@ func (a Assignor) Explain(
 	}
 	if a.PerTopic {
 		decided := solverinput.ExplainPerTopic(&explanation)
+		if decided {
+			return explanation, nil
+		}
+	}
+	if a.evenedHost() != "" {
+		decided := solverinput.ExplainHosts(&explanation, table.Group, a.Host)
 		if decided {
 			return explanation, nil
 		}
@@ -79,9 +85,8 @@ func (a Assignor) Explain(
 	switch {
 	case answer.Stopped != "" && answer.Stopped != weighted.StageRepacking:
 		say(strategy.ObjectiveBudget, "The solver's work budget ran out before it found that move.")
-	case a.Host != "":
-		say(strategy.ObjectiveHosts,
-			"Either balancing the hosts (by the label %s) takes priority, or other partitions move with it.", a.Host)
+	case a.evenedHost() != "":
+		say(strategy.ObjectiveHosts, solverinput.HostsOrOthers, a.Host)
 	case a.Tolerance > 0:
 		say(strategy.ObjectiveTolerance, "The tolerance allows an imbalance of %d to avoid moves.", a.Tolerance)
 	case explanation.Fate == strategy.FatePlaced || explanation.Fate == strategy.FateForced:

@@ -38,8 +38,10 @@ import (
 //
 // Objectives 1 to 4 are solved exactly unless the solver exhausts its Budget.
 // Objectives 5 and 6 are solved exactly in small groups. In large groups, the
-// solver improves them until the budget runs out. Partition weights are
-// ignored: each partition counts as one.
+// solver improves them until the budget runs out. With Host, a large group
+// whose subscriptions or capacities differ may get more than the fewest moves,
+// unless Budget is negative. Partition weights are ignored: each partition
+// counts as one.
 type Assignor struct {
 	// Tolerance lets each load differ from its optimum by this many partitions
 	// if that saves moves. With 0, balance always takes priority.
@@ -51,7 +53,7 @@ type Assignor struct {
 	Budget int64
 	// Host names the member label that identifies a member's host. If it is
 	// empty, hosts are not balanced. A member without the label counts as a
-	// host of its own.
+	// host of its own. With a Tolerance, no partition moves to even the hosts.
 	Host string
 	// Locality gives rack locality (objective 5) priority over avoiding moves
 	// (objective 4). Both objectives are then solved exactly in groups of any
@@ -179,7 +181,7 @@ func (a Assignor) solve(ctx context.Context, table *strategy.Table) (strategy.As
 		input = solverinput.OfLeaders
 	}
 	problem := input(table)
-	problem.Host = a.hosts(table.Group)
+	problem.Host = solverinput.Hosts(table.Group, a.Host)
 	options := balance.Options{
 		Tolerance: a.Tolerance, Budget: a.Budget, Locality: a.Locality,
 		LocalityMoves: solverinput.LocalityMoves(ctx, a.LocalityMoves),
@@ -206,29 +208,12 @@ func (a Assignor) solve(ctx context.Context, table *strategy.Table) (strategy.As
 	return answer, result.Localized, nil
 }
 
-// hosts returns a host index for each member, or -1 for a member without the
-// host label.
-func (a Assignor) hosts(g *strategy.Group) []int32 {
-	if a.Host == "" {
-		return nil
+// evenedHost returns Host, or "" if a tolerance makes the solver ignore hosts.
+func (a Assignor) evenedHost() string {
+	if a.Tolerance > 0 {
+		return ""
 	}
-
-	indexOf := map[string]int32{}
-	hosts := make([]int32, len(g.Members))
-	for i := range g.Members {
-		name, ok := g.Members[i].Labels[a.Host]
-		if !ok {
-			hosts[i] = -1
-			continue
-		}
-		index, known := indexOf[name]
-		if !known {
-			index = int32(len(indexOf))
-			indexOf[name] = index
-		}
-		hosts[i] = index
-	}
-	return hosts
+	return a.Host
 }
 
 // Inputs returns the names of the group data, such as racks, that the
@@ -244,11 +229,11 @@ func (a Assignor) Inputs() []string {
 	return names
 }
 
-// Balance says that the assignor balances partition counts; see
-// [strategy.Balancer].
+// Balance says that the assignor balances partition counts, and whether it does
+// so by topic or by host; see [strategy.Balancer].
 func (a Assignor) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
 	if a.PerTopic {
 		return strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesTopics}, nil
 	}
-	return strategy.Balance{Assignor: a.Name()}, nil
+	return strategy.Balance{Assignor: a.Name(), Host: a.evenedHost()}, nil
 }

@@ -13,6 +13,9 @@ type Optimal struct {
 	// the optimum. It is valid if Known is true.
 	Excess float64
 	Known  bool
+	// OfHosts is true if the members are even and their hosts are not. Excess
+	// then refers to the sum of the hosts' squared loads.
+	OfHosts bool
 	// Moves is the fewest partitions that must leave their owners to reach the
 	// optimum. It is only a lower bound unless MovesKnown is true.
 	Moves      int
@@ -21,7 +24,8 @@ type Optimal struct {
 
 // Optimum compares an assignment that keeps the problem's constraints with the
 // best one. That takes polynomial time only if all units that have a weight are
-// alike, so the optimum of other problems is not known.
+// alike, so the optimum of other problems is not known. If the problem has
+// hosts, they must be a result of [balance.NumberHosts].
 func Optimum(problem *Problem, owner []int32) (Optimal, error) {
 	all := problem.Units()
 	moves, whole := problem.evictions(all)
@@ -42,29 +46,64 @@ func Optimum(problem *Problem, owner []int32) (Optimal, error) {
 	}
 
 	// Package balance knows no limits. If its optimum is of no use, the
-	// assignment can still prove optimal by having no improving chain.
+	// assignment can still prove optimal by having no improving chain. That
+	// says nothing about hosts.
 	given := newComparison(problem, units, owner)
 	unlimited, err := balance.Optimum(given.problem(), balance.Options{})
 	if err != nil {
 		return best, err
 	}
 	if unlimited.Stopped != balance.Complete || len(given.unowned) > 0 || !given.withinLimits(unlimited.Loads) {
-		best.Known = !given.improvable()
+		best.Known = problem.Host == nil && !given.improvable()
 		return best, nil
 	}
 
 	best.Known = true
-	if excess := given.squares(given.counts)/given.squares(unlimited.Loads) - 1; excess > roundingError {
-		best.Excess = excess
-	}
+	best.Excess, best.OfHosts = given.excess(unlimited.Loads)
 
 	// The moves of a unit that had several owners are not a multiple of its
 	// size, so they cannot be counted this way.
-	if whole {
-		best.Moves += int(unlimited.Voluntary) * int(given.size)
-		best.MovesKnown = true
+	if !whole {
+		return best, nil
 	}
-	return best, nil
+	fewest, known, err := given.fewestMoves(unlimited)
+	best.Moves += int(fewest) * int(given.size)
+	best.MovesKnown = known
+	return best, err
+}
+
+// excess returns the fraction by which the assignment misses the optimal loads.
+// Hosts rank below members, so they count only if the members are even.
+func (c *comparison) excess(optimal []int32) (excess float64, ofHosts bool) {
+	excess = c.squares(c.counts)/c.squares(optimal) - 1
+	if excess > roundingError {
+		return excess, false
+	}
+	if c.hosts == nil {
+		return 0, false
+	}
+
+	excess = balance.HostSquares(c.hosts, c.counts)/balance.HostSquares(c.hosts, optimal) - 1
+	if excess > roundingError {
+		return excess, true
+	}
+	return 0, false
+}
+
+// fewestMoves returns how many units must move to reach the optimum. If that is
+// not known, it returns a lower bound: the moves that even the members alone.
+func (c *comparison) fewestMoves(optimum balance.Optimal) (moves int64, known bool, err error) {
+	if !optimum.Unproven {
+		return optimum.Voluntary, true, nil
+	}
+
+	problem := c.problem()
+	problem.Host = nil
+	least, err := balance.Optimum(problem, balance.Options{})
+	if err != nil || least.Stopped != balance.Complete {
+		return 0, false, err
+	}
+	return least.Voluntary, least.Voluntary == optimum.Voluntary, nil
 }
 
 // roundingError is the relative error that a sum of squared loads may have.
@@ -99,6 +138,7 @@ type comparison struct {
 	units   []Unit
 	size    int32 // partitions per unit
 	shares  []int32
+	hosts   []int32
 	limits  []int32
 	counts  []int32   // units per member
 	held    [][]*Unit // per member
@@ -110,7 +150,7 @@ type comparison struct {
 // must have the same weight and size.
 func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 	c := &comparison{
-		units: units, size: int32(len(units[0].Partitions)), shares: problem.shares(),
+		units: units, size: int32(len(units[0].Partitions)), shares: problem.shares(), hosts: problem.Host,
 		counts: make([]int32, problem.Members), held: make([][]*Unit, problem.Members),
 	}
 	c.limits, _ = problem.limits() // math.MaxInt32 where there is none
@@ -130,7 +170,7 @@ func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 // problem presents each unit as a partition. Consecutive units with the same
 // members form a topic.
 func (c *comparison) problem() *balance.Problem {
-	problem := &balance.Problem{Members: len(c.counts), Capacity: c.shares, Start: []int32{0}}
+	problem := &balance.Problem{Members: len(c.counts), Capacity: c.shares, Host: c.hosts, Start: []int32{0}}
 	for k, unit := range c.units {
 		if k == 0 || !slices.Equal(unit.Members, c.units[k-1].Members) {
 			problem.Subscribers = append(problem.Subscribers, unit.Members...)
