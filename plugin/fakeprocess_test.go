@@ -168,6 +168,8 @@ func (p *fakeProcess) handle(ctx context.Context, request any) (proto.Message, e
 		return p.service.OnAssignment(ctx, r)
 	case *pluginproto.ConstraintsRequest:
 		return policyService{assignor: p.service.assignor}.Constraints(ctx, r)
+	case *pluginproto.BalanceRequest:
+		return policyService{assignor: p.service.assignor}.Balance(ctx, r)
 	case *pluginproto.UserDataRequest:
 		return p.service.UserData(ctx, r)
 	}

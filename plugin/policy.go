@@ -59,6 +59,7 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (strategy
 			balance.Of = printable(response.Of, nameSize)
 			balance.Weights = response.Weights
 			balance.Capacities = response.Capacities
+			balance.Host = response.Host
 		}
 		return err
 	})

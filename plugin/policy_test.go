@@ -106,6 +106,27 @@ func TestConstraintsOfPluginThatNeverStarts(t *testing.T) {
 	})
 }
 
+func TestBalanceNamesHostLabel(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		a := newStage(t).plugin(t, Config{}, "sticky")
+		useFakes(t, a, func(*fakeProcess) strategy.Assignor { return sticky.Assignor{Host: "pod"} })
+		table, err := strategy.Tabulate(followUp())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		// The plugin's balance is unknown until it has started.
+		_, err = a.Assign(t.Context(), table.Group)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := a.Balance(t.Context(), table)
+		if err != nil || got.Host != "pod" {
+			t.Errorf("Balance = %+v, %v, want the Host pod", got, err)
+		}
+	})
+}
+
 func TestStatesConstraints(t *testing.T) {
 	sometimes := strategy.ConstraintsFunc(func(t *strategy.Table) (c strategy.Constraints) {
 		if t.Len() > 1000 {

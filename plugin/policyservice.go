@@ -61,7 +61,9 @@ func (s policyService) Balance(
 	if strings.TrimPrefix(balance.Assignor, prefix) != strings.TrimPrefix(s.assignor.Name(), prefix) {
 		return &pluginproto.BalanceResponse{Of: strategy.BalancesUnknown}, nil
 	}
-	return &pluginproto.BalanceResponse{Of: balance.Of, Weights: balance.Weights, Capacities: balance.Capacities}, nil
+	return &pluginproto.BalanceResponse{
+		Of: balance.Of, Weights: balance.Weights, Capacities: balance.Capacities, Host: balance.Host,
+	}, nil
 }
 
 // tableOf decodes a group, whose table must number it as the request does.

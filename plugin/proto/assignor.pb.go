@@ -1499,7 +1499,10 @@ type BalanceResponse struct {
 	// Each partition's weight, ordered as in AssignResponse.owners. May be empty.
 	Weights []float64 `protobuf:"fixed64,2,rep,packed,name=weights,proto3" json:"weights,omitempty"`
 	// Each member's capacity. May be empty.
-	Capacities    []float64 `protobuf:"fixed64,3,rep,packed,name=capacities,proto3" json:"capacities,omitempty"`
+	Capacities []float64 `protobuf:"fixed64,3,rep,packed,name=capacities,proto3" json:"capacities,omitempty"`
+	// The member label that identifies a member's host, if the assignor evens out
+	// the hosts after the members. May be empty.
+	Host          string `protobuf:"bytes,4,opt,name=host,proto3" json:"host,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1553,6 +1556,13 @@ func (x *BalanceResponse) GetCapacities() []float64 {
 		return x.Capacities
 	}
 	return nil
+}
+
+func (x *BalanceResponse) GetHost() string {
+	if x != nil {
+		return x.Host
+	}
+	return ""
 }
 
 var File_assignkit_plugin_v1_assignor_proto protoreflect.FileDescriptor
@@ -1676,13 +1686,14 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\tMemberSet\x12\x18\n" +
 	"\amembers\x18\x01 \x03(\x05R\amembers\"J\n" +
 	"\x0eBalanceRequest\x128\n" +
-	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"[\n" +
+	"\x05group\x18\x01 \x01(\v2\".assignkit.plugin.v1.AssignRequestR\x05group\"o\n" +
 	"\x0fBalanceResponse\x12\x0e\n" +
 	"\x02of\x18\x01 \x01(\tR\x02of\x12\x18\n" +
 	"\aweights\x18\x02 \x03(\x01R\aweights\x12\x1e\n" +
 	"\n" +
 	"capacities\x18\x03 \x03(\x01R\n" +
-	"capacities*y\n" +
+	"capacities\x12\x12\n" +
+	"\x04host\x18\x04 \x01(\tR\x04host*y\n" +
 	"\x11RebalanceProtocol\x12\"\n" +
 	"\x1eREBALANCE_PROTOCOL_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18REBALANCE_PROTOCOL_EAGER\x10\x01\x12\"\n" +
