@@ -206,3 +206,12 @@ func TestSlashInIDIsNoHost(t *testing.T) {
 		t.Errorf("Read = %+v, want an error", groups)
 	}
 }
+
+func TestCommentAfterHeaderKeepsIDsWithSpaces(t *testing.T) {
+	const client = "app@billing-0 (github.com/segmentio/kafka-go)"
+	members := []Member{{ID: client + someUUID, ClientID: client}, {ID: client + otherUUID, ClientID: client}}
+	g := readOne(t, strings.Replace(offsetsTable(members), "\n", " from production\n", 1))
+	if len(g.Members) != 2 || g.Members[0].ID != members[0].ID || g.Members[0].ClientID != client {
+		t.Errorf("Members = %+v, want %+v", g.Members, members)
+	}
+}

@@ -52,6 +52,10 @@ const (
 	address    = `-|\S*/\S+|\d[\d.:a-fx*]+`
 )
 
+// commentColumn is an unknown word at the end of a header, which may be a
+// comment. The last cell of a row may then reach below it.
+var commentColumn = column{blank: "?"}
+
 // columns has the headers of kafka-consumer-groups, rpk and kafkactl.
 var columns = map[string]column{
 	"GROUP":               {field: groupField},
@@ -141,7 +145,7 @@ func parseHeader(line string) *table {
 	}
 
 	for i := len(header.columns) - 1; header.columns[i] == (column{}); i-- {
-		header.columns[i].blank = "?" // unknown words at the end may be a comment
+		header.columns[i] = commentColumn
 	}
 
 	// Build the patterns for both ways to split a row. A name may contain
@@ -255,7 +259,11 @@ func (t *table) aligned(row []rune) []string {
 	values := make([]string, len(t.columns))
 	for i, start := range slices.Backward(t.starts) {
 		if start < len(row) {
-			if start > 0 && row[start-1] != ' ' {
+			inWord := start > 0 && row[start-1] != ' '
+			if inWord && t.columns[i] == commentColumn {
+				continue
+			}
+			if inWord {
 				return nil
 			}
 			values[i], row = strings.TrimRight(string(row[start:]), " "), row[:start]
