@@ -180,7 +180,10 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorkspace(t)
 			stdout, stderr := w.run(0, c.command+" --html DIR/page.html")
-			headline, _, _ := strings.Cut(stdout, "\n\n")
+			headline, rest, _ := strings.Cut(stdout, "\n\n")
+			if strings.HasPrefix(headline, "group ") { // only the group's description comes earlier
+				headline, _, _ = strings.Cut(rest, "\n\n")
+			}
 			w.expect(headline, "Doubt: ", c.want)
 			w.expect(stderr, "doubt: ", c.want)
 			w.expect(w.read("page.html"), "Doubt:", c.want)

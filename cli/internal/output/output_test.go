@@ -65,8 +65,23 @@ func TestShortNames(t *testing.T) {
 	if short.Show("a") != "a" || FullNames().Show(names[1]) != names[1] {
 		t.Error("a short name is not shown as it is")
 	}
-	if got := shorten("日本語日本語日本語日本語", 12); width(got) > 12 || !strings.Contains(got, ellipsis) {
+	if got := shorten("日本語日本語日本語日本語", 12, 48); width(got) > 12 || !strings.Contains(got, ellipsis) {
 		t.Errorf("shortened to %s", got)
+	}
+}
+
+func TestShortIDKeepsItsClientID(t *testing.T) {
+	const uuid = "-08d12dfd-0b1d-4c3e-9f20-5d6e7f00000d"
+	for id, want := range map[string]string{
+		"app" + uuid:                            "app-08d12dfd-…00000d",
+		"consumer-billing-12" + uuid:            "consumer-billing-12…00000d",
+		"consumer-billing-12" + uuid + "~2":     "consumer-billing-12…000d~2",
+		"app@billing-7d9f8-b2x4k (go)" + uuid:   "app@billing-7d9f8-b2x4k…00000d",
+		strings.Repeat("long", 20) + "-" + uuid: "longlonglongl…00000d",
+	} {
+		if got := ShortNames([]string{id}, 80).Show(id); got != want {
+			t.Errorf("Show(%q) = %q, want %q", id, got, want)
+		}
 	}
 }
 

@@ -38,7 +38,7 @@ func TestSummary(t *testing.T) {
 	}{
 		{"at rest", []simulation.Step{start}, "8 partitions on 2 members, skew 0, balanced"},
 		{"found", []simulation.Step{takeover},
-			"3 of 8 partitions move at the start (1 forced, 1 needed for balance, 1 not needed), skew 0, balanced"},
+			"3 of 8 partitions move at the start (1 forced, 1 needed for balance, 1 not needed); then skew 0, balanced"},
 		{"one event", []simulation.Step{
 			start,
 			step(1, strategy.Metrics{Voluntary: 1, VoluntaryMinimum: 1, Placed: 2, Skew: 1}),
@@ -48,7 +48,7 @@ func TestSummary(t *testing.T) {
 			"2 of 8 partitions move in 2 rebalances (all needed), skew 0, balanced"},
 		{"needless moves",
 			[]simulation.Step{start, step(1, strategy.Metrics{Voluntary: 6, VoluntaryMinimum: 2, Excess: 4})},
-			"6 of 8 partitions move (4 not needed), skew 0, balanced"},
+			"6 of 8 partitions move (2 needed, 4 not needed), skew 0, balanced"},
 		{"too few moves", []simulation.Step{start, step(1, strategy.Metrics{
 			Voluntary: 1, VoluntaryMinimum: 2, Forced: 1, Skew: 2, Regret: 2, RegretRatio: 0.25})},
 			"2 of 8 partitions move (1 forced, 1 voluntary, balance needs 2), skew 2, " +

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
@@ -47,7 +46,7 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	origin := &Origin{
 		Protocol: described.Protocol, BrokerAssigned: described.Type == live.Consumer, Clients: map[string]string{},
 		LoadErr: described.LoadErr, HasPolicy: described.HasPolicy(), roles: described.Deploy,
-		unknownLags: described.UnknownLags(), brokers: strings.Join(client.Addrs(), ","), notes: notes,
+		unknownLags: described.UnknownLags(), brokers: client.Name(), notes: notes,
 	}
 	for _, m := range described.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID, m.Host)

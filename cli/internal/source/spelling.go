@@ -40,7 +40,8 @@ func (f nameFlag) respell(value string) string {
 	// Any other flag must stay one: --members cannot be repeated, and each
 	// event is a rebalance of its own.
 	spelling := "--" + f.name + " " + listWord(list)
-	if factors := product.FindStringSubmatch(narrowed); factors != nil && f.name == "members" {
+	first, _, _ := strings.Cut(narrowed, ",")
+	if factors := product.FindStringSubmatch(first); factors != nil && f.name == "members" && hasShorthand {
 		spelling += " --pods " + factors[1] // 3x4 is three pods of four
 	}
 	return spelling

@@ -3,6 +3,7 @@ package connect
 import (
 	"errors"
 	"net"
+	"strings"
 
 	"github.com/IBM/sarama"
 
@@ -36,6 +37,15 @@ func (c *Client) Addrs() []string {
 //
 //	defer context.AfterFunc(ctx, client.Cut)()
 func (c *Client) Cut() { c.gate.Shut(errCut) }
+
+// Name returns the brokers' addresses, or [Embedded], whose ports differ in each
+// run.
+func (c *Client) Name() string {
+	if c.cluster != nil {
+		return Embedded
+	}
+	return strings.Join(c.Addrs(), ",")
+}
 
 // Close closes the client and its connections, and stops the embedded cluster
 // if there is one. Later calls do nothing and return [sarama.ErrClosedClient].

@@ -70,8 +70,12 @@ func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text
 		return text, best.strategy
 	case len(winsOne) > 0:
 		rival := winsOne[0]
-		return fmt.Sprintf("No strategy here would do better than %s, in both moves and balance. %s made %s.",
-			name, rival.strategy, t.margin(rival, own)), ""
+		text = fmt.Sprintf("No strategy here would do better than %s, in both moves and balance. %s made %s.",
+			name, rival.strategy, t.margin(rival, own))
+		if rival.uneven() && rival.skew == own.skew {
+			text += " It did not stay balanced."
+		}
+		return text, ""
 	}
 	return fmt.Sprintf("No strategy here would do better than %s.", name), ""
 }

@@ -16,6 +16,7 @@ func TestOwnVerdict(t *testing.T) {
 	unsound.Unassigned = 1
 
 	const better = " would do better than the group's strategy, a. It made "
+	const uneven = "The group's strategy, a, did not stay balanced. "
 	const noBetter = "No strategy here would do better than the group's strategy, a"
 	for _, test := range []struct {
 		totals []bench.Total // the first is of the group's strategy
@@ -27,10 +28,16 @@ func TestOwnVerdict(t *testing.T) {
 		{[]bench.Total{unsound, own}, "No strategy can be ranked against the group's strategy, a."},
 		{
 			[]bench.Total{own, runWith(1, 2), runWith(4, 0)},
-			"c" + better + "4 voluntary moves, against 10 (60% fewer), and a skew of up to 0, against 2.",
+			uneven + "c did, and so would do better. It made 4 voluntary moves, against 10 (60% fewer), and a skew " +
+				"of up to 0, against 2.",
 		},
 		{
 			[]bench.Total{own, runWith(5, 2)},
+			noBetter + ", in both moves and balance. b made 5 voluntary moves, against 10 (50% fewer), with the " +
+				"same skew. It did not stay balanced.",
+		},
+		{
+			[]bench.Total{runWith(10, 0), runWith(5, 0)},
 			"b" + better + "5 voluntary moves, against 10 (50% fewer), with the same skew.",
 		},
 		{
@@ -40,7 +47,7 @@ func TestOwnVerdict(t *testing.T) {
 		},
 		{
 			[]bench.Total{own, runWith(30, 0)},
-			noBetter + ", in both moves and skew. b made 30 voluntary moves, against 10, and a skew of up to 0, " +
+			uneven + "b did, and so would do better. It made 30 voluntary moves, against 10, and a skew of up to 0, " +
 				"against 2.",
 		},
 	} {

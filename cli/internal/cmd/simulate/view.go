@@ -102,12 +102,8 @@ func (v *view) stacked(dst []byte) []byte {
 }
 
 // showPartitions reports whether to list every partition. There must be an
-// earlier assignment to compare with, and a large group also needs --full. Over
-// several steps most partitions move, so the members' table says enough.
+// earlier assignment to compare with, and a large group also needs --full.
 func (v *view) showPartitions() bool {
-	if v.movesOnly && len(v.results[0].Steps) > 2 {
-		return false
-	}
 	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.MaxRows {
 		return false
 	}

@@ -29,7 +29,6 @@ MEMBER  BEFORE  AFTER  GAINED  LOST  PARTITIONS
 a            2      1       -    -1  -orders:1
 
 PARTITION  BEFORE      AFTER      MOVE
-orders:0   a           a
 orders:1   a       ->  - (limit)  voluntary
 
 `},
@@ -40,7 +39,6 @@ a       2 -> 1 (-1)  2 -> 1 (-1)
 s: partitions per member (+gained -lost)
 
 PARTITION  s               s
-orders:0   a               a
 orders:1   a -> - (limit)  a -> - (limit)
 
 `},
