@@ -34,6 +34,7 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (balance 
 		balance.Of = strategy.BalancesTopics
 	}
 	balance.Assignor = a.Name()
+	balance.Host = a.config.Host
 	balance.Gradual = a.config.MaxMoves != 0
 	return balance, err
 }

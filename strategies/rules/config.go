@@ -13,7 +13,7 @@ import (
 )
 
 // Config holds a set of rules. With only Name set, the rules behave like the
-// sticky assignor without its Host option.
+// sticky assignor.
 //
 // Eligible, Weight, Capacity, Prefer, Together, Limit and AllowUnread are
 // expressions, as described in docs/assign/write-rules.md. An empty string
@@ -86,6 +86,11 @@ type Config struct {
 	// sticky assignor's PerTopic option. It can be combined with the same rules
 	// as Locality, but not with Locality itself.
 	PerTopic bool
+	// Host names the member label that identifies a member's host. The hosts'
+	// totals are then evened out too, as with the sticky assignor's Host option.
+	// It can be combined with the same rules as Locality, but not with Locality
+	// or PerTopic.
+	Host string
 
 	// Budget limits the work of evaluating expressions. Its unit is one
 	// evaluation step, which takes about 100 nanoseconds. The default is 500
@@ -218,7 +223,7 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}{
 		{"weight", c.Weight != ""}, {"capacity", c.Capacity != ""}, {"prefer", c.Prefer != ""},
 		{"tolerance", c.Tolerance != 0}, {"hysteresis", c.Hysteresis != 0}, {"max_moves", c.MaxMoves != 0},
-		{"locality", c.Locality}, {"per_topic", c.PerTopic},
+		{"locality", c.Locality}, {"per_topic", c.PerTopic}, {"host", c.Host != ""},
 	} {
 		if c.ByLoad && other.set {
 			fail(other.field, "cannot be combined with balance: load, which takes only eligible, together and limit")
@@ -226,9 +231,24 @@ func (c *Config) checkByLoad(fail func(field, format string, args ...any)) {
 	}
 }
 
-// checkExact validates Locality and PerTopic. Only the exact solvers implement
-// them, so it rejects the rules that those do not support.
+// exactOption names the option in c that only the exact solvers implement, or
+// returns "".
+func (c *Config) exactOption() string {
+	switch {
+	case c.Locality:
+		return "locality"
+	case c.PerTopic:
+		return "per_topic"
+	case c.Host != "":
+		return "host"
+	}
+	return ""
+}
+
+// checkExact validates Locality, PerTopic and Host. Only the exact solvers
+// implement them, so it rejects the rules that those do not support.
 func (c *Config) checkExact(fail func(field, format string, args ...any)) {
+	option := c.exactOption()
 	switch {
 	case c.LocalityMoves < 0 || c.LocalityMoves > math.MaxInt32:
 		fail("locality_moves", "must be from 1 to %d; leave it out for no limit", math.MaxInt32)
@@ -238,6 +258,8 @@ func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 		fail("racks", "needs locality: true")
 	case c.PerTopic && c.Locality:
 		fail("per_topic", "cannot be combined with locality")
+	case c.Host != "" && option != "host":
+		fail("host", "cannot be combined with %s", option)
 	}
 
 	for _, other := range []struct {
@@ -248,10 +270,8 @@ func (c *Config) checkExact(fail func(field, format string, args ...any)) {
 		{"limit", c.Limit != ""}, {"tolerance", c.Tolerance > 0}, {"hysteresis", c.Hysteresis > 0},
 		{"max_moves", c.MaxMoves != 0},
 	} {
-		if c.Locality && other.set {
-			fail(other.field, "cannot be combined with locality, which works only with eligible and capacity")
-		} else if c.PerTopic && other.set {
-			fail(other.field, "cannot be combined with per_topic, which works only with eligible and capacity")
+		if option != "" && other.set {
+			fail(other.field, "cannot be combined with %s, which works only with eligible and capacity", option)
 		}
 	}
 }
@@ -274,9 +294,12 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 		Tolerance: thousandths(c.Tolerance),
 		Noise:     thousandths(c.Hysteresis),
 		MaxMoves:  int32(max(c.MaxMoves, -1)),
-		Exact:     c.ByLoad, // without measurements, assign as sticky does
 		PerTopic:  c.PerTopic,
 	}
+
+	// Only the exact solver knows hosts. Without measurements, ByLoad assigns as
+	// sticky does.
+	options.Exact = c.Host != "" || c.ByLoad
 	options.Even.Locality = c.Locality
 	options.Even.LocalityMoves = solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
 

@@ -17,8 +17,8 @@ func (x *explainer) correct() {
 		return int(m.Partition - i)
 	})
 
-	// Locality and PerTopic change the order of the objectives, which Derive
-	// does not know.
+	// Locality, PerTopic and Host change the order of the objectives, which
+	// Derive does not know.
 	if x.config.Locality {
 		localized := moved && x.solved.Moves[index].Reason == weighted.Localized
 		decided := solverinput.ExplainLocality(x.explanation, localized)
@@ -28,6 +28,12 @@ func (x *explainer) correct() {
 	}
 	if x.config.PerTopic {
 		decided := solverinput.ExplainPerTopic(x.explanation)
+		if decided {
+			return
+		}
+	}
+	if x.config.Host != "" {
+		decided := x.explainHosts()
 		if decided {
 			return
 		}
@@ -64,6 +70,19 @@ func (x *explainer) correct() {
 			x.explanation.Why += " Unowned partitions are placed together, heaviest first."
 		}
 	}
+}
+
+// explainHosts reports whether the hosts account for the placement, and says so
+// in the explanation.
+func (x *explainer) explainHosts() bool {
+	decided := solverinput.ExplainHosts(x.explanation, x.table.Group, x.config.Host)
+	if decided || x.explanation.Decided != strategy.ObjectiveUnknown || x.solved.Stopped != "" {
+		return decided
+	}
+
+	x.explanation.Decided = strategy.ObjectiveHosts
+	x.explanation.Why += " " + fmt.Sprintf(solverinput.HostsOrOthers, x.config.Host)
+	return true
 }
 
 // describeStep returns a sentence that describes how the solver moved a

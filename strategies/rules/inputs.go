@@ -39,6 +39,9 @@ func (a *Assignor) Inputs() []string {
 
 // labels returns the labels that the rules read by a literal name.
 func (a *Assignor) labels() (names []string) {
+	if a.config.Host != "" {
+		names = append(names, a.config.Host)
+	}
 	if a.reads("member.host") || a.reads("group.hosts") {
 		names = append(names, hostLabel)
 	}

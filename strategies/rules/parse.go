@@ -212,6 +212,19 @@ func (p *parser) either(field, off, on string, to *bool) func(*yaml.Node) error 
 	}
 }
 
+// label returns a decoder for the name of a member label. It refuses true and
+// false, which would only seem to switch the option on or off.
+func (p *parser) label(field string, to *string) func(*yaml.Node) error {
+	return func(node *yaml.Node) error {
+		tag := node.ShortTag()
+		if node.Kind != yaml.ScalarNode || node.Value == "" || tag == "!!null" || tag == "!!bool" {
+			return p.At(node, "%s: expected the name of a member label, as in %[1]s: pod", field)
+		}
+		*to = node.Value
+		return nil
+	}
+}
+
 // optionFields returns the decoders for the keys under "options".
 func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 	fraction := func(field string, to *float64) func(*yaml.Node) error {
@@ -236,6 +249,7 @@ func (p *parser) optionFields() map[string]func(*yaml.Node) error {
 		"max_moves":      p.integer("max_moves", &p.config.MaxMoves),
 		"locality":       p.either("locality", "false", "true", &p.config.Locality),
 		"per_topic":      p.either("per_topic", "false", "true", &p.config.PerTopic),
+		"host":           p.label("host", &p.config.Host),
 		"racks":          p.either("racks", "replicas", "leader", &p.config.LeaderRacks),
 		"locality_moves": p.integer("locality_moves", &p.config.LocalityMoves),
 	}

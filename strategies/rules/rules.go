@@ -35,6 +35,8 @@ import (
 //
 // With [Config.PerTopic], even topics rank between objectives 1 and 2.
 //
+// With [Config.Host], even hosts rank between objectives 2 and 3.
+//
 // With [Config.ByLoad], the load assignor takes the place of objectives 2 to 4.
 //
 // With equal weights and no rule other than capacity, the result matches the

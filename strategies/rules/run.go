@@ -67,6 +67,7 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 		input = solverinput.OfLeaders
 	}
 	problem := &weighted.Problem{Problem: *input(r.table)}
+	problem.Host = solverinput.Hosts(r.table.Group, r.config.Host)
 	r.candidates = sync.OnceValue(problem.Candidates)
 
 	for _, evaluate := range rules {
