@@ -1,10 +1,6 @@
 package bench
 
 import (
-	"context"
-
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
@@ -119,21 +115,6 @@ func newStep(s *simulation.Step) Step {
 		Event: s.Event, Metrics: s.Metrics, Moved: len(s.Moved), Rounds: s.Rounds, Disturbed: disturbed(s),
 		Stopped: s.Assignment.Stopped, Fallback: s.Fallback,
 	}
-}
-
-// missingInputs returns the inputs that the assignor reads but never gets.
-func missingInputs(ctx context.Context, assignor strategy.Assignor, steps []simulation.Step) []string {
-	groups := make([]*strategy.Group, len(steps))
-	for i := range steps {
-		groups[i] = steps[i].Group
-	}
-
-	names := diagnose.Absent(diagnose.Reads(assignor), groups...)
-	names = append(names, diagnose.AbsentOfTopics(assignor, groups...)...)
-	for _, signal := range preview.Undeclared(ctx, assignor, groups...) {
-		names = append(names, diagnose.UndeclaredPrefix+signal)
-	}
-	return names
 }
 
 // disturbed counts the members that owned partitions and whose assignment

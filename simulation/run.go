@@ -98,6 +98,7 @@ type Step struct {
 // no partitions.
 func Run(ctx context.Context, s *Scenario, spec string, a strategy.Assignor) (*Result, error) {
 	r := &runner{assignor: a}
+	r.watcher, _ = a.(preview.StepWatcher[Step])
 	return r.run(ctx, s, spec)
 }
 
@@ -133,6 +134,11 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 			if err := r.step(ctx, &changes[k], gone); err != nil {
 				return nil, err
 			}
+
+			// Deploys runs a deploy again from the step before it.
+			if k > 0 || !isDeploy(event) {
+				r.trimPrevious()
+			}
 		}
 	}
 
@@ -148,8 +154,9 @@ type runner struct {
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
-	table    *strategy.Table // the indexed assignor input of the current step's first round
-	moved    []Move          // a buffer that is reused between steps
+	watcher  preview.StepWatcher[Step] // may be nil
+	table    *strategy.Table           // the indexed assignor input of the current step's first round
+	moved    []Move                    // a buffer that is reused between steps
 
 	rollout *preview.Rollout // nil unless a deploy runs with revisions
 	revoked int              // how often a partition has left its owner in the rollout
@@ -211,7 +218,24 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	}
 
 	r.result.Steps = append(r.result.Steps, step)
+	if r.watcher != nil {
+		r.watcher.WatchStep(&step)
+	}
 	return nil
+}
+
+// trimPrevious drops the group, assignment and moves of the step before the
+// last, unless that is the first step or the caller needs whole steps.
+func (r *runner) trimPrevious() {
+	previous := len(r.result.Steps) - 2
+	if previous == 0 || r.watcher == nil || r.watcher.KeepsSteps() {
+		return
+	}
+
+	step := &r.result.Steps[previous]
+	step.Group = nil
+	step.Assignment = strategy.Assignment{}
+	step.Moved = nil
 }
 
 // metrics measures an assignment for the assignor that made it.

@@ -68,8 +68,7 @@ func topicWithout(signal string, states []*strategy.Group) string {
 	has := map[string]bool{}
 	for _, g := range states {
 		for _, t := range g.Topics {
-			byWeights := signal == strategy.SignalLag && len(t.Weights) > 0
-			has[t.Name] = has[t.Name] || len(t.Signals[signal]) > 0 || byWeights
+			has[t.Name] = has[t.Name] || topicHas(&t, signal)
 		}
 	}
 	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(has)), func(name string) bool { return has[name] })
@@ -77,6 +76,11 @@ func topicWithout(signal string, states []*strategy.Group) string {
 		return ""
 	}
 	return lacking[0]
+}
+
+// topicHas reports whether a topic has a signal. Weights stand in for lag.
+func topicHas(t *strategy.Topic, signal string) bool {
+	return len(t.Signals[signal]) > 0 || signal == strategy.SignalLag && len(t.Weights) > 0
 }
 
 func absentTopics(a strategy.Assignor, states []*strategy.Group) (names []string) {

@@ -31,9 +31,7 @@ func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
 // the group's states that have other signals, and only a sample of a large one.
 func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Group) []string {
 	declared := strategy.SignalsOf(a)
-	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool {
-		return len(g.Members) == 0 || len(diagnose.OtherSignals(g, declared)) == 0
-	})
+	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool { return !canProbe(g, declared) })
 	if n := len(states); n > 3 {
 		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
 	}
@@ -45,6 +43,11 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 		}
 	}
 	return nil
+}
+
+// canProbe reports whether g has members, and signals that are not declared.
+func canProbe(g *strategy.Group, declared []string) bool {
+	return len(g.Members) > 0 && len(diagnose.OtherSignals(g, declared)) > 0
 }
 
 // NameUndeclared adds to an assignor's error the undeclared signals with which

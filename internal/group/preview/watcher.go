@@ -1,0 +1,12 @@
+package preview
+
+// A StepWatcher is an assignor that sees each step of a simulation as it ends.
+// The simulation then need not hold every step's group, assignment and moves,
+// which take memory in proportion to steps times partitions.
+type StepWatcher[Step any] interface {
+	// WatchStep gets the whole step, which it must not modify or retain.
+	WatchStep(step *Step)
+	// KeepsSteps reports whether the result must have whole steps. If not, only
+	// the first, the last and the one before each deploy stay whole.
+	KeepsSteps() bool
+}
