@@ -4,8 +4,10 @@ import (
 	"context"
 	"runtime"
 	"sync"
-	"sync/atomic"
 
+	"golang.org/x/sync/semaphore"
+
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,8 +25,8 @@ type Suite struct {
 	Seeds      int    // the number of consecutive seeds; 0 counts as 1
 
 	// Parallel is the number of concurrent runs, and does not affect the
-	// results. The default is one per processor. With Options.Time, it is
-	// always 1.
+	// results. The default is one per processor, or fewer if the runs would
+	// together take more than about 200 MB. With Options.Time, it is always 1.
 	Parallel int
 	Options  Options // applied to each run, but Deploys only to the first five seeds
 }
@@ -43,72 +45,128 @@ func (s *Suite) seeds() int { return max(1, s.Seeds) }
 // it returns, nothing is still running, except an assignor that ignores its
 // context.
 func (s *Suite) Run(ctx context.Context, each func(*Result) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	runs := s.Runs()
+	// More undelivered runs than workers keep those busy behind a slow run.
 	workers := s.workers()
-
-	// A run holds a token from its start until its result is delivered. More
-	// tokens keep workers busy behind a slow run, but the results take memory.
-	// There are as many outcome channels as tokens, so no two undelivered runs
-	// share one.
-	undelivered := make(chan struct{}, 8*workers)
-	outcomes := make([]chan outcome, cap(undelivered))
-	for i := range outcomes {
-		outcomes[i] = make(chan outcome, 1)
+	pending := &schedule{
+		suite:       s,
+		workers:     semaphore.NewWeighted(int64(workers)),
+		memory:      semaphore.NewWeighted(suiteMemory),
+		undelivered: make(chan *job, 8*workers),
 	}
 
-	// Deferred calls run in reverse, so the workers are cancelled before the
-	// wait.
-	var next atomic.Int64
-	var running sync.WaitGroup
-	defer running.Wait()
+	// Deferred calls run in reverse, so the runs are cancelled before the wait.
+	ctx, cancel := context.WithCancel(ctx)
+	defer pending.running.Wait()
 	defer cancel()
-	for range workers {
-		running.Go(func() {
-			for {
-				// Take the token before the number, so that the run to be
-				// delivered next never waits for a token.
-				select {
-				case undelivered <- struct{}{}:
-				case <-ctx.Done():
-					return
-				}
-				number := int(next.Add(1)) - 1
-				if number >= runs {
-					return
-				}
-
-				result, err := s.run(ctx, number)
-				outcomes[number%len(outcomes)] <- outcome{result, err}
-			}
-		})
-	}
+	pending.running.Go(func() { pending.startAll(ctx) })
 
 	// Deliver the results in order, whichever run finishes first.
-	for number := range runs {
-		select {
-		case finished := <-outcomes[number%len(outcomes)]:
-			if finished.err == nil {
-				finished.err = each(finished.result)
-			}
-			if finished.err != nil {
-				return finished.err
-			}
-			<-undelivered
-		case <-ctx.Done():
-			return ctx.Err()
+	for range s.Runs() {
+		finished, err := pending.next(ctx)
+		if err != nil {
+			return err
 		}
+		err = each(finished.result)
+		if err != nil {
+			return err
+		}
+		pending.memory.Release(finished.footprint.result)
 	}
 	return nil
 }
 
-type outcome struct {
+// A schedule starts the runs of a suite, as workers and memory become free.
+type schedule struct {
+	suite       *Suite
+	workers     *semaphore.Weighted
+	memory      *semaphore.Weighted // in bytes of footprints
+	undelivered chan *job           // in the order of delivery
+	running     sync.WaitGroup
+}
+
+// A job is one run of a suite.
+type job struct {
+	workload  Workload
+	strategy  Strategy
+	seed      uint64
+	options   Options
+	footprint footprint
+
+	done   chan struct{} // closed once result and err are set
 	result *Result
 	err    error
 }
 
-// workers returns how many runs execute at once.
+// startAll starts the runs until ctx is done. It goes in the order of delivery,
+// so a run never waits for memory that a later one holds.
+func (s *schedule) startAll(ctx context.Context) {
+	suite := s.suite
+	for _, workload := range suite.Workloads {
+		// A number of workers that the caller has chosen stands.
+		var size runSize
+		if suite.Parallel <= 0 && !suite.Options.Time {
+			size = sizeOf(workload, suite.First)
+		}
+
+		for _, candidate := range suite.Strategies {
+			for seed := range suite.seeds() {
+				options := suite.optionsFor(ctx, seed)
+				err := s.start(ctx, &job{
+					workload: workload, strategy: candidate, seed: suite.First + uint64(seed), options: options,
+					footprint: size.footprint(options), done: make(chan struct{}),
+				})
+				if err != nil {
+					return
+				}
+			}
+		}
+	}
+}
+
+// start waits until there is room for a run, and starts it. It fails only if ctx
+// is done.
+func (s *schedule) start(ctx context.Context, run *job) error {
+	err := s.memory.Acquire(ctx, run.footprint.running+run.footprint.result)
+	if err != nil {
+		return err
+	}
+	err = s.workers.Acquire(ctx, 1)
+	if err != nil {
+		return err
+	}
+	select {
+	case s.undelivered <- run:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+
+	s.running.Go(func() {
+		run.result, run.err = Run(ctx, run.workload, run.seed, run.strategy.Spec, run.strategy.Assignor, run.options)
+		close(run.done)
+		s.memory.Release(run.footprint.running)
+		s.workers.Release(1)
+	})
+	return nil
+}
+
+// next waits for the run that is to be delivered next, and returns its error.
+func (s *schedule) next(ctx context.Context) (*job, error) {
+	var run *job
+	select {
+	case run = <-s.undelivered:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+
+	select {
+	case <-run.done:
+		return run, run.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// workers returns the most runs that execute at once.
 func (s *Suite) workers() int {
 	workers := s.Parallel
 	switch {
@@ -121,15 +179,10 @@ func (s *Suite) workers() int {
 	return min(workers, s.Runs())
 }
 
-// run executes the run with the given index.
-func (s *Suite) run(ctx context.Context, number int) (*Result, error) {
-	// The seed changes fastest, then the strategy, then the workload.
-	seed := number % s.seeds()
-	number /= s.seeds()
-	candidate := &s.Strategies[number%len(s.Strategies)]
-	workload := s.Workloads[number/len(s.Strategies)]
-
+// optionsFor returns the options for the seed with the given index.
+func (s *Suite) optionsFor(ctx context.Context, seed int) Options {
 	options := s.Options
 	options.Deploys = options.Deploys && seed < deploySeeds
-	return Run(ctx, workload, s.First+uint64(seed), candidate.Spec, candidate.Assignor, options)
+	options.Keep = options.Keep && (seed == 0 || !optional.KeepsFirstSeed(ctx))
+	return options
 }

@@ -1,7 +1,7 @@
 // Package optional names the optional methods of assignors that have no public
 // interface. Callers find them by type assertion, so a misspelt method would be
 // ignored silently. Each implementation therefore asserts its interface at
-// compile time.
+// compile time. The package also has the options that pass through a context.
 package optional
 
 import (

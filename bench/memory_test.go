@@ -1,0 +1,180 @@
+package bench_test
+
+import (
+	"context"
+	"reflect"
+	"runtime"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+	"weak"
+
+	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var deployAll = simulation.Deploy{Members: []string{"*"}}
+
+func groupOf(members int, partitions int32) strategy.Group {
+	return strategy.Group{
+		Topics: []strategy.Topic{{Name: "t", Partitions: partitions}}, Members: simulation.NewMembers(nil, members),
+	}
+}
+
+// retention is an assignor that counts, in one of its calls, how many of its
+// earlier assignments are still reachable.
+type retention struct {
+	strategy.Assignor
+	countAt   int
+	made      []weak.Pointer[strategy.TopicPartitions]
+	reachable int
+}
+
+func (r *retention) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	if len(r.made) == r.countAt {
+		runtime.GC()
+		for _, pointer := range r.made {
+			if pointer.Value() != nil {
+				r.reachable++
+			}
+		}
+	}
+
+	assignment, err := r.Assignor.Assign(ctx, g)
+	if err != nil {
+		return assignment, err
+	}
+	r.made = append(r.made, weak.Make(&assignment.Members[g.Members[0].ID][0]))
+	return assignment, nil
+}
+
+func TestRunRetainsOnlyTheStepsThatItNeeds(t *testing.T) {
+	const calls = 40
+	plain := groupOf(calls/2, 400)
+	withLag := groupOf(calls/2, 40_000)
+	withLag.Topics[0].Signals = map[string][]float64{strategy.SignalLag: make([]float64, 40_000)}
+
+	for name, c := range map[string]struct {
+		group       strategy.Group
+		options     bench.Options
+		least, most int
+	}{
+		"default":           {plain, bench.Options{}, 1, 4},
+		"deploys":           {plain, bench.Options{Deploys: true}, 1, 4},
+		"undeclared signal": {withLag, bench.Options{}, 1, 8},
+		"keep":              {plain, bench.Options{Keep: true}, calls, calls},
+	} {
+		scenario := &simulation.Scenario{Group: c.group, Events: []simulation.Event{deployAll}}
+		assignor := &retention{Assignor: roundrobin.Assignor{}, countAt: calls}
+		_, err := bench.Run(t.Context(), bench.Of("deploy", "", scenario), 1, "roundrobin", assignor, c.options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if assignor.reachable < c.least || assignor.reachable > c.most {
+			t.Errorf("%s: reachable assignments = %d of %d, want %d to %d",
+				name, assignor.reachable, calls, c.least, c.most)
+		}
+	}
+}
+
+func TestDeploysNeedNoKeptSteps(t *testing.T) {
+	scenario := &simulation.Scenario{
+		Group:  groupOf(4, 30),
+		Events: []simulation.Event{simulation.Join{Count: 1}, deployAll, &deployAll},
+	}
+	assignor := roundrobin.Assignor{}
+	played, err := simulation.Run(t.Context(), scenario, "roundrobin", assignor)
+	if err != nil {
+		t.Fatal(err)
+	}
+	options := simulation.DeployOptions{CloseTimeout: bench.CloseTimeout}
+	want, err := simulation.Deploys(t.Context(), scenario, played, assignor, options)
+	if err != nil || len(want) != 2 {
+		t.Fatalf("Deploys = %+v, %v, want two", want, err)
+	}
+
+	got, err := bench.Run(t.Context(), bench.Of("own", "", scenario), 1, "", assignor, bench.Options{Deploys: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !reflect.DeepEqual(got.Deploys, want) {
+		t.Errorf("Deploys = %+v, want %+v", got.Deploys, want)
+	}
+}
+
+// overlap is an assignor that counts the most calls in progress at once.
+type overlap struct {
+	strategy.Assignor
+	mu            sync.Mutex
+	current, most int
+}
+
+func (o *overlap) add(n int) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.current += n
+	o.most = max(o.most, o.current)
+}
+
+func (o *overlap) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	o.add(1)
+	defer o.add(-1)
+
+	// Virtual time passes only once every run that can start has done so.
+	time.Sleep(time.Second)
+	return o.Assignor.Assign(ctx, g)
+}
+
+func TestLargeRunsTakeFewerWorkers(t *testing.T) {
+	const processors = 16
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(processors))
+
+	for name, c := range map[string]struct {
+		group                 strategy.Group
+		parallel, least, most int
+	}{
+		"small":          {groupOf(10, 20), 0, processors, processors},
+		"large":          {groupOf(1000, 2000), 0, 2, 8},
+		"large, as told": {groupOf(1000, 2000), processors, processors, processors},
+	} {
+		t.Run(name, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				assignor := &overlap{Assignor: roundrobin.Assignor{}}
+				suite := bench.Suite{
+					Workloads:  []bench.Workload{bench.Of("start", "", &simulation.Scenario{Group: c.group})},
+					Strategies: []bench.Strategy{{Spec: "overlap", Assignor: assignor}},
+					Seeds:      2 * processors, Parallel: c.parallel,
+				}
+				err := suite.Run(t.Context(), func(*bench.Result) error { return nil })
+				if err != nil || assignor.most < c.least || assignor.most > c.most {
+					t.Errorf("runs at once = %d, %v, want %d to %d", assignor.most, err, c.least, c.most)
+				}
+			})
+		})
+	}
+}
+
+func TestSuiteKeepsOnlyFirstSeedOnRequest(t *testing.T) {
+	suite := bench.Suite{
+		Workloads:  []bench.Workload{workload(t, "herd")},
+		Strategies: strategies()[:1],
+		First:      3, Seeds: 2, Options: bench.Options{Keep: true},
+	}
+	for ctx, want := range map[context.Context][]uint64{t.Context(): {3, 4}, optional.KeepFirstSeed(t.Context()): {3}} {
+		var got []uint64
+		err := suite.Run(ctx, func(r *bench.Result) error {
+			if r.Simulation != nil {
+				got = append(got, r.Seed)
+			}
+			return nil
+		})
+		if err != nil || !slices.Equal(got, want) {
+			t.Errorf("kept seeds = %v, %v, want %v", got, err, want)
+		}
+	}
+}
