@@ -49,6 +49,7 @@ type Case struct {
 	// unknown. It may be nil.
 	Optimum []float64
 	Lead    []string // the result in sentences, shown first; may be empty
+	Notes   []string // remarks on the result, shown as ordinary text
 	Summary Table    // a row for each strategy; may be empty
 
 	// Members and Topics cover all steps. If both are nil, the page draws
@@ -109,7 +110,7 @@ type Table struct {
 	Caption string
 	Columns []Column
 	Rows    [][]Cell
-	Notes   []string // sentences shown below the table
+	Notes   []string // sentences shown below the first table that has them
 }
 
 // A Column describes one column of a [Table].

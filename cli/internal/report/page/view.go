@@ -2,6 +2,7 @@ package page
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
@@ -11,7 +12,10 @@ import (
 // A pageView is the template's input.
 type pageView struct {
 	Title, Command  string
-	Lead            []string // the lead of the only case
+	Description     []Fact
+	Lead            []string // the verdict, or else the lead of the only case
+	Advice          []Advice
+	Notes           []string // the notes of a case whose lead is the verdict
 	Doubts, Facts   []string
 	Tables, Details []tableView
 	Sequences       []sequenceView
@@ -24,6 +28,7 @@ type caseView struct {
 	ID      int
 	Name    string
 	Lead    []string
+	Notes   []string
 	Summary *tableView
 	Columns int // chart columns; 0 without charts
 	Event   string
@@ -112,8 +117,7 @@ func build(report *Data) (*pageView, *scriptData, error) {
 	if report.Command != "" {
 		out.page.Command = output.Clean(report.Command)
 	}
-	out.page.Doubts = cleanAll(report.Doubts)
-	out.page.Facts = cleanAll(report.Facts)
+	out.page.open(report)
 
 	// These tables and the cases' summaries share one limit on rows, so those
 	// added first have priority.
@@ -137,11 +141,14 @@ func build(report *Data) (*pageView, *scriptData, error) {
 		}
 		out.add(&c)
 	}
-	if len(report.Cases) == 1 && len(out.page.Cases) == 1 {
+	if len(report.Cases) == 1 && len(out.page.Cases) == 1 && report.Verdict == "" {
 		only := &out.page.Cases[0]
 		out.page.Lead = only.Lead
+		out.page.Notes = only.Notes
 		only.Lead = nil
+		only.Notes = nil
 	}
+	out.page.dropRepeatedNotes()
 	out.page.Left = missing(out.undrawn, out.left)
 
 	// Only a case with charts has a table of steps, whose terms need
@@ -151,6 +158,51 @@ func build(report *Data) (*pageView, *scriptData, error) {
 	}
 	out.page.Terms = glossary(out.terms...)
 	return out.page, out.data, nil
+}
+
+// open fills in the text above the tables.
+func (p *pageView) open(report *Data) {
+	for _, fact := range report.Description {
+		p.Description = append(p.Description, Fact{Label: cleanOptional(fact.Label), Text: cleanOptional(fact.Text)})
+	}
+	p.Doubts = cleanAll(report.Doubts)
+	if report.Verdict != "" {
+		p.Lead = []string{output.Clean(report.Verdict)}
+	}
+	for _, advice := range report.Advice {
+		p.Advice = append(p.Advice, Advice{Text: cleanOptional(advice.Text), Line: cleanOptional(advice.Line)})
+	}
+	p.Facts = cleanAll(report.Facts)
+}
+
+// dropRepeatedNotes keeps each footnote only below the first table that has it.
+func (p *pageView) dropRepeatedNotes() {
+	shown := map[string]bool{}
+	repeated := func(note string) bool {
+		seen := shown[note]
+		shown[note] = true
+		return seen
+	}
+
+	for i := range p.Tables {
+		p.Tables[i].Notes = slices.DeleteFunc(p.Tables[i].Notes, repeated)
+	}
+	for i := range p.Cases {
+		if summary := p.Cases[i].Summary; summary != nil {
+			summary.Notes = slices.DeleteFunc(summary.Notes, repeated)
+		}
+	}
+	for i := range p.Details {
+		p.Details[i].Notes = slices.DeleteFunc(p.Details[i].Notes, repeated)
+	}
+}
+
+// cleanOptional is [output.Clean], but leaves an empty text empty.
+func cleanOptional(text string) string {
+	if text == "" {
+		return ""
+	}
+	return output.Clean(text)
 }
 
 func cleanAll(sentences []string) (list []string) {
@@ -178,7 +230,7 @@ func (b *builder) add(c *Case) {
 		b.left++
 		return
 	}
-	v := caseView{ID: len(b.page.Cases), Lead: cleanAll(c.Lead)}
+	v := caseView{ID: len(b.page.Cases), Lead: cleanAll(c.Lead), Notes: cleanAll(c.Notes)}
 	if c.Name != "" {
 		v.Name = output.Clean(c.Name)
 	}

@@ -40,6 +40,8 @@ func small() *Data {
 	}
 	return &Data{
 		Title: "A <title>", Command: "assignctl simulate 'a&b'", Facts: []string{"One fact."},
+		Description: []Fact{{"group", "mill"}, {"now", "loads of 2 and 2"}}, Doubts: []string{"One doubt."},
+		Verdict: "The verdict.", Advice: []Advice{{"Set this:", "a=<b>"}, {Text: "No line."}},
 		Tables: []Table{{Caption: "Medians", Columns: []Column{{Title: "Strategy"}, {Title: "Moves", Help: "All moves."}}, Rows: [][]Cell{{Text("sticky"), Number(1234567.125)}, {Text(""), Unknown()}}}},
 		Cases: []Case{
 			{
@@ -110,6 +112,11 @@ func TestHostileNames(t *testing.T) {
 		d.Title = name
 		d.Command = name
 		d.Facts[0] = name
+		d.Description[0] = Fact{name, name}
+		d.Doubts[0] = name
+		d.Verdict = name
+		d.Advice[0] = Advice{name, name}
+		d.Cases[0].Notes = []string{name}
 		d.Tables[0].Caption = name
 		d.Tables[0].Columns[1] = Column{name, name}
 		d.Tables[0].Rows[0][0] = Text(name)

@@ -301,7 +301,7 @@ func TestAccessible(t *testing.T) {
 	}
 	churn, _ := page(t, "bench", "-w", workloads, "--seeds", "2")
 	t.Run("bench", func(t *testing.T) { examine(t, open(t, churn), string(source)) })
-	files := map[string]string{}
+	files := map[string]string{"opening": opening(t)}
 	files["failover"], _ = page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--failover")
 	files["protocols"], _ = page(t, "simulate", "--topics", "orders=12", "--members", "3", "--join", "1", "--protocol", "eager,cooperative")
 	large := `{topics: {orders: 300}, members: 60, strategy: [sticky], events: [{join: 3}, {leave: member-2}]}`
@@ -311,8 +311,8 @@ func TestAccessible(t *testing.T) {
 	for name, file := range files {
 		for look, action := range map[string]step{"light": chromedp.Steps(), "dark": dark(""), "narrow": chromedp.EmulateViewport(390, 844)} {
 			// All pages share one style sheet, so short mode checks the dark
-			// and narrow variants on one page only.
-			if !testing.Short() || look == "light" || name == "deploy" {
+			// and narrow variants on two pages only.
+			if !testing.Short() || look == "light" || name == "deploy" || name == "opening" {
 				t.Run(name+" "+look, func(t *testing.T) { examine(t, open(t, file, action), string(source)) })
 			}
 		}
