@@ -36,7 +36,11 @@ func table(m *migration) *output.Grid {
 	g.Legend = legend
 	for i := range m.steps {
 		s := &m.steps[i]
-		row := []output.Cell{dash(""), dash(""), dash(s.away), dash(s.then), {Text: fmt.Sprintf("%d of %d", s.cooperative, m.members)}, {Text: output.Clean(joinSpecs(m.lists[s.deploy]))}}
+		row := []output.Cell{
+			dash(""), dash(""), dash(s.away), dash(s.then),
+			{Text: fmt.Sprintf("%d of %d", s.cooperative, m.members)},
+			{Text: output.Clean(joinSpecs(m.lists[s.deploy]))},
+		}
 		if s.deploy > 0 {
 			row[0], row[1] = output.Cell{Text: strconv.Itoa(s.deploy)}, output.Cell{Text: name(s.member)}
 			for k, was := range map[int]string{2: m.steps[i-1].then, 3: m.steps[i-1].then} {
