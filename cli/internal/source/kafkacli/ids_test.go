@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"text/tabwriter"
@@ -26,11 +27,11 @@ func align(text string) string {
 
 // offsetsTable returns Kafka's table of offsets, with a row for each member.
 func offsetsTable(members []Member) string {
-	text := offsetsHeader
+	var rows strings.Builder
 	for i, m := range members {
-		text += fmt.Sprintf("g\tt\t%d\t5\t5\t0\t%s\t/10.0.0.%d\t%s\n", i, m.ID, i, m.ClientID)
+		fmt.Fprintf(&rows, "g\tt\t%d\t5\t5\t0\t%s\t/10.0.0.%d\t%s\n", i, m.ID, i, m.ClientID)
 	}
-	return align(text)
+	return align(offsetsHeader + rows.String())
 }
 
 // classicMembers returns random members, with ids as a broker makes them.
@@ -40,7 +41,7 @@ func classicMembers(rng *rand.Rand, staticShare float64) []Member {
 	members := make([]Member, 1+rng.IntN(12))
 	for i := range members {
 		m := &members[i]
-		m.ClientID = strings.ReplaceAll(pattern, "N", fmt.Sprint(i))
+		m.ClientID = strings.ReplaceAll(pattern, "N", strconv.Itoa(i))
 		m.ID = m.ClientID
 		if rng.Float64() < staticShare {
 			m.InstanceID = fmt.Sprint("pod-", i)
