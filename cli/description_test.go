@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"text/tabwriter"
 
 	"pgregory.net/rapid"
 
@@ -102,7 +103,7 @@ func drawRealGroup(t *rapid.T, dir string) drawnGroup {
 			member.ID = fmt.Sprintf("%s-%08x-0b1d-4c3e-9f20-5d6e7f000001", instance, place)
 		}
 		group.Members = append(group.Members, member)
-		rows = append(rows, fmt.Sprintf("g %s %s /192.0.2.%d %s", member.ID, instance, pod+1, clientID))
+		rows = append(rows, fmt.Sprintf("g\t%s\t%s\t/192.0.2.%d\t%s", member.ID, instance, pod+1, clientID))
 	}
 
 	model, err := specs.Parse(rapid.SampledFrom(drawn.kind.models).Draw(t, "model"))
@@ -118,16 +119,20 @@ func drawRealGroup(t *rapid.T, dir string) drawnGroup {
 		t.Fatalf("Run = %v, want no error", err)
 	}
 
-	text := "GROUP CONSUMER-ID GROUP-INSTANCE-ID HOST CLIENT-ID #PARTITIONS ASSIGNMENT\n"
+	// Kafka aligns the columns, without which kafka-go's IDs would be ambiguous.
+	var text bytes.Buffer
+	table := tabwriter.NewWriter(&text, 0, 0, 1, ' ', 0)
+	fmt.Fprintln(table, "GROUP\tCONSUMER-ID\tGROUP-INSTANCE-ID\tHOST\tCLIENT-ID\t#PARTITIONS\tASSIGNMENT")
 	for i, member := range group.Members {
 		owned := result.Steps[0].Assignment.Members[member.ID]
 		drawn.loads = append(drawn.loads, strategy.Count(owned))
-		text += fmt.Sprintf("%s %d %s\n", rows[i], strategy.Count(owned), assignmentCell(owned))
+		fmt.Fprintf(table, "%s\t%d\t%s\n", rows[i], strategy.Count(owned), assignmentCell(owned))
 	}
-	text += fmt.Sprintf("\nGROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS\ng b:9092 (1) %s Stable %d\n",
+	_ = table.Flush() // a buffer cannot fail
+	fmt.Fprintf(&text, "\nGROUP COORDINATOR (ID) ASSIGNMENT-STRATEGY STATE #MEMBERS\ng b:9092 (1) %s Stable %d\n",
 		model.Name(), len(rows))
 
-	if err := os.WriteFile(drawn.file, []byte(text), 0o600); err != nil {
+	if err := os.WriteFile(drawn.file, text.Bytes(), 0o600); err != nil {
 		t.Fatalf("WriteFile = %v, want no error", err)
 	}
 	return drawn
@@ -168,7 +173,7 @@ func outputOf(t *rapid.T, args ...string) string {
 	return stdout.String()
 }
 
-type describedGroup struct {
+type groupFacts struct {
 	Members, Static, Pods, Idle int
 	Loads                       struct {
 		Min, Max int
@@ -181,8 +186,8 @@ type describedGroup struct {
 
 // want returns the description of the group, without the assumptions, and the
 // phrases that people must see.
-func (d drawnGroup) want() (want describedGroup, phrases []string) {
-	want = describedGroup{
+func (d drawnGroup) want() (want groupFacts, phrases []string) {
+	want = groupFacts{
 		Members: len(d.loads), Pods: d.pods, Idle: d.idle(), Protocol: "classic", Clients: []string{d.kind.name},
 	}
 	want.Loads.Min = slices.Min(d.loads)
@@ -228,7 +233,7 @@ func TestEveryOutputOpensWithTheDescription(t *testing.T) {
 		want, phrases := drawn.want()
 
 		text := outputOf(t, append(args, "--html", pagePath)...)
-		var document struct{ Description describedGroup }
+		var document struct{ Description groupFacts }
 		err := json.NewDecoder(strings.NewReader(outputOf(t, append(args, "-o", "json")...))).Decode(&document)
 		if err != nil {
 			t.Fatalf("Decode = %v, want no error", err)

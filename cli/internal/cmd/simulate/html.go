@@ -27,9 +27,10 @@ func (b *htmlReport) add(out *outcomes) error {
 	if err != nil {
 		return err
 	}
-	sentences := out.appendSummary(nil, output.FullNames(), output.Terminal{})
+	sentences := out.appendVerdict(nil, output.Terminal{})
 	c.Lead = strings.Split(strings.TrimSuffix(string(sentences), "\n"), "\n")
 	c.Lead = append(c.Lead, out.assertionSentences()...)
+	c.Notes = out.notes(output.FullNames())
 	c.Summary = report.SummaryTable(out.results)
 	if costs := slices.Concat(out.costs()...); len(costs) > 0 {
 		caption := "Rebalance cost by protocol"

@@ -35,14 +35,19 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 
 // appendSummary writes the sentences with which a report begins.
 func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Terminal) []byte {
-	for _, r := range c.results {
-		dst = report.AppendSummary(dst, r, c.missing[r.Strategy], term)
-	}
-	dst = appendRejections(dst, c.rejections, term)
+	dst = c.appendVerdict(dst, term)
 	for _, note := range c.notes(names) {
 		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Changed}), '\n')
 	}
 	return dst
+}
+
+// appendVerdict writes a sentence on each strategy, and the rejected edits.
+func (c *outcomes) appendVerdict(dst []byte, term output.Terminal) []byte {
+	for _, r := range c.results {
+		dst = report.AppendSummary(dst, r, c.missing[r.Strategy], term)
+	}
+	return appendRejections(dst, c.rejections, term)
 }
 
 // notes returns the sentences that qualify the summary.
