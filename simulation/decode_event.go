@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -116,6 +117,9 @@ func (d *decoder) join(value *node) (Event, error) {
 		return Join{Count: int(count)}, err
 	}
 
+	if value.kind == scalar && podFlag.MatchString(value.text) {
+		return nil, d.at(value, "%q is the syntax of --join; add a pod as {count: 4, host: new}", clip(value.text))
+	}
 	if slices.ContainsFunc(value.pairs, func(field pair) bool { return field.key.text == "count" }) {
 		return d.countedJoin(value)
 	}
@@ -126,6 +130,9 @@ func (d *decoder) join(value *node) (Event, error) {
 	}
 	return Join{Members: members, Hosts: hosts}, err
 }
+
+// podFlag matches a new pod as the flag --join takes it.
+var podFlag = regexp.MustCompile(`^\d+\s*,\s*host=`)
 
 // countedJoin decodes a Join event from a count and what its members share.
 func (d *decoder) countedJoin(value *node) (Event, error) {

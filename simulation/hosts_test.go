@@ -175,6 +175,7 @@ func TestReadPods(t *testing.T) {
 		{name: "no members", file: "pods: 3", problem: "pods needs the field members"},
 		{name: "pods and hosts", file: "pods: 1\nmembers: [{id: a, host: x}]", problem: "use only one of them"},
 		{name: "count and id", file: "members: 1\nevents: [join: {count: 2, id: a}]", problem: `has no field "id"`},
+		{name: "flag's syntax", file: "events:\n- join: 4,host=new", problem: "add a pod as {count: 4, host: new}"},
 		{name: "unknown host", file: "pods: 2\nmembers: 2\nevents: [leave: x]", problem: "its hosts are pod-1, pod-2"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -114,19 +114,22 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 func (s *Case) candidateModels() []string {
 	used := s.clients()
 
-	var own, usual, foreign []string
+	var own, usual, others []string
 	for _, spec := range s.Origin.modelSpecs() {
 		switch client := clients.ByModel(spec); {
 		case client == "":
 			usual = append(usual, spec)
+		case slices.Contains(used, client) && spec == "sarama-range":
+			// Without racks and instance IDs, this is range-even under a less known name.
+			others = append(others, spec)
 		case slices.Contains(used, client):
 			own = append(own, spec)
 		case used == nil && s.Origin.Protocol != "":
 			// With neither a client nor a name, a match could well be chance.
-			foreign = append(foreign, spec)
+			others = append(others, spec)
 		}
 	}
-	return slices.Concat(own, usual, foreign)
+	return slices.Concat(own, usual, others)
 }
 
 // modelSpecs lists the strategies that the group's protocol name may refer to,
@@ -142,7 +145,7 @@ func (origin *Origin) modelSpecs() []string {
 	case name == "range" && origin.BrokerAssigned:
 		return []string{"broker-range"}
 	case name == "range": // assignkit's range strategy and Kafka's RangeAssignor both use this protocol name
-		return []string{"range-even", "range", "kafka-go-range"}
+		return []string{"range-even", "range", "sarama-range", "kafka-go-range"}
 	case name == "roundrobin" && !origin.BrokerAssigned:
 		return []string{name, "sarama-roundrobin", "kafka-go-roundrobin"}
 	case name == "uniform":
