@@ -28,7 +28,7 @@ func TestBadInput(t *testing.T) {
 		{"topics: {}", "x:1:9: there are no topics"},
 		{"topics: {a: 1}\nmemers: 3", `x:2:1: a scenario has no field "memers"; did you mean "members"?`},
 		{"topics: {a: 1}\nxyzzyplugh: 3", `x:2:1: a scenario has no field "xyzzyplugh"; choose from assert, ` +
-			`events, group, members, strategy, topics`},
+			`events, group, host_label, members, pods, strategy, topics`},
 		{"topics: {a: 1}\ntopics: {b: 1}", "x:2:1: duplicate key \"topics\", first defined in line 1"},
 		// invalid or unsupported YAML
 		{"a: [1, 2", "x:2:1: while parsing a flow sequence that begins in line 1, column 4: did not find expected ',' or ']'"},

@@ -45,8 +45,8 @@ type line struct {
 	Doubts []string   `json:"doubts,omitempty"`
 
 	record
-	Own         *source.OwnStrategy `json:"own_strategy,omitempty"`
 	Description *description.Group  `json:"description,omitempty"`
+	Own         *source.OwnStrategy `json:"own_strategy,omitempty"`
 }
 
 type failure struct {
