@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A rolling deploy has two steps for each member. These limits keep a run that
-// keeps its steps to about a gigabyte.
+// A rolling deploy has two steps for each member. These limits bound a run's
+// time, and its memory if it keeps its steps.
 const (
 	maxMembers    = 1000
 	maxPartitions = 20_000
