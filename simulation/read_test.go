@@ -22,8 +22,10 @@ func TestBadInput(t *testing.T) {
 		{"a\x00b", "x: is not a text file"},
 		{"a\n\xffb", "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
 		{"just text",
-			"x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not just text"},
-		{"- a", "x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not a list"},
+			"x:1:1: a scenario must be a mapping of " +
+			"assert, events, group, host_label, members, pods, strategy, topics, not just text"},
+		{"- a", "x:1:1: a scenario must be a mapping of " +
+			"assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"members: 3", "x:1:1: there are no topics"},
 		{"topics: {}", "x:1:9: there are no topics"},
 		{"topics: {a: 1}\nmemers: 3", `x:2:1: a scenario has no field "memers"; did you mean "members"?`},
@@ -47,7 +49,8 @@ func TestBadInput(t *testing.T) {
 		{"[a]: 1", "x:1:1: a key must be a string, not a list"},
 		{"{[a]: 1}", "x:1:2: a key must be a string, not a list"},
 		{"[a b: c]",
-			"x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, pods, strategy, topics, not a list"},
+			"x:1:1: a scenario must be a mapping of " +
+			"assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"[,]", "x:1:2: while parsing a flow node that begins in line 1, column 2: did not find expected node content"},
 		{strings.Repeat("[", 100), "x:1:33: exceeded max depth of 32"},
 		{strings.Repeat("- ", 100), "x:1:65: exceeded max depth of 32"},

@@ -70,20 +70,26 @@ func LackRevisions(used []Client) bool {
 	return used != nil && !slices.Contains(used, Assignkit) && !slices.Contains(used, Sarama)
 }
 
-// AreApart reports whether two dynamic members' client IDs prove that they run
-// in different processes. Java numbers the consumers of a process, and kafka-go
-// names the program and the machine.
-func AreApart(group, a, b string) bool {
-	client := ByClientID(group, a)
-	if client != ByClientID(group, b) {
-		return false
+// AreApart reports whether the client IDs of some members prove that they do not
+// all run in one pod. Java numbers the consumers of a process, and kafka-go
+// names the machine.
+func AreApart(group string, clientIDs []string) bool {
+	numbered := map[string]bool{}
+	machines := map[string]bool{}
+	for _, id := range clientIDs {
+		switch ByClientID(group, id) {
+		case Java:
+			if numbered[id] {
+				return true
+			}
+			numbered[id] = true
+		case KafkaGo:
+			_, machine, _ := strings.Cut(id, "@")
+			machines[machine] = true
+		default: // the ID says nothing about its process
+		}
 	}
-	return client == Java && a == b || client == KafkaGo && machineOf(a) != machineOf(b)
-}
-
-func machineOf(kafkaGoID string) string {
-	_, machine, _ := strings.Cut(kafkaGoID, "@")
-	return machine
+	return len(machines) > 1
 }
 
 // podSuffix matches the end of a pod's name in a Kubernetes Deployment: a hash

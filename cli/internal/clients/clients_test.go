@@ -32,7 +32,7 @@ func TestAreApart(t *testing.T) {
 		{a: "app@a" + kafkaGoSuffix, b: "app@b" + kafkaGoSuffix, want: true},
 		{a: "app@a" + kafkaGoSuffix, b: "app@a" + kafkaGoSuffix},
 	} {
-		if got := AreApart("g", test.a, test.b); got != test.want {
+		if got := AreApart("g", []string{test.a, test.b}); got != test.want {
 			t.Errorf("AreApart(%q, %q) = %t, want %t", test.a, test.b, got, test.want)
 		}
 	}
@@ -56,7 +56,8 @@ func TestAdviceEndsInALineToPaste(t *testing.T) {
 			name:   "librdkafka has no way in steps",
 			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Librdkafka}},
 			want: []string{
-				"partition.assignment.strategy=cooperative-sticky", "ctl migrate --from range-even --to cooperative-sticky",
+				"partition.assignment.strategy=cooperative-sticky",
+				"ctl migrate --from range-even --to cooperative-sticky",
 			},
 		},
 		{

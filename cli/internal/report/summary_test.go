@@ -38,7 +38,8 @@ func TestSummary(t *testing.T) {
 	}{
 		{"at rest", []simulation.Step{start}, "8 partitions on 2 members, skew 0, balanced"},
 		{"found", []simulation.Step{takeover},
-			"3 of 8 partitions move at the start (1 forced, 1 needed for balance, 1 not needed); then skew 0, balanced"},
+			"3 of 8 partitions move at the start (1 forced, 1 needed for balance, 1 not needed); " +
+				"then skew 0, balanced"},
 		{"one event", []simulation.Step{
 			start,
 			step(1, strategy.Metrics{Voluntary: 1, VoluntaryMinimum: 1, Placed: 2, Skew: 1}),

@@ -42,8 +42,9 @@ func TestLiveGroupNotes(t *testing.T) {
 func TestCheckLive(t *testing.T) {
 	g := &live.Group{Name: "g"}
 	o := &Options{}
-	if err := o.checkLive(g); err == nil || err.Error() != "group g has no members and no committed offsets, so there is nothing to assign" {
-		t.Error(err)
+	const empty = "group g has no members and no committed offsets, so there is nothing to assign"
+	if err := o.checkLive(g); err == nil || err.Error() != empty {
+		t.Errorf("checkLive = %v, want %q", err, empty)
 	}
 	g.Topics = []live.Topic{{Name: "t", Owner: []int32{-1}}}
 	if err := o.checkLive(g); err == nil || err.Error() != "group g has no members; add some with --join N" {

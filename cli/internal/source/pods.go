@@ -112,18 +112,14 @@ func (s *Case) inferPods() string {
 // hasGateway reports whether client IDs prove that different processes share an
 // address.
 func (s *Case) hasGateway() bool {
-	group := &s.Scenario.Group
-	seen := map[string][]string{} // client IDs, by address
-	for _, member := range group.Members {
-		address := s.Origin.Hosts[member.ID]
-		clientID := s.Origin.clientIDs[member.ID]
-		isApart := func(other string) bool { return clients.AreApart(group.Name, clientID, other) }
-		if address != "" && slices.ContainsFunc(seen[address], isApart) {
-			return true
-		}
+	perAddress := map[string][]string{} // client IDs
+	for id, address := range s.Origin.Hosts {
+		perAddress[address] = append(perAddress[address], s.Origin.clientIDs[id])
+	}
 
-		if !slices.Contains(seen[address], clientID) {
-			seen[address] = append(seen[address], clientID)
+	for _, clientIDs := range perAddress {
+		if clients.AreApart(s.Scenario.Group.Name, clientIDs) {
+			return true
 		}
 	}
 	return false
