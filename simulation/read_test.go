@@ -23,7 +23,7 @@ func TestBadInput(t *testing.T) {
 		{"a\n\xffb", "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
 		{"just text",
 			"x:1:1: a scenario must be a mapping of " +
-			"assert, events, group, host_label, members, pods, strategy, topics, not just text"},
+				"assert, events, group, host_label, members, pods, strategy, topics, not just text"},
 		{"- a", "x:1:1: a scenario must be a mapping of " +
 			"assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"members: 3", "x:1:1: there are no topics"},
@@ -50,7 +50,7 @@ func TestBadInput(t *testing.T) {
 		{"{[a]: 1}", "x:1:2: a key must be a string, not a list"},
 		{"[a b: c]",
 			"x:1:1: a scenario must be a mapping of " +
-			"assert, events, group, host_label, members, pods, strategy, topics, not a list"},
+				"assert, events, group, host_label, members, pods, strategy, topics, not a list"},
 		{"[,]", "x:1:2: while parsing a flow node that begins in line 1, column 2: did not find expected node content"},
 		{strings.Repeat("[", 100), "x:1:33: exceeded max depth of 32"},
 		{strings.Repeat("- ", 100), "x:1:65: exceeded max depth of 32"},
