@@ -154,7 +154,7 @@ func (d *decoder) pods(value *node, scenario *Scenario) error {
 		return d.at(value, "pods cannot be used if members have the field host; use only one of them")
 	}
 
-	count, err := d.number(value, "a number of pods", 1, int64(len(members)))
+	count, err := d.number(value, "pods", 1, int64(len(members)))
 	scenario.Hosts = NewHosts(members, int(count))
 	return err
 }

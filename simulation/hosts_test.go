@@ -171,7 +171,7 @@ func TestReadPods(t *testing.T) {
 			file: "members: [{id: a, host: x}, b]\nevents: [join: [c, {id: d, host: x}, {id: e, host: y}]]",
 			want: map[string]int{"x": 2, "y": 1, "": 2},
 		},
-		{name: "more pods than members", file: "pods: 3\nmembers: 2", problem: "a number of pods 3 is not within 1..2"},
+		{name: "more pods than members", file: "pods: 3\nmembers: 2", problem: "pods 3 is not within 1..2"},
 		{name: "no members", file: "pods: 3", problem: "pods needs the field members"},
 		{name: "pods and hosts", file: "pods: 1\nmembers: [{id: a, host: x}]", problem: "use only one of them"},
 		{name: "count and id", file: "members: 1\nevents: [join: {count: 2, id: a}]", problem: `has no field "id"`},

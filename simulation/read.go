@@ -119,7 +119,7 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 		},
 		"members":    func(v *node) error { return d.initialMembers(v, scenario) },
 		"pods":       later(&pods),
-		"host_label": func(v *node) (err error) { scenario.HostLabel, err = d.name(v, "a label"); return err },
+		"host_label": func(v *node) (err error) { scenario.HostLabel, err = d.name(v, "host_label"); return err },
 		"strategy": func(v *node) (err error) {
 			scenario.Strategies, err = d.names(v, "a strategy")
 			for _, item := range items(v) {

@@ -41,7 +41,7 @@ var classicSettings = map[string][]setting{
 		{Java, javaProperty + "CooperativeStickyAssignor", cooperative},
 		{Librdkafka, "partition.assignment.strategy=cooperative-sticky", cooperative},
 		{FranzGo, "kgo.Balancers(kgo.CooperativeStickyBalancer())", cooperative},
-		{Sarama, saramaField + "{sarama.NewBalanceStrategySticky()}", "sticky"},
+		{Sarama, saramaField + "{sarama.NewBalanceStrategyCooperativeSticky()}", cooperative},
 		{Assignkit, assignkitField + "{strategy.Cooperative(sticky.Assignor{})}", cooperative},
 	},
 	"range-even": {
@@ -58,6 +58,10 @@ var classicSettings = map[string][]setting{
 		{Assignkit, assignkitField + "{roundrobin.Assignor{}}", "roundrobin"},
 	},
 }
+
+// saramaSticky serves a group of Sarama alone, as all its versions have it. The
+// settings of a mixed group must select one protocol name.
+var saramaSticky = setting{Sarama, saramaField + "{sarama.NewBalanceStrategySticky()}", "sticky"}
 
 // brokerSettings is like classicSettings, for the broker's assignors.
 var brokerSettings = map[string][]setting{
@@ -91,6 +95,9 @@ func (s Switch) Advise() (list []Advice) {
 	if settings == nil {
 		return nil
 	}
+	if s.To == "sticky" && slices.Equal(s.Clients, []Client{Sarama}) {
+		settings = []setting{saramaSticky}
+	}
 
 	var chosen []setting
 	for _, client := range s.likelyClients(settings) {
@@ -102,14 +109,26 @@ func (s Switch) Advise() (list []Advice) {
 		}
 
 		chosen = append(chosen, settings[i])
-		list = append(list, Advice{Text: fmt.Sprintf("To use %s in %s, set:", s.To, client), Line: settings[i].line})
+		text := fmt.Sprintf("To use %s in %s, set:", s.To, client)
+		if s.needsStop(settings[i]) {
+			text = fmt.Sprintf("To use %s in librdkafka, stop all members, as it cannot offer eager and cooperative "+
+				"assignors together in the deploys of '%s migrate'. Then set:", s.To, s.Program)
+		}
+		list = append(list, Advice{Text: text, Line: settings[i].line})
 	}
 
 	// The broker changes its assignor without any incompatible step.
-	if s.Broker || len(chosen) == 0 {
+	chosen = slices.DeleteFunc(chosen, s.needsStop)
+	if s.Broker || len(chosen) == 0 || chosen[0].offers == s.From {
 		return list
 	}
-	return append(list, s.migration(chosen)...)
+	return append(list, s.migration(chosen[0].offers))
+}
+
+// needsStop reports whether a client cannot reach a setting in rolling deploys.
+func (s Switch) needsStop(target setting) bool {
+	changesProtocol := (target.offers == cooperative) != (s.From == cooperative)
+	return target.client == Librdkafka && !s.Broker && changesProtocol
 }
 
 // likelyClients returns the group's clients. If those are unknown, it returns
@@ -128,28 +147,11 @@ func (s Switch) likelyClients(settings []setting) []Client {
 	return list
 }
 
-// migration says how a running group gets to the chosen settings.
-func (s Switch) migration(chosen []setting) []Advice {
-	const alone = "librdkafka cannot offer an eager and a cooperative assignor together, so stop all its members " +
-		"before they switch."
-	to := chosen[0].offers
-	if to == s.From {
-		return nil
+// migration says how a running group gets to a strategy.
+func (s Switch) migration(to string) Advice {
+	return Advice{
+		Text: "In a running group, first deploy the new strategy in front of the present one, and then alone. " +
+			"This previews the way from " + s.From + ":",
+		Line: fmt.Sprintf("%s migrate --from %s --to %s,%[2]s --to %[3]s", s.Program, s.From, to),
 	}
-
-	command := s.Program + " migrate --from " + s.From + " --to " + to
-	rolling := Advice{
-		Text: "Members must share a strategy, so offer both for one deploy. This previews the way from " + s.From + ":",
-		Line: command + "," + s.From + " --to " + to,
-	}
-
-	isLibrdkafka := func(candidate setting) bool { return candidate.client == Librdkafka }
-	changesProtocol := (to == cooperative) != (s.From == cooperative)
-	switch {
-	case !changesProtocol || !slices.ContainsFunc(chosen, isLibrdkafka):
-		return []Advice{rolling}
-	case len(chosen) == 1:
-		return []Advice{{Text: alone + " This shows why a rolling deploy fails:", Line: command}}
-	}
-	return []Advice{{Text: alone}, rolling}
 }

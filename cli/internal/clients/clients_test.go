@@ -55,10 +55,21 @@ func TestAdviceEndsInALineToPaste(t *testing.T) {
 		{
 			name:   "librdkafka has no way in steps",
 			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Librdkafka}},
+			want:   []string{"partition.assignment.strategy=cooperative-sticky"},
+		},
+		{
+			name:   "a mixed group gets one protocol name",
+			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Java, Sarama}},
 			want: []string{
-				"partition.assignment.strategy=cooperative-sticky",
-				"ctl migrate --from range-even --to cooperative-sticky",
+				javaProperty + "CooperativeStickyAssignor",
+				saramaField + "{sarama.NewBalanceStrategyCooperativeSticky()}",
+				"ctl migrate --from range-even --to cooperative-sticky,range-even --to cooperative-sticky",
 			},
+		},
+		{
+			name:   "Sarama alone",
+			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Sarama}},
+			want:   []string{saramaSticky.line, "ctl migrate --from range-even --to sticky,range-even --to sticky"},
 		},
 		{
 			name:   "librdkafka stays eager",

@@ -40,7 +40,10 @@ func AppendSummary(dst []byte, result *simulation.Result, missing []string, term
 		add(startSummary(start))
 	} else {
 		add(movement(events, &total))
-		if n := len(start.Moved); n > 0 {
+		switch n := len(start.Moved); {
+		case n > 0 && total.Moves() == 0:
+			add(", after " + output.Count(n, "move") + " at the start")
+		case n > 0:
 			add(fmt.Sprintf(", and %d at the start", n))
 		}
 	}

@@ -92,6 +92,9 @@ func (s *Case) describeLoads(ctx context.Context, described *description.Group) 
 			Span: description.SpanOf(counts), Counts: counts,
 			Balanced: metrics.Unassigned == 0 && metrics.Regret == 0, Unowned: metrics.Unassigned,
 		}
+
+		differs := func(m strategy.Member) bool { return m.Share() != table.Group.Members[0].Share() }
+		described.Loads.ByCapacity = slices.ContainsFunc(table.Group.Members, differs)
 	}
 	return nil
 }
@@ -137,7 +140,7 @@ func (s *Case) groupProtocol() string {
 // members are known.
 func (s *Case) clients() (list []clients.Client) {
 	group := &s.Scenario.Group
-	for _, member := range group.Members {
+	for _, member := range s.shownMembers() {
 		client := clients.ByClientID(group.Name, s.clientID(member.ID))
 		if s.Origin.BrokerAssigned {
 			// A user can set the client ID, but not the form of the member ID.
@@ -152,6 +155,14 @@ func (s *Case) clients() (list []clients.Client) {
 
 	slices.Sort(list)
 	return slices.Compact(list)
+}
+
+// shownMembers returns a real group's members, without the idle ones of which
+// the input has only a count.
+func (s *Case) shownMembers() []strategy.Member {
+	return slices.DeleteFunc(slices.Clone(s.Scenario.Group.Members), func(m strategy.Member) bool {
+		return len(m.Owned) == 0 && s.Origin.clientIDs[m.ID] == "" && s.Origin.Hosts[m.ID] == ""
+	})
 }
 
 // clientID returns the client ID of a real group's member. If the input lacks
@@ -177,7 +188,7 @@ func (s *Case) clientIDAssumption() string {
 	}
 
 	hosts := map[string]map[string]bool{} // by client ID
-	for _, member := range group.Members {
+	for _, member := range s.shownMembers() {
 		clientID := s.clientID(member.ID)
 		_, namesPod := clients.BeforePodName(clientID)
 		switch {

@@ -76,6 +76,9 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 		}
 		o.applyDeploy(&inputs[i])
 
+		if err := o.checkHostLabel(scenario); err != nil {
+			return nil, err
+		}
 		if err := o.checkSubscriptions(scenario); err != nil {
 			return nil, err
 		}

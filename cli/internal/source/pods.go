@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
@@ -31,6 +32,8 @@ func (o *Options) checkPods() error {
 	switch {
 	case o.Pods+o.HostLabel != "" && o.Trace != "":
 		return cmdutil.Usage("--pods and --host-label cannot be used with --trace, which replays what really happened")
+	case strings.ContainsAny(o.HostLabel, "=,"):
+		return cmdutil.Usage("--host-label %s: give only the label's key, such as host", o.HostLabel)
 	case o.Pods != "" && !isCount && o.Pods != podsByAddress && o.Pods != noPods:
 		problem := fmt.Errorf("--pods %s: must be a number of pods, address or none", o.Pods)
 		return cmdutil.Usage("%w", ExplainFullWidth(o.Pods, problem))
@@ -60,6 +63,19 @@ func (o *Options) applyPods(s *Case) (assumed string, err error) {
 		return s.inferPods(), nil
 	}
 	return "", nil
+}
+
+// checkHostLabel rejects --host-label if no member has a host to send.
+func (o *Options) checkHostLabel(s *simulation.Scenario) error {
+	addsHost := func(e simulation.Event) bool {
+		join, _ := e.(simulation.Join)
+		return len(join.Hosts) > 0
+	}
+
+	if o.HostLabel == "" || len(s.Hosts) > 0 || slices.ContainsFunc(s.Events, addsHost) {
+		return nil
+	}
+	return cmdutil.Usage("--host-label needs pods, and no member here has a host; give their number with --pods")
 }
 
 // spreadOverPods applies --pods with a number.
@@ -103,6 +119,10 @@ func (s *Case) inferPods() string {
 	}
 
 	s.Scenario.Hosts = addresses
+	if unknown := len(s.Scenario.Group.Members) - len(addresses); unknown > 0 {
+		return fmt.Sprintf("each address is a pod, and so is each of the %d members without a known one (see --pods)",
+			unknown)
+	}
 	if distinct == len(addresses) {
 		return ""
 	}

@@ -22,6 +22,10 @@ type ownGroup struct {
 	description *description.Group
 	workloads   []bench.Workload
 
+	// asSaved says that the group is played as in a baseline that predates pods:
+	// each member restarts alone, and keeps its client ID.
+	asSaved bool
+
 	model *source.OwnStrategy // nil unless a real group's strategy has a model
 	notes []string            // how to read the results
 
@@ -55,7 +59,9 @@ func (o *options) loadGroup(ctx context.Context, before *baseline) error {
 	if g.Origin != nil && f.Weights == "" {
 		g.dropWeights()
 	}
-	if g.Origin != nil && f.Pods == "" && g.HasPods() && before.predatesPods() {
+
+	g.asSaved = g.Origin != nil && f.Pods == "" && before.predatesPods()
+	if g.asSaved && g.HasPods() {
 		g.SplitPods(", as in the baseline (save it again to play whole pods)")
 	}
 
@@ -70,7 +76,7 @@ func (o *options) loadGroup(ctx context.Context, before *baseline) error {
 // describeGroup works out the description of the user's group. For a real
 // group, it goes to standard error unless the output is a report for people.
 func (o *options) describeGroup(ctx context.Context) error {
-	described, err := o.own.Describe(ctx, true)
+	described, err := o.own.Describe(ctx, !o.own.asSaved)
 	if err != nil {
 		return err
 	}
@@ -167,7 +173,7 @@ func (g *ownGroup) withBrokerIDs() []strategy.Member {
 		switch {
 		case g.Origin.BrokerAssigned:
 			m.ID = uuid
-		case namesPod && m.InstanceID == "": // the pod's name is as random as the UUID
+		case namesPod && m.InstanceID == "" && !g.asSaved: // the pod's name is as random as the UUID
 			m.ID = prefix + uuid
 		case name != "" && strings.HasPrefix(m.ID, name+"-"):
 			m.ID = name + "-" + uuid

@@ -100,6 +100,8 @@ func (f *groupFlags) check(cmd *cobra.Command, wanted *traits) error {
 	case origin != "" && len(wanted.Labels)+len(wanted.Racks) > 0:
 		return cmdutil.Usage("--label and --racks cannot be used with %s, whose members keep their own; "+
 			"--member-table adds labels", origin)
+	case wanted.Labels[f.HostLabel] != nil:
+		return cmdutil.Usage("--label and --host-label give members the same label; use only one of them")
 	case connection != "" && !f.FromCluster():
 		return cmdutil.Usage("--%s requires --brokers and --group", connection)
 	case origin == "" && (f.Group != "" || f.Weights != "" || f.Subscriptions != ""):

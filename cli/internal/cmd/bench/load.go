@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -205,8 +206,13 @@ func describe(s *simulation.Scenario) string {
 	for i := range s.Group.Topics {
 		partitions += int(s.Group.Topics[i].Partitions)
 	}
+
+	members := output.Count(len(s.Group.Members), "member")
+	if hosts := slices.Compact(slices.Sorted(maps.Values(s.Hosts))); len(hosts) > 0 {
+		members += " on " + output.Count(len(hosts), "host")
+	}
 	return fmt.Sprintf("a scenario: %s, from %s and %s in %s", output.Count(len(s.Events), "event"),
-		output.Count(len(s.Group.Members), "member"), output.Count(partitions, "partition"),
+		members, output.Count(partitions, "partition"),
 		output.Count(len(s.Group.Topics), "topic"))
 }
 

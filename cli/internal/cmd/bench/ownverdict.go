@@ -37,7 +37,17 @@ func (t *tables) ownVerdict() (text, recommended string) {
 	}
 
 	text, recommended = t.rankAgainst(own, name, rivals)
+
+	// The runs start from the model's own assignment, not from the present one.
+	if t.own.isUnbalanced() && own.balanced() && !own.ownAim {
+		text = "The group is unbalanced now, but by the model of its strategy a rebalance would even it. " + text
+	}
 	return output.Clean(text), recommended
+}
+
+// isUnbalanced reports whether the group's present loads could be more even.
+func (g *ownGroup) isUnbalanced() bool {
+	return g.description != nil && g.description.Loads != nil && !g.description.Loads.Balanced
 }
 
 // rankAgainst compares rivals, which are sorted by moves, with the group's own

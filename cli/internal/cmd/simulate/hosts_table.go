@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
@@ -41,7 +42,11 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 	for i, r := range c.results {
 		t.columns = append(t.columns, hostColumn{r.Strategy, c.findings[i].hosts.After})
 	}
-	t.columns = append(t.columns, hostColumn{evenHostsName, first.Even})
+
+	evensHosts := func(c hostColumn) bool { return strings.Contains(c.title, "host=") }
+	if !slices.ContainsFunc(t.columns, evensHosts) {
+		t.columns = append(t.columns, hostColumn{evenHostsName, first.Even})
+	}
 
 	all := maps.Clone(first.Now)
 	maps.Copy(all, first.After)

@@ -132,6 +132,7 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 	out.remark(subscriptionNote(input, out.results))
 	out.remark(input.IdleNote())
 	out.remark(dynamicJoinerNote(input, out.results[0]))
+	out.remark(podJoinerNote(input, out.results[0]))
 
 	meter, err := newHostMeter(ctx, input, out.results[0])
 	if err != nil {
@@ -154,7 +155,11 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 
 		found.hosts = meter.report(result)
 	}
-	out.remark(out.hostAdvice())
+
+	// The broker's own assignors cannot even the hosts.
+	if input.Origin == nil || !input.Origin.BrokerAssigned {
+		out.remark(out.hostAdvice())
+	}
 
 	// A script may ignore the notes in JSON. For a real group, the remarks thus
 	// also go to standard error, where its other assumptions are.

@@ -71,7 +71,8 @@ type Load struct {
 	Balanced bool `json:"balanced"` // no assignment is more even
 	Unowned  int  `json:"unowned"`  // partitions without an owner
 
-	Counts []int `json:"-"` // of each member, the highest first
+	Counts     []int `json:"-"` // of each member, the highest first
+	ByCapacity bool  `json:"-"` // the members' capacities differ
 }
 
 // Assume adds an assumption, unless it is empty.
@@ -198,6 +199,9 @@ func (l *Load) words() string {
 	verdict := "unbalanced"
 	if l.Balanced {
 		verdict = "balanced"
+	}
+	if l.ByCapacity {
+		verdict += " for the members' capacities"
 	}
 
 	counts := l.String()
