@@ -36,6 +36,7 @@ func TestKafkaOperator(t *testing.T) {
 	t.Run("check", s.testCheck)
 	t.Run("previews", s.testPreviews)
 	t.Run("chance", s.testChance)
+	t.Run("pods", s.testPods)
 	if tune.IsLong() {
 		t.Run("lag", s.testLag)
 	}

@@ -21,7 +21,8 @@ public class Members {
                 "bootstrap.servers", args[0], "client.id", words[1],
                 "enable.auto.commit", "false", "metadata.max.age.ms", "500"));
             for (int i = 3; i < words.length; i++) {
-                config.put(words[i].split("=")[0], words[i].split("=")[1]);
+                String[] setting = words[i].split("=", 2); // the value may be empty
+                config.put(setting[0], setting[1]);
             }
             var consumer = new KafkaConsumer<>(config, new ByteArrayDeserializer(), new ByteArrayDeserializer());
             members.put(words[1], consumer);
