@@ -27,15 +27,25 @@ type Names struct {
 }
 
 // ShortNames chooses distinct short forms of names for the given terminal
-// width.
+// width. A member's ID keeps its client ID, unless that takes over 40 columns and
+// half the width.
 func ShortNames(names []string, columns int) *Names {
+	return shortNames(names, columns, max(columns/2, 40))
+}
+
+// CompactNames is like [ShortNames], for tables that have no room for whole
+// client IDs.
+func CompactNames(names []string, columns int) *Names { return shortNames(names, columns, 0) }
+
+// shortNames keeps the client IDs that are at most clientWidth wide.
+func shortNames(names []string, columns, clientWidth int) *Names {
 	most, step := min(max(columns/4, 16), 48), 4
 	for whole := longest(names); most < whole; {
 		n := &Names{shown: make(map[string]string, len(names))}
 		taken := make(map[string]string, len(names))
 		unique := true
 		for _, name := range names {
-			short := shorten(Clean(name), most, columns)
+			short := shorten(Clean(name), most, clientWidth)
 			n.shown[name] = short
 			if other, ok := taken[short]; ok && other != name {
 				unique = false
@@ -141,15 +151,15 @@ func longest(names []string) int {
 
 // shorten elides the middle of a name. It keeps more of the start, which is the
 // meaningful part, and enough of the end to distinguish similar names. A
-// member's ID keeps its client ID, if that fits into half of the columns.
-func shorten(name string, most, columns int) string {
+// member's ID keeps its client ID, if that is at most clientWidth wide.
+func shorten(name string, most, clientWidth int) string {
 	if width(name) <= most {
 		return name
 	}
 
 	tail := most / 3
 	head := most - tail - 1
-	if match := classicID.FindStringSubmatch(name); match != nil && width(match[1]) <= max(columns/2, 40) {
+	if match := classicID.FindStringSubmatch(name); match != nil && width(match[1]) <= clientWidth {
 		head = max(head, width(match[1]))
 	}
 	if head+1+tail >= width(name) {

@@ -90,7 +90,7 @@ func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 		for i := range list {
 			all[i] = list[i].ID
 		}
-		names = output.ShortNames(all, r.term.Width)
+		names = output.CompactNames(all, r.term.Width)
 	}
 	for i := range list {
 		m := &list[i]

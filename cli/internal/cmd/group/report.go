@@ -50,8 +50,20 @@ func newReport(g *live.Group, c *live.Balance, o *describeOptions) *report {
 			ids[i] = g.Members[i].ID
 		}
 		r.names = output.ShortNames(ids, r.term.Width)
+		if !r.fits() {
+			r.names = output.CompactNames(ids, r.term.Width)
+		}
 	}
 	return r
+}
+
+// fits reports whether the tables that name members are narrow enough.
+func (r *report) fits() bool {
+	owners := r.partitionGrid
+	if r.large() {
+		owners = r.topicGrid
+	}
+	return max(r.memberGrid().Width(), owners().Width()) <= r.term.Width
 }
 
 func (r *report) append(dst []byte) []byte {

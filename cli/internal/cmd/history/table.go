@@ -100,7 +100,7 @@ func (r *report) shorten() {
 		all = append(all, ids(g)...)
 	}
 	slices.Sort(all)
-	r.names = output.ShortNames(slices.Compact(all), r.term.Width)
+	r.names = output.CompactNames(slices.Compact(all), r.term.Width)
 }
 
 // sentences summarizes the history.
