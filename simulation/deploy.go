@@ -155,7 +155,10 @@ func (s *deploySpan) count(result *Result) DeployMoves {
 	deploy := DeployMoves{FirstStep: s.first, LastStep: s.first + len(s.changes) - 1}
 	owned := result.Steps[s.first-1].Assignment.Members
 	for i := range s.changes {
-		deploy.Moves += len(result.Steps[s.first+i].Moved)
+		// The metrics count the same moves as Moved, which a run may not keep.
+		metrics := &result.Steps[s.first+i].Metrics
+		deploy.Moves += metrics.Voluntary + metrics.Forced
+
 		for _, id := range s.changes[i].leave {
 			deploy.Partitions += strategy.Count(owned[id])
 		}
