@@ -10,7 +10,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/chance"
 	"github.com/assignkit/assignkit/cli/internal/clients"
-	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -70,7 +69,7 @@ func (s *Case) givenIDs() givenIDs {
 	}
 	observe := func(members []strategy.Member) {
 		for _, m := range members {
-			client := cmp.Or(origin.clientIDs[m.ID], membername.ClientOf(m.ID))
+			client := origin.clientID(m.ID)
 			ids.real[m.ID] = client
 			if m.InstanceID == "" {
 				ids.clients[client]++

@@ -3,12 +3,10 @@ package source
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/membername"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -141,7 +139,7 @@ func (s *Case) groupProtocol() string {
 func (s *Case) clients() (list []clients.Client) {
 	group := &s.Scenario.Group
 	for _, member := range s.shownMembers() {
-		client := clients.ByClientID(group.Name, s.clientID(member.ID))
+		client := clients.ByClientID(group.Name, s.Origin.clientID(member.ID))
 		if s.Origin.BrokerAssigned {
 			// A user can set the client ID, but not the form of the member ID.
 			client = cmp.Or(clients.ByMemberID(member.ID), client)
@@ -165,12 +163,6 @@ func (s *Case) shownMembers() []strategy.Member {
 	})
 }
 
-// clientID returns the client ID of a real group's member. If the input lacks
-// it, the member's ID stands in.
-func (s *Case) clientID(member string) string {
-	return cmp.Or(s.Origin.clientIDs[member], membername.ClientOf(member))
-}
-
 func (s *Case) restartsMembers() bool {
 	return slices.ContainsFunc(s.Scenario.Events, func(e simulation.Event) bool {
 		_, restarts := e.(simulation.Restart)
@@ -189,7 +181,7 @@ func (s *Case) clientIDAssumption() string {
 
 	hosts := map[string]map[string]bool{} // by client ID
 	for _, member := range s.shownMembers() {
-		clientID := s.clientID(member.ID)
+		clientID := s.Origin.clientID(member.ID)
 		_, namesPod := clients.BeforePodName(clientID)
 		switch {
 		case member.InstanceID != "" || clients.ByClientID(group.Name, clientID) == clients.Java:
@@ -207,38 +199,6 @@ func (s *Case) clientIDAssumption() string {
 		if len(users) == 1 {
 			return "a restarted member keeps its client ID"
 		}
-	}
-	return ""
-}
-
-// applyStatic gives instance IDs to the dynamic members of a real group, for
-// --static. It returns what it has assumed, or "".
-func (o *Options) applyStatic(s *Case) string {
-	if s.Origin == nil {
-		return ""
-	}
-
-	dynamic := 0
-	for i := range s.Scenario.Group.Members {
-		member := &s.Scenario.Group.Members[i]
-		if member.InstanceID != "" {
-			continue
-		}
-		dynamic++
-
-		// With its ID for an instance ID, the member keeps its place in the order.
-		if o.Static {
-			member.InstanceID = member.ID
-		}
-	}
-
-	switch {
-	case dynamic == 0:
-		return ""
-	case o.Static:
-		return fmt.Sprintf("--static gives instance IDs to %s", output.Count(dynamic, "member"))
-	case s.Origin.instancesUnknown:
-		return "members are dynamic unless their IDs show otherwise (see --static)"
 	}
 	return ""
 }

@@ -64,6 +64,12 @@ func (origin *Origin) addClient(member, instance, client, host string) {
 	}
 }
 
+// clientID returns a member's client ID. If the input lacks it, the member's ID
+// stands in.
+func (origin *Origin) clientID(member string) string {
+	return cmp.Or(origin.clientIDs[member], membername.ClientOf(member))
+}
+
 // Names returns the names of the initial members and of the members listed in
 // join events.
 func (s *Case) Names() (names []membername.Member) {

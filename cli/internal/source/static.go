@@ -1,10 +1,12 @@
 package source
 
 import (
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/membername"
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -43,4 +45,36 @@ func numberInstances(e simulation.Join, existing []membername.Member) simulation
 		members[i].InstanceID = name
 	}
 	return simulation.Join{Members: members, Hosts: e.Hosts}
+}
+
+// applyStatic gives instance IDs to the dynamic members of a real group, for
+// --static. It returns what it has assumed, or "".
+func (o *Options) applyStatic(s *Case) string {
+	if s.Origin == nil {
+		return ""
+	}
+
+	dynamic := 0
+	for i := range s.Scenario.Group.Members {
+		member := &s.Scenario.Group.Members[i]
+		if member.InstanceID != "" {
+			continue
+		}
+		dynamic++
+
+		// With its ID for an instance ID, the member keeps its place in the order.
+		if o.Static {
+			member.InstanceID = member.ID
+		}
+	}
+
+	switch {
+	case dynamic == 0:
+		return ""
+	case o.Static:
+		return fmt.Sprintf("--static gives instance IDs to %s", output.Count(dynamic, "member"))
+	case s.Origin.instancesUnknown:
+		return "members are dynamic unless their IDs show otherwise (see --static)"
+	}
+	return ""
 }
