@@ -23,13 +23,22 @@ import (
 // released.
 //
 // Partitions that must move together are withheld together. By default, those
-// are the partitions of one number that go to one member; see [UnitsOf]. An
-// assignor that is already cooperative is returned unchanged, and so is nil.
+// are the partitions of one number that go to one member; see [UnitsOf].
+//
+// An assignor whose own Protocol method returns [ProtocolCooperative] is
+// returned unchanged, and so is nil. A [Wrapper] that inherits that protocol,
+// as from [Choose], keeps its name. Only the moves that it adds are withheld.
 func Cooperative(a Assignor) Assignor {
-	if a == nil || ProtocolOf(a) == ProtocolCooperative {
+	if a == nil {
+		return nil
+	}
+	if ProtocolOf(a) != ProtocolCooperative {
+		return cooperative{a}
+	}
+	if _, declares := a.(Protocoler); declares {
 		return a
 	}
-	return cooperative{a}
+	return cooperativeWrapper{declaration{a}}
 }
 
 const cooperativePrefix = "cooperative-"
@@ -60,6 +69,42 @@ func (c cooperative) Assign(ctx context.Context, group *Group) (Assignment, erro
 	// Withholding goes by the real owners, which must revoke first.
 	withhold(table, &assignment, provider)
 	return assignment, nil
+}
+
+// A cooperativeWrapper withholds what a wrapper moves after the cooperative
+// assignor inside it has run. That assignor has already kept the promises.
+type cooperativeWrapper struct{ declaration }
+
+func (cooperativeWrapper) Protocol() Protocol { return ProtocolCooperative }
+
+func (w cooperativeWrapper) Assign(ctx context.Context, group *Group) (Assignment, error) {
+	table, err := Tabulate(group)
+	if err != nil {
+		return Assignment{}, err
+	}
+	assignment, err := w.Assignor.Assign(ctx, group)
+	if err != nil || !table.takesOwned(&assignment) {
+		return assignment, err
+	}
+
+	provider, err := UnitsOf(ctx, w.Assignor, group)
+	if err != nil {
+		return Assignment{}, err
+	}
+	withhold(table, &assignment, provider)
+	return assignment, nil
+}
+
+// takesOwned reports whether the assignment gives a member a partition that
+// another member still owns.
+func (t *Table) takesOwned(assignment *Assignment) bool {
+	w := withholder{table: t}
+	for m := range t.Group.Members {
+		if w.mayWithholdAny(int32(m), assignment.Members[t.Group.Members[m].ID]) {
+			return true
+		}
+	}
+	return false
 }
 
 // withhold moves partitions that another member still owns to
