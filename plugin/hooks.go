@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -141,7 +142,7 @@ func (a *Assignor) askUserData(ctx context.Context, topics []string) ([]byte, er
 // OnAssignment forwards a member's assignment to the plugin, if the plugin is a
 // [strategy.Notifier]. It does not block. Notifications are queued and
 // delivered in order, each within [Config.NoticeTimeout] once the plugin has
-// started. Failed or dropped notifications are logged.
+// started. Failed or dropped notifications are logged; see also [Assignor.Flush].
 func (a *Assignor) OnAssignment(received strategy.Received) {
 	ctx := a.pinKept(a.supervisor.closed)
 	if !a.supervisor.description(ctx).onAssignment || a.closed.Load() {
@@ -154,13 +155,27 @@ func (a *Assignor) OnAssignment(received strategy.Received) {
 	dropped, queued := a.notices.add(a.supervisor.background, func() {
 		// Keep UserData from repeating an older assignment during this call.
 		a.lastNotice.Store(nil)
-		err := a.supervisor.callHook(ctx, a.timeouts.notice, "on assignment", next.deliver)
+		next.err = a.supervisor.callHook(ctx, a.timeouts.notice, "on assignment", next.deliver)
 		a.lastNotice.Store(next)
-		a.reportNotice(next, err)
+		a.reportNotice(next, next.err)
 	})
 	if dropped && queued {
 		a.supervisor.log.Warn("plugin is too slow; dropped the oldest assignment notification", "group", received.Group)
 	}
+}
+
+var _ optional.Flusher = (*Assignor)(nil)
+
+// Flush waits until the plugin has got the queued OnAssignment calls, and returns
+// the error of the last one. It is for tests: a host need not call it.
+func (a *Assignor) Flush(ctx context.Context) error {
+	if err := a.notices.wait(ctx); err != nil {
+		return a.supervisor.fail("on assignment", err)
+	}
+	if last := a.lastNotice.Load(); last != nil {
+		return last.err
+	}
+	return nil
 }
 
 // A notice is an assignment for one version of the plugin. No other version gets
@@ -170,6 +185,7 @@ type notice struct {
 	version     string
 	deliveredTo atomic.Value // the client of the last process that got it
 	failed      atomic.Bool  // the last delivery failed, so it is not repeated
+	err         error        // of the first delivery; set before the notice is shared
 }
 
 // isNewTo reports whether a process should get the notice, which may be nil.

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -99,6 +100,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 		return nil, status.Errorf(codes.InvalidArgument, "invalid group: %v", err)
 	}
 
+	ctx, excuse := optional.WatchExcuse(ctx)
 	assignment, err := s.assignor.Assign(ctx, group)
 	if err != nil {
 		return nil, statusOf(err)
@@ -106,6 +108,9 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	response, err := wire.AssignResponse(group, &assignment)
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "the assignment is invalid: %v", err)
+	}
+	if response.Unassigned != nil {
+		response.Unassigned.Declined = new(excuse() != optional.ExcuseNone)
 	}
 
 	switch size := proto.Size(response); {

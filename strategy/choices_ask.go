@@ -38,10 +38,11 @@ func (c *choices) decide(ctx context.Context, unit *chosenUnit) error {
 }
 
 // markDeclined corrects the reason of the partitions for which the function
-// returned nil. A member had room for them, so no limit is to blame.
-func (c *choices) markDeclined(owner []int32, unassigned []Unassigned) {
+// returned nil. A member had room for them, so no limit is to blame. It reports
+// whether there are any.
+func (c *choices) markDeclined(owner []int32, unassigned []Unassigned) bool {
 	if len(unassigned) == 0 {
-		return
+		return false
 	}
 
 	// The counts may be those of a simulated second round, so rebuild them.
@@ -62,6 +63,7 @@ func (c *choices) markDeclined(owner []int32, unassigned []Unassigned) {
 			unassigned[k].Reason = ReasonIneligible
 		}
 	}
+	return len(declined) > 0
 }
 
 // ask offers c.offered to the function, and gives the unit to the member that

@@ -148,7 +148,10 @@ func (c *chooser) Assign(ctx context.Context, group *Group) (Assignment, error) 
 	}
 
 	assignment := table.AssignmentWithin(owner, within)
-	chosen.markDeclined(owner, assignment.Unassigned)
+	declined := chosen.markDeclined(owner, assignment.Unassigned)
+	if declined {
+		optional.NoteExcuse(ctx, optional.ExcuseDeclined)
+	}
 	if !settled {
 		assignment.Stopped = stoppedUnsettled
 	}

@@ -49,6 +49,11 @@ type PolicyKeeper interface {
 	KeepPolicy(version string) (release func(), found bool)
 }
 
+// A Flusher is an assignor whose OnAssignment works in the background.
+type Flusher interface {
+	Flush(ctx context.Context) error
+}
+
 // A TopicNamer is an assignor whose policy is about topics that it names.
 type TopicNamer interface {
 	NamedTopics() []string

@@ -1000,8 +1000,13 @@ type Unassigned struct {
 	// index in AssignResponse.owners plus 1, and otherwise 0. Empty if all
 	// entries would be 0.
 	WithPartitions []int32 `protobuf:"varint,4,rep,packed,name=with_partitions,json=withPartitions,proto3" json:"with_partitions,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Whether the plugin may have declined a partition for which its constraints
+	// admit a member, as a function that chooses each owner can. If it is false,
+	// "assignctl plugin test" fails such a partition. If it is unset, the command
+	// only points it out. Hosts ignore it otherwise.
+	Declined      *bool `protobuf:"varint,5,opt,name=declined,proto3,oneof" json:"declined,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Unassigned) Reset() {
@@ -1060,6 +1065,13 @@ func (x *Unassigned) GetWithPartitions() []int32 {
 		return x.WithPartitions
 	}
 	return nil
+}
+
+func (x *Unassigned) GetDeclined() bool {
+	if x != nil && x.Declined != nil {
+		return *x.Declined
+	}
+	return false
 }
 
 type OnAssignmentRequest struct {
@@ -1649,7 +1661,7 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\tuser_data\x18\x04 \x03(\v21.assignkit.plugin.v1.AssignResponse.UserDataEntryR\buserData\x1a;\n" +
 	"\rUserDataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x05R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xad\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xdb\x01\n" +
 	"\n" +
 	"Unassigned\x12\x1e\n" +
 	"\n" +
@@ -1658,7 +1670,9 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\areasons\x18\x02 \x03(\x0e2\x1b.assignkit.plugin.v1.ReasonR\areasons\x12\x1f\n" +
 	"\vfor_members\x18\x03 \x03(\x05R\n" +
 	"forMembers\x12'\n" +
-	"\x0fwith_partitions\x18\x04 \x03(\x05R\x0ewithPartitions\"\xd9\x01\n" +
+	"\x0fwith_partitions\x18\x04 \x03(\x05R\x0ewithPartitions\x12\x1f\n" +
+	"\bdeclined\x18\x05 \x01(\bH\x00R\bdeclined\x88\x01\x01B\v\n" +
+	"\t_declined\"\xd9\x01\n" +
 	"\x13OnAssignmentRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1e\n" +
 	"\n" +
@@ -1795,6 +1809,7 @@ func file_assignkit_plugin_v1_assignor_proto_init() {
 	if File_assignkit_plugin_v1_assignor_proto != nil {
 		return
 	}
+	file_assignkit_plugin_v1_assignor_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -24,7 +24,7 @@ _sym_db = _symbol_database.Default()
 
 
 
-DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x0e\x61ssignor.proto\x12\x13\x61ssignkit.plugin.v1\"\x11\n\x0f\x44\x65scribeRequest\"\xe6\x01\n\x10\x44\x65scribeResponse\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\t\x12\x42\n\x12rebalance_protocol\x18\x03 \x01(\x0e\x32&.assignkit.plugin.v1.RebalanceProtocol\x12\x15\n\ron_assignment\x18\x04 \x01(\x08\x12\x11\n\tuser_data\x18\x05 \x01(\x08\x12\x0f\n\x07signals\x18\x06 \x03(\t\x12\x13\n\x0b\x63onstraints\x18\x07 \x01(\x08\x12\x0f\n\x07\x62\x61lance\x18\x08 \x01(\x08\x12\x0e\n\x06inputs\x18\t \x03(\t\"\xa6\x02\n\rAssignRequest\x12\r\n\x05group\x18\x01 \x01(\t\x12\x12\n\ngeneration\x18\x02 \x01(\x05\x12\x0e\n\x06leader\x18\x03 \x01(\t\x12\x0e\n\x06topics\x18\x04 \x03(\t\x12\x18\n\x10partition_counts\x18\x05 \x03(\x05\x12\x31\n\x07\x64\x65tails\x18\x06 \x03(\x0b\x32 .assignkit.plugin.v1.TopicDetail\x12\r\n\x05racks\x18\x07 \x03(\t\x12\x38\n\rsubscriptions\x18\x08 \x03(\x0b\x32!.assignkit.plugin.v1.Subscription\x12,\n\x07members\x18\t \x03(\x0b\x32\x1b.assignkit.plugin.v1.Member\x12\x0e\n\x06owners\x18\n \x03(\x05\"\x95\x01\n\x0bTopicDetail\x12\r\n\x05topic\x18\x01 \x01(\x05\x12\x0f\n\x07weights\x18\x02 \x03(\x01\x12\x13\n\x0brack_counts\x18\x03 \x03(\x05\x12\r\n\x05racks\x18\x04 \x03(\x05\x12\x14\n\x0cleader_racks\x18\x05 \x03(\x05\x12,\n\x07signals\x18\x06 \x03(\x0b\x32\x1b.assignkit.plugin.v1.Signal\"&\n\x06Signal\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x06values\x18\x02 \x03(\x01\"\x1e\n\x0cSubscription\x12\x0e\n\x06topics\x18\x01 \x03(\x05\"\x96\x04\n\x06Member\x12\n\n\x02id\x18\x01 \x01(\t\x12\x13\n\x0binstance_id\x18\x02 \x01(\t\x12\x0c\n\x04rack\x18\x03 \x01(\t\x12\x14\n\x0csubscription\x18\x04 \x01(\x05\x12.\n\x05owned\x18\x05 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x12\n\ngeneration\x18\x06 \x01(\x05\x12\x32\n\treleasing\x18\x07 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x32\n\texpecting\x18\x08 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x10\n\x08\x63\x61pacity\x18\t \x01(\x05\x12\x10\n\x08\x64raining\x18\n \x01(\x08\x12\x37\n\x06labels\x18\x0b \x03(\x0b\x32\'.assignkit.plugin.v1.Member.LabelsEntry\x12\x11\n\tuser_data\x18\x0c \x01(\x0c\x12\x11\n\tuptime_ns\x18\r \x01(\x03\x12\x39\n\x07signals\x18\x0e \x03(\x0b\x32(.assignkit.plugin.v1.Member.SignalsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x1a.\n\x0cSignalsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x01:\x02\x38\x01\"@\n\nPartitions\x12\x0e\n\x06topics\x18\x01 \x03(\x05\x12\x0e\n\x06\x63ounts\x18\x02 \x03(\x05\x12\x12\n\npartitions\x18\x03 \x03(\x05\"\xdd\x01\n\x0e\x41ssignResponse\x12\x0e\n\x06owners\x18\x01 \x03(\x05\x12\x33\n\nunassigned\x18\x02 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Unassigned\x12\x0f\n\x07stopped\x18\x03 \x01(\t\x12\x44\n\tuser_data\x18\x04 \x03(\x0b\x32\x31.assignkit.plugin.v1.AssignResponse.UserDataEntry\x1a/\n\rUserDataEntry\x12\x0b\n\x03key\x18\x01 \x01(\x05\x12\r\n\x05value\x18\x02 \x01(\x0c:\x02\x38\x01\"|\n\nUnassigned\x12\x12\n\npartitions\x18\x01 \x03(\x05\x12,\n\x07reasons\x18\x02 \x03(\x0e\x32\x1b.assignkit.plugin.v1.Reason\x12\x13\n\x0b\x66or_members\x18\x03 \x03(\x05\x12\x17\n\x0fwith_partitions\x18\x04 \x03(\x05\"\xa0\x01\n\x13OnAssignmentRequest\x12\r\n\x05group\x18\x01 \x01(\t\x12\x12\n\ngeneration\x18\x02 \x01(\x05\x12\x0e\n\x06member\x18\x03 \x01(\t\x12\x0e\n\x06topics\x18\x04 \x03(\t\x12\x33\n\npartitions\x18\x05 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x11\n\tuser_data\x18\x06 \x01(\x0c\"\x16\n\x14OnAssignmentResponse\"!\n\x0fUserDataRequest\x12\x0e\n\x06topics\x18\x01 \x03(\t\"%\n\x10UserDataResponse\x12\x11\n\tuser_data\x18\x01 \x01(\x0c\"G\n\x12\x43onstraintsRequest\x12\x31\n\x05group\x18\x01 \x01(\x0b\x32\".assignkit.plugin.v1.AssignRequest\"{\n\x13\x43onstraintsResponse\x12\x33\n\x0bmember_sets\x18\x01 \x03(\x0b\x32\x1e.assignkit.plugin.v1.MemberSet\x12\x10\n\x08\x65ligible\x18\x02 \x03(\x05\x12\r\n\x05units\x18\x03 \x03(\x05\x12\x0e\n\x06limits\x18\x04 \x03(\x05\"\x1c\n\tMemberSet\x12\x0f\n\x07members\x18\x01 \x03(\x05\"C\n\x0e\x42\x61lanceRequest\x12\x31\n\x05group\x18\x01 \x01(\x0b\x32\".assignkit.plugin.v1.AssignRequest\"P\n\x0f\x42\x61lanceResponse\x12\n\n\x02of\x18\x01 \x01(\t\x12\x0f\n\x07weights\x18\x02 \x03(\x01\x12\x12\n\ncapacities\x18\x03 \x03(\x01\x12\x0c\n\x04host\x18\x04 \x01(\t*y\n\x11RebalanceProtocol\x12\"\n\x1eREBALANCE_PROTOCOL_UNSPECIFIED\x10\x00\x12\x1c\n\x18REBALANCE_PROTOCOL_EAGER\x10\x01\x12\"\n\x1eREBALANCE_PROTOCOL_COOPERATIVE\x10\x02*s\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x13\n\x0fREASON_WITHHELD\x10\x01\x12\x15\n\x11REASON_INELIGIBLE\x10\x02\x12\x10\n\x0cREASON_LIMIT\x10\x03\x12\x13\n\x0fREASON_DRAINING\x10\x04\x32\xfb\x02\n\x0f\x41ssignorService\x12W\n\x08\x44\x65scribe\x12$.assignkit.plugin.v1.DescribeRequest\x1a%.assignkit.plugin.v1.DescribeResponse\x12Q\n\x06\x41ssign\x12\".assignkit.plugin.v1.AssignRequest\x1a#.assignkit.plugin.v1.AssignResponse\x12\x63\n\x0cOnAssignment\x12(.assignkit.plugin.v1.OnAssignmentRequest\x1a).assignkit.plugin.v1.OnAssignmentResponse\x12W\n\x08UserData\x12$.assignkit.plugin.v1.UserDataRequest\x1a%.assignkit.plugin.v1.UserDataResponse2\xc7\x01\n\rPolicyService\x12`\n\x0b\x43onstraints\x12\'.assignkit.plugin.v1.ConstraintsRequest\x1a(.assignkit.plugin.v1.ConstraintsResponse\x12T\n\x07\x42\x61lance\x12#.assignkit.plugin.v1.BalanceRequest\x1a$.assignkit.plugin.v1.BalanceResponseB9Z7github.com/assignkit/assignkit/plugin/proto;pluginprotob\x06proto3')
+DESCRIPTOR = _descriptor_pool.Default().AddSerializedFile(b'\n\x0e\x61ssignor.proto\x12\x13\x61ssignkit.plugin.v1\"\x11\n\x0f\x44\x65scribeRequest\"\xe6\x01\n\x10\x44\x65scribeResponse\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0f\n\x07version\x18\x02 \x01(\t\x12\x42\n\x12rebalance_protocol\x18\x03 \x01(\x0e\x32&.assignkit.plugin.v1.RebalanceProtocol\x12\x15\n\ron_assignment\x18\x04 \x01(\x08\x12\x11\n\tuser_data\x18\x05 \x01(\x08\x12\x0f\n\x07signals\x18\x06 \x03(\t\x12\x13\n\x0b\x63onstraints\x18\x07 \x01(\x08\x12\x0f\n\x07\x62\x61lance\x18\x08 \x01(\x08\x12\x0e\n\x06inputs\x18\t \x03(\t\"\xa6\x02\n\rAssignRequest\x12\r\n\x05group\x18\x01 \x01(\t\x12\x12\n\ngeneration\x18\x02 \x01(\x05\x12\x0e\n\x06leader\x18\x03 \x01(\t\x12\x0e\n\x06topics\x18\x04 \x03(\t\x12\x18\n\x10partition_counts\x18\x05 \x03(\x05\x12\x31\n\x07\x64\x65tails\x18\x06 \x03(\x0b\x32 .assignkit.plugin.v1.TopicDetail\x12\r\n\x05racks\x18\x07 \x03(\t\x12\x38\n\rsubscriptions\x18\x08 \x03(\x0b\x32!.assignkit.plugin.v1.Subscription\x12,\n\x07members\x18\t \x03(\x0b\x32\x1b.assignkit.plugin.v1.Member\x12\x0e\n\x06owners\x18\n \x03(\x05\"\x95\x01\n\x0bTopicDetail\x12\r\n\x05topic\x18\x01 \x01(\x05\x12\x0f\n\x07weights\x18\x02 \x03(\x01\x12\x13\n\x0brack_counts\x18\x03 \x03(\x05\x12\r\n\x05racks\x18\x04 \x03(\x05\x12\x14\n\x0cleader_racks\x18\x05 \x03(\x05\x12,\n\x07signals\x18\x06 \x03(\x0b\x32\x1b.assignkit.plugin.v1.Signal\"&\n\x06Signal\x12\x0c\n\x04name\x18\x01 \x01(\t\x12\x0e\n\x06values\x18\x02 \x03(\x01\"\x1e\n\x0cSubscription\x12\x0e\n\x06topics\x18\x01 \x03(\x05\"\x96\x04\n\x06Member\x12\n\n\x02id\x18\x01 \x01(\t\x12\x13\n\x0binstance_id\x18\x02 \x01(\t\x12\x0c\n\x04rack\x18\x03 \x01(\t\x12\x14\n\x0csubscription\x18\x04 \x01(\x05\x12.\n\x05owned\x18\x05 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x12\n\ngeneration\x18\x06 \x01(\x05\x12\x32\n\treleasing\x18\x07 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x32\n\texpecting\x18\x08 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x10\n\x08\x63\x61pacity\x18\t \x01(\x05\x12\x10\n\x08\x64raining\x18\n \x01(\x08\x12\x37\n\x06labels\x18\x0b \x03(\x0b\x32\'.assignkit.plugin.v1.Member.LabelsEntry\x12\x11\n\tuser_data\x18\x0c \x01(\x0c\x12\x11\n\tuptime_ns\x18\r \x01(\x03\x12\x39\n\x07signals\x18\x0e \x03(\x0b\x32(.assignkit.plugin.v1.Member.SignalsEntry\x1a-\n\x0bLabelsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\t:\x02\x38\x01\x1a.\n\x0cSignalsEntry\x12\x0b\n\x03key\x18\x01 \x01(\t\x12\r\n\x05value\x18\x02 \x01(\x01:\x02\x38\x01\"@\n\nPartitions\x12\x0e\n\x06topics\x18\x01 \x03(\x05\x12\x0e\n\x06\x63ounts\x18\x02 \x03(\x05\x12\x12\n\npartitions\x18\x03 \x03(\x05\"\xdd\x01\n\x0e\x41ssignResponse\x12\x0e\n\x06owners\x18\x01 \x03(\x05\x12\x33\n\nunassigned\x18\x02 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Unassigned\x12\x0f\n\x07stopped\x18\x03 \x01(\t\x12\x44\n\tuser_data\x18\x04 \x03(\x0b\x32\x31.assignkit.plugin.v1.AssignResponse.UserDataEntry\x1a/\n\rUserDataEntry\x12\x0b\n\x03key\x18\x01 \x01(\x05\x12\r\n\x05value\x18\x02 \x01(\x0c:\x02\x38\x01\"\xa0\x01\n\nUnassigned\x12\x12\n\npartitions\x18\x01 \x03(\x05\x12,\n\x07reasons\x18\x02 \x03(\x0e\x32\x1b.assignkit.plugin.v1.Reason\x12\x13\n\x0b\x66or_members\x18\x03 \x03(\x05\x12\x17\n\x0fwith_partitions\x18\x04 \x03(\x05\x12\x15\n\x08\x64\x65\x63lined\x18\x05 \x01(\x08H\x00\x88\x01\x01\x42\x0b\n\t_declined\"\xa0\x01\n\x13OnAssignmentRequest\x12\r\n\x05group\x18\x01 \x01(\t\x12\x12\n\ngeneration\x18\x02 \x01(\x05\x12\x0e\n\x06member\x18\x03 \x01(\t\x12\x0e\n\x06topics\x18\x04 \x03(\t\x12\x33\n\npartitions\x18\x05 \x01(\x0b\x32\x1f.assignkit.plugin.v1.Partitions\x12\x11\n\tuser_data\x18\x06 \x01(\x0c\"\x16\n\x14OnAssignmentResponse\"!\n\x0fUserDataRequest\x12\x0e\n\x06topics\x18\x01 \x03(\t\"%\n\x10UserDataResponse\x12\x11\n\tuser_data\x18\x01 \x01(\x0c\"G\n\x12\x43onstraintsRequest\x12\x31\n\x05group\x18\x01 \x01(\x0b\x32\".assignkit.plugin.v1.AssignRequest\"{\n\x13\x43onstraintsResponse\x12\x33\n\x0bmember_sets\x18\x01 \x03(\x0b\x32\x1e.assignkit.plugin.v1.MemberSet\x12\x10\n\x08\x65ligible\x18\x02 \x03(\x05\x12\r\n\x05units\x18\x03 \x03(\x05\x12\x0e\n\x06limits\x18\x04 \x03(\x05\"\x1c\n\tMemberSet\x12\x0f\n\x07members\x18\x01 \x03(\x05\"C\n\x0e\x42\x61lanceRequest\x12\x31\n\x05group\x18\x01 \x01(\x0b\x32\".assignkit.plugin.v1.AssignRequest\"P\n\x0f\x42\x61lanceResponse\x12\n\n\x02of\x18\x01 \x01(\t\x12\x0f\n\x07weights\x18\x02 \x03(\x01\x12\x12\n\ncapacities\x18\x03 \x03(\x01\x12\x0c\n\x04host\x18\x04 \x01(\t*y\n\x11RebalanceProtocol\x12\"\n\x1eREBALANCE_PROTOCOL_UNSPECIFIED\x10\x00\x12\x1c\n\x18REBALANCE_PROTOCOL_EAGER\x10\x01\x12\"\n\x1eREBALANCE_PROTOCOL_COOPERATIVE\x10\x02*s\n\x06Reason\x12\x16\n\x12REASON_UNSPECIFIED\x10\x00\x12\x13\n\x0fREASON_WITHHELD\x10\x01\x12\x15\n\x11REASON_INELIGIBLE\x10\x02\x12\x10\n\x0cREASON_LIMIT\x10\x03\x12\x13\n\x0fREASON_DRAINING\x10\x04\x32\xfb\x02\n\x0f\x41ssignorService\x12W\n\x08\x44\x65scribe\x12$.assignkit.plugin.v1.DescribeRequest\x1a%.assignkit.plugin.v1.DescribeResponse\x12Q\n\x06\x41ssign\x12\".assignkit.plugin.v1.AssignRequest\x1a#.assignkit.plugin.v1.AssignResponse\x12\x63\n\x0cOnAssignment\x12(.assignkit.plugin.v1.OnAssignmentRequest\x1a).assignkit.plugin.v1.OnAssignmentResponse\x12W\n\x08UserData\x12$.assignkit.plugin.v1.UserDataRequest\x1a%.assignkit.plugin.v1.UserDataResponse2\xc7\x01\n\rPolicyService\x12`\n\x0b\x43onstraints\x12\'.assignkit.plugin.v1.ConstraintsRequest\x1a(.assignkit.plugin.v1.ConstraintsResponse\x12T\n\x07\x42\x61lance\x12#.assignkit.plugin.v1.BalanceRequest\x1a$.assignkit.plugin.v1.BalanceResponseB9Z7github.com/assignkit/assignkit/plugin/proto;pluginprotob\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -38,10 +38,10 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_MEMBER_SIGNALSENTRY']._serialized_options = b'8\001'
   _globals['_ASSIGNRESPONSE_USERDATAENTRY']._loaded_options = None
   _globals['_ASSIGNRESPONSE_USERDATAENTRY']._serialized_options = b'8\001'
-  _globals['_REBALANCEPROTOCOL']._serialized_start=2405
-  _globals['_REBALANCEPROTOCOL']._serialized_end=2526
-  _globals['_REASON']._serialized_start=2528
-  _globals['_REASON']._serialized_end=2643
+  _globals['_REBALANCEPROTOCOL']._serialized_start=2442
+  _globals['_REBALANCEPROTOCOL']._serialized_end=2563
+  _globals['_REASON']._serialized_start=2565
+  _globals['_REASON']._serialized_end=2680
   _globals['_DESCRIBEREQUEST']._serialized_start=39
   _globals['_DESCRIBEREQUEST']._serialized_end=56
   _globals['_DESCRIBERESPONSE']._serialized_start=59
@@ -66,28 +66,28 @@ if not _descriptor._USE_C_DESCRIPTORS:
   _globals['_ASSIGNRESPONSE']._serialized_end=1637
   _globals['_ASSIGNRESPONSE_USERDATAENTRY']._serialized_start=1590
   _globals['_ASSIGNRESPONSE_USERDATAENTRY']._serialized_end=1637
-  _globals['_UNASSIGNED']._serialized_start=1639
-  _globals['_UNASSIGNED']._serialized_end=1763
-  _globals['_ONASSIGNMENTREQUEST']._serialized_start=1766
-  _globals['_ONASSIGNMENTREQUEST']._serialized_end=1926
-  _globals['_ONASSIGNMENTRESPONSE']._serialized_start=1928
-  _globals['_ONASSIGNMENTRESPONSE']._serialized_end=1950
-  _globals['_USERDATAREQUEST']._serialized_start=1952
-  _globals['_USERDATAREQUEST']._serialized_end=1985
-  _globals['_USERDATARESPONSE']._serialized_start=1987
-  _globals['_USERDATARESPONSE']._serialized_end=2024
-  _globals['_CONSTRAINTSREQUEST']._serialized_start=2026
-  _globals['_CONSTRAINTSREQUEST']._serialized_end=2097
-  _globals['_CONSTRAINTSRESPONSE']._serialized_start=2099
-  _globals['_CONSTRAINTSRESPONSE']._serialized_end=2222
-  _globals['_MEMBERSET']._serialized_start=2224
-  _globals['_MEMBERSET']._serialized_end=2252
-  _globals['_BALANCEREQUEST']._serialized_start=2254
-  _globals['_BALANCEREQUEST']._serialized_end=2321
-  _globals['_BALANCERESPONSE']._serialized_start=2323
-  _globals['_BALANCERESPONSE']._serialized_end=2403
-  _globals['_ASSIGNORSERVICE']._serialized_start=2646
-  _globals['_ASSIGNORSERVICE']._serialized_end=3025
-  _globals['_POLICYSERVICE']._serialized_start=3028
-  _globals['_POLICYSERVICE']._serialized_end=3227
+  _globals['_UNASSIGNED']._serialized_start=1640
+  _globals['_UNASSIGNED']._serialized_end=1800
+  _globals['_ONASSIGNMENTREQUEST']._serialized_start=1803
+  _globals['_ONASSIGNMENTREQUEST']._serialized_end=1963
+  _globals['_ONASSIGNMENTRESPONSE']._serialized_start=1965
+  _globals['_ONASSIGNMENTRESPONSE']._serialized_end=1987
+  _globals['_USERDATAREQUEST']._serialized_start=1989
+  _globals['_USERDATAREQUEST']._serialized_end=2022
+  _globals['_USERDATARESPONSE']._serialized_start=2024
+  _globals['_USERDATARESPONSE']._serialized_end=2061
+  _globals['_CONSTRAINTSREQUEST']._serialized_start=2063
+  _globals['_CONSTRAINTSREQUEST']._serialized_end=2134
+  _globals['_CONSTRAINTSRESPONSE']._serialized_start=2136
+  _globals['_CONSTRAINTSRESPONSE']._serialized_end=2259
+  _globals['_MEMBERSET']._serialized_start=2261
+  _globals['_MEMBERSET']._serialized_end=2289
+  _globals['_BALANCEREQUEST']._serialized_start=2291
+  _globals['_BALANCEREQUEST']._serialized_end=2358
+  _globals['_BALANCERESPONSE']._serialized_start=2360
+  _globals['_BALANCERESPONSE']._serialized_end=2440
+  _globals['_ASSIGNORSERVICE']._serialized_start=2683
+  _globals['_ASSIGNORSERVICE']._serialized_end=3062
+  _globals['_POLICYSERVICE']._serialized_start=3065
+  _globals['_POLICYSERVICE']._serialized_end=3264
 # @@protoc_insertion_point(module_scope)

@@ -10,6 +10,8 @@ import grpc
 
 from . import assignor_pb2 as pb
 from . import columns, constraints
+from ._cooperative import UnitAnswer
+from .chooser import Chooser
 
 COMPRESS_ABOVE = 4 << 20
 
@@ -34,6 +36,7 @@ class Service:
         self.version = version or getattr(assignor, "version", "0.0.0")
         self.cooperative = bool(getattr(assignor, "cooperative", False))
         self._assign = getattr(assignor, "assign", assignor)
+        self._chooses = isinstance(assignor, Chooser)
         self._user_data = getattr(assignor, "user_data", None)
         self._on_assignment = getattr(assignor, "on_assignment", None)
         self._signals = getattr(assignor, "signals", None)
@@ -91,7 +94,12 @@ class Service:
 
     def assign(self, request: pb.AssignRequest) -> pb.AssignResponse:
         group = columns.group(request)
-        return columns.response(group, self._assign(group), self.cooperative)
+        answer = self._assign(group)
+        response = columns.response(group, answer, self.cooperative)
+        if response.HasField("unassigned"):
+            # Only a Chooser returns a UnitAnswer, and its subclass may rebuild that.
+            response.unassigned.declined = self._chooses or isinstance(answer, UnitAnswer)
+        return response
 
     def constraints(self, request: pb.ConstraintsRequest) -> pb.ConstraintsResponse:
         if self._constraints is None:
