@@ -1,9 +1,7 @@
 package strategytest
 
 import (
-	"context"
 	"errors"
-	"fmt"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -14,7 +12,7 @@ func checkName(c *checker) {
 	name := c.name(c.shared)
 	protocol := c.protocol(c.shared)
 	if name == "" {
-		c.fault("Name returns an empty string, panics or hangs")
+		c.fault(problemf("Name returns an empty string, panics or hangs"))
 		return
 	}
 
@@ -25,16 +23,14 @@ func checkName(c *checker) {
 
 	compare := func(a strategy.Assignor, when string) {
 		if n := c.name(a); n != name {
-			c.fault("the name is %q, but %s it is %q", name, when, n)
+			c.fault(problemf("the name is %q, but %s it is %q", name, when, n))
 		}
 		if p := c.protocol(a); p != protocol {
-			c.fault("the protocol is %v, but %s it is %v", protocol, when, p)
+			c.fault(problemf("the protocol is %v, but %s it is %v", protocol, when, p))
 		}
 	}
 	compare(c.shared, "after Assign")
-	if other := c.make(); other == nil {
-		c.fault("creating a second assignor failed")
-	} else {
+	if other, ok := c.another(); ok {
 		compare(other, "for a second assignor")
 	}
 }
@@ -43,82 +39,52 @@ func checkName(c *checker) {
 // Options.Like exercises the assignor.
 func checkAnswers(c *checker) {
 	for _, group := range c.groups {
-		_, err := c.first(group)
-		if err == nil {
+		got := c.first(group)
+		if got.err == nil {
 			continue
 		}
 
 		// A panic in the constraints needs other advice than one in Assign.
-		reported := c.reportConstraintsPanic(group)
-		if !reported {
-			c.faultAt(group, "%s", describe(err))
+		_, err := c.policyFor(group)
+		if _, panicked := errors.AsType[*strategy.PanicError](err); panicked {
+			c.faultAt(group, constraintsFailure(err))
+		} else {
+			c.faultAt(group, failure("Assign", got.err))
 		}
 	}
 
-	c.checkLike()
+	c.checkLabels()
 	c.checkExercised()
-}
-
-// describe formats an error, panic or hang of Assign as the message of a
-// [Fault].
-func describe(err error) string {
-	var panicked *panicError
-	if errors.As(err, &panicked) || errors.Is(err, errHang) {
-		return "Assign " + err.Error()
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = fmt.Errorf("%w; %s", err, fixPatience)
-	}
-	if _, recovered := errors.AsType[*strategy.PanicError](err); recovered {
-		return err.Error() // the message already says where the panic happened
-	}
-	return "Assign returns the error: " + err.Error()
 }
 
 // checkValid checks each assignment with [strategy.Validate], and then against
 // the assignor's own constraints.
 func checkValid(c *checker) {
-	protocol := c.protocol(c.shared)
 	for _, group := range c.groups {
-		assignment, ok := c.answer(group)
-		if !ok {
-			continue
+		if assignment, ok := c.answer(group); ok {
+			c.faultAt(group, c.invalid(group, &assignment)...)
 		}
-
-		if err := strategy.Validate(group.Group, &assignment, protocol); err != nil {
-			c.faultAt(group, "%v", err)
-			continue
-		}
-		c.checkConstraints(group, &assignment)
 	}
 }
 
-// checkReasons checks that partitions are unassigned only for reasons that
-// Options allows. [strategy.Validate] checks the reasons that do not depend on
-// Options.
-func checkReasons(c *checker) {
-	for _, group := range c.groups {
-		assignment, ok := c.answer(group)
-		if !ok {
-			continue
-		}
-
-		for _, unassigned := range assignment.Unassigned {
-			switch {
-			case unassigned.Reason == strategy.ReasonLimit && !c.Limit:
-				c.fix = fixLimit
-			case unassigned.Reason == strategy.ReasonIneligible && !c.Ineligible:
-				c.fix = fixIneligible
-				if c.isFunction() {
-					c.fix = fixNil + c.fix
-				}
-			default:
-				continue
-			}
-
-			c.faultAt(group, "%s-%d is unassigned with reason %q, which the options do not allow",
-				unassigned.Topic, unassigned.Partition, unassigned.Reason)
-			break // one fault for each group is enough
-		}
+// judge returns the problems that the rules "answers", "valid" and "reasons"
+// would find in a result.
+func (c *checker) judge(group testGroup, got result) []problem {
+	if got.err != nil {
+		return []problem{failure("Assign", got.err).fixedBy(c.adviceOf("answers", fixAnswers))}
 	}
+	if problems := c.invalid(group, &got.answer); len(problems) > 0 {
+		return problems
+	}
+	return c.unread(group, got)
+}
+
+// holds records the problems of a result, with the circumstances of its call. It
+// reports whether there are none.
+func (c *checker) holds(group testGroup, got result, circumstances string) bool {
+	problems := c.judge(group, got)
+	for _, p := range problems {
+		c.faultAt(group, p.when(circumstances))
+	}
+	return len(problems) == 0
 }

@@ -1,17 +1,13 @@
 package strategytest
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,19 +20,21 @@ type checker struct {
 	made        []strategy.Assignor // every assignor created so far, to be closed at the end
 	shared      strategy.Assignor   // the assignor used by rules that need no fresh instance
 	baselines   map[string]result   // the first result of Assign for each test group, by name
-	faults      []*Fault            // violations of the current rule, at most mostFaults
-	mostFaults  int
-	fix         string // the default advice for fixing a violation of the current rule
-	more        int    // number of faults beyond mostFaults
+
+	findings []finding         // of the current rule
+	shownBy  map[string]string // the rule that has reported each kind of problem
+	notes    []note
 
 	timeout atomic.Pointer[timeout]
 	ended   bool // the timeout has been reported
 }
 
-// A result holds the return values of Assign.
+// A result describes one call of Assign.
 type result struct {
 	answer strategy.Assignment
-	err    error
+	err    error // the assignor's, a [*panicError], or one that wraps errHang
+	excuse optional.Excuse
+	took   time.Duration
 }
 
 // A testGroup is a named input for the assignor.
@@ -57,213 +55,168 @@ func (g testGroup) partitions() int {
 	return n
 }
 
+// size says how hard the group is to read. It is 0 without a group.
+func (g testGroup) size() int {
+	if g.Group == nil {
+		return 0
+	}
+	return len(g.Topics) + g.partitions() + len(g.Members)
+}
+
 func newChecker(options Options, newAssignor func() strategy.Assignor) *checker {
 	if options.Patience <= 0 {
 		options.Patience = 5 * time.Second
 	}
 
-	all := append(groups(), groupsLike(options.Like)...)
-	return &checker{Options: options, newAssignor: newAssignor, groups: all, baselines: map[string]result{}}
+	return &checker{
+		Options: options, newAssignor: newAssignor, groups: append(groups(), groupsLike(options.Like)...),
+		baselines: map[string]result{}, shownBy: map[string]string{},
+	}
 }
 
 // apply checks one rule, and returns the violations.
 func (c *checker) apply(current rule) []*Fault {
-	c.faults = nil
-	c.more = 0
-	c.fix = current.fix
-
+	c.findings = nil
 	if c.shared == nil {
-		c.shared = c.make()
+		c.shared, _ = c.another()
 	}
-	if c.shared == nil {
-		detail := "creating the assignor failed: newAssignor panics or returns nil"
-		return []*Fault{{Rule: current.name, Detail: detail + "\nfix: return one from newAssignor"}}
-	}
-
-	c.mostFaults = maxFaults
-	if c.isFunction() {
-		// A short function's faults most likely all come from one bug.
-		c.mostFaults = 1
-		c.fix = cmp.Or(functionFixes[current.name], current.fix)
+	if c.shared != nil {
+		current.check(c)
 	}
 
-	current.check(c)
-
-	faults := c.faults
-	if c.more > 0 {
-		faults = append(faults, &Fault{Detail: fmt.Sprintf("and %d more", c.more)})
-	}
-	timedOut := c.endOnTimeout(current)
-	faults = append(faults, timedOut...)
+	faults := append(c.report(current), c.endOnTimeout(current)...)
 	for _, f := range faults {
 		f.Rule = current.name
 	}
 	return faults
 }
 
-// maxFaults limits the faults per rule, since one bug usually affects most
-// groups.
-const maxFaults = 3
-
-// fault records a violation of the current rule.
-func (c *checker) fault(format string, args ...any) {
-	if c.timeout.Load() != nil {
-		return // later faults would only repeat the timeout
-	}
-	if len(c.faults) == c.mostFaults {
-		c.more++
-		return
-	}
-	c.faults = append(c.faults, &Fault{Detail: fmt.Sprintf(format, args...) + "\nfix: " + c.fixFor(args)})
-}
-
-// faultAt is like fault, and includes the group that caused the violation.
-func (c *checker) faultAt(g testGroup, format string, args ...any) {
-	before := len(c.faults)
-	c.fault(format, args...)
-
-	// After a timeout or beyond mostFaults, no fault was added.
-	if len(c.faults) > before {
-		f := c.faults[before]
-		f.Detail = fmt.Sprintf("group %q: %s\n%s", g.name, f.Detail, groupjson.AppendGroup(nil, g.Group))
-	}
-}
-
-// make creates an assignor, or returns nil if that fails.
-func (c *checker) make() strategy.Assignor {
+// another creates an assignor. If that fails, it records a fault.
+func (c *checker) another() (strategy.Assignor, bool) {
 	var a strategy.Assignor
-	if err := guard(func() { a = c.newAssignor() }); err != nil || a == nil {
+	err := guard(func() error {
+		a = c.newAssignor()
 		return nil
+	})
+	if err != nil || a == nil {
+		c.fault(problemf("creating an assignor failed: newAssignor panics or returns nil").fixedBy(fixNew))
+		return nil, false
 	}
+
 	c.made = append(c.made, a)
-	return a
+	return a, true
 }
 
 // close closes all assignors that were made.
 func (c *checker) close() error {
 	var errs []error
 	for _, a := range c.made {
-		err := c.await(func() {
-			if err := strategy.Close(a); err != nil {
-				errs = append(errs, err)
-			}
-		})
+		err := await(c.Patience, func() error { return strategy.Close(a) })
 		if errors.Is(err, errHang) && c.ended {
 			return nil // Close waits for the call that was reported
 		}
-		if err != nil {
-			return err // the hung call may still append to errs
+		errs = append(errs, err)
+		if errors.Is(err, errHang) {
+			break // the others would most likely hang too
 		}
 	}
-	return errors.Join(errs...)
-}
 
-// A panicError is a panic recovered from the assignor.
-type panicError struct {
-	value any
-	stack string
-}
-
-func (e *panicError) Error() string { return fmt.Sprintf("panics: %v\n%s", e.value, e.stack) }
-
-// guard calls f and returns its panic, if any.
-func guard(f func()) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &panicError{value: v, stack: trimStack(string(debug.Stack()))}
-		}
-	}()
-	f()
+	if err := errors.Join(errs...); err != nil {
+		return fmt.Errorf("closing the assignors: %w", err)
+	}
 	return nil
-}
-
-// trimStack shortens a stack to the calls between the panic and this package.
-func trimStack(stack string) string {
-	lines := strings.Split(strings.TrimSpace(stack), "\n")
-
-	// Each call takes two lines: the function, and then its file.
-	start := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(l, "panic(") })
-	if start >= 0 && start+2 < len(lines) {
-		lines = lines[start+2:]
-	}
-	end := slices.IndexFunc(lines, func(l string) bool { return strings.Contains(l, "strategytest.guard(") })
-	if end > 0 {
-		lines = lines[:end]
-	}
-	return strings.Join(lines[:min(len(lines), 12)], "\n")
 }
 
 // assign calls Assign on a copy of g, so that an assignor that modifies its
 // input cannot affect other calls.
-func (c *checker) assign(ctx context.Context, a strategy.Assignor, g testGroup) (strategy.Assignment, error) {
+func (c *checker) assign(ctx context.Context, a strategy.Assignor, g testGroup) result {
 	return c.assignDirect(ctx, a, testGroup{g.name, g.Clone()})
 }
 
-// assignDirect calls Assign on the group itself. It returns the assignor's
-// error, a [*panicError], or an error that wraps errHang.
-func (c *checker) assignDirect(
-	ctx context.Context, assignor strategy.Assignor, group testGroup,
-) (strategy.Assignment, error) {
+// assignDirect calls Assign on the group itself. A timeout ends the checks.
+func (c *checker) assignDirect(ctx context.Context, assignor strategy.Assignor, group testGroup) result {
 	if c.timeout.Load() != nil {
-		return strategy.Assignment{}, errHang
+		return result{err: errHang}
 	}
-
-	// A hung call may write the outcome later, so read it only if the call
-	// finished.
-	outcome := new(result)
-	err := c.await(func() { outcome.answer, outcome.err = assignor.Assign(ctx, group.Group) })
-	if err == nil {
-		err = outcome.err
-	}
+	got := assignWithin(ctx, c.Patience, assignor, group.Group)
 
 	// A deadline that is not ctx's is the assignor's own, such as a plugin's
 	// timeout.
-	if errors.Is(err, errHang) || errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		c.noteAssignTimeout(group, err)
+	if errors.Is(got.err, errHang) || errors.Is(got.err, context.DeadlineExceeded) && ctx.Err() == nil {
+		c.noteAssignTimeout(group, failure("Assign", got.err))
 	}
+	return got
+}
+
+// assignWithin calls Assign, and waits for at most the given time.
+func assignWithin(ctx context.Context, patience time.Duration, a strategy.Assignor, g *strategy.Group) result {
+	// Cancelling lets an endless loop end that checks its context.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	ctx, excuse := optional.WatchExcuse(ctx)
+
+	// A hung call may write the answer later, so read it only after success.
+	answer := new(strategy.Assignment)
+	began := time.Now()
+	err := await(patience, func() (err error) {
+		*answer, err = a.Assign(ctx, g)
+		return err
+	})
+	took := time.Since(began)
+
 	if err != nil {
-		return strategy.Assignment{}, err
+		return result{err: err, took: took}
 	}
-	return outcome.answer, nil
+	return result{answer: *answer, excuse: excuse(), took: took}
 }
 
 // first returns the shared assignor's first result for a group. Later results
 // are compared with it.
-func (c *checker) first(group testGroup) (strategy.Assignment, error) {
+func (c *checker) first(group testGroup) result {
 	if baseline, ok := c.baselines[group.name]; ok {
-		return baseline.answer, baseline.err
+		return baseline
 	}
 
-	assignment, err := c.assign(context.Background(), c.shared, group)
-	if err == nil {
-		assignment = deepCopy(&assignment) // the assignor may modify its result later
+	got := c.assign(context.Background(), c.shared, group)
+	if got.err == nil {
+		got.answer = deepCopy(&got.answer) // the assignor may modify its result later
+		c.noteTime(group, got.took)
 	}
-	c.baselines[group.name] = result{assignment, err}
-	return assignment, err
+	c.baselines[group.name] = got
+	return got
 }
 
 // answer returns the shared assignor's first assignment for g, and whether
 // Assign succeeded. checkAnswers reports any error.
 func (c *checker) answer(g testGroup) (strategy.Assignment, bool) {
-	a, err := c.first(g)
-	return a, err == nil
+	got := c.first(g)
+	return got.answer, got.err == nil
 }
 
 // name returns the assignor's name, or "" if Name panics or hangs.
 func (c *checker) name(a strategy.Assignor) string {
-	name := new(string)
-	if err := c.callWithTimeout("Name", func() { *name = a.Name() }); err != nil {
-		return ""
-	}
-	return *name
+	name, _ := ask(c, "Name", a.Name)
+	return name
 }
 
 // protocol returns the assignor's rebalance protocol, or eager if Protocol
 // panics or hangs.
 func (c *checker) protocol(a strategy.Assignor) strategy.Protocol {
-	p := new(strategy.Protocol)
-	if err := c.callWithTimeout("Protocol", func() { *p = strategy.ProtocolOf(a) }); err != nil {
-		return strategy.ProtocolEager
+	protocol, _ := ask(c, "Protocol", func() strategy.Protocol { return strategy.ProtocolOf(a) })
+	return protocol
+}
+
+// ask returns what a method of the assignor returns, or the zero value if it
+// panics or hangs.
+func ask[T any](c *checker, method string, call func() T) (T, error) {
+	value := new(T)
+	err := c.callWithTimeout(method, func() error {
+		*value = call()
+		return nil
+	})
+	if err != nil {
+		var zero T
+		return zero, err
 	}
-	return *p
+	return *value, nil
 }

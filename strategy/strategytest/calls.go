@@ -2,7 +2,6 @@ package strategytest
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -21,27 +20,25 @@ func checkState(c *checker) {
 	// Keep each assignment as it was returned, and a copy that the assignor
 	// cannot reach.
 	var all []given
-	forward := c.make()
-	if forward == nil {
-		c.fault("creating another assignor failed")
+	forward, ok := c.another()
+	if !ok {
 		return
 	}
 	for _, group := range c.groups {
 		if _, ok := c.answer(group); !ok {
 			continue
 		}
-		assignment, err := c.assign(context.Background(), forward, group)
-		if err != nil {
-			c.faultAt(group, "after other groups, %s", describe(err))
+		got := c.assign(context.Background(), forward, group)
+		if got.err != nil {
+			c.faultAt(group, failure("Assign", got.err).when("after other groups"))
 			continue
 		}
-		all = append(all, given{group, assignment, deepCopy(&assignment)})
+		all = append(all, given{group, got.answer, deepCopy(&got.answer)})
 	}
 
 	// In reverse order, each group follows other calls than it did before.
-	backward := c.make()
-	if backward == nil {
-		c.fault("creating another assignor failed")
+	backward, ok := c.another()
+	if !ok {
 		return
 	}
 	cancelled, cancel := context.WithCancel(context.Background())
@@ -49,19 +46,16 @@ func checkState(c *checker) {
 	for k, earlier := range slices.Backward(all) {
 		if k%8 == 0 {
 			// Check that a cancelled call does not affect later calls.
-			_, _ = c.assign(cancelled, backward, earlier.group)
+			c.assign(cancelled, backward, earlier.group)
 		}
-		assignment, err := c.assign(context.Background(), backward, earlier.group)
-		if err != nil {
-			c.faultAt(earlier.group, "after other groups, %s", describe(err))
-		} else if difference := diff(&earlier.snapshot, &assignment); difference != "" {
-			c.faultAt(earlier.group, "after other groups, the assignment differs:\n%s", difference)
-		}
+		got := c.assign(context.Background(), backward, earlier.group)
+		c.faultAt(earlier.group, unrepeatable(&earlier.snapshot, got, "after other groups")...)
 	}
 
 	for _, earlier := range all {
 		if difference := diff(&earlier.snapshot, &earlier.answer); difference != "" {
-			c.faultAt(earlier.group, "later calls modified an assignment that was already returned:\n%s", difference)
+			p := problemf("later calls modified an assignment that was already returned: %s", difference)
+			c.faultAt(earlier.group, p.fixedBy(fixOwnMemory))
 		}
 	}
 }
@@ -103,7 +97,7 @@ func (c *checker) overlap(groups []testGroup, goroutines int) {
 	// concurrent use.
 	var wait sync.WaitGroup
 	start := make(chan struct{})
-	problems := make([]string, len(all)) // the last problem found for each group
+	problems := make([][]problem, len(all)) // the last ones found for each group
 	var lock sync.Mutex
 	for worker := range goroutines {
 		wait.Go(func() {
@@ -113,16 +107,10 @@ func (c *checker) overlap(groups []testGroup, goroutines int) {
 				// group, so calls overlap for equal and for different groups.
 				index := (step + (worker+1)/2*len(all)/goroutines) % len(all)
 
-				problem := ""
-				assignment, err := c.assignDirect(context.Background(), c.shared, all[index].testGroup)
-				if err != nil {
-					problem = describe(err)
-				} else if difference := diff(&all[index].answer, &assignment); difference != "" {
-					problem = fmt.Sprintf("the assignment differs:\n%s", difference)
-				}
-				if problem != "" {
+				got := c.assignDirect(context.Background(), c.shared, all[index].testGroup)
+				if found := unrepeatable(&all[index].answer, got, "during concurrent calls"); found != nil {
 					lock.Lock()
-					problems[index] = problem
+					problems[index] = found
 					lock.Unlock()
 				}
 			}
@@ -133,9 +121,7 @@ func (c *checker) overlap(groups []testGroup, goroutines int) {
 	close(start)
 	wait.Wait()
 
-	for k, problem := range problems {
-		if problem != "" {
-			c.faultAt(all[k].testGroup, "during concurrent calls, %s", problem)
-		}
+	for k, found := range problems {
+		c.faultAt(all[k].testGroup, found...)
 	}
 }

@@ -7,21 +7,74 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// diff describes two assignments if they differ, and returns "" otherwise. It
+// diff describes the first difference between two assignments, or returns "". It
 // ignores the order of Unassigned, and treats nil and empty lists as equal.
 func diff(a, b *strategy.Assignment) string {
 	if !maps.EqualFunc(a.Members, b.Members, partitionlist.Equal) || !equalReasons(a, b) {
-		return fmt.Sprintf("%s\nand then\n%s", groupjson.AppendAnswer(nil, a), groupjson.AppendAnswer(nil, b))
+		return describeMove(a, b)
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(a.Members)) {
+		if !bytes.Equal(a.UserData[id], b.UserData[id]) {
+			return fmt.Sprintf("member %q gets the user data %s, and then %s",
+				id, quoted(a.UserData[id]), quoted(b.UserData[id]))
+		}
 	}
 	if !maps.EqualFunc(a.UserData, b.UserData, bytes.Equal) {
-		return fmt.Sprintf("user data %q\nand then %q", a.UserData, b.UserData)
+		return "Assignment.UserData has other entries"
 	}
 	return ""
+}
+
+// describeMove names the first partition whose fate differs.
+func describeMove(a, b *strategy.Assignment) string {
+	first, second := fates(a), fates(b)
+	all := slices.AppendSeq(slices.Collect(maps.Keys(first)), maps.Keys(second))
+	slices.SortFunc(all, strategy.TopicPartition.Compare)
+
+	for _, p := range all {
+		if first[p] != second[p] {
+			const absent = "is not listed"
+			return fmt.Sprintf("%s-%d %s, and then %s",
+				p.Topic, p.Partition, cmp.Or(first[p], absent), cmp.Or(second[p], absent))
+		}
+	}
+	return "the partitions go to the same members, but the lists differ in their order or their empty entries"
+}
+
+// fates says in words what an assignment does with each partition.
+func fates(a *strategy.Assignment) map[strategy.TopicPartition]string {
+	all := map[strategy.TopicPartition]string{}
+	for _, id := range slices.Sorted(maps.Keys(a.Members)) {
+		for _, p := range partitionlist.Flatten(a.Members[id]) {
+			all[p] = fmt.Sprintf("goes to %q", id)
+		}
+	}
+
+	for _, u := range a.Unassigned {
+		fate := fmt.Sprintf("is unassigned (%s)", u.Reason)
+		if u.With != nil {
+			fate += fmt.Sprintf(" with %s-%d", u.With.Topic, u.With.Partition)
+		}
+		all[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = fate
+	}
+	return all
+}
+
+// unrepeatable returns the problem of a result that differs from an earlier one
+// for the same group, or nil.
+func unrepeatable(earlier *strategy.Assignment, got result, circumstances string) []problem {
+	if got.err != nil {
+		return []problem{failure("Assign", got.err).when(circumstances)}
+	}
+	if difference := diff(earlier, &got.answer); difference != "" {
+		return []problem{problemf("the assignment differs: %s", difference).when(circumstances)}
+	}
+	return nil
 }
 
 // reason is a comparable form of [strategy.Unassigned].

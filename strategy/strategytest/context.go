@@ -3,10 +3,39 @@ package strategytest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// A cancellation is a way in which the context of Assign ends.
+type cancellation struct {
+	when       string
+	newContext func() (context.Context, context.CancelFunc)
+}
+
+// cancellations begins with the only one that small groups get.
+var cancellations = []cancellation{{
+	when: "cancelled before the call",
+	newContext: func() (context.Context, context.CancelFunc) {
+		ctx, cancel := context.WithCancel(context.Background())
+		cancel()
+		return ctx, cancel
+	},
+}, {
+	when: "past its deadline before the call",
+	newContext: func() (context.Context, context.CancelFunc) {
+		return context.WithDeadline(context.Background(), time.Unix(0, 0))
+	},
+}, {
+	when: "cancelled a moment after the call",
+	newContext: func() (context.Context, context.CancelFunc) {
+		ctx, cancel := context.WithCancel(context.Background())
+		time.AfterFunc(500*time.Microsecond, cancel)
+		return ctx, cancel
+	},
+}}
 
 // checkContext cancels the context before calling Assign. For large groups, it
 // also cancels during the call.
@@ -21,44 +50,57 @@ func checkContext(c *checker) {
 			continue // Assign fails with any context, which checkAnswers reports
 		}
 
-		c.checkCancel(group, "cancelled before the call", func() (context.Context, context.CancelFunc) {
-			ctx, cancel := context.WithCancel(context.Background())
-			cancel()
-			return ctx, cancel
-		})
+		ways := cancellations
 		if !group.large() {
-			continue
+			ways = ways[:1]
 		}
-
-		c.checkCancel(group, "past its deadline before the call", func() (context.Context, context.CancelFunc) {
-			return context.WithDeadline(context.Background(), time.Unix(0, 0))
-		})
-		c.checkCancel(group, "cancelled a moment after the call", func() (context.Context, context.CancelFunc) {
-			ctx, cancel := context.WithCancel(context.Background())
-			time.AfterFunc(500*time.Microsecond, cancel)
-			return ctx, cancel
-		})
+		for _, way := range ways {
+			took := c.checkCancel(group, way)
+			if !c.returnsSoon(group, took) {
+				return // each further call would take as long
+			}
+		}
 	}
 }
 
-// checkCancel creates a context with the given function, and calls Assign. It
-// expects a valid assignment or the context's error.
-func (c *checker) checkCancel(group testGroup, when string, newContext func() (context.Context, context.CancelFunc)) {
-	ctx, cancel := newContext()
+// checkCancel expects a valid assignment or the context's error. It returns how
+// long Assign took.
+func (c *checker) checkCancel(group testGroup, way cancellation) time.Duration {
+	ctx, cancel := way.newContext()
 	defer cancel()
-
-	assignment, err := c.assign(ctx, c.shared, group)
-	if err == nil {
-		if err := strategy.Validate(group.Group, &assignment, c.protocol(c.shared)); err != nil {
-			c.faultAt(group, "the context is %s, and Assign returns an invalid assignment without an error: %v",
-				when, err)
-		}
-		return
-	}
+	got := c.assign(ctx, c.shared, group)
 
 	// Assign has succeeded for this group before, so only the context's error
 	// is acceptable.
-	if ctx.Err() == nil || !errors.Is(err, ctx.Err()) {
-		c.faultAt(group, "the context is %s, and %s", when, describe(err))
+	if got.err != nil {
+		if ctx.Err() == nil || !errors.Is(got.err, ctx.Err()) {
+			c.faultAt(group, failure("Assign", got.err).when("when the context is "+way.when))
+		}
+		return got.took
 	}
+
+	if err := strategy.Validate(group.Group, &got.answer, c.protocol(c.shared)); err != nil {
+		p := violations(err)[0].fixedBy(fixContext)
+		p.text = fmt.Sprintf("the context is %s, and Assign returns without an error: %s", way.when, p.text)
+		c.faultAt(group, p)
+	}
+	return got.took
+}
+
+// returnsSoon judges how long Assign ran after its context had ended. A busy
+// machine can explain a second, so only the whole limit of a live group makes
+// it a fault.
+func (c *checker) returnsSoon(group testGroup, late time.Duration) bool {
+	if late > liveLimit {
+		p := problemf("Assign returns %v after its context has ended", rounded(late))
+		c.faultAt(group, p.fixedBy(fixContext))
+		return false
+	}
+
+	if late >= noticeable {
+		text := fmt.Sprintf("group %q: Assign returns %v after its context has ended; %s",
+			group.name, rounded(late), fixContext)
+		c.note(note{kind: "late", text: text, rank: int(late.Milliseconds())})
+	}
+	return true
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
@@ -21,43 +22,67 @@ func checkCooperative(c *checker) {
 		return
 	}
 	for _, g := range c.groups {
-		if a, ok := c.answer(g); ok {
-			c.settle(g, a)
+		if got := c.first(g); got.err == nil {
+			c.settle(g, got.answer)
 		}
 	}
 }
 
 // settle plays the rounds that follow a group's first assignment. It records a
-// fault if a round assigns a partition that another member still owns, or if
-// the assignment keeps changing.
-func (c *checker) settle(group testGroup, assignment strategy.Assignment) {
-	start := group
-	for round := 1; ; round++ {
-		var invalid *strategy.InvalidError
-		err := strategy.Validate(group.Group, &assignment, strategy.ProtocolCooperative)
-		if errors.As(err, &invalid) && invalid.Breaks(strategy.RuleOwned) {
-			c.faultAt(group, "in round %d, %v", round, invalid)
+// fault if a round's assignment is invalid, or if it keeps changing.
+func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
+	// Of the first round's violations, only one belongs to this rule too.
+	err := strategy.Validate(start.Group, &assignment, strategy.ProtocolCooperative)
+	if invalid, ok := errors.AsType[*strategy.InvalidError](err); ok && invalid.Breaks(strategy.RuleOwned) {
+		c.faultAt(start, violations(err)...)
+	}
+	if err != nil {
+		return
+	}
+
+	// The first round's claims come from the test group, so only a later round
+	// shows that the assignor keeps its own result.
+	group := start
+	for round := 2; round <= maxRounds+1; round++ {
+		group = testGroup{fmt.Sprintf("%s, round %d", start.name, round), nextRound(group.Group, &assignment)}
+		got := c.assign(context.Background(), c.shared, group)
+		if !c.holds(group, got, fmt.Sprintf("in round %d", round)) {
 			return
 		}
 
-		// The first round's claims come from the test group, so only a later
-		// round shows that the assignor keeps its own result.
-		settled := round > 1 && owns(group.Group, &assignment)
-		if settled && !assignment.Withholds() {
-			return
-		}
-		if round > maxRounds {
-			c.faultAt(start, "it has not settled in %d rounds", maxRounds)
-			return
-		}
-
-		group = testGroup{fmt.Sprintf("%s, round %d", start.name, round+1), nextRound(group.Group, &assignment)}
-		assignment, err = c.assign(context.Background(), c.shared, group)
-		if err != nil {
-			c.faultAt(group, "%s", describe(err))
+		assignment = got.answer
+		if owns(group.Group, &assignment) && !assignment.Withholds() {
 			return
 		}
 	}
+
+	p := problemf("it has not settled in %d rounds: %s", maxRounds, stillMoving(group.Group, &assignment))
+	c.faultAt(start, p)
+}
+
+// stillMoving describes a partition that a valid assignment does not leave as it
+// is.
+func stillMoving(g *strategy.Group, a *strategy.Assignment) string {
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		return err.Error()
+	}
+	next := fates(a)
+
+	for i, owner := range table.Owners(a) {
+		p := table.Name(i)
+		isWithheld := func(u strategy.Unassigned) bool {
+			return u.Topic == p.Topic && u.Partition == p.Partition && u.Reason == strategy.ReasonWithheld
+		}
+
+		switch before := table.Owner(i); {
+		case before >= 0 && before != int(owner):
+			return fmt.Sprintf("%s-%d is taken from %q yet again", p.Topic, p.Partition, table.Group.Members[before].ID)
+		case before < 0 && (owner >= 0 || slices.ContainsFunc(a.Unassigned, isWithheld)):
+			return fmt.Sprintf("%s-%d had no owner after the third, and now %s", p.Topic, p.Partition, next[p])
+		}
+	}
+	return "a member's list changes"
 }
 
 // nextRound returns the group after every member has applied the assignment.

@@ -21,6 +21,5 @@ func (c *checker) checkExercised() {
 		}
 	}
 
-	c.fix = "give Options.Like a topic, and a member that subscribes to it and is eligible"
-	c.fault("no partition of Options.Like is ever assigned, so it checks nothing")
+	c.fault(problemf("no partition of Options.Like is ever assigned, so it checks nothing").fixedBy(fixLikeUnused))
 }

@@ -34,9 +34,9 @@ func checkExplained(c *checker) {
 			group.Group = table.Group // avoids sorting the group in each call
 		}
 		for i := 0; i < table.Len(); i += 1 + table.Len()/most {
-			if problem := expected.explain(c, group, i); problem != "" {
+			if mistake := expected.explain(c, group, i); mistake != "" {
 				name := table.Name(i)
-				c.faultAt(group, "%s-%d: %s", name.Topic, name.Partition, problem)
+				c.faultAt(group, problemf("%s-%d: %s", name.Topic, name.Partition, mistake))
 				break
 			}
 		}
@@ -54,27 +54,13 @@ type expectation struct {
 }
 
 func newExpectation(table *strategy.Table, assignment *strategy.Assignment) *expectation {
-	expected := &expectation{
-		table: table, answer: assignment, given: table.Owners(assignment),
-		count: make([]int, len(table.Group.Members)),
-	}
-
 	// An explanation counts a withheld partition for the member that will get
 	// it.
-	expected.owner = slices.Clone(expected.given)
-	for _, u := range assignment.Unassigned {
-		m := slices.IndexFunc(table.Group.Members, func(m strategy.Member) bool { return m.ID == u.For })
-		if topic, ok := table.Topic(u.Topic); ok && m >= 0 && u.Reason == strategy.ReasonWithheld {
-			expected.owner[table.Base(topic)+int(u.Partition)] = int32(m)
-		}
+	owner, _ := intendedOwners(table, assignment)
+	return &expectation{
+		table: table, answer: assignment, given: table.Owners(assignment),
+		owner: owner, count: ownerCounts(table, owner),
 	}
-
-	for _, o := range expected.owner {
-		if o >= 0 {
-			expected.count[o]++
-		}
-	}
-	return expected
 }
 
 // explain checks the explanation of the partition with the given number in the
@@ -82,16 +68,14 @@ func newExpectation(table *strategy.Table, assignment *strategy.Assignment) *exp
 func (v *expectation) explain(c *checker, group testGroup, partition int) string {
 	of := v.table.Name(partition)
 	got := new(strategy.Explanation)
-	var failed error
-	err := c.callWithTimeout("Explain for group "+group.name, func() {
-		*got, failed = strategy.Explain(context.Background(), c.shared, group.Group, v.answer, of)
+	err := c.callWithTimeout("Explain for group "+group.name, func() (err error) {
+		*got, err = strategy.Explain(context.Background(), c.shared, group.Group, v.answer, of)
+		return err
 	})
 
 	switch {
 	case err != nil:
-		return "Explain " + err.Error()
-	case failed != nil:
-		return "Explain returns the error: " + failed.Error()
+		return failure("Explain", err).text
 	case got.Topic != of.Topic || got.Partition != of.Partition:
 		return fmt.Sprintf("the explanation is for the wrong partition, %s-%d", got.Topic, got.Partition)
 	case got.Decided == "" || got.Why == "" || got.Assignor == "":
@@ -102,13 +86,13 @@ func (v *expectation) explain(c *checker, group testGroup, partition int) string
 			len(got.Members), len(v.table.Group.Members))
 	}
 
-	if problem := v.owners(got, partition); problem != "" {
-		return problem
+	if mistake := v.owners(got, partition); mistake != "" {
+		return mistake
 	}
 	topic, _ := v.table.Locate(partition)
 	for m := range got.Members {
-		if problem := v.row(got, partition, topic, m); problem != "" {
-			return fmt.Sprintf("member %q: %s", got.Members[m].Member, problem)
+		if mistake := v.row(got, partition, topic, m); mistake != "" {
+			return fmt.Sprintf("member %q: %s", got.Members[m].Member, mistake)
 		}
 	}
 	return ""

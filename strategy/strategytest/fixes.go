@@ -1,10 +1,6 @@
 package strategytest
 
 import (
-	"errors"
-	"slices"
-	"strings"
-
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,6 +13,35 @@ const (
 	fixLimit      = "if that is intended, set Options.Limit (plugin test: --limit)"
 )
 
+// The advice for problems that their rule's default does not suit.
+const (
+	fixNew         = "return one from newAssignor"
+	fixAnswers     = "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned"
+	fixConstraints = "have the constraints work for every group"
+	fixLabel       = "correct the label's name, or give it to a member of Options.Like"
+	fixLikeUnused  = "give Options.Like a topic, and a member that subscribes to it and is eligible"
+	fixNeedless    = "assign the partition, or have Constraints rule the member out"
+	fixUnexplained = "assign the partition, as no constraint keeps it from a subscriber. " +
+		"Or state in Constraints why no member may read it; "
+	fixOrder      = "work on Group.Canonical(), or on the table of strategy.Tabulate"
+	fixOwnMemory  = "give each Assignment its own maps and slices"
+	fixContext    = "check ctx.Err() in the loops of Assign, and return it or wrap it with %w"
+	fixSlowAssign = "return from Assign sooner, and once its context is done"
+	fixHang       = "let the method return without waiting"
+	fixRestart    = "know a member by its InstanceID (member.instance in rules) or by a label, and not by its ID"
+	fixIdle       = "unless that is intended, move partitions from their owners to members with fewer, " +
+		"round quotas down, and count across topics"
+
+	fixUserDataError = "return nil and no error from UserData if there is nothing to send; " +
+		"after an error, the member sends its previous data"
+	fixUserDataSize  = "keep UserData within 64 KiB"
+	fixOnAssignment  = "have OnAssignment accept empty Received.Partitions and Received.UserData"
+	fixForeignData   = "have OnAssignment ignore a Received.UserData that is empty or does not parse"
+	fixHookArguments = "change only a copy of the arguments"
+	fixSharedState   = "keep a member's memory in its assignor, not in a package variable or a file, " +
+		"and return a new assignor from each call of newAssignor"
+)
+
 // violationFixes says how to correct each violation that Validate reports.
 var violationFixes = map[strategy.Rule]string{
 	strategy.RuleMember:       "give Assignment.Members one entry for each of Group.Members, even an empty one",
@@ -24,24 +49,22 @@ var violationFixes = map[strategy.Rule]string{
 	strategy.RulePartition:    "assign only partitions from 0 to below Topic.Partitions; Member.Owned may name others",
 	strategy.RuleSubscription: "give a member only topics in its Member.Topics",
 	strategy.RuleOnce:         "list each partition once, in Assignment.Members or in Assignment.Unassigned",
-	strategy.RuleComplete: "assign the partition, or list it in Assignment.Unassigned with a Reason; " +
-		"ReasonIneligible needs Options.Ineligible, and ReasonLimit needs Options.Limit " +
-		"(plugin test: --ineligible, --limit)",
+	strategy.RuleComplete: "assign the partition; only if the policy means to leave it unread, " +
+		"list it in Assignment.Unassigned with a Reason",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
 	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own; " +
 		"to have a function keep them, use strategy.ChooseWithin in Go, " +
 		"or subclass assignkit_plugin.Chooser in Python and define choose instead of assign",
 	strategy.RuleOrder: "sort each list in Assignment.Members by topic and partition, and leave out empty topics",
-	strategy.RuleOwned: "wrap the assignor in strategy.Cooperative, or list the partition in Assignment.Unassigned " +
-		"with ReasonWithheld until its owner has revoked it",
+	strategy.RuleOwned: "wrap the whole assignor in strategy.Cooperative, and give it no Protocol method of its own; " +
+		"or list the partition in Assignment.Unassigned with ReasonWithheld until its owner has revoked it",
 }
 
 const (
 	fixStatelessFunction = "keep no state in the function, and use no map order, clock or random numbers"
 	fixSlowFunction      = "make the function cheaper, as it runs several times for each partition"
-	fixNil               = "no member is eligible, or the function has returned nil, " +
-		"as Choice.Owner is for a new partition; "
+	fixNil               = "the function has returned nil, as Choice.Owner is for a new partition; "
 )
 
 // functionFixes replaces the rules' advice for the function of [strategy.Choose].
@@ -57,28 +80,19 @@ var functionFixes = map[string]string{
 
 // isFunction reports whether the assignor calls the function of [strategy.Choose].
 func (c *checker) isFunction() (is bool) {
-	_ = guard(func() { _, is = strategy.As[optional.Function](c.shared) }) // other rules report a panic in Unwrap
+	// Other rules report a panic in Unwrap.
+	_ = guard(func() error {
+		_, is = strategy.As[optional.Function](c.shared)
+		return nil
+	})
 	return is
 }
 
-// fixFor returns advice on how to fix a violation. It looks for known errors
-// among the message's format arguments. If there are none, it returns the
-// current rule's default advice.
-func (c *checker) fixFor(args []any) string {
-	var fixes []string
-	for _, arg := range args {
-		err, _ := arg.(error)
-		if invalid, ok := errors.AsType[*strategy.InvalidError](err); ok {
-			for _, v := range invalid.Violations {
-				fixes = append(fixes, violationFixes[v.Rule])
-			}
-		}
+// adviceOf returns a rule's default advice, in the terms of a function if the
+// assignor has one.
+func (c *checker) adviceOf(rule, general string) string {
+	if fix, ok := functionFixes[rule]; ok && c.isFunction() {
+		return fix
 	}
-	if len(fixes) == 0 {
-		return c.fix
-	}
-
-	// Violations are sorted by rule, so equal advice is adjacent.
-	fixes = slices.Compact(fixes)
-	return strings.Join(fixes, "\nfix: ")
+	return general
 }

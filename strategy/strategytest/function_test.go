@@ -1,7 +1,6 @@
 package strategytest
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,7 +17,7 @@ func TestFaultsSpeakOfTheFunction(t *testing.T) {
 		t.Fatal("Check passed, want a fault")
 	}
 	text := err.Error()
-	for _, want := range []string{"function_test.go:16", "Partition: 1, Members: [a]", "have the function return"} {
+	for _, want := range []string{"function_test.go:15", "Partition: 1, Members: [a]", "have the function return"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("error = %s, want %q", text, want)
 		}
@@ -37,28 +36,4 @@ func TestFaultsSpeakOfTheConstraints(t *testing.T) {
 			t.Errorf("error = %v, want %q", err, want)
 		}
 	}
-}
-
-func TestIdleNewcomerIsPointedOut(t *testing.T) {
-	fewest := func(c strategy.Choice) *strategy.Member {
-		return slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })
-	}
-	clings := func(c strategy.Choice) *strategy.Member {
-		if c.Owner != nil {
-			return c.Owner
-		}
-		return fewest(c)
-	}
-	like := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 6}}, Members: []strategy.Member{{ID: "x"}}}
-	for _, o := range []Options{{}, {Like: like}} {
-		for idle, f := range map[bool]func(strategy.Choice) *strategy.Member{true: clings, false: fewest} {
-			c := newChecker(o, ofFunction(f))
-			c.shared = c.make()
-			note := c.idleNewcomer()
-			if strings.Contains(note, "stays idle") != idle {
-				t.Errorf("note = %q, want one: %t", note, idle)
-			}
-		}
-	}
-	Run(t, ofFunction(clings))
 }

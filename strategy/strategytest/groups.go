@@ -89,7 +89,8 @@ var jsonGroups = []struct{ name, line string }{
 
 // literalGroups returns the groups that are impractical to write as JSON.
 func literalGroups() []testGroup {
-	long := strings.Repeat("ö長𝒳", 2000)
+	// Kafka limits topic names and instance ids to 249 characters.
+	long := strings.Repeat("long.Name_", 25)[:249]
 	return []testGroup{
 		{"a member listed twice", &strategy.Group{
 			Topics: []strategy.Topic{{Name: "t", Partitions: 2}},

@@ -3,34 +3,48 @@ package strategytest
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// idleNewcomer lets a twin of the fullest member join a stable group. It returns a
-// note if the twin gets nothing. That is no fault, as a policy may want standbys.
-func (c *checker) idleNewcomer() string {
-	group := &strategy.Group{
-		Name: "group", Leader: "a", Topics: []strategy.Topic{{Name: "orders", Partitions: 12}},
-		Members: []strategy.Member{{ID: "a", Topics: []string{"orders"}}, {ID: "b", Topics: []string{"orders"}}},
+// noteIdleMembers lets a member join stable groups, and notes the first in which
+// a member stays idle. That is no fault, as a policy may want standbys.
+func (c *checker) noteIdleMembers() {
+	if c.Like != nil && c.noteIdleAfterJoin(subscribed(c.Like), false) {
+		return
 	}
-	if c.Like != nil {
-		group = subscribed(c.Like)
+
+	// A quota that is rounded up leaves a member idle only for some counts.
+	for members := 1; members <= 4; members++ {
+		for partitions := int32(2); partitions <= 12; partitions++ {
+			if c.noteIdleAfterJoin(alike(members, partitions), true) {
+				return
+			}
+		}
 	}
+
+	// An assignor that starts again for each topic gives these to one member.
+	small := alike(1, 1)
+	small.Topics = append(small.Topics, strategy.Topic{Name: "u", Partitions: 1})
+	small.Members[0].Topics = []string{"t", "u"}
+	c.noteIdleAfterJoin(small, true)
+}
+
+// noteIdleAfterJoin lets a twin of the fullest member join. It makes a note if
+// one of the two is then idle, or any member if all are alike. It reports
+// whether it did.
+func (c *checker) noteIdleAfterJoin(group *strategy.Group, allAlike bool) bool {
 	group, stable := c.stabilize(group)
 	if !stable || len(group.Members) == 0 {
-		return ""
+		return false
 	}
 
 	// The twin has the fullest member's topics, labels and rack, so the policy
 	// should be able to give it the same partitions.
-	fullest := group.Members[0]
-	for _, m := range group.Members {
-		if strategy.Count(m.Owned) > strategy.Count(fullest.Owned) {
-			fullest = m
-		}
-	}
-	twin := fullest
+	model := slices.MaxFunc(group.Members, byCount)
+	twin := model
 	twin.ID += "-new"
 	twin.InstanceID = ""
 	twin.Owned = nil
@@ -39,32 +53,45 @@ func (c *checker) idleNewcomer() string {
 
 	group, stable = c.stabilize(group)
 	if !stable {
-		return ""
+		return false
 	}
 
 	// A member with a single partition has nothing to share.
-	counts := map[string]int{}
-	for _, m := range group.Members {
-		counts[m.ID] = strategy.Count(m.Owned)
+	peers := slices.DeleteFunc(slices.Clone(group.Members), func(m strategy.Member) bool {
+		return !allAlike && m.ID != model.ID && m.ID != twin.ID
+	})
+	emptiest := slices.MinFunc(peers, byCount)
+	fullest := slices.MaxFunc(peers, byCount)
+	if strategy.Count(emptiest.Owned) > 0 || strategy.Count(fullest.Owned) < 2 {
+		return false
 	}
-	if counts[twin.ID] > 0 || counts[fullest.ID] < 2 {
-		return ""
+
+	var sizes []string
+	for _, topic := range group.Topics[:min(len(group.Topics), 5)] {
+		sizes = append(sizes, fmt.Sprintf("%s=%d", topic.Name, topic.Partitions))
 	}
-	return fmt.Sprintf("a new member stays idle, while member %q, which is like it, keeps %d partitions; "+
-		"unless it is meant as a standby, move partitions from their owners to members with fewer",
-		fullest.ID, counts[fullest.ID])
+	if len(sizes) < len(group.Topics) {
+		sizes = append(sizes, "...")
+	}
+	c.notef("after a join, with %d members on %s, member %q stays idle, while %q, which is like it, "+
+		"has %d partitions; %s",
+		len(group.Members), strings.Join(sizes, ","), emptiest.ID, fullest.ID, strategy.Count(fullest.Owned), fixIdle)
+	return true
 }
+
+func byCount(a, b strategy.Member) int { return strategy.Count(a.Owned) - strategy.Count(b.Owned) }
 
 // stabilize returns the group after a rebalance, and whether that succeeded.
 func (c *checker) stabilize(group *strategy.Group) (*strategy.Group, bool) {
 	for range maxRounds {
-		assignment, err := c.assign(context.Background(), c.shared, testGroup{"a new member", group})
-		if err != nil {
-			c.ended = c.timeout.Load() != nil // Close may wait for the call
+		joined := testGroup{"a new member", group}
+		got := c.assign(context.Background(), c.shared, joined)
+		if !c.holds(joined, got, "in a rebalance") {
 			return nil, false
 		}
-		group = nextRound(group, &assignment)
-		if !assignment.Withholds() {
+
+		group = nextRound(group, &got.answer)
+		if !got.answer.Withholds() {
 			return group, true
 		}
 	}

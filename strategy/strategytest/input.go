@@ -2,10 +2,10 @@ package strategytest
 
 import (
 	"context"
+	"fmt"
 	"reflect"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -14,19 +14,42 @@ func checkInput(c *checker) {
 	for _, group := range c.groups {
 		input, appended := withCanaries(group.Group)
 		before := input.Clone()
-		_, err := c.assignDirect(context.Background(), c.shared, testGroup{group.name, input})
-		if err != nil {
+		got := c.assignDirect(context.Background(), c.shared, testGroup{group.name, input})
+		if got.err != nil {
 			continue // checkAnswers reports errors
 		}
 
 		switch {
 		case !reflect.DeepEqual(input, before):
-			c.faultAt(group, "Assign modified the group: afterwards it is\n%s\nand before it was",
-				groupjson.AppendGroup(nil, input))
+			where := firstChange("Group", reflect.ValueOf(*before), reflect.ValueOf(*input))
+			c.faultAt(group, problemf("Assign modified the group, in %s", where))
 		case appended():
-			c.faultAt(group, "Assign appended to one of the group's slices in place")
+			c.faultAt(group, problemf("Assign appended to one of the group's slices in place"))
 		}
 	}
+}
+
+// firstChange returns the path to the first field in which two values differ.
+func firstChange(path string, a, b reflect.Value) string {
+	differs := func(x, y reflect.Value) bool {
+		return x.CanInterface() && !reflect.DeepEqual(x.Interface(), y.Interface())
+	}
+
+	switch {
+	case a.Kind() == reflect.Struct:
+		for i := range a.NumField() {
+			if differs(a.Field(i), b.Field(i)) {
+				return firstChange(path+"."+a.Type().Field(i).Name, a.Field(i), b.Field(i))
+			}
+		}
+	case a.Kind() == reflect.Slice && a.Len() == b.Len():
+		for i := range a.Len() {
+			if differs(a.Index(i), b.Index(i)) {
+				return firstChange(fmt.Sprintf("%s[%d]", path, i), a.Index(i), b.Index(i))
+			}
+		}
+	}
+	return fmt.Sprintf("%s: %v became %v", path, a, b)
 }
 
 // withCanaries copies g and puts a marker value in the spare capacity of its

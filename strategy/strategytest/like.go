@@ -68,23 +68,31 @@ func vary(model *strategy.Group, random *rand.Rand) *strategy.Group {
 	return group.Clone()
 }
 
-// missingLabels returns the labels that the assignor reads, and that no member
-// of any test group has.
-func (c *checker) missingLabels() (missing []string) {
-	inputs := new([]string)
-	err := c.callWithTimeout("Inputs", func() { *inputs = strategy.InputsOf(c.shared) })
-	if err != nil {
-		c.fault("Inputs %v", err)
-		return nil
+// checkLabels looks for labels that the assignor reads, and that no member of any
+// test group has. With Options.Like, that is a fault.
+func (c *checker) checkLabels() {
+	inputs, err := ask(c, "Inputs", func() []string { return strategy.InputsOf(c.shared) })
+	if err != nil && c.Like != nil {
+		c.fault(failure("Inputs", err))
 	}
 
-	for _, input := range *inputs {
+	var missing []string
+	for _, input := range inputs {
 		label, isLabel := strings.CutPrefix(input, strategy.InputLabels+".")
 		if isLabel && !slices.ContainsFunc(c.groups, func(g testGroup) bool { return g.hasLabel(label) }) {
-			missing = append(missing, label)
+			missing = append(missing, fmt.Sprintf("the label %q", label))
 		}
 	}
-	return missing
+	if len(missing) == 0 {
+		return
+	}
+
+	p := problemf("the assignor reads %s, which no member has", strings.Join(missing, " and "))
+	if c.Like == nil {
+		c.notef("%s; give it to one in Options.Like", p.text)
+		return
+	}
+	c.fault(p.fixedBy(fixLabel))
 }
 
 func (g testGroup) hasLabel(name string) bool {
@@ -92,15 +100,4 @@ func (g testGroup) hasLabel(name string) bool {
 		_, ok := m.Labels[name]
 		return ok
 	})
-}
-
-// checkLike checks that the author's group exercises the policy.
-func (c *checker) checkLike() {
-	if c.Like == nil {
-		return
-	}
-	c.fix = "correct the label's name, or give it to a member of Options.Like"
-	for _, label := range c.missingLabels() {
-		c.fault("the assignor reads the label %q, which no member has", label)
-	}
 }

@@ -35,9 +35,9 @@ func TestLikeExercisesThePolicy(t *testing.T) {
 			table, _ := strategy.Tabulate(g)
 			return table.AssignmentWithin(table.Unowned(), strategy.Constraints{}), nil
 		})
-		faults := newChecker(Options{Like: like, Ineligible: true}, always(careless{nothing})).apply(rules[2])
-		if len(faults) == 0 || !strings.Contains(faults[0].Detail, `member "a" is eligible`) {
-			t.Errorf("assigning nothing gives %v", faults)
+		faults := newChecker(Options{Like: like, Ineligible: true}, always(careless{nothing})).apply(rules[3])
+		if len(faults) == 0 || !strings.Contains(faults[0].Detail, `constraints admit member "a"`) {
+			t.Errorf("assigning nothing gives %v, want a member that is admitted", faults)
 		}
 	})
 }

@@ -18,26 +18,29 @@ func checkDeterministic(c *checker) {
 			continue
 		}
 
-		variants := []struct {
-			what string
-			testGroup
-		}{
-			{"asked again", group},
-			{"with members and topics in reverse", testGroup{group.name + ", reversed", reversed(group.Group)}},
-			{
-				"with members, topics, subscriptions and claims in another order",
-				testGroup{group.name + ", shuffled", shuffled(group.Group, random)},
-			},
+		// A result that differs anyway says nothing about the order.
+		again := c.assign(context.Background(), c.shared, group)
+		if problems := unrepeatable(&baseline, again, "asked again"); len(problems) > 0 {
+			c.faultAt(group, problems...)
+			continue
 		}
 
+		variants := []struct {
+			what  string
+			group *strategy.Group
+		}{
+			{"with members and topics in reverse", reversed(group.Group)},
+			{"with members, topics, subscriptions and claims in another order", shuffled(group.Group, random)},
+		}
 		for _, variant := range variants {
-			assignment, err := c.assign(context.Background(), c.shared, variant.testGroup)
-			if err != nil {
-				c.faultAt(variant.testGroup, "%s, %s", variant.what, describe(err))
+			reordered := testGroup{group.name + ", reordered", variant.group}
+			got := c.assign(context.Background(), c.shared, reordered)
+			if got.err != nil {
+				c.faultAt(reordered, failure("Assign", got.err).when(variant.what).fixedBy(fixOrder))
 				break
 			}
-			if difference := diff(&baseline, &assignment); difference != "" {
-				c.faultAt(group, "%s, the assignment differs:\n%s", variant.what, difference)
+			if difference := diff(&baseline, &got.answer); difference != "" {
+				c.faultAt(group, problemf("%s, the assignment differs: %s", variant.what, difference).fixedBy(fixOrder))
 				break
 			}
 		}

@@ -16,41 +16,53 @@ var reportedBugs = []struct {
 	name   string                           // the mistake, in a few plain words
 	source string                           // the thread's URL or ticket
 	make   func(bug bool) strategy.Assignor // a new instance
+	// says is a part of the fault or note. It is "" for a bug that only costs
+	// moves or locality, which the checks do not judge.
+	says    string
+	endless bool
 }{
 	{
 		name:   "the search for a subscriber runs past the last member",
 		source: "https://github.com/confluentinc/librdkafka/issues/2121",
 		make:   searchPastEnd,
+		says:   "index out of range",
 	},
 	{
-		name:   "the cursor wraps at the number of subscribers",
-		source: "https://github.com/confluentinc/librdkafka/issues/3159",
-		make:   wrapTooEarly,
+		name:    "the cursor wraps at the number of subscribers",
+		source:  "https://github.com/confluentinc/librdkafka/issues/3159",
+		make:    wrapTooEarly,
+		says:    "does not return",
+		endless: true,
 	},
 	{
 		name:   "only the leader's topics are assigned",
 		source: "https://github.com/tulios/kafkajs/issues/1040",
 		make:   leaderTopicsOnly,
+		says:   "has no owner",
 	},
 	{
 		name:   "all members are taken to have the same subscription",
 		source: "https://github.com/zendesk/ruby-kafka/pull/903",
 		make:   ignoreSubscriptions,
+		says:   "does not subscribe",
 	},
 	{
 		name:   "round robin starts again for each topic",
 		source: "https://github.com/tulios/kafkajs/pull/635",
 		make:   restartEachTopic,
+		says:   "on t=1,u=1",
 	},
 	{
 		name:   "partitions are divided among zero members",
 		source: "https://github.com/wvanbergen/kafka/issues/60",
 		make:   divideByNoMembers,
+		says:   "divide by zero",
 	},
 	{
 		name:   "range orders the members differently for each topic",
 		source: "https://github.com/IBM/sarama/issues/2243",
 		make:   orderByTopicHash,
+		says:   "static members get new ids",
 	},
 	{
 		name:   "the first member of the newest generation loses its claims",
@@ -66,6 +78,7 @@ var reportedBugs = []struct {
 		name:   "a partition that moves to a better rack is not withheld",
 		source: "https://github.com/apache/kafka/pull/13965",
 		make:   func(bug bool) strategy.Assignor { return rackMoves{bug: bug} },
+		says:   "is still owned by",
 	},
 }
 

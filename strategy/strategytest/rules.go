@@ -21,22 +21,22 @@ var rules = []rule{{
 }, {
 	name:        "answers",
 	explanation: "Every group must get an assignment: after an error or a panic, a fallback assigns instead.",
-	fix:         "have Assign skip odd metadata, or list what it cannot place in Assignment.Unassigned",
+	fix:         fixAnswers,
 	check:       checkAnswers,
 }, {
 	name:        "valid",
 	explanation: "An assignment must be complete and pass strategy.Validate: the consumer rejects any other.",
-	fix:         "check the assignment with strategy.Validate",
 	check:       checkValid,
 }, {
-	name:        "reasons",
-	explanation: "A partition with a subscriber may stay unassigned only for a reason that the test options allow.",
-	check:       checkReasons,
+	name: "reasons",
+	explanation: "A partition with a subscriber may stay unassigned only if the test options allow that, and the " +
+		"assignor's constraints or function admit no member.",
+	check: checkReasons,
 }, {
 	name: "deterministic",
 	explanation: "The same group must get the same assignment, whatever its order: a change of leader must not move " +
 		"partitions.",
-	fix:   "work on Group.Canonical(), and use no map order, clock or random numbers",
+	fix:   "keep no state between calls, and use no map order, clock or random numbers",
 	check: checkDeterministic,
 }, {
 	name:        "input",
@@ -47,7 +47,7 @@ var rules = []rule{{
 	name: "state",
 	explanation: "An assignment must depend only on the group, not on earlier calls, and must not change after it " +
 		"is returned.",
-	fix:   "keep no state in the assignor, and give each Assignment its own maps and slices",
+	fix:   "keep no state in the assignor",
 	check: checkState,
 }, {
 	name: "concurrent",
@@ -59,7 +59,7 @@ var rules = []rule{{
 	name: "context",
 	explanation: "When its context is done, Assign must return soon, with the context's error or a valid " +
 		"assignment: the rebalance does not wait for it.",
-	fix:   "check ctx.Err() in Assign, and return it or wrap it with %w",
+	fix:   fixContext,
 	check: checkContext,
 }, {
 	name: "cooperative",
@@ -69,10 +69,9 @@ var rules = []rule{{
 	check: checkCooperative,
 }, {
 	name:        "userdata",
-	explanation: "Missing or foreign user data must not make the assignment fail.",
-	fix: "ignore a Member.UserData that does not parse; " +
-		"keep UserData within 64 KiB, and let neither it nor OnAssignment panic or change its arguments",
-	check: checkUserData,
+	explanation: "Each member must keep and send its own user data, and cope with missing or foreign data.",
+	fix:         "ignore a Member.UserData that does not parse",
+	check:       checkUserData,
 }, {
 	name:        "explained",
 	explanation: "An explanation must match the assignment that it explains: operators act on it.",
@@ -83,4 +82,15 @@ var rules = []rule{{
 	explanation: "An assignor must declare the signals that it reads: a live group measures no others.",
 	fix:         diagnose.DeclareAdvice,
 	check:       checkSignals,
+}, {
+	name:        "restart",
+	explanation: "A static member must get the same partitions after a restart, although Kafka gives it a new id.",
+	fix:         fixRestart,
+	check:       checkRestart,
+}, {
+	// This rule is last, because it may end a call that a plugin then never finishes.
+	name:        "scale",
+	explanation: "A group that grows must get a valid assignment, also with hundreds of members.",
+	fix:         fixAnswers,
+	check:       checkScale,
 }}

@@ -10,9 +10,9 @@ import (
 
 // checkSignals looks for an undeclared signal that changes an assignment.
 func checkSignals(c *checker) {
-	declared := new([]string)
-	if err := c.callWithTimeout("Signals", func() { *declared = strategy.SignalsOf(c.shared) }); err != nil {
-		c.fault("Signals %v", err)
+	declared, err := ask(c, "Signals", func() []string { return strategy.SignalsOf(c.shared) })
+	if err != nil {
+		c.fault(failure("Signals", err))
 		return
 	}
 
@@ -25,10 +25,11 @@ func checkSignals(c *checker) {
 
 		group.Group = withSpikes(group.Group)
 		probe := diagnose.Probe(func(version *strategy.Group) (strategy.Assignment, error) {
-			return c.assign(context.Background(), c.shared, testGroup{group.name, version})
+			got := c.assign(context.Background(), c.shared, testGroup{group.name, version})
+			return got.answer, got.err
 		})
-		if names := probe.Undeclared(group.Group, *declared); len(names) > 0 {
-			c.faultAt(group, "the result depends on the undeclared signal %s", strings.Join(names, ", "))
+		if names := probe.Undeclared(group.Group, declared); len(names) > 0 {
+			c.faultAt(group, problemf("the result depends on the undeclared signal %s", strings.Join(names, ", ")))
 			return
 		}
 	}

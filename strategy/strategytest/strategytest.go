@@ -8,16 +8,17 @@
 // It runs the assignor on about a hundred ordinary and unusual groups and
 // checks a list of rules. For example, assignments must be complete and valid,
 // must not depend on input order, and must leave the group unchanged. Each
-// failure is reported with the group that caused it, in the format that
-// "assignctl assign" reads.
+// fault is reported once, with the smallest group that has it, in the format
+// that "assignctl assign" reads. What only may be a mistake gets a note.
 //
 // The package checks only rules that apply to every assignor. To measure the
 // quality of an assignment, use [strategy.Table.MeasureFor].
 package strategytest
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -28,21 +29,30 @@ import (
 // Options adjusts the checks. The zero value suits most assignors.
 type Options struct {
 	// Ineligible allows the assignor to leave a partition unassigned because no
-	// member is eligible.
+	// member is eligible. That is still a fault if its constraints admit a
+	// member, unless the function of [strategy.Choose] returned nil. An assignor
+	// without constraints or a function gets a note.
 	Ineligible bool
-	// Limit allows the assignor to leave a partition unassigned because every
+	// Limit is like Ineligible, for a partition that is unassigned because every
 	// member has reached its partition limit.
 	Limit bool
 	// Patience is how long one call may take before it counts as hung. The
 	// default is five seconds. It includes any wait for an overlapping call.
-	// The first timeout ends the checks.
+	// The first timeout ends the checks. Two limits do not depend on it: Assign
+	// must return within 10 seconds after its context has ended, and the large
+	// scale-out has that long, as in a live group.
 	Patience time.Duration
 	// Like is a group with the topics, labels and racks that the policy is
 	// written for. The checks also run on it, and on variations in which members
 	// are absent, copied or draining. A member with nil Topics subscribes to all.
 	// If Like is set, it is a fault to read a label that no member has; see
-	// [strategy.InputUser].
+	// [strategy.InputUser]. If it has static members, it is a fault to depend on
+	// their ids.
 	Like *strategy.Group
+	// Notes gets a line for each thing that may be a mistake but breaks no rule,
+	// after the last rule. If it is nil, Run logs the notes, and Check and Each
+	// drop them.
+	Notes io.Writer
 }
 
 // Run checks an assignor with the zero [Options], using one subtest per rule.
@@ -50,7 +60,7 @@ type Options struct {
 // that shares no state with the others. Run closes them all at the end.
 //
 // Run also logs what may be a mistake but breaks no rule, such as a new member
-// that stays idle. "go test -v" shows those notes.
+// that stays idle, or a slow call. "go test -v" shows those notes.
 func Run(t *testing.T, newAssignor func() strategy.Assignor) {
 	t.Helper()
 	Options{}.Run(t, newAssignor)
@@ -69,7 +79,7 @@ func (o Options) Run(t *testing.T, newAssignor func() strategy.Assignor) {
 	checks := newChecker(o, newAssignor)
 	defer func() {
 		if err := checks.close(); err != nil {
-			t.Errorf("closing the assignors: %v", err)
+			t.Error(err)
 		}
 	}()
 
@@ -85,19 +95,12 @@ func (o Options) Run(t *testing.T, newAssignor func() strategy.Assignor) {
 			}
 		})
 		if checks.ended {
-			return
+			break
 		}
 	}
 
-	// The rest may be mistakes but break no rule, so they are only logged.
-	if note := checks.idleNewcomer(); note != "" {
-		t.Log(note)
-	}
-	if o.Like != nil {
-		return // checkLike has already reported missing labels as faults
-	}
-	for _, label := range checks.missingLabels() {
-		t.Logf("the assignor reads the label %q, which no member has; give it to one in Options.Like", label)
+	if err := checks.writeNotes(cmp.Or(o.Notes, t.Output())); err != nil {
+		t.Error(err)
 	}
 }
 
@@ -116,7 +119,7 @@ func (o Options) Check(newAssignor func() strategy.Assignor) error {
 // Each is like Check, but reports progress. After each rule, it calls report
 // with the rule's name, a one-sentence description, and the faults found, if
 // any. The rules after a timeout are not reported. It returns only errors from
-// closing the assignors.
+// writing the notes and closing the assignors.
 func (o Options) Each(newAssignor func() strategy.Assignor, report func(rule, demand string, faults []*Fault)) error {
 	checks := newChecker(o, newAssignor)
 	for _, current := range rules {
@@ -127,16 +130,17 @@ func (o Options) Each(newAssignor func() strategy.Assignor, report func(rule, de
 		}
 	}
 
-	if err := checks.close(); err != nil {
-		return fmt.Errorf("closing the assignors: %w", err)
-	}
-	return nil
+	err := checks.writeNotes(cmp.Or(o.Notes, io.Discard))
+	return errors.Join(err, checks.close())
 }
 
 // A Fault is one way in which an assignor breaks a rule.
 type Fault struct {
 	Rule   string // the rule's name, as in the subtests of [Run]
 	Detail string // what happened, and with which group
+	// Group is the input that shows the fault, or nil if it needs none. Detail
+	// has only the size of a large group.
+	Group *strategy.Group
 }
 
 func (f *Fault) Error() string {

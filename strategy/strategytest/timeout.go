@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/assignkit/assignkit/internal/format/groupjson"
 )
 
 // errHang is wrapped by the error for a call that timed out.
@@ -15,65 +13,55 @@ var errHang = errors.New("does not return")
 // still hold a lock, or its plugin was killed, so later faults would only
 // repeat it.
 type timeout struct {
-	detail   string
+	finding
 	inAssign bool
 }
+
+const checksEnd = "\nthe checks end here, because a timeout affects later calls"
 
 // callWithTimeout runs f, and waits for at most [Options.Patience]. The first
 // argument identifies the call. After a timeout f keeps running, so the caller
 // must not access the variables that f writes.
-func (c *checker) callWithTimeout(what string, f func()) error {
+func (c *checker) callWithTimeout(what string, f func() error) error {
 	if c.timeout.Load() != nil {
 		return errHang
 	}
 
-	err := c.await(f)
+	err := await(c.Patience, f)
 	if errors.Is(err, errHang) {
-		c.timeout.CompareAndSwap(nil, &timeout{detail: fmt.Sprintf("%s %v\n%s", what, err, checksEnd)})
+		p := failure(what, err).fixedBy(fixHang)
+		p.text += checksEnd
+		c.timeout.CompareAndSwap(nil, &timeout{finding: finding{problem: p}})
 	}
 	return err
 }
 
-const checksEnd = "the checks end here, because a timeout affects later calls"
-
-// await runs f in a goroutine, and returns its panic, if any. After
-// [Options.Patience], it returns an error that wraps errHang.
-func (c *checker) await(f func()) error {
+// await runs f in a goroutine, and returns its error or its panic. After the
+// given time, it returns an error that wraps errHang.
+func await(patience time.Duration, f func() error) error {
 	// The buffer lets the goroutine end even if f returns after the timeout.
 	done := make(chan error, 1)
 	go func() { done <- guard(f) }()
 
-	timer := time.NewTimer(c.Patience)
+	timer := time.NewTimer(patience)
 	defer timer.Stop()
 	select {
 	case err := <-done:
 		return err
 	case <-timer.C:
-		return fmt.Errorf("%w within %v; %s", errHang, c.Patience, fixPatience)
+		return fmt.Errorf("%w within %v; %s", errHang, patience, fixPatience)
 	}
 }
 
 // noteAssignTimeout records that Assign timed out, unless another call did so
 // first. It is safe for concurrent use.
-func (c *checker) noteAssignTimeout(g testGroup, err error) {
-	fix := "return from Assign sooner, and once its context is done"
+func (c *checker) noteAssignTimeout(g testGroup, p problem) {
+	p.text += checksEnd
+	p.fix = fixSlowAssign
 	if c.isFunction() {
-		fix = fixSlowFunction
+		p.fix = fixSlowFunction
 	}
-	detail := fmt.Sprintf("group %q: %s\n%s\nfix: %s\n%s",
-		g.name, describe(err), checksEnd, fix, g.brief())
-	c.timeout.CompareAndSwap(nil, &timeout{detail: detail, inAssign: true})
-}
-
-// brief returns a small group as JSON. Of a large one it gives the size, which
-// is the likely cause of a timeout.
-func (g testGroup) brief() string {
-	const maxBytes = 2000
-	text := groupjson.AppendGroup(nil, g.Group)
-	if len(text) <= maxBytes {
-		return string(text)
-	}
-	return fmt.Sprintf("topics: %d, partitions: %d, members: %d", len(g.Topics), g.partitions(), len(g.Members))
+	c.timeout.CompareAndSwap(nil, &timeout{finding: finding{problem: p, group: g}, inAssign: true})
 }
 
 // endOnTimeout ends the checks if a call has timed out, and returns that fault.
@@ -84,5 +72,5 @@ func (c *checker) endOnTimeout(r rule) []*Fault {
 		return nil
 	}
 	c.ended = true
-	return []*Fault{{Detail: first.detail}}
+	return []*Fault{first.fault(r.fix)}
 }

@@ -2,62 +2,94 @@ package strategytest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// maxUserData is the size limit for a member's user data, in bytes.
-const maxUserData = 64 << 10
-
-// checkUserData runs two rebalances with the assignor's own user data. It then
-// corrupts some members' data, and still expects valid assignments.
+// checkUserData plays two rebalances with the assignor's own user data, and then
+// damages the data that Assign and OnAssignment get.
 func checkUserData(c *checker) {
 	// Use a new instance, because OnAssignment may change the assignor's state.
-	assignor := c.make()
-	if assignor == nil {
-		c.fault("creating another assignor failed")
+	assignor, ok := c.another()
+	if !ok {
 		return
 	}
 
+	// Each group takes a dozen calls, so use a sample of the small ones. A
+	// failed hook may spoil the instance, so the first fault ends the rule.
+	var sample []testGroup
 	for i, group := range c.groups {
-		// Each group takes a dozen calls, so use a sample of the small ones.
-		if i%4 != 0 || group.large() {
+		if i%4 != 0 || group.large() || len(group.Members) == 0 {
 			continue
 		}
-		if _, ok := c.answer(group); !ok {
-			continue
-		}
-
-		joined, ok := c.join(assignor, group)
-		if !ok {
-			return
-		}
-		answer, ok := c.withData(assignor, joined, "with its own user data")
-		if !ok {
-			return
-		}
-		notified := c.notify(assignor, joined, &answer)
-		if !notified {
-			return
-		}
-
-		// After OnAssignment, the assignor may send other user data.
-		joined, ok = c.join(assignor, joined)
-		if !ok {
-			return
-		}
-		if _, ok := c.withData(assignor, joined, "with its own user data after an assignment"); !ok {
-			return
-		}
-
-		for k := range corruptions {
-			if _, ok := c.withData(assignor, corrupt(joined, k), "with user data that is not its own"); !ok {
-				return
-			}
+		if len(c.judge(group, c.first(group))) == 0 {
+			sample = append(sample, group)
 		}
 	}
+	slices.SortStableFunc(sample, func(a, b testGroup) int { return cmp.Compare(a.size(), b.size()) })
+
+	member := &hooks{checker: c, assignor: assignor}
+	for _, group := range sample {
+		if !member.exchange(group) {
+			return
+		}
+	}
+	c.checkIsolation(member)
+}
+
+// exchange plays the rebalances of one group, whose members take turns with the
+// one instance. It reports whether all went well.
+func (h *hooks) exchange(group testGroup) bool {
+	joined, ok := h.join(group)
+	if !ok {
+		return false
+	}
+	answer, ok := h.assignWithData(joined, "with its own user data")
+	if !ok {
+		return false
+	}
+
+	// After OnAssignment, each member may send other user data.
+	for i := range joined.Members {
+		member := &joined.Members[i]
+		member.UserData, ok = h.receive(joined, member, receivedBy(joined.Group, member, &answer), "")
+		if !ok {
+			return false
+		}
+	}
+	if _, ok := h.assignWithData(joined, "with its own user data after an assignment"); !ok {
+		return false
+	}
+
+	for k := range corruptions {
+		if _, ok := h.assignWithData(corrupt(joined, k), "with user data that is not its own"); !ok {
+			return false
+		}
+	}
+	return h.receiveCorrupt(joined, &answer)
+}
+
+// receiveCorrupt gives the first member its assignment with each kind of damaged
+// data. The leader may run another version, or a fallback that sends none.
+func (h *hooks) receiveCorrupt(group testGroup, answer *strategy.Assignment) bool {
+	member := &group.Members[0]
+	for _, corruption := range corruptions {
+		received := receivedBy(group.Group, member, answer)
+		received.UserData = corruption(received.UserData)
+
+		circumstances := "with the foreign user data " + quoted(received.UserData)
+		if len(received.UserData) == 0 {
+			circumstances = "without user data, as from a fallback"
+		}
+		if _, ok := h.receive(group, member, received, circumstances); !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // corruptions lists ways to damage or replace a member's user data.
@@ -92,73 +124,33 @@ func corrupt(g testGroup, k int) testGroup {
 	return testGroup{g.name, damaged}
 }
 
-// join returns a copy of the group with the assignor's user data for every
-// member. If UserData misbehaves, it records a fault and returns false.
-func (c *checker) join(assignor strategy.Assignor, group testGroup) (testGroup, bool) {
-	joined := group.Clone()
-	for i := range joined.Members {
-		// UserData gets a copy of the topics, so that a change to them shows.
-		topics := slices.Sorted(slices.Values(joined.Members[i].Topics))
-		given := slices.Clone(topics)
-		data := new([]byte)
-		err := c.callWithTimeout("UserData", func() {
-			// An error is allowed: the member then sends no user data.
-			*data, _ = strategy.UserDataFor(assignor, given)
-		})
+// assignWithData calls Assign, and records a fault unless the result is valid.
+func (h *hooks) assignWithData(group testGroup, circumstances string) (strategy.Assignment, bool) {
+	got := h.assign(context.Background(), h.assignor, group)
 
-		switch {
-		case err != nil:
-			c.faultAt(group, "UserData %v", err)
-			return group, false
-		case !slices.Equal(topics, given):
-			c.faultAt(group, "UserData changes the list of topics %q to %q", topics, given)
-			return group, false
-		case len(*data) > maxUserData:
-			c.faultAt(group, "UserData returns %d bytes, but the maximum is %d", len(*data), maxUserData)
-			return group, false
-		}
-		joined.Members[i].UserData = *data
+	var problems []problem
+	if got.err != nil {
+		problems = []problem{failure("Assign", got.err)}
+	} else if err := strategy.Validate(group.Group, &got.answer, h.protocol(h.assignor)); err != nil {
+		problems = violations(err)
 	}
-	return testGroup{group.name, joined}, true
+
+	// The group's JSON has no user data.
+	for _, p := range problems {
+		p.text += "\nuser data:"
+		for i := range group.Members {
+			p.text += " " + quoted(group.Members[i].UserData)
+		}
+		h.faultAt(group, p.when(circumstances).fixedBy(""))
+	}
+	return deepCopy(&got.answer), len(problems) == 0
 }
 
-// withData calls Assign, and records a fault unless the result is valid.
-func (c *checker) withData(assignor strategy.Assignor, group testGroup, what string) (strategy.Assignment, bool) {
-	answer, err := c.assign(context.Background(), assignor, group)
-	if err != nil {
-		c.faultAt(group, "%s, %s\nuser data: %q", what, describe(err), sent(group.Group))
-		return answer, false
+// quoted shows the beginning of user data.
+func quoted(data []byte) string {
+	const shown = 24
+	if len(data) > shown {
+		return fmt.Sprintf("%q... (%d bytes)", data[:shown], len(data))
 	}
-
-	if err := strategy.Validate(group.Group, &answer, c.protocol(assignor)); err != nil {
-		c.faultAt(group, "%s, %v\nuser data: %q", what, err, sent(group.Group))
-		return answer, false
-	}
-	return answer, true
-}
-
-// sent returns each member's user data.
-func sent(g *strategy.Group) [][]byte {
-	var data [][]byte
-	for i := range g.Members {
-		data = append(data, g.Members[i].UserData)
-	}
-	return data
-}
-
-// notify calls OnAssignment once for each member. If a call panics or hangs, it
-// records a fault and returns false.
-func (c *checker) notify(assignor strategy.Assignor, group testGroup, answer *strategy.Assignment) bool {
-	for i := range group.Members {
-		id := group.Members[i].ID
-		received := strategy.Received{
-			Group: group.Name, Generation: group.Generation, Member: id,
-			Partitions: answer.Members[id], UserData: answer.UserData[id],
-		}
-		if err := c.callWithTimeout("OnAssignment", func() { strategy.Notify(assignor, received) }); err != nil {
-			c.faultAt(group, "OnAssignment %v", err)
-			return false
-		}
-	}
-	return true
+	return fmt.Sprintf("%q", data)
 }

@@ -1,0 +1,594 @@
+package strategytest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A mistake is a faulty assignor, with a twin that follows the advice it gets.
+type mistake struct {
+	name    string
+	make    variant
+	options Options
+	// follow changes the options, for advice that is about them.
+	follow func(o *Options)
+
+	rule      string
+	note      bool   // the rule passes, with a note
+	says, fix string // parts of the message
+}
+
+var (
+	patient    = Options{Patience: time.Minute}
+	ineligible = Options{Ineligible: true}
+)
+
+// same is a variant without a twin, for advice that is about the options.
+func same(newAssignor func() strategy.Assignor) variant { return either(newAssignor, newAssignor) }
+
+var mistakes = []mistake{{
+	name: "has no name", make: instead(always(named{})),
+	rule: "name", says: "empty", fix: rules[0].fix,
+}, {
+	name: "has another name each time",
+	make: instead(func() strategy.Assignor { return named{strconv.FormatUint(rand.Uint64(), 10)} }),
+	rule: "name", says: "the name is", fix: rules[0].fix,
+}, {
+	name: "cannot be made", make: instead(always(nil)),
+	rule: "name", says: "nil", fix: fixNew,
+}, {
+	name: "panics on an empty group",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		if bug || len(g.Members) > 0 {
+			_ = g.Members[0]
+		}
+		return nil
+	}),
+	rule: "answers", says: `group "nothing at all": Assign panics: `, fix: fixAnswers,
+}, {
+	name: "panics on a negative claim",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		for _, m := range g.Members {
+			for _, tp := range m.Owned {
+				if bug && len(tp.Partitions) > 0 {
+					_ = make([]bool, 1)[min(slices.Min(tp.Partitions), 0)]
+				}
+			}
+		}
+		return nil
+	}),
+	rule: "answers", says: "Assign panics: runtime error: index out of range [-", fix: fixAnswers,
+}, {
+	name: "returns an error for odd members",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		if bug && slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(m.Topics) == 0 }) {
+			return errStrange
+		}
+		return nil
+	}),
+	rule: "answers", says: "returns the error: strange", fix: fixAnswers,
+}, {
+	name: "a function picks beyond the members",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug {
+			return c.Members[c.Partition]
+		}
+		return modulo(c)
+	}),
+	rule: "answers", says: "the function failed at mistakes_test.go", fix: functionFixes["answers"],
+}, {
+	name: "the constraints panic on an empty group",
+	make: func(bug bool) strategy.Assignor {
+		return strategy.ChooseWithin("f", strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+			if bug {
+				_ = t.Group.Members[0]
+			}
+			return strategy.Constraints{}
+		}), modulo)
+	},
+	rule: "answers", says: "the constraints panic", fix: fixConstraints,
+}, {
+	name: "hangs", make: instead(always(assignorFunc(hangs))),
+	rule: "answers", says: "does not return", fix: fixSlowAssign,
+}, {
+	name: "is slower than the patience", make: same(always(working(ifLarge(6 * time.Second))(false))),
+	follow: func(o *Options) { o.Patience = time.Minute },
+	rule:   "answers", says: "does not return within 5s", fix: fixPatience,
+}, {
+	name: "a function is slow",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug {
+			time.Sleep(time.Second)
+		}
+		return modulo(c)
+	}),
+	rule: "answers", says: "does not return", fix: fixSlowFunction,
+}, {
+	name: "misspells a label", options: Options{Like: tiers},
+	make: either(always(reading{assignorFunc(good), "teir"}), always(reading{assignorFunc(good), "tier"})),
+	rule: "answers", says: `the label "teir"`, fix: fixLabel,
+}, {
+	name: "reads a label that only its own groups have", make: same(always(reading{assignorFunc(good), "plan"})),
+	follow: func(o *Options) {
+		o.Like = tiers.Clone()
+		o.Like.Members[0].Labels["plan"] = "trial"
+	},
+	rule: "answers", note: true, says: `the label "plan"`, fix: "give it to one in Options.Like",
+}, {
+	name: "is tested on a group without members", make: same(always(assignorFunc(good))),
+	options: Options{Like: &strategy.Group{Topics: tiers.Topics}},
+	follow:  func(o *Options) { o.Like = tiers },
+	rule:    "answers", says: "checks nothing", fix: fixLikeUnused,
+}, {
+	name: "drops a partition",
+	make: after(func(g *strategy.Group, a *strategy.Assignment) {
+		if id, list := some(g, a); id != "" && len(list[0].Partitions) > 1 {
+			list[0].Partitions = list[0].Partitions[1:]
+		}
+	}),
+	rule: "valid", says: "has no owner", fix: violationFixes[strategy.RuleComplete],
+}, {
+	name: "assigns twice",
+	make: after(func(g *strategy.Group, a *strategy.Assignment) {
+		if id, list := some(g, a); id != "" {
+			list[0].Partitions = append(list[0].Partitions, slices.Max(list[0].Partitions))
+		}
+	}),
+	rule: "valid", says: "is already assigned to", fix: violationFixes[strategy.RuleOnce],
+}, {
+	name: "assigns to a member that is not there",
+	make: after(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }),
+	rule: "valid", says: "not in the group", fix: violationFixes[strategy.RuleMember],
+}, {
+	name: "forgets members without partitions",
+	make: after(func(_ *strategy.Group, a *strategy.Assignment) {
+		for id, list := range a.Members {
+			if len(list) == 0 {
+				delete(a.Members, id)
+			}
+		}
+	}),
+	rule: "valid", says: "has no entry", fix: violationFixes[strategy.RuleMember],
+}, {
+	name: "ignores subscriptions", make: instead(always(assignorFunc(everybody))),
+	rule: "valid", says: "does not subscribe", fix: violationFixes[strategy.RuleSubscription],
+}, {
+	name: "keeps claims on deleted topics",
+	make: after(func(g *strategy.Group, a *strategy.Assignment) {
+		for _, m := range g.Members {
+			if len(m.Owned) > 0 && m.Owned[0].Topic == "gone" {
+				a.Members[m.ID] = append(m.Owned[:1:1], a.Members[m.ID]...)
+			}
+		}
+	}),
+	rule: "valid", says: "is not a topic of the group", fix: violationFixes[strategy.RuleTopic],
+}, {
+	name: "assigns a partition that does not exist",
+	make: after(func(g *strategy.Group, a *strategy.Assignment) {
+		if id, list := some(g, a); id != "" {
+			list[0].Partitions = append(list[0].Partitions, 1<<20)
+		}
+	}),
+	rule: "valid", says: "has no partition", fix: violationFixes[strategy.RulePartition],
+}, {
+	name: "does not sort",
+	make: after(func(g *strategy.Group, a *strategy.Assignment) {
+		_, list := some(g, a)
+		slices.Reverse(list)
+	}),
+	rule: "valid", says: "is out of order", fix: violationFixes[strategy.RuleOrder],
+}, {
+	name: "gives a false reason", make: instead(unassigning(strategy.ReasonDraining)),
+	rule: "valid", says: "a subscriber that is not draining", fix: violationFixes[strategy.RuleReason],
+}, {
+	name: "withholds although it is eager", make: instead(unassigning(strategy.ReasonWithheld)),
+	rule: "valid", says: "no further round", fix: violationFixes[strategy.RuleReason],
+}, {
+	name: "ignores its own constraints", options: Options{Like: tiers, Ineligible: true},
+	make: either(always(constrained{assignorFunc(good), goldOnly}), always(strategy.ChooseWithin("f", goldOnly, modulo))),
+	rule: "valid", says: "is not eligible", fix: violationFixes[strategy.RuleConstraint],
+}, {
+	name: "drops partitions that its constraints allow", options: ineligible,
+	make: func(bug bool) strategy.Assignor { return constrained{byWeight(bug), goldOnly} },
+	rule: "reasons", says: `constraints admit member "a"`, fix: fixNeedless,
+}, {
+	name: "drops partitions by a rule that its constraints lack", options: ineligible,
+	make: either(always(constrained{byWeight(true), goldOnly}), always(constrained{byWeight(true), lightOnly})),
+	rule: "reasons", says: `constraints admit member "a"`, fix: fixNeedless,
+}, {
+	name: "stops below its limit", options: Options{Limit: true},
+	make: either(always(constrained{assignorFunc(capped), atMost(3)}), always(constrained{assignorFunc(capped), atMost(2)})),
+	rule: "reasons", says: `reason "limit", but`, fix: fixNeedless,
+}, {
+	name: "a wrapper drops what its function has placed", options: ineligible,
+	make: func(bug bool) strategy.Assignor {
+		return altering{strategy.ChooseWithin("f", goldOnly, modulo), func(_ *strategy.Table, owner []int32) {
+			if bug && len(owner) == 7 {
+				owner[6] = strategy.NoOwner
+			}
+		}}
+	},
+	rule: "reasons", says: "constraints admit member", fix: fixNeedless,
+}, {
+	name: "leaves holes without constraints", make: byWeight,
+	rule: "reasons", says: `reason "ineligible"`, fix: fixUnexplained,
+}, {
+	name: "leaves holes that the options allow", options: ineligible,
+	make: either(always(byWeight(true)), always(constrained{byWeight(true), lightOnly})),
+	rule: "reasons", note: true, says: "no constraint explains it", fix: "state in Constraints",
+}, {
+	name: "needs Options.Ineligible", make: same(always(constrained{byWeight(true), lightOnly})),
+	follow: func(o *Options) { o.Ineligible = true },
+	rule:   "reasons", says: "fix: if that is intended", fix: fixIneligible,
+}, {
+	name: "needs Options.Limit", make: same(always(constrained{assignorFunc(capped), atMost(2)})),
+	follow: func(o *Options) { o.Limit = true },
+	rule:   "reasons", says: "fix: if that is intended", fix: fixLimit,
+}, {
+	name: "a function returns the owner of a new partition",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug {
+			return c.Owner
+		}
+		return keepOrModulo(c)
+	}),
+	rule: "reasons", says: `reason "ineligible"`, fix: fixNil,
+}, {
+	name: "a function declines on purpose, within constraints",
+	make: same(always(strategy.ChooseWithin("f", atMost(1<<20), func(c strategy.Choice) *strategy.Member {
+		if c.Partition == 1 {
+			return nil
+		}
+		return modulo(c)
+	}))),
+	follow: func(o *Options) { o.Ineligible = true },
+	rule:   "reasons", says: "t-1", fix: fixIneligible,
+}, {
+	name: "follows the order of a map", make: instead(func() strategy.Assignor { return &turning{} }),
+	rule: "deterministic", says: "asked again", fix: ruleNamed("deterministic").fix,
+}, {
+	name: "follows the order of the members",
+	make: func(bug bool) strategy.Assignor {
+		return assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+			if !bug {
+				g = g.Canonical()
+			}
+			return memberOrder(ctx, g)
+		})
+	},
+	rule: "deterministic", says: `in reverse, the assignment differs: t-0 goes to "a", and then goes to "b"`, fix: fixOrder,
+}, {
+	name: "a function counts its calls", make: counting,
+	rule: "deterministic", says: "asked again", fix: fixStatelessFunction,
+}, {
+	name: "cleans claims in place",
+	make: changing(func(m *strategy.Member) {
+		for _, tp := range m.Owned {
+			slices.Sort(tp.Partitions)
+		}
+	}),
+	rule: "input", says: "Assign modified the group, in Group.Members[", fix: ruleNamed("input").fix,
+}, {
+	name: "sorts the members in place",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		if !bug {
+			g = g.Clone()
+		}
+		slices.SortFunc(g.Members, func(a, b strategy.Member) int { return b.Compare(&a) })
+		return nil
+	}),
+	rule: "input", says: "Group.Members[0].ID: a became b", fix: ruleNamed("input").fix,
+}, {
+	name: "writes user data", make: changing(func(m *strategy.Member) { clear(m.UserData) }),
+	rule: "input", says: "UserData[0]: 255 became 0", fix: ruleNamed("input").fix,
+}, {
+	name: "appends to a subscription", make: changing(func(m *strategy.Member) { _ = append(m.Topics, "one more") }),
+	rule: "input", says: "in place", fix: ruleNamed("input").fix,
+}, {
+	name: "a function writes a label",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug && c.Members[0].Labels != nil {
+			c.Members[0].Labels["seen"] = "yes"
+		}
+		return modulo(c)
+	}),
+	rule: "input", says: "Labels", fix: functionFixes["input"],
+}, {
+	name: "keeps state", make: instead(func() strategy.Assignor { return &rotating{} }),
+	rule: "state", says: "after other groups", fix: ruleNamed("state").fix,
+}, {
+	name: "returns the same memory again", make: instead(func() strategy.Assignor { return &recycling{} }),
+	rule: "state", says: "later calls modified", fix: fixOwnMemory,
+}, {
+	name: "has one scratch for all calls", make: instead(func() strategy.Assignor { return &scratch{} }),
+	rule: "concurrent", says: "during concurrent calls", fix: ruleNamed("concurrent").fix,
+}, {
+	name: "hangs once the context has ended", make: instead(always(assignorFunc(waits))),
+	rule: "context", says: "does not return", fix: fixSlowAssign,
+}, {
+	name: "ignores the context for 11 s", options: patient, make: working(ifLarge(11 * time.Second)),
+	rule: "context", says: "returns 11s after its context has ended", fix: fixContext,
+}, {
+	name: "ignores the context for 2 s", make: working(ifLarge(2 * time.Second)),
+	rule: "context", note: true, says: "returns 2s after its context has ended", fix: fixContext,
+}, {
+	name: "returns nothing when the context ends",
+	make: instead(always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+		a, _ := good(ctx, g)
+		return a, nil
+	}))),
+	rule: "context", says: "without an error", fix: fixContext,
+}, {
+	name: "hides why it gives up",
+	make: before(func(ctx context.Context, _ *strategy.Group, bug bool) error {
+		if bug && ctx.Err() != nil {
+			return errors.New("gave up")
+		}
+		return ctx.Err()
+	}),
+	rule: "context", says: "gave up", fix: fixContext,
+}, {
+	name: "claims to be cooperative",
+	make: either(always(claiming{assignorFunc(good)}), always(strategy.Cooperative(assignorFunc(good)))),
+	rule: "cooperative", says: "still owned by", fix: violationFixes[strategy.RuleOwned],
+}, {
+	name: "a wrapper moves a partition after its function",
+	make: func(bug bool) strategy.Assignor {
+		wrapper := altering{strategy.Choose("f", keepOrModulo), pinFirst}
+		if bug {
+			return wrapper
+		}
+		return strategy.Cooperative(wrapper)
+	},
+	rule: "cooperative", says: "owned: t-0", fix: violationFixes[strategy.RuleOwned],
+}, {
+	name: "never settles",
+	make: either(always(strategy.Cooperative(assignorFunc(restless))), always(strategy.Cooperative(assignorFunc(good)))),
+	rule: "cooperative", says: "not settled in 3 rounds: t-0 is taken from", fix: ruleNamed("cooperative").fix,
+}, {
+	name: "withholds for ever",
+	make: either(always(claiming{assignorFunc(stubborn)}), always(strategy.Cooperative(assignorFunc(good)))),
+	rule: "cooperative", says: "nobody owns it", fix: violationFixes[strategy.RuleReason],
+}, {
+	name: "a function follows the generation",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug {
+			return c.Members[int(c.Group.Generation/2)%len(c.Members)]
+		}
+		return keepOrModulo(c)
+	}),
+	rule: "cooperative", says: "not settled", fix: functionFixes["cooperative"],
+}, {
+	name: "panics on user data", make: instead(always(trusting{assignorFunc(good)})),
+	rule: "userdata", says: "Assign panics", fix: ruleNamed("userdata").fix,
+}, {
+	name: "a function panics on user data",
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if data := c.Members[0].UserData; bug && len(data) == 64 {
+			_ = data[len(data)+int(data[0])]
+		}
+		return modulo(c)
+	}),
+	rule: "userdata", says: "with user data that is not its own", fix: functionFixes["userdata"],
+}, {
+	name: "sends too much",
+	make: either(always(talkative{assignorFunc(good)}), always(sending{assignorFunc(good), func([]string) ([]byte, error) {
+		return make([]byte, 64<<10), nil
+	}})),
+	rule: "userdata", says: "bytes", fix: fixUserDataSize,
+}, {
+	name: "sorts the topics of a join",
+	make: sends(func(topics []string, bug bool) ([]byte, error) {
+		if !bug {
+			topics = slices.Clone(topics)
+		}
+		slices.Reverse(topics)
+		return nil, nil
+	}),
+	rule: "userdata", says: "changes the list", fix: fixHookArguments,
+}, {
+	name: "UserData hangs",
+	make: sends(func(_ []string, bug bool) ([]byte, error) {
+		if bug {
+			time.Sleep(hangTime)
+		}
+		return nil, nil
+	}),
+	rule: "userdata", says: "UserData does not return", fix: fixHang,
+}, {
+	name: "UserData fails after every assignment",
+	make: learning(func(strategy.Received) ([]byte, error) { return nil, errStrange }),
+	rule: "userdata", says: "after an assignment, UserData returns the error: strange", fix: fixUserDataError,
+}, {
+	name: "UserData fails until the first assignment",
+	make: either(
+		func() strategy.Assignor { return remembering{&memory{err: errStrange}, learn} },
+		func() strategy.Assignor { return remembering{new(memory), learn} }),
+	rule: "userdata", note: true, says: "before the first assignment", fix: fixUserDataError,
+}, {
+	name: "OnAssignment reads the first partition",
+	make: learning(func(r strategy.Received) ([]byte, error) { return []byte(r.Partitions[0].Topic), nil }),
+	rule: "userdata", says: "OnAssignment panics", fix: fixOnAssignment,
+}, {
+	name: "OnAssignment reads the first byte",
+	make: learning(func(r strategy.Received) ([]byte, error) { return []byte{r.UserData[0]}, nil }),
+	rule: "userdata", says: "without user data, as from a fallback, OnAssignment panics", fix: fixForeignData,
+}, {
+	name: "OnAssignment fails on another version's data",
+	make: learning(func(r strategy.Received) ([]byte, error) {
+		if len(r.UserData) > 0 && r.UserData[0] != 1 {
+			return nil, errStrange
+		}
+		return learn(r)
+	}),
+	rule: "userdata", says: `with the foreign user data "\xff", UserData returns the error`, fix: fixForeignData,
+}, {
+	name: "OnAssignment clears its argument",
+	make: learning(func(r strategy.Received) ([]byte, error) {
+		clear(r.UserData)
+		return nil, nil
+	}),
+	rule: "userdata", says: "OnAssignment changes its argument", fix: fixHookArguments,
+}, {
+	name: "keeps its memory in a package variable", make: sharing,
+	rule: "userdata", says: "one instance changes another", fix: fixSharedState,
+}, {
+	name: "explains another answer", make: instead(always(lying{assignorFunc(good)})),
+	rule: "explained", says: "the explanation says", fix: ruleNamed("explained").fix,
+}, {
+	name: "reads an undeclared signal",
+	make: declaring("cpu", func(c strategy.Choice) *strategy.Member {
+		return c.Members[int(8*c.Members[0].Signals["cpu"])%len(c.Members)]
+	}),
+	rule: "signals", says: "undeclared signal cpu", fix: ruleNamed("signals").fix,
+}, {
+	name: "reads an undeclared signal above a threshold",
+	make: declaring(strategy.SignalLag, func(c strategy.Choice) *strategy.Member {
+		if lag := c.Group.Topics[0].Signals[strategy.SignalLag]; len(lag) > 0 && slices.Max(lag) > 1e5 {
+			return c.Members[len(c.Members)-1]
+		}
+		return c.Members[0]
+	}),
+	rule: "signals", says: "undeclared signal lag", fix: ruleNamed("signals").fix,
+}, {
+	name: "hashes ids", make: hashing,
+	rule: "restart", note: true, says: "static members get new ids", fix: fixRestart,
+}, {
+	name: "hashes the ids of static members", options: Options{Like: statefulSet}, make: hashing,
+	rule: "restart", says: "static members get new ids, orders-", fix: fixRestart,
+}, {
+	name: "compares a static member's id", options: Options{Like: statefulSet}, make: function(pinning),
+	rule: "restart", says: `orders-0 goes to "pod-0" instead of "pod-1"`, fix: fixRestart,
+}, {
+	name: "takes 6 s for a scale-out",
+	make: either(always(working(inScaleOut(6*time.Second))(true)), always(assignorFunc(good))),
+	rule: "scale", note: true, says: "450 members and 3000 partitions: Assign takes 6s", fix: "allows 10s",
+}, {
+	name: "misses the live limit in a scale-out",
+	make: either(always(working(inScaleOut(time.Minute))(false)), always(assignorFunc(good))),
+	rule: "scale", note: true, says: "has not finished after 10s", fix: "allows 10s",
+}, {
+	name: "ignores the context in a scale-out", options: patient, make: working(inScaleOut(30 * time.Second)),
+	rule: "scale", says: "still runs 10s after its context has ended", fix: fixSlowAssign,
+}, {
+	name: "fails only with hundreds of members",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		if bug && len(g.Members) > 400 {
+			return errStrange
+		}
+		return nil
+	}),
+	rule: "scale", says: "members: 450; Fault.Group has the group", fix: fixAnswers,
+}, {
+	name: "rounds the quota up", make: quotas,
+	rule: "scale", note: true, says: "with 3 members on t=4, member", fix: fixIdle,
+}, {
+	name: "a function always keeps the owner",
+	make: either(always(strategy.Choose("f", keepOrModulo)), always(strategy.Choose("f", fewest))),
+	rule: "scale", note: true, says: "stays idle", fix: fixIdle,
+}, {
+	name: "a function always keeps the owner, in the author's group", options: Options{Like: statefulSet},
+	make: either(always(strategy.Choose("f", keepOrModulo)), always(strategy.Choose("f", fewest))),
+	rule: "scale", note: true, says: `on orders=6, member "pod-0-new" stays idle`, fix: fixIdle,
+}}
+
+// declaring makes a variant of a function that declares its signal, or forgets to.
+func declaring(signal string, choose func(strategy.Choice) *strategy.Member) variant {
+	a := strategy.Choose("f", choose)
+	return either(always(a), always(strategy.WithSignals(a, signal)))
+}
+
+func ruleNamed(name string) rule {
+	return rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == name })]
+}
+
+// outcome applies one rule on virtual time. Other rules would make some of the
+// faulty assignors trigger the race detector.
+func outcome(t *testing.T, o Options, name string, newAssignor func() strategy.Assignor) (faults, notes string) {
+	t.Helper()
+	virtual(t, func(t *testing.T) {
+		// Large groups take most of the time, and one of them is enough here.
+		c := newChecker(o, newAssignor)
+		c.groups = slices.DeleteFunc(c.groups, func(g testGroup) bool { return g.large() && g.name != "large 0" })
+		for _, f := range c.apply(ruleNamed(name)) {
+			faults += f.Error() + "\n"
+		}
+
+		var written strings.Builder
+		if err := c.writeNotes(&written); err != nil {
+			t.Error(err)
+		}
+		notes = written.String()
+	})
+	return faults, notes
+}
+
+// Each mistake gets a short message with advice, and following that ends it.
+func TestMistakes(t *testing.T) {
+	t.Parallel()
+	for _, m := range mistakes {
+		t.Run(m.name, func(t *testing.T) {
+			t.Parallel()
+			message, notes := outcome(t, m.options, m.rule, func() strategy.Assignor { return m.make(true) })
+
+			if m.note {
+				if message != "" {
+					t.Errorf("faults = %s, want only a note", message)
+				}
+				message = notes
+			}
+			if !strings.Contains(message, m.says) || !strings.Contains(message, m.fix) {
+				t.Errorf("message = %s\nwant %q and %q", cmp.Or(message, "none"), m.says, m.fix)
+			}
+			if len(message) > 24*80 {
+				t.Errorf("message has %d bytes, want it to fit a screen:\n%s", len(message), message)
+			}
+
+			options := m.options
+			if m.follow != nil {
+				m.follow(&options)
+			}
+			faults, notes := outcome(t, options, m.rule, func() strategy.Assignor { return m.make(false) })
+			if faults != "" || m.note && strings.Contains(notes, m.says) {
+				t.Errorf("after following the advice: %s%s\nwant no message", faults, notes)
+			}
+		})
+	}
+}
+
+func TestUserDataThatFollowsAClockIsNotShared(t *testing.T) {
+	t.Parallel()
+	for period := int32(1); period <= 12; period++ {
+		calls := new(atomic.Int32)
+		newAssignor := func() strategy.Assignor { return ticking{assignorFunc(good), period, calls} }
+
+		faults, _ := outcome(t, Options{}, "userdata", newAssignor)
+
+		if faults != "" {
+			t.Errorf("with a tick every %d calls: %s, want no fault", period, faults)
+		}
+	}
+}
+
+func TestCorrectAssignorGetsNoNote(t *testing.T) {
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		var notes strings.Builder
+
+		err := Options{Like: statefulSet, Notes: &notes}.Check(always(quotas(false)))
+
+		if err != nil || notes.Len() > 0 {
+			t.Errorf("Check = %v with notes %q, want neither", err, &notes)
+		}
+	})
+}

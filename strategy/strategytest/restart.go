@@ -1,0 +1,139 @@
+package strategytest
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// checkRestart gives static members new ids, as Kafka does when they restart. An
+// assignor may be meant for dynamic members only, so a change is a fault only
+// if Options.Like has static members.
+func checkRestart(c *checker) {
+	web := alike(4, 12)
+	for m := range web.Members {
+		web.Members[m].ID = fmt.Sprintf("web-%d", m)
+	}
+	web.Leader = web.Members[0].ID
+	others := []*strategy.Group{web}
+
+	if c.Like != nil {
+		like := testGroup{"Options.Like", subscribed(c.Like)}
+		if change := c.changeOnRestart(like); change != "" {
+			c.faultAt(like, problemf("when static members get new ids, %s", change))
+			return
+		}
+		others = append(others, like.Group)
+	}
+
+	for _, group := range others {
+		if change := c.changeOnRestart(testGroup{"static members that restart", allStatic(group)}); change != "" {
+			c.notef("when static members get new ids, as on each restart, %s; "+
+				"if the members are static, %s", change, fixRestart)
+			return
+		}
+	}
+}
+
+// allStatic returns a copy of the group in which every member is static.
+func allStatic(g *strategy.Group) *strategy.Group {
+	g = g.Clone()
+	for m := range g.Members {
+		member := &g.Members[m]
+		member.InstanceID = cmp.Or(member.InstanceID, member.ID)
+	}
+	return g
+}
+
+// changeOnRestart describes a partition whose owner depends on the ids of static
+// members, or returns "".
+func (c *checker) changeOnRestart(group testGroup) string {
+	isStatic := func(m strategy.Member) bool { return m.InstanceID != "" }
+	if !slices.ContainsFunc(group.Members, isStatic) || group.Check() != nil {
+		return ""
+	}
+	probe := diagnose.Probe(func(version *strategy.Group) (strategy.Assignment, error) {
+		got := c.assign(context.Background(), c.shared, testGroup{group.name, version})
+		return got.answer, got.err
+	})
+
+	// The given ids show a comparison with a fixed id, and further new ones show
+	// a hash.
+	random := rand.New(rand.NewPCG(1, 2029))
+	given := group.Canonical()
+	after := restarted(given, random)
+	for _, before := range []*strategy.Group{given, restarted(given, random), restarted(given, random)} {
+		// Sorting by id is harmless, since Kafka's ids begin with the instance
+		// id. So compare only ids that sort alike.
+		if slices.Equal(orderByID(before), orderByID(after)) && probe.Differs(before, after) {
+			return describeRestart(probe, before, after)
+		}
+	}
+	return ""
+}
+
+// restarted returns a copy of a canonical group in which each static member has
+// a new id of Kafka's form: its instance id and a UUID.
+func restarted(g *strategy.Group, random *rand.Rand) *strategy.Group {
+	next := g.Clone()
+	for m := range next.Members {
+		member := &next.Members[m]
+		if member.InstanceID == "" {
+			continue
+		}
+
+		member.ID = fmt.Sprintf("%s-%08x-%04x-4%03x-8%03x-%012x", member.InstanceID,
+			random.Uint32(), random.IntN(1<<16), random.IntN(1<<12), random.IntN(1<<12), random.Int64N(1<<48))
+		if g.Members[m].ID == g.Leader {
+			next.Leader = member.ID
+		}
+	}
+	return next.Canonical()
+}
+
+// orderByID returns the members' indexes, sorted by member id.
+func orderByID(g *strategy.Group) []int {
+	order := make([]int, len(g.Members))
+	for m := range order {
+		order[m] = m
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(g.Members[a].ID, g.Members[b].ID) })
+	return order
+}
+
+// describeRestart names the first partition that changes hands between two
+// versions of a group, which differ only in ids.
+func describeRestart(probe diagnose.Probe, before, after *strategy.Group) string {
+	var owners [2][]int32
+	var table *strategy.Table
+	for i, version := range []*strategy.Group{before, after} {
+		assignment, err := probe(version)
+		if err == nil {
+			table, err = strategy.Tabulate(version)
+		}
+		if err != nil {
+			return failure("Assign", err).text
+		}
+		owners[i] = table.Owners(&assignment)
+	}
+
+	name := func(m int32) string {
+		if m < 0 {
+			return "no member"
+		}
+		return fmt.Sprintf("%q", cmp.Or(after.Members[m].InstanceID, after.Members[m].ID))
+	}
+	for i := range table.Len() {
+		if owners[0][i] != owners[1][i] {
+			p := table.Name(i)
+			return fmt.Sprintf("%s-%d goes to %s instead of %s",
+				p.Topic, p.Partition, name(owners[1][i]), name(owners[0][i]))
+		}
+	}
+	return ""
+}
