@@ -1,6 +1,6 @@
 // Package guard calls an application's code, and turns a panic or a
 // runtime.Goexit into an error. It also provides context timeouts that can be
-// paused.
+// paused, and reports slow calls.
 package guard
 
 import (

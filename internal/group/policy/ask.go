@@ -101,7 +101,9 @@ func (f unitFunc) Unit(g *strategy.Group, t *strategy.Topic, partition int32) st
 func (r *Round) askUnits(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (strategy.UnitProvider, error) {
+	stop := guard.Watch(ctx, "Unit")
 	names, err := ask(ctx, r.timeAfter(ctx, d), t, unitNamesOf(a))
+	stop()
 	if err != nil {
 		all := func(*strategy.Group, *strategy.Topic, int32) string { return "all" }
 		return unitFunc(all), fmt.Errorf("the assignor's units are unknown: %w", err)
@@ -147,6 +149,9 @@ func askConstraints(
 	if strategy.ConstrainerOf(a) == nil {
 		return strategy.Constraints{}, nil
 	}
+
+	stop := guard.Watch(ctx, "Constraints")
+	defer stop()
 	return ask(ctx, timeout, t, func(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 		return strategy.ConstraintsOf(ctx, a, t)
 	})

@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -125,6 +126,9 @@ var errTimedOut = fmt.Errorf("%w earlier in this rebalance", strategy.ErrUnanswe
 
 // call runs the assignor once, and notes in d which assignor decided.
 func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strategy.Assignment, error) {
+	stop := guard.Watch(ctx, "Assign")
+	defer stop()
+
 	d.By, d.Failures = r.first(), nil
 	chain, ok := r.Assignor.(*strategy.FallbackAssignor)
 	switch {
