@@ -27,7 +27,7 @@ type Result struct {
 
 	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
 	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step
-	Doubts   []string                `json:"-"` // about the assertions and the rules
+	Doubts   []string                `json:"-"` // about the assertions and the strategy
 
 	// Simulation holds each step's group, assignment and moves. It is set only
 	// with [Options.Keep].

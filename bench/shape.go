@@ -90,7 +90,7 @@ func (s Shape) Group(ctx context.Context, phase string, assignor strategy.Assign
 	}
 
 	// The other phases start from the assignor's own result.
-	assignment, err := assignor.Assign(ctx, preview.Subscribed(fresh))
+	assignment, err := preview.Assign(ctx, assignor, preview.Subscribed(fresh))
 	if err != nil {
 		return nil, err
 	}

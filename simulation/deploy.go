@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -77,6 +78,8 @@ func Deploys(
 		return nil, errors.New("the scenario, its result and its times differ in the number of steps")
 	}
 
+	ctx = guard.ForStrategy(ctx, result.Strategy)
+	ctx = guard.At(ctx, "deploy with revisions")
 	var deploys []DeployMoves
 	for _, span := range spans {
 		deploy := span.count(result)

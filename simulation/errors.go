@@ -50,8 +50,10 @@ type RunError struct {
 }
 
 func (e *RunError) Error() string {
-	return fmt.Sprintf("%s: step %d (%s): %v", e.Strategy, e.Step, e.Event, e.Err)
+	return fmt.Sprintf("%s: %s: %v", e.Strategy, stepName(e.Step, e.Event), e.Err)
 }
+
+func stepName(number int, event string) string { return fmt.Sprintf("step %d (%s)", number, event) }
 
 func (e *RunError) Unwrap() error { return e.Err }
 

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -128,5 +130,66 @@ func TestHangingHookIsAbandoned(t *testing.T) {
 	}})
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v", err)
+	}
+}
+
+// locking holds one lock in Assign and in Close.
+type locking struct {
+	hooked
+	lock   chan struct{}
+	assign func()
+}
+
+func (l *locking) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	l.lock <- struct{}{}
+	defer func() { <-l.lock }()
+	l.assign()
+	return l.hooked.Assign(ctx, g)
+}
+
+func (l *locking) Close() error {
+	l.lock <- struct{}{}
+	<-l.lock
+	return nil
+}
+
+func TestRunReturnsWhileAnInstanceIsStuck(t *testing.T) {
+	for _, method := range []string{"New", "Assign"} {
+		t.Run(method, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				ctx, cancel := context.WithCancel(t.Context())
+				defer cancel()
+				hang := func() {
+					cancel()
+					<-t.Context().Done()
+				}
+				a := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
+					if method == "New" {
+						hang()
+					}
+					return &locking{lock: make(chan struct{}, 1), assign: hang}, nil
+				})
+
+				_, err := Run(ctx, hookScenario(), "spec", a)
+				if !errors.Is(err, context.Canceled) {
+					t.Errorf("Run = %v, want context.Canceled", err)
+				}
+			})
+		})
+	}
+}
+
+func TestProbeOfIDsGivesTheFactoryItsOwnMembers(t *testing.T) {
+	a := PerMember(&hooked{}, func(m *strategy.Member) (strategy.Assignor, error) {
+		if m.InstanceID == "a" && m.ID != "a" {
+			return nil, errors.New("no configuration for " + m.ID)
+		}
+		return &hooked{}, nil
+	})
+
+	ctx := optional.CollectDoubts(t.Context())
+	_, err := Run(ctx, hookScenario(), "spec", a)
+	if doubts := optional.Doubts(ctx, "spec"); err != nil || doubts != nil {
+		t.Errorf("Run = %v with the doubts %q, want neither", err, doubts)
 	}
 }

@@ -87,7 +87,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	hooks := r.hooks
 	if substitute {
 		hooks = preview.NewHooks(group.Name, chosen)
-		defer hooks.Close()
+		defer hooks.Close(ctx)
 	}
 
 	// As in JoinGroup, the members send their metadata to the leader.
@@ -136,7 +136,7 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	again = withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(group, &assignment)
 	if r.rollout != nil {
 		r.rollout.Note(decision)
-		return r.endRolloutRound(table, &assignment, again)
+		return r.endRolloutRound(ctx, table, &assignment, again)
 	}
 	return again, nil
 }

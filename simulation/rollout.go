@@ -41,7 +41,7 @@ func (s *deploySpan) runWithRevisions(
 	// form.
 	rerun := &runner{state: start, assignor: strategy.Cooperative(assignor)}
 	rerun.rollout = preview.NewRollout(cmp.Or(options.CloseTimeout, 30*time.Second))
-	defer rerun.closeHooks()
+	defer rerun.closeHooks(ctx)
 	err := rerun.roll(ctx, s, options.At)
 	if err != nil {
 		return nil, fmt.Errorf("the run with revisions failed: %w", err)
@@ -118,7 +118,7 @@ func (r *runner) applyGracefully(ctx context.Context, step change) error {
 		r.rollout.Start(&step.join[i])
 	}
 
-	err := r.applyInRollout(&step)
+	err := r.applyInRollout(ctx, &step)
 	if err != nil || step.quiet || len(current.members) == 0 {
 		return err
 	}
@@ -127,22 +127,24 @@ func (r *runner) applyGracefully(ctx context.Context, step change) error {
 
 // endRolloutRound counts a round's moves, and removes the members that have
 // drained: they leave in place of rejoining. It reports whether a round follows.
-func (r *runner) endRolloutRound(table *strategy.Table, assignment *strategy.Assignment, again bool) (bool, error) {
+func (r *runner) endRolloutRound(
+	ctx context.Context, table *strategy.Table, assignment *strategy.Assignment, again bool,
+) (bool, error) {
 	r.moved, _ = moves(table, nil, assignment, r.moved)
 	r.revoked += len(r.moved)
 
 	drained := r.rollout.Drained()
-	err := r.applyInRollout(&change{leave: drained})
+	err := r.applyInRollout(ctx, &change{leave: drained})
 	return (again || len(drained) > 0) && len(r.state.members) > 0, err
 }
 
 // applyInRollout applies a change, and counts the partitions that the leaving
 // members still own as moves.
-func (r *runner) applyInRollout(c *change) error {
+func (r *runner) applyInRollout(ctx context.Context, c *change) error {
 	// The scenario is known to fit the work limit, and the rollout's extra
 	// changes must not count against it.
 	r.state.effort = 0
-	r.stopMembers(c)
+	r.stopMembers(ctx, c)
 
 	gone, err := r.state.update(c)
 	for i := range gone {

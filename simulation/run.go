@@ -61,7 +61,8 @@ type Step struct {
 //
 // It returns an [*EventError] if the scenario is impossible. It returns a
 // [*RunError] if ctx is done, or if the assignor fails, panics, returns an
-// invalid assignment or keeps withholding partitions.
+// invalid assignment or keeps withholding partitions. It sets no time limit, but
+// abandons a call that ignores ctx.
 //
 // # Rebalances
 //
@@ -98,6 +99,9 @@ type Step struct {
 // and partitions, and the step has no rebalance. Only a leave event removes a
 // static member. A dynamic member comes back with a new id, such as ID~2, and
 // no partitions.
+//
+// On Kafka, a restarted static member gets a new id too. assignctl and package
+// bench report a doubt if that would change the assignment.
 func Run(ctx context.Context, s *Scenario, spec string, a strategy.Assignor) (*Result, error) {
 	r := &runner{assignor: a}
 	r.watcher, _ = a.(preview.StepWatcher[Step])
@@ -116,7 +120,8 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 	if err != nil {
 		return nil, err
 	}
-	defer r.closeHooks()
+	ctx = guard.ForStrategy(ctx, spec)
+	defer r.closeHooks(ctx)
 	r.state = current
 	r.result = &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
 
@@ -144,6 +149,9 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 		}
 	}
 
+	if err := r.findDoubts(ctx); err != nil {
+		return nil, err
+	}
 	r.result.Hosts = current.hosts
 	return r.result, nil
 }
@@ -161,6 +169,8 @@ type runner struct {
 	table    *strategy.Table           // the indexed assignor input of the current step's first round
 	moved    []Move                    // a buffer that is reused between steps
 
+	restarted *strategy.Group // of the last step that restarted a static member, or nil
+
 	rollout *preview.Rollout // nil unless a deploy runs with revisions
 	revoked int              // how often a partition has left its owner in the rollout
 }
@@ -173,7 +183,8 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 		return &RunError{Strategy: r.result.Strategy, Step: len(r.result.Steps), Event: applied.text, Err: err}
 	}
 
-	r.stopMembers(applied)
+	ctx = guard.At(ctx, stepName(len(r.result.Steps), applied.text))
+	r.stopMembers(ctx, applied)
 	err := ctx.Err()
 	switch {
 	case err != nil:
@@ -220,6 +231,9 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 		}
 	}
 
+	if len(applied.restart) > 0 {
+		r.restarted = step.Group
+	}
 	r.result.Steps = append(r.result.Steps, step)
 	if r.watcher != nil {
 		r.watcher.WatchStep(&step)
@@ -252,7 +266,7 @@ func (r *runner) metrics(
 	// MeasureFor calls the assignor's own code, which may hang or panic. As in
 	// Assign, the assignor sees only the signals that it declares.
 	chosen, _ := r.chosen(table.Group)
-	return guard.Await(ctx, func() (strategy.Metrics, error) {
+	return guard.AwaitWatched(ctx, "Constraints or Balance", func() (strategy.Metrics, error) {
 		declared, err := strategy.Tabulate(preview.Declared(chosen, table.Group))
 		if err != nil {
 			return strategy.Metrics{}, err
@@ -261,23 +275,23 @@ func (r *runner) metrics(
 	})
 }
 
-func (r *runner) closeHooks() {
+func (r *runner) closeHooks(ctx context.Context) {
 	if r.hooks != nil {
-		r.hooks.Close()
+		r.hooks.Close(ctx)
 	}
 }
 
 // stopMembers discards the hook state of the members that a change stops.
-func (r *runner) stopMembers(c *change) {
+func (r *runner) stopMembers(ctx context.Context, c *change) {
 	if r.hooks == nil {
 		return
 	}
 
 	for _, id := range c.leave {
-		r.hooks.Leave(id)
+		r.hooks.Leave(ctx, id)
 	}
 	for _, id := range c.restart {
-		r.hooks.Restart(id)
+		r.hooks.Restart(ctx, id)
 	}
 }
 

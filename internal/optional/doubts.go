@@ -20,6 +20,9 @@ func CollectDoubts(ctx context.Context) context.Context {
 	return context.WithValue(ctx, doubtsKey{}, &doubtList{})
 }
 
+// CollectsDoubts reports whether ctx comes from [CollectDoubts].
+func CollectsDoubts(ctx context.Context) bool { return ctx.Value(doubtsKey{}) != nil }
+
 // AddDoubt adds a doubt, unless ctx has one of its kind. It returns false if ctx
 // collects no doubts; the assignor then logs it.
 func AddDoubt(ctx context.Context, kind, text string) bool {

@@ -121,7 +121,7 @@ func (c *classic) runAssignor(ctx context.Context, g *strategy.Group) (strategy.
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	answer, err := c.assignor.Assign(ctx, g)
+	answer, err := preview.Assign(ctx, c.assignor, g)
 	if err == nil {
 		err = strategy.Validate(g, &answer, strategy.ProtocolOf(c.assignor))
 	}

@@ -330,7 +330,7 @@ func (s *server) runAssignor(g *strategy.Group) (strategy.Assignment, error) {
 	if s.owners != nil {
 		return claimed(s.owners, g), nil
 	}
-	return s.assignor.Assign(s.ctx, preview.Declared(s.assignor, g))
+	return preview.Assign(s.ctx, s.assignor, preview.Declared(s.assignor, g))
 }
 
 // settled reports whether every member has reached its target assignment.

@@ -72,7 +72,7 @@ func Failover(ctx context.Context, cfg Config, topics []strategy.Topic, assignor
 		if err != nil {
 			return nil, Cost{}, err
 		}
-		defer group.Close()
+		defer group.Close(ctx)
 		simulated := group.simulator.(*classic)
 		if _, err := simulated.apply(ctx, &Change{Join: members}); err != nil {
 			return nil, Cost{}, err

@@ -63,8 +63,8 @@ func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.si
 func (g *Group) Owned() []strategy.Member { return g.simulator.owned() }
 
 // Close closes the assignors that were created for the members.
-func (g *Group) Close() {
+func (g *Group) Close(ctx context.Context) {
 	if c, ok := g.simulator.(*classic); ok {
-		c.hooks.Close()
+		c.hooks.Close(ctx)
 	}
 }

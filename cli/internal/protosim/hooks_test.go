@@ -31,7 +31,7 @@ func movedByJoin(t *testing.T, p Protocol, a strategy.Assignor) (moved int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer g.Close()
+	defer g.Close(t.Context())
 	members := simulation.NewMembers(nil, 4)
 	for i := range members {
 		members[i].Topics = []string{"t"}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -28,7 +29,7 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	if err != nil {
 		return nil, err
 	}
-	defer g.Close()
+	defer g.Close(ctx)
 	costs := make([]Cost, len(r.Steps))
 	var before *strategy.Group
 	for i := range r.Steps {
@@ -38,9 +39,10 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 		}
 		past.goal = &r.Steps[i].Assignment
 		c := difference(before, after, crash)
-		costs[i], err = g.Apply(ctx, c)
+		step := fmt.Sprintf("step %d (%s)", i, r.Steps[i].Event)
+		costs[i], err = g.Apply(guard.At(ctx, step), c)
 		if err != nil {
-			return nil, fmt.Errorf("step %d (%s): %w", i, r.Steps[i].Event, err)
+			return nil, fmt.Errorf("%s: %w", step, err)
 		}
 		before = after
 	}

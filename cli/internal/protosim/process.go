@@ -86,7 +86,7 @@ func (p *process) crash() {
 
 func (p *process) exit() {
 	p.gone = true
-	p.c.hooks.Leave(p.spec.ID)
+	p.c.hooks.Leave(p.c.ctx, p.spec.ID)
 	p.end()
 }
 

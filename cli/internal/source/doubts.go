@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -25,6 +26,7 @@ const lagInput = "signal " + strategy.SignalLag
 func (s *Case) Doubts(
 	ctx context.Context, spec string, assignor strategy.Assignor, steps []simulation.Step,
 ) (names, doubts []string) {
+	ctx = guard.ForStrategy(ctx, spec)
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group

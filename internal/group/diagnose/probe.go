@@ -37,11 +37,23 @@ func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 
 // Differs reports whether two versions of a group reliably get different
 // results.
-func (p Probe) Differs(a, b *strategy.Group) bool {
-	ofA, ofB := p.owners(a), p.owners(b)
-	if slices.Equal(ofA, ofB) {
-		return false
+func (p Probe) Differs(a, b *strategy.Group) bool { return p.DiffersFromAny(a, b) }
+
+// DiffersFromAny is [Probe.Differs] for the first variant of g that gets another
+// result.
+func (p Probe) DiffersFromAny(g *strategy.Group, variants ...*strategy.Group) bool {
+	want := p.owners(g)
+	for _, variant := range variants {
+		got := p.owners(variant)
+		if !slices.Equal(got, want) {
+			return p.recurs(g, variant, want, got)
+		}
 	}
+	return false
+}
+
+// recurs reports whether two groups get the given owners again and again.
+func (p Probe) recurs(a, b *strategy.Group, ofA, ofB []int32) bool {
 	for range repeats {
 		if !slices.Equal(p.owners(b), ofB) || !slices.Equal(p.owners(a), ofA) {
 			return false

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/guard"
@@ -20,8 +21,9 @@ import (
 // turns with one: a turn begins with OnAssignment for the member's last
 // assignment, which is empty for a new member.
 //
-// As in a live group, a hook's error or panic is logged and the member goes on.
-// Methods fail only if their context ends, or an instance cannot be created.
+// As in a live group, a member goes on after a hook's error or panic. That is a
+// doubt, or is logged if the context collects none. Methods fail only if their
+// context ends, or an instance cannot be created.
 type Hooks struct {
 	assignor          strategy.Assignor
 	format            policy.Format
@@ -33,6 +35,10 @@ type Hooks struct {
 	started           bool            // startPlugin has run
 	log               *slog.Logger
 	warned            map[string]bool // by operation
+
+	// configured maps the ids of a probe to the members as the factory knows
+	// them. It is nil outside a probe.
+	configured map[string]*strategy.Member
 }
 
 type member struct {
@@ -47,6 +53,9 @@ type member struct {
 // turn is held while a member uses a shared instance. Concurrent simulations
 // may share an instance too.
 var turn = make(chan struct{}, 1)
+
+// closeGrace limits [Hooks.Close] after its context has ended.
+const closeGrace = 100 * time.Millisecond
 
 // NewHooks returns the hooks of an empty group. The caller must close them.
 func NewHooks(group string, a strategy.Assignor) *Hooks {
@@ -110,7 +119,7 @@ func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byt
 	defer release()
 	var data []byte
 	instance, topics := own.instance, slices.Clone(m.Topics)
-	err = h.call(ctx, "getting an assignor's user data", func() (err error) {
+	err = h.call(ctx, "UserData", "getting an assignor's user data", func() (err error) {
 		data, err = policy.JoinData(instance, topics)
 		return err
 	})
@@ -164,27 +173,38 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 
 // Restart closes a static member's instance. The next one begins with the
 // member's last assignment, which the coordinator sends again.
-func (h *Hooks) Restart(id string) {
+func (h *Hooks) Restart(ctx context.Context, id string) {
 	own := h.members[id]
 	if own == nil || own.instance == nil || h.factory == nil {
 		return
 	}
-	err := guard.Call(func() error { return strategy.Close(own.instance) })
-	h.warn("closing an assignor", err)
+
+	instance := own.instance
 	own.instance = nil
+	_, err := guard.AwaitWatched(ctx, "Close", func() (any, error) { return nil, strategy.Close(instance) })
+	if ctx.Err() == nil {
+		h.warn("closing an assignor", err)
+	}
 }
 
 // Leave forgets a member and closes its instance.
-func (h *Hooks) Leave(id string) {
-	h.Restart(id)
+func (h *Hooks) Leave(ctx context.Context, id string) {
+	h.Restart(ctx, id)
 	delete(h.members, id)
 	delete(h.recorded, id)
 }
 
-// Close closes the instances of all members.
-func (h *Hooks) Close() {
+// Close closes the instances of all members. If ctx has ended, it waits only
+// briefly, as an abandoned call may hold a lock that its instance needs.
+func (h *Hooks) Close(ctx context.Context) {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeGrace)
+		defer cancel()
+	}
+
 	for id := range h.members {
-		h.Leave(id)
+		h.Leave(ctx, id)
 	}
 }
 
@@ -211,7 +231,10 @@ func (h *Hooks) member(ctx context.Context, joined *strategy.Member) (*member, e
 	}
 
 	// The member is new or has restarted, and needs an instance of its own.
-	instance, err := h.factory.New(joined)
+	configured := cmp.Or(h.configured[joined.ID], joined)
+	instance, err := guard.AwaitWatched(ctx, "New", func() (strategy.Assignor, error) {
+		return h.factory.New(configured)
+	})
 	if err == nil && instance == nil {
 		err = errors.New("it is nil")
 	}
@@ -266,20 +289,23 @@ func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err 
 
 func (h *Hooks) notify(ctx context.Context, own *member) error {
 	instance, received := own.instance, own.last
-	return h.call(ctx, "notifying an assignor", func() error {
+	return h.call(ctx, "OnAssignment", "notifying an assignor", func() error {
 		strategy.Notify(instance, received)
 		return nil
 	})
 }
 
-// call runs a hook and logs its failure. If ctx ends first, call abandons the
+// call runs a hook and reports its failure. If ctx ends first, call abandons the
 // hook's goroutine and returns ctx's error.
-func (h *Hooks) call(ctx context.Context, operation string, hook func() error) error {
+func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
+	stop := guard.Watch(ctx, name)
+	defer stop()
+
 	done := make(chan error, 1)
 	go func() { done <- guard.Call(hook) }()
 	select {
 	case err := <-done:
-		h.warn(operation, err)
+		h.doubt(ctx, name, operation, err)
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -82,12 +82,12 @@ func TestEachMemberHasItsOwnState(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			hooks := preview.NewHooks("g", a)
-			defer hooks.Close()
+			defer hooks.Close(t.Context())
 			expectUserData(t, "at first", rebalance(t, hooks, a, newGroup()), "a:0 b:0")
 			expectUserData(t, "after an assignment", rebalance(t, hooks, a, newGroup()), "a:3 b:0")
-			hooks.Restart("a")
+			hooks.Restart(t.Context(), "a")
 			expectUserData(t, "after Restart", rebalance(t, hooks, a, newGroup()), "a:3 b:0")
-			hooks.Leave("a")
+			hooks.Leave(t.Context(), "a")
 			expectUserData(t, "after Leave", rebalance(t, hooks, a, newGroup()), "a:0 b:0")
 		})
 	}
@@ -96,7 +96,7 @@ func TestEachMemberHasItsOwnState(t *testing.T) {
 func TestRecordedDataHoldsUntilTheHooksDataChanges(t *testing.T) {
 	a := &counter{}
 	hooks := preview.NewHooks("g", a)
-	defer hooks.Close()
+	defer hooks.Close(t.Context())
 	g := newGroup()
 	for i := range g.Members {
 		g.Members[i].UserData = []byte("real")
@@ -111,7 +111,7 @@ func TestFailingHookIsLoggedOnce(t *testing.T) {
 	a := &preview.PerMember{Assignor: &counter{err: errors.New("broken")}}
 	a.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
 	hooks := preview.NewHooks("g", a)
-	defer hooks.Close()
+	defer hooks.Close(t.Context())
 	expectUserData(t, "of a failing hook", rebalance(t, hooks, a, newGroup()), "a: b:")
 	if got := strings.Count(log.String(), "broken"); got != 1 {
 		t.Errorf("warnings = %d, want 1:\n%s", got, &log)
@@ -121,7 +121,7 @@ func TestFailingHookIsLoggedOnce(t *testing.T) {
 func TestAssignorSeesOnlySubscribedTopics(t *testing.T) {
 	a := &counter{}
 	hooks := preview.NewHooks("g", a)
-	defer hooks.Close()
+	defer hooks.Close(t.Context())
 	got := rebalance(t, hooks, a, newGroup()).Topics
 	if len(got) != 1 || got[0].Name != "orders" {
 		t.Errorf("topics = %v, want only orders", got)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -74,6 +73,6 @@ func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
 		if ctx.Err() != nil {
 			return strategy.Assignment{}, ctx.Err()
 		}
-		return guard.Await(ctx, func() (strategy.Assignment, error) { return a.Assign(ctx, Subscribed(g)) })
+		return Assign(ctx, a, Subscribed(g))
 	}
 }

@@ -9,6 +9,7 @@ import (
 	checks "github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -54,24 +55,26 @@ func isUndeclared(input string) bool { return strings.HasPrefix(input, diagnose.
 
 // runDoubts merges the doubts that several runs share.
 type runDoubts struct {
-	order     []string
-	workloads map[string][]string // by doubt
+	order     []string            // the first doubt with each key
+	workloads map[string][]string // by [preview.DoubtKey]
 }
 
 // add adds a result. Results arrive grouped by workload.
 func (d *runDoubts) add(r *bench.Result) {
 	for _, text := range r.Doubts {
-		if d.workloads[text] == nil {
+		key := preview.DoubtKey(text)
+		if d.workloads[key] == nil {
 			d.order = append(d.order, text)
 		}
-		d.workloads[text] = slices.Compact(append(d.workloads[text], r.Workload))
+		d.workloads[key] = slices.Compact(append(d.workloads[key], r.Workload))
 	}
 }
 
 func (d *runDoubts) texts() (list []string) {
 	for _, text := range d.order {
-		where := d.workloads[text][0]
-		if n := len(d.workloads[text]) - 1; n > 0 {
+		workloads := d.workloads[preview.DoubtKey(text)]
+		where := workloads[0]
+		if n := len(workloads) - 1; n > 0 {
 			where += " and " + output.Count(n, "other workload")
 		}
 		list = append(list, where+": "+text)

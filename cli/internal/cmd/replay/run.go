@@ -84,6 +84,9 @@ func run(ctx context.Context, o *options) (err error) {
 		if err := replays.add(ctx, o, result, assignor, failed); err != nil {
 			return err
 		}
+
+		// A hook may have failed only in the runs for --protocol.
+		o.doubts.Add(optional.Doubts(ctx, list[i])...)
 	}
 
 	replays.verdicts.Settle()

@@ -7,6 +7,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -18,6 +19,14 @@ func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, step
 		r.doubts.Add(source.Prefix(s.Name) + text)
 	}
 	return missing
+}
+
+// doubtReruns adds the doubts that have arisen since [runner.doubtRun]. A hook may
+// fail only under another protocol, for example.
+func (r *runner) doubtReruns(ctx context.Context, s *source.Case, c candidate) {
+	for _, text := range optional.Doubts(ctx, c.spec) {
+		r.doubts.Add(source.Prefix(s.Name) + text)
+	}
 }
 
 // assume notes what a preview of a real group takes for granted. That is a doubt

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
@@ -38,7 +39,9 @@ func (o *options) tryEdit(ctx context.Context, sim *runner, edit *candidate, inp
 	chain, _ := policy.FallbackOf(edit.assignor)
 	now := input.Scenario
 	now.Events = nil
-	result, err := simulation.Run(ctx, &now, edit.spec, chain.First)
+
+	// The preview itself reports the strategy's doubts.
+	result, err := simulation.Run(optional.CollectDoubts(ctx), &now, edit.spec, chain.First)
 	if ctx.Err() != nil {
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -42,6 +43,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 	var all []failover
 	for _, tested := range sim.strategies {
 		ctx := optional.CollectDoubts(ctx)
+		ctx = guard.ForStrategy(ctx, tested.spec)
 		result, err := simulation.Run(ctx, &inputs[0].Scenario, tested.spec, tested.assignor)
 		if err != nil {
 			return err
@@ -79,6 +81,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 			}
 			all = append(all, crashes)
 		}
+		sim.doubtReruns(ctx, &inputs[0], tested)
 	}
 
 	if o.html != "" {

@@ -93,6 +93,7 @@ func (r *runner) simulate(ctx context.Context, s *source.Case, out *outcomes) er
 		if err := r.addResult(ctx, s, c, result, out); err != nil {
 			return err
 		}
+		r.doubtReruns(ctx, s, c)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/simulation"
@@ -51,6 +52,9 @@ func Of(
 			step, output.Clean(played.Event), output.Clean(partition.Topic), partition.Partition)
 	}
 
+	ctx = guard.ForStrategy(ctx, result.Strategy)
+	ctx = guard.At(ctx, fmt.Sprintf("step %d (%s)", step, played.Event))
+
 	// Give the assignor only the topics and signals that a live leader knows.
 	assignment := &played.Assignment
 	input := preview.Subscribed(played.Group)
@@ -62,7 +66,7 @@ func Of(
 	// Run the assignor again, because only the first round of a cooperative
 	// rebalance shows which partitions are revoked.
 	if played.WithheldFirst > 0 && assignor != nil {
-		first, err := assignor.Assign(ctx, input)
+		first, err := preview.Assign(ctx, assignor, input)
 		if err != nil {
 			return nil, err
 		}
@@ -75,7 +79,9 @@ func Of(
 		terms := strategy.Terms{Assignor: result.Strategy, Derived: true}
 		explained, err = strategy.Derive(played.Group, assignment, partition, terms)
 	} else {
-		explained, err = strategy.Explain(ctx, assignor, input, assignment, partition)
+		explained, err = guard.AwaitWatched(ctx, "Explain", func() (strategy.Explanation, error) {
+			return strategy.Explain(ctx, assignor, input, assignment, partition)
+		})
 	}
 	if err != nil {
 		return nil, err

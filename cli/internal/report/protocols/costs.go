@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -20,6 +21,7 @@ type Costs struct {
 // costs. If r was recorded in a trace, the assignor is nil and only classic
 // protocols are simulated.
 func (o *Options) Simulate(ctx context.Context, r *simulation.Result, a strategy.Assignor) ([]Costs, error) {
+	ctx = guard.ForStrategy(ctx, r.Strategy)
 	var all []Costs
 	for _, p := range o.Protocols {
 		if a == nil && !p.Classic() {
@@ -27,7 +29,7 @@ func (o *Options) Simulate(ctx context.Context, r *simulation.Result, a strategy
 		}
 		cfg := o.Config
 		cfg.Protocol = p
-		steps, err := protosim.Play(ctx, cfg, r, a, o.Crash)
+		steps, err := protosim.Play(guard.At(ctx, "--protocol "+string(p)), cfg, r, a, o.Crash)
 		if err != nil {
 			return nil, fmt.Errorf("--protocol %s: %w", p, err)
 		}
