@@ -24,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/watchdog"
 )
 
 // The exit codes of assignctl. The help topic that lists them is in
@@ -55,20 +56,33 @@ func Main(ctx context.Context, args []string, streams Streams) int {
 // runUntilInterrupt is [Main] without its signal handler, which cannot run on
 // virtual time. It calls stop when ctx ends.
 func runUntilInterrupt(ctx context.Context, stop func(), args []string, streams Streams) int {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	io := streams.internal()
+	io.Abort = abort
+
 	done := make(chan error, 1)
 	go func() { done <- execute(ctx, args, io) }()
+	err := await(ctx, stop, done, io)
+	if stuck, ok := errors.AsType[*watchdog.StuckError](context.Cause(ctx)); ok {
+		err = stuck
+	}
+	return report(err, streams)
+}
+
+// await returns the command's error, or that of ctx if the command outlasts it.
+func await(ctx context.Context, stop func(), done <-chan error, io *iostreams.Streams) error {
 	select {
 	case err := <-done:
-		return report(err, streams)
+		return err
 	case <-ctx.Done():
 		stop() // a second interrupt ends the program at once
 	}
 	select {
 	case err := <-done:
-		return report(err, streams)
+		return err
 	case <-time.After(max(grace, time.Duration(io.Linger.Load()))):
-		return report(ctx.Err(), streams)
+		return ctx.Err()
 	}
 }
 

@@ -33,6 +33,10 @@ type Streams struct {
 	// interrupt, in nanoseconds. A command sets it before starting work that
 	// needs cleanup.
 	Linger atomic.Int64
+
+	// Abort ends the command as an interrupt does, but with the given error. Any
+	// goroutine may call it.
+	Abort func(cause error)
 }
 
 // Test returns 80-column streams without colour, and the buffers for Out and

@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/groupjson"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -116,6 +117,7 @@ func run(ctx context.Context, opts *options) (err error) {
 		opts: opts, assignor: assignor, warner: output.Warner{Name: opts.io.Name, To: opts.io.Err},
 	}
 	assigner.members = table.Table
+	ctx = guard.ForStrategy(ctx, opts.strategy)
 	for _, file := range opts.files {
 		if err := assigner.file(ctx, file); err != nil {
 			return err
@@ -175,7 +177,9 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 func (w *lineAssigner) answer(ctx context.Context, where string, line []byte, problem error) error {
 	var answer strategy.Assignment
 	if problem == nil {
-		answer, problem = w.assign(ctx, where, line)
+		// Earlier answers must still be flushed if the assignor is stuck.
+		ctx := guard.At(ctx, where)
+		answer, problem = guard.Await(ctx, func() (strategy.Assignment, error) { return w.assign(ctx, where, line) })
 	}
 	if ctx.Err() != nil {
 		return ctx.Err() // report an interrupt once, not as a failure to assign this group
@@ -234,7 +238,7 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 		w.warner.Warn(where, []string{warning})
 	}
 
-	answer, err = w.assignor.Assign(ctx, group)
+	answer, err = w.callAssign(ctx, group)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
@@ -255,12 +259,22 @@ func (w *lineAssigner) assign(ctx context.Context, where string, line []byte) (a
 	return answer, nil
 }
 
+// callAssign calls the assignor under [guard.Watch].
+func (w *lineAssigner) callAssign(ctx context.Context, group *strategy.Group) (strategy.Assignment, error) {
+	stop := guard.Watch(ctx, "Assign")
+	defer stop()
+	return w.assignor.Assign(ctx, group)
+}
+
 // checkConstraints checks an assignment against the assignor's own constraints,
 // unless the assignor keeps them by construction.
 func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
 	if _, keeps := strategy.ConstrainerOf(w.assignor).(optional.ConstraintKeeper); keeps {
 		return nil
 	}
+
+	stop := guard.Watch(ctx, "Constraints")
+	defer stop()
 	c, err := strategy.ConstraintsOf(ctx, w.assignor, t)
 	if err != nil {
 		return fmt.Errorf("reading the assignor's constraints failed: %w", err)

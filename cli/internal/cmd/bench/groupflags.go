@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/watchdog"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -47,6 +48,9 @@ func (f *groupFlags) addClusterFlags(cmd *cobra.Command) {
 	for _, flag := range f.connecting {
 		cmd.Flags().AddFlag(flag)
 	}
+
+	// This one also limits the strategies, so it needs no cluster.
+	f.connecting = slices.DeleteFunc(f.connecting, func(flag *pflag.Flag) bool { return flag.Name == watchdog.Flag })
 }
 
 // flagsOf returns the flags that a function registers, in its order.

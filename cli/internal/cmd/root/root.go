@@ -27,6 +27,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmd/version"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/cli/internal/watchdog"
 )
 
 // Run runs the command that args selects. It returns a [*cmdutil.UsageError] if
@@ -98,11 +99,11 @@ without a cluster.`,
 	cmd.SetErr(io.Err)
 
 	cmd.AddCommand(
-		simulate.NewCommand(io, nil),
-		replay.NewCommand(io),
-		bench.NewCommand(io, nil),
-		explain.NewCommand(io),
-		assign.NewCommand(io),
+		watchdog.Attach(simulate.NewCommand(io, nil), io),
+		watchdog.Attach(replay.NewCommand(io), io),
+		watchdog.Attach(bench.NewCommand(io, nil), io),
+		watchdog.Attach(explain.NewCommand(io), io),
+		watchdog.Attach(assign.NewCommand(io), io),
 		serve.NewCommand(io),
 		group.NewCommand(io),
 		migrate.NewCommand(io),
