@@ -78,7 +78,10 @@ func TestRelianceOnIDsOfStaticMembersIsADoubt(t *testing.T) {
 	}{
 		{name: "hash of the id", command: deploy + "ranked:id", doubted: true},
 		{name: "cooperative", command: deploy + "ranked:id?cooperative", doubted: true},
-		{name: "restart", command: strings.Replace(deploy, "deploy *", "restart web-2", 1) + "ranked:id", doubted: true},
+		{
+			name: "restart", doubted: true,
+			command: "simulate --topics t=6 --members web-1,web-2 --static --restart web-2 -s ranked:id",
+		},
 		{name: "bench", command: "bench -w rolling/static/all --seeds 2 -s ranked:id", doubted: true},
 		{name: "eligible", rule: `eligible: partition.number > 0 || member.id == "web-1"`, doubted: true},
 		{name: "capacity", rule: `capacity: 'member.id == "web-1" ? 2 : 1'`, doubted: true},
@@ -97,7 +100,7 @@ func TestRelianceOnIDsOfStaticMembersIsADoubt(t *testing.T) {
 		{
 			name: "built-in strategies",
 			command: "simulate --topics t=7,u=3 --members web,web-1,web-10,web-f --join a,instance=z --static " +
-				"--deploy * -s sticky,range,range-even,roundrobin,uniform,broker-range,sarama-range,kafka-go-roundrobin",
+				"--deploy * -s sticky,range,range-even,roundrobin,uniform,broker-range,sarama-range,kafka-go-range",
 		},
 	}
 	for _, test := range tests {

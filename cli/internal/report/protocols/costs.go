@@ -70,8 +70,9 @@ func Documents(all []Costs, step int) []Cost {
 // Document converts a cost to its JSON form.
 func Document(p protosim.Protocol, c *protosim.Cost) Cost {
 	out := Cost{
-		Protocol: p, Rounds: c.Rounds, Settle: Milliseconds(c.Settle), LongestGap: Milliseconds(c.LongestGap), Unowned: Milliseconds(c.Unowned),
-		Double: Milliseconds(c.Double), Disturbed: c.Disturbed, Requests: c.Requests, GaveUp: c.GaveUp, Orphaned: c.Orphaned,
+		Protocol: p, Rounds: c.Rounds, Settle: Milliseconds(c.Settle), LongestGap: Milliseconds(c.LongestGap),
+		Unowned: Milliseconds(c.Unowned), Double: Milliseconds(c.Double),
+		Disturbed: c.Disturbed, Requests: c.Requests, GaveUp: c.GaveUp, Orphaned: c.Orphaned,
 	}
 	if c.LongestGap > 0 {
 		out.Longest = &partition{c.Longest.Topic, c.Longest.Partition}
