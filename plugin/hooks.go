@@ -167,7 +167,8 @@ func (a *Assignor) OnAssignment(received strategy.Received) {
 var _ optional.Flusher = (*Assignor)(nil)
 
 // Flush waits until the plugin has got the queued OnAssignment calls, and returns
-// the error of the last one. It is for tests: a host need not call it.
+// the error of the last one. It is for tests and previews: a consumer need not
+// call it.
 func (a *Assignor) Flush(ctx context.Context) error {
 	if err := a.notices.wait(ctx); err != nil {
 		return a.supervisor.fail("on assignment", err)

@@ -30,15 +30,25 @@ func TestGoldOnly(t *testing.T) {
 			{ID: "b", Rack: "west", Labels: map[string]string{"tier": "trial"}},
 		},
 	}
-	checks := strategytest.Options{Like: like, Ineligible: true, Patience: time.Minute}
+	checks := strategytest.Options{Like: like, Patience: time.Minute}
+	checks.Ineligible = true // only because a group may have no gold member for payments
 	checks.Run(t, func() strategy.Assignor { return byCount })
 }
 
 func TestContract(t *testing.T) {
 	tune.Slow(t)
-	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}, Isolate} {
+	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}, Isolate, Even} {
 		strategytest.Options{Patience: time.Minute}.Run(t,
 			func() strategy.Assignor { return strategy.Cooperative(a) })
+	}
+}
+
+// These may leave partitions unread, for which their function or their
+// constraints must give the reason.
+func TestContractWithUnreadPartitions(t *testing.T) {
+	tune.Slow(t)
+	for _, a := range []strategy.Assignor{Pinned, byLoad, byFunction} {
+		strategytest.Options{Ineligible: true, Patience: time.Minute}.Run(t, func() strategy.Assignor { return a })
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // memberVariables holds the fields that a rule can read from "member". The doc
 // tags appear in docs/assign/write-rules.md.
 type memberVariables struct {
-	ID       string            `expr:"id" doc:"Member ID, which changes at every start."`
+	ID       string            `expr:"id" doc:"Member ID, which changes at every start, also if static."`
 	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`
 	Host     string            `expr:"host" doc:"Value of the host label, or empty."`
 	Rack     string            `expr:"rack" doc:"The member's rack, or empty."`

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -99,13 +99,7 @@ func (h *hooks) receive(
 
 	h.assigned = true
 	err := h.callWithTimeout("OnAssignment", func() error {
-		strategy.Notify(h.assignor, given)
-
-		// A plugin gets the call in the background.
-		if flusher, ok := strategy.As[optional.Flusher](h.assignor); ok {
-			return flusher.Flush(context.Background())
-		}
-		return nil
+		return diagnose.Notify(context.Background(), h.assignor, given)
 	})
 
 	var p problem

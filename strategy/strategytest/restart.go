@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/diagnose"
@@ -62,48 +61,13 @@ func (c *checker) changeOnRestart(group testGroup) string {
 		return got.answer, got.err
 	})
 
-	// The given ids show a comparison with a fixed id, and further new ones show
-	// a hash.
-	random := rand.New(rand.NewPCG(1, 2029))
 	given := group.Canonical()
-	after := restarted(given, random)
-	for _, before := range []*strategy.Group{given, restarted(given, random), restarted(given, random)} {
-		// Sorting by id is harmless, since Kafka's ids begin with the instance
-		// id. So compare only ids that sort alike.
-		if slices.Equal(orderByID(before), orderByID(after)) && probe.Differs(before, after) {
-			return describeRestart(probe, before, after)
+	for _, restarted := range diagnose.Restarts(given) {
+		if probe.Differs(given, restarted) {
+			return describeRestart(probe, given, restarted)
 		}
 	}
 	return ""
-}
-
-// restarted returns a copy of a canonical group in which each static member has
-// a new id of Kafka's form: its instance id and a UUID.
-func restarted(g *strategy.Group, random *rand.Rand) *strategy.Group {
-	next := g.Clone()
-	for m := range next.Members {
-		member := &next.Members[m]
-		if member.InstanceID == "" {
-			continue
-		}
-
-		member.ID = fmt.Sprintf("%s-%08x-%04x-4%03x-8%03x-%012x", member.InstanceID,
-			random.Uint32(), random.IntN(1<<16), random.IntN(1<<12), random.IntN(1<<12), random.Int64N(1<<48))
-		if g.Members[m].ID == g.Leader {
-			next.Leader = member.ID
-		}
-	}
-	return next.Canonical()
-}
-
-// orderByID returns the members' indexes, sorted by member id.
-func orderByID(g *strategy.Group) []int {
-	order := make([]int, len(g.Members))
-	for m := range order {
-		order[m] = m
-	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(g.Members[a].ID, g.Members[b].ID) })
-	return order
 }
 
 // describeRestart names the first partition that changes hands between two
@@ -126,7 +90,7 @@ func describeRestart(probe diagnose.Probe, before, after *strategy.Group) string
 		if m < 0 {
 			return "no member"
 		}
-		return fmt.Sprintf("%q", cmp.Or(after.Members[m].InstanceID, after.Members[m].ID))
+		return fmt.Sprintf("%q", before.Members[m].ID)
 	}
 	for i := range table.Len() {
 		if owners[0][i] != owners[1][i] {

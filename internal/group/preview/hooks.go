@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
@@ -290,8 +291,7 @@ func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err 
 func (h *Hooks) notify(ctx context.Context, own *member) error {
 	instance, received := own.instance, own.last
 	return h.call(ctx, "OnAssignment", "notifying an assignor", func() error {
-		strategy.Notify(instance, received)
-		return nil
+		return diagnose.Notify(ctx, instance, received)
 	})
 }
 

@@ -1,10 +1,7 @@
 package preview
 
 import (
-	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/diagnose"
@@ -17,9 +14,6 @@ import (
 const IDDoubt = "its assignment depends on the member ids of static members. Kafka gives them new ids at each " +
 	"restart, which shows at the next rebalance. Use the instance id: Member.InstanceID, or member.instance in rules"
 
-// missOdds bounds the chance that a hash picks the same member in all tries.
-const missOdds = 256
-
 // DependsOnIDs reports whether an assignor assigns g differently once its static
 // members have new ids, as after a restart. It probes the whole group, because a
 // policy may name any member.
@@ -31,11 +25,7 @@ func DependsOnIDs(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 	// Doubts about these groups are not about the user's.
 	ctx = optional.CollectDoubts(ctx)
 	g = withoutHistory(g, a)
-	var variants []*strategy.Group
-	for odds := 1; odds < missOdds; odds *= max(len(g.Members), 2) {
-		variants = append(variants, withNewIDs(g, len(variants)))
-	}
-	return probeWithHooks(ctx, a, g).DiffersFromAny(g, variants...)
+	return probeWithHooks(ctx, a, g).DiffersFromAny(g, diagnose.Restarts(g)...)
 }
 
 // withoutHistory returns g as it would first form. Owned partitions would hide
@@ -55,49 +45,6 @@ func withoutHistory(g *strategy.Group, a strategy.Assignor) *strategy.Group {
 		}
 	}
 	return &fresh
-}
-
-// withNewIDs returns g with the ids that a broker could give its static members.
-// The ids keep their order, because sorting by them is harmless: real ones
-// begin with the instance id.
-func withNewIDs(g *strategy.Group, seed int) *strategy.Group {
-	renewed := renew(g, seed, func(m *strategy.Member) string { return m.InstanceID + "-" })
-	if slices.Equal(orderOfIDs(renewed), orderOfIDs(g)) {
-		return renewed
-	}
-
-	// This separator sorts before every other printable character.
-	return renew(g, seed, func(m *strategy.Member) string { return m.ID + " " })
-}
-
-// renew gives each static member an id that is a prefix and a UUID.
-func renew(g *strategy.Group, seed int, prefix func(*strategy.Member) string) *strategy.Group {
-	renewed := *g
-	renewed.Members = slices.Clone(g.Members)
-	for i := range renewed.Members {
-		member := &renewed.Members[i]
-		if member.InstanceID == "" {
-			continue
-		}
-
-		sum := sha256.Sum256(fmt.Append(nil, seed, member.InstanceID))
-		id := fmt.Sprintf("%s%x-%x-%x-%x-%x", prefix(member), sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
-		if member.ID == g.Leader {
-			renewed.Leader = id
-		}
-		member.ID = id
-	}
-	return &renewed
-}
-
-// orderOfIDs returns the indexes of the members, sorted by member id.
-func orderOfIDs(g *strategy.Group) []int {
-	order := make([]int, len(g.Members))
-	for i := range order {
-		order[i] = i
-	}
-	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(g.Members[a].ID, g.Members[b].ID) })
-	return order
 }
 
 // probeWithHooks returns a probe of variants of the original group. Their members

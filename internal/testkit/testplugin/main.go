@@ -26,6 +26,8 @@ func main() {
 		plugin.Serve(unfair{new(atomic.Int32)})
 	case "careless":
 		plugin.Serve(careless{dealer{name}})
+	case "faulty":
+		plugin.Serve(withMistake(os.Getenv("MISTAKE")))
 	default:
 		plugin.Serve(dealer{name})
 	}

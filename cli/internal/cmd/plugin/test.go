@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -32,6 +33,7 @@ type testOptions struct {
 	full  bool
 
 	startTimeout time.Duration
+	log          *firstRecords // of all processes of the plugin
 }
 
 func newTest(io *iostreams.Streams) *cobra.Command {
@@ -46,8 +48,9 @@ the order of the input. The plugin can be written in any language.
 The built-in groups lack your topics and labels. To test a plugin's constraints,
 give --like a scenario that has them.
 
-The exit code is 3 if the plugin breaks a rule. For each violation, the command
-prints an example group that "assignctl assign" can read.
+The exit code is 3 if the plugin breaks a rule. For each fault, the command
+prints the smallest group that has it, which "assignctl assign" can read. What
+only may be a mistake, such as an idle member or a slow call, gets a note.
 
 An argument that contains "/" or begins with "assignor-" is a PATH. The
 executable at that path runs even if it is not locked. Any other argument is a
@@ -83,7 +86,7 @@ NAME from the lock file.`,
 	flags.BoolVar(&opts.rules.Limit, "limit", false, "allow unassigned partitions when members have reached a limit")
 	flags.StringVar(&opts.like, "like", "",
 		"also test on the starting group of the scenario `FILE`, and on variations of it")
-	flags.BoolVar(&opts.full, "full", false, "show large groups in full")
+	flags.BoolVar(&opts.full, "full", false, "show large groups, and all that the plugin logs")
 	return cmd
 }
 
@@ -107,6 +110,9 @@ func runTest(ctx context.Context, o *testOptions) error {
 	if err != nil {
 		return err
 	}
+
+	o.log = newFirstRecords(logger().Handler())
+	defer o.reportOmittedLog()
 
 	// Start one instance now, so that a wrong name or path fails before any
 	// rule.
@@ -143,9 +149,11 @@ func runTest(ctx context.Context, o *testOptions) error {
 		return nil
 	}
 
+	var notes strings.Builder
 	rules, broken := 0, 0
 	checks := o.rules
 	checks.Like = like
+	checks.Notes = &notes
 	checks.Patience += o.startTimeout + time.Second // let the plugin's start and call timeouts expire first
 	err = checks.Each(newAssignor, func(name, demand string, faults []*strategytest.Fault) {
 		if ctx.Err() != nil {
@@ -159,6 +167,11 @@ func runTest(ctx context.Context, o *testOptions) error {
 		_, _ = o.io.Out.Write(o.appendRule(nil, name, demand, faults))
 		_ = o.io.Out.Flush()
 	})
+
+	if ctx.Err() == nil {
+		_, _ = o.io.Out.Write(o.appendNotes(nil, notes.String()))
+		_ = o.io.Out.Flush()
+	}
 
 	// An interrupt or a failed start also breaks rules, so those come first.
 	switch {
@@ -194,33 +207,16 @@ func (o *testOptions) readLike(ctx context.Context) (*strategy.Group, error) {
 	return &s.Group, nil
 }
 
-// mostShown is the length in bytes at which an output line is truncated. Most
-// of the example groups that a failed check prints fit within this length.
-const mostShown = 1000
-
-// appendRule formats the result of one strategytest check.
-func (o *testOptions) appendRule(dst []byte, name, demand string, faults []*strategytest.Fault) []byte {
-	if len(faults) == 0 {
-		return fmt.Appendf(dst, "ok    %s\n", name)
-	}
-	p := output.Terminal{Width: o.io.Width, Color: o.io.Color}
-	dst = append(p.Wrap(dst, output.Cell{Text: fmt.Sprintf("FAIL  %s: %s", name, demand), Style: output.Bold}), '\n')
-	for _, f := range faults {
-		detail := strings.ReplaceAll(f.Detail, "Options.Like", "--like")
-		for line := range strings.SplitSeq(detail, "\n") {
-			if len(line) > mostShown && !o.full {
-				line = fmt.Sprintf("%s ... (%d bytes; --full shows all)", line[:mostShown], len(line))
-			}
-			dst = fmt.Appendf(dst, "      %s\n", output.Clean(line))
-		}
-	}
-	return dst
-}
-
 // start starts a new plugin process.
 func (o *testOptions) start(ctx context.Context) (strategy.Assignor, error) {
 	cfg := o.place.config()
-	cfg.StartTimeout, cfg.CallTimeout = o.startTimeout, o.rules.Patience
+	cfg.StartTimeout = o.startTimeout
+	cfg.CallTimeout = o.rules.Patience
+	cfg.NoticeTimeout = o.rules.Patience
+	if !o.full {
+		cfg.Logger = slog.New(o.log)
+	}
+
 	if o.byPath() {
 		if _, err := os.Stat(o.what); err != nil {
 			return nil, err

@@ -1,0 +1,66 @@
+package diagnose
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// missOdds bounds the chance that a hash picks the same member in all variants.
+const missOdds = 256
+
+// Restarts returns variants of g in which the static members have new ids, as
+// Kafka gives them at each restart.
+func Restarts(g *strategy.Group) []*strategy.Group {
+	var variants []*strategy.Group
+	for odds := 1; odds < missOdds; odds *= max(len(g.Members), 2) {
+		variants = append(variants, withNewIDs(g, len(variants)))
+	}
+	return variants
+}
+
+// withNewIDs returns g with the ids that a broker could give its static members.
+// The ids keep their order, because sorting by them is harmless: real ones
+// begin with the instance id.
+func withNewIDs(g *strategy.Group, seed int) *strategy.Group {
+	renewed := renew(g, seed, func(m *strategy.Member) string { return m.InstanceID + "-" })
+	if slices.Equal(orderOfIDs(renewed), orderOfIDs(g)) {
+		return renewed
+	}
+
+	// This separator sorts before every other printable character.
+	return renew(g, seed, func(m *strategy.Member) string { return m.ID + " " })
+}
+
+// renew gives each static member an id that is a prefix and a UUID.
+func renew(g *strategy.Group, seed int, prefix func(*strategy.Member) string) *strategy.Group {
+	renewed := *g
+	renewed.Members = slices.Clone(g.Members)
+	for i := range renewed.Members {
+		member := &renewed.Members[i]
+		if member.InstanceID == "" {
+			continue
+		}
+
+		sum := sha256.Sum256(fmt.Append(nil, seed, member.InstanceID))
+		id := fmt.Sprintf("%s%x-%x-%x-%x-%x", prefix(member), sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
+		if member.ID == g.Leader {
+			renewed.Leader = id
+		}
+		member.ID = id
+	}
+	return &renewed
+}
+
+// orderOfIDs returns the indexes of the members, sorted by member id.
+func orderOfIDs(g *strategy.Group) []int {
+	order := make([]int, len(g.Members))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(g.Members[a].ID, g.Members[b].ID) })
+	return order
+}

@@ -1,0 +1,87 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"slices"
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// withMistake returns an assignor with the named mistake, for "plugin test".
+func withMistake(name string) strategy.Assignor {
+	switch name {
+	case "panics":
+		return strategy.Choose(name, func(c strategy.Choice) *strategy.Member { return c.Members[c.Partition] })
+	case "hashes":
+		return strategy.Choose(name, highestHash)
+	case "declines": // no mistake: a function may leave a partition unread
+		return strategy.ChooseWithin(name, careless{}, func(c strategy.Choice) *strategy.Member {
+			if c.Partition == 1 {
+				return nil
+			}
+			return c.Members[int(c.Partition)%len(c.Members)]
+		})
+	case "holes":
+		return dropping{dealer{name}}
+	case "drops":
+		return droppingWithin{dropping{dealer{name}}}
+	case "reads":
+		return readingFirstByte{dealer{name}}
+	}
+	return &failingUserData{dealer: dealer{name}}
+}
+
+func highestHash(c strategy.Choice) *strategy.Member {
+	score := func(m *strategy.Member) int {
+		return int(crc32.Update(uint32(c.Partition), crc32.IEEETable, []byte(m.ID)))
+	}
+	return slices.MaxFunc(c.Members, func(a, b *strategy.Member) int { return score(a) - score(b) })
+}
+
+// dropping leaves the group's first partition unread.
+type dropping struct{ dealer }
+
+func (d dropping) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	whole, err := d.dealer.Assign(ctx, g)
+	if err != nil {
+		return whole, err
+	}
+	t, err := strategy.Tabulate(g)
+	if err != nil || t.Len() == 0 {
+		return whole, err
+	}
+
+	owner := t.Owners(&whole)
+	owner[0] = strategy.NoOwner
+	return t.AssignmentWithin(owner, strategy.Constraints{}), nil
+}
+
+// droppingWithin also states constraints, which do not explain that.
+type droppingWithin struct{ dropping }
+
+func (droppingWithin) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
+	return careless{}.Constraints(ctx, t)
+}
+
+// readingFirstByte panics on an assignment without user data.
+type readingFirstByte struct{ dealer }
+
+func (readingFirstByte) OnAssignment(r strategy.Received) { _ = r.UserData[0] }
+
+// failingUserData has no user data once it has got an assignment.
+type failingUserData struct {
+	dealer
+	assigned atomic.Bool
+}
+
+func (f *failingUserData) OnAssignment(strategy.Received) { f.assigned.Store(true) }
+
+func (f *failingUserData) UserData([]string) ([]byte, error) {
+	if f.assigned.Load() {
+		return nil, errors.New("the state is not encoded")
+	}
+	return nil, nil
+}
