@@ -37,7 +37,8 @@ func TestGoldOnly(t *testing.T) {
 
 func TestContract(t *testing.T) {
 	tune.Slow(t)
-	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, ByCPU{Inner: sticky.Assignor{}, CPUs: 2}, Isolate, Even} {
+	byCPU := ByCPU{Inner: sticky.Assignor{}, CPUs: 2}
+	for _, a := range []strategy.Assignor{WholeTopics{}, Ring{}, byCPU, Isolate, Even} {
 		strategytest.Options{Patience: time.Minute}.Run(t,
 			func() strategy.Assignor { return strategy.Cooperative(a) })
 	}

@@ -195,7 +195,9 @@ var mistakes = []mistake{{
 	rule: "valid", says: "no further round", fix: violationFixes[strategy.RuleReason],
 }, {
 	name: "ignores its own constraints", options: Options{Like: tiers, Ineligible: true},
-	make: either(always(constrained{assignorFunc(good), goldOnly}), always(strategy.ChooseWithin("f", goldOnly, modulo))),
+	make: either(
+		always(constrained{assignorFunc(good), goldOnly}),
+		always(strategy.ChooseWithin("f", goldOnly, modulo))),
 	rule: "valid", says: "is not eligible", fix: violationFixes[strategy.RuleConstraint],
 }, {
 	name: "drops partitions that its constraints allow", options: ineligible,
@@ -207,7 +209,9 @@ var mistakes = []mistake{{
 	rule: "reasons", says: `constraints admit member "a"`, fix: fixNeedless,
 }, {
 	name: "stops below its limit", options: Options{Limit: true},
-	make: either(always(constrained{assignorFunc(capped), atMost(3)}), always(constrained{assignorFunc(capped), atMost(2)})),
+	make: either(
+		always(constrained{assignorFunc(capped), atMost(3)}),
+		always(constrained{assignorFunc(capped), atMost(2)})),
 	rule: "reasons", says: `reason "limit", but`, fix: fixNeedless,
 }, {
 	name: "a wrapper drops what its function has placed", options: ineligible,
@@ -266,7 +270,8 @@ var mistakes = []mistake{{
 			return memberOrder(ctx, g)
 		})
 	},
-	rule: "deterministic", says: `in reverse, the assignment differs: t-0 goes to "a", and then goes to "b"`, fix: fixOrder,
+	rule: "deterministic", says: `in reverse, the assignment differs: t-0 goes to "a", and then goes to "b"`,
+	fix: fixOrder,
 }, {
 	name: "a function counts its calls", make: counting,
 	rule: "deterministic", says: "asked again", fix: fixStatelessFunction,
@@ -353,7 +358,9 @@ var mistakes = []mistake{{
 	rule: "cooperative", says: "owned: t-0", fix: violationFixes[strategy.RuleOwned],
 }, {
 	name: "never settles",
-	make: either(always(strategy.Cooperative(assignorFunc(restless))), always(strategy.Cooperative(assignorFunc(good)))),
+	make: either(
+		always(strategy.Cooperative(assignorFunc(restless))),
+		always(strategy.Cooperative(assignorFunc(good)))),
 	rule: "cooperative", says: "not settled in 3 rounds: t-0 is taken from", fix: ruleNamed("cooperative").fix,
 }, {
 	name: "withholds for ever",
@@ -382,9 +389,11 @@ var mistakes = []mistake{{
 	rule: "userdata", says: "with user data that is not its own", fix: functionFixes["userdata"],
 }, {
 	name: "sends too much",
-	make: either(always(talkative{assignorFunc(good)}), always(sending{assignorFunc(good), func([]string) ([]byte, error) {
-		return make([]byte, 64<<10), nil
-	}})),
+	make: either(
+		always(talkative{assignorFunc(good)}),
+		always(sending{assignorFunc(good), func([]string) ([]byte, error) {
+			return make([]byte, 64<<10), nil
+		}})),
 	rule: "userdata", says: "bytes", fix: fixUserDataSize,
 }, {
 	name: "sorts the topics of a join",

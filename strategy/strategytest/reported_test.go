@@ -28,7 +28,8 @@ func TestReportedBugs(t *testing.T) {
 			if err != nil {
 				t.Errorf("the twin: %v, want no fault", err)
 			}
-			if reported.says != "" && (!strings.Contains(faulty, reported.says) || strings.Contains(twin, reported.says)) {
+			onlyWithBug := strings.Contains(faulty, reported.says) && !strings.Contains(twin, reported.says)
+			if reported.says != "" && !onlyWithBug {
 				t.Errorf("%s: messages = %q, and for the twin %q; want %q only with the bug",
 					reported.source, faulty, twin, reported.says)
 			}
