@@ -295,11 +295,3 @@ func (trusting) UserData([]string) ([]byte, error) { return []byte{1, 2, 3, 4}, 
 type talkative struct{ strategy.Assignor }
 
 func (talkative) UserData([]string) ([]byte, error) { return make([]byte, 1<<20), nil }
-
-type sorting struct{ strategy.Assignor }
-
-func (sorting) UserData(topics []string) ([]byte, error) { slices.Reverse(topics); return nil, nil }
-
-type touchy struct{ strategy.Assignor }
-
-func (touchy) OnAssignment(r strategy.Received) { _ = r.Partitions[0] }

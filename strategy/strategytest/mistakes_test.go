@@ -529,9 +529,11 @@ func outcome(t *testing.T, o Options, name string, newAssignor func() strategy.A
 		// Large groups take most of the time, and one of them is enough here.
 		c := newChecker(o, newAssignor)
 		c.groups = slices.DeleteFunc(c.groups, func(g testGroup) bool { return g.large() && g.name != "large 0" })
+		var lines []string
 		for _, f := range c.apply(ruleNamed(name)) {
-			faults += f.Error() + "\n"
+			lines = append(lines, f.Error())
 		}
+		faults = strings.Join(lines, "\n")
 
 		var written strings.Builder
 		if err := c.writeNotes(&written); err != nil {

@@ -79,7 +79,8 @@ func rounded(d time.Duration) time.Duration { return d.Round(100 * time.Millisec
 // scaleOut returns an even group of 300 members, which 150 more have just
 // joined.
 func scaleOut() testGroup {
-	const before, after, partitions = 300, 450, 3000
+	const before, after = 300, 450
+	const partitions = 3000
 	group := alike(after, partitions)
 	for p := range int32(partitions) {
 		// Every third member is new, so that old and new ids interleave.

@@ -83,5 +83,5 @@ func (f *failingUserData) UserData([]string) ([]byte, error) {
 	if f.assigned.Load() {
 		return nil, errors.New("the state is not encoded")
 	}
-	return nil, nil
+	return []byte("new"), nil
 }
