@@ -73,7 +73,7 @@ func (d batchDispatcher) Dispatch(fetched *fetch.Batch) bool {
 		}
 	}
 
-	messages := d.read(fetched, min(limits.records(), fetched.Len()))
+	messages, memory := d.readReusing(fetched, min(limits.records(), fetched.Len()))
 	if len(messages) == 0 {
 		return true
 	}
@@ -86,7 +86,7 @@ func (d batchDispatcher) Dispatch(fetched *fetch.Batch) bool {
 	}
 
 	defer d.watch.Stop(len(messages))
-	processed := d.process(messages)
+	processed := d.process(messages, fetched, memory)
 	if !processed || d.Stopped() {
 		return false
 	}
@@ -99,7 +99,7 @@ func (d batchDispatcher) Dispatch(fetched *fetch.Batch) bool {
 // process handles a new batch, and applies the failure policy. If the first call
 // succeeds, the stopwatch keeps running. It returns false if the partition's
 // goroutine must exit.
-func (d batchDispatcher) process(messages []Message) bool {
+func (d batchDispatcher) process(messages []Message, fetched *fetch.Batch, memory *slab) bool {
 	// The handler may modify the messages, so retries need a copy.
 	backup := newCopier(len(messages))
 	defer backup.release()
@@ -116,7 +116,13 @@ func (d batchDispatcher) process(messages []Message) bool {
 	}
 
 	err := d.enter(messages)
-	if err != nil {
+	if err == nil {
+		memory.expire(0, len(messages))
+		memory.release()
+	} else {
+		// The error may refer to a message, and outlives it in events.
+		fetched.Keep()
+
 		d.watch.Stop(len(messages))
 		settled := d.retry(err, original, d.call, d.cfg.Failure.Retries, giveUp)
 		if !settled {

@@ -36,7 +36,7 @@ import (
 //     SessionTimeout, RebalanceTimeout, HeartbeatInterval
 //   - Load and hand-over: Signals, MeasureLoad, HandOver
 //   - Offsets: Commits, CommitInterval, Start, OutOfRange
-//   - Handling records: Batch, Workers, Parallel, Failure
+//   - Handling records: Batch, ReuseMessages, Workers, Parallel, Failure
 //   - Slow handlers, stalled fetches and shutdown: RevokeTimeout, StuckAfter,
 //     StalledAfter, LeaveWhenStuck, CloseTimeout
 //   - Faster rebalances: Sentinel, Nudge
@@ -193,6 +193,17 @@ type Config struct {
 
 	// Batch says when RunBatches delivers a batch.
 	Batch BatchLimits
+
+	// ReuseMessages saves CPU time for handlers that keep nothing. A message, its
+	// key, its value and its headers are then valid only until the handler
+	// returns, and [Message.Clone] copies one that must stay. An asynchronous
+	// producer needs such a copy. An error that the handler returns may still refer
+	// to its message. Under the race detector, each record is overwritten after its
+	// handler has succeeded, so that tests show a mistake.
+	//
+	// It works only with Run and RunBatches, and not with Workers. Memory that
+	// waits for reuse counts towards Buffer, and is let go within seconds.
+	ReuseMessages bool
 
 	// Workers makes Run handle records in parallel, while keeping records with
 	// the same key in order. Its value limits the handler calls that run at

@@ -88,6 +88,9 @@ func (c *Consumer) run(ctx context.Context, cfg *Config, deliver delivery) error
 	if cfg.Workers > 0 && !deliver.properties().parallel {
 		return errWorkersNeedRun
 	}
+	if cfg.ReuseMessages && !deliver.properties().reuses {
+		return errReuseNeedsRun
+	}
 
 	c.mu.Lock()
 	switch {

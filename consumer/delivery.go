@@ -30,11 +30,11 @@ type delivery interface {
 	end(m *member) error
 }
 
-// deliveryProperties describes how a member must adapt to its [delivery]. The
-// zero value is that of a handler that takes one record at a time.
+// deliveryProperties describes how a member must adapt to its [delivery].
 type deliveryProperties struct {
 	batches  bool // Config.Batch applies
 	parallel bool // Config.Workers applies
+	reuses   bool // Config.ReuseMessages applies
 	polled   bool // the application calls Poll
 	marks    bool // a Sarama session decides what is committed
 
@@ -64,7 +64,7 @@ type handlerDelivery struct {
 }
 
 func (d handlerDelivery) properties() deliveryProperties {
-	return deliveryProperties{batches: d.batches}
+	return deliveryProperties{batches: d.batches, reuses: true}
 }
 
 func (d handlerDelivery) dispatcher(s *sink, _ *partition.Worker) partition.Dispatcher {

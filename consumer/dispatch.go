@@ -2,6 +2,7 @@ package consumer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -107,8 +108,12 @@ func (s *sink) isPlace(p *Place) bool {
 // read converts the next n fetched records into messages. It returns fewer if a
 // Reader's range ends among them.
 func (s *sink) read(fetched *fetch.Batch, n int) []Message {
+	return s.readInto(make([]Message, n), fetched)
+}
+
+// readInto is like read, and fills the given messages, which must be zero.
+func (s *sink) readInto(messages []Message, fetched *fetch.Batch) []Message {
 	place := s.sharedPlace()
-	messages := make([]Message, n)
 	var record fetch.Record
 	var newest int64
 	for i := range messages {
@@ -160,6 +165,9 @@ func (s *sink) intercept(messages []Message) bool {
 			offset = msg.offset
 			for _, interceptor := range s.cfg.Sarama.Consumer.Interceptors {
 				if err := enterInterceptor(interceptor, converted); err != nil {
+					if s.cfg.ReuseMessages {
+						err = errors.New(err.Error()) // the panic's value may refer to the record
+					}
 					s.logRepeated(slog.LevelError, "an interceptor failed",
 						"partition", name(s.At), "offset", offset, "error", err)
 				}
@@ -206,7 +214,10 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 
 	backup := newCopier(1)
 	defer backup.release()
-	messages := d.messages(fetched)
+	messages, memory := d.readReusing(fetched, min(chunk, fetched.Len()))
+	if !d.intercept(messages) {
+		return !part.Stopped()
+	}
 	d.turn.Resume()
 
 	for i := range messages {
@@ -242,7 +253,12 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 		if err == nil {
 			d.watch.Lap()
 			d.recordHandled.set()
+			memory.expire(i, i+1)
 		} else {
+			// The error may refer to the message, and outlives it in events.
+			fetched.Keep()
+			memory.keep()
+
 			d.watch.Stop(1)
 			original := backup.restore(saved)
 			settled := d.settle(err, original, d.call)
@@ -253,6 +269,8 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 
 		part.Progress.Advance(offset + 1)
 	}
+
+	memory.release()
 	return !part.Stopped()
 }
 

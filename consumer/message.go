@@ -28,8 +28,9 @@ type Handler func(ctx context.Context, m *Message) error
 // other respects, a BatchHandler behaves like a [Handler].
 type BatchHandler func(ctx context.Context, b *Batch) error
 
-// A Message is a record. You may keep it after the handler returns. Only messages
-// from a consumer or from [MessageOf] have a [Place].
+// A Message is a record. You may keep it after the handler returns, unless
+// [Config.ReuseMessages] is set. Only messages from a consumer or from [MessageOf]
+// have a [Place].
 //
 // Changing a message does not change what is committed. Retries and
 // [FailurePolicy.DeadLetter] receive the unchanged record. So does Poll when it
@@ -63,6 +64,17 @@ func (m *Message) Headers() []*sarama.RecordHeader {
 		return nil
 	}
 	return *m.headers
+}
+
+// Clone returns a copy that shares no memory with m, and so stays valid with
+// [Config.ReuseMessages]. Its methods, such as Commit, work as those of m do.
+func (m *Message) Clone() *Message {
+	var c copier
+	clone := &c.copy([]Message{*m})[0]
+	if m.Place != nil {
+		clone.Place = new(*m.Place)
+	}
+	return clone
 }
 
 // Sarama converts the message to Sarama's type. The result shares its key,
@@ -128,7 +140,7 @@ func (m *Message) Commit(ctx context.Context) error {
 }
 
 // A Batch holds records of one partition, in offset order. You may keep it after
-// the handler returns.
+// the handler returns, unless [Config.ReuseMessages] is set.
 //
 // You may sort, filter or replace Messages: the methods still describe the
 // batch as it was delivered. On a copy of a batch, or a batch that you build

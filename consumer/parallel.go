@@ -78,6 +78,7 @@ func (c *Config) checkWorkers() error {
 	}
 
 	_, stores := c.Callbacks.(offsetStore)
+	refuse(c.ReuseMessages, "Workers does not work with ReuseMessages, as records wait for a worker; set only one")
 	refuse(stores, "Workers does not work with sqlstate, which needs records in offset order")
 	refuse(c.Batch.set(), "Workers does not work with Batch, which is for RunBatches; set only one")
 	refuse(c.Commits == CommitManual,

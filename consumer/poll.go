@@ -98,6 +98,8 @@ func (c *Consumer) polling(ctx context.Context) (*poller, error) {
 		return c.poller, nil
 	case c.cfg.Workers > 0:
 		return nil, errWorkersNeedRun
+	case c.cfg.ReuseMessages:
+		return nil, errReuseNeedsRun
 	case c.ran:
 		return nil, ErrRan
 	case c.closing:

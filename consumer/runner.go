@@ -129,6 +129,7 @@ func (r *runner) fetchConfig(deliver delivery, report func(fetch.Report)) fetch.
 		MaxWait:         conf.Consumer.MaxWaitTime,
 		PartitionBuffer: cfg.PartitionBuffer,
 		Buffer:          cfg.prefetchBuffer(deliver),
+		Reuse:           cfg.ReuseMessages,
 		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
 		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace an unresponsive connection well before its partitions count

@@ -145,9 +145,11 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	}
 	fixed := consumer.Config{
 		Brokers: cfg.Brokers, Topics: cfg.Topics, Failure: cfg.Failure, Workers: cfg.Workers, Batch: cfg.Batch,
+		ReuseMessages: cfg.ReuseMessages,
 	}
 	if !reflect.ValueOf(fixed).IsZero() {
-		return cfg, errors.New("saramagroup: Configure must not set Brokers, Topics, Failure, Workers or Batch")
+		return cfg, errors.New(
+			"saramagroup: Configure must not set Brokers, Topics, Failure, Workers, Batch or ReuseMessages")
 	}
 
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())

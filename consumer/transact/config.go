@@ -105,6 +105,10 @@ func (c *Config) validate() error {
 		c.Consumer.Workers = 0 // or consumer.New would blame CommitManual, which the user has not set
 		c.Consumer.Parallel = consumer.Parallel{}
 	}
+	if c.Consumer.ReuseMessages {
+		errs = append(errs, errors.New("transact: Consumer.ReuseMessages is not supported, "+
+			"as the producer sends a record's bytes after the handler has returned"))
+	}
 	errs = append(errs, c.checkSarama())
 
 	if c.Consumer.Callbacks == nil {

@@ -23,10 +23,14 @@ type Batch struct {
 	part  records.Records // has the next record
 	later []records.Records
 	left  int
+
+	// These are set only with Config.Reuse.
+	buffers [][]byte // those that no later batch needs
+	lender  *Partition
 }
 
-// A Record is a decoded Kafka record. Callers may keep it, but must not modify
-// it.
+// A Record is a decoded Kafka record. Callers must not modify it. They may keep it,
+// unless [Config.Reuse] is set.
 type Record = records.Record
 
 // Len returns how many records are left in the batch.

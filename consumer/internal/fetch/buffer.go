@@ -40,6 +40,7 @@ func (f *Fetcher) awaitRoom(p *Partition) {
 func (f *Fetcher) charge(p *Partition, bytes int64) {
 	p.bytes += bytes
 	f.buffered += bytes
+	f.pool.Limit(f.cfg.Buffer - f.buffered)
 	if bytes >= 0 {
 		return
 	}
@@ -81,6 +82,7 @@ func (p *Partition) release(bytes int64) {
 func (p *Partition) take() (*Batch, error) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
+	p.recycle(len(p.loan.buffers))
 	p.release(p.held)
 	if len(p.queue) == 0 {
 		return nil, p.err
@@ -95,7 +97,7 @@ func (p *Partition) decodeNext() (*Batch, error) {
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
 	p.thinTimeline(c.next.Offset)
 	f.mu.Unlock()
-	b, err := c.decode(budget)
+	b, err := c.decode(budget, f.pool)
 	f.mu.Lock()
 	switch {
 	case errors.Is(p.err, ErrClosed):
@@ -111,6 +113,9 @@ func (p *Partition) decodeNext() (*Batch, error) {
 		b.Bytes += c.size
 	}
 	p.held += b.Bytes
+	if f.pool != nil {
+		p.lend(b)
+	}
 	return b, nil
 }
 

@@ -22,6 +22,7 @@ const (
 // compressed. Once it is queued, only the partition's reader uses it.
 type chunk struct {
 	raw              []byte   // whole batches with valid checksums
+	buffer           []byte   // the memory of raw, for reuse
 	size             int64    // bytes that the chunk counts towards the buffer limits
 	next             Position // position after the decoded records
 	highWatermark    int64
@@ -82,7 +83,9 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 		return nil
 	}
 	a.outline = outline{end, epochs, times}
-	c := &chunk{raw: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark}
+	c := &chunk{
+		raw: raw, buffer: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
+	}
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
 		slices.SortFunc(c.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
@@ -96,7 +99,7 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 // record batch, and continues while it has allocated fewer than budget bytes.
 // If a record batch is corrupt, decode first returns the preceding records, and
 // fails on the next call. It needs no mutex.
-func (c *chunk) decode(budget int64) (*Batch, error) {
+func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind, Diverged: c.diverged}
 	for from := c.next.Offset; len(c.raw) > 0; {
 		b := records.Batch(c.raw[:records.Size(c.raw)])
@@ -105,12 +108,15 @@ func (c *chunk) decode(budget int64) (*Batch, error) {
 			out.Bytes > 0 && (out.Bytes >= budget || out.left >= maxDecompressed)) {
 			break
 		}
-		if err := c.add(out, b); err != nil && begun {
+		if err := c.add(out, b, pool); err != nil && begun {
 			break
 		} else if err != nil {
 			return nil, err
 		}
 		c.raw = c.raw[len(b):]
+	}
+	if pool != nil && len(c.raw) == 0 {
+		out.buffers = append(out.buffers, c.buffer)
 	}
 	out.Next, out.LeaderEpoch = c.next.Offset, c.next.Epoch
 	return out, nil
@@ -118,7 +124,7 @@ func (c *chunk) decode(budget int64) (*Batch, error) {
 
 // add appends the records of b to out, except for transaction markers and
 // aborted records.
-func (c *chunk) add(out *Batch, b records.Batch) error {
+func (c *chunk) add(out *Batch, b records.Batch, pool *records.Pool) error {
 	last := b.LastOffset()
 	if last < c.next.Offset {
 		return nil
@@ -131,9 +137,12 @@ func (c *chunk) add(out *Batch, b records.Batch) error {
 	// Decode records that are not aborted, and markers that may end an aborted
 	// transaction.
 	if aborted := transactional && c.aborting[producer]; b.Control() == aborted {
-		part, allocated, err := b.Decode()
+		part, allocated, err := b.Decode(pool)
 		if err != nil {
 			return err
+		}
+		if pool != nil && allocated > 0 {
+			out.buffers = append(out.buffers, part.Buffer())
 		}
 		if aborted {
 			c.aborting[producer] = !isAbort(&part)

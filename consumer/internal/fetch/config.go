@@ -47,6 +47,9 @@ type Config struct {
 	// Buffer limits the total bytes of all partitions. The limit may be
 	// exceeded by one record batch per partition. The default is 256 MiB.
 	Buffer int64
+	// Reuse makes records valid only until their batch's space is freed, unless
+	// [Batch.Keep] is called. Buffers that wait for reuse count towards Buffer.
+	Reuse bool
 
 	Refresh        time.Duration // metadata refresh interval; default 10 s
 	ReplicaRefresh time.Duration // metadata refresh interval for topics read from a follower; at most Refresh

@@ -58,5 +58,6 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 func (p *Partition) Trim(b *Batch) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
+	p.recycle(p.loan.latest)
 	p.release(max(0, p.held-b.Bytes))
 }

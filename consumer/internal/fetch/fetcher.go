@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/fetch/records"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -17,6 +18,7 @@ type Fetcher struct {
 	cfg     Config
 	ended   context.Context
 	end     context.CancelFunc
+	pool    *records.Pool  // nil without Config.Reuse
 	running sync.WaitGroup // tracks the fetcher's goroutines; none is added after Close
 
 	mu       sync.Mutex
@@ -46,6 +48,9 @@ func New(cfg Config) (*Fetcher, error) {
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
 		lost: map[*Partition]bool{},
 		find: wait.NewSignal(), reported: wait.NewSignal(),
+	}
+	if cfg.Reuse {
+		f.pool = new(records.Pool)
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
 	if cfg.Metadata == nil {
@@ -107,6 +112,7 @@ func (f *Fetcher) Close() {
 	}
 	f.mu.Unlock()
 	f.running.Wait()
+	f.pool.Limit(0)
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	f.mu.Lock()

@@ -47,6 +47,7 @@ func (f *Fetcher) refreshMetadata() {
 			return
 		case <-ticker.C:
 			periodic = true
+			f.pool.Expire()
 		case <-f.find:
 			wait.Sleep(f.ended, gather)
 		}

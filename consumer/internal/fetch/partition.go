@@ -71,6 +71,7 @@ type Partition struct {
 	queue   []*chunk
 	bytes   int64 // size of the records that are queued or that the reader is handling
 	held    int64 // size in bytes of the last batch returned to the reader
+	loan    loan
 	full    bool
 	starved bool // true while the partition is in Fetcher.starved, waiting for buffer space
 

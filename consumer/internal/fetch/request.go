@@ -56,6 +56,7 @@ func (l *requestLoop) fetch() {
 	// afterwards, so that the reused slice does not keep the response alive.
 	defer func() { l.sets = slices.Delete(l.sets, 0, len(l.sets)) }()
 	l.link.OnRecords = func(raw []byte) { l.sets = append(l.sets, checkRecords(raw)) }
+	l.link.NewBuffer = fetcher.pool.Get
 	l.link.CountBrokerFetch(l.broker.node)
 
 	began := time.Now()

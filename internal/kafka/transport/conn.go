@@ -36,6 +36,9 @@ type Conn struct {
 	// omits them. Each partition gets its own buffer, so a slow partition does
 	// not keep other partitions' records in memory.
 	OnRecords func([]byte)
+	// NewBuffer returns an empty buffer for OnRecords with room for the given
+	// bytes, or nil to have it allocated. NewBuffer itself may be nil.
+	NewBuffer func(size int) []byte
 
 	conf      *sarama.Config
 	addr      string

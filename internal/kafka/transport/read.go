@@ -53,7 +53,7 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 		b.fields = nil
 	}
 	if request.Key() == kmsg.Fetch.Int16() {
-		b.fetchTopics(request.GetVersion(), func(records []byte) {
+		b.fetchTopics(request.GetVersion(), c.NewBuffer, func(records []byte) {
 			c.meters.fetchSize.Update(int64(len(records)))
 			c.OnRecords(records)
 		})
@@ -64,7 +64,7 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 
 // fetchTopics reads a fetch response of version 3 or later up to the end of its
 // topics.
-func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
+func (b *body) fetchTopics(version int16, newBuffer func(int) []byte, onRecords func([]byte)) {
 	// since returns a field's size, or 0 if this version does not have it yet.
 	since := func(first int16, size int) int {
 		if version < first {
@@ -93,7 +93,11 @@ func (b *body) fetchTopics(version int16, onRecords func([]byte)) {
 			// does not keep the whole response in memory.
 			lengthAt := len(b.fields)
 			size := b.length(4)
-			records := b.appendTo(nil, size)
+			var records []byte
+			if newBuffer != nil {
+				records = newBuffer(min(size, b.left))
+			}
+			records = b.appendTo(records, size)
 			if b.err == nil {
 				onRecords(records)
 			}

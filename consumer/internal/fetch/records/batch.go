@@ -146,8 +146,8 @@ func (b Batch) Producer() (id int64, transactional bool) {
 
 // Decode decompresses the batch and checks its records. It also returns the
 // number of bytes allocated. If that is 0, the records share the batch's
-// memory.
-func (b Batch) Decode() (r Records, allocated int, err error) {
+// memory. Otherwise they have a buffer of the pool, which may be nil.
+func (b Batch) Decode(pool *Pool) (r Records, allocated int, err error) {
 	if b.legacy() {
 		r, err = b.convert()
 		return r, cap(r.raw), err
@@ -160,7 +160,7 @@ func (b Batch) Decode() (r Records, allocated int, err error) {
 		r.time = max(-1, int64At(b, maxTimeAt))
 	}
 	if codec := sarama.CompressionCodec(b[attributesAt+1] & codecBits); codec != sarama.CompressionNone && r.left != 0 {
-		r.raw, err = decompress(codec, r.raw)
+		r.raw, err = decompress(codec, r.raw, pool)
 		if err != nil {
 			return Records{}, 0, err
 		}

@@ -86,7 +86,7 @@ func BenchmarkDecode(b *testing.B) {
 		b.Run(c.name, func(b *testing.B) {
 			var record records.Record
 			for b.Loop() {
-				list, _, err := c.batch.Decode()
+				list, _, err := c.batch.Decode(nil)
 				if err != nil {
 					b.Fatal(err)
 				}

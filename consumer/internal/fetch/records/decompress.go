@@ -25,10 +25,10 @@ var (
 	gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 )
 
-// decompress returns a batch's decompressed records in newly allocated memory.
-func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
+// decompress returns a batch's decompressed records in a buffer of the pool.
+func decompress(codec sarama.CompressionCodec, raw []byte, pool *Pool) ([]byte, error) {
 	limit := int(cmp.Or(max(0, sarama.MaxDecompressedBatchSize), DefaultLimit))
-	all, err := inflate(codec, raw, limit)
+	all, err := inflate(codec, raw, limit, pool)
 	switch {
 	case len(all) > limit, errors.Is(err, ErrTooLarge), errors.Is(err, zstd.ErrDecoderSizeExceeded):
 		return nil, fmt.Errorf(
@@ -41,10 +41,10 @@ func decompress(codec sarama.CompressionCodec, raw []byte) ([]byte, error) {
 }
 
 // inflate decompresses raw. If the size is not known in advance, inflate
-// decompresses into a pooled buffer and returns a copy.
-func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, error) {
+// decompresses into a scratch buffer and returns a copy.
+func inflate(codec sarama.CompressionCodec, raw []byte, limit int, pool *Pool) ([]byte, error) {
 	if codec == sarama.CompressionZSTD {
-		return inflateZstd(raw, limit)
+		return inflateZstd(raw, limit, pool)
 	}
 
 	buffer := buffers.Get().(*bytes.Buffer)
@@ -80,8 +80,8 @@ func inflate(codec sarama.CompressionCodec, raw []byte, limit int) ([]byte, erro
 		return nil, err
 	}
 
-	// The records outlive this call, but the buffer goes back to the pool.
-	return bytes.Clone(all), nil
+	// The records outlive this call, but the scratch buffer does not.
+	return pool.clone(all), nil
 }
 
 func readAll(to *bytes.Buffer, from io.Reader, limit int) ([]byte, error) {

@@ -52,7 +52,7 @@ func (b Batch) convert() (Records, error) {
 	}
 
 	// The value of a compressed message is a whole message set.
-	raw, err := decompress(codec, outer.value)
+	raw, err := decompress(codec, outer.value, nil)
 	if err != nil {
 		return Records{}, err
 	}

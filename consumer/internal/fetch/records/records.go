@@ -98,6 +98,9 @@ func varint(raw []byte, at int) (int64, int) {
 	return 0, -1
 }
 
+// Buffer returns the records' memory. Call it before any is read or skipped.
+func (r *Records) Buffer() []byte { return r.raw }
+
 // Len returns the number of unread records.
 func (r *Records) Len() int { return r.left }
 

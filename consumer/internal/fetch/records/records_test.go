@@ -32,7 +32,7 @@ func decode(set []byte) (lines []string, err error) {
 			return lines, err
 		}
 		set = set[len(b):]
-		list, _, err := b.Decode()
+		list, _, err := b.Decode(nil)
 		if err != nil {
 			return lines, err
 		}
@@ -135,7 +135,7 @@ func TestLimit(t *testing.T) {
 	}
 	sarama.MaxDecompressedBatchSize = 0
 	b, _ := records.Split(batchOf(4, kmsg.Record{Value: make([]byte, records.DefaultLimit)}))
-	if _, _, err := b.Decode(); !errors.Is(err, records.ErrTooLarge) ||
+	if _, _, err := b.Decode(nil); !errors.Is(err, records.ErrTooLarge) ||
 		!strings.Contains(err.Error(), "MaxDecompressedBatchSize") {
 		t.Errorf("above the default limit: %v", err)
 	}
@@ -146,7 +146,7 @@ func TestRecordsOutliveLaterBatches(t *testing.T) {
 	var kept []records.Record
 	for i := range 20 {
 		b, _ := records.Split(batchOf(int16(i%5), kmsg.Record{Value: bytes.Repeat([]byte{byte(i)}, 1000)}))
-		list, _, err := b.Decode()
+		list, _, err := b.Decode(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -164,7 +164,7 @@ func TestSkip(t *testing.T) {
 	for before := range int64(24) {
 		set := batch(rand.New(rand.NewPCG(11, 12)), 0, 10) // the records have even offsets
 		binary.BigEndian.PutUint64(set, 0)
-		list, _, _ := records.Batch(set).Decode()
+		list, _, _ := records.Batch(set).Decode(nil)
 		list.Skip(before)
 		if want := max(0, 10-int((before+1)/2)); list.Len() != want {
 			t.Errorf("%d records are left from offset %d on, want %d", list.Len(), before, want)

@@ -14,6 +14,10 @@ import (
 // the decoder does not use its assembly code.
 const zstdRoom = 128<<10 + 1<<10
 
+// zstdSpare is the free space that the decoder's fast path needs after a frame of
+// known size.
+const zstdSpare = 16
+
 // These are created at startup, because channels must not belong to a
 // testing/synctest bubble.
 var (
@@ -33,13 +37,14 @@ func newZstd(limit uint64) *zstd.Decoder {
 }
 
 // inflateZstd is like [inflate], for zstd.
-func inflateZstd(raw []byte, limit int) ([]byte, error) {
+func inflateZstd(raw []byte, limit int, pool *Pool) ([]byte, error) {
 	decoder := zstdDefault
 	if limit > DefaultLimit {
 		decoder = zstdLarge
 	}
-	if declaresSize(raw) {
-		return decoder.DecodeAll(raw, nil) // the decoder adds the spare bytes that its fast path needs
+	if size, declared := declaredSize(raw); declared {
+		// Without a buffer, the decoder adds the spare bytes itself.
+		return decoder.DecodeAll(raw, pool.Get(size+zstdSpare))
 	}
 	zstdSlots <- struct{}{}
 	defer func() { <-zstdSlots }()
@@ -52,13 +57,13 @@ func inflateZstd(raw []byte, limit int) ([]byte, error) {
 		return nil, err
 	}
 	*buffer = *bytes.NewBuffer(slices.Grow(all, zstdRoom)) // for the next frame of this size
-	return bytes.Clone(all), nil
+	return pool.clone(all), nil
 }
 
-// declaresSize reports whether a frame's header has a plausible size.
-func declaresSize(raw []byte) bool {
+// declaredSize returns the size in a frame's header, if it has a plausible one.
+func declaredSize(raw []byte) (size int, declared bool) {
 	const most = 8 << 20
 	var h zstd.Header
 	err := h.Decode(raw)
-	return err == nil && h.HasFCS && h.FrameContentSize <= min(most, 256*uint64(len(raw)))
+	return int(h.FrameContentSize), err == nil && h.HasFCS && h.FrameContentSize <= min(most, 256*uint64(len(raw)))
 }

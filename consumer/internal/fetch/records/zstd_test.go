@@ -20,7 +20,7 @@ func TestZstdHasSpareBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, allocated, err := b.Decode()
+	_, allocated, err := b.Decode(nil)
 	if err != nil || allocated < cap(own) {
 		t.Errorf("allocated = %d, %v, want at least %d bytes", allocated, err, cap(own))
 	}
