@@ -78,6 +78,9 @@ var readers = []reader{
 	{recordReader, readAssignkitRecords},
 	{loadReader, readAssignkitRecords},
 	{valueReader, readAssignkitRecords},
+	{franzPoolsReader, readFranzPools},
+	{reuseReader, readAssignkitRecords},
+	{reuseBatchReader, readAssignkitBatches},
 }
 
 // A tally counts records by partition. Each partition's counter has its own
@@ -172,7 +175,7 @@ func readAssignkitBatches(ctx context.Context, l load, t *tally) error {
 func newAssignkitReader(l load, t *tally) (*consumer.Consumer, error) {
 	conf := consumer.Config{
 		Brokers: l.Brokers, Group: l.Group, Topics: []string{l.Topic}, Logger: slog.New(slog.DiscardHandler),
-		MeasureLoad: l.Reader == loadReader,
+		MeasureLoad: l.Reader == loadReader, ReuseMessages: reusesMessages(l.Reader),
 	}
 	if l.Rate > 0 {
 		conf.Start.From = callbacks.FromLatest

@@ -40,7 +40,9 @@ var memoryColumns = []struct{ reader, head string }{
 	{franzReader, "franz-go"},
 	{dropInReader, "saramagroup"},
 	{recordReader, "Run"},
+	{reuseReader, "Run, reusing"},
 	{batchReader, "RunBatches"},
+	{reuseBatchReader, "RunBatches, reusing"},
 	{transactReader, "transact"},
 	{unlimitedReader, "Run without a limit"},
 }
@@ -48,7 +50,7 @@ var memoryColumns = []struct{ reader, head string }{
 func memoryShape(partitions int32, zstd bool) shape {
 	s := shape{
 		name: fmt.Sprint(memoryName, "-", partitions), title: strconv.Itoa(int(partitions)), memory: true,
-		partitions: partitions, size: 1024, zstd: zstd, share: 0.2, run: 56, round: 2 * time.Minute,
+		partitions: partitions, size: 1024, zstd: zstd, share: 0.2, run: 56, round: 150 * time.Second,
 	}
 	if zstd {
 		s.name += "-zstd"

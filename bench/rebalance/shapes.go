@@ -32,19 +32,19 @@ type shape struct {
 var shapes = []shape{
 	{
 		name: throughputName, title: "100 B, 8 partitions",
-		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 9 * time.Second,
+		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 11 * time.Second,
 	},
 	{
 		name: throughputName + "-1k", title: "1 KiB, 8 partitions",
-		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 10 * time.Second,
+		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 15 * time.Second,
 	},
 	{
 		name: throughputName + "-zstd", title: "1 KiB, zstd, 8 partitions",
-		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 8 * time.Second,
+		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 12 * time.Second,
 	},
 	{
 		name: throughputName + "-wide", title: "200 B, 2,000 partitions",
-		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 13 * time.Second,
+		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 19 * time.Second,
 	},
 	{
 		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
@@ -117,7 +117,10 @@ func (s *shape) readers() []string {
 	case s.logEnd || s.rate > 0:
 		return []string{franzReader, recordReader}
 	case s.name != throughputName:
-		return []string{franzReader, batchReader, recordReader, franzValueReader, valueReader}
+		return []string{
+			franzReader, batchReader, recordReader, franzValueReader, valueReader,
+			franzPoolsReader, reuseReader, reuseBatchReader,
+		}
 	}
 	var all []string
 	for _, r := range readers {
@@ -275,6 +278,8 @@ func (o *options) profileFile(s *shape, reader string) string {
 		return filepath.Join(o.profiles, s.name+"-"+strings.ReplaceAll(reader, " ", "-")+".pprof")
 	case reader == dropInReader || reader == recordReader:
 		return filepath.Join(o.profiles, s.name+".pprof")
+	case reader == reuseReader:
+		return filepath.Join(o.profiles, s.name+"-reusing.pprof")
 	}
 	return ""
 }
@@ -356,7 +361,9 @@ func franzPeer(reader string) string {
 	return franzReader
 }
 
-func readsValues(reader string) bool { return reader == valueReader || reader == franzValueReader }
+func readsValues(reader string) bool {
+	return reader == valueReader || reader == franzValueReader || reader == franzPoolsReader || reusesMessages(reader)
+}
 
 // ratioCell formats a reader's figure as a multiple of franz-go's figure.
 func ratioCell(loads []Load, reader string, figure func(*Load) []float64) string {

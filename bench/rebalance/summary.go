@@ -12,18 +12,26 @@ import (
 // omits a client silently.
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
-		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(), r.costSummary(), r.dropInTable(),
+		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(),
+		r.costSummary(costColumns), r.costSummary(reuseColumns), r.dropInTable(),
 		r.logEndTable(), r.networkTable(), r.memoryTable(),
 	}
+	separator := ""
 	for _, t := range tables {
 		if len(t.problems) > 0 {
 			return fmt.Errorf("no summary: %s", strings.Join(t.problems, "; "))
 		}
-		if len(t.rows) > 0 {
-			if err := t.writeMarkdown(w); err != nil {
-				return err
-			}
+		if len(t.rows) == 0 {
+			continue
 		}
+
+		if _, err := io.WriteString(w, separator); err != nil {
+			return err
+		}
+		if err := t.writeMarkdown(w); err != nil {
+			return err
+		}
+		separator = "\n"
 	}
 	return nil
 }
@@ -100,13 +108,23 @@ func (r *Report) applicationSummary() table {
 	return t
 }
 
-// costColumns lists the ratios that costSummary shows.
-var costColumns = []struct {
+// A costColumn is the ratio of two readers' figures.
+type costColumn struct {
 	head, reader, against string
 	figure                func(*Load) []float64
-}{
-	{"CPU: Run ÷ franz-go", recordReader, franzReader, ofCPU},
+}
+
+// reuseColumns lists the ratios of the readers that read each value.
+var reuseColumns = []costColumn{
 	{"CPU, reading values: Run ÷ franz-go", valueReader, franzValueReader, ofCPU},
+	{"with ReuseMessages: Run ÷ franz-go", reuseReader, franzValueReader, ofCPU},
+	{"RunBatches ÷ franz-go", reuseBatchReader, franzValueReader, ofCPU},
+	{"Run ÷ franz-go with pools", reuseReader, franzPoolsReader, ofCPU},
+}
+
+// costColumns lists the ratios of the readers that only count records.
+var costColumns = []costColumn{
+	{"CPU: Run ÷ franz-go", recordReader, franzReader, ofCPU},
 	{"throughput: Run ÷ franz-go", recordReader, franzReader, ofThroughput},
 	{"CPU: RunBatches ÷ franz-go", batchReader, franzReader, ofCPU},
 	{"CPU: Run ÷ Sarama", recordReader, "sarama ConsumerGroup", ofCPU},
@@ -115,9 +133,9 @@ var costColumns = []struct {
 
 // costSummary returns a row for each throughput workload, with assignkit's CPU
 // time and throughput relative to the other clients'.
-func (r *Report) costSummary() table {
+func (r *Report) costSummary(columns []costColumn) table {
 	t := table{head: []string{"records"}}
-	for _, column := range costColumns {
+	for _, column := range columns {
 		t.head = append(t.head, column.head)
 	}
 	for i, s := range shapes {
@@ -129,7 +147,7 @@ func (r *Report) costSummary() table {
 			continue
 		}
 		row := []string{s.title}
-		for _, column := range costColumns {
+		for _, column := range columns {
 			cell := none
 			if ratio, ok := medianRatio(loads, column.reader, column.against, column.figure); ok {
 				cell = fmt.Sprintf("%.2f ×", ratio)

@@ -20,6 +20,8 @@ func TestSummary(t *testing.T) {
 			{Client: franzReader, CPU: []float64{400}, Rate: []float64{20}},
 			{Client: valueReader, CPU: []float64{300}},
 			{Client: franzValueReader, CPU: []float64{600}},
+			{Client: reuseReader, CPU: []float64{120}},
+			{Client: franzPoolsReader, CPU: []float64{500}},
 		},
 	}
 	var b strings.Builder
@@ -28,7 +30,8 @@ func TestSummary(t *testing.T) {
 	}
 	for _, want := range []string{"| peer | 2.5 × (100 ms) | 0.5 × (25 ms) |", "| assignkit | 1.0 × (55 ms) |",
 		"| workers | share of the bound | 0.90 (90 records/s) | 0.80 (80 records/s) |",
-		"| 100 B, 8 partitions | 0.25 × | 0.50 × | 1.50 × | – | – |"} {
+		"| 100 B, 8 partitions | 0.25 × | 1.50 × | – | – | – |\n\n| records |",
+		"| 100 B, 8 partitions | 0.50 × | 0.20 × | – | 0.24 × |"} {
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), "left out") {
 			t.Errorf("want %q, and only one broker:\n%s", want, &b)
 		}
