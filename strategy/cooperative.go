@@ -27,7 +27,9 @@ import (
 //
 // An assignor whose own Protocol method returns [ProtocolCooperative] is
 // returned unchanged, and so is nil. A [Wrapper] that inherits that protocol,
-// as from [Choose], keeps its name. Only the moves that it adds are withheld.
+// as from [Choose], keeps its name. If its result is invalid, as after changing
+// an owner, it runs again: the assignor inside then withholds nothing, and
+// Cooperative withholds afterwards.
 func Cooperative(a Assignor) Assignor {
 	if a == nil {
 		return nil
@@ -57,10 +59,15 @@ func (c cooperative) Assign(ctx context.Context, group *Group) (Assignment, erro
 
 	// The inner assignor sees the owners that an earlier round chose.
 	promised := table.promised()
-	assignment, err := c.inner.Assign(notePromises(ctx, promised != table.Group), promised)
+	inner := notePromises(withholdingLater(ctx, false), promised != table.Group)
+	assignment, err := c.inner.Assign(inner, promised)
 	if err != nil {
 		return Assignment{}, err
 	}
+	if withholdsLater(ctx) {
+		return assignment, nil
+	}
+
 	provider, err := UnitsOf(ctx, c.inner, promised)
 	if err != nil {
 		return Assignment{}, err
@@ -69,42 +76,6 @@ func (c cooperative) Assign(ctx context.Context, group *Group) (Assignment, erro
 	// Withholding goes by the real owners, which must revoke first.
 	withhold(table, &assignment, provider)
 	return assignment, nil
-}
-
-// A cooperativeWrapper withholds what a wrapper moves after the cooperative
-// assignor inside it has run. That assignor has already kept the promises.
-type cooperativeWrapper struct{ declaration }
-
-func (cooperativeWrapper) Protocol() Protocol { return ProtocolCooperative }
-
-func (w cooperativeWrapper) Assign(ctx context.Context, group *Group) (Assignment, error) {
-	table, err := Tabulate(group)
-	if err != nil {
-		return Assignment{}, err
-	}
-	assignment, err := w.Assignor.Assign(ctx, group)
-	if err != nil || !table.takesOwned(&assignment) {
-		return assignment, err
-	}
-
-	provider, err := UnitsOf(ctx, w.Assignor, group)
-	if err != nil {
-		return Assignment{}, err
-	}
-	withhold(table, &assignment, provider)
-	return assignment, nil
-}
-
-// takesOwned reports whether the assignment gives a member a partition that
-// another member still owns.
-func (t *Table) takesOwned(assignment *Assignment) bool {
-	w := withholder{table: t}
-	for m := range t.Group.Members {
-		if w.mayWithholdAny(int32(m), assignment.Members[t.Group.Members[m].ID]) {
-			return true
-		}
-	}
-	return false
 }
 
 // withhold moves partitions that another member still owns to

@@ -242,6 +242,7 @@ func (f *FallbackAssignor) runAssignor(
 	ctx context.Context, assignor Assignor, group *Group, table *Table, remaining int,
 ) (Assignment, Cause, error) {
 	protocol := f.Protocol()
+	ctx = withholdingLater(ctx, false) // the result is validated here
 	ctx, cancel := context.WithTimeout(ctx, f.timeout(ctx, remaining))
 	defer cancel()
 
