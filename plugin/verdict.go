@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -24,11 +25,16 @@ const (
 // and the error to report.
 func classifyFailure(ctx context.Context, proc *process, err error) (verdict, error) {
 	cleaned := cleanStatus(err)
+	deadline, bounded := ctx.Deadline()
 	switch code := status.Code(err); {
 	case errors.Is(ctx.Err(), context.Canceled):
 		return verdictAbandoned, ctx.Err()
 	case ctx.Err() != nil:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, ctx.Err())
+
+	// The plugin can end the call at its deadline before ctx's timer has run.
+	case (code == codes.DeadlineExceeded || code == codes.Canceled) && bounded && !time.Now().Before(deadline):
+		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, context.DeadlineExceeded)
 
 	// Canceled means that the host closed a dead process's connection.
 	case code == codes.Unavailable, code == codes.Canceled && fromGRPCClient(cleaned.Error()):
