@@ -180,7 +180,7 @@ func (c *checker) first(group testGroup) result {
 	got := c.assign(context.Background(), c.shared, group)
 	if got.err == nil {
 		got.answer = deepCopy(&got.answer) // the assignor may modify its result later
-		c.noteTime(group, got.took)
+		c.judgeTime(group, got.took)
 	}
 	c.baselines[group.name] = got
 	return got

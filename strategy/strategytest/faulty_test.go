@@ -213,6 +213,23 @@ func (a altering) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	return altered, nil
 }
 
+// rebuilding wraps an assignor, and keeps only the owners of its result.
+type rebuilding struct{ strategy.Assignor }
+
+func (r rebuilding) Unwrap() strategy.Assignor { return r.Assignor }
+
+func (r rebuilding) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	inner, err := r.Assignor.Assign(ctx, g)
+	if err != nil {
+		return inner, err
+	}
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return inner, err
+	}
+	return t.Assignment(t.Owners(&inner)), nil
+}
+
 // pinFirst gives the first partition of the topic t to its last reader.
 func pinFirst(t *strategy.Table, owner []int32) {
 	topic, ok := t.Topic("t")
@@ -357,6 +374,29 @@ func sharing(bug bool) strategy.Assignor {
 		return remembering{&packageMemory, learn}
 	}
 	return remembering{new(memory), learn}
+}
+
+var constantMemory memory
+
+// sharingConstant keeps only the leader's version byte, which never changes.
+func sharingConstant(bug bool) strategy.Assignor {
+	version := func(r strategy.Received) ([]byte, error) { return r.UserData[:min(len(r.UserData), 1)], nil }
+	if bug {
+		return remembering{&constantMemory, version}
+	}
+	return remembering{new(memory), version}
+}
+
+// stamping is a correct assignor that sends the time, and is slow to learn.
+type stamping struct {
+	strategy.Assignor
+	tick time.Duration
+}
+
+func (stamping) OnAssignment(strategy.Received) { time.Sleep(2 * time.Millisecond) }
+
+func (s stamping) UserData([]string) ([]byte, error) {
+	return time.Now().Truncate(s.tick).MarshalBinary()
 }
 
 // sending is an assignor with a function for its user data.

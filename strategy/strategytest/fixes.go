@@ -49,8 +49,8 @@ var violationFixes = map[strategy.Rule]string{
 	strategy.RulePartition:    "assign only partitions from 0 to below Topic.Partitions; Member.Owned may name others",
 	strategy.RuleSubscription: "give a member only topics in its Member.Topics",
 	strategy.RuleOnce:         "list each partition once, in Assignment.Members or in Assignment.Unassigned",
-	strategy.RuleComplete: "assign the partition; only if the policy means to leave it unread, " +
-		"list it in Assignment.Unassigned with a Reason",
+	strategy.RuleComplete: "assign the partition, or list it in Assignment.Unassigned if it is to stay unread; " +
+		"put strategy.Cooperative around a wrapper that rebuilds a cooperative result",
 	strategy.RuleReason: "list only unassigned partitions in Assignment.Unassigned, each with the Unassigned.Reason " +
 		"that applies; ReasonWithheld needs a Protocol method that returns ProtocolCooperative",
 	strategy.RuleConstraint: "make Assign agree with Constraints; a wrapper that changes them must state its own; " +
@@ -74,8 +74,9 @@ var functionFixes = map[string]string{
 	"input":         "change neither the members nor Choice.Group; the function may only sort or filter Choice.Members",
 	"state":         fixStatelessFunction,
 	"concurrent":    fixStatelessFunction,
-	"cooperative":   "have the function return Choice.Owner where no other member is better, and keep no state in it",
-	"userdata":      "have the function ignore a Member.UserData that does not parse",
+	"cooperative": "have the function return Choice.Owner where no other member is better, and keep no state in it; " +
+		"if a wrapper overrides its choices, make them in the function instead",
+	"userdata": "have the function ignore a Member.UserData that does not parse",
 }
 
 // isFunction reports whether the assignor calls the function of [strategy.Choose].

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -62,7 +63,7 @@ func (c *checker) noteIdleAfterJoin(group *strategy.Group, allAlike bool) bool {
 	})
 	emptiest := slices.MinFunc(peers, byCount)
 	fullest := slices.MaxFunc(peers, byCount)
-	if strategy.Count(emptiest.Owned) > 0 || strategy.Count(fullest.Owned) < 2 {
+	if strategy.Count(emptiest.Owned) > 0 || strategy.Count(fullest.Owned) < 2 || c.isOneUnit(group, fullest) {
 		return false
 	}
 
@@ -77,6 +78,22 @@ func (c *checker) noteIdleAfterJoin(group *strategy.Group, allAlike bool) bool {
 		"has %d partitions; %s",
 		len(group.Members), strings.Join(sizes, ","), emptiest.ID, fullest.ID, strategy.Count(fullest.Owned), fixIdle)
 	return true
+}
+
+// isOneUnit reports whether the constraints keep all of a member's partitions
+// together.
+func (c *checker) isOneUnit(group *strategy.Group, member strategy.Member) bool {
+	policy, err := c.policyFor(testGroup{"a new member", group})
+	if err != nil || policy.Together == nil {
+		return false
+	}
+
+	units := map[string]bool{}
+	for _, p := range partitionlist.Flatten(member.Owned) {
+		topic, _ := policy.table.Topic(p.Topic)
+		units[policy.Together(policy.table.Base(topic)+int(p.Partition))] = true
+	}
+	return len(units) == 1 && !units[""]
 }
 
 func byCount(a, b strategy.Member) int { return strategy.Count(a.Owned) - strategy.Count(b.Owned) }

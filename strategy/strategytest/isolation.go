@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -22,9 +23,10 @@ func (c *checker) checkIsolation(told *hooks) {
 	other := &hooks{checker: c, assignor: assignor}
 	observed := testGroup{"two members in one process", alike(2, 6)}
 
-	// User data may follow a clock or a measurement. So it must change with most
-	// assignments, and never in the pauses, which differ in length.
-	const trials = 6
+	// User data may count its calls. So it must not change in the pauses between
+	// assignments, which differ in length.
+	const trials, enough = 8, 3
+	began := time.Now()
 	var changes []string
 	for trial := range int32(trials) {
 		state := other.observe(observed)
@@ -34,25 +36,43 @@ func (c *checker) checkIsolation(told *hooks) {
 			}
 		}
 
-		group := testGroup{observed.name, alike(2, 2+3*trial)}
-		group.Generation += trial
-		got := c.assign(context.Background(), told.assignor, group)
-		if got.err != nil {
-			return // other rules report this
-		}
-		member := &group.Members[trial%2]
-		if _, ok := told.receive(group, member, receivedBy(group.Group, member, &got.answer), ""); !ok {
+		if !told.receiveAnother(trial) {
 			return
 		}
-
 		if change := state.change(other.observe(observed)); change != "" {
 			changes = append(changes, change)
 		}
 	}
+	if len(changes) < enough {
+		return
+	}
 
-	if len(changes) > trials/2 {
+	// It may also follow a clock, which would tick again in the same time.
+	state := other.observe(observed)
+	time.Sleep(time.Since(began))
+	if state.change(other.observe(observed)) == "" {
 		c.fault(problemf("OnAssignment of one instance changes another: %s", changes[0]).fixedBy(fixSharedState))
 	}
+}
+
+// receiveAnother tells the instance of an assignment that differs from that of the
+// trial before, and reports whether that went well.
+func (h *hooks) receiveAnother(trial int32) bool {
+	group := testGroup{"two members in one process", alike(2, 2+3*trial)}
+	group.Generation += trial
+	got := h.assign(context.Background(), h.assignor, group)
+	if got.err != nil {
+		return false // other rules report this
+	}
+
+	// The leader's data may be the same each time, so leave it out in turns.
+	member := &group.Members[trial%2]
+	received := receivedBy(group.Group, member, &got.answer)
+	if trial%2 == 1 {
+		received.UserData = nil
+	}
+	_, ok := h.receive(group, member, received, "")
+	return ok
 }
 
 // An observation is what shows of an instance's state.

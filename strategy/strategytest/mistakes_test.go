@@ -322,6 +322,18 @@ var mistakes = []mistake{{
 	rule: "context", says: "does not return", fix: fixSlowAssign,
 }, {
 	name: "ignores the context for 11 s", options: patient, make: working(ifLarge(11 * time.Second)),
+	rule: "answers", says: "still runs 10s after its context has ended", fix: fixSlowAssign,
+}, {
+	name: "ignores the context for 11 s in a scale-out", make: working(inScaleOut(11 * time.Second)),
+	rule: "scale", says: "still runs 10s after its context has ended", fix: fixSlowAssign,
+}, {
+	name: "takes 11 s to clean up after the context", options: patient,
+	make: before(func(ctx context.Context, _ *strategy.Group, bug bool) error {
+		if bug && ctx.Err() != nil {
+			time.Sleep(11 * time.Second)
+		}
+		return nil
+	}),
 	rule: "context", says: "returns 11s after its context has ended", fix: fixContext,
 }, {
 	name: "ignores the context for 2 s", make: working(ifLarge(2 * time.Second)),
@@ -356,6 +368,16 @@ var mistakes = []mistake{{
 		return strategy.Cooperative(wrapper)
 	},
 	rule: "cooperative", says: "owned: t-0", fix: violationFixes[strategy.RuleOwned],
+}, {
+	name: "a wrapper rebuilds the result of its function",
+	make: func(bug bool) strategy.Assignor {
+		wrapper := rebuilding{strategy.Choose("f", fewest)}
+		if bug {
+			return wrapper
+		}
+		return strategy.Cooperative(wrapper)
+	},
+	rule: "valid", says: "has no owner", fix: violationFixes[strategy.RuleComplete],
 }, {
 	name: "never settles",
 	make: either(
@@ -450,6 +472,9 @@ var mistakes = []mistake{{
 	rule: "userdata", says: "OnAssignment changes its argument", fix: fixHookArguments,
 }, {
 	name: "keeps its memory in a package variable", make: sharing,
+	rule: "userdata", says: "one instance changes another", fix: fixSharedState,
+}, {
+	name: "keeps the leader's constant data in a package variable", make: sharingConstant,
 	rule: "userdata", says: "one instance changes another", fix: fixSharedState,
 }, {
 	name: "explains another answer", make: instead(always(lying{assignorFunc(good)})),
@@ -588,6 +613,32 @@ func TestUserDataThatFollowsAClockIsNotShared(t *testing.T) {
 		if faults != "" {
 			t.Errorf("with a tick every %d calls: %s, want no fault", period, faults)
 		}
+	}
+}
+
+func TestUserDataWithATimeIsNotShared(t *testing.T) {
+	t.Parallel()
+	for _, tick := range []time.Duration{time.Millisecond, 3 * time.Millisecond, 5 * time.Millisecond} {
+		newAssignor := func() strategy.Assignor { return stamping{assignorFunc(good), tick} }
+
+		faults, _ := outcome(t, Options{}, "userdata", newAssignor)
+
+		if faults != "" {
+			t.Errorf("with a tick every %v: %s, want no fault", tick, faults)
+		}
+	}
+}
+
+func TestOneUnitNeedsNoSecondMember(t *testing.T) {
+	t.Parallel()
+	together := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints {
+		return strategy.Constraints{Together: func(int) string { return "all" }}
+	})
+
+	faults, notes := outcome(t, Options{}, "scale", always(strategy.ChooseWithin("f", together, fewest)))
+
+	if faults != "" || notes != "" {
+		t.Errorf("messages = %s%s, want none", faults, notes)
 	}
 }
 

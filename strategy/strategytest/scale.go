@@ -51,21 +51,37 @@ func (c *checker) assignAsLive(group testGroup) (result, bool) {
 	case errors.Is(got.err, context.DeadlineExceeded):
 		text := fmt.Sprintf("%s: Assign has not finished after %v; %s", group.outline(), rounded(got.took), liveAdvice)
 		c.note(note{kind: "slow", text: text, rank: int(got.took.Milliseconds())})
+		c.checkStops(group)
 		return got, false
 	}
 
-	c.noteTime(group, got.took)
+	c.judgeTime(group, got.took)
 	return got, true
 }
 
 var liveAdvice = fmt.Sprintf("by default a live group allows %v, or half that for a plugin, "+
 	"and then a fallback assigns", liveLimit)
 
-// noteTime keeps a note on the slowest call, if that is noticeable.
-func (c *checker) noteTime(group testGroup, took time.Duration) {
-	if took >= noticeable {
-		text := fmt.Sprintf("%s: Assign takes %v; %s", group.outline(), rounded(took), liveAdvice)
-		c.note(note{kind: "slow", text: text, rank: int(took.Milliseconds())})
+// judgeTime keeps a note on the slowest call, if that is noticeable.
+func (c *checker) judgeTime(group testGroup, took time.Duration) {
+	if took < noticeable {
+		return
+	}
+	text := fmt.Sprintf("%s: Assign takes %v; %s", group.outline(), rounded(took), liveAdvice)
+	c.note(note{kind: "slow", text: text, rank: int(took.Milliseconds())})
+	if took > liveLimit {
+		c.checkStops(group)
+	}
+}
+
+// checkStops cancels a call that a live group would have cancelled too. If that
+// does not help, it ends the checks, which could otherwise take hours.
+func (c *checker) checkStops(group testGroup) {
+	cancelled, cancel := context.WithCancel(context.Background())
+	cancel()
+	late := assignWithin(cancelled, 2*liveLimit, c.shared, group.Clone()).took
+	if late > liveLimit {
+		c.noteAssignTimeout(group, problemf("Assign still runs %v after its context has ended", liveLimit))
 	}
 }
 

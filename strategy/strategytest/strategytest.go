@@ -38,9 +38,9 @@ type Options struct {
 	Limit bool
 	// Patience is how long one call may take before it counts as hung. The
 	// default is five seconds. It includes any wait for an overlapping call.
-	// The first timeout ends the checks. Two limits do not depend on it: Assign
-	// must return within 10 seconds after its context has ended, and the large
-	// scale-out has that long, as in a live group.
+	// The first timeout ends the checks. Whatever the Patience, Assign must return
+	// within 10 seconds after its context has ended. The large scale-out is
+	// cancelled after 10 seconds, as in a live group, which gives only a note.
 	Patience time.Duration
 	// Like is a group with the topics, labels and racks that the policy is
 	// written for. The checks also run on it, and on variations in which members

@@ -11,8 +11,8 @@ import (
 const maxRecords = 5
 
 // firstRecords is a log handler that passes on only the first record with each
-// message. The checks make hundreds of calls, in which one bug logs the same
-// stack again and again.
+// message and stack. The checks make hundreds of calls, in which one bug logs the
+// same stack again and again.
 type firstRecords struct {
 	slog.Handler
 	seen *seenMessages // shared with derived handlers
@@ -28,28 +28,33 @@ func newFirstRecords(next slog.Handler) *firstRecords {
 	return &firstRecords{Handler: next, seen: &seenMessages{messages: map[string]bool{}}}
 }
 
-// Handle counts a record that it does not pass on.
+// Handle shortens a record's stack, and counts a record that it does not pass on.
 func (h *firstRecords) Handle(ctx context.Context, record slog.Record) error {
-	h.seen.mu.Lock()
-	defer h.seen.mu.Unlock()
-
-	if h.seen.messages[record.Message] || len(h.seen.messages) == maxRecords {
-		h.seen.omitted++
-		return nil
-	}
-	h.seen.messages[record.Message] = true
-
+	place := ""
 	short := slog.NewRecord(record.Time, record.Level, record.Message, record.PC)
 	record.Attrs(func(attr slog.Attr) bool {
 		switch attr.Key {
 		case "stack":
-			attr.Value = slog.StringValue(placesOf(attr.Value.String()))
+			place = placesOf(attr.Value.String())
+			attr.Value = slog.StringValue(place)
 		case "traceback":
-			attr.Value = slog.StringValue(lastCallOf(attr.Value.String()))
+			call := lastCallOf(attr.Value.String())
+			_, place, _ = strings.Cut(call, `", line `) // the file's folder differs for each process
+			place, _, _ = strings.Cut(place, "\n")
+			attr.Value = slog.StringValue(call)
 		}
 		short.AddAttrs(attr)
 		return true
 	})
+
+	h.seen.mu.Lock()
+	defer h.seen.mu.Unlock()
+	key := record.Message + place
+	if h.seen.messages[key] || len(h.seen.messages) == maxRecords {
+		h.seen.omitted++
+		return nil
+	}
+	h.seen.messages[key] = true
 	return h.Handler.Handle(ctx, short)
 }
 
