@@ -29,6 +29,7 @@ func TestConsumerProtocol(t *testing.T) { embeddedtest.Rerun(t, bothProtocols...
 func init() {
 	bothProtocols = []func(*testing.T){
 		TestBufferFollowsTheMemoryLimit,
+		TestAHandlerThatOutlivesItsPartitionKeepsItsMessages,
 		// The callbacks' contract.
 		TestRun, TestMembersComeAndGo, TestOneCallbackAtATime, TestCallbackIsGivenUp, TestLossWaitsForHandlers,
 		TestAssignFails, TestAssignIsRetriedPastItsTime, TestCloseInACallback, TestHandlerContextCauses,
@@ -120,6 +121,13 @@ func init() {
 			TestSignalsApplyBesideARejectedEdit, TestSignalsAfterARecoveryThatMovesNothing,
 			TestSignalsAfterACorrectionThatMovesNothing, TestFollowerJudgesWithALeaderAndAGeneration,
 			TestRewritingAFileDoesNotDelayIt, TestSlowlyWrittenFileMovesNothing,
+		},
+		"It tests ReuseMessages in a member that keeps its partitions.": {
+			TestReusedMessagesArriveIntactAndInOrder, TestReuseMessagesUsesMemoryAgain,
+			TestAnErrorInAnEventKeepsItsReusedMessage, TestTheErrorOfRunKeepsItsReusedMessage,
+			TestAnErrorKeepsItsMessageInAFetchOfMixedCodecs, TestLaterAttemptsGetTheOriginalOfAReusedMessage,
+			TestReuseLeavesTheApplicationsMemoryAlone, TestTheLogOfAnInterceptorsPanicHoldsNoReusedBytes,
+			TestACloneOutlivesItsHandlerAndCommits, TestMessagesMayBeKeptWithoutReuseMessages,
 		},
 		"It chooses the consumer protocol itself.": {
 			TestGroupProtocolEndsRun, TestGroupProtocolRefusesCalls, TestHandOverAfterCoversPrepare,

@@ -1,0 +1,172 @@
+package fetch_test
+
+import (
+	"bytes"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/reusetest"
+)
+
+const (
+	reuseRecords    = 400 // in each partition
+	reusePartitions = 4
+	reuseBuffer     = 256 << 10
+)
+
+// forEachReusing runs a test with a fetcher that reuses buffers, for records
+// with and without compression.
+func forEachReusing(t *testing.T, test func(*testing.T, *setup)) {
+	for _, codec := range []reusetest.Codec{reusetest.None, reusetest.Zstd} {
+		embeddedtest.RunVirtual(t, codec.Name, func(t *testing.T) {
+			c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: reusePartitions})
+			producer := reusetest.NewProducer(t, c.Addrs(), codec)
+			for partition := range int32(reusePartitions) {
+				producer.Write(at("orders", partition), 0, reuseRecords)
+			}
+			test(t, embeddedFetcher(t, c, fetch.Config{Reuse: true, Buffer: reuseBuffer, PartitionBytes: 16 << 10}))
+		})
+	}
+}
+
+// recordsOf returns the records that are left in a batch.
+func recordsOf(b *fetch.Batch) (list []fetch.Record) {
+	for b.Len() > 0 {
+		var record fetch.Record
+		b.Read(&record)
+		list = append(list, record)
+	}
+	return list
+}
+
+// wantIntact checks records of orders-0.
+func wantIntact(t *testing.T, list []fetch.Record) {
+	t.Helper()
+	if len(list) == 0 {
+		t.Fatal("no records to check, want some")
+	}
+	for _, got := range list {
+		want := reusetest.Record(at("orders", 0), got.Offset)
+		if !bytes.Equal(got.Key, want.Key) || !bytes.Equal(got.Value, want.Value) {
+			t.Fatalf("record %d = %q: %.60q, want %q: %.60q", got.Offset, got.Key, got.Value, want.Key, want.Value)
+		}
+	}
+}
+
+// readOthers reads all partitions but the first, which overwrites the pool's
+// buffers.
+func (s *setup) readOthers() {
+	for partition := int32(1); partition < reusePartitions; partition++ {
+		p := s.open("orders", partition, from(0))
+		offsets(s.t, p, reuseRecords)
+		p.Close()
+	}
+}
+
+func TestReusedRecordsOutliveTheirPartition(t *testing.T) {
+	forEachReusing(t, func(t *testing.T, f *setup) {
+		p := f.open("orders", 0, from(0))
+		held := recordsOf(next(t, p))
+
+		p.Close()
+		f.readOthers()
+
+		wantIntact(t, held)
+	})
+}
+
+func TestKeptRecordsOutliveLaterBatches(t *testing.T) {
+	forEachReusing(t, func(t *testing.T, f *setup) {
+		p := f.open("orders", 0, from(0))
+		b := next(t, p)
+		p.Extend(t.Context(), b)
+		kept := recordsOf(b)
+
+		b.Keep()
+		p.Trim(b)
+		offsets(t, p, reuseRecords-len(kept))
+		f.readOthers()
+
+		wantIntact(t, kept)
+	})
+}
+
+func TestTrimSparesTheRecordsOfTheLastExtend(t *testing.T) {
+	forEachReusing(t, func(t *testing.T, f *setup) {
+		p := f.open("orders", 0, from(0))
+		b := next(t, p)
+		finished := b.Next
+		if !p.Extend(t.Context(), b) {
+			t.Fatal("Extend = false, want true")
+		}
+		b.Skip(finished)
+
+		// The second call must not take the same records for earlier ones.
+		p.Trim(b)
+		p.Trim(b)
+		f.readOthers()
+
+		wantIntact(t, recordsOf(b))
+	})
+}
+
+// Buffers of one size fill the pool, and then fetches need others.
+func TestThePoolCountsTowardsBuffer(t *testing.T) {
+	embeddedtest.Virtual(t, testThePoolCountsTowardsBuffer)
+}
+
+func testThePoolCountsTowardsBuffer(t *testing.T) {
+	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: reusePartitions})
+	for partition, codec := range []reusetest.Codec{reusetest.None, reusetest.Gzip, reusetest.None, reusetest.Snappy} {
+		reusetest.NewProducer(t, c.Addrs(), codec).Write(at("orders", int32(partition)), 0, reuseRecords)
+	}
+	f := embeddedFetcher(t, c, fetch.Config{Reuse: true, Buffer: reuseBuffer, PartitionBytes: 16 << 10})
+
+	var mostPooled int64
+	for partition := range int32(reusePartitions) {
+		p := f.open("orders", partition, from(0))
+		for end := int64(0); end < reuseRecords; {
+			end = next(t, p).Next
+			synctest.Wait()
+
+			buffered, pooled := f.Memory()
+			if pooled > max(0, reuseBuffer-buffered) {
+				t.Fatalf("%d bytes are buffered and %d pooled, want at most %d in all", buffered, pooled, reuseBuffer)
+			}
+			mostPooled = max(mostPooled, pooled)
+		}
+	}
+
+	if mostPooled < reuseBuffer/2 {
+		t.Errorf("the pool held at most %d bytes, want it to reach %d", mostPooled, reuseBuffer/2)
+	}
+}
+
+func TestThePoolEmpties(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		act  func(*setup)
+	}{
+		{name: "when idle", act: func(*setup) { time.Sleep(10 * time.Second) }},
+		{name: "on Close", act: func(f *setup) { f.Close() }},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			forEachReusing(t, func(t *testing.T, f *setup) {
+				offsets(t, f.open("orders", 0, from(0)), reuseRecords)
+				synctest.Wait()
+				_, before := f.Memory()
+
+				c.act(f)
+				synctest.Wait()
+
+				if _, after := f.Memory(); before == 0 || after != 0 {
+					t.Errorf("the pool went from %d bytes to %d, want from some to 0", before, after)
+				}
+			})
+		})
+	}
+}
