@@ -303,6 +303,7 @@ func uncleanElection(t *testing.T, c *realCluster) {
 		topic.cfg.Sarama.Net.Proxy.Enable, topic.cfg.Sarama.Net.Proxy.Dialer = true, dialer
 	}
 	topics["failing"].cfg.OutOfRange = consumer.OutOfRangeFail
+	reusing := newReuseTruncation(t, c, dialer, leader, follower)
 	c.coordinator(t, "running") // creates the offsets topic, which needs three brokers
 
 	c.Stop(follower)
@@ -317,6 +318,7 @@ func uncleanElection(t *testing.T, c *realCluster) {
 		c.waitCommitted(t, name, name, 1)
 	}
 	topics["stopped"].member.Closes()
+	reusing.readOldLog()
 
 	c.Stop(leader)
 	c.Restart(follower)
@@ -331,6 +333,7 @@ func uncleanElection(t *testing.T, c *realCluster) {
 			c.Produce(t, name, 0, labelled("new", 60, 130)...)
 		}
 	}
+	reusing.writeNewLog()
 	dialer.blocked.Store(false)
 	stopped := topics["stopped"]
 	stopped.member = start(t, "stopped", stopped.cfg, stopped.handle)
@@ -342,6 +345,7 @@ func uncleanElection(t *testing.T, c *realCluster) {
 			topics[name].checkReported(t, name, 60)
 		})
 	}
+	t.Run("reusing", reusing.check)
 	t.Run("shorter", func(t *testing.T) { commitsFollowReset(t, c, "shorter", topics["shorter"]) })
 	t.Run("failing", func(t *testing.T) {
 		failing := topics["failing"]

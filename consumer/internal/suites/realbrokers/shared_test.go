@@ -38,7 +38,7 @@ func TestKafka(t *testing.T) {
 		{"signals", kafkaSignals}, {"reader", kafkaReader}, {"wild", kafkaWild}, {"mixed", kafkaMixed},
 		{"converted", kafkaConverted}, {"consumer protocol", kafkaConsumerProtocol}, {"application", kafkaApplication},
 		{"leaderless", kafkaLeaderless}, {"recreated", kafkaRecreated}, {"static leader", kafkaStaticLeader},
-		{"recipes", kafkaRecipes},
+		{"recipes", kafkaRecipes}, {"reuse", kafkaReuse},
 	})
 }
 
