@@ -57,6 +57,9 @@ type Options struct {
 	// ConsumerAssignor is the [consumergroup.Config] field Assignor.
 	ConsumerAssignor string
 
+	// Record, if set, returns the key, value and headers for a position. [ID]
+	// does not work on such a value.
+	Record func(at strategy.TopicPartition, offset int64) kmsg.Record
 	// Zstd, if set, compresses the batches.
 	Zstd *zstd.Encoder
 
@@ -306,7 +309,7 @@ func (c *Cluster) DeleteTopic(name string) {
 // Produce appends n records and returns their ids.
 func (c *Cluster) Produce(at strategy.TopicPartition, n int) []RecordID {
 	defer c.change()()
-	return c.produce(c.partition(at), n)
+	return c.produce(at, n)
 }
 
 // DeleteRecords removes the records before an offset, as retention does.
@@ -321,14 +324,15 @@ func (c *Cluster) ProduceMarker(at strategy.TopicPartition) {
 	c.partition(at).appendMarker()
 }
 
-func (c *Cluster) produce(p *partition, n int) []RecordID {
+func (c *Cluster) produce(at strategy.TopicPartition, n int) []RecordID {
+	p := c.partition(at)
 	ids := make([]RecordID, n)
 	for i := range ids {
 		c.records++
 		ids[i] = RecordID(c.records)
 	}
 	for chunk := range slices.Chunk(ids, BatchRecords) {
-		p.appendRecords(chunk, c.options)
+		p.appendRecords(at, chunk, c.options)
 	}
 	return ids
 }

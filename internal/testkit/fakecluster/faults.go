@@ -21,19 +21,19 @@ func (c *Cluster) Elect(at strategy.TopicPartition, leader int32) {
 // ElectUnclean returns their ids.
 func (c *Cluster) ElectUnclean(at strategy.TopicPartition, leader int32, end int64, n int) []RecordID {
 	defer c.change()()
-	return c.produce(c.elect(at, leader, end), n)
+	c.elect(at, leader, end)
+	return c.produce(at, n)
 }
 
-func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) *partition {
+func (c *Cluster) elect(at strategy.TopicPartition, leader int32, end int64) {
 	old := c.partition(at)
 	if !c.options.Service.replicates() {
 		old.leader, old.replicas = leader, c.replicas(leader)
-		return old
+		return
 	}
 	p := &partition{Log: old.prefix(end), leader: leader, replicas: c.replicas(leader), start: old.start}
 	p.beginEpoch(old.epoch() + 1)
 	c.state.topics[at.Topic].partitions[at.Partition] = p
-	return p
 }
 
 // StopReplication takes a partition's follower out of the in-sync set until the

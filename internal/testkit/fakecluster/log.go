@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // BatchRecords is the number of records in a full batch.
@@ -149,14 +151,19 @@ const (
 	control       = 0x20
 )
 
-func (l *Log) appendRecords(ids []RecordID, o Options) {
+func (l *Log) appendRecords(at strategy.TopicPartition, ids []RecordID, o Options) {
 	const overhead = 32 // upper bound on a record's size, excluding its value
 	records := make([]byte, 0, len(ids)*(o.RecordBytes+overhead))
 	value := bytes.Repeat([]byte("0"), o.RecordBytes)
 	for i, id := range ids { // the ids ascend, so each overwrites all digits of the previous id
 		digits := strconv.Itoa(int(id))
 		copy(value[len(value)-len(digits):], digits)
-		records = appendRecord(records, kmsg.Record{OffsetDelta: int32(i), Value: value})
+		record := kmsg.Record{Value: value}
+		if o.Record != nil {
+			record = o.Record(at, l.End()+int64(i))
+		}
+		record.OffsetDelta = int32(i)
+		records = appendRecord(records, record)
 	}
 	header := kmsg.RecordBatch{ProducerID: -1, ProducerEpoch: -1, Records: records}
 	if o.Zstd != nil {

@@ -27,6 +27,7 @@ const (
 	noLoss         sweepCheck = "loss"            // only a fault that justifies it leads to OnLost
 	sameOwners     sweepCheck = "owners"          // an undone edit of the policy moves nothing
 	noExit         sweepCheck = "exit"            // a passing fault does not end Run
+	intact         sweepCheck = "bytes"           // a reused message is intact while its handler runs
 )
 
 // A sweepViolation is a broken promise.
@@ -165,7 +166,7 @@ func (r *sweepRun) written(o sweepOffset, id sim.RecordID, echo bool) {
 	r.waiting = append(r.waiting, record)
 	// With manual commits and in the drop-in, a start holds only once it is
 	// stored.
-	if echo && (r.mode == modeAuto || r.mode == modeTransact) {
+	if echo && (r.mode == modeAuto || r.mode == modeTransact || r.mode.reuses()) {
 		r.partition(o.TopicPartition).startsBy(o.offset)
 	}
 }
@@ -264,6 +265,13 @@ func (r *sweepRun) processed(p *sweepProcess, d sweepDelivery) bool {
 	}
 	record.handler, record.mayRepeat = p, false
 	return !record.echo
+}
+
+// corrupted notes that a message has changed. That counts in a dead process too.
+func (r *sweepRun) corrupted(p *sweepProcess, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.violate(intact, strategy.TopicPartition{}, "a handler of %s, %v", p.name, err)
 }
 
 // commitFailed notes that the application knows of a record without a commit.

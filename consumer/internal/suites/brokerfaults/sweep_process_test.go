@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/consumer/transact"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/reusetest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
@@ -161,6 +162,11 @@ func (p *sweepProcess) serve(ctx context.Context) error {
 	case modeWorkers:
 		cfg.Workers = 4
 		cfg.Parallel.Key = func(m *consumer.Message) []byte { return []byte{p.run.keyOf(m.Offset)} }
+	case modeReuse:
+		cfg.ReuseMessages = true
+	case modeReuseBatches:
+		cfg.ReuseMessages = true
+		cfg.Batch = consumer.BatchLimits{MaxRecords: 2, MaxWait: 10 * time.Millisecond}
 	case modeAuto:
 	}
 	c, err := consumer.New(cfg)
@@ -168,7 +174,11 @@ func (p *sweepProcess) serve(ctx context.Context) error {
 		return err
 	}
 	p.use(c)
-	return p.untilStopped(ctx, func() error { return c.Run(ctx, p.handle) }, c.Close)
+	run := func() error { return c.Run(ctx, p.handle) }
+	if p.run.mode == modeReuseBatches {
+		run = func() error { return c.RunBatches(ctx, reusetest.Handler(p.handleBatch).Batch) }
+	}
+	return p.untilStopped(ctx, run, c.Close)
 }
 
 // untilStopped calls run, and calls shutDown if the process is stopped
@@ -269,6 +279,11 @@ func (p *sweepProcess) callbacks() callbacks.Funcs {
 
 // process is the work that the handlers of all modes do in one call.
 func (p *sweepProcess) process(messages ...*consumer.Message) {
+	if p.run.mode.reuses() {
+		checkAgain := reusetest.Watch(func(err error) { p.run.corrupted(p, err) }, messages...)
+		defer checkAgain()
+	}
+
 	var deliveries []sweepDelivery
 	for _, m := range messages {
 		d := p.run.delivered(p, sweepOffset{m.At(), m.Offset})
@@ -300,6 +315,14 @@ func (p *sweepProcess) handle(ctx context.Context, m *consumer.Message) error {
 	if err := m.Commit(ctx); err != nil {
 		p.run.commitFailed(p, sweepOffset{m.At(), m.Offset}, err)
 	}
+	return nil
+}
+
+func (p *sweepProcess) handleBatch(_ context.Context, messages []*consumer.Message) error {
+	if p.fails {
+		return errBadImage
+	}
+	p.process(messages...)
 	return nil
 }
 

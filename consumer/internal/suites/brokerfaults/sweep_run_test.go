@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/klauspost/compress/zstd"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
+	"github.com/assignkit/assignkit/internal/testkit/reusetest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -52,6 +54,13 @@ type sweepRun struct {
 	sweepLedger
 }
 
+// sweepZstd returns the encoder that all runs share. Call it outside a bubble.
+var sweepZstd = sync.OnceValue(func() *zstd.Encoder {
+	encoder, _ := zstd.NewWriter(nil) // only an option can fail
+	encoder.EncodeAll([]byte("its channel must be made outside the bubble"), nil)
+	return encoder
+})
+
 // play runs the story once and checks it.
 func (s sweepScenario) play(t *testing.T, total *sweepTotal, target string, fault *sweepFault) *sweepRun {
 	r := &sweepRun{
@@ -64,6 +73,12 @@ func (s sweepScenario) play(t *testing.T, total *sweepTotal, target string, faul
 	o := sim.Options{
 		Brokers: 2, RefuseSilent: true, ConsumerSession: r.pace.session, ConsumerHeartbeat: r.pace.heartbeat,
 		Intercept: r.intercept, OnCommit: r.stored, OnResult: r.resulted,
+	}
+	if s.mode.reuses() {
+		o.Record = reusetest.Record
+	}
+	if s.mode == modeReuseBatches {
+		o.Zstd = sweepZstd()
 	}
 	simulate(t, o, func(w *world) {
 		r.world = w

@@ -29,6 +29,7 @@ type sweepStory struct {
 	restart     time.Duration // how long a dead process stays away; the default is restartDelay
 
 	workers      bool // also play it with Workers, as partitions move with records in flight
+	reuse        bool // also play it with ReuseMessages
 	topicsChange bool // also play it in a large group, and let records wait for a refresh
 }
 
@@ -38,6 +39,9 @@ func (s *sweepStory) isPlayed(protocol consumer.GroupProtocol, mode sweepMode) b
 	}
 	if mode == modeWorkers {
 		return s.workers
+	}
+	if mode.reuses() {
+		return s.reuse
 	}
 	return !slices.Contains(s.without, mode)
 }
@@ -50,10 +54,17 @@ var sweepStories = []sweepStory{
 	{name: "new-group-slow-restart", play: playNewGroup, restart: time.Hour, faults: []string{"dies"}},
 	{name: "new-static-group", play: playNewStaticGroup, faults: []string{"dies"}},
 	{name: "warm-up", play: playWarmUp, handOver: true, workers: true},
-	{name: "stop", play: playStop, workers: true},
-	{name: "busy-join", play: playBusyJoin, workers: true},
+	{name: "stop", play: playStop, workers: true, reuse: true},
+	{name: "busy-join", play: playBusyJoin, workers: true, reuse: true},
 	{name: "deploy", play: playDeploy},
-	{name: "failed-trial", play: playFailedTrial, classicOnly: true, without: []sweepMode{modeDropIn}, workers: true},
+	{
+		name: "failed-trial", play: playFailedTrial, classicOnly: true, without: []sweepMode{modeDropIn},
+		workers: true, reuse: true,
+	},
+	{
+		name: "backlog", play: playBacklog, reuse: true,
+		without: []sweepMode{modeAuto, modeManual, modeTransact, modeDropIn},
+	},
 	{name: "new-topic", play: playNewTopic, without: patternless, topicsChange: true},
 	{
 		name: "topic-and-newcomers", play: playTopicAndNewcomers, without: patternless, topicsChange: true,
@@ -141,6 +152,23 @@ func playBusyJoin(r *sweepRun) {
 	r.write()
 	r.start("b", a)
 	time.Sleep(a.work + settled)
+	r.wantShare("b", 2)
+}
+
+// Records keep arriving during a join, so fetches need buffers while handlers still
+// read theirs.
+func playBacklog(r *sweepRun) {
+	a := sweepApp{work: 700 * time.Millisecond}
+	r.readTopic(orders, 4)
+	r.start("a", a)
+	time.Sleep(settled)
+	r.scene("join")
+	r.start("b", a)
+	for range 16 {
+		r.write()
+		time.Sleep(500 * time.Millisecond)
+	}
+	time.Sleep(settled)
 	r.wantShare("b", 2)
 }
 

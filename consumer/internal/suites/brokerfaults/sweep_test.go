@@ -37,9 +37,14 @@ const (
 	modeTransact sweepMode = "transact"
 	modeDropIn   sweepMode = "drop-in"
 	modeWorkers  sweepMode = "workers" // has two keys in each partition
+
+	modeReuse        sweepMode = "reuse"         // Run with ReuseMessages
+	modeReuseBatches sweepMode = "reuse-batches" // RunBatches with ReuseMessages, batch limits and zstd
 )
 
-var sweepModes = []sweepMode{modeAuto, modeManual, modeTransact, modeDropIn, modeWorkers}
+var sweepModes = []sweepMode{modeAuto, modeManual, modeTransact, modeDropIn, modeWorkers, modeReuse, modeReuseBatches}
+
+func (m sweepMode) reuses() bool { return m == modeReuse || m == modeReuseBatches }
 
 // A sweepScenario is a story with the settings under which it is played.
 type sweepScenario struct {
