@@ -29,8 +29,8 @@ const reuseRecords = 400
 
 var otherPartition = strategy.TopicPartition{Topic: "other"}
 
-// A reuseRig has the empty topics "orders" and "other", with one partition each,
-// and the configuration of a member that reuses messages.
+// A reuseRig has the empty topics "orders" and "other", with one partition
+// each, and the configuration of a member that reuses messages.
 type reuseRig struct {
 	*reusetest.Producer
 	t        *testing.T
@@ -72,8 +72,8 @@ func (r *reuseRig) start(h reusetest.Handler) *member {
 	return m
 }
 
-// readElsewhere lets another group read orders, as consumers share the memory of
-// messages.
+// readElsewhere lets another group read orders, as consumers share the memory
+// of messages.
 func (r *reuseRig) readElsewhere() {
 	cfg := r.delivery.Config(config(r.cluster.Addrs(), "elsewhere", "orders"))
 	other := newMember(r.t, "elsewhere", cfg)
@@ -91,7 +91,8 @@ func TestReusedMessagesArriveIntactAndInOrder(t *testing.T) {
 				r.Write(at(0), 0, reuseRecords)
 				r.Write(otherPartition, 0, reuseRecords)
 
-				// The pause lets fetches arrive while a handler has its messages.
+				// The pause lets fetches arrive while a handler has its
+				// messages.
 				m := r.start(func(context.Context, []*consumer.Message) error {
 					time.Sleep(time.Millisecond)
 					return nil
@@ -289,8 +290,8 @@ func TestTheErrorOfRunKeepsItsReusedMessage(t *testing.T) {
 	}
 }
 
-// An uncompressed record lies in its fetch's buffer, whose compressed batches may
-// be decoded only after the record has failed.
+// An uncompressed record lies in its fetch's buffer, whose compressed batches
+// may be decoded only after the record has failed.
 func TestAnErrorKeepsItsMessageInAFetchOfMixedCodecs(t *testing.T) {
 	for _, delivery := range reusetest.Deliveries {
 		embeddedtest.RunVirtual(t, delivery.Name, func(t *testing.T) {
@@ -318,7 +319,8 @@ func TestAnErrorKeepsItsMessageInAFetchOfMixedCodecs(t *testing.T) {
 	}
 }
 
-// spoil overwrites the bytes of messages, as a handler that decodes in place does.
+// spoil overwrites the bytes of messages, as a handler that decodes in place
+// does.
 func spoil(messages []*consumer.Message) {
 	for _, m := range messages {
 		clear(m.Key)

@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// Under the race detector, a record's headers are overwritten after its handler.
+// Under the race detector, a record's headers are overwritten after its
+// handler.
 func TestSpansOutliveReusedMessages(t *testing.T) {
 	embeddedtest.Virtual(t, testSpansOutliveReusedMessages)
 }

@@ -34,7 +34,8 @@ var (
 
 type zstdStream struct{}
 
-// Without concurrency, a stream's encoder has no channel that ties it to a bubble.
+// Without concurrency, a stream's encoder has no channel that ties it to a
+// bubble.
 var zstdEncoders = sync.Pool{New: func() any {
 	encoder, _ := zstd.NewWriter(nil, // only an option can fail
 		zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(16<<10))

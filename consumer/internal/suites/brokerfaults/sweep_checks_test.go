@@ -267,7 +267,8 @@ func (r *sweepRun) processed(p *sweepProcess, d sweepDelivery) bool {
 	return !record.echo
 }
 
-// corrupted notes that a message has changed. That counts in a dead process too.
+// corrupted notes that a message has changed. That counts in a dead process
+// too.
 func (r *sweepRun) corrupted(p *sweepProcess, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -155,8 +155,8 @@ func playBusyJoin(r *sweepRun) {
 	r.wantShare("b", 2)
 }
 
-// Records keep arriving during a join, so fetches need buffers while handlers still
-// read theirs.
+// Records keep arriving during a join, so fetches need buffers while handlers
+// still read theirs.
 func playBacklog(r *sweepRun) {
 	a := sweepApp{work: 700 * time.Millisecond}
 	r.readTopic(orders, 4)

@@ -18,8 +18,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// With ReuseMessages, every record matches its checksum when its handler begins and
-// when it ends. [uncleanElection] has the truncation.
+// With ReuseMessages, every record matches its checksum when its handler begins
+// and when it ends. [uncleanElection] has the truncation.
 func kafkaReuse(t *testing.T, c *realCluster) {
 	for _, test := range []struct {
 		name string
@@ -94,7 +94,8 @@ func dawdle(_ context.Context, messages []*consumer.Message) error {
 	return nil
 }
 
-// wantSequence waits for as many records as are wanted, and compares them in order.
+// wantSequence waits for as many records as are wanted, and compares them in
+// order.
 func wantSequence(t *testing.T, m *member, want []string) {
 	t.Helper()
 	var got []string
@@ -145,7 +146,8 @@ func reusesThroughRebalances(t *testing.T, g *reuseGroup) {
 	g.c.waitCommitted(t, g.name, g.name, int32(len(reusetest.Codecs)))
 }
 
-// The handler reads its messages after each seek, which has dropped their fetch.
+// The handler reads its messages after each seek, which has dropped their
+// fetch.
 func reusesThroughSeeks(t *testing.T, g *reuseGroup) {
 	g.create(reusetest.None)
 	g.producers[0].Write(g.at(0), 0, 500)
@@ -211,7 +213,8 @@ func reusesAmongAbortedRecords(t *testing.T, g *reuseGroup) {
 	wantSequence(t, m, want)
 }
 
-// A batch with limits collects many small fetches, and the last one ends by MaxWait.
+// A batch with limits collects many small fetches, and the last one ends by
+// MaxWait.
 func reusesWhileABatchWaits(t *testing.T, g *reuseGroup) {
 	if g.delivery.Limits.MaxWait > 0 {
 		g.delivery.Limits.MaxWait = time.Second
@@ -229,7 +232,8 @@ func reusesWhileABatchWaits(t *testing.T, g *reuseGroup) {
 	inOrder(t, m.Handled())
 }
 
-// The handlers of one topic outlast RevokeTimeout, while the member reads another.
+// The handlers of one topic outlast RevokeTimeout, while the member reads
+// another.
 func reusesBesideStuckHandlers(t *testing.T, g *reuseGroup) {
 	codecs := []reusetest.Codec{reusetest.None, reusetest.Zstd}
 	g.create(codecs...)
@@ -286,8 +290,8 @@ func newReuseTruncation(t *testing.T, c *realCluster, dialer *blockingDialer, re
 	return r
 }
 
-// writeOnce uses a new producer, as an old one's sequence numbers would not survive
-// a truncation.
+// writeOnce uses a new producer, as an old one's sequence numbers would not
+// survive a truncation.
 func (g *reuseGroup) writeOnce(codec reusetest.Codec, first, end int64) {
 	reusetest.NewProducer(g.t, g.c.Addrs(), codec).Write(g.at(0), first, end)
 }
