@@ -202,7 +202,7 @@ type Config struct {
 	// handler has succeeded, so that tests show a mistake.
 	//
 	// It works only with Run and RunBatches, and not with Workers. Memory that
-	// waits for reuse counts towards Buffer, and is let go within seconds.
+	// waits for reuse is garbage to the collector, so it adds nothing to Buffer.
 	ReuseMessages bool
 
 	// Workers makes Run handle records in parallel, while keeping records with

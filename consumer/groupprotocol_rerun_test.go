@@ -124,6 +124,7 @@ func init() {
 		},
 		"It tests ReuseMessages in a member that keeps its partitions.": {
 			TestReusedMessagesArriveIntactAndInOrder, TestReuseMessagesUsesMemoryAgain,
+			TestAPausedPartitionHoldsNoFinishedBuffer,
 			TestAnErrorInAnEventKeepsItsReusedMessage, TestTheErrorOfRunKeepsItsReusedMessage,
 			TestAnErrorKeepsItsMessageInAFetchOfMixedCodecs, TestLaterAttemptsGetTheOriginalOfAReusedMessage,
 			TestReuseLeavesTheApplicationsMemoryAlone, TestTheLogOfAnInterceptorsPanicHoldsNoReusedBytes,

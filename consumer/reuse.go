@@ -42,6 +42,7 @@ func (s *sink) readReusing(fetched *fetch.Batch, n int) ([]Message, *slab) {
 	memory.messages = s.readInto(slices.Grow(memory.messages, n)[:n], fetched)
 
 	if raceEnabled {
+		memory.keep() // a message that is kept must stay overwritten
 		for i := range memory.messages {
 			memory.fields = append(memory.fields, fieldsOf(&memory.messages[i]))
 		}
@@ -97,6 +98,5 @@ func (s *slab) release() {
 	// An idle slab must not keep records alive.
 	clear(s.messages)
 	s.messages = s.messages[:0]
-	s.fields = nil
 	s.pool.Put(s)
 }

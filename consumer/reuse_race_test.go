@@ -37,8 +37,8 @@ func TestTheRaceDetectorOverwritesAKeptMessageAtOnce(t *testing.T) {
 		m.WaitRecords(1)
 		m.Closes()
 
-		if reusetest.Check(kept, at(0), 0) == nil {
-			t.Error("the kept message is intact, want it overwritten")
+		if kept.Place == nil || !strings.Contains(kept.Topic, "ReuseMessages") {
+			t.Errorf("the kept message has the place %v, want one that names ReuseMessages", kept.Place)
 		}
 		for name, got := range fields {
 			if !strings.HasPrefix(string(got), "<kept") {

@@ -7,10 +7,14 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/IBM/sarama"
 
@@ -105,7 +109,38 @@ func TestReusedMessagesArriveIntactAndInOrder(t *testing.T) {
 	}
 }
 
+func TestAPausedPartitionHoldsNoFinishedBuffer(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		r := newReuseRig(t, reusetest.Delivery{}, reusetest.Zstd)
+		r.Write(at(0), 0, 10)
+		m := newMember(t, "a", r.cfg)
+		accept := reusetest.Checked(m.Member, nil)
+		var memory weak.Pointer[byte]
+
+		r.delivery.Start(m.Member, m.Consumer, func(ctx context.Context, messages []*consumer.Message) error {
+			if last := reusetest.Find(messages, 9); last != nil {
+				memory = weak.Make(&last.Value[0])
+				m.PauseAll()
+			}
+			return accept(ctx, messages)
+		})
+		m.WaitRecords(10)
+		synctest.Wait()
+		runtime.GC()
+
+		if memory.Value() != nil {
+			t.Error("the last record's buffer has survived a collection, want it freed")
+		}
+	})
+}
+
 func TestReuseMessagesUsesMemoryAgain(t *testing.T) {
+	tune.NoRace(t, "messages are then overwritten, and not reused")
+
+	// A collection would empty the pools.
+	percent := debug.SetGCPercent(-1)
+	t.Cleanup(func() { debug.SetGCPercent(percent) })
+
 	forEachReuse(t, func(t *testing.T, r *reuseRig) {
 		tune.Sample(t)
 		const records = 10 * reuseRecords
@@ -221,7 +256,7 @@ func wantIntactReference(t *testing.T, err error) {
 	}
 
 	if err := reusetest.Check(e.message, e.at, e.offset); err != nil {
-		t.Errorf("the error's message: %v", err)
+		t.Errorf("the error's message: %v, want it intact", err)
 	}
 	if want := reusetest.Record(e.at, e.offset).Value; !bytes.Equal(e.value, want) {
 		t.Errorf("the error's value = %.60q, want %.60q", e.value, want)
@@ -364,7 +399,8 @@ func TestLaterAttemptsGetTheOriginalOfAReusedMessage(t *testing.T) {
 						return accept(ctx, messages)
 					}
 					failures++
-					reusetest.Watch(func(err error) { t.Errorf("attempt %d: %v", failures, err) }, messages...)
+					report := func(err error) { t.Errorf("attempt %d: %v, want the original", failures, err) }
+					reusetest.Watch(report, messages...)
 					spoil(messages)
 					return c.err
 				})
@@ -376,7 +412,7 @@ func TestLaterAttemptsGetTheOriginalOfAReusedMessage(t *testing.T) {
 				}
 				for _, letter := range letters {
 					if err := reusetest.Check(letter, at(0), bad); err != nil {
-						t.Errorf("the dead letter: %v", err)
+						t.Errorf("the dead letter: %v, want the original", err)
 					}
 				}
 			})
@@ -493,7 +529,7 @@ func TestACloneOutlivesItsHandlerAndCommits(t *testing.T) {
 		}
 		for offset, clone := range clones {
 			if err := reusetest.Check(clone, at(0), int64(offset)); err != nil {
-				t.Fatalf("a clone: %v", err)
+				t.Fatalf("a clone: %v, want it intact", err)
 			}
 		}
 	})
@@ -576,7 +612,7 @@ func TestMessagesMayBeKeptWithoutReuseMessages(t *testing.T) {
 
 		for offset, message := range kept {
 			if err := reusetest.Check(message, at(0), int64(offset)); err != nil {
-				t.Fatalf("a kept message: %v", err)
+				t.Fatalf("a kept message: %v, want it intact", err)
 			}
 		}
 	})

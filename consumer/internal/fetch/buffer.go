@@ -40,7 +40,6 @@ func (f *Fetcher) awaitRoom(p *Partition) {
 func (f *Fetcher) charge(p *Partition, bytes int64) {
 	p.bytes += bytes
 	f.buffered += bytes
-	f.pool.Limit(f.cfg.Buffer - f.buffered)
 	if bytes >= 0 {
 		return
 	}

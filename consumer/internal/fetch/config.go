@@ -48,7 +48,7 @@ type Config struct {
 	// exceeded by one record batch per partition. The default is 256 MiB.
 	Buffer int64
 	// Reuse makes records valid only until their batch's space is freed, unless
-	// [Batch.Keep] is called. Buffers that wait for reuse count towards Buffer.
+	// [Batch.Keep] is called.
 	Reuse bool
 
 	Refresh        time.Duration // metadata refresh interval; default 10 s

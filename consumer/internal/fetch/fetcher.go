@@ -112,7 +112,6 @@ func (f *Fetcher) Close() {
 	}
 	f.mu.Unlock()
 	f.running.Wait()
-	f.pool.Limit(0)
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	f.mu.Lock()

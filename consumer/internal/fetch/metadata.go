@@ -47,7 +47,6 @@ func (f *Fetcher) refreshMetadata() {
 			return
 		case <-ticker.C:
 			periodic = true
-			f.pool.Expire()
 		case <-f.find:
 			wait.Sleep(f.ended, gather)
 		}

@@ -3,8 +3,6 @@ package fetch_test
 import (
 	"bytes"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -112,61 +110,4 @@ func TestTrimSparesTheRecordsOfTheLastExtend(t *testing.T) {
 
 		wantIntact(t, recordsOf(b))
 	})
-}
-
-// Buffers of one size fill the pool, and then fetches need others.
-func TestThePoolCountsTowardsBuffer(t *testing.T) {
-	embeddedtest.Virtual(t, testThePoolCountsTowardsBuffer)
-}
-
-func testThePoolCountsTowardsBuffer(t *testing.T) {
-	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: reusePartitions})
-	for partition, codec := range []reusetest.Codec{reusetest.None, reusetest.Gzip, reusetest.None, reusetest.Snappy} {
-		reusetest.NewProducer(t, c.Addrs(), codec).Write(at("orders", int32(partition)), 0, reuseRecords)
-	}
-	f := embeddedFetcher(t, c, fetch.Config{Reuse: true, Buffer: reuseBuffer, PartitionBytes: 16 << 10})
-
-	var mostPooled int64
-	for partition := range int32(reusePartitions) {
-		p := f.open("orders", partition, from(0))
-		for end := int64(0); end < reuseRecords; {
-			end = next(t, p).Next
-			synctest.Wait()
-
-			buffered, pooled := f.Memory()
-			if pooled > max(0, reuseBuffer-buffered) {
-				t.Fatalf("%d bytes are buffered and %d pooled, want at most %d in all", buffered, pooled, reuseBuffer)
-			}
-			mostPooled = max(mostPooled, pooled)
-		}
-	}
-
-	if mostPooled < reuseBuffer/2 {
-		t.Errorf("the pool held at most %d bytes, want it to reach %d", mostPooled, reuseBuffer/2)
-	}
-}
-
-func TestThePoolEmpties(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		act  func(*setup)
-	}{
-		{name: "when idle", act: func(*setup) { time.Sleep(10 * time.Second) }},
-		{name: "on Close", act: func(f *setup) { f.Close() }},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			forEachReusing(t, func(t *testing.T, f *setup) {
-				offsets(t, f.open("orders", 0, from(0)), reuseRecords)
-				synctest.Wait()
-				_, before := f.Memory()
-
-				c.act(f)
-				synctest.Wait()
-
-				if _, after := f.Memory(); before == 0 || after != 0 {
-					t.Errorf("the pool went from %d bytes to %d, want from some to 0", before, after)
-				}
-			})
-		})
-	}
 }

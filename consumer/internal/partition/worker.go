@@ -166,6 +166,9 @@ func (w *Worker) run(previous *Worker) {
 			return
 		}
 		w.advance(batch.Next)
+		if w.Interrupted() {
+			batch.Keep() // or a paused partition would hold its finished buffers
+		}
 	}
 }
 

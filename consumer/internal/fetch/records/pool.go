@@ -2,8 +2,8 @@ package records
 
 import (
 	"math/bits"
-	"slices"
 	"sync"
+	"weak"
 )
 
 const (
@@ -14,17 +14,15 @@ const (
 	classBits = 3
 )
 
-// A Pool keeps buffers for reuse. Unlike a sync.Pool, it knows how much memory it
-// holds. It is safe for concurrent use. A nil Pool keeps nothing.
+// A Pool keeps buffers for reuse. It is safe for concurrent use. A nil Pool keeps
+// nothing.
+//
+// It holds them weakly, so the next garbage collection frees those that are not in
+// use. They therefore cost no more than the garbage that they replace. A sync.Pool
+// would count as live memory, which the collector lets the heap double.
 type Pool struct {
-	mu      sync.Mutex
-	classes [32 << classBits]sizeClass
-	bytes   int64
-}
-
-type sizeClass struct {
-	free   [][]byte
-	unused int // how many of free have stayed there since the last Expire
+	mu   sync.Mutex
+	free [32 << classBits][]weak.Pointer[[]byte] // by size class
 }
 
 // classOf returns the index and the size of the smallest class that holds n bytes.
@@ -42,33 +40,25 @@ func (p *Pool) Get(n int) []byte {
 	}
 
 	index, size := classOf(n)
-	if buffer := p.take(&p.classes[index]); buffer != nil {
-		return buffer
+	if buffer := p.take(index); buffer != nil {
+		return *buffer
 	}
 	return make([]byte, 0, size)
 }
 
-func (p *Pool) take(class *sizeClass) []byte {
+// take returns the latest buffer of a class, which is the most likely to be in the
+// CPU's cache, or nil.
+func (p *Pool) take(class int) (buffer *[]byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(class.free) == 0 {
-		return nil
-	}
 
-	// The latest buffer is the most likely to be in the CPU's cache.
-	last := len(class.free) - 1
-	buffer := class.free[last]
-	p.discard(class, last, last+1)
+	free := p.free[class]
+	for buffer == nil && len(free) > 0 {
+		buffer = free[len(free)-1].Value()
+		free = free[:len(free)-1]
+	}
+	p.free[class] = free
 	return buffer
-}
-
-// discard forgets a class's buffers from index i to below j.
-func (p *Pool) discard(class *sizeClass, i, j int) {
-	for _, buffer := range class.free[i:j] {
-		p.bytes -= int64(cap(buffer))
-	}
-	class.free = slices.Delete(class.free, i, j)
-	class.unused = min(class.unused, len(class.free))
 }
 
 // Put takes back buffers that nobody can read any more. It ignores those that
@@ -83,43 +73,8 @@ func (p *Pool) Put(buffers [][]byte) {
 	for _, buffer := range buffers {
 		index, size := classOf(max(cap(buffer), minPooled))
 		if size == cap(buffer) {
-			p.classes[index].free = append(p.classes[index].free, buffer[:0])
-			p.bytes += int64(size)
+			p.free[index] = append(p.free[index], weak.Make(new(buffer[:0])))
 		}
-	}
-}
-
-// Limit leaves buffers to the garbage collector, the largest first, until the pool
-// holds at most the given bytes.
-func (p *Pool) Limit(bytes int64) {
-	if p == nil {
-		return
-	}
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for index := len(p.classes) - 1; p.bytes > max(bytes, 0); {
-		if class := &p.classes[index]; len(class.free) > 0 {
-			p.discard(class, 0, 1)
-		} else {
-			index--
-		}
-	}
-}
-
-// Expire leaves to the garbage collector the buffers that nobody has needed since
-// its last call.
-func (p *Pool) Expire() {
-	if p == nil {
-		return
-	}
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for index := range p.classes {
-		class := &p.classes[index]
-		p.discard(class, 0, class.unused)
-		class.unused = len(class.free)
 	}
 }
 
