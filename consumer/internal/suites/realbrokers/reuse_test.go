@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -101,7 +102,7 @@ func wantSequence(t *testing.T, m *member, want []string) {
 	var got []string
 	eventually(t, fmt.Sprintf("%d records", len(want)), func() (string, bool) {
 		got = m.Handled()
-		return fmt.Sprint(len(got)), len(got) >= len(want)
+		return strconv.Itoa(len(got)), len(got) >= len(want)
 	})
 
 	for i := range want {
@@ -200,7 +201,7 @@ func reusesAmongAbortedRecords(t *testing.T, g *reuseGroup) {
 			first += records + 1
 			eventually(t, "the transaction's marker", func() (string, bool) {
 				end := g.c.ends(t, g.name, 1)[0]
-				return fmt.Sprint(end), end == first
+				return strconv.FormatInt(end, 10), end == first
 			})
 		}
 	}
