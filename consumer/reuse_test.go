@@ -537,12 +537,12 @@ func TestACloneOutlivesItsHandlerAndCommits(t *testing.T) {
 
 // describeMessage tells nil from empty.
 func describeMessage(m *consumer.Message) string {
-	text := fmt.Sprintf("%v@%d, time %d, key %#v, value %#v",
+	text := fmt.Appendf(nil, "%v@%d, time %d, key %#v, value %#v",
 		m.At(), m.Offset, m.Timestamp().UnixMilli(), m.Key, m.Value)
 	for _, header := range m.Headers() {
-		text += fmt.Sprintf(", %#v", *header)
+		text = fmt.Appendf(text, ", %#v", *header)
 	}
-	return text
+	return string(text)
 }
 
 func TestACloneEqualsItsMessageAndSharesNothing(t *testing.T) {

@@ -88,7 +88,7 @@ var rules = []rule{{
 	fix:         fixRestart,
 	check:       checkRestart,
 }, {
-	// This rule is last, because it may end a call that a plugin then never finishes.
+	// This rule is last, because a plugin that misses the deadline is killed.
 	name:        "scale",
 	explanation: "A group that grows must get a valid assignment, also with hundreds of members.",
 	fix:         fixAnswers,
