@@ -2,8 +2,9 @@ package diagnose
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -45,8 +46,9 @@ func renew(g *strategy.Group, seed int, prefix func(*strategy.Member) string) *s
 			continue
 		}
 
-		sum := sha256.Sum256(fmt.Append(nil, seed, member.InstanceID))
-		id := fmt.Sprintf("%s%x-%x-%x-%x-%x", prefix(member), sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:16])
+		random := rand.New(rand.NewPCG(uint64(seed), uint64(crc32.ChecksumIEEE([]byte(member.InstanceID)))))
+		id := fmt.Sprintf("%s%08x-%04x-%04x-%04x-%012x", prefix(member),
+			random.Uint32(), random.IntN(1<<16), random.IntN(1<<16), random.IntN(1<<16), random.Int64N(1<<48))
 		if member.ID == g.Leader {
 			renewed.Leader = id
 		}
