@@ -1,6 +1,7 @@
 package watchdog
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -17,5 +18,16 @@ func TestPluginKeepsItsOwnLimit(t *testing.T) {
 	w.check(guard.Wait{Strategy: "plugin:team?timeout=600000", Method: "Assign", Duration: 5 * time.Minute})
 	if got := stderr.String(); !strings.Contains(got, "waiting for strategy plugin:team") {
 		t.Errorf("got %q, want a notice", got)
+	}
+}
+
+func TestAStuckCallAbortsTheCommand(t *testing.T) {
+	var cause error
+	w := &watchdog{io: &iostreams.Streams{Abort: func(err error) { cause = err }}}
+
+	w.check(guard.Wait{Strategy: "mine", Method: "Assign", Duration: minLimit})
+
+	if _, stuck := errors.AsType[*StuckError](cause); !stuck {
+		t.Errorf("the command was aborted with %v, want a *StuckError", cause)
 	}
 }
