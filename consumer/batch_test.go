@@ -113,38 +113,34 @@ func TestOnlyFailingRecordsOfABatchAreGivenUp(t *testing.T) {
 }
 
 func TestABatchThatStopsRunSaysWhere(t *testing.T) {
-	embeddedtest.Virtual(t, testABatchThatStopsRunSaysWhere)
-}
-
-func testABatchThatStopsRunSaysWhere(t *testing.T) {
-	for want, names := range map[string]bool{"orders-0 at offset 123:": true,
-		"400 records of orders-0 from offset 0:": false} {
-		f := &failingBatches{bad: func(offset int64) bool { return offset == 123 }, names: names}
-		err := f.run(t, consumer.FailurePolicy{})
-		if _, named := errors.AsType[*consumer.RecordError](err); named != names ||
-			!strings.Contains(fmt.Sprint(err), want) ||
-			f.calls != 1 {
-			t.Errorf("%v after %d calls, want %q", err, f.calls, want)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		for want, names := range map[string]bool{"orders-0 at offset 123:": true,
+			"400 records of orders-0 from offset 0:": false} {
+			f := &failingBatches{bad: func(offset int64) bool { return offset == 123 }, names: names}
+			err := f.run(t, consumer.FailurePolicy{})
+			if _, named := errors.AsType[*consumer.RecordError](err); named != names ||
+				!strings.Contains(fmt.Sprint(err), want) ||
+				f.calls != 1 {
+				t.Errorf("%v after %d calls, want %q", err, f.calls, want)
+			}
 		}
-	}
+	})
 }
 
 // If DeadLetter fails for a record, neither that record nor later ones may be
 // committed.
 func TestNarrowingStopsWhereTheDeadLetterFails(t *testing.T) {
-	embeddedtest.Virtual(t, testNarrowingStopsWhereTheDeadLetterFails)
-}
-
-func testNarrowingStopsWhereTheDeadLetterFails(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{400}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error { return errors.New("full") }
-	f := &failingBatches{bad: func(offset int64) bool { return offset == 123 }}
-	err := newMember(t, "a", cfg).RunBatches(t.Context(), f.handle)
-	if failed, ok := errors.AsType[*consumer.HandlerError](err); !ok || failed.Offset != 123 || len(f.good) != 123 {
-		t.Errorf("%v after %d records", err, len(f.good))
-	}
-	if at := saramaHandlerStart(t, cluster, 0); at != 123 {
-		t.Errorf("committed %d", at)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{400}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Failure.DeadLetter = func(context.Context, *consumer.Message, error) error { return errors.New("full") }
+		f := &failingBatches{bad: func(offset int64) bool { return offset == 123 }}
+		err := newMember(t, "a", cfg).RunBatches(t.Context(), f.handle)
+		if failed, ok := errors.AsType[*consumer.HandlerError](err); !ok || failed.Offset != 123 || len(f.good) != 123 {
+			t.Errorf("%v after %d records", err, len(f.good))
+		}
+		if at := saramaHandlerStart(t, cluster, 0); at != 123 {
+			t.Errorf("committed %d", at)
+		}
+	})
 }

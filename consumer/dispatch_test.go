@@ -28,53 +28,51 @@ func nextBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 // Close lets the handler finish the record in flight, but not the prefetched
 // ones.
 func TestStopIsAfterTheRecordInWork(t *testing.T) {
-	embeddedtest.Virtual(t, testStopIsAfterTheRecordInWork)
-}
-
-func testStopIsAfterTheRecordInWork(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	entered, release := make(chan struct{}), make(chan struct{})
-	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
-		if m.Offset == 2 {
-			close(entered)
-			<-release
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		entered, release := make(chan struct{}), make(chan struct{})
+		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(ctx context.Context, m *consumer.Message) error {
+			if m.Offset == 2 {
+				close(entered)
+				<-release
+			}
+			return ctx.Err()
+		})
+		<-entered
+		a.Stop()
+		a.polls("its end to begin", func() bool { return a.Stats().State == "leaving" })
+		close(release)
+		if err := a.close(); err != nil {
+			t.Error(err)
 		}
-		return ctx.Err()
+		if got := a.Handled(); len(got) != 3 {
+			t.Errorf("handled %q; want three records", got)
+		}
+		nextBegins(t, cluster, "orders-0@3")
 	})
-	<-entered
-	a.Stop()
-	a.polls("its end to begin", func() bool { return a.Stats().State == "leaving" })
-	close(release)
-	if err := a.close(); err != nil {
-		t.Error(err)
-	}
-	if got := a.Handled(); len(got) != 3 {
-		t.Errorf("handled %q; want three records", got)
-	}
-	nextBegins(t, cluster, "orders-0@3")
 }
 
 // TestRetryIsCutShort closes a member during the backoff before a retry.
-func TestRetryIsCutShort(t *testing.T) { embeddedtest.Virtual(t, testRetryIsCutShort) }
-
-func testRetryIsCutShort(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Failure = consumer.FailurePolicy{Retries: -1, Backoff: time.Hour, MaxBackoff: time.Hour}
-	a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
-		if m.Offset == 3 {
-			return errors.New("broken")
+func TestRetryIsCutShort(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Failure = consumer.FailurePolicy{Retries: -1, Backoff: time.Hour, MaxBackoff: time.Hour}
+		a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+			if m.Offset == 3 {
+				return errors.New("broken")
+			}
+			return nil
+		})
+		a.Sees("the failure", func(e consumer.Event) bool {
+			f, ok := e.(consumer.HandlerFailed)
+			return ok && f.Next == "retry"
+		})
+		if err := a.close(); err != nil {
+			t.Error(err)
 		}
-		return nil
+		nextBegins(t, cluster, "orders-0@3")
 	})
-	a.Sees("the failure", func(e consumer.Event) bool {
-		f, ok := e.(consumer.HandlerFailed)
-		return ok && f.Next == "retry"
-	})
-	if err := a.close(); err != nil {
-		t.Error(err)
-	}
-	nextBegins(t, cluster, "orders-0@3")
 }
 
 // A failed record counts as processed only if DeadLetter stores it.
@@ -119,46 +117,44 @@ func TestDeadLetter(t *testing.T) {
 // A partition moves away and returns while its abandoned handler is still
 // running.
 func TestComesBackWhileItsHandlerWorks(t *testing.T) {
-	embeddedtest.Virtual(t, testComesBackWhileItsHandlerWorks)
-}
-
-func testComesBackWhileItsHandlerWorks(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RevokeTimeout = 50 * time.Millisecond
-	var working [2]atomic.Int32
-	entered, release := make(chan struct{}, 10), make(chan struct{})
-	a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
-		if working[m.Partition].Add(1) > 1 {
-			t.Errorf("two handlers work on partition %d", m.Partition)
-		}
-		defer working[m.Partition].Add(-1)
-		entered <- struct{}{}
-		<-release
-		return nil
-	})
-	<-entered
-	<-entered
-	manual := config(cluster.Addrs(), "g", "orders") // member b commits nothing, so the record is redelivered
-	manual.Commits = consumer.CommitManual
-	b := start(t, "b", manual, nil)
-	b.WaitOwned(1)
-	moved := strings.TrimPrefix(b.Noted()[0], "assign ")
-	if err := b.close(); err != nil {
-		t.Error(err)
-	}
-	a.Wait("the partition", func() bool {
-		return slices.Index(a.Log, "lost(undrained) "+moved) >= 0 && a.Held[moved] == 1
-	})
-	time.Sleep(100 * time.Millisecond) // time for a second handler to start too early
-	close(release)
-	a.Wait("its record, once more", func() bool {
-		n := 0
-		for _, r := range a.Records {
-			if r == moved+"@0" {
-				n++
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RevokeTimeout = 50 * time.Millisecond
+		var working [2]atomic.Int32
+		entered, release := make(chan struct{}, 10), make(chan struct{})
+		a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+			if working[m.Partition].Add(1) > 1 {
+				t.Errorf("two handlers work on partition %d", m.Partition)
 			}
+			defer working[m.Partition].Add(-1)
+			entered <- struct{}{}
+			<-release
+			return nil
+		})
+		<-entered
+		<-entered
+		manual := config(cluster.Addrs(), "g", "orders") // member b commits nothing, so the record is redelivered
+		manual.Commits = consumer.CommitManual
+		b := start(t, "b", manual, nil)
+		b.WaitOwned(1)
+		moved := strings.TrimPrefix(b.Noted()[0], "assign ")
+		if err := b.close(); err != nil {
+			t.Error(err)
 		}
-		return n == 2
+		a.Wait("the partition", func() bool {
+			return slices.Index(a.Log, "lost(undrained) "+moved) >= 0 && a.Held[moved] == 1
+		})
+		time.Sleep(100 * time.Millisecond) // time for a second handler to start too early
+		close(release)
+		a.Wait("its record, once more", func() bool {
+			n := 0
+			for _, r := range a.Records {
+				if r == moved+"@0" {
+					n++
+				}
+			}
+			return n == 2
+		})
 	})
 }

@@ -55,21 +55,21 @@ func TestFromEnvironment(t *testing.T) {
 }
 
 // Config.Rack overrides Sarama's RackID and reaches the assignor.
-func TestRack(t *testing.T) { embeddedtest.Virtual(t, testRack) }
-
-func testRack(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	l := &listener{Assignor: strategy.Cooperative(sticky.Assignor{})}
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Assignors = []strategy.Assignor{l}
-	cfg.Rack = "north"
-	cfg.Sarama = cluster.Config("a")
-	cfg.Sarama.RackID = "south"
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(1)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.rack != "north" {
-		t.Errorf("rack %q", l.rack)
-	}
+func TestRack(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		l := &listener{Assignor: strategy.Cooperative(sticky.Assignor{})}
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Assignors = []strategy.Assignor{l}
+		cfg.Rack = "north"
+		cfg.Sarama = cluster.Config("a")
+		cfg.Sarama.RackID = "south"
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(1)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if l.rack != "north" {
+			t.Errorf("rack %q", l.rack)
+		}
+	})
 }

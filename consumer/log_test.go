@@ -53,43 +53,41 @@ func TestLogFollowsAMember(t *testing.T) {
 
 // If the first connection fails, a warning names the likely cause long before
 // Run gives up.
-func TestFirstConnectionIsLogged(t *testing.T) { embeddedtest.Virtual(t, testFirstConnectionIsLogged) }
-
-func testFirstConnectionIsLogged(t *testing.T) {
-	sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"),
-		kfake.ListenFn(embeddedtest.ListenInMemory))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(sasl.Close)
-	for addr, want := range map[string]string{
-		embeddedtest.Nobody(t): "connection refused",
-		sasl.ListenAddrs()[0]:  "may require SASL",
-	} {
-		cfg := config([]string{addr}, "g", "orders")
-		log := logTo(&cfg)
-		a := start(t, "a", cfg, nil)
-		a.polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
-		log.HasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
-		if a.Ended() || strings.Contains(log.String(), "TLS") {
-			t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
+func TestFirstConnectionIsLogged(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"),
+			kfake.ListenFn(embeddedtest.ListenInMemory))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		t.Cleanup(sasl.Close)
+		for addr, want := range map[string]string{
+			embeddedtest.Nobody(t): "connection refused",
+			sasl.ListenAddrs()[0]:  "may require SASL",
+		} {
+			cfg := config([]string{addr}, "g", "orders")
+			log := logTo(&cfg)
+			a := start(t, "a", cfg, nil)
+			a.polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
+			log.HasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
+			if a.Ended() || strings.Contains(log.String(), "TLS") {
+				t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
+			}
+		}
+	})
 }
 
 func TestConnectErrorBeginsWithItsCause(t *testing.T) {
-	embeddedtest.Virtual(t, testConnectErrorBeginsWithItsCause)
-}
-
-func testConnectErrorBeginsWithItsCause(t *testing.T) {
-	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
-	cfg.Sarama = embeddedtest.NewConfig()
-	cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond
-	err := start(t, "a", cfg, nil).Result()
-	if text := err.Error(); !errors.Is(err, context.DeadlineExceeded) ||
-		strings.Index(text, "deadline exceeded") < strings.Index(text, "connecting to broker") {
-		t.Errorf("Run returned %v", err)
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
+		cfg.Sarama = embeddedtest.NewConfig()
+		cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond
+		err := start(t, "a", cfg, nil).Result()
+		if text := err.Error(); !errors.Is(err, context.DeadlineExceeded) ||
+			strings.Index(text, "deadline exceeded") < strings.Index(text, "connecting to broker") {
+			t.Errorf("Run returned %v", err)
+		}
+	})
 }
 
 // A lineCounter counts log lines by message.

@@ -37,93 +37,93 @@ func putOut(cluster *embedded.Cluster, m *member) {
 
 // The member is removed from its group during an OnRevoke that is slow to
 // notice its cancelled context.
-func TestOneCallbackAtATime(t *testing.T) { embeddedtest.Virtual(t, testOneCallbackAtATime) }
-
-func testOneCallbackAtATime(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = 5 * time.Second // the group waits this long for the old member id
-	var running atomic.Int32
-	begins := func() (ends func()) {
-		if running.Add(1) > 1 {
-			t.Error("two callbacks run at once")
+func TestOneCallbackAtATime(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RebalanceTimeout = 5 * time.Second // the group waits this long for the old member id
+		var running atomic.Int32
+		begins := func() (ends func()) {
+			if running.Add(1) > 1 {
+				t.Error("two callbacks run at once")
+			}
+			return func() { running.Add(-1) }
 		}
-		return func() { running.Add(-1) }
-	}
-	var once sync.Once
-	revoking := make(chan struct{})
-	cfg.Callbacks = callbacks.Funcs{
-		OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
-			defer begins()()
-			once.Do(func() {
-				close(revoking)
-				<-ctx.Done()
-				time.Sleep(100 * time.Millisecond) // time for another callback to overlap by mistake
-			})
-			return nil
-		},
-		OnLost: func(context.Context, *callbacks.Loss) error {
-			defer begins()()
-			return nil
-		},
-	}
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(2)
-	start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	<-revoking
-	putOut(cluster, a)
-	a.Wait("the loss of the other partition", func() bool { return len(a.Log) > 2 && a.Log[2][:4] == "lost" })
+		var once sync.Once
+		revoking := make(chan struct{})
+		cfg.Callbacks = callbacks.Funcs{
+			OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
+				defer begins()()
+				once.Do(func() {
+					close(revoking)
+					<-ctx.Done()
+					time.Sleep(100 * time.Millisecond) // time for another callback to overlap by mistake
+				})
+				return nil
+			},
+			OnLost: func(context.Context, *callbacks.Loss) error {
+				defer begins()()
+				return nil
+			},
+		}
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(2)
+		start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		<-revoking
+		putOut(cluster, a)
+		a.Wait("the loss of the other partition", func() bool { return len(a.Log) > 2 && a.Log[2][:4] == "lost" })
+	})
 }
 
 // Shutdown finishes in time even if OnRevoke ignores its context and never
 // returns.
-func TestCallbackIsGivenUp(t *testing.T) { embeddedtest.Virtual(t, testCallbackIsGivenUp) }
-
-func testCallbackIsGivenUp(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.CloseTimeout = 500 * time.Millisecond
-	release := make(chan struct{})
-	defer close(release)
-	cfg.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
-		<-release
-		return nil
-	}}
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(1)
-	a.Stop()
-	a.Sees("the callback that blocks", func(e consumer.Event) bool {
-		c, ok := e.(consumer.CallbackReturned)
-		return ok && c.Callback == "revoke" && errors.Is(c.Err, callbacks.ErrTimeout)
+func TestCallbackIsGivenUp(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.CloseTimeout = 500 * time.Millisecond
+		release := make(chan struct{})
+		defer close(release)
+		cfg.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
+			<-release
+			return nil
+		}}
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(1)
+		a.Stop()
+		a.Sees("the callback that blocks", func(e consumer.Event) bool {
+			c, ok := e.(consumer.CallbackReturned)
+			return ok && c.Callback == "revoke" && errors.Is(c.Err, callbacks.ErrTimeout)
+		})
+		_ = a.Result()
 	})
-	_ = a.Result()
 }
 
 // The member is removed from its group, and its handler is slow to return.
-func TestLossWaitsForHandlers(t *testing.T) { embeddedtest.Virtual(t, testLossWaitsForHandlers) }
-
-func testLossWaitsForHandlers(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	var working atomic.Bool
-	cfg.Callbacks = callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error {
-		if working.Load() {
-			t.Error("OnLost is called while a handler works")
-		}
-		return nil
-	}}
-	entered := make(chan struct{}, 10)
-	a := start(t, "a", cfg, func(ctx context.Context, _ *consumer.Message) error {
-		working.Store(true)
-		defer working.Store(false)
-		entered <- struct{}{}
-		<-ctx.Done()
-		time.Sleep(20 * time.Millisecond) // time for OnLost to run too early
-		return ctx.Err()
+func TestLossWaitsForHandlers(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		var working atomic.Bool
+		cfg.Callbacks = callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error {
+			if working.Load() {
+				t.Error("OnLost is called while a handler works")
+			}
+			return nil
+		}}
+		entered := make(chan struct{}, 10)
+		a := start(t, "a", cfg, func(ctx context.Context, _ *consumer.Message) error {
+			working.Store(true)
+			defer working.Store(false)
+			entered <- struct{}{}
+			<-ctx.Done()
+			time.Sleep(20 * time.Millisecond) // time for OnLost to run too early
+			return ctx.Err()
+		})
+		<-entered
+		putOut(cluster, a)
+		a.Wait("the loss", func() bool { return len(a.Log) > 1 && a.Log[1] == "lost(expired) orders-0" })
 	})
-	<-entered
-	putOut(cluster, a)
-	a.Wait("the loss", func() bool { return len(a.Log) > 1 && a.Log[1] == "lost(expired) orders-0" })
 }
 
 var oneRecord = embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}

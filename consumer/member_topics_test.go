@@ -30,61 +30,61 @@ func deleteTopic(t *testing.T, cluster *embedded.Cluster, topic string) {
 
 // Added partitions get records before they are assigned. Those records are read
 // although Start is latest.
-func TestTopicGrows(t *testing.T) { embeddedtest.Virtual(t, testTopicGrows) }
-
-func testTopicGrows(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Start.From = callbacks.FromLatest
-	cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
-		for p := range callbacks.Each(a.Added) {
-			if p.Partition > 0 {
-				if err := cluster.Produce(ctx, p.Topic, p.Partition, 2); err != nil {
-					return err
+func TestTopicGrows(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Start.From = callbacks.FromLatest
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			for p := range callbacks.Each(a.Added) {
+				if p.Partition > 0 {
+					if err := cluster.Produce(ctx, p.Topic, p.Partition, 2); err != nil {
+						return err
+					}
 				}
 			}
+			return nil
+		}}
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(1)
+		admin, err := sarama.NewClusterAdmin(cluster.Addrs(), cluster.Config("admin"))
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
-	}}
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(1)
-	admin, err := sarama.NewClusterAdmin(cluster.Addrs(), cluster.Config("admin"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer admin.Close()
-	if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
-		t.Fatal(err)
-	}
-	a.WaitOwned(3)
-	a.WaitRecords(4)
+		defer admin.Close()
+		if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
+			t.Fatal(err)
+		}
+		a.WaitOwned(3)
+		a.WaitRecords(4)
+	})
 }
 
 // A broker wrongly reports a topic as unknown, once.
-func TestBrokerThatIsBehind(t *testing.T) { embeddedtest.Virtual(t, testBrokerThatIsBehind) }
-
-func testBrokerThatIsBehind(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.TopicInterval = 20 * time.Millisecond
-	a := start(t, "a", cfg, nil)
-	a.WaitRecords(1) // from here on, only topic refreshes request metadata
-	fake := cluster.Fake()
-	behind := embeddedtest.Inject(t, fake, kfake.Fault{
-		Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition,
+func TestBrokerThatIsBehind(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.TopicInterval = 20 * time.Millisecond
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(1) // from here on, only topic refreshes request metadata
+		fake := cluster.Fake()
+		behind := embeddedtest.Inject(t, fake, kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Metadata}, Topic: "orders", Err: kerr.UnknownTopicOrPartition,
+		})
+		a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
+		looks := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+		a.polls("more looks", func() bool { return looks.Hits() > 3 })
+		if log := a.Noted(); len(log) != 1 {
+			t.Errorf("callbacks %q", log)
+		}
+		if err := a.close(); err != nil {
+			t.Error(err)
+		}
+		if slices.Contains(a.Events, consumer.Event(consumer.TopicMissing{Topic: "orders"})) {
+			t.Error("the topic is told to be missing")
+		}
 	})
-	a.polls("the wrong answer", func() bool { return behind.Hits() == 1 })
-	looks := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
-	a.polls("more looks", func() bool { return looks.Hits() > 3 })
-	if log := a.Noted(); len(log) != 1 {
-		t.Errorf("callbacks %q", log)
-	}
-	if err := a.close(); err != nil {
-		t.Error(err)
-	}
-	if slices.Contains(a.Events, consumer.Event(consumer.TopicMissing{Topic: "orders"})) {
-		t.Error("the topic is told to be missing")
-	}
 }
 
 // One member sees the deletion in a metadata refresh. The other learns of it

@@ -109,23 +109,23 @@ func freeUDP(t *testing.T) string {
 }
 
 // A member still consumes if the UDP port in Nudge.Listen is already in use.
-func TestNudgesUnheard(t *testing.T) { embeddedtest.Virtual(t, testNudgesUnheard) }
-
-func testNudgesUnheard(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	taken, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer taken.Close()
-	cfg.Nudge.Listen, cfg.Nudge.Advertise = taken.LocalAddr().String(), taken.LocalAddr().String()
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(4)
-	b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-	b.WaitOwned(2)
-	a.closes()
-	b.WaitOwned(4)
+func TestNudgesUnheard(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		taken, err := net.ListenPacket("udp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer taken.Close()
+		cfg.Nudge.Listen, cfg.Nudge.Advertise = taken.LocalAddr().String(), taken.LocalAddr().String()
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(4)
+		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		b.WaitOwned(2)
+		a.closes()
+		b.WaitOwned(4)
+	})
 }
 
 func TestNudgeConfig(t *testing.T) {

@@ -38,22 +38,22 @@ func TestWorkersRefuseWrongConfigurations(t *testing.T) {
 	}
 }
 
-func TestWorkersNeedRun(t *testing.T) { embeddedtest.Virtual(t, testWorkersNeedRun) }
-
-func testWorkersNeedRun(t *testing.T) {
-	cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
-	cfg.Workers = 2
-	c := newMember(t, "a", cfg).Consumer
-	_, polled := c.Poll(t.Context(), 1)
-	for name, err := range map[string]error{
-		"Poll":          polled,
-		"RunBatches":    c.RunBatches(t.Context(), func(context.Context, *consumer.Batch) error { return nil }),
-		"SaramaHandler": consumer.SaramaHandler(struct{ sarama.ConsumerGroupHandler }{}).Run(t.Context(), c),
-	} {
-		if !strings.Contains(fmt.Sprint(err), "Workers works only with Run") {
-			t.Errorf("%s returned %v", name, err)
+func TestWorkersNeedRun(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
+		cfg.Workers = 2
+		c := newMember(t, "a", cfg).Consumer
+		_, polled := c.Poll(t.Context(), 1)
+		for name, err := range map[string]error{
+			"Poll":          polled,
+			"RunBatches":    c.RunBatches(t.Context(), func(context.Context, *consumer.Batch) error { return nil }),
+			"SaramaHandler": consumer.SaramaHandler(struct{ sarama.ConsumerGroupHandler }{}).Run(t.Context(), c),
+		} {
+			if !strings.Contains(fmt.Sprint(err), "Workers works only with Run") {
+				t.Errorf("%s returned %v", name, err)
+			}
 		}
-	}
+	})
 }
 
 func TestWorkersOrderByTheRecordKey(t *testing.T) {

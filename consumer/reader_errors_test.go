@@ -136,35 +136,35 @@ func TestReaderRefuses(t *testing.T) {
 }
 
 // Deleted records are reported, and skipped according to OutOfRange.
-func TestReaderOutOfRange(t *testing.T) { embeddedtest.Virtual(t, testReaderOutOfRange) }
-
-func testReaderOutOfRange(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	if err := embeddedtest.Admin(t, c).DeleteRecords("orders", map[int32]int64{0: 6}); err != nil {
-		t.Fatal(err)
-	}
-	embeddedtest.Produce(t, c, "orders", 0, 2)
-	for _, test := range []struct {
-		out         consumer.OutOfRange
-		first, last int64
-	}{{consumer.OutOfRangeEarliest, 6, 12}, {consumer.OutOfRangeLatest, 12, 12}, {consumer.OutOfRangeFail, 0, 0}} {
-		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: now})
-		cfg.OutOfRange = test.out
-		r := read(t, cfg, nil)
-		err := r.Result()
-		if failed, ok := errors.AsType[*consumer.ReadError](err); ok != (test.out == consumer.OutOfRangeFail) || ok && failed.Offset != 2 {
-			t.Errorf("%d: %v", test.out, err)
+func TestReaderOutOfRange(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		if err := embeddedtest.Admin(t, c).DeleteRecords("orders", map[int32]int64{0: 6}); err != nil {
+			t.Fatal(err)
 		}
-		r.Wants("orders-0", test.first, test.last)
-		if !told(r, func(e consumer.OffsetOutOfRange) bool { return e.Wanted == 2 && e.Start == 6 && e.End == 12 }) {
-			t.Errorf("%d: it was not told", test.out)
+		embeddedtest.Produce(t, c, "orders", 0, 2)
+		for _, test := range []struct {
+			out         consumer.OutOfRange
+			first, last int64
+		}{{consumer.OutOfRangeEarliest, 6, 12}, {consumer.OutOfRangeLatest, 12, 12}, {consumer.OutOfRangeFail, 0, 0}} {
+			cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: now})
+			cfg.OutOfRange = test.out
+			r := read(t, cfg, nil)
+			err := r.Result()
+			if failed, ok := errors.AsType[*consumer.ReadError](err); ok != (test.out == consumer.OutOfRangeFail) || ok && failed.Offset != 2 {
+				t.Errorf("%d: %v", test.out, err)
+			}
+			r.Wants("orders-0", test.first, test.last)
+			if !told(r, func(e consumer.OffsetOutOfRange) bool { return e.Wanted == 2 && e.Start == 6 && e.End == 12 }) {
+				t.Errorf("%d: it was not told", test.out)
+			}
 		}
-	}
-	r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: toOffset(4)}), nil)
-	r.Completes()
-	if got := r.Of("orders-0"); len(got) > 0 {
-		t.Errorf("of a range that is gone it reads %v", got)
-	}
+		r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: fromOffset(2), To: toOffset(4)}), nil)
+		r.Completes()
+		if got := r.Of("orders-0"); len(got) > 0 {
+			t.Errorf("of a range that is gone it reads %v", got)
+		}
+	})
 }
 
 // The log's last records are deleted while earlier ones are handled. A range
@@ -199,37 +199,37 @@ func TestReaderEndsBehindWhatIsGone(t *testing.T) {
 }
 
 // The failure policy works as it does for a group member.
-func TestReaderFailures(t *testing.T) { embeddedtest.Virtual(t, testReaderFailures) }
-
-func testReaderFailures(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	broken := errors.New("broken")
-	tries := 0
-	fails := func(_ context.Context, m *consumer.Message) error {
-		tries++
-		if m.Offset == 2 {
-			return broken
+func TestReaderFailures(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		broken := errors.New("broken")
+		tries := 0
+		fails := func(_ context.Context, m *consumer.Message) error {
+			tries++
+			if m.Offset == 2 {
+				return broken
+			}
+			return nil
 		}
-		return nil
-	}
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
-	r := read(t, cfg, fails)
-	if e, ok := errors.AsType[*consumer.HandlerError](r.Result()); !ok || e.Offset != 2 || !errors.Is(e, broken) {
-		t.Errorf("it ends with %v", e)
-	}
-	r.Wants("orders-0", 0, 2)
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
+		r := read(t, cfg, fails)
+		if e, ok := errors.AsType[*consumer.HandlerError](r.Result()); !ok || e.Offset != 2 || !errors.Is(e, broken) {
+			t.Errorf("it ends with %v", e)
+		}
+		r.Wants("orders-0", 0, 2)
 
-	tries = 0
-	var dead []int64
-	cfg.Failure = consumer.FailurePolicy{Retries: 3, Backoff: time.Millisecond, DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error {
-		dead = append(dead, m.Offset)
-		return nil
-	}}
-	r = read(t, cfg, fails)
-	r.Completes()
-	if tries != 8 || len(dead) != 1 || dead[0] != 2 {
-		t.Errorf("%d tries, dead letters %v", tries, dead)
-	}
+		tries = 0
+		var dead []int64
+		cfg.Failure = consumer.FailurePolicy{Retries: 3, Backoff: time.Millisecond, DeadLetter: func(_ context.Context, m *consumer.Message, _ error) error {
+			dead = append(dead, m.Offset)
+			return nil
+		}}
+		r = read(t, cfg, fails)
+		r.Completes()
+		if tries != 8 || len(dead) != 1 || dead[0] != 2 {
+			t.Errorf("%d tries, dead letters %v", tries, dead)
+		}
+	})
 }
 
 // Stopping a reader before the end of its range returns ErrIncomplete.
@@ -297,81 +297,81 @@ func TestReaderStoppedBefore(t *testing.T) {
 }
 
 // A handler that never returns does not block shutdown forever.
-func TestReaderUnclean(t *testing.T) { embeddedtest.Virtual(t, testReaderUnclean) }
-
-func testReaderUnclean(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
-	cfg.CloseTimeout = 50 * time.Millisecond
-	release, began := make(chan struct{}), make(chan struct{})
-	r := read(t, cfg, func(context.Context, *consumer.Message) error {
-		close(began)
-		<-release
-		return nil
+func TestReaderUnclean(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
+		cfg.CloseTimeout = 50 * time.Millisecond
+		release, began := make(chan struct{}), make(chan struct{})
+		r := read(t, cfg, func(context.Context, *consumer.Message) error {
+			close(began)
+			<-release
+			return nil
+		})
+		<-began
+		if err := r.Close(); !errors.Is(err, consumer.ErrUnclean) {
+			t.Errorf("it ends with %v", err)
+		}
+		close(release)
 	})
-	<-began
-	if err := r.Close(); !errors.Is(err, consumer.ErrUnclean) {
-		t.Errorf("it ends with %v", err)
-	}
-	close(release)
 }
 
 // A stuck handler is reported once, and may still return later.
-func TestReaderStuck(t *testing.T) { embeddedtest.Virtual(t, testReaderStuck) }
-
-func testReaderStuck(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
-	cfg.StuckAfter = 20 * time.Millisecond
-	release := make(chan struct{})
-	r := read(t, cfg, func(_ context.Context, m *consumer.Message) error {
-		if m.Partition == 1 && m.Offset == 1 {
-			<-release
-		}
-		return nil
-	})
-	r.Awaits("it is reported", func() bool {
-		return told(r, func(e consumer.HandlerStuck) bool {
-			return e.Err.Partition.Partition == 1 && e.Err.Offset == 1 && e.Err.For >= cfg.StuckAfter && !e.Lost
+func TestReaderStuck(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{3}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
+		cfg.StuckAfter = 20 * time.Millisecond
+		release := make(chan struct{})
+		r := read(t, cfg, func(_ context.Context, m *consumer.Message) error {
+			if m.Partition == 1 && m.Offset == 1 {
+				<-release
+			}
+			return nil
 		})
-	})
-	r.Awaits("the other partition is read", func() bool { return len(r.Of("orders-0")) == 3 })
-	time.Sleep(2 * cfg.StuckAfter) // time for a duplicate report
-	close(release)
-	if err := r.Result(); err != nil {
-		t.Error(err)
-	}
-	r.Mu.Lock()
-	defer r.Mu.Unlock()
-	reports := 0
-	for _, e := range r.Events {
-		if _, ok := e.(consumer.HandlerStuck); ok {
-			reports++
+		r.Awaits("it is reported", func() bool {
+			return told(r, func(e consumer.HandlerStuck) bool {
+				return e.Err.Partition.Partition == 1 && e.Err.Offset == 1 && e.Err.For >= cfg.StuckAfter && !e.Lost
+			})
+		})
+		r.Awaits("the other partition is read", func() bool { return len(r.Of("orders-0")) == 3 })
+		time.Sleep(2 * cfg.StuckAfter) // time for a duplicate report
+		close(release)
+		if err := r.Result(); err != nil {
+			t.Error(err)
 		}
-	}
-	if reports != 1 {
-		t.Errorf("it is reported %d times", reports)
-	}
+		r.Mu.Lock()
+		defer r.Mu.Unlock()
+		reports := 0
+		for _, e := range r.Events {
+			if _, ok := e.(consumer.HandlerStuck); ok {
+				reports++
+			}
+		}
+		if reports != 1 {
+			t.Errorf("it is reported %d times", reports)
+		}
+	})
 }
 
 // A handler returns after it was reported as stuck.
-func TestReaderReturns(t *testing.T) { embeddedtest.Virtual(t, testReaderReturns) }
-
-func testReaderReturns(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
-	cfg.StuckAfter = 10 * time.Millisecond
-	release := make(chan struct{})
-	r := read(t, cfg, func(context.Context, *consumer.Message) error {
-		<-release
-		return nil
+func TestReaderReturns(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
+		cfg.StuckAfter = 10 * time.Millisecond
+		release := make(chan struct{})
+		r := read(t, cfg, func(context.Context, *consumer.Message) error {
+			<-release
+			return nil
+		})
+		r.Awaits("it is reported", func() bool { return told(r, func(consumer.HandlerStuck) bool { return true }) })
+		close(release)
+		r.Awaits("that it has returned is", func() bool {
+			return told(r, func(e consumer.HandlerReturned) bool { return e.Partition.Topic == "orders" })
+		})
+		if err := r.Close(); err != nil {
+			t.Error(err)
+		}
 	})
-	r.Awaits("it is reported", func() bool { return told(r, func(consumer.HandlerStuck) bool { return true }) })
-	close(release)
-	r.Awaits("that it has returned is", func() bool {
-		return told(r, func(e consumer.HandlerReturned) bool { return e.Partition.Topic == "orders" })
-	})
-	if err := r.Close(); err != nil {
-		t.Error(err)
-	}
 }

@@ -86,79 +86,79 @@ func TestReaderBounds(t *testing.T) {
 }
 
 // A range may end at a future offset or time.
-func TestReaderEndsInTheFuture(t *testing.T) { embeddedtest.Virtual(t, testReaderEndsInTheFuture) }
-
-func testReaderEndsInTheFuture(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{5}})
-	soon := time.Now().Add(1500 * time.Millisecond)
-	cfg := readerConfig(c.Addrs(),
-		consumer.Range{Topic: "orders", Partitions: []int32{0}, To: toOffset(8)},
-		consumer.Range{Topic: "orders", Partitions: []int32{1}, To: toTime(time.Now().Add(time.Hour))},
-		consumer.Range{Topic: "orders", Partitions: []int32{2}, To: toTime(soon)})
-	r := read(t, cfg, nil)
-	r.Awaits("all is read that there is", func() bool {
-		return len(r.Of("orders-0"))+len(r.Of("orders-1"))+len(r.Of("orders-2")) == 15
+func TestReaderEndsInTheFuture(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{5}})
+		soon := time.Now().Add(1500 * time.Millisecond)
+		cfg := readerConfig(c.Addrs(),
+			consumer.Range{Topic: "orders", Partitions: []int32{0}, To: toOffset(8)},
+			consumer.Range{Topic: "orders", Partitions: []int32{1}, To: toTime(time.Now().Add(time.Hour))},
+			consumer.Range{Topic: "orders", Partitions: []int32{2}, To: toTime(soon)})
+		r := read(t, cfg, nil)
+		r.Awaits("all is read that there is", func() bool {
+			return len(r.Of("orders-0"))+len(r.Of("orders-1"))+len(r.Of("orders-2")) == 15
+		})
+		embeddedtest.Produce(t, c, "orders", 0, 5)
+		timed(t, c, "orders", 1, time.Now(), time.Now().Add(2*time.Hour), time.Now())
+		r.Completes()
+		r.Wants("orders-0", 0, 8)
+		r.Wants("orders-1", 0, 6)
+		r.Wants("orders-2", 0, 5)
+		if time.Now().Before(soon) {
+			t.Error("it has ended before the time")
+		}
+		if !told(r, func(e consumer.RangeEnded) bool { return e.Partition.Partition == 1 && e.Next == 6 }) {
+			t.Errorf("it was not told that partition 1 has ended: %v", r.Events)
+		}
 	})
-	embeddedtest.Produce(t, c, "orders", 0, 5)
-	timed(t, c, "orders", 1, time.Now(), time.Now().Add(2*time.Hour), time.Now())
-	r.Completes()
-	r.Wants("orders-0", 0, 8)
-	r.Wants("orders-1", 0, 6)
-	r.Wants("orders-2", 0, 5)
-	if time.Now().Before(soon) {
-		t.Error("it has ended before the time")
-	}
-	if !told(r, func(e consumer.RangeEnded) bool { return e.Partition.Partition == 1 && e.Next == 6 }) {
-		t.Errorf("it was not told that partition 1 has ended: %v", r.Events)
-	}
 }
 
 // If a range has no end, the reader keeps reading new records, and reports when
 // it has caught up.
-func TestReaderFollows(t *testing.T) { embeddedtest.Virtual(t, testReaderFollows) }
-
-func testReaderFollows(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
-	var logged logged
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
-	cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
-	r := read(t, cfg, nil)
-	r.Awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
-	if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") ||
-		!slices.Contains(got, "caught up orders-1@0") {
-		t.Errorf("noted: %v", got)
-	}
-	embeddedtest.Produce(t, c, "orders", 1, 3)
-	r.Awaits("what comes is read", func() bool { return len(r.Of("orders-1")) == 3 })
-	if err := r.Close(); err != nil {
-		t.Error(err)
-	}
-	if len(r.Noted()) != 2 {
-		t.Errorf("noted: %v", r.Noted())
-	}
-	if strings.Contains(logged.String(), "WARN") { // closing its own connections must not cause a warning
-		t.Errorf("logged:\n%s", &logged)
-	}
+func TestReaderFollows(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
+		var logged logged
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders"})
+		cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		r := read(t, cfg, nil)
+		r.Awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
+		if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") ||
+			!slices.Contains(got, "caught up orders-1@0") {
+			t.Errorf("noted: %v", got)
+		}
+		embeddedtest.Produce(t, c, "orders", 1, 3)
+		r.Awaits("what comes is read", func() bool { return len(r.Of("orders-1")) == 3 })
+		if err := r.Close(); err != nil {
+			t.Error(err)
+		}
+		if len(r.Noted()) != 2 {
+			t.Errorf("noted: %v", r.Noted())
+		}
+		if strings.Contains(logged.String(), "WARN") { // closing its own connections must not cause a warning
+			t.Errorf("logged:\n%s", &logged)
+		}
+	})
 }
 
-func TestReaderBatches(t *testing.T) { embeddedtest.Virtual(t, testReaderBatches) }
-
-func testReaderBatches(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
-	r := newReading(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: fromOffset(10), To: toOffset(950)}))
-	err := r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {
-		for i := range b.Messages {
-			r.Note(&b.Messages[i])
+func TestReaderBatches(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
+		r := newReading(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: fromOffset(10), To: toOffset(950)}))
+		err := r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {
+			for i := range b.Messages {
+				r.Note(&b.Messages[i])
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
-		return nil
+		r.Wants("orders-0", 10, 950)
+		if err := r.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
+			t.Errorf("it runs again: %v", err)
+		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Wants("orders-0", 10, 950)
-	if err := r.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
-		t.Errorf("it runs again: %v", err)
-	}
 }
 
 // The test calls Progress, CaughtUp and Commit while a reader starts, runs and

@@ -20,50 +20,50 @@ import (
 
 // With WaitMissing, topics and partitions that appear later are read from their
 // beginning.
-func TestReaderWaits(t *testing.T) { embeddedtest.Virtual(t, testReaderWaits) }
-
-func testReaderWaits(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later", To: toOffset(4)}, consumer.Range{Topic: "orders", Partitions: []int32{0, 2}, To: toOffset(3)})
-	cfg.WaitMissing = true
-	r := read(t, cfg, nil)
-	r.Awaits("the missing ones are reported", func() bool {
-		return told(r, func(e consumer.TopicMissing) bool { return e.Topic == "later" }) && told(r, func(e consumer.ReadTrouble) bool {
-			return e.Partition == partitionOf("orders", 2) && errors.Is(e.Err, consumer.ErrNoPartition)
+func TestReaderWaits(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later", To: toOffset(4)}, consumer.Range{Topic: "orders", Partitions: []int32{0, 2}, To: toOffset(3)})
+		cfg.WaitMissing = true
+		r := read(t, cfg, nil)
+		r.Awaits("the missing ones are reported", func() bool {
+			return told(r, func(e consumer.TopicMissing) bool { return e.Topic == "later" }) && told(r, func(e consumer.ReadTrouble) bool {
+				return e.Partition == partitionOf("orders", 2) && errors.Is(e.Err, consumer.ErrNoPartition)
+			})
 		})
+		r.Awaits("what is there is read", func() bool { return len(r.Of("orders-0")) == 3 })
+		if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2, Records: []int{4}}); err != nil {
+			t.Fatal(err)
+		}
+		if err := embeddedtest.Admin(t, c).CreatePartitions("orders", 3, nil, false); err != nil {
+			t.Fatal(err)
+		}
+		embeddedtest.Produce(t, c, "orders", 2, 3)
+		r.Completes()
+		r.Wants("later-1", 0, 4)
+		r.Wants("orders-2", 0, 3)
+		if !told(r, func(e consumer.TopicFound) bool { return e.Topic == "later" && e.Partitions == 2 }) {
+			t.Errorf("it was not told that the topic was found: %v", r.Events)
+		}
 	})
-	r.Awaits("what is there is read", func() bool { return len(r.Of("orders-0")) == 3 })
-	if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2, Records: []int{4}}); err != nil {
-		t.Fatal(err)
-	}
-	if err := embeddedtest.Admin(t, c).CreatePartitions("orders", 3, nil, false); err != nil {
-		t.Fatal(err)
-	}
-	embeddedtest.Produce(t, c, "orders", 2, 3)
-	r.Completes()
-	r.Wants("later-1", 0, 4)
-	r.Wants("orders-2", 0, 3)
-	if !told(r, func(e consumer.TopicFound) bool { return e.Topic == "later" && e.Partitions == 2 }) {
-		t.Errorf("it was not told that the topic was found: %v", r.Events)
-	}
 }
 
 // A reader has not caught up before it has found all topics.
-func TestReaderCatchesUp(t *testing.T) { embeddedtest.Virtual(t, testReaderCatchesUp) }
-
-func testReaderCatchesUp(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later"}, consumer.Range{Topic: "orders", Partitions: []int32{0}})
-	cfg.WaitMissing = true
-	r := read(t, cfg, nil)
-	r.Awaits("what is there is read", func() bool { return slices.Contains(r.Noted(), "caught up orders-0@3") })
-	if r.CaughtUp() {
-		t.Error("it has caught up with a topic that is not there")
-	}
-	if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2}); err != nil {
-		t.Fatal(err)
-	}
-	r.Awaits("all is read", r.CaughtUp)
+func TestReaderCatchesUp(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "later"}, consumer.Range{Topic: "orders", Partitions: []int32{0}})
+		cfg.WaitMissing = true
+		r := read(t, cfg, nil)
+		r.Awaits("what is there is read", func() bool { return slices.Contains(r.Noted(), "caught up orders-0@3") })
+		if r.CaughtUp() {
+			t.Error("it has caught up with a topic that is not there")
+		}
+		if err := c.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 2}); err != nil {
+			t.Fatal(err)
+		}
+		r.Awaits("all is read", r.CaughtUp)
+	})
 }
 
 func partitionOf(topic string, partition int32) strategy.TopicPartition {
@@ -71,29 +71,29 @@ func partitionOf(topic string, partition int32) strategy.TopicPartition {
 }
 
 // A range over a whole topic includes added partitions only if it has no end.
-func TestReaderGrows(t *testing.T) { embeddedtest.Virtual(t, testReaderGrows) }
-
-func testReaderGrows(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
-	follows := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest}), nil)
-	ends := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(5)}), nil)
-	follows.Awaits("it is at the end", func() bool { return slices.Contains(follows.Noted(), "caught up orders-0@0") })
-	ends.Awaits("it reads", func() bool { return len(ends.Of("orders-0")) == 3 })
-	admin := embeddedtest.Admin(t, c)
-	if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
-		t.Fatal(err)
-	}
-	embeddedtest.Produce(t, c, "orders", 2, 4)
-	follows.Awaits("new partitions are read from their beginning", func() bool {
-		return len(follows.Of("orders-2")) == 4
+func TestReaderGrows(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
+		follows := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest}), nil)
+		ends := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(5)}), nil)
+		follows.Awaits("it is at the end", func() bool { return slices.Contains(follows.Noted(), "caught up orders-0@0") })
+		ends.Awaits("it reads", func() bool { return len(ends.Of("orders-0")) == 3 })
+		admin := embeddedtest.Admin(t, c)
+		if err := admin.CreatePartitions("orders", 3, nil, false); err != nil {
+			t.Fatal(err)
+		}
+		embeddedtest.Produce(t, c, "orders", 2, 4)
+		follows.Awaits("new partitions are read from their beginning", func() bool {
+			return len(follows.Of("orders-2")) == 4
+		})
+		embeddedtest.Produce(t, c, "orders", 0, 2)
+		ends.Completes()
+		ends.Wants("orders-0", 0, 5)
+		if n := len(ends.Progress()); n != 1 {
+			t.Errorf("%d partitions", n)
+		}
+		follows.Awaits("old ones are read", func() bool { return slices.Equal(follows.Of("orders-0"), []int64{3, 4}) })
 	})
-	embeddedtest.Produce(t, c, "orders", 0, 2)
-	ends.Completes()
-	ends.Wants("orders-0", 0, 5)
-	if n := len(ends.Progress()); n != 1 {
-		t.Errorf("%d partitions", n)
-	}
-	follows.Awaits("old ones are read", func() bool { return slices.Equal(follows.Of("orders-0"), []int64{3, 4}) })
 }
 
 // remake deletes and recreates a topic.
@@ -164,93 +164,91 @@ func TestReaderDeleted(t *testing.T) {
 }
 
 // Reading continues after a leader change.
-func TestReaderFollowsLeaders(t *testing.T) { embeddedtest.Virtual(t, testReaderFollowsLeaders) }
-
-func testReaderFollowsLeaders(t *testing.T) {
-	c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{100}})
-	var n atomic.Int64
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(1000)})
-	conf := c.Config("test")
-	conf.Consumer.Fetch.Default = 2000
-	cfg.PartitionBuffer, cfg.Sarama = 2000, conf
-	r := read(t, cfg, func(context.Context, *consumer.Message) error { n.Add(1); return nil })
-	for i := range int32(9) {
-		r.Awaits("it reads", func() bool { return n.Load() > 100*int64(i) })
-		embeddedtest.Move(t, c, "orders", i%2, i%3)
-		embeddedtest.Produce(t, c, "orders", 0, 100)
-		embeddedtest.Produce(t, c, "orders", 1, 100)
-	}
-	r.Completes()
-	r.Wants("orders-0", 0, 1000)
-	r.Wants("orders-1", 0, 1000)
+func TestReaderFollowsLeaders(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := embeddedtest.Start(t, embedded.Options{Brokers: 3}, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{100}})
+		var n atomic.Int64
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(1000)})
+		conf := c.Config("test")
+		conf.Consumer.Fetch.Default = 2000
+		cfg.PartitionBuffer, cfg.Sarama = 2000, conf
+		r := read(t, cfg, func(context.Context, *consumer.Message) error { n.Add(1); return nil })
+		for i := range int32(9) {
+			r.Awaits("it reads", func() bool { return n.Load() > 100*int64(i) })
+			embeddedtest.Move(t, c, "orders", i%2, i%3)
+			embeddedtest.Produce(t, c, "orders", 0, 100)
+			embeddedtest.Produce(t, c, "orders", 1, 100)
+		}
+		r.Completes()
+		r.Wants("orders-0", 0, 1000)
+		r.Wants("orders-1", 0, 1000)
+	})
 }
 
 // A fetch below the log's end returns no records. The reader must treat the
 // missing offsets as compacted away.
 func TestReaderPassesOverWhatIsGone(t *testing.T) {
-	embeddedtest.Virtual(t, testReaderPassesOverWhatIsGone)
-}
-
-func testReaderPassesOverWhatIsGone(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	embeddedtest.Control(t, c.Fake(), kmsg.Fetch, func(q kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		request := q.(*kmsg.FetchRequest)
-		for _, topic := range request.Topics {
-			for _, p := range topic.Partitions {
-				if p.FetchOffset < 5 {
-					return nil, nil, false
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		embeddedtest.Control(t, c.Fake(), kmsg.Fetch, func(q kmsg.Request) (kmsg.Response, error, bool) {
+			c.Fake().KeepControl()
+			request := q.(*kmsg.FetchRequest)
+			for _, topic := range request.Topics {
+				for _, p := range topic.Partitions {
+					if p.FetchOffset < 5 {
+						return nil, nil, false
+					}
 				}
 			}
-		}
-		resp := request.ResponseKind().(*kmsg.FetchResponse)
-		for _, topic := range request.Topics {
-			t := kmsg.NewFetchResponseTopic()
-			t.Topic, t.TopicID = topic.Topic, topic.TopicID
-			for _, p := range topic.Partitions {
-				is := kmsg.NewFetchResponseTopicPartition()
-				is.Partition = p.Partition
-				is.HighWatermark = 9
-				is.LastStableOffset = 9
-				is.RecordBatches = []byte{}
-				t.Partitions = append(t.Partitions, is)
+			resp := request.ResponseKind().(*kmsg.FetchResponse)
+			for _, topic := range request.Topics {
+				t := kmsg.NewFetchResponseTopic()
+				t.Topic, t.TopicID = topic.Topic, topic.TopicID
+				for _, p := range topic.Partitions {
+					is := kmsg.NewFetchResponseTopicPartition()
+					is.Partition = p.Partition
+					is.HighWatermark = 9
+					is.LastStableOffset = 9
+					is.RecordBatches = []byte{}
+					t.Partitions = append(t.Partitions, is)
+				}
+				resp.Topics = append(resp.Topics, t)
 			}
-			resp.Topics = append(resp.Topics, t)
-		}
-		return resp, nil, true
+			return resp, nil, true
+		})
+		r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(9)}), nil)
+		r.Completes()
+		r.Wants("orders-0", 0, 5)
 	})
-	r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(9)}), nil)
-	r.Completes()
-	r.Wants("orders-0", 0, 5)
 }
 
 // A fetch that gets no response is retried.
-func TestReaderStalls(t *testing.T) { embeddedtest.Virtual(t, testReaderStalls) }
-
-func testReaderStalls(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	conf := c.Config("test")
-	conf.Consumer.MaxWaitTime = 10 * time.Millisecond
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(10)})
-	cfg.Sarama, cfg.StalledAfter = conf, 300*time.Millisecond
-	release := make(chan struct{})
-	defer close(release)
-	var fetches atomic.Int64
-	r := read(t, cfg, nil)
-	r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 5 })
-	c.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
-		if fetches.Add(1) == 1 {
-			c.Fake().SleepControl(func() { <-release })
+func TestReaderStalls(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		conf := c.Config("test")
+		conf.Consumer.MaxWaitTime = 10 * time.Millisecond
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(10)})
+		cfg.Sarama, cfg.StalledAfter = conf, 300*time.Millisecond
+		release := make(chan struct{})
+		defer close(release)
+		var fetches atomic.Int64
+		r := read(t, cfg, nil)
+		r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 5 })
+		c.Fake().ControlKey(int16(kmsg.Fetch), func(kmsg.Request) (kmsg.Response, error, bool) {
+			if fetches.Add(1) == 1 {
+				c.Fake().SleepControl(func() { <-release })
+			}
+			return nil, nil, false
+		})
+		r.Awaits("it hangs", func() bool { return fetches.Load() > 0 })
+		embeddedtest.Produce(t, c, "orders", 0, 5)
+		r.Completes()
+		r.Wants("orders-0", 0, 10)
+		if !told(r, func(e consumer.FetchRestarted) bool { return e.Partition == partitionOf("orders", 0) }) {
+			t.Errorf("it was not told: %v", r.Events)
 		}
-		return nil, nil, false
 	})
-	r.Awaits("it hangs", func() bool { return fetches.Load() > 0 })
-	embeddedtest.Produce(t, c, "orders", 0, 5)
-	r.Completes()
-	r.Wants("orders-0", 0, 10)
-	if !told(r, func(e consumer.FetchRestarted) bool { return e.Partition == partitionOf("orders", 0) }) {
-		t.Errorf("it was not told: %v", r.Events)
-	}
 }
 
 // transact writes records to partition 0 in a transaction. It then calls the
@@ -319,79 +317,79 @@ func TestReaderTransactions(t *testing.T) {
 
 // With read-committed isolation, the latest offset is the first record of an
 // open transaction.
-func TestReaderLatestCommitted(t *testing.T) { embeddedtest.Virtual(t, testReaderLatestCommitted) }
-
-func testReaderLatestCommitted(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	transact(t, c, "a", "orders", 2, sarama.AsyncProducer.CommitTxn)
-	transact(t, c, "b", "orders", 2, nil)
-	for level, first := range map[sarama.IsolationLevel]int64{sarama.ReadUncommitted: 5, sarama.ReadCommitted: 3} {
-		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest})
-		cfg.Sarama = c.Config("test")
-		cfg.Sarama.Consumer.IsolationLevel = level
-		r := read(t, cfg, nil)
-		r.Awaits("it begins", func() bool { list := r.Progress(); return len(list) == 1 && list[0].First >= 0 })
-		if p := r.Progress()[0]; p.First != first {
-			t.Errorf("at level %d the latest is offset %d, wanted %d", level, p.First, first)
+func TestReaderLatestCommitted(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		transact(t, c, "a", "orders", 2, sarama.AsyncProducer.CommitTxn)
+		transact(t, c, "b", "orders", 2, nil)
+		for level, first := range map[sarama.IsolationLevel]int64{sarama.ReadUncommitted: 5, sarama.ReadCommitted: 3} {
+			cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", From: latest})
+			cfg.Sarama = c.Config("test")
+			cfg.Sarama.Consumer.IsolationLevel = level
+			r := read(t, cfg, nil)
+			r.Awaits("it begins", func() bool { list := r.Progress(); return len(list) == 1 && list[0].First >= 0 })
+			if p := r.Progress()[0]; p.First != first {
+				t.Errorf("at level %d the latest is offset %d, wanted %d", level, p.First, first)
+			}
 		}
-	}
+	})
 }
 
 // A reader commits offsets, and the next reader resumes from them. Commits fail
 // while the group has members.
-func TestReaderCommits(t *testing.T) { embeddedtest.Virtual(t, testReaderCommits) }
-
-func testReaderCommits(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
-	cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(6)})
-	cfg.Group = "copy"
-	read(t, cfg, nil).Completes()
-	cfg.Ranges[0].To = now
-	r := read(t, cfg, nil)
-	r.Completes()
-	r.Wants("orders-0", 6, 10)
-	r.Wants("orders-1", 6, 10)
-	if p := r.Progress()[0]; p.Committed != 10 {
-		t.Errorf("%+v", p)
-	}
-	again := read(t, cfg, nil)
-	again.Completes()
-	again.Wants("orders-0", 0, 0)
-
-	manual := cfg
-	manual.Commits, manual.Ranges = consumer.CommitManual, []consumer.Range{{Topic: "orders", From: fromOffset(0), To: now}}
-	read(t, manual, func(ctx context.Context, m *consumer.Message) error {
-		if m.Offset == 2 {
-			return m.Commit(ctx)
+func TestReaderCommits(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
+		cfg := readerConfig(c.Addrs(), consumer.Range{Topic: "orders", To: toOffset(6)})
+		cfg.Group = "copy"
+		read(t, cfg, nil).Completes()
+		cfg.Ranges[0].To = now
+		r := read(t, cfg, nil)
+		r.Completes()
+		r.Wants("orders-0", 6, 10)
+		r.Wants("orders-1", 6, 10)
+		if p := r.Progress()[0]; p.Committed != 10 {
+			t.Errorf("%+v", p)
 		}
-		return nil
-	}).Completes()
-	again = read(t, cfg, nil)
-	again.Completes()
-	again.Wants("orders-1", 3, 10)
+		again := read(t, cfg, nil)
+		again.Completes()
+		again.Wants("orders-0", 0, 0)
 
-	member := start(t, "a", config(c.Addrs(), "copy", "orders"), nil)
-	embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
-	cfg.Ranges[0] = consumer.Range{Topic: "orders", From: earliest}
-	if err := read(t, cfg, nil).Result(); !errors.Is(err, consumer.ErrGroupHasMembers) {
-		t.Errorf("it ends with %v", err)
-	}
-	manual.Ranges[0].To = consumer.End{}
-	r = read(t, manual, nil)
-	r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 10 })
-	offsets := map[strategy.TopicPartition]callbacks.Offset{partitionOf("orders", 0): {Offset: 3}, partitionOf("orders", 7): {Offset: 3}, partitionOf("orders", 1): {Offset: -3}}
-	err := r.Commit(t.Context(), offsets)
-	failed, ok := errors.AsType[*callbacks.CommitError](err)
-	if !ok || !errors.Is(failed.Failed[partitionOf("orders", 0)], consumer.ErrGroupHasMembers) || !errors.Is(failed.Failed[partitionOf("orders", 7)], consumer.ErrNotOwned) || len(failed.Failed) != 3 {
-		t.Errorf("%v", err)
-	}
-	_ = r.Close()
-	if err := r.Commit(t.Context(), offsets); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("%v", err)
-	}
-	cfg.Group = ""
-	r = read(t, cfg, nil)
-	if err := r.Commit(t.Context(), offsets); !errors.Is(err, consumer.ErrNoGroup) {
-		t.Errorf("%v", err)
-	}
+		manual := cfg
+		manual.Commits, manual.Ranges = consumer.CommitManual, []consumer.Range{{Topic: "orders", From: fromOffset(0), To: now}}
+		read(t, manual, func(ctx context.Context, m *consumer.Message) error {
+			if m.Offset == 2 {
+				return m.Commit(ctx)
+			}
+			return nil
+		}).Completes()
+		again = read(t, cfg, nil)
+		again.Completes()
+		again.Wants("orders-1", 3, 10)
+
+		member := start(t, "a", config(c.Addrs(), "copy", "orders"), nil)
+		embeddedtest.Eventually(t, "the group has a member", func() bool { return len(member.Owned()) > 0 })
+		cfg.Ranges[0] = consumer.Range{Topic: "orders", From: earliest}
+		if err := read(t, cfg, nil).Result(); !errors.Is(err, consumer.ErrGroupHasMembers) {
+			t.Errorf("it ends with %v", err)
+		}
+		manual.Ranges[0].To = consumer.End{}
+		r = read(t, manual, nil)
+		r.Awaits("it reads", func() bool { return len(r.Of("orders-0")) == 10 })
+		offsets := map[strategy.TopicPartition]callbacks.Offset{partitionOf("orders", 0): {Offset: 3}, partitionOf("orders", 7): {Offset: 3}, partitionOf("orders", 1): {Offset: -3}}
+		err := r.Commit(t.Context(), offsets)
+		failed, ok := errors.AsType[*callbacks.CommitError](err)
+		if !ok || !errors.Is(failed.Failed[partitionOf("orders", 0)], consumer.ErrGroupHasMembers) || !errors.Is(failed.Failed[partitionOf("orders", 7)], consumer.ErrNotOwned) || len(failed.Failed) != 3 {
+			t.Errorf("%v", err)
+		}
+		_ = r.Close()
+		if err := r.Commit(t.Context(), offsets); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("%v", err)
+		}
+		cfg.Group = ""
+		r = read(t, cfg, nil)
+		if err := r.Commit(t.Context(), offsets); !errors.Is(err, consumer.ErrNoGroup) {
+			t.Errorf("%v", err)
+		}
+	})
 }

@@ -59,103 +59,103 @@ func hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release cha
 	return entered, release
 }
 
-func TestReadyOnlyWhileItRuns(t *testing.T) { embeddedtest.Virtual(t, testReadyOnlyWhileItRuns) }
-
-func testReadyOnlyWhileItRuns(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
-	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("before Run: %v", err)
-	}
-	entered, release := hold(cluster.Fake(), keyFor(t, kmsg.JoinGroup))
-	m.run(nil)
-	<-entered
-	m.notReady("has not joined the group yet")
-	close(release)
-	m.WaitOwned(1)
-	m.BecomesReady()
-	m.closes()
-	if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("after Run: %v", err)
-	}
+func TestReadyOnlyWhileItRuns(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
+		if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("before Run: %v", err)
+		}
+		entered, release := hold(cluster.Fake(), keyFor(t, kmsg.JoinGroup))
+		m.run(nil)
+		<-entered
+		m.notReady("has not joined the group yet")
+		close(release)
+		m.WaitOwned(1)
+		m.BecomesReady()
+		m.closes()
+		if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("after Run: %v", err)
+		}
+	})
 }
 
-func TestReadyFenced(t *testing.T) { embeddedtest.Virtual(t, testReadyFenced) }
-
-func testReadyFenced(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.InstanceID = "one"
-	m := start(t, "a", cfg, nil)
-	m.WaitOwned(1)
-	m.BecomesReady()
-	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
-	if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
-		t.Errorf("Run returned %v", err)
-	}
-	if err := m.Ready(); !errors.Is(err, consumer.ErrFenced) || !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("ready: %v", err)
-	}
+func TestReadyFenced(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.InstanceID = "one"
+		m := start(t, "a", cfg, nil)
+		m.WaitOwned(1)
+		m.BecomesReady()
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.FencedInstanceID})
+		if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
+			t.Errorf("Run returned %v", err)
+		}
+		if err := m.Ready(); !errors.Is(err, consumer.ErrFenced) || !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("ready: %v", err)
+		}
+	})
 }
 
 // A member that was removed from its group is not ready until it rejoins.
-func TestReadyExpired(t *testing.T) { embeddedtest.Virtual(t, testReadyExpired) }
-
-func testReadyExpired(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
-	m := start(t, "a", cfg, nil)
-	m.WaitOwned(1)
-	m.BecomesReady()
-	entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
-	embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
-	m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
-	<-entered
-	m.notReady("removed from the group")
-	close(release)
-	m.WaitOwned(1)
-	m.BecomesReady()
+func TestReadyExpired(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
+		m := start(t, "a", cfg, nil)
+		m.WaitOwned(1)
+		m.BecomesReady()
+		entered, release := hold(cluster.Fake(), kmsg.JoinGroup)
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: heartbeats, Err: kerr.UnknownMemberID})
+		m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
+		<-entered
+		m.notReady("removed from the group")
+		close(release)
+		m.WaitOwned(1)
+		m.BecomesReady()
+	})
 }
 
 // A slow handler delays shutdown.
-func TestReadyWhileClosing(t *testing.T) { embeddedtest.Virtual(t, testReadyWhileClosing) }
-
-func testReadyWhileClosing(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	entered, release := make(chan struct{}), make(chan struct{})
-	m := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
-		close(entered)
-		<-release
-		return nil
+func TestReadyWhileClosing(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		entered, release := make(chan struct{}), make(chan struct{})
+		m := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
+			close(entered)
+			<-release
+			return nil
+		})
+		<-entered
+		m.Stop()
+		m.polls("to be ending", func() bool { return m.Ready() != nil })
+		m.notReady("shutting down")
+		close(release)
+		m.closes()
 	})
-	<-entered
-	m.Stop()
-	m.polls("to be ending", func() bool { return m.Ready() != nil })
-	m.notReady("shutting down")
-	close(release)
-	m.closes()
 }
 
 // A member is not ready while it subscribes to a deleted topic.
-func TestReadyAfterADeletion(t *testing.T) { embeddedtest.Virtual(t, testReadyAfterADeletion) }
-
-func testReadyAfterADeletion(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
-	m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
-	m.WaitOwned(2)
-	deleteTopic(t, cluster, "gone")
-	m.Sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
-		r, ok := e.(consumer.ReadTrouble)
-		_, missing := e.(consumer.TopicMissing)
-		return missing || ok && r.Partition.Topic == "gone" && r.Err != nil
+func TestReadyAfterADeletion(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
+		m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
+		m.WaitOwned(2)
+		deleteTopic(t, cluster, "gone")
+		m.Sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
+			r, ok := e.(consumer.ReadTrouble)
+			_, missing := e.(consumer.TopicMissing)
+			return missing || ok && r.Partition.Topic == "gone" && r.Err != nil
+		})
+		m.WaitOwned(1)
+		m.notReady("topic gone does not exist")
+		if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
+			t.Fatal(err)
+		}
+		m.BecomesReady()
 	})
-	m.WaitOwned(1)
-	m.notReady("topic gone does not exist")
-	if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
-		t.Fatal(err)
-	}
-	m.BecomesReady()
 }
 
 // An obstacle keeps a consumer or reader from making progress, until it is removed.
@@ -271,93 +271,83 @@ func TestNotReadyWithoutProgress(t *testing.T) {
 }
 
 func TestNotReadyWhileOnAssignFails(t *testing.T) {
-	embeddedtest.Virtual(t, testNotReadyWhileOnAssignFails)
-}
-
-func testNotReadyWhileOnAssignFails(t *testing.T) {
-	o := newObstacle(t)
-	cfg := config(o.cluster.Addrs(), "g", "orders")
-	cfg.RetryAssign, cfg.Callbacks = true, callbacks.Funcs{OnAssign: func(context.Context,
-		*callbacks.Assignment) error {
-		return o.fail(errors.New("no state"))
-	}}
-	o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign", "no state")
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		o := newObstacle(t)
+		cfg := config(o.cluster.Addrs(), "g", "orders")
+		cfg.RetryAssign, cfg.Callbacks = true, callbacks.Funcs{OnAssign: func(context.Context,
+			*callbacks.Assignment) error {
+			return o.fail(errors.New("no state"))
+		}}
+		o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign", "no state")
+	})
 }
 
 func TestNotReadyWhileACallbackHangs(t *testing.T) {
-	embeddedtest.Virtual(t, testNotReadyWhileACallbackHangs)
-}
-
-func testNotReadyWhileACallbackHangs(t *testing.T) {
-	o, release := newObstacle(t), make(chan struct{})
-	cfg := config(o.cluster.Addrs(), "g", "orders")
-	cfg.StuckAfter, o.remove = 100*time.Millisecond, func() { close(release) }
-	cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context,
-		*callbacks.Assignment) error {
-		<-release
-		return nil
-	}}
-	o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign of orders-0 has not returned")
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		o, release := newObstacle(t), make(chan struct{})
+		cfg := config(o.cluster.Addrs(), "g", "orders")
+		cfg.StuckAfter, o.remove = 100*time.Millisecond, func() { close(release) }
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context,
+			*callbacks.Assignment) error {
+			<-release
+			return nil
+		}}
+		o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign of orders-0 has not returned")
+	})
 }
 
 func TestReaderIsNotReadyBeforeItReads(t *testing.T) {
-	embeddedtest.Virtual(t, testReaderIsNotReadyBeforeItReads)
-}
-
-func testReaderIsNotReadyBeforeItReads(t *testing.T) {
-	o, release := newObstacle(t), make(chan struct{})
-	r, err := consumer.NewReader(consumer.ReaderConfig{
-		Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: "orders"}},
-		Sarama:     embeddedtest.ConfigFor(o.cluster.Addrs()),
-		Logger:     config(nil, "").Logger,
-		StuckAfter: 100 * time.Millisecond, StalledAfter: time.Second,
-		OnCaughtUp: func(strategy.TopicPartition) { <-release },
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		o, release := newObstacle(t), make(chan struct{})
+		r, err := consumer.NewReader(consumer.ReaderConfig{
+			Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: "orders"}},
+			Sarama:     embeddedtest.ConfigFor(o.cluster.Addrs()),
+			Logger:     config(nil, "").Logger,
+			StuckAfter: 100 * time.Millisecond, StalledAfter: time.Second,
+			OnCaughtUp: func(strategy.TopicPartition) { <-release },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.refuse(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)
+		go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
+		defer r.Close()
+		embeddedtest.Eventually(t, "a reason",
+			func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start offset of orders-0") })
+		o.remove()
+		o.remove = func() { close(release) }
+		o.overcome(t, r.Ready, "callback for orders-0 has not returned")
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	o.refuse(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)
-	go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
-	defer r.Close()
-	embeddedtest.Eventually(t, "a reason",
-		func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start offset of orders-0") })
-	o.remove()
-	o.remove = func() { close(release) }
-	o.overcome(t, r.Ready, "callback for orders-0 has not returned")
 }
 
 func TestNotReadyInAnEndlessRebalance(t *testing.T) {
-	embeddedtest.Virtual(t, testNotReadyInAnEndlessRebalance)
-}
-
-func testNotReadyInAnEndlessRebalance(t *testing.T) {
-	o := newObstacle(t)
-	cfg := config(o.cluster.Addrs(), "g", "orders")
-	cfg.RebalanceTimeout = time.Second
-	m := start(t, "a", cfg, nil)
-	m.WaitRecords(3)
-	o.refuse(kmsg.JoinGroup, kerr.RebalanceInProgress)
-	embeddedtest.Inject(t, o.cluster.Fake(), kfake.Fault{
-		Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress,
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		o := newObstacle(t)
+		cfg := config(o.cluster.Addrs(), "g", "orders")
+		cfg.RebalanceTimeout = time.Second
+		m := start(t, "a", cfg, nil)
+		m.WaitRecords(3)
+		o.refuse(kmsg.JoinGroup, kerr.RebalanceInProgress)
+		embeddedtest.Inject(t, o.cluster.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress,
+		})
+		o.overcome(t, m.Ready, "rebalance has not ended")
 	})
-	o.overcome(t, m.Ready, "rebalance has not ended")
 }
 
 func TestLeaderReportsUnassignedPartitions(t *testing.T) {
-	embeddedtest.Virtual(t, testLeaderReportsUnassignedPartitions)
-}
-
-func testLeaderReportsUnassignedPartitions(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-	policy, err := rules.Parse("gold.yaml", []byte("name: gold\neligible: partition.number == 0\n"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Assignors = []strategy.Assignor{policy}
-	start(t, "a", cfg, nil).Sees("unassigned partitions", func(e consumer.Event) bool {
-		u, ok := e.(consumer.PartitionsUnassigned)
-		return ok && text(u.Partitions) == "orders-1 orders-2 orders-3" && u.Reasons[strategy.ReasonIneligible] == 3
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+		policy, err := rules.Parse("gold.yaml", []byte("name: gold\neligible: partition.number == 0\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Assignors = []strategy.Assignor{policy}
+		start(t, "a", cfg, nil).Sees("unassigned partitions", func(e consumer.Event) bool {
+			u, ok := e.(consumer.PartitionsUnassigned)
+			return ok && text(u.Partitions) == "orders-1 orders-2 orders-3" && u.Reasons[strategy.ReasonIneligible] == 3
+		})
 	})
 }
 
@@ -405,56 +395,56 @@ func TestStalledReadingIsBegunAnew(t *testing.T) {
 	}
 }
 
-func TestReadyStalled(t *testing.T) { embeddedtest.Virtual(t, testReadyStalled) }
-
-func testReadyStalled(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	cfg, net := stalling(cluster)
-	a := start(t, "a", cfg, nil)
-	a.WaitRecords(5)
-	if err := a.Ready(); err != nil {
-		t.Error(err)
-	}
-	net.Mute(true)
-	a.Sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
-	if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is stalled") {
-		t.Errorf("ready: %v", err)
-	}
-	a.closes()
+func TestReadyStalled(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		cfg, net := stalling(cluster)
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(5)
+		if err := a.Ready(); err != nil {
+			t.Error(err)
+		}
+		net.Mute(true)
+		a.Sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
+		if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is stalled") {
+			t.Errorf("ready: %v", err)
+		}
+		a.closes()
+	})
 }
 
 // A slow handler fills the buffer and so stops fetching. That does not count as
 // a stall.
-func TestFullIsNotStalled(t *testing.T) { embeddedtest.Virtual(t, testFullIsNotStalled) }
-
-func testFullIsNotStalled(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{50}})
-	cfg, _ := stalling(cluster)
-	cfg.StalledAfter, cfg.PartitionBuffer = 100*time.Millisecond, 1
-	release := make(chan struct{})
-	a := start(t, "a", cfg, blocking(release))
-	a.polls("its buffer to be full", func() bool {
-		list := a.Stats().Partitions
-		return len(list) == 1 && list[0].Buffered >= cfg.PartitionBuffer
-	})
-	restarts := func() (n int) {
-		a.Mu.Lock()
-		defer a.Mu.Unlock()
-		for _, e := range a.Events {
-			if _, ok := e.(consumer.FetchRestarted); ok {
-				n++
+func TestFullIsNotStalled(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{50}})
+		cfg, _ := stalling(cluster)
+		cfg.StalledAfter, cfg.PartitionBuffer = 100*time.Millisecond, 1
+		release := make(chan struct{})
+		a := start(t, "a", cfg, blocking(release))
+		a.polls("its buffer to be full", func() bool {
+			list := a.Stats().Partitions
+			return len(list) == 1 && list[0].Buffered >= cfg.PartitionBuffer
+		})
+		restarts := func() (n int) {
+			a.Mu.Lock()
+			defer a.Mu.Unlock()
+			for _, e := range a.Events {
+				if _, ok := e.(consumer.FetchRestarted); ok {
+					n++
+				}
 			}
+			return n
 		}
-		return n
-	}
-	before := restarts() // on a busy machine the first record may take long
-	time.Sleep(5 * cfg.StalledAfter)
-	if err := a.Ready(); err != nil {
-		t.Error(err)
-	}
-	if now := restarts(); now > before {
-		t.Errorf("it was begun anew %d times", now-before)
-	}
-	close(release)
-	a.WaitRecords(50)
+		before := restarts() // on a busy machine the first record may take long
+		time.Sleep(5 * cfg.StalledAfter)
+		if err := a.Ready(); err != nil {
+			t.Error(err)
+		}
+		if now := restarts(); now > before {
+			t.Errorf("it was begun anew %d times", now-before)
+		}
+		close(release)
+		a.WaitRecords(50)
+	})
 }

@@ -31,48 +31,48 @@ func recorded(t *testing.T, lines *bytes.Buffer) (list []*trace.Rebalance) {
 
 // Rebalances are traced. The leader's lines include the assignor's input and
 // result.
-func TestTrace(t *testing.T) { embeddedtest.Virtual(t, testTrace) }
-
-func testTrace(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
-	var lines, others bytes.Buffer
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Trace = &lines
-	cfg.Labels = map[string]string{"tier": "gold"}
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(4)
-	cfg.Trace, cfg.Labels = &others, nil
-	b := start(t, "b", cfg, nil)
-	b.WaitOwned(2)
-	b.closes()
-	a.closes()
-	list := recorded(t, &lines)
-	if len(list) < 3 {
-		t.Fatalf("%d lines", len(list))
-	}
-	first, second := list[0], list[1]
-	g, err := second.Strategy()
-	if err != nil || !second.Leader || len(g.Members) != 2 || g.Generation != 2 {
-		t.Fatalf("the second line is %+v, of group %+v (%v)", second, g, err)
-	}
-	mine := g.Members[slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == second.Member })]
-	if text(mine.Owned) != "orders-0 orders-1 orders-2 orders-3" || mine.Labels["tier"] != "gold" || mine.Generation != 1 {
-		t.Errorf("the leader joined as %+v", mine)
-	}
-	if text(first.Added) != "orders-0 orders-1 orders-2 orders-3" || len(first.Callbacks) != 1 || first.Callbacks[0].Callback != "assign" {
-		t.Errorf("the first line is %+v", first)
-	}
-	if first.Mode != "cooperative" || first.LeaderID != first.Member || first.Spec != "cooperative-sticky" || len(first.Failures) != 0 {
-		t.Errorf("the first line is %+v", first)
-	}
-	if !slices.ContainsFunc(list[1:], func(r *trace.Rebalance) bool { return len(r.Removed) == 1 && len(r.Removed[0].Partitions) == 2 }) {
-		t.Error("no line has what the leader gave up")
-	}
-	for _, r := range recorded(t, &others) {
-		if r.Leader || r.LeaderID != first.Member || r.Mode != "cooperative" || r.Spec != "" {
-			t.Errorf("a line of the follower is %+v", r)
+func TestTrace(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
+		var lines, others bytes.Buffer
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Trace = &lines
+		cfg.Labels = map[string]string{"tier": "gold"}
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(4)
+		cfg.Trace, cfg.Labels = &others, nil
+		b := start(t, "b", cfg, nil)
+		b.WaitOwned(2)
+		b.closes()
+		a.closes()
+		list := recorded(t, &lines)
+		if len(list) < 3 {
+			t.Fatalf("%d lines", len(list))
 		}
-	}
+		first, second := list[0], list[1]
+		g, err := second.Strategy()
+		if err != nil || !second.Leader || len(g.Members) != 2 || g.Generation != 2 {
+			t.Fatalf("the second line is %+v, of group %+v (%v)", second, g, err)
+		}
+		mine := g.Members[slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == second.Member })]
+		if text(mine.Owned) != "orders-0 orders-1 orders-2 orders-3" || mine.Labels["tier"] != "gold" || mine.Generation != 1 {
+			t.Errorf("the leader joined as %+v", mine)
+		}
+		if text(first.Added) != "orders-0 orders-1 orders-2 orders-3" || len(first.Callbacks) != 1 || first.Callbacks[0].Callback != "assign" {
+			t.Errorf("the first line is %+v", first)
+		}
+		if first.Mode != "cooperative" || first.LeaderID != first.Member || first.Spec != "cooperative-sticky" || len(first.Failures) != 0 {
+			t.Errorf("the first line is %+v", first)
+		}
+		if !slices.ContainsFunc(list[1:], func(r *trace.Rebalance) bool { return len(r.Removed) == 1 && len(r.Removed[0].Partitions) == 2 }) {
+			t.Error("no line has what the leader gave up")
+		}
+		for _, r := range recorded(t, &others) {
+			if r.Leader || r.LeaderID != first.Member || r.Mode != "cooperative" || r.Spec != "" {
+				t.Errorf("a line of the follower is %+v", r)
+			}
+		}
+	})
 }
 
 // specified is an assignor that implements consumer.Specified.

@@ -53,27 +53,25 @@ func TestTheRaceDetectorOverwritesAKeptMessageAtOnce(t *testing.T) {
 
 // Both records come in one batch, so their buffer is not yet reused.
 func TestTheRaceDetectorOverwritesAMessageBeforeTheNextCall(t *testing.T) {
-	embeddedtest.Virtual(t, testTheRaceDetectorOverwritesAMessageBeforeTheNextCall)
-}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		r := newReuseRig(t, reusetest.Delivery{}, reusetest.None)
+		r.Write(at(0), 0, 2)
+		var first *consumer.Message
+		var topic, value string
 
-func testTheRaceDetectorOverwritesAMessageBeforeTheNextCall(t *testing.T) {
-	r := newReuseRig(t, reusetest.Delivery{}, reusetest.None)
-	r.Write(at(0), 0, 2)
-	var first *consumer.Message
-	var topic, value string
-
-	m := r.start(func(_ context.Context, messages []*consumer.Message) error {
-		if first == nil {
-			first = messages[0]
+		m := r.start(func(_ context.Context, messages []*consumer.Message) error {
+			if first == nil {
+				first = messages[0]
+				return nil
+			}
+			topic = first.Topic
+			value = string(first.Value)
 			return nil
-		}
-		topic = first.Topic
-		value = string(first.Value)
-		return nil
-	})
-	m.WaitRecords(2)
+		})
+		m.WaitRecords(2)
 
-	if !strings.Contains(topic, "ReuseMessages") || !strings.Contains(value, "ReuseMessages") {
-		t.Errorf("the first message has topic %q and value %.100q, want both to name ReuseMessages", topic, value)
-	}
+		if !strings.Contains(topic, "ReuseMessages") || !strings.Contains(value, "ReuseMessages") {
+			t.Errorf("the first message has topic %q and value %.100q, want both to name ReuseMessages", topic, value)
+		}
+	})
 }

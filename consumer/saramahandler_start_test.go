@@ -29,36 +29,34 @@ func setStarts(_ context.Context, a *callbacks.Assignment) error {
 
 // A claim's InitialOffset reflects the start position that OnAssign has set.
 func TestSaramaHandlerInitialOffset(t *testing.T) {
-	embeddedtest.Virtual(t, testSaramaHandlerInitialOffset)
-}
-
-func testSaramaHandlerInitialOffset(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 5, Records: []int{10}})
-	before := start(t, "before", config(cluster.Addrs(), "g", "orders"), nil)
-	before.WaitRecords(50)
-	before.closes()
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Callbacks = callbacks.Funcs{OnAssign: setStarts}
-	a := saramaHandlerNew(t, "a", cfg)
-	a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		if r.Partition == 0 && r.Offset == 5 {
-			s.MarkMessage(r, "")
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 5, Records: []int{10}})
+		before := start(t, "before", config(cluster.Addrs(), "g", "orders"), nil)
+		before.WaitRecords(50)
+		before.closes()
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Callbacks = callbacks.Funcs{OnAssign: setStarts}
+		a := saramaHandlerNew(t, "a", cfg)
+		a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			if r.Partition == 0 && r.Offset == 5 {
+				s.MarkMessage(r, "")
+			}
+			return nil
 		}
-		return nil
-	}
-	a.start()
-	a.WaitRecords(7 + 10 + 10)
-	a.Wait("all claims", func() bool { return a.claims.Load() == 5 })
-	a.closes()
-	log := a.Noted()
-	slices.Sort(log)
-	want := []string{"claim orders-0 from 3", "claim orders-1 from -2", "claim orders-2 from -1", "claim orders-3 from -2", "claim orders-4 from 10"}
-	if got := log[1:6]; !slices.Equal(got, want) {
-		t.Errorf("claims %q, want %q", got, want)
-	}
-	if got := saramaHandlerStart(t, cluster, 0); got != 6 {
-		t.Errorf("committed was %d; it began before what was committed, and marked up to 6", got)
-	}
+		a.start()
+		a.WaitRecords(7 + 10 + 10)
+		a.Wait("all claims", func() bool { return a.claims.Load() == 5 })
+		a.closes()
+		log := a.Noted()
+		slices.Sort(log)
+		want := []string{"claim orders-0 from 3", "claim orders-1 from -2", "claim orders-2 from -1", "claim orders-3 from -2", "claim orders-4 from 10"}
+		if got := log[1:6]; !slices.Equal(got, want) {
+			t.Errorf("claims %q, want %q", got, want)
+		}
+		if got := saramaHandlerStart(t, cluster, 0); got != 6 {
+			t.Errorf("committed was %d; it began before what was committed, and marked up to 6", got)
+		}
+	})
 }
 
 func TestSaramaHandlerPrepares(t *testing.T) {

@@ -107,224 +107,218 @@ func saramaHandlerStart(t *testing.T, cluster *embedded.Cluster, p int32) int64 
 }
 
 func TestSaramaHandlerConsumesAll(t *testing.T) {
-	embeddedtest.Virtual(t, testSaramaHandlerConsumesAll)
-}
-
-func testSaramaHandlerConsumesAll(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{1000, 500, 0}})
-	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-	var highest atomic.Int64
-	a.accept = func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		if c.Partition() == 0 {
-			highest.Store(c.HighWaterMarkOffset())
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{1000, 500, 0}})
+		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+		var highest atomic.Int64
+		a.accept = func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			if c.Partition() == 0 {
+				highest.Store(c.HighWaterMarkOffset())
+			}
+			if want := fmt.Sprintf("orders-%d-%d", r.Partition, r.Offset); string(r.Key) != want || s.MemberID() == "" || s.GenerationID() < 1 {
+				t.Errorf("record %q in generation %d of %q; want %q", r.Key, s.GenerationID(), s.MemberID(), want)
+			}
+			s.MarkMessage(r, "")
+			return nil
 		}
-		if want := fmt.Sprintf("orders-%d-%d", r.Partition, r.Offset); string(r.Key) != want || s.MemberID() == "" || s.GenerationID() < 1 {
-			t.Errorf("record %q in generation %d of %q; want %q", r.Key, s.GenerationID(), s.MemberID(), want)
+		a.start()
+		a.WaitRecords(1500)
+		inOrder(t, a.Handled())
+		a.Wait("a claim without records", func() bool { return slices.Contains(a.Log, "claim orders-2 from -2") })
+		if got := highest.Load(); got != 1000 {
+			t.Errorf("the high watermark is %d", got)
 		}
-		s.MarkMessage(r, "")
-		return nil
-	}
-	a.start()
-	a.WaitRecords(1500)
-	inOrder(t, a.Handled())
-	a.Wait("a claim without records", func() bool { return slices.Contains(a.Log, "claim orders-2 from -2") })
-	if got := highest.Load(); got != 1000 {
-		t.Errorf("the high watermark is %d", got)
-	}
-	a.closes()
-	log := a.Noted()
-	slices.Sort(log[2:5])
-	if want := []string{
-		"assign orders-0 orders-1 orders-2", "setup 3", "claim orders-0 from -2", "claim orders-1 from -2", "claim orders-2 from -2",
-		"revoke orders-0 orders-1 orders-2", "cleanup 3",
-	}; len(log) != 7 || !slices.Equal(log[:5], want[:5]) || !slices.Contains(log, "cleanup 3") {
-		t.Errorf("it went %q, want %q", log, want)
-	}
-	if log[5] != "cleanup 3" {
-		t.Errorf("Cleanup came after the other callbacks: %q", log)
-	}
-	if got := saramaHandlerStart(t, cluster, 0); got != 1000 {
-		t.Errorf("committed was %d", got)
-	}
+		a.closes()
+		log := a.Noted()
+		slices.Sort(log[2:5])
+		if want := []string{
+			"assign orders-0 orders-1 orders-2", "setup 3", "claim orders-0 from -2", "claim orders-1 from -2", "claim orders-2 from -2",
+			"revoke orders-0 orders-1 orders-2", "cleanup 3",
+		}; len(log) != 7 || !slices.Equal(log[:5], want[:5]) || !slices.Contains(log, "cleanup 3") {
+			t.Errorf("it went %q, want %q", log, want)
+		}
+		if log[5] != "cleanup 3" {
+			t.Errorf("Cleanup came after the other callbacks: %q", log)
+		}
+		if got := saramaHandlerStart(t, cluster, 0); got != 1000 {
+			t.Errorf("committed was %d", got)
+		}
+	})
 }
 
 // Partitions move between two members of a cooperative group. The claims of
 // partitions that do not move keep running, in the same session.
-func TestSaramaHandlerRebalances(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRebalances) }
-
-func testSaramaHandlerRebalances(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{50}})
-	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-	a.start()
-	a.WaitRecords(200)
-	b := saramaHandlerNew(t, "b", config(cluster.Addrs(), "g", "orders"))
-	b.start()
-	b.WaitOwned(2)
-	b.Wait("claims", func() bool { return b.claims.Load() == 2 })
-	a.Wait("claims", func() bool { return a.claims.Load() == 2 })
-	for p := range int32(4) {
-		embeddedtest.Produce(t, cluster, "orders", p, 50)
-	}
-	b.WaitRecords(100) // no repeats and no gaps
-	a.WaitRecords(300)
-	b.closes()
-	a.WaitOwned(4)
-	for p := range int32(4) {
-		embeddedtest.Produce(t, cluster, "orders", p, 1)
-	}
-	a.WaitRecords(304)
-	a.closes()
-	if all := append(a.Handled(), b.Handled()...); len(all) != 404 {
-		t.Errorf("%d records were handled; want 404", len(all))
-	}
-	count := func(log []string, what string) (n int) {
-		for _, line := range log {
-			if strings.HasPrefix(line, what) {
-				n++
-			}
+func TestSaramaHandlerRebalances(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{50}})
+		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+		a.start()
+		a.WaitRecords(200)
+		b := saramaHandlerNew(t, "b", config(cluster.Addrs(), "g", "orders"))
+		b.start()
+		b.WaitOwned(2)
+		b.Wait("claims", func() bool { return b.claims.Load() == 2 })
+		a.Wait("claims", func() bool { return a.claims.Load() == 2 })
+		for p := range int32(4) {
+			embeddedtest.Produce(t, cluster, "orders", p, 50)
 		}
-		return n
-	}
-	if log := a.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 6 {
-		t.Errorf("a: %q", log)
-	}
-	if log := b.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 2 {
-		t.Errorf("b: %q", log)
-	}
+		b.WaitRecords(100) // no repeats and no gaps
+		a.WaitRecords(300)
+		b.closes()
+		a.WaitOwned(4)
+		for p := range int32(4) {
+			embeddedtest.Produce(t, cluster, "orders", p, 1)
+		}
+		a.WaitRecords(304)
+		a.closes()
+		if all := append(a.Handled(), b.Handled()...); len(all) != 404 {
+			t.Errorf("%d records were handled; want 404", len(all))
+		}
+		count := func(log []string, what string) (n int) {
+			for _, line := range log {
+				if strings.HasPrefix(line, what) {
+					n++
+				}
+			}
+			return n
+		}
+		if log := a.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 6 {
+			t.Errorf("a: %q", log)
+		}
+		if log := b.Noted(); count(log, "setup") != 1 || count(log, "cleanup") != 1 || count(log, "claim ") != 2 {
+			t.Errorf("b: %q", log)
+		}
+	})
 }
 
 // In an eager group, each generation has its own session.
-func TestSaramaHandlerEager(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerEager) }
-
-func testSaramaHandlerEager(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
-	a := saramaHandlerNew(t, "a", cfg)
-	a.start()
-	a.WaitRecords(20)
-	b := saramaHandlerNew(t, "b", cfg)
-	b.start()
-	b.WaitOwned(2)
-	a.WaitOwned(2)
-	a.Wait("a second session", func() bool {
-		return slices.Contains(a.Log, "cleanup 4") && slices.Contains(a.Log, "setup 2")
+func TestSaramaHandlerEager(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
+		a := saramaHandlerNew(t, "a", cfg)
+		a.start()
+		a.WaitRecords(20)
+		b := saramaHandlerNew(t, "b", cfg)
+		b.start()
+		b.WaitOwned(2)
+		a.WaitOwned(2)
+		a.Wait("a second session", func() bool {
+			return slices.Contains(a.Log, "cleanup 4") && slices.Contains(a.Log, "setup 2")
+		})
+		if got := len(b.Handled()); got != 0 {
+			t.Errorf("%d records were handled again", got)
+		}
 	})
-	if got := len(b.Handled()); got != 0 {
-		t.Errorf("%d records were handled again", got)
-	}
 }
 
-func TestSaramaHandlerMarks(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerMarks) }
+func TestSaramaHandlerMarks(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		marks := func(f func(s sarama.ConsumerGroupSession, offset int64)) *saramaHandlerMember {
+			a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+			a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+				f(s, r.Offset)
+				return nil
+			}
+			return a
+		}
+		a := marks(func(s sarama.ConsumerGroupSession, offset int64) {
+			switch offset {
+			case 3:
+				s.MarkOffset("orders", 0, 4, "")
+			case 5:
+				s.MarkOffset("orders", 0, 2, "lower") // a lower offset is ignored
+				s.MarkOffset("orders", 7, 2, "not claimed")
+				s.MarkOffset("other", 0, 2, "")
+			}
+		})
+		a.start()
+		a.WaitRecords(10)
+		a.closes()
+		if got := saramaHandlerStart(t, cluster, 0); got != 4 {
+			t.Errorf("of ten records the fourth was marked, and %d committed", got)
+		}
 
-func testSaramaHandlerMarks(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	marks := func(f func(s sarama.ConsumerGroupSession, offset int64)) *saramaHandlerMember {
-		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-		a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-			f(s, r.Offset)
+		// ResetOffset can lower the marked offset, even below the committed offset.
+		slow := config(cluster.Addrs(), "g", "orders")
+		slow.CommitInterval = time.Hour
+		b := saramaHandlerNew(t, "b", slow)
+		b.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			switch r.Offset {
+			case 5:
+				s.MarkOffset("orders", 0, 6, "")
+				s.ResetOffset("orders", 0, 2, "again")
+			case 7:
+				s.Commit()
+			case 8:
+				s.ResetOffset("orders", 0, 1, "")
+				s.Commit()
+			}
 			return nil
 		}
-		return a
-	}
-	a := marks(func(s sarama.ConsumerGroupSession, offset int64) {
-		switch offset {
-		case 3:
-			s.MarkOffset("orders", 0, 4, "")
-		case 5:
-			s.MarkOffset("orders", 0, 2, "lower") // a lower offset is ignored
-			s.MarkOffset("orders", 7, 2, "not claimed")
-			s.MarkOffset("other", 0, 2, "")
+		b.start()
+		b.WaitRecords(6)
+		b.closes()
+		if got := saramaHandlerStart(t, cluster, 0); got != 1 {
+			t.Errorf("committed was %d after resetting to 1", got)
 		}
 	})
-	a.start()
-	a.WaitRecords(10)
-	a.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 4 {
-		t.Errorf("of ten records the fourth was marked, and %d committed", got)
-	}
-
-	// ResetOffset can lower the marked offset, even below the committed offset.
-	slow := config(cluster.Addrs(), "g", "orders")
-	slow.CommitInterval = time.Hour
-	b := saramaHandlerNew(t, "b", slow)
-	b.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		switch r.Offset {
-		case 5:
-			s.MarkOffset("orders", 0, 6, "")
-			s.ResetOffset("orders", 0, 2, "again")
-		case 7:
-			s.Commit()
-		case 8:
-			s.ResetOffset("orders", 0, 1, "")
-			s.Commit()
-		}
-		return nil
-	}
-	b.start()
-	b.WaitRecords(6)
-	b.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 1 {
-		t.Errorf("committed was %d after resetting to 1", got)
-	}
 }
 
 // With Sarama's AutoCommit turned off, only the session's Commit method commits
 // offsets.
 func TestSaramaHandlerCommitsByItself(t *testing.T) {
-	embeddedtest.Virtual(t, testSaramaHandlerCommitsByItself)
-}
-
-func testSaramaHandlerCommitsByItself(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = embeddedtest.NewConfig()
-	cfg.Sarama.Consumer.Offsets.AutoCommit.Enable = false
-	a := saramaHandlerNew(t, "a", cfg)
-	a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		s.MarkMessage(r, "")
-		if r.Offset == 6 {
-			s.Commit()
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Sarama = embeddedtest.NewConfig()
+		cfg.Sarama.Consumer.Offsets.AutoCommit.Enable = false
+		a := saramaHandlerNew(t, "a", cfg)
+		a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			s.MarkMessage(r, "")
+			if r.Offset == 6 {
+				s.Commit()
+			}
+			return nil
 		}
-		return nil
-	}
-	a.start()
-	a.WaitRecords(10)
-	a.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 7 {
-		t.Errorf("committed was %d", got)
-	}
+		a.start()
+		a.WaitRecords(10)
+		a.closes()
+		if got := saramaHandlerStart(t, cluster, 0); got != 7 {
+			t.Errorf("committed was %d", got)
+		}
+	})
 }
 
 // Only marked offsets are committed. If a handler blocks after one record, the
 // rest stay undelivered.
 func TestSaramaHandlerDoesNotRunAhead(t *testing.T) {
-	embeddedtest.Virtual(t, testSaramaHandlerDoesNotRunAhead)
-}
-
-func testSaramaHandlerDoesNotRunAhead(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
-	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-	buffered := make(chan int, 1)
-	a.accept = func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		s.MarkMessage(r, "")
-		if r.Offset == 3 {
-			buffered <- cap(c.Messages())
-			<-s.Context().Done()
-			if _, ok := <-c.Messages(); ok {
-				t.Error("a record came after the end")
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{100}})
+		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+		buffered := make(chan int, 1)
+		a.accept = func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			s.MarkMessage(r, "")
+			if r.Offset == 3 {
+				buffered <- cap(c.Messages())
+				<-s.Context().Done()
+				if _, ok := <-c.Messages(); ok {
+					t.Error("a record came after the end")
+				}
 			}
+			return nil
 		}
-		return nil
-	}
-	a.start()
-	if got := <-buffered; got != 0 {
-		t.Errorf("%d records fit into the channel", got)
-	}
-	a.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 4 {
-		t.Errorf("committed was %d", got)
-	}
+		a.start()
+		if got := <-buffered; got != 0 {
+			t.Errorf("%d records fit into the channel", got)
+		}
+		a.closes()
+		if got := saramaHandlerStart(t, cluster, 0); got != 4 {
+			t.Errorf("committed was %d", got)
+		}
+	})
 }
 
 func TestSaramaHandlerFails(t *testing.T) {
@@ -378,89 +372,89 @@ func (h saramaHandlerEarly) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 
 // A failed ConsumeClaim restarts at its marked offset, even if it failed on the
 // log's last record.
-func TestSaramaHandlerRetries(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerRetries) }
-
-func testSaramaHandlerRetries(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{6}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Failure = consumer.FailurePolicy{Retries: 2, Backoff: time.Millisecond}
-	a := saramaHandlerNew(t, "a", cfg)
-	var mu sync.Mutex
-	tries := map[int64]int{}
-	a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
-		mu.Lock()
-		defer mu.Unlock()
-		if r.Partition == 0 {
-			// Offset 3 is handled, but not marked, when 4 fails for the first time.
-			tries[r.Offset]++
-			if tries[r.Offset] <= 2 && (r.Offset == 0 || r.Offset == 4 || r.Offset == 5) {
-				return errors.New("not yet")
+func TestSaramaHandlerRetries(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{6}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Failure = consumer.FailurePolicy{Retries: 2, Backoff: time.Millisecond}
+		a := saramaHandlerNew(t, "a", cfg)
+		var mu sync.Mutex
+		tries := map[int64]int{}
+		a.accept = func(s sarama.ConsumerGroupSession, _ sarama.ConsumerGroupClaim, r *sarama.ConsumerMessage) error {
+			mu.Lock()
+			defer mu.Unlock()
+			if r.Partition == 0 {
+				// Offset 3 is handled, but not marked, when 4 fails for the first time.
+				tries[r.Offset]++
+				if tries[r.Offset] <= 2 && (r.Offset == 0 || r.Offset == 4 || r.Offset == 5) {
+					return errors.New("not yet")
+				}
+				if r.Offset == 3 {
+					return nil
+				}
 			}
-			if r.Offset == 3 {
-				return nil
-			}
+			s.MarkMessage(r, "")
+			return nil
 		}
-		s.MarkMessage(r, "")
-		return nil
-	}
-	a.start()
-	a.WaitRecords(6 + 6 + 2)
-	a.closes()
-	mu.Lock()
-	if got, want := fmt.Sprint(tries), "map[0:3 1:1 2:1 3:3 4:3 5:3]"; got != want {
-		t.Errorf("records were given out %s times, want %s", got, want)
-	}
-	mu.Unlock()
-	if log := a.Noted(); !slices.Contains(log, "claim orders-0 from 3") ||
-		!slices.Contains(log, "claim orders-0 from 5") {
-		t.Errorf("claims began %q", log)
-	}
-	if got := saramaHandlerStart(t, cluster, 0); got != 6 {
-		t.Errorf("committed was %d", got)
-	}
+		a.start()
+		a.WaitRecords(6 + 6 + 2)
+		a.closes()
+		mu.Lock()
+		if got, want := fmt.Sprint(tries), "map[0:3 1:1 2:1 3:3 4:3 5:3]"; got != want {
+			t.Errorf("records were given out %s times, want %s", got, want)
+		}
+		mu.Unlock()
+		if log := a.Noted(); !slices.Contains(log, "claim orders-0 from 3") ||
+			!slices.Contains(log, "claim orders-0 from 5") {
+			t.Errorf("claims began %q", log)
+		}
+		if got := saramaHandlerStart(t, cluster, 0); got != 6 {
+			t.Errorf("committed was %d", got)
+		}
+	})
 }
 
-func TestSaramaHandlerSetup(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerSetup) }
-
-func testSaramaHandlerSetup(t *testing.T) {
-	broken := errors.New("broken")
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-	a.setup = func(sarama.ConsumerGroupSession) error { return broken }
-	a.start()
-	if err := a.Result(); !errors.Is(err, broken) {
-		t.Errorf("Run returned %v", err)
-	}
-	if log := a.Noted(); !slices.Equal(log, []string{"assign orders-0", "setup 1", "cleanup 1", "revoke orders-0"}) {
-		t.Errorf("it went %q", log)
-	}
-	if got := len(a.Handled()); got != 0 {
-		t.Errorf("%d records were handled", got)
-	}
-
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RetryAssign = true
-	b := saramaHandlerNew(t, "b", cfg)
-	var tries atomic.Int32
-	b.setup = func(sarama.ConsumerGroupSession) error {
-		if tries.Add(1) < 3 {
-			panic(broken)
+func TestSaramaHandlerSetup(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		broken := errors.New("broken")
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+		a.setup = func(sarama.ConsumerGroupSession) error { return broken }
+		a.start()
+		if err := a.Result(); !errors.Is(err, broken) {
+			t.Errorf("Run returned %v", err)
 		}
-		return nil
-	}
-	b.cleanup = func(s sarama.ConsumerGroupSession) error {
-		s.MarkOffset("orders", 0, 1, "") // an offset marked in Cleanup is still committed
-		return nil
-	}
-	b.accept = func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error {
-		return nil
-	}
-	b.start()
-	b.WaitRecords(1)
-	b.closes()
-	if got := saramaHandlerStart(t, cluster, 0); got != 1 {
-		t.Errorf("committed was %d", got)
-	}
+		if log := a.Noted(); !slices.Equal(log, []string{"assign orders-0", "setup 1", "cleanup 1", "revoke orders-0"}) {
+			t.Errorf("it went %q", log)
+		}
+		if got := len(a.Handled()); got != 0 {
+			t.Errorf("%d records were handled", got)
+		}
+
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RetryAssign = true
+		b := saramaHandlerNew(t, "b", cfg)
+		var tries atomic.Int32
+		b.setup = func(sarama.ConsumerGroupSession) error {
+			if tries.Add(1) < 3 {
+				panic(broken)
+			}
+			return nil
+		}
+		b.cleanup = func(s sarama.ConsumerGroupSession) error {
+			s.MarkOffset("orders", 0, 1, "") // an offset marked in Cleanup is still committed
+			return nil
+		}
+		b.accept = func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error {
+			return nil
+		}
+		b.start()
+		b.WaitRecords(1)
+		b.closes()
+		if got := saramaHandlerStart(t, cluster, 0); got != 1 {
+			t.Errorf("committed was %d", got)
+		}
+	})
 }
 
 // ConsumeClaim does not return when its partition is revoked. The test runs
@@ -527,40 +521,40 @@ func (h saramaHandlerStuck) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 // A partition is assigned again while its old ConsumeClaim call still runs. The
 // new call waits for the old call to return. Offsets that the old call marks
 // are ignored.
-func TestSaramaHandlerComesBack(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerComesBack) }
-
-func testSaramaHandlerComesBack(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.RevokeTimeout = 50 * time.Millisecond
-	m := saramaHandlerNew(t, "a", cfg)
-	h := &saramaHandlerLate{saramaHandlerMember: m, release: make(chan struct{}), begun: map[int32]int{}}
-	result := make(chan error, 1)
-	go func() { result <- consumer.SaramaHandler(h).Run(context.WithoutCancel(t.Context()), m.Consumer) }()
-	m.Wait("both claims", func() bool { return h.begun[0] == 1 && h.begun[1] == 1 })
-	manual := config(cluster.Addrs(), "g", "orders")
-	manual.Commits = consumer.CommitManual
-	b := start(t, "b", manual, nil)
-	b.WaitOwned(1)
-	moved := b.Noted()[0]
-	b.closes()
-	m.WaitOwned(2)
-	m.Wait("its assignment", func() bool { return strings.HasSuffix(m.Log[len(m.Log)-1], moved) })
-	m.Mu.Lock()
-	if h.begun[0]+h.begun[1] != 2 {
-		t.Errorf("claims that began: %v", h.begun)
-	}
-	m.Mu.Unlock()
-	close(h.release)
-	m.Wait("the third claim", func() bool { return h.begun[0]+h.begun[1] == 3 })
-	if err := errors.Join(m.Close(), <-result); err != nil {
-		t.Error(err)
-	}
-	for p := range int32(2) {
-		if want, got := map[bool]int64{true: -1, false: 9}[strings.HasSuffix(moved, strconv.Itoa(int(p)))], saramaHandlerStart(t, cluster, p); got != want {
-			t.Errorf("of orders-%d %d is committed, want %d (%s has moved)", p, got, want, moved)
+func TestSaramaHandlerComesBack(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RevokeTimeout = 50 * time.Millisecond
+		m := saramaHandlerNew(t, "a", cfg)
+		h := &saramaHandlerLate{saramaHandlerMember: m, release: make(chan struct{}), begun: map[int32]int{}}
+		result := make(chan error, 1)
+		go func() { result <- consumer.SaramaHandler(h).Run(context.WithoutCancel(t.Context()), m.Consumer) }()
+		m.Wait("both claims", func() bool { return h.begun[0] == 1 && h.begun[1] == 1 })
+		manual := config(cluster.Addrs(), "g", "orders")
+		manual.Commits = consumer.CommitManual
+		b := start(t, "b", manual, nil)
+		b.WaitOwned(1)
+		moved := b.Noted()[0]
+		b.closes()
+		m.WaitOwned(2)
+		m.Wait("its assignment", func() bool { return strings.HasSuffix(m.Log[len(m.Log)-1], moved) })
+		m.Mu.Lock()
+		if h.begun[0]+h.begun[1] != 2 {
+			t.Errorf("claims that began: %v", h.begun)
 		}
-	}
+		m.Mu.Unlock()
+		close(h.release)
+		m.Wait("the third claim", func() bool { return h.begun[0]+h.begun[1] == 3 })
+		if err := errors.Join(m.Close(), <-result); err != nil {
+			t.Error(err)
+		}
+		for p := range int32(2) {
+			if want, got := map[bool]int64{true: -1, false: 9}[strings.HasSuffix(moved, strconv.Itoa(int(p)))], saramaHandlerStart(t, cluster, p); got != want {
+				t.Errorf("of orders-%d %d is committed, want %d (%s has moved)", p, got, want, moved)
+			}
+		}
+	})
 }
 
 // saramaHandlerLate blocks in each partition's first ConsumeClaim until the
@@ -588,32 +582,32 @@ func (h *saramaHandlerLate) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama
 
 // Cancelling Run's context ends the claims and commits the marked offsets. The
 // test also checks that ConsumeClaim can call Close.
-func TestSaramaHandlerCancelled(t *testing.T) { embeddedtest.Virtual(t, testSaramaHandlerCancelled) }
-
-func testSaramaHandlerCancelled(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-	a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
-	a.start()
-	a.WaitRecords(10)
-	a.Cancel()
-	if err := a.Result(); err != nil {
-		t.Error(err)
-	}
-	if got := saramaHandlerStart(t, cluster, 0); got != 10 {
-		t.Errorf("committed was %d", got)
-	}
-	embeddedtest.Produce(t, cluster, "orders", 0, 1)
-	b := saramaHandlerNew(t, "b", config(cluster.Addrs(), "g", "orders"))
-	b.accept = func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error {
-		return b.Close()
-	}
-	b.start()
-	if err := b.Result(); err != nil {
-		t.Error(err)
-	}
-	if got := b.Handled(); !slices.Equal(got, []string{"orders-0@10"}) {
-		t.Errorf("handled %q", got)
-	}
+func TestSaramaHandlerCancelled(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		a := saramaHandlerNew(t, "a", config(cluster.Addrs(), "g", "orders"))
+		a.start()
+		a.WaitRecords(10)
+		a.Cancel()
+		if err := a.Result(); err != nil {
+			t.Error(err)
+		}
+		if got := saramaHandlerStart(t, cluster, 0); got != 10 {
+			t.Errorf("committed was %d", got)
+		}
+		embeddedtest.Produce(t, cluster, "orders", 0, 1)
+		b := saramaHandlerNew(t, "b", config(cluster.Addrs(), "g", "orders"))
+		b.accept = func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error {
+			return b.Close()
+		}
+		b.start()
+		if err := b.Result(); err != nil {
+			t.Error(err)
+		}
+		if got := b.Handled(); !slices.Equal(got, []string{"orders-0@10"}) {
+			t.Errorf("handled %q", got)
+		}
+	})
 }
 
 func TestSaramaHandlerRefuses(t *testing.T) {

@@ -87,39 +87,39 @@ func TestSubscribe(t *testing.T) {
 }
 
 // An invalid subscription changes nothing.
-func TestSubscribeRefused(t *testing.T) { embeddedtest.Virtual(t, testSubscribeRefused) }
-
-func testSubscribeRefused(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-	cfg := config(cluster.Addrs(), "g", "orders")
-	a := newMember(t, "a", cfg)
-	if err := a.Subscribe([]string{"orders"}, consumer.Pattern{}); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("before Run: %v", err)
-	}
-	a.run(nil)
-	a.WaitRecords(1)
-	for want, wrong := range map[string]struct {
-		topics  []string
-		pattern consumer.Pattern
-	}{
-		"nothing to read":              {},
-		`invalid topic name "or ders"`: {topics: []string{"orders", "or ders"}},
-		"Pattern.Match[1]": {topics: []string{"payments"},
-			pattern: consumer.Pattern{Match: []string{"a", "("}}},
-		"without Pattern.Match": {topics: []string{"payments"},
-			pattern: consumer.Pattern{Exclude: []string{"a"}}},
-	} {
-		if err := a.Subscribe(wrong.topics, wrong.pattern); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q is not in: %v", want, err)
+func TestSubscribeRefused(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		a := newMember(t, "a", cfg)
+		if err := a.Subscribe([]string{"orders"}, consumer.Pattern{}); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("before Run: %v", err)
 		}
-	}
-	if got := a.Stats().Topics; !slices.Equal(got, []string{"orders"}) {
-		t.Errorf("subscribes to %v", got)
-	}
-	a.closes()
-	if err := a.Subscribe([]string{"orders"}, consumer.Pattern{}); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("after Run: %v", err)
-	}
+		a.run(nil)
+		a.WaitRecords(1)
+		for want, wrong := range map[string]struct {
+			topics  []string
+			pattern consumer.Pattern
+		}{
+			"nothing to read":              {},
+			`invalid topic name "or ders"`: {topics: []string{"orders", "or ders"}},
+			"Pattern.Match[1]": {topics: []string{"payments"},
+				pattern: consumer.Pattern{Match: []string{"a", "("}}},
+			"without Pattern.Match": {topics: []string{"payments"},
+				pattern: consumer.Pattern{Exclude: []string{"a"}}},
+		} {
+			if err := a.Subscribe(wrong.topics, wrong.pattern); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q is not in: %v", want, err)
+			}
+		}
+		if got := a.Stats().Topics; !slices.Equal(got, []string{"orders"}) {
+			t.Errorf("subscribes to %v", got)
+		}
+		a.closes()
+		if err := a.Subscribe([]string{"orders"}, consumer.Pattern{}); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("after Run: %v", err)
+		}
+	})
 }
 
 // A callback and another goroutine both call Subscribe while that callback
@@ -162,37 +162,37 @@ func TestSubscribeInCallback(t *testing.T) {
 }
 
 // Concurrent Subscribe calls cause few rebalances, and the last call wins.
-func TestSubscribeConcurrently(t *testing.T) { embeddedtest.Virtual(t, testSubscribeConcurrently) }
-
-func testSubscribeConcurrently(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{1}})
-	a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
-	a.WaitRecords(1)
-	before := a.Stats().Generation
-	began := time.Now()
-	var changes sync.WaitGroup
-	for range 8 {
-		changes.Go(func() {
-			for _, topics := range [][]string{{"payments"}, {"orders", "payments"}, {"payments", "nothing"}, {"orders"}} {
-				if err := a.Subscribe(topics, consumer.Pattern{}); err != nil {
-					t.Error(err)
+func TestSubscribeConcurrently(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}, embedded.Topic{Name: "payments", Partitions: 1, Records: []int{1}})
+		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
+		a.WaitRecords(1)
+		before := a.Stats().Generation
+		began := time.Now()
+		var changes sync.WaitGroup
+		for range 8 {
+			changes.Go(func() {
+				for _, topics := range [][]string{{"payments"}, {"orders", "payments"}, {"payments", "nothing"}, {"orders"}} {
+					if err := a.Subscribe(topics, consumer.Pattern{}); err != nil {
+						t.Error(err)
+					}
 				}
-			}
-		})
-	}
-	changes.Wait()
-	if err := a.Subscribe([]string{"payments"}, consumer.Pattern{}); err != nil {
-		t.Error(err)
-	}
-	took := time.Since(began)
-	a.waitPartitions("payments-0")
-	a.WaitRecords(2)
-	// The consumer combines the changes made within 100 ms. Each revocation
-	// needs a second rebalance round.
-	if n, most := a.Stats().Generation-before, 2*int32(2+took/(100*time.Millisecond)); n > most {
-		t.Errorf("%d rebalances for 33 changes within %v", n, took)
-	}
-	a.closes()
+			})
+		}
+		changes.Wait()
+		if err := a.Subscribe([]string{"payments"}, consumer.Pattern{}); err != nil {
+			t.Error(err)
+		}
+		took := time.Since(began)
+		a.waitPartitions("payments-0")
+		a.WaitRecords(2)
+		// The consumer combines the changes made within 100 ms. Each revocation
+		// needs a second rebalance round.
+		if n, most := a.Stats().Generation-before, 2*int32(2+took/(100*time.Millisecond)); n > most {
+			t.Errorf("%d rebalances for 33 changes within %v", n, took)
+		}
+		a.closes()
+	})
 }
 
 // Members keep changing their subscriptions while other members join and leave.
@@ -356,153 +356,151 @@ func TestPatternFollowsTopics(t *testing.T) {
 }
 
 // A topic is recreated between two metadata refreshes.
-func TestPatternRecreatedTopic(t *testing.T) { embeddedtest.Virtual(t, testPatternRecreatedTopic) }
-
-func testPatternRecreatedTopic(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{5}})
-	cfg := patternConfig(cluster)
-	cfg.TopicInterval = time.Hour
-	a := start(t, "a", cfg, nil)
-	a.WaitRecords(10)
-	deleteTopic(t, cluster, "tenant-a")
-	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
-	if err := a.RefreshTopics(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	const loss = "lost(deleted) tenant-a-0 tenant-a-1"
-	a.Wait("the loss", func() bool { return slices.Contains(a.Log, loss) })
-	a.Wait("all of the new one", func() bool { return len(a.Records)-a.Marks[loss] >= 14 })
-	a.closes()
+func TestPatternRecreatedTopic(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{5}})
+		cfg := patternConfig(cluster)
+		cfg.TopicInterval = time.Hour
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(10)
+		deleteTopic(t, cluster, "tenant-a")
+		create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
+		if err := a.RefreshTopics(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		const loss = "lost(deleted) tenant-a-0 tenant-a-1"
+		a.Wait("the loss", func() bool { return slices.Contains(a.Log, loss) })
+		a.Wait("all of the new one", func() bool { return len(a.Records)-a.Marks[loss] >= 14 })
+		a.closes()
+	})
 }
 
 // A member whose pattern matches nothing reports that, and stays in the group.
-func TestPatternMatchesNothing(t *testing.T) { embeddedtest.Virtual(t, testPatternMatchesNothing) }
-
-func testPatternMatchesNothing(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "other", Partitions: 1})
-	a := start(t, "a", patternConfig(cluster), nil)
-	b := start(t, "b", patternConfig(cluster), nil)
-	for _, m := range []*member{a, b} {
-		m.Sees("that nothing matches", func(e consumer.Event) bool {
-			matched, ok := e.(consumer.TopicsMatched)
-			return ok && len(matched.Topics) == 0
-		})
-		m.BecomesReady()
-		if s := m.Stats(); s.State != "stable" || len(s.Topics) > 0 || len(s.Owned) > 0 {
-			t.Errorf("%+v", s)
+func TestPatternMatchesNothing(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "other", Partitions: 1})
+		a := start(t, "a", patternConfig(cluster), nil)
+		b := start(t, "b", patternConfig(cluster), nil)
+		for _, m := range []*member{a, b} {
+			m.Sees("that nothing matches", func(e consumer.Event) bool {
+				matched, ok := e.(consumer.TopicsMatched)
+				return ok && len(matched.Topics) == 0
+			})
+			m.BecomesReady()
+			if s := m.Stats(); s.State != "stable" || len(s.Topics) > 0 || len(s.Owned) > 0 {
+				t.Errorf("%+v", s)
+			}
 		}
-	}
-	create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
-	onceEach(t, 8, a, b)
-	a.WaitOwned(1)
-	b.WaitOwned(1)
-	a.closes()
-	b.closes()
+		create(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
+		onceEach(t, 8, a, b)
+		a.WaitOwned(1)
+		b.WaitOwned(1)
+		a.closes()
+		b.closes()
+	})
 }
 
 // Config.Topics can add topics that the pattern does not select: excluded,
 // internal and missing topics.
-func TestPatternBesideTopics(t *testing.T) { embeddedtest.Virtual(t, testPatternBesideTopics) }
-
-func testPatternBesideTopics(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}},
-		embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
-		embedded.Topic{Name: "__internal", Partitions: 1, Records: []int{1}})
-	cfg := patternConfig(cluster)
-	cfg.Topics = []string{"tenant-b-dead", "__internal", "later"}
-	cfg.Pattern.Match = []string{".*"}
-	a := start(t, "a", cfg, nil)
-	a.WaitRecords(3)
-	a.Sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
-	create(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
-	a.WaitRecords(4)
-	a.Sees("that it is there", func(e consumer.Event) bool {
-		return e == consumer.TopicFound{Topic: "later", Partitions: 1}
-	})
-	deleteTopic(t, cluster, "later")
-	a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost(deleted) later-0") })
-	a.Sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {
-		m, ok := e.(consumer.TopicsMatched)
-		return ok && slices.Equal(m.Topics, []string{"tenant-a"})
+func TestPatternBesideTopics(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}},
+			embedded.Topic{Name: "tenant-b-dead", Partitions: 1, Records: []int{1}},
+			embedded.Topic{Name: "__internal", Partitions: 1, Records: []int{1}})
+		cfg := patternConfig(cluster)
+		cfg.Topics = []string{"tenant-b-dead", "__internal", "later"}
+		cfg.Pattern.Match = []string{".*"}
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(3)
+		a.Sees("that one is missing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
+		create(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
+		a.WaitRecords(4)
+		a.Sees("that it is there", func(e consumer.Event) bool {
+			return e == consumer.TopicFound{Topic: "later", Partitions: 1}
+		})
+		deleteTopic(t, cluster, "later")
+		a.Wait("the loss", func() bool { return slices.Contains(a.Log, "lost(deleted) later-0") })
+		a.Sees("that only the pattern's are the pattern's", func(e consumer.Event) bool {
+			m, ok := e.(consumer.TopicsMatched)
+			return ok && slices.Equal(m.Topics, []string{"tenant-a"})
+		})
 	})
 }
 
 // Periodic refreshes are off. One member calls RefreshTopics, and the other
 // refreshes because of the rebalance.
-func TestRefreshTopics(t *testing.T) { embeddedtest.Virtual(t, testRefreshTopics) }
+func TestRefreshTopics(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2})
+		cfg := patternConfig(cluster)
+		cfg.TopicInterval = time.Hour
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(2)
+		b := start(t, "b", cfg, nil)
+		a.WaitOwned(1)
+		b.WaitOwned(1)
+		create(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
+		if err := a.RefreshTopics(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		a.WaitOwned(2)
+		b.WaitOwned(2)
+		onceEach(t, 6, a, b)
 
-func testRefreshTopics(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 2})
-	cfg := patternConfig(cluster)
-	cfg.TopicInterval = time.Hour
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(2)
-	b := start(t, "b", cfg, nil)
-	a.WaitOwned(1)
-	b.WaitOwned(1)
-	create(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
-	if err := a.RefreshTopics(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	a.WaitOwned(2)
-	b.WaitOwned(2)
-	onceEach(t, 6, a, b)
-
-	ctx, cancel := context.WithCancelCause(t.Context())
-	away := errors.New("enough")
-	cancel(away)
-	if err := a.RefreshTopics(ctx); !errors.Is(err, away) {
-		t.Errorf("with a context that has ended: %v", err)
-	}
-	a.closes()
-	if err := a.RefreshTopics(t.Context()); !errors.Is(err, consumer.ErrNotRunning) {
-		t.Errorf("when Run has ended: %v", err)
-	}
+		ctx, cancel := context.WithCancelCause(t.Context())
+		away := errors.New("enough")
+		cancel(away)
+		if err := a.RefreshTopics(ctx); !errors.Is(err, away) {
+			t.Errorf("with a context that has ended: %v", err)
+		}
+		a.closes()
+		if err := a.RefreshTopics(t.Context()); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("when Run has ended: %v", err)
+		}
+	})
 }
 
 // RefreshTopics returns when Run ends, even if the brokers do not respond.
 func TestRefreshTopicsEndsWithRun(t *testing.T) {
-	embeddedtest.Virtual(t, testRefreshTopicsEndsWithRun)
-}
-
-func testRefreshTopicsEndsWithRun(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1})
-	cfg := patternConfig(cluster)
-	cfg.TopicInterval = time.Hour
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(1)
-	synctest.Wait() // each new connection begins with a Metadata request
-	asked, release := hold(cluster.Fake(), kmsg.Metadata)
-	defer close(release)
-	result := make(chan error, 1)
-	go func() { result <- a.RefreshTopics(context.Background()) }()
-	<-asked
-	a.closes()
-	select {
-	case err := <-result:
-		if !errors.Is(err, consumer.ErrNotRunning) {
-			t.Error(err)
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1})
+		cfg := patternConfig(cluster)
+		cfg.TopicInterval = time.Hour
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(1)
+		synctest.Wait() // each new connection begins with a Metadata request
+		asked, release := hold(cluster.Fake(), kmsg.Metadata)
+		defer close(release)
+		result := make(chan error, 1)
+		go func() { result <- a.RefreshTopics(context.Background()) }()
+		<-asked
+		a.closes()
+		select {
+		case err := <-result:
+			if !errors.Is(err, consumer.ErrNotRunning) {
+				t.Error(err)
+			}
+		case <-time.After(embeddedtest.Patience):
+			t.Error("it does not return")
 		}
-	case <-time.After(embeddedtest.Patience):
-		t.Error("it does not return")
-	}
+	})
 }
 
 // One Metadata request covers all topics.
-func TestPatternAsksOnce(t *testing.T) { embeddedtest.Virtual(t, testPatternAsksOnce) }
-
-func testPatternAsksOnce(t *testing.T) {
-	cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}})
-	for i := range 40 {
-		create(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})
-	}
-	cfg := patternConfig(cluster)
-	cfg.TopicInterval = 20 * time.Millisecond
-	a := start(t, "a", cfg, nil)
-	a.WaitRecords(1) // from here on, only topic refreshes request metadata
-	fake := cluster.Fake()
-	all := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
-	embeddedtest.Forbid(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
-		When: func(r kmsg.Request) bool { return len(r.(*kmsg.MetadataRequest).Topics) > 0 }})
-	a.polls("looks", func() bool { return all.Hits() > 5 })
+func TestPatternAsksOnce(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}})
+		for i := range 40 {
+			create(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})
+		}
+		cfg := patternConfig(cluster)
+		cfg.TopicInterval = 20 * time.Millisecond
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(1) // from here on, only topic refreshes request metadata
+		fake := cluster.Fake()
+		all := embeddedtest.Inject(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1})
+		embeddedtest.Forbid(t, fake, kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Observe: true, Count: -1,
+			When: func(r kmsg.Request) bool { return len(r.(*kmsg.MetadataRequest).Topics) > 0 }})
+		a.polls("looks", func() bool { return all.Hits() > 5 })
+	})
 }
