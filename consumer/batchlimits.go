@@ -15,6 +15,10 @@ import (
 // It is also delivered before the consumer handles a log truncation. Records
 // that wait in an incomplete batch do not count as processed. If their
 // partition is revoked, the partition's next owner gets them.
+//
+// Such waiting records count as lag, but are not in flight: Pause holds them
+// back, and Seek drops them. Prefetching continues beside a batch, so
+// compressed records can take twice PartitionBuffer.
 type BatchLimits struct {
 	// MaxRecords is the maximum number of records in a batch. The handler
 	// should finish a batch within RevokeTimeout, and also within a sixth of

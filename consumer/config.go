@@ -89,12 +89,25 @@ type Config struct {
 
 	// Callbacks are called when partitions are assigned, revoked or lost. May
 	// be nil.
+	//
+	// A callback's context has the values of Run's context, but does not end
+	// with it. Under KIP-848, its deadline is up to 2 s earlier while
+	// partitions must move, which leaves time to tell the broker.
+	//
+	// Current is empty at shutdown, but also in an eager rebalance. If an error
+	// ends Run, [Stats.State] is "leaving" during OnRevoke. At shutdown,
+	// OnDiscard may run after the member has stopped, and its calls then fail
+	// with [ErrNotRunning].
 	Callbacks callbacks.Callbacks
 	// RetryAssign says what happens when OnAssign returns an error. If false,
 	// Run ends with that error. If true, the consumer calls OnRevoke and then
 	// retries OnAssign, with a growing delay. Retries stop when OnAssign
 	// succeeds, the member no longer owns the partitions, or shutdown begins.
 	// An error that wraps [callbacks.ErrMisconfigured] is not retried.
+	//
+	// All partitions of the failed call wait until a retry succeeds. Package
+	// saramagroup needs no such setting: Consume returns the error, and your
+	// loop retries.
 	RetryAssign bool
 	// PrepareTimeout is how long a partition's move to this member waits for
 	// [callbacks.OnPrepare]. After that, the callback's context ends and the
@@ -106,6 +119,19 @@ type Config struct {
 	// InstanceID is Kafka's group.instance.id. Setting it makes the member
 	// static: the member keeps its partitions across a restart. Each process
 	// needs its own id.
+	//
+	// A static follower restarts without a rebalance. So does the leader of a
+	// classic group, if all of these hold:
+	//
+	//   - The assignor is an eager range, range-even, roundrobin or sticky,
+	//     ours or Sarama's. It has no wrapper or fallback, and sticky has no
+	//     parameters.
+	//   - All members have the same topics, and each partition has an owner.
+	//   - The assignor would make the same shares, or with sticky, shares of
+	//     the same sizes.
+	//
+	// Otherwise the leader rebalances once. It also does so on Redpanda, or if
+	// it gets no description of the group that lists it.
 	InstanceID string
 	// LeaveOnClose says whether the member leaves the group on shutdown.
 	LeaveOnClose LeaveOnClose
@@ -193,6 +219,10 @@ type Config struct {
 	//
 	// It works only with Run and RunBatches, and not with Workers. Memory that
 	// waits for reuse is garbage to the collector, so it adds nothing to Buffer.
+	//
+	// A handler that allocates much saves less, because each garbage collection
+	// frees that memory. Interceptors must keep nothing either. DeadLetter may
+	// keep the message that it gets. Package transact refuses the option.
 	ReuseMessages bool
 
 	// Workers makes Run handle records in parallel, while keeping records with
@@ -231,6 +261,9 @@ type Config struct {
 	StalledAfter time.Duration
 	// LeaveWhenStuck ends Run with a [*StuckError] when a handler is stuck, so
 	// that other members get the partitions.
+	//
+	// If a Poll loop holds records, the member waits for them as for a handler
+	// before it leaves. Their next owner repeats them.
 	LeaveWhenStuck bool
 	// CloseTimeout limits the total time for shutdown, including handlers,
 	// callbacks, the last commits and leaving the group. The default is 30 s.
@@ -253,6 +286,22 @@ type Config struct {
 	// topics and partitions. If the coordinator rejects a request for committed
 	// offsets, the consumer retries that request at the same interval. The
 	// default is 10 s.
+	//
+	// If a refresh lists more than 500 partitions, only the leader refreshes at
+	// this interval. The other members refresh when the group rebalances, and
+	// otherwise every 50 s. Two changes may wait that long: a topic that only a
+	// follower's ACLs show, and any change while a static leader is down.
+	//
+	// In a classic group, that sharing needs user data in the assignments,
+	// which stops the broker from converting the group to KIP-848. So it is off
+	// by default, and [ConversionRefuse] turns it on. A group that has user
+	// data anyway needs no setting, as with a Start other than the earliest
+	// record.
+	//
+	// A member always refreshes for itself if its subscription or TopicInterval
+	// differs from the leader's. So do all members with eager sticky, under a
+	// leader of another client, or under KIP-848 if the broker cannot match the
+	// pattern.
 	TopicInterval time.Duration
 
 	// PartitionBuffer bounds the bytes that are prefetched for one partition,
@@ -264,11 +313,19 @@ type Config struct {
 	// have not finished.
 	//
 	// The default is an eighth of the memory limit, and at most 256 MiB. That
-	// limit is the lowest of GOMEMLIMIT and those of the process's cgroup and its
-	// parents. The default stays 256 MiB if you raise PartitionBuffer, a field of
-	// Batch, Parallel.MaxPending, or Sarama's Consumer.Fetch.Default or MaxBytes.
-	// So it does with a Consumer.Fetch.Min above 1 MiB. RunBatches reserves up to
-	// 16 MiB of a lowered default for the copies that retries need.
+	// limit is the lowest of GOMEMLIMIT and those of the process's cgroup and
+	// its visible parents. On Amazon ECS, the container may not see the task's
+	// limit, so set GOMEMLIMIT. The default stays 256 MiB if you raise
+	// PartitionBuffer, a field of Batch, Parallel.MaxPending, or Sarama's
+	// Consumer.Fetch.Default or MaxBytes. So it does with a Consumer.Fetch.Min
+	// above 1 MiB. RunBatches reserves up to 16 MiB of a lowered default for
+	// the copies that retries need.
+	//
+	// A small Buffer costs throughput over a slow link, also when paused or
+	// blocked partitions fill it. It gives smaller batches, so a handler with a
+	// fixed cost for each batch can be several times slower. The same holds for
+	// a Sarama handler that batches what its channel has. A sink that uses
+	// [Message.Defer] and a timer gets at most half of Buffer for each flush.
 	Buffer int64
 
 	// --- Monitoring ---
@@ -310,6 +367,29 @@ type Config struct {
 // together take 2 MiB. Beyond that, or if the requests fail, a member uses the
 // plain protocol. It tries again after 10 minutes, or after up to 4 hours in a
 // very large group.
+//
+// Shorter delays move a partition sooner, but do not shorten its pause.
+//
+// For a warm-up in a classic group, the leader postpones the move, and the next
+// owner rejoins when [callbacks.OnPrepare] returns. That costs more rebalances,
+// during which processing continues. If the group changes meanwhile, it can
+// cost a few more moves than the minimum. OnPrepare is not called in these
+// cases:
+//
+//   - The partition has no owner to wait for. The rest of its unit then moves
+//     without a warm-up too.
+//   - The old owner would break the assignor's constraints by keeping the
+//     partition. It is no longer eligible, would exceed its limit, or has only
+//     part of a unit.
+//   - Any member is another Kafka client, has set Off, or offers an eager
+//     assignor. Other members need not set OnPrepare themselves.
+//   - The old owner is already revoking the partition, and the assignor chooses
+//     a new destination. That happens if the next owner stops just as the
+//     partition moves.
+//   - The member is a classic one in a group that the broker has converted to
+//     KIP-848.
+//   - More than about 4,000 partitions move to one member at once. The rest
+//     move without a warm-up.
 type HandOver struct {
 	// Off disables hand-over. Partitions then move by the plain cooperative
 	// protocol.
@@ -364,6 +444,33 @@ const (
 // Renewals keep the leader epoch and metadata. A failed renewal holds up a
 // revocation for at most 2 s, and package transact may take 5 s more to abort
 // it.
+//
+// Extra renewals repair an offset that a commit has lowered by arriving up to
+// two minutes late. A successful renewal has no log line or metric. A failed
+// one is logged, and never ends Run.
+//
+// If the last commit before a revocation takes half of the remaining time, the
+// consumer warns and calls OnRevoke while the commit continues.
+//
+// A start is stored only for a partition without a commit, and
+// [Consumer.Committed] omits the partition until your first one. The first
+// automatic commit removes the start's metadata, even if no record has arrived.
+// A start that cannot be stored counts as a failed commit.
+//
+// Each member looks up all starts before it joins, so a record that a handler
+// writes to the group's own topics is not skipped. A partition waits while its
+// lookup fails.
+//
+// A member that starts after a partition was added must learn of that from the
+// running members:
+//
+//   - In a classic group, it does so when it joins. With eager sticky, Sarama's
+//     strategies or a leader of another client, it learns only from starts that
+//     are already stored.
+//   - Under KIP-848, it waits up to 30 s for the others to store the starts. If
+//     a deploy widens a Pattern to an old topic, the others store none, so that
+//     topic waits the full 30 s. A shutdown just after a partition or topic was
+//     added can take 7 s longer.
 type CommitMode uint8
 
 // Values of [Config.Commits].

@@ -188,6 +188,8 @@ func (c *Consumer) Stop() {
 //   - If all brokers become unreachable during the hand-over, the member tries
 //     them for a sixth of CloseTimeout. It then calls OnRevoke without a last
 //     commit, or OnLost if its short session has ended.
+//
+// A step that ends early leaves its time to the later ones.
 func (c *Consumer) Close() error {
 	if calledBack() {
 		c.Stop()

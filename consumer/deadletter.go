@@ -42,6 +42,16 @@ const maxErrorHeader = 1024
 //
 // Run ends if the topic is still missing after 20 s or at that deadline, if
 // access to it is denied, or if the record came from that same topic.
+//
+// A producer that is misconfigured or closed ends Run too.
+//
+// The write is retried while brokers throttle it or refuse authentication. A
+// write without a response is logged after 10 s, and fails Ready after 20 s.
+// That includes one that a quota holds back, as Sarama does not say why it
+// waits.
+//
+// A record that fails again gets another set of headers, so the first set is
+// its origin.
 func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
 	sender := deadletter.NewSender(producer, topic, enterCode)
 	return func(ctx context.Context, msg *Message, cause error) error {

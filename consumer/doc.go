@@ -87,4 +87,78 @@
 // A static member stays in the group, unless [Config.LeaveOnClose] says
 // otherwise. The member gets its partitions back if it restarts within the
 // session timeout.
+//
+// # Timeouts and retries
+//
+// When a connection goes silent, the consumer resends the request on a new one,
+// and doubles the timeout each time:
+//
+//	Request                               First timeout
+//	Fetch                                 MaxWaitTime, plus a third of
+//	                                      StalledAfter (limited to 1 to 5 s)
+//	Heartbeat, OffsetCommit, OffsetFetch  5 s
+//	JoinGroup, SyncGroup                  15 s, or 7 s during a hand-over at
+//	                                      shutdown
+//	JoinGroup without a member id         RebalanceTimeout
+//
+// A rebalance waits 10 s for metadata, and then uses its cache. A change of
+// ownership waits 2 s for a request that looks up or stores starts. On
+// REBOOTSTRAP_REQUIRED (KIP-1102), the consumer starts again from
+// [Config.Brokers]. The producers of package transact and [DeadLetterTo] do
+// not.
+//
+// When a dial hangs for a second, the consumer dials again every 4 s. Each dial
+// looks the name up again, but shares a DNS lookup that still hangs. While it
+// dials a lost coordinator, the consumer also asks the other brokers for a new
+// one. Your own dialer in Net.Proxy gets no second dial.
+//
+// # Slow networks
+//
+// A fetch response may take any time while its bytes keep arriving. So a
+// connection that only trickles is not replaced, and the member stays ready.
+// Records wait for the whole response, and so can a newly assigned or
+// repositioned partition. To shorten those waits, lower Sarama's
+// Consumer.Fetch.MaxBytes. Group requests keep their deadlines.
+//
+// # Lookups by time
+//
+// A lookup by time may search remote storage. The consumer and [Reader] give
+// the broker 30 s for it, even if Net.ReadTimeout or StalledAfter is shorter.
+// Other partitions are read meanwhile.
+//
+// A slow search looks like a dead connection. So after the usual timeout it is
+// sent once more, on a new connection. The first search keeps its 30 s while
+// that connection authenticates. It also keeps them if the broker closes that
+// connection or responds with an unknown error, as when its queue is full.
+//
+//   - If a lookup takes over 5 s, a partition whose [Config.Start] is a
+//     timestamp waits about 8 s more.
+//   - If a broker responds to everything but these lookups, each attempt times
+//     out after 32 s. Ready fails only after two attempts.
+//     [callbacks.Assignment.ListOffsets] does not follow a new leader during an
+//     attempt.
+//   - If you stop the consumer during a seek's lookup, it waits up to 10 s for
+//     the offset. If none arrives, it reports the seek as lost.
+//   - If a handler seeks by time during a revocation and the partition's leader
+//     does not respond, the partition moves about 10 s later. With package
+//     transact, it takes 25 s.
+//
+// # Rare cases
+//
+//   - In an eager group, a rebalance cancels an OnAssign that is still running.
+//     The member logs that as a failed callback whose partition "was lost",
+//     although OnRevoke follows as usual.
+//   - If a topic is deleted within a second of a metadata refresh, its
+//     partitions may get OnRevoke instead of OnLost. At worst, records are read
+//     again.
+//   - A leader with stale metadata can assign a partition of a deleted topic.
+//     If the topic is then recreated, the owner reads it without another
+//     OnAssign.
+//   - If brokers briefly name a host that hangs, and then the former
+//     coordinator again, the member needs about 6 s to return. It needs longer
+//     if its requests have just timed out.
+//   - If the network silently drops an idle connection during a member's first
+//     join, its first record comes up to 5 s later.
+//   - If an assignor's OnAssignment takes 5 s or more, its calls queue up
+//     during a deploy. The member then mostly joins with older user data.
 package consumer

@@ -31,6 +31,26 @@ import (
 // of the policy, and so does runtime.Goexit. Once a revocation or shutdown has
 // begun, only permanent errors lead to DeadLetter or ThenSkip. A record that
 // fails with any other error is left for the partition's next owner.
+//
+// Errors may be wrapped. ErrMisconfigured wins over NotBefore, which wins over
+// Permanent. For a batch, a Permanent error starts the search without a retry,
+// and NotBefore postpones the whole batch.
+//
+// These failures are not the record's fault either, and never lead to
+// DeadLetter or ThenSkip:
+//
+//   - The handler's context or that of Run has ended. The record stays
+//     unprocessed.
+//   - The error wraps [ErrNotOwned], as from a commit or package sqlstate. The
+//     record is retried until the member learns of its loss. Run ends if
+//     sqlstate keeps fencing the rightful owner.
+//   - The error wraps [ErrSought] or [callbacks.ErrRepositioned]. Reading
+//     continues at the new position.
+//   - The error is a nil pointer, or the handler uses sqlstate or
+//     [Message.Commit] with Workers. Run ends.
+//
+// The observer gets a [HandlerFailed] event for each failure. The log has every
+// skipped record, and otherwise ten failures a minute.
 type FailurePolicy struct {
 	// Retries is how many times a failed record is retried. If Retries is
 	// negative, retries continue until the record succeeds or the partition is
@@ -46,6 +66,9 @@ type FailurePolicy struct {
 	// DeadLetter stores a failed record elsewhere. The function runs on the
 	// partition's goroutine or on a worker, with the handler's context. See
 	// [DeadLetterTo]. DeadLetter may be nil.
+	//
+	// If it returns an error or panics, it is not called again, and Then
+	// applies.
 	DeadLetter func(ctx context.Context, m *Message, err error) error
 	Then       Then // the action for a record that still fails; by default Run ends
 }

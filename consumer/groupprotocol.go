@@ -26,6 +26,26 @@ const (
 	GroupProtocolClassic GroupProtocol = "classic"
 	// GroupProtocolConsumer is the protocol of KIP-848, in which the broker assigns.
 	// It needs Kafka 4.0 or later. See docs/consume/use-kip-848.md.
+	//
+	// It differs from the classic protocol in these ways too:
+	//
+	//   - New refuses a Sarama.Version that you set below 4.0.
+	//   - After Drain or SetCapacity(0), the member subscribes to nothing,
+	//     which works with any assignor.
+	//   - No member leads, so [RebalanceEnded] and traces have no Decision. One
+	//     epoch can have several assignments, as partitions arrive one owner at
+	//     a time.
+	//   - A static member inherits its predecessor's rack and server assignor
+	//     unless it names its own, because a heartbeat cannot clear them. To
+	//     remove one, restart the member once with [LeaveAlways].
+	//   - The hand-over, the handler and OnRevoke share RebalanceTimeout. Its
+	//     last tenth, at most 2 s, is kept for the heartbeat that releases the
+	//     partitions. If that heartbeat is late, the member loses all its
+	//     partitions.
+	//   - If the broker assigns a topic that the member does not read, the
+	//     member reports [GroupTrouble] and is not ready.
+	//   - The broker cannot take a revocation back. If a move is called off,
+	//     the old owner gets OnRevoke and then OnAssign.
 	GroupProtocolConsumer GroupProtocol = "consumer"
 )
 

@@ -145,6 +145,8 @@ func (m *Message) Commit(ctx context.Context) error {
 // You may sort, filter or replace Messages: the methods still describe the
 // batch as it was delivered. On a copy of a batch, or a batch that you build
 // yourself, the methods describe the current Messages.
+//
+// The messages of one batch share their Topic and Partition.
 type Batch struct {
 	Topic     string
 	Partition int32

@@ -16,6 +16,19 @@ import (
 // with the same partition and key are handled one at a time, in offset order.
 // Records with a nil key have no order. See
 // docs/consume/process-in-parallel.md.
+//
+// Up to a quarter of the workers are reserved for partitions with no running
+// call, so that hanging handlers cannot take all workers. With 64 workers, one
+// busy partition beside many idle ones uses 48. With fewer than 8, the reserve
+// can be a larger share. A record that waits for its key, a retry or an
+// acknowledgement occupies no worker.
+//
+// In an outage, calling the handler for every pending record would only add to
+// the load. So after 16 records in a row have failed their first call, the
+// member holds back the failing partitions. It then probes with four calls at a
+// time, up to a second apart. The first success restores full speed, and a few
+// bad keys never slow the others. A record that uses up its retries also ends
+// the probing, so that bad records still reach DeadLetter.
 type Parallel struct {
 	// Key returns the ordering key of a record, or nil if the record needs no
 	// ordering. Key runs on the partition's goroutine, and must return the same

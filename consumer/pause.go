@@ -45,6 +45,9 @@ func (c *Consumer) Resume(partitions ...strategy.TopicPartition) error {
 // The member still gets partitions, and callbacks run as usual. To give the
 // partitions to other members, use [Consumer.SetCapacity]. The member stays
 // ready, unless a paused record has failed while its revision is unproven.
+//
+// The load assignor takes a paused member for idle, and can give it more
+// partitions.
 func (c *Consumer) PauseAll() { c.setAllPaused(true) }
 
 // ResumeAll ends [Consumer.PauseAll], however often that was called. Partitions

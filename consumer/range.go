@@ -13,6 +13,10 @@ import (
 
 // A Range selects partitions of a topic for a [Reader], and sets where reading
 // starts and ends.
+//
+// A range ends even if its last offsets are transaction markers, aborted or
+// compacted away. With read-committed isolation, FromLatest and ToNow mean the
+// last stable offset.
 type Range struct {
 	Topic string // required
 	// Partitions lists the partitions to read. Nil means all partitions. If

@@ -13,6 +13,37 @@ import (
 // Otherwise it returns an error that lists every reason. Ready does not block,
 // so it suits readiness probes. Outside Run it returns [ErrNotRunning],
 // together with any error that ended Run.
+//
+// These reasons count at once:
+//
+//   - The member is shutting down, which includes the hand-over.
+//   - It is not in the group, or has no coordinator.
+//   - Its revision has failed its trial, or is unproven while the member waits
+//     for its first partitions. Only then does readiness wait for OnPrepare.
+//   - With FromLatest, it has not looked up where its first partitions start.
+//   - A topic in Topics is missing or denied, or a partition cannot be read.
+//   - A plugin is starting, or cannot start and would leave partitions unread.
+//   - A commit was rejected, a committed offset is pending, or OnAssign is
+//     being retried.
+//
+// These count after a delay:
+//
+//   - The coordinator does not respond. That counts about 5 s after the next
+//     heartbeat, or 20 s or more into a JoinGroup request.
+//   - A handler, [DeadLetterTo], OnReset or ConsumeClaim has kept failing for
+//     10 s, or StuckAfter if that is shorter.
+//   - A paused record failed that long ago, and the revision is unproven. If
+//     the partition moves, the member stays unready until it resumes or handles
+//     a record.
+//   - A limit of Workers has stopped a partition for StuckAfter, or for 10 s if
+//     records keep failing. The error names the limit.
+//   - A handler has not returned after StuckAfter, or RevokeTimeout during a
+//     revocation.
+//   - A callback has not returned after RebalanceTimeout, or StuckAfter if that
+//     is shorter.
+//   - A broker has not responded to a fetch or commit for StalledAfter.
+//   - A rebalance of the classic protocol has not finished after twice
+//     RebalanceTimeout.
 func (c *Consumer) Ready() error {
 	m, err := c.running()
 	if err != nil {

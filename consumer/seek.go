@@ -86,6 +86,10 @@ func (c *Consumer) Seek(partition strategy.TopicPartition, to callbacks.Start) e
 // If two handlers seek, the seek of the earlier record wins. If the partition
 // changes owner first, a skip by the later handler stands. Once a revocation has
 // begun, a seek forward skips nothing, and the next owner gets this record.
+//
+// Without Workers, a handler can seek into its batch while a revocation waits
+// for it. If the handler then fails, the seek skips nothing, and a warning says
+// so.
 func (m *Message) Seek(to callbacks.Start) error {
 	switch {
 	case !m.leased():

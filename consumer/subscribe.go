@@ -20,6 +20,10 @@ import (
 // two underscores. List such topics in [Config.Topics] instead. A pattern
 // selects only topics that the Kafka user is authorized to describe, and drops
 // a topic whose ACL is removed.
+//
+// If nothing matches, the member logs a warning, stays in the group and is
+// ready. Each refresh requests the metadata of all topics in the cluster; see
+// [Config.TopicInterval].
 type Pattern struct {
 	Match   []string // a topic is selected if one of these matches
 	Exclude []string // a topic is never selected if one of these matches

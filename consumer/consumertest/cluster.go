@@ -61,6 +61,9 @@ type Config struct {
 //
 // All methods work with [consumer.GroupProtocolConsumer] too, where the group's
 // epoch takes the place of the generation.
+//
+// The methods do not wait for OnDiscard. To act while OnPrepare runs, use
+// [Cluster.Wait].
 type Cluster struct {
 	cfg    Config
 	inside *embedded.Cluster

@@ -14,4 +14,14 @@
 // private port.
 //
 // [Status] lists the fields of its JSON response.
+//
+// # Probes in a backlog
+//
+// The consumer yields between handler calls, so probes and heartbeats get their
+// turn in a backlog. It cannot yield inside a long record or batch, in a Sarama
+// handler, or while it only decompresses. A probe then waits for at least one
+// of Go's time slices, 10 ms of CPU time, for each busy partition.
+//
+// If goroutines that never yield keep all CPUs busy, short handler calls can
+// get less CPU time than with Sarama.
 package health

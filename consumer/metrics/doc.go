@@ -17,4 +17,9 @@
 //
 // A partition's series exist only while the member owns the partition. Unknown
 // values are omitted instead of being reported as 0. Counters never decrease.
+//
+// One member of a group exports members_needed, usually the owner of the first
+// topic's partition 0. If that partition is not reported, another member takes
+// over within about 40 s. Take the maximum over a minute to bridge such a
+// change.
 package metrics

@@ -63,6 +63,36 @@ type Group interface {
 //     once. Sarama does so after the metadata refresh.
 //   - If the shared client is closed first, Close still leaves the group.
 //     Sarama's Close fails, and the group waits for the session timeout.
+//
+// # Differences for a strategy
+//
+//   - If Consume is cancelled and called again, the group rebalances only if
+//     the member leads with a strategy of your own. With Sarama, it does if the
+//     member leads, or if its user data has changed.
+//   - SubscriptionUserData is called before each rebalance and after each
+//     assignment, with sorted topics. The member waits 2 s for each call of it
+//     or of OnAssignment. Sarama asks at each attempt to join, with the topics
+//     in your order, and has no time limit.
+//   - In Plan, a member's Version is 3, and its GenerationID is that of the
+//     last assignment. With Sarama they depend on the member's settings, and an
+//     eager member's generation is -1.
+//   - If a partition moves with HandOver, a second Plan follows.
+//   - If Plan returns an error, no other assignor is tried. With HandOver, the
+//     leader loses its partitions, so records since its last commit repeat.
+//     Sarama has committed its marks by then.
+//   - An invalid plan, as with a partition given twice, is logged and replaced
+//     by a valid one. Sarama uses it.
+//
+// # Other details
+//
+//   - Close skips the hand-over unless Rebalance.Timeout is longer than
+//     Heartbeat.Interval.
+//   - As in Sarama, PauseAll pauses only the present claims.
+//   - As in Sarama, OffsetNewest is looked up after Setup. During Setup, the
+//     member can be ready without knowing its starts.
+//   - The group gives its own Sarama client the consumer's dialer, so Sarama's
+//     log says "using proxy". That client needs a whole metadata response
+//     within Net.ReadTimeout.
 func NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
 	return Options{}.NewConsumerGroup(addrs, groupID, config)
 }

@@ -58,6 +58,11 @@ type Config struct {
 	// writing the output of a single batch exceeds Timeout, the session raises
 	// the timeout for the rest of Run. The default is 10 s, and the minimum is
 	// 1 s.
+	//
+	// Keep Timeout within the brokers' transaction.max.timeout.ms. Also keep it
+	// at or below SessionTimeout, so that a partition's next owner does not
+	// wait for it. A timeout below a few seconds causes aborts whenever a
+	// broker fails.
 	Timeout time.Duration
 }
 

@@ -166,6 +166,22 @@ func (s *Session) TransactionalID() string { return s.id }
 // rebalance has overtaken them. It also fails if results stay uncommitted for
 // Timeout or Consumer.StalledAfter, whichever is shorter. Lag and Stats count a
 // record as processed only after its results are committed.
+//
+// # Time limits
+//
+// A partition's results must be committed within three quarters of a
+// revocation's time limit. Otherwise OnLost runs instead of OnRevoke.
+//
+// If a transaction is still being written when CloseTimeout is nearly over,
+// there may be no time to abort it. Run reports that, and readers wait until
+// the transaction times out. A CloseTimeout of only a few seconds makes that
+// more likely.
+//
+// Linux reports unacknowledged packets after 10 s, or Timeout if that is
+// longer. It also ends the connection if a broker stops reading for that long,
+// with its socket's buffer full. The wait is Sarama's Net.ReadTimeout (30 s) on
+// other systems, behind a sidecar proxy, with your own dialer, or if only the
+// response is lost.
 func (s *Session) Run(ctx context.Context, h Handler) error {
 	if h == nil {
 		return errors.New("transact: Run needs a handler")
