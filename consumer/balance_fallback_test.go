@@ -15,6 +15,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -111,7 +112,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			})
 			log := balanceLog(t)
 			balanceAssigned(s, 3, nil, balanceEnvelope(t, protocol.UserData{})[:12])
-			if data := balanceUserData(t, s, "t"); !slices.Equal(data, []byte{0, 0, 0, 3}) {
+			if data := apitest.SubscriptionUserData(t, s, "t"); !slices.Equal(data, []byte{0, 0, 0, 3}) {
 				t.Errorf("%s: %x", name, data)
 			}
 			balancePlan(t, s, balanceGroup{"a": {}}, nil)

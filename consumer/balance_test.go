@@ -19,6 +19,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
@@ -87,15 +88,6 @@ func balancePlan(t testing.TB, s sarama.BalanceStrategy, members balanceGroup, t
 		t.Fatal(err)
 	}
 	return plan
-}
-
-func balanceUserData(t *testing.T, s sarama.BalanceStrategy, topics ...string) []byte {
-	t.Helper()
-	data, err := s.(sarama.SubscriptionUserDataBalanceStrategy).SubscriptionUserData(topics)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
 }
 
 func balanceEnvelope(t *testing.T, u protocol.UserData) []byte {
@@ -307,7 +299,7 @@ func TestBalanceStrategyUserData(t *testing.T) {
 			return a, err
 		},
 	})
-	sent := balanceUserData(t, s, "u", "t")
+	sent := apitest.SubscriptionUserData(t, s, "u", "t")
 	plan := balancePlan(t, s, balanceGroup{"a": {Topics: []string{"t", "u"}, UserData: sent}, "b": {}}, map[string][]int32{"t": {0, 1}})
 	toA, err := s.AssignmentData("a", plan["a"], 5)
 	if want := balanceEnvelope(t, protocol.UserData{Assignor: []byte("seen t+u")}); err != nil || !slices.Equal(toA, want) {
@@ -332,10 +324,10 @@ func TestBalanceStrategyHistory(t *testing.T) {
 	eager := consumer.BalanceStrategy(sticky.Assignor{})
 	cooperative := consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{}))
 	other := consumer.BalanceStrategy(roundrobin.Assignor{})
-	if data := balanceUserData(t, eager, "t"); data != nil {
+	if data := apitest.SubscriptionUserData(t, eager, "t"); data != nil {
 		t.Errorf("sticky, new: %x", data)
 	}
-	if data := balanceUserData(t, cooperative, "t"); !slices.Equal(data, []byte{255, 255, 255, 255}) {
+	if data := apitest.SubscriptionUserData(t, cooperative, "t"); !slices.Equal(data, []byte{255, 255, 255, 255}) {
 		t.Errorf("cooperative-sticky, new: %x", data)
 	}
 	topics := map[string][]int32{"u": {1, 0}, "t": {3}, "none": {}}
@@ -344,13 +336,13 @@ func TestBalanceStrategyHistory(t *testing.T) {
 	}
 	clear(topics["u"]) // Sarama sorts its own lists in place
 	want, _ := protocol.AppendSticky(nil, []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{3}}, {Topic: "u", Partitions: []int32{0, 1}}}, 7)
-	if data := balanceUserData(t, eager, "t"); !slices.Equal(data, want) {
+	if data := apitest.SubscriptionUserData(t, eager, "t"); !slices.Equal(data, want) {
 		t.Errorf("sticky: %x\nwant    %x", data, want)
 	}
-	if data := balanceUserData(t, cooperative, "t"); !slices.Equal(data, []byte{0, 0, 0, 7}) {
+	if data := apitest.SubscriptionUserData(t, cooperative, "t"); !slices.Equal(data, []byte{0, 0, 0, 7}) {
 		t.Errorf("cooperative-sticky: %x", data)
 	}
-	if data := balanceUserData(t, other, "t"); data != nil {
+	if data := apitest.SubscriptionUserData(t, other, "t"); data != nil {
 		t.Errorf("roundrobin: %x", data)
 	}
 	if data, err := eager.AssignmentData("a", map[string][]int32{"u": {1, 0}, "t": {3}}, 7); err != nil || !slices.Equal(data, want) {

@@ -15,8 +15,6 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/kafka/embedded"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -164,14 +162,6 @@ func other(v reflect.Value) bool {
 		return false
 	}
 	return true
-}
-
-func TestSpacesAroundBrokersAreIgnored(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cfg := config(startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}).Addrs(), "g", "orders")
-		cfg.Brokers = []string{" " + cfg.Brokers[0]}
-		start(t, "a", cfg, nil).WaitOwned(1)
-	})
 }
 
 // Each first mistake gets one error, which names its remedy.

@@ -3,7 +3,9 @@ package consumer_test
 import (
 	"testing"
 
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -12,3 +14,9 @@ func TestMain(m *testing.M) {
 	tune.LessGC()
 	embeddedtest.Main(m)
 }
+
+// Short names for the helpers that most tests use.
+var (
+	config       = membertest.Config
+	startCluster = apitest.StartCluster
+)

@@ -63,11 +63,3 @@ func TestGiveBackDuringChanges(t *testing.T) {
 		}
 	}
 }
-
-// Offering returns the number of partitions that have records for the next
-// Poll.
-func Offering(c *Consumer) int {
-	c.poller.mu.Lock()
-	defer c.poller.mu.Unlock()
-	return len(c.poller.ready)
-}

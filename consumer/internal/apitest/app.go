@@ -1,5 +1,5 @@
 // Package apitest drives the consumer's public API for tests. It holds what the
-// tests of package consumer share with those of suites/realbrokers.
+// suites share.
 package apitest
 
 import (
@@ -123,4 +123,15 @@ func (m *App) Asked() int {
 		}
 	}
 	return n
+}
+
+// RebalancesEnded returns the member's RebalanceEnded events. The caller must
+// hold m.Mu.
+func (m *App) RebalancesEnded() (list []consumer.RebalanceEnded) {
+	for _, e := range m.Events {
+		if r, ok := e.(consumer.RebalanceEnded); ok {
+			list = append(list, r)
+		}
+	}
+	return list
 }

@@ -6,10 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
 
 // A Recorder lists the records that it has handled.
@@ -87,4 +90,25 @@ func Stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	}
 	b := resp.GetBlock(topic, partition)
 	return b.Offset, b.LeaderEpoch
+}
+
+// ExpectNextMemberBegins starts another member of group g, and checks its first record of
+// orders-0.
+func ExpectNextMemberBegins(t *testing.T, cluster *embedded.Cluster, record string) {
+	t.Helper()
+	next := Start(t, "next", membertest.Config(cluster.Addrs(), "g", "orders"), nil)
+	next.WaitRecords(1)
+	if got := next.Handled()[0]; got != record {
+		t.Errorf("the next member begins with %s, want %s", got, record)
+	}
+}
+
+// TakesAtMost fails the test if f takes longer than limit.
+func TakesAtMost(t *testing.T, limit time.Duration, what string, f func()) {
+	t.Helper()
+	began := time.Now()
+	f()
+	if time.Since(began) > limit {
+		t.Errorf("%s took %v, want at most %v", what, time.Since(began), limit)
+	}
 }

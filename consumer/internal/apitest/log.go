@@ -1,10 +1,15 @@
 package apitest
 
 import (
+	"bytes"
+	"log/slog"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/format/trace"
 )
 
 // Log collects log output.
@@ -50,4 +55,23 @@ func (l *Log) HasLines(t *testing.T, text string, want int) {
 	if got != want {
 		t.Errorf("lines with %q = %d, want %d:\n%s", text, got, want, l)
 	}
+}
+
+// LogTo makes a member log to the returned Log.
+func LogTo(cfg *consumer.Config) *Log {
+	l := &Log{}
+	cfg.Logger = slog.New(slog.NewTextHandler(l, nil))
+	return l
+}
+
+// ReadTrace reads a trace.
+func ReadTrace(t *testing.T, lines *bytes.Buffer) (list []*trace.Rebalance) {
+	t.Helper()
+	for r, err := range trace.Read("trace", lines) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		list = append(list, r)
+	}
+	return list
 }

@@ -1,0 +1,41 @@
+package apitest
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// StartCluster starts an embedded cluster with topics.
+func StartCluster(t *testing.T, topics ...embedded.Topic) *embedded.Cluster {
+	t.Helper()
+	return embeddedtest.Start(t, embedded.Options{}, topics...)
+}
+
+// DeleteTopic deletes a topic, and fails the test on an error.
+func DeleteTopic(t *testing.T, cluster *embedded.Cluster, topic string) {
+	t.Helper()
+	if err := embeddedtest.Admin(t, cluster).DeleteTopic(topic); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Hold delays the responses to one kind of request until release is closed.
+func Hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release chan struct{}) {
+	entered, release = make(chan struct{}, 1000), make(chan struct{})
+	fake.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+		select {
+		case <-release:
+		default:
+			fake.KeepControl()
+			entered <- struct{}{}
+			fake.SleepControl(func() { <-release })
+		}
+		return nil, nil, false
+	})
+	return entered, release
+}
