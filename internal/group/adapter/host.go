@@ -114,11 +114,15 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 	case a.Name() == protocol.StickyName && (len(o.Labels) > 0 || o.Capacity > 1 || o.Rack != ""):
 		return nil, ErrSticky
 	}
+
 	f, _ := policy.FallbackOf(a)
 	o.Labels = maps.Clone(o.Labels)
 	h := &Host{assignor: f, name: a.Name(), protocol: f.Protocol(), opts: o}
 	h.hooks.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	h.previous.Generation = strategy.NoGeneration
+
+	// A trial encoding checks the labels, capacity and rack once, so that no
+	// join fails on them.
 	if _, err := h.description().AppendBinary(nil); err != nil {
 		return nil, errors.Unwrap(err)
 	}
@@ -131,6 +135,7 @@ func (h *Host) StartPlugins() {
 	if len(policy.Plugins(h.assignor)) == 0 {
 		return
 	}
+
 	h.starting.Store(true)
 	go func() {
 		ctx := context.Background() // closing a plugin ends its start

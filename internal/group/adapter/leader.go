@@ -46,6 +46,7 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 	if partition < 0 || partition >= t.Partitions {
 		return // the partition was added after t's partition count was read
 	}
+
 	var list []string
 	for _, replica := range replicas {
 		if rack := racks[replica]; rack != "" {
@@ -59,6 +60,7 @@ func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, rack
 		}
 		t.Racks[partition] = slices.Compact(list)
 	}
+
 	if rack := racks[leader]; rack != "" {
 		if t.LeaderRacks == nil {
 			t.LeaderRacks = make([]string, t.Partitions)
@@ -154,6 +156,7 @@ func (r *Result) Encode() ([]protocol.MemberAssignment, error) {
 			a.UserData[id] = data
 		}
 	}
+
 	return r.join.EncodeAssignments(r.Group.Generation, &a, nil)
 }
 
@@ -164,6 +167,7 @@ func (r *Result) UserData() (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	data := make(map[string][]byte, len(encoded))
 	for _, m := range encoded {
 		a, err := protocol.DecodeAssignment(m.Assignment)

@@ -141,19 +141,23 @@ func SetPolicy(u *protocol.UserData, watch *policy.Watch) {
 func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
 	h.watch.Load().Synced()
 	h.outdated.Store(false)
+
 	r := strategy.Received{Generation: generation, Partitions: partitionlist.FromMap(topics)}
 	if c := h.client.Load(); c != nil {
 		r.Group = c.Group
 		r.Member, r.Generation = c.Member()
 	}
+
 	var err error
 	r.UserData, err = policy.ReceivedData(h.name, userData)
 	h.Skipped("leader", err)
+
 	h.mu.Lock()
 	subscribed := h.topics
 	// Store a separate copy, because the assignor may modify r.Partitions.
 	h.previous = protocol.Previous{Generation: generation, Partitions: partitionlist.FromMap(topics)}
 	h.mu.Unlock()
+
 	h.runHook("OnAssignment", func() { strategy.Notify(h.assignor, r) })
 	h.restart.Do(func() { h.checkRestart(subscribed, userData) })
 }

@@ -15,12 +15,14 @@ func (r *Result) log() {
 	if r.decision.Version != "" {
 		log = log.With("policy", r.decision.Version)
 	}
+
 	if len(r.missing) > 0 {
 		log.Warn(diagnose.MissingMessage, "inputs", r.missing)
 	}
 	if u := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects); len(u.Partitions) > 0 {
 		log.Warn(diagnose.UnassignedMessage, u.LogArgs()...)
 	}
+
 	if !r.host.opts.Minimal {
 		log.Info("assigned the group", "members", len(r.Group.Members), "fallbacks", len(r.Failures), "took", r.Took)
 	}
@@ -34,6 +36,7 @@ func (r *Result) Warning() string {
 		list = append(list,
 			fmt.Sprintf("assignor %s failed (%s: %v), so %s was tried", f.Assignor, f.Cause, f.Err, f.Next))
 	}
+
 	unassigned := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects)
 	list = append(list, diagnose.MissingWarning(r.missing), unassigned.Warning())
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
