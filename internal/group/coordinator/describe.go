@@ -35,6 +35,7 @@ func (m *Machine) Metadata(name, id string) (protocol string, metadata []byte) {
 	if g == nil || g.state != Stable {
 		return "", nil
 	}
+
 	for _, x := range g.members {
 		if x.id == id {
 			metadata = x.metadata(g.protocol)
@@ -49,6 +50,7 @@ func (m *Machine) Assignment(name, id string) []byte {
 	if g == nil || g.state != Stable {
 		return nil
 	}
+
 	for _, x := range g.members {
 		if x.id == id {
 			return x.assignment
@@ -77,6 +79,7 @@ func (m *Machine) Joining(name, id string) bool {
 func (m *Machine) Describe() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v epoch=%d\n", m.phase, m.epoch)
+
 	for _, g := range m.sorted() {
 		fmt.Fprintf(&b, "group %s %v generation=%d", g.name, g.state, g.generation)
 		if g.protocol != "" {

@@ -57,7 +57,9 @@ func (x *member) metadata(protocol string) []byte {
 // sameOffers reports whether offers has the same assignor names and metadata as
 // the member's last JoinGroup.
 func (x *member) sameOffers(offers []wire.Offer) bool {
-	return slices.EqualFunc(x.offers, offers, func(a, b wire.Offer) bool { return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata) })
+	return slices.EqualFunc(x.offers, offers, func(a, b wire.Offer) bool {
+		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
+	})
 }
 
 func (g *group) member(id string) *member {
@@ -90,6 +92,7 @@ func (g *group) find(id, instance string) (*member, wire.Code) {
 		}
 		return x, wire.None
 	}
+
 	if x := g.member(id); x != nil {
 		return x, wire.None
 	}
@@ -151,6 +154,7 @@ func (g *group) vote() string {
 			}
 		}
 	}
+
 	if len(names) == 0 {
 		return ""
 	}

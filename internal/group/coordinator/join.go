@@ -54,6 +54,7 @@ func (m *Machine) hasRoom(g *group, id string) bool {
 	if g.state != Preparing {
 		return x != nil || len(g.members) < m.cfg.MaxSize
 	}
+
 	waiting := 0
 	for _, y := range g.members {
 		if y.joining != 0 {
@@ -98,6 +99,7 @@ func (m *Machine) joinAgain(id uint64, r *wire.Join, g *group, x *member) {
 		m.reply(id, m.joinReply(g, x))
 		return
 	}
+
 	m.update(x, id, r)
 	if g.state == Preparing {
 		m.tryCompleteJoin(g)
@@ -127,6 +129,7 @@ func (m *Machine) add(id uint64, r *wire.Join, g *group, name string) {
 	if g.leader == "" || g.state == Empty {
 		g.leader = name
 	}
+
 	if g.state == Preparing {
 		g.grew = true
 		m.tryCompleteJoin(g)
@@ -141,12 +144,14 @@ func (m *Machine) replaceStatic(id uint64, r *wire.Join, g *group, x *member) {
 	former := x.id
 	m.answerJoin(x, wire.JoinReply{Code: wire.FencedInstanceID, MemberID: former})
 	m.answerSync(x, wire.SyncReply{Code: wire.FencedInstanceID})
+
 	x.id = m.newID(r.InstanceID)
 	leads := g.leader == former
 	if leads {
 		g.leader = x.id
 	}
 	m.update(x, id, r)
+
 	switch g.state {
 	case Stable:
 		if g.vote() != g.protocol {

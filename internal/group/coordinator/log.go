@@ -105,6 +105,7 @@ func (m *Machine) Committed(name string) []wire.Offset {
 	if g == nil {
 		return nil
 	}
+
 	list := make([]wire.Offset, 0, len(g.offsets))
 	for _, o := range g.offsets {
 		list = append(list, o)

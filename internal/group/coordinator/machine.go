@@ -37,6 +37,7 @@ func (m *Machine) Phase() Phase { return m.phase }
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
 	m.expire()
+
 	switch in := in.(type) {
 	case Elected:
 		m.becomeCatchingUp(in.Epoch)
@@ -55,6 +56,7 @@ func (m *Machine) Step(now Time, in Input) Output {
 	default:
 		panic(fmt.Sprintf("coordinator: input %T", in))
 	}
+
 	m.out.Wake = m.wake()
 	return m.out
 }
@@ -66,6 +68,7 @@ func (m *Machine) becomeDown() {
 			m.answerSync(x, wire.SyncReply{Code: wire.NotCoordinator})
 		}
 	}
+
 	m.phase, m.groups = Down, map[string]*group{}
 }
 
@@ -73,6 +76,7 @@ func (m *Machine) becomeCatchingUp(epoch int) {
 	if epoch <= m.epoch {
 		panic(fmt.Sprintf("coordinator: elected with epoch %d after %d", epoch, m.epoch))
 	}
+
 	m.phase = CatchingUp
 	m.epoch = epoch
 	m.ids = 0
@@ -83,6 +87,7 @@ func (m *Machine) becomeReady(records []Record) {
 	if m.phase != CatchingUp {
 		return // the broker lost the coordinator role while it read the log
 	}
+
 	m.phase = Ready
 	m.replay(records)
 	m.forgetOffsets()
@@ -159,6 +164,7 @@ func (m *Machine) delete(name string) {
 	if m.phase != Ready || g == nil || g.state != Empty {
 		return
 	}
+
 	delete(m.groups, name)
 	m.out.Append = append(m.out.Append, GroupRecord{Group: name, Deleted: true})
 }
@@ -169,6 +175,7 @@ func (m *Machine) sorted() []*group {
 			return []*group{g}
 		}
 	}
+
 	list := slices.Collect(maps.Values(m.groups))
 	slices.SortFunc(list, func(a, b *group) int { return cmp.Compare(a.name, b.name) })
 	return list

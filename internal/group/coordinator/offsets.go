@@ -10,6 +10,7 @@ func (m *Machine) mayCommit(g *group, id, instance string, generation int32) wir
 	if generation < 0 && g.state == Empty {
 		return wire.None // the commit is from an admin tool or a consumer with manual assignment
 	}
+
 	_, code := g.find(id, instance)
 	switch {
 	case code != wire.None:
@@ -34,6 +35,7 @@ func (m *Machine) commit(r *wire.Commit, code wire.Code) wire.CommitReply {
 			m.touch(x)
 		}
 	}
+
 	reply := wire.CommitReply{Codes: make([]wire.Code, len(r.Offsets))}
 	for i, o := range r.Offsets {
 		switch {
@@ -58,6 +60,7 @@ func (m *Machine) forgetOffsets() {
 	if m.phase != Ready || m.topics == nil {
 		return
 	}
+
 	for _, g := range m.sorted() {
 		for _, o := range m.Committed(g.name) {
 			if !m.exists(o.TopicPartition) {
@@ -73,6 +76,7 @@ func (m *Machine) fetch(r *wire.Fetch, code wire.Code) wire.FetchReply {
 	if code != wire.None {
 		return reply
 	}
+
 	g := m.lookup(r.Group)
 	for _, p := range r.Partitions {
 		if o, ok := g.offsets[p]; ok {

@@ -13,6 +13,7 @@ func (m *Machine) prepare(g *group) {
 			m.answerSync(x, wire.SyncReply{Code: wire.RebalanceInProgress})
 		}
 	}
+
 	g.initial = g.state == Empty
 	g.grew = false
 	g.latest = m.now + g.rebalanceTimeout()
@@ -21,6 +22,7 @@ func (m *Machine) prepare(g *group) {
 		g.deadline = m.now + m.cfg.InitialDelay
 	}
 	g.state = Preparing
+
 	if m.now >= g.deadline {
 		m.endJoin(g)
 		return
@@ -44,6 +46,7 @@ func (m *Machine) tryCompleteJoin(g *group) {
 	if g.state != Preparing || g.initial || len(g.pending) > 0 && len(g.members) > 0 {
 		return
 	}
+
 	for _, x := range g.members {
 		if x.joining == 0 {
 			return
@@ -60,11 +63,14 @@ func (m *Machine) completeJoin(g *group) {
 			m.remove(g, x)
 		}
 	}
+
 	g.initial = false
 	if len(g.members) == 0 {
 		m.becomeEmpty(g)
 		return
 	}
+
+	// Only a member that awaits a JoinGroup response can lead.
 	if leader := g.member(g.leader); leader == nil || leader.joining == 0 {
 		i := slices.IndexFunc(g.members, func(x *member) bool { return x.joining != 0 })
 		if i < 0 {
@@ -73,10 +79,12 @@ func (m *Machine) completeJoin(g *group) {
 		}
 		g.leader = g.members[i].id
 	}
+
 	g.generation++
 	g.protocol = g.vote()
 	g.state = Completing
 	g.deadline = m.now + g.rebalanceTimeout()
+
 	for _, x := range g.members {
 		x.synced, x.assignment = false, nil
 		m.answerJoin(x, m.joinReply(g, x))
@@ -97,6 +105,7 @@ func (m *Machine) becomeEmpty(g *group) {
 func (m *Machine) remove(g *group, x *member) {
 	m.answerJoin(x, wire.JoinReply{Code: wire.UnknownMemberID, MemberID: x.id})
 	g.members = slices.DeleteFunc(g.members, func(y *member) bool { return y == x })
+
 	if g.leader == x.id {
 		g.leader = ""
 		if len(g.members) > 0 {
@@ -132,12 +141,14 @@ func (m *Machine) sync(id uint64, r *wire.Sync) {
 		m.reply(id, wire.SyncReply{Code: code})
 		return
 	}
+
 	m.touch(x)
 	x.synced = true
 	if g.state == Stable {
 		m.reply(id, wire.SyncReply{Assignment: x.assignment})
 		return
 	}
+
 	x.syncing = id
 	if x.id == g.leader {
 		m.assign(g, r)
@@ -151,8 +162,10 @@ func (m *Machine) assign(g *group, r *wire.Sync) {
 			x.assignment = a.Assignment
 		}
 	}
+
 	g.state = Stable
 	m.persist(g)
+
 	for _, x := range g.members {
 		m.answerSync(x, wire.SyncReply{Assignment: x.assignment})
 	}
@@ -162,6 +175,7 @@ func (m *Machine) heartbeat(r *wire.Heartbeat, down wire.Code) wire.Code {
 	if down != wire.None {
 		return down
 	}
+
 	g := m.lookup(r.Group)
 	x, code := g.find(r.MemberID, r.InstanceID)
 	switch {
@@ -170,6 +184,7 @@ func (m *Machine) heartbeat(r *wire.Heartbeat, down wire.Code) wire.Code {
 	case r.Generation != g.generation:
 		return wire.IllegalGeneration
 	}
+
 	m.touch(x)
 	if g.state == Preparing {
 		return wire.RebalanceInProgress
@@ -181,11 +196,14 @@ func (m *Machine) leave(r *wire.Leave, down wire.Code) wire.Code {
 	if down != wire.None {
 		return down
 	}
+
 	g := m.lookup(r.Group)
 	if r.InstanceID == "" && g.dropPending(r.MemberID) {
 		m.afterRemoval(g) // Kafka rebalances even a stable group here
 		return wire.None
 	}
+
+	// A request may name a static member by its instance id alone.
 	id := r.MemberID
 	if x := g.static(r.InstanceID); x != nil && id == "" {
 		id = x.id
@@ -194,6 +212,7 @@ func (m *Machine) leave(r *wire.Leave, down wire.Code) wire.Code {
 	if code != wire.None {
 		return code
 	}
+
 	m.remove(g, x)
 	m.afterRemoval(g)
 	return wire.None

@@ -14,6 +14,7 @@ func (m *Machine) expire() {
 	if m.phase != Ready {
 		return
 	}
+
 	for _, g := range m.sorted() {
 		m.expireMembers(g)
 		if m.now >= g.deadline {
@@ -34,6 +35,7 @@ func (m *Machine) expireMembers(g *group) {
 			gone = append(gone, x)
 		}
 	}
+
 	pending := len(g.pending)
 	for i := 0; i < len(g.pending); i++ {
 		if m.now >= g.pending[i].expires {
@@ -41,6 +43,7 @@ func (m *Machine) expireMembers(g *group) {
 			i--
 		}
 	}
+
 	for _, x := range gone {
 		m.remove(g, x)
 	}
@@ -59,6 +62,7 @@ func (m *Machine) expireSyncs(g *group) {
 			gone = append(gone, x)
 		}
 	}
+
 	g.deadline = Never
 	for _, x := range gone {
 		m.remove(g, x)
@@ -74,6 +78,7 @@ func (m *Machine) wake() Time {
 	if m.phase != Ready {
 		return next
 	}
+
 	for _, g := range m.groups {
 		for _, x := range g.members {
 			if !x.waits() {
