@@ -68,6 +68,7 @@ func (roles Roles) explainCandidates(e *strategy.Explanation, partition string) 
 		c := &e.Members[i]
 		r := roles[c.Member]
 		c.Draining = r.IsDraining(c.Draining)
+
 		switch {
 		case c == e.Holder() || c.Barred != "" && c.Barred != strategy.ObjectiveDraining:
 		case r.Name == HandsBack:

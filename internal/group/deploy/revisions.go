@@ -17,6 +17,7 @@ func (now Revisions) RebalancesSince(before Revisions) int {
 	for revision, n := range before {
 		lost += max(n-now[revision], 0)
 	}
+
 	if len(before) == 0 || len(before) == 1 && len(now) <= 1 && min(gained, lost) == 0 {
 		return 0 // the group only changed its size
 	}

@@ -84,6 +84,7 @@ func (roles Roles) Sentences(limit int) (list []string) {
 			list = append(list, id+" "+text)
 		}
 	}
+
 	if rest := len(list) - limit; rest > 1 {
 		list = append(list[:limit], fmt.Sprintf("%d more members wait or hand over", rest))
 	}
@@ -99,6 +100,7 @@ func (roles Roles) Show(members []strategy.Member) {
 		if r.Name != Predecessor {
 			continue
 		}
+
 		k := slices.IndexFunc(members, func(other strategy.Member) bool { return other.ID == r.Partner })
 		if k >= 0 {
 			m.Releasing = m.Owned
