@@ -18,6 +18,7 @@ func Absent(reads []string, states ...*strategy.Group) []string {
 	if len(states) == 0 {
 		return nil
 	}
+
 	var names []string
 	for _, name := range reads {
 		has := func(g *strategy.Group) bool { return Has(g, name) }
@@ -25,6 +26,7 @@ func Absent(reads []string, states ...*strategy.Group) []string {
 			names = append(names, name)
 		}
 	}
+
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
 		names = slices.DeleteFunc(names, func(name string) bool { return name == strategy.InputLabels })
 	}
@@ -71,6 +73,7 @@ func topicWithout(signal string, states []*strategy.Group) string {
 			has[t.Name] = has[t.Name] || topicHas(&t, signal)
 		}
 	}
+
 	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(has)), func(name string) bool { return has[name] })
 	if len(lacking) == 0 || len(lacking) == len(has) {
 		return ""
@@ -88,6 +91,7 @@ func absentTopics(a strategy.Assignor, states []*strategy.Group) (names []string
 	if !ok {
 		return nil
 	}
+
 	for _, name := range namer.NamedTopics() {
 		has := func(g *strategy.Group) bool {
 			return slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == name })

@@ -22,6 +22,7 @@ func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 	if len(others) == 0 || !p.Differs(g, live) {
 		return nil
 	}
+
 	// Drop each signal without which the result stays the same.
 	var needed []string
 	want := p.owners(g)
@@ -52,7 +53,7 @@ func (p Probe) DiffersFromAny(g *strategy.Group, variants ...*strategy.Group) bo
 	return false
 }
 
-// recurs reports whether two groups get the given owners again and again.
+// recurs reports whether two groups repeatedly get the given owners.
 func (p Probe) recurs(a, b *strategy.Group, ofA, ofB []int32) bool {
 	for range repeats {
 		if !slices.Equal(p.owners(b), ofB) || !slices.Equal(p.owners(a), ofA) {

@@ -28,12 +28,14 @@ func (p Probe) Sample(g *strategy.Group) *strategy.Group {
 	if err != nil || t.Len() <= maxProbed {
 		return g
 	}
+
 	s := sample{table: t, members: indexSet{}, partitions: map[int]indexSet{}}
 	s.members.spread(len(g.Members), sampleMembers)
 	s.addExtremePartitions()
 	s.addExtremeMembers()
 	s.addLabels()
 	s.fillTopics()
+
 	part := s.group()
 	if p.owners(part) == nil {
 		return g
@@ -109,6 +111,7 @@ func (s *sample) addExtremePartitions() {
 			found.add(signalPrefix+name, s.table.Base(i), values...)
 		}
 	}
+
 	for i := range found.indexes() {
 		topic, partition := s.table.Locate(i)
 		s.topic(topic)[int(partition)] = true
@@ -139,6 +142,7 @@ func (s *sample) addLabels() {
 			holders[label][value] = i
 		}
 	}
+
 	for _, byValue := range holders {
 		if len(byValue) > sampleMembers {
 			continue
@@ -156,6 +160,7 @@ func (s *sample) fillTopics() {
 		topics[i] = true
 	}
 	topics.spread(len(s.table.Group.Topics), sampleTopics)
+
 	selected := func(member int32) bool { return s.members[int(member)] }
 	for _, i := range topics.sorted() {
 		s.topic(i).spread(int(s.table.Group.Topics[i].Partitions), samplePartitions/len(topics))
@@ -170,6 +175,7 @@ func (s *sample) fillTopics() {
 func (s *sample) group() *strategy.Group {
 	whole := s.table.Group
 	g := &strategy.Group{Name: whole.Name, Generation: whole.Generation, Leader: whole.Leader}
+
 	owned := map[int][]strategy.TopicPartition{}
 	topics := slices.Sorted(maps.Keys(s.partitions))
 	for _, i := range topics {
@@ -181,6 +187,7 @@ func (s *sample) group() *strategy.Group {
 			owned[owner] = append(owned[owner], strategy.TopicPartition{Topic: t.Name, Partition: int32(number)})
 		}
 	}
+
 	for i, m := range whole.Members {
 		if !s.members[i] && m.ID != whole.Leader {
 			continue

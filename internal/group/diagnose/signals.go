@@ -30,6 +30,7 @@ func OtherSignals(g *strategy.Group, declared []string) []string {
 			found[strategy.SignalUptime] = true
 		}
 	}
+
 	for _, name := range declared {
 		delete(found, name)
 	}
@@ -41,6 +42,7 @@ func WithoutSignals(g *strategy.Group, names ...string) *strategy.Group {
 	if len(names) == 0 {
 		return g
 	}
+
 	rest := *g
 	rest.Topics, rest.Members = slices.Clone(g.Topics), slices.Clone(g.Members)
 	for i := range rest.Topics {

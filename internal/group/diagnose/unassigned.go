@@ -68,12 +68,14 @@ func (u Unassigned) Warning() string {
 	if len(u.Partitions) == 0 {
 		return ""
 	}
+
 	var reasons []string
 	for _, reason := range strategy.Reasons() {
 		if n := u.Reasons[reason]; n > 0 {
 			reasons = append(reasons, fmt.Sprintf("%d %s", n, reason))
 		}
 	}
+
 	text := fmt.Sprintf("partitions without an owner (%s): %s", strings.Join(reasons, ", "), u.names())
 	if u.Hint != "" {
 		text += "; " + u.Hint
