@@ -17,6 +17,7 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 	if len(ahead) == 0 {
 		return nil
 	}
+
 	waiting := map[string][]strategy.TopicPartition{}
 	consider := func(to string, at strategy.TopicPartition) {
 		via, ok := ahead[at]
@@ -25,6 +26,7 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 			waiting[to] = append(waiting[to], at)
 		}
 	}
+
 	for to, list := range a.Members {
 		for _, at := range partitionlist.Flatten(list) {
 			if ownerOf(t, at) == strategy.NoOwner { // skip a partition that stays with its current owner
@@ -35,6 +37,7 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 	for _, u := range a.Unassigned {
 		consider(u.For, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 	}
+
 	return p.allowed(a, reportable(a, waiting), ahead)
 }
 
@@ -51,6 +54,7 @@ func (p *postponer) headStarts() map[strategy.TopicPartition]int {
 			if !known || !t.Subscribed(i, topic) || m.Draining {
 				continue
 			}
+
 			owner := ownerOf(t, at)
 			if owner == strategy.NoOwner || p.releasing[at] || owner >= 0 && p.join.Members[owner].Draining {
 				ahead[at] = i
@@ -68,6 +72,7 @@ func (p *postponer) allowed(
 	for _, u := range a.Unassigned {
 		incoming[u.For]++
 	}
+
 	slices.SortFunc(wanted, strategy.TopicPartition.Compare)
 	detours := map[strategy.TopicPartition]string{}
 	for _, at := range wanted {

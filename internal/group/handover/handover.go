@@ -90,6 +90,7 @@ func announce(
 	if !a.Withholds() {
 		return nil
 	}
+
 	timing.fill()
 	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
 	s.members()
@@ -98,6 +99,7 @@ func announce(
 			s.look(u)
 		}
 	}
+
 	if within.Limit != nil {
 		for m, count := range overlaps(t, a) {
 			s.atOnce = s.atOnce || count > within.Limit(m)
@@ -112,6 +114,7 @@ func overlaps(t *strategy.Table, a *strategy.Assignment) map[int]int {
 	if !a.Withholds() {
 		return nil
 	}
+
 	gains, losses := make([]int, len(t.Group.Members)), make([]int, len(t.Group.Members))
 	for i, to := range t.Owners(a) {
 		from := t.Owner(i)
@@ -122,6 +125,7 @@ func overlaps(t *strategy.Table, a *strategy.Assignment) map[int]int {
 			losses[from]++
 		}
 	}
+
 	counts := map[int]int{}
 	for m := range gains {
 		member := &t.Group.Members[m]
@@ -172,9 +176,11 @@ func (s *withheldPartitions) look(u *strategy.Unassigned) {
 	if u.For != "" {
 		s.coming[u.For] = append(s.coming[u.For], p)
 	}
+
 	if s.fresh && !s.foreign {
 		return // no further owner can change the schedule
 	}
+
 	topic, ok := s.table.Topic(u.Topic)
 	if !ok || s.releasing[p] {
 		return
@@ -198,6 +204,7 @@ func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.U
 	if s.fresh && !s.atOnce {
 		f.After = s.timing.After
 	}
+
 	hints := map[string]protocol.UserData{}
 	for id, follows := range s.follows {
 		// Skip a member whose user data has no room for hints. It then behaves

@@ -36,6 +36,7 @@ func newPostponer(j *protocol.Join, t *strategy.Table, a *strategy.Assignment, p
 		join: j, table: t, within: policy.Within, units: sharedUnits(t, a, policy.Units),
 		prepares: map[string]bool{}, done: map[move]bool{}, releasing: map[strategy.TopicPartition]bool{},
 	}
+
 	for i, prep := range j.Preparations {
 		m := &j.Members[i]
 		p.prepares[m.ID] = prep.Enabled
@@ -62,6 +63,7 @@ func sharedUnits(
 	if provider == nil {
 		return nil
 	}
+
 	first := map[memberUnit]int{}
 	names := map[strategy.TopicPartition]string{}
 	for i, to := range Destinations(t, a) {
@@ -70,6 +72,7 @@ func sharedUnits(
 		if to < 0 || unit.name == "" {
 			continue
 		}
+
 		other, seen := first[unit]
 		if !seen {
 			first[unit] = i
@@ -93,12 +96,15 @@ func (p *postponer) postpone(
 	for at, via := range detours {
 		next[PartitionNumber(t, at)] = members[via]
 	}
+
 	moves := p.unpreparedMoves(a, next)
 	p.keepLimits(moves, next)
+
 	waiting := map[string][]strategy.TopicPartition{}
 	for m, parts := range moves {
 		waiting[m.to] = append(waiting[m.to], parts...)
 	}
+
 	postponed := map[strategy.TopicPartition]string{}
 	for _, at := range reportable(a, waiting) {
 		postponed[at] = t.Group.Members[ownerOf(t, at)].ID
@@ -113,12 +119,14 @@ func (p *postponer) unpreparedMoves(a *strategy.Assignment, next []int32) map[mo
 	unprepared := map[move]bool{}
 	urgent := map[move]bool{}
 	scattered := p.scatteredUnits(next)
+
 	for _, u := range a.Unassigned {
 		at := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 		i := PartitionNumber(p.table, at)
 		if u.Reason != strategy.ReasonWithheld || !p.prepares[u.For] || i < 0 {
 			continue
 		}
+
 		single := move{to: u.For, partition: at}
 		m := single
 		if unit := p.units[at]; unit != "" {
@@ -128,6 +136,7 @@ func (p *postponer) unpreparedMoves(a *strategy.Assignment, next []int32) map[mo
 		unprepared[m] = unprepared[m] || !p.done[single]
 		urgent[m] = urgent[m] || !p.mayStay(i) || scattered(i)
 	}
+
 	maps.DeleteFunc(moves, func(m move, _ []strategy.TopicPartition) bool { return urgent[m] || !unprepared[m] })
 	return moves
 }
@@ -149,6 +158,7 @@ func (p *postponer) scatteredUnits(next []int32) func(partition int) bool {
 	if together == nil {
 		return func(int) bool { return false }
 	}
+
 	owners, scattered := map[memberUnit]int{}, map[memberUnit]bool{}
 	for i, to := range next {
 		unit := memberUnit{to, together(i)}
@@ -157,6 +167,7 @@ func (p *postponer) scatteredUnits(next []int32) func(partition int) bool {
 		}
 		owners[unit] = p.table.Owner(i)
 	}
+
 	return func(i int) bool { return scattered[memberUnit{next[i], together(i)}] }
 }
 

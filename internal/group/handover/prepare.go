@@ -21,6 +21,7 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	if err != nil {
 		return g // the assignor reports the invalid group
 	}
+
 	expecting, releasing := map[int][]strategy.TopicPartition{}, map[int][]strategy.TopicPartition{}
 	for i, prep := range j.Preparations {
 		for _, p := range partitionlist.Flatten(prep.Running, prep.Done) {
@@ -30,6 +31,7 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 			}
 		}
 	}
+
 	pinned := &strategy.Group{
 		Name: g.Name, Generation: g.Generation, Leader: g.Leader, Topics: g.Topics, Members: slices.Clone(g.Members),
 	}
