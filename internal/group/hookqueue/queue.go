@@ -76,6 +76,7 @@ func (q *Queue) run() {
 		next := q.queue[0]
 		q.queue, q.began = q.queue[1:], time.Now()
 		q.mu.Unlock()
+
 		late := time.AfterFunc(q.Timeout, func() {
 			if q.OnHang != nil {
 				q.OnHang(next.name)
@@ -84,6 +85,7 @@ func (q *Queue) run() {
 		next.call()
 		late.Stop()
 		close(next.done)
+
 		q.mu.Lock()
 		q.began = time.Now()
 		q.mu.Unlock()
@@ -100,6 +102,7 @@ func (q *Queue) Await(done <-chan struct{}) bool {
 		if left <= 0 {
 			return false
 		}
+
 		select {
 		case <-done:
 			return true
@@ -117,6 +120,7 @@ func (q *Queue) Close() {
 	q.closed, q.queue = true, nil
 	running, idle := q.running, q.idle
 	q.mu.Unlock()
+
 	if running {
 		q.Await(idle)
 	}
