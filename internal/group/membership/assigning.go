@@ -21,6 +21,7 @@ func (m *Machine) compute(r *wire.JoinReply) {
 	if c.Generation <= m.led.Generation && !reflect.DeepEqual(c, m.led) {
 		c.Reissue++
 	}
+
 	m.led = c
 	m.out.Compute = &c
 	if m.state != Leaving {
@@ -33,6 +34,7 @@ func (m *Machine) computed(in Computed) {
 	if !m.completing || m.awaitsRound() || in.Generation != m.round || in.Reissue != m.led.Reissue {
 		return // the result belongs to an earlier rebalance
 	}
+
 	if in.Err != nil {
 		// The group accepts no commits until it has an assignment, which this
 		// leader cannot supply. So the partitions are lost, not revoked.
@@ -43,6 +45,7 @@ func (m *Machine) computed(in Computed) {
 		}
 		return
 	}
+
 	m.plan = []assignedTopic{} // a non-nil m.plan marks this member as the leader
 	for _, t := range sortedCounts(in.Topics) {
 		m.plan = append(m.plan, assignedTopic{TopicCount: t})
@@ -51,6 +54,7 @@ func (m *Machine) computed(in Computed) {
 	if in.Withheld {
 		m.overdue = m.now + m.cfg.Rebalance
 	}
+
 	if f := m.inFlight[slotGroup]; f != nil { // abandon the in-flight heartbeat, which SyncGroup makes redundant
 		m.inFlight[slotGroup] = nil
 	}
@@ -63,6 +67,7 @@ func (m *Machine) sendSync(s wire.Sync) {
 	s.InstanceID = m.cfg.InstanceID
 	s.Generation = m.round
 	s.Protocol = m.protocol
+
 	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+slack, s)
 	if m.state != Leaving {
 		m.becomeSyncing()

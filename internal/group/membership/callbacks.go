@@ -35,6 +35,7 @@ func (m *member) loseSome(s set, in int32) {
 	if len(s) == 0 {
 		return
 	}
+
 	m.callbacks.unsettled = true
 	if in != strategy.NoGeneration {
 		m.callbacks.lostIn = in
@@ -42,6 +43,7 @@ func (m *member) loseSome(s set, in int32) {
 	if f := m.inFlight[slotCommit]; f != nil {
 		f.lost = f.lost.plus(s)
 	}
+
 	if m.callbacks.running != nil {
 		touched := s.and(m.callbacks.running.Partitions)
 		whole := len(touched) == len(m.callbacks.running.Partitions) && m.callbacks.running.Kind != Lost
@@ -56,6 +58,7 @@ func (m *member) loseSome(s set, in int32) {
 			s = s.minus(touched)
 		}
 	}
+
 	m.stop(s)
 	m.lost = m.lost.plus(s)
 	m.retained = m.retained.minus(s)
@@ -91,6 +94,7 @@ func (m *member) reconcile() {
 		return
 	}
 	m.callbacks.unsettled = false
+
 	if m.callbacks.running == nil {
 		live := m.announced.minus(m.lost)
 		if len(m.lost) > 0 {
@@ -104,6 +108,7 @@ func (m *member) reconcile() {
 			m.run(Assign, added, m.callbackDeadline())
 		}
 	}
+
 	fresh := m.announced.and(m.keeps()).minus(m.started).minus(m.lost)
 	if m.callbacks.running != nil {
 		fresh = fresh.minus(m.callbacks.running.Partitions)
@@ -159,6 +164,7 @@ func (m *member) run(kind Kind, s set, deadline Time) {
 	if kind != Assign {
 		m.callbacks.running.Gone = s.filter(m.gone).plus(s.and(m.replaced))
 	}
+
 	m.out.Callback = m.callbacks.running
 }
 
@@ -237,10 +243,12 @@ func (m *member) emitPrefetch() {
 		return
 	}
 	m.prefetchStale = false
+
 	ahead := m.coming.plus(m.assigned.minus(m.announced))
 	if slices.Equal(ahead, m.prefetching) {
 		return
 	}
+
 	m.prefetching = ahead
 	list := []strategy.TopicPartition(ahead)
 	m.out.Coming = &list
@@ -259,6 +267,7 @@ func (m *member) released() bool {
 	if len(m.announced.minus(m.lost).minus(m.assigned)) > 0 {
 		return false
 	}
+
 	for _, c := range m.commits.pending {
 		for i, o := range c.Offsets {
 			if c.open[i] && !m.assigned.has(o.TopicPartition) {

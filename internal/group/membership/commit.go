@@ -73,10 +73,12 @@ func (m *member) handleCommitInput(in Commit) {
 			c.settle(i, wire.UnknownMemberID)
 		}
 	}
+
 	if c.left == 0 {
 		m.out.Answers = append(m.out.Answers, Answer{ID: c.ID, Codes: c.codes})
 		return
 	}
+
 	m.commits.pending = append(m.commits.pending, c)
 	if m.cfg.SingleAttempt { // the caller has its own backoff
 		m.commits.sendAt = m.now
@@ -92,6 +94,7 @@ func (m *member) failAttempt(upTo uint64, code wire.Code) {
 	if !m.cfg.SingleAttempt {
 		return
 	}
+
 	for _, c := range m.commits.pending {
 		for i := range c.Offsets {
 			if c.open[i] && c.number <= upTo {
@@ -148,6 +151,7 @@ func (m *member) answerCommits() {
 		if c.left > 0 {
 			return false
 		}
+
 		m.out.Answers = append(m.out.Answers, Answer{ID: c.ID, Codes: c.codes})
 		for _, i := range slices.Sorted(maps.Keys(c.ignored)) {
 			if c.codes[i] == wire.None {
@@ -355,6 +359,7 @@ func (m *member) recordResult(f *inFlightRequest, o wire.Offset, code wire.Code)
 	if f.lost.has(p) || f.due[p].start || f.due[p].renewal {
 		return
 	}
+
 	if high, ok := m.commits.high[p]; code == wire.None && (!ok || o.Offset >= high.Offset || f.due[p].rewind) {
 		m.commits.high[p] = o
 	}

@@ -28,6 +28,7 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 	if f.void {
 		return
 	}
+
 	for _, o := range f.body.(wire.Commit).Offsets {
 		if before, some := m.commits.doubtful[o.TopicPartition]; some && before != o.Offset || o.Metadata != "" {
 			m.commits.doubtful[o.TopicPartition] = several
@@ -35,6 +36,7 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 		}
 		m.commits.doubtful[o.TopicPartition] = o.Offset
 	}
+
 	m.commits.repairAt = m.now + m.cfg.Request
 	m.commits.unanswered++
 }

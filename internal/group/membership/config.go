@@ -225,6 +225,7 @@ func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 		d *= 2
 	}
 	d = min(d, c.RetryMax)
+
 	x := c.Seed + salt*0x9e3779b97f4a7c15 + uint64(attempt) // splitmix64
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
 	x = (x ^ x>>27) * 0x94d049bb133111eb

@@ -64,6 +64,7 @@ func NewConsumer(cfg Config) (*ConsumerMachine, error) {
 		return nil, err
 	}
 	cfg.MaxHold = cmp.Or(cfg.MaxHold, cfg.Rebalance/3)
+
 	m := &ConsumerMachine{interval: cfg.Heartbeat}
 	m.init(cfg, m)
 	m.releaseTime = min(cfg.Rebalance/10, maxReleaseTime)
@@ -217,6 +218,7 @@ func (m *ConsumerMachine) replied(in Replied) {
 	if f == nil {
 		return
 	}
+
 	switch body := in.Body.(type) {
 	case wire.FindCoordinatorReply:
 		m.handleFindCoordinator(body)
@@ -265,6 +267,7 @@ func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.found(r) {
 		return
 	}
+
 	m.urgent = true
 	switch m.state {
 	case Discovering:
@@ -297,6 +300,7 @@ func (m *ConsumerMachine) resolve() {
 	if m.state == Leaving || m.metadataBy > 0 {
 		return
 	}
+
 	given := m.byName(m.granted)
 	m.retain(m.retainable(m.assigned.minus(given)), given)
 	m.assign(given)
@@ -351,6 +355,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 	if slices.Contains(codes, wire.GroupIDNotFound) {
 		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
 	}
+
 	switch code := m.committed(f, codes); {
 	case code == wire.None, code.Kind() == wire.Transient:
 	case code == wire.UnknownMemberID:
@@ -394,10 +399,12 @@ func (m *ConsumerMachine) byName(s set) set {
 	if len(s) == 0 {
 		return nil
 	}
+
 	names := make(map[string]string, len(m.known))
 	for _, t := range m.known {
 		names[string(t.ID[:])] = t.Topic
 	}
+
 	var named set
 	for _, p := range s {
 		if name, ok := names[p.Topic]; ok {

@@ -51,6 +51,7 @@ func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 	for _, u := range unstarted {
 		d.unstarted[u.Topic] = u
 	}
+
 	if m.state == Down {
 		d.topics = slices.Sorted(maps.Keys(d.unstarted))
 	}
@@ -73,6 +74,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 		m.continueDeferral()
 		return false
 	}
+
 	d.describing = true
 	m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	return true
@@ -81,6 +83,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	m.deferred.describing = false
+
 	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
@@ -93,6 +96,7 @@ func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	case m.cfg.InstanceID != "": // the member may own partitions, which a wait would cost it
 		m.deferred.topics = nil
 	}
+
 	m.continueDeferral()
 }
 

@@ -129,12 +129,14 @@ func (m *ConsumerMachine) describeGroup() {
 
 func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
+
 	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
 	if self >= 0 && m.cfg.Rack == "" && r.Members[self].Rack != "" && !m.rackReported {
 		m.rackReported = true
 		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker keeps the rack %q of this instance id's "+
 			"previous member; set Rack, or restart once with LeaveOnClose set to LeaveAlways", r.Members[self].Rack))
 	}
+
 	switch {
 	case m.state == Leaving:
 	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Transient:
@@ -174,6 +176,7 @@ func (m *ConsumerMachine) describeFailed(code wire.Code) {
 		m.usePlain(describeRetry, Plain{Code: code})
 		return
 	}
+
 	m.move.failed, m.move.wanted = true, true
 	m.retry()
 }
@@ -334,6 +337,7 @@ func (m *ConsumerMachine) heartbeatDelay() Time {
 	if m.generation == strategy.NoGeneration {
 		return 0
 	}
+
 	if v.outdatedAt > 0 {
 		d = min(d, max(outdatedPulse, (m.beatAt-v.outdatedAt)/4))
 	}

@@ -122,6 +122,7 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	if request.Epoch >= wire.JoinEpoch {
 		m.discountRefused(f.sent, r.Code)
 	}
+
 	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
@@ -139,6 +140,7 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 		m.contact, m.confirmed = f.sent, f.sent
 		m.accepted(r)
 	}
+
 	m.throttle(r.Throttle)
 }
 
@@ -150,6 +152,7 @@ func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
 	}
+
 	m.unacked = m.repeated
 	m.urgent = true
 	m.fullUntil = m.now + m.cfg.Session
@@ -227,10 +230,12 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 	if m.cfg.RefreshWait == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
 	}
+
 	kept := map[string]bool{}
 	for _, p := range m.byName(m.granted) {
 		kept[p.Topic] = true
 	}
+
 	dropped := func(p strategy.TopicPartition) bool { return !kept[p.Topic] && m.subscribes(p.Topic) }
 	if slices.ContainsFunc(m.byName(before), dropped) {
 		m.out.Refresh, m.metadataBy = true, m.now+m.cfg.RefreshWait
@@ -337,6 +342,7 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 		// epoch for fencing.
 		m.evict = wire.LeaveEpoch
 	}
+
 	m.lose()
 	switch m.state {
 	case Stable:
@@ -351,6 +357,7 @@ func (m *ConsumerMachine) lose() {
 	if m.inFlight[slotGroup] != nil {
 		m.closeLane(Group) // the in-flight request belongs to the old membership
 	}
+
 	m.granted = nil
 	m.unreleased = nil
 	m.acked = nil

@@ -23,6 +23,7 @@ func (m *ConsumerMachine) advanceParting() {
 	if m.parting == nil {
 		return
 	}
+
 	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.partBy
 	if done || late || !m.mayPart() {
@@ -49,11 +50,13 @@ func (m *ConsumerMachine) advanceLeaving() {
 	if m.hurry() {
 		m.mutedUntil = 0
 	}
+
 	_, refused := errors.AsType[wire.Code](m.leave.err)
 	tell := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
 	if tell && late {
 		tell, m.leave.code = false, wire.RequestTimedOut
 	}
+
 	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	switch {
 	case m.node < 0 && (tell || !clean) && !late:

@@ -63,6 +63,7 @@ func (m *ConsumerMachine) followRegex() {
 	if len(implied) == 0 {
 		return
 	}
+
 	for _, p := range m.assigned {
 		if implied[p.Topic] > 0 {
 			implied[p.Topic] = m.now + regexPatience

@@ -22,6 +22,7 @@ func (m *member) describe(until Time) string {
 	if m.generation != strategy.NoGeneration {
 		fmt.Fprintf(&b, " generation=%d", m.generation)
 	}
+
 	fmt.Fprintf(&b, " works on %s", DescribePartitions(m.started))
 	if len(m.retained) > 0 {
 		fmt.Fprintf(&b, "; until %d ms on %s", until.Milliseconds(), DescribePartitions(m.retained))
@@ -41,6 +42,7 @@ func DescribePartitions(list []strategy.TopicPartition) string {
 	if len(list) == 0 {
 		return "nothing"
 	}
+
 	var b strings.Builder
 	for i := 0; i < len(list); {
 		if i == 0 || list[i].Topic != list[i-1].Topic {
@@ -51,6 +53,7 @@ func DescribePartitions(list []strategy.TopicPartition) string {
 		} else {
 			b.WriteByte(' ')
 		}
+
 		k := i
 		for k+1 < len(list) && list[k+1].Topic == list[k].Topic && list[k+1].Partition == list[k].Partition+1 {
 			k++

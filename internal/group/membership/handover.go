@@ -35,11 +35,13 @@ type announcedRound struct {
 func (m *Machine) follow(given set, userData []byte) {
 	gives := m.claimed.minus(given)
 	m.becomeStable()
+
 	interval := m.heartbeatInterval()
 	m.heartbeatAt = m.now + interval/2 + m.cfg.backoffPart(interval/2, m.requests)
 	if m.cfg.Steady {
 		m.heartbeatAt = m.now + interval
 	}
+
 	hint := m.announcement(userData)
 	m.coming = newSet(hint.Coming).minus(given).minus(m.announced).filter(m.mayCome)
 	retainable := m.retainable(gives)
@@ -47,9 +49,11 @@ func (m *Machine) follow(given set, userData []byte) {
 	if hint.FollowUp != nil {
 		m.schedule(hint.FollowUp)
 	}
+
 	m.followPostponed(hint.Postponed)
 	m.followRole(hint.Succession)
 	m.followTrial(gives)
+
 	if len(gives) == 0 {
 		return
 	}
@@ -124,6 +128,7 @@ func (m *Machine) revokeWait() time.Duration {
 		long = min(foreignRevoke, m.cfg.Rebalance/8)
 		wait = long
 	}
+
 	if !m.cfg.handsOver() || m.callbacks.revokeTook > max(long, m.roundCost()) {
 		return 0
 	}
@@ -181,6 +186,7 @@ func (m *Machine) advanceParting() {
 	if m.parting == nil {
 		return
 	}
+
 	lone := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
 	late := m.now >= m.partBy
 	if lone || !m.mayPart() || late || len(m.announced) == len(m.lost) {

@@ -28,6 +28,7 @@ func (m *Machine) advanceLeaving() {
 	}
 	late = late || m.leave.cutOff
 	m.hurry()
+
 	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	if clean && !m.awaitsMemberID() || late {
 		m.quitRound()
@@ -36,6 +37,7 @@ func (m *Machine) advanceLeaving() {
 	if leaveGroup && late {
 		leaveGroup, m.leave.code = false, wire.RequestTimedOut
 	}
+
 	switch {
 	case m.node < 0 && (leaveGroup || len(m.commits.pending) > 0) && !late:
 		m.locate()
@@ -103,9 +105,11 @@ func (m *Machine) sendLeaveGroup() {
 	if m.inFlight[slotLeave] != nil || m.now < m.retryAt {
 		return
 	}
+
 	if m.inFlight[slotCommit] != nil { // nobody waits for it any more, and it would hold up the connection
 		m.closeLane(Offsets)
 	}
+
 	m.leave.requested = true
 	m.send(slotLeave, Offsets, m.generation, m.cfg.Request, wire.Leave{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID,

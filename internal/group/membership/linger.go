@@ -37,6 +37,7 @@ func (m *member) mayReserve() bool {
 		m.out.ReserveAgain = true
 		return false
 	}
+
 	clean := len(m.announced) == 0 && len(m.commits.pending) == 0
 	m.out.ReserveAgain = m.lingering() && !clean
 	return m.lingering() && clean
@@ -67,6 +68,7 @@ func (m *ConsumerMachine) reserve(wanted set) {
 	if !m.mayReserve() {
 		return
 	}
+
 	if m.linger.until == 0 {
 		m.linger.until = m.now + reservePatience
 	}
@@ -74,6 +76,7 @@ func (m *ConsumerMachine) reserve(wanted set) {
 	for _, t := range wanted.lists() {
 		m.linger.topics = append(m.linger.topics, t.Topic)
 	}
+
 	m.setReserved(wanted.and(m.byName(m.granted)))
 	m.urgent, m.out.ReserveAgain = true, m.now < m.linger.until
 }

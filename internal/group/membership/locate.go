@@ -33,6 +33,7 @@ func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.found(r) {
 		return
 	}
+
 	unexpected := m.unexpected
 	m.unexpected = false
 	switch m.state {

@@ -66,6 +66,7 @@ func New(cfg Config) (*Machine, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+
 	const none = strategy.NoGeneration
 	m := &Machine{lostGeneration: none, round: none, seen: none, userData: map[string][]byte{}}
 	m.init(cfg, m)
@@ -79,6 +80,7 @@ func New(cfg Config) (*Machine, error) {
 // expires overdue requests first.
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
+
 	if m.state != Ended {
 		m.expire()
 		m.handleInput(in)
@@ -89,6 +91,7 @@ func (m *Machine) Step(now Time, in Input) Output {
 		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.rejoinReason == (Reason{}) &&
 			len(m.assigned) == 0 && len(m.announced) == 0
 	}
+
 	m.out.Wake = m.wake()
 	return m.out
 }
@@ -203,6 +206,7 @@ func (m *Machine) replied(in Replied) {
 	if f == nil {
 		return
 	}
+
 	switch body := in.Body.(type) {
 	case wire.FindCoordinatorReply:
 		m.handleFindCoordinator(body)
@@ -288,5 +292,6 @@ func (m *Machine) wake() Time {
 	if m.health() == protocol.HealthFailing {
 		ask = m.trial.askAt
 	}
+
 	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner, ask, m.trial.restUntil)
 }

@@ -101,6 +101,7 @@ func (m *member) loseAll() {
 	m.generation = strategy.NoGeneration
 	m.coming = nil
 	m.completing = false
+
 	m.loseSome(m.announced, last)
 	m.cancelPreparing()
 	m.assign(nil)

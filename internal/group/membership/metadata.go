@@ -86,6 +86,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	if o.Policy != nil {
 		u.Policy = o.Policy()
 	}
+
 	j := protocol.Joiner{Name: o.Name, Protocol: o.Protocol, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
 	j.Previous.Generation = m.generation
 	if !m.cfg.cooperative() || o.Name == protocol.StickyName {

@@ -14,6 +14,7 @@ func newSet(list []strategy.TopicPartitions) set {
 	for i := range list {
 		n += len(list[i].Partitions)
 	}
+
 	s := make(set, 0, n)
 	for _, tp := range list {
 		for _, p := range tp.Partitions {
@@ -89,6 +90,7 @@ func (s set) merge(t set, take func(out set, c int, p strategy.TopicPartition) s
 		case i < len(s):
 			c = s[i].Compare(t[k])
 		}
+
 		if c <= 0 {
 			out = take(out, c, s[i])
 			i++

@@ -44,6 +44,7 @@ func (m *Machine) followPostponed(hint *protocol.Postponed) {
 		p.incoming = newSet(hint.Incoming).minus(m.assigned)
 		m.heartbeatAt = min(m.heartbeatAt, m.now+m.heartbeatDelay())
 	}
+
 	expected := p.incoming.plus(m.coming).plus(m.assigned.minus(m.announced))
 	possible := p.incoming.filter(func(tp strategy.TopicPartition) bool { return m.cfg.Prepares && m.mayCome(tp) })
 	p.wanted = p.wanted.and(expected).plus(possible)
@@ -65,6 +66,7 @@ func (m *Machine) reportPrepared() {
 	if len(p.incoming.and(p.done).minus(p.reported)) == 0 {
 		return
 	}
+
 	wait := m.cfg.Gather
 	if len(p.incoming.minus(p.done)) > 0 {
 		wait = preparedGather

@@ -38,9 +38,11 @@ func (m *member) send(slot int, lane Lane, generation int32, wait time.Duration,
 	if m.inFlight[slot] != nil {
 		panic("membership: two requests in one slot: " + wire.Describe(body))
 	}
+
 	m.requests++
 	m.inFlight[slot] = &inFlightRequest{id: m.requests, lane: lane, body: body, memberID: m.memberID,
 		generation: generation, sent: m.now, deadline: m.now + wait}
+
 	request := Request{ID: m.requests, Lane: lane, Node: m.node, Body: body}
 	if m.sessionKind == sessionShort {
 		request.ShortSession = m.session()
@@ -75,6 +77,7 @@ func (m *member) drop(lane Lane) (some bool) {
 			}
 		}
 	}
+
 	// Also remove this connection's requests from the current step's output.
 	kept := m.out.Requests[:0]
 	for _, r := range m.out.Requests {
@@ -147,11 +150,13 @@ func (m *member) wakeAt(times ...Time) Time {
 	if m.state == Ended {
 		return at
 	}
+
 	consider := func(matters bool, t Time) {
 		if matters && t > m.now {
 			at = min(at, t)
 		}
 	}
+
 	for _, f := range m.inFlight {
 		if f != nil {
 			at = min(at, f.deadline)

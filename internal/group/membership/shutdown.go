@@ -57,6 +57,7 @@ func (m *member) beginLeaving(l leaving) {
 		l.handedOver = l.deadline > m.parting.deadline
 		l.deadline = m.parting.deadline
 	}
+
 	m.leave = l
 	m.parting = nil
 	m.coming = nil
@@ -77,9 +78,11 @@ func (m *member) hurry() bool {
 	if m.leave.cutOff {
 		m.settleAll(wire.RequestTimedOut)
 	}
+
 	if m.leave.hurried || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {
 		return false
 	}
+
 	m.leave.hurried, m.retryAt = true, 0
 	m.settleAll(wire.RequestTimedOut)
 	for _, f := range m.inFlight {
@@ -112,6 +115,7 @@ func (m *member) fail(err error) {
 	if code := wire.None; errors.As(err, &code) {
 		m.callbacks.lossCode = code
 	}
+
 	m.machine.lose()
 	if m.state == Leaving {
 		m.leave.err, m.leave.leaveGroup = err, false

@@ -56,14 +56,17 @@ func (m *Machine) maybeHeartbeat() {
 		m.inFlight[slotGroup] != nil || m.now < m.heartbeatAt {
 		return
 	}
+
 	generation := m.generation
 	if m.completing {
 		generation = m.round
 	}
+
 	m.heartbeatAt = m.now + m.heartbeatDelay()
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
 	}
+
 	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.session()/2), wire.Heartbeat{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation,
 	})

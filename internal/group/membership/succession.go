@@ -54,6 +54,7 @@ func (m *Machine) followRole(s protocol.Succession) {
 	if r.since == 0 {
 		r.since = max(m.now, 1)
 	}
+
 	if m.parting != nil && s.Role.Outgoing() {
 		m.partBy = m.parting.deadline - m.cfg.Leave/3
 	}

@@ -98,6 +98,7 @@ func (m *Machine) enter(generation int32) {
 func (m *Machine) apply(given set, userData []byte) {
 	last := m.generation
 	m.enter(m.round)
+
 	if m.state != Leaving {
 		m.out.Assigned = &Assigned{
 			Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData,
@@ -105,11 +106,13 @@ func (m *Machine) apply(given set, userData []byte) {
 		}
 		m.awaitUserData()
 	}
+
 	if m.missed {
 		m.callbacks.lossCode = wire.IllegalGeneration
 		m.loseSome(m.announced.minus(given), last)
 	}
 	m.missed = false
+
 	if m.state == Leaving {
 		return // a leaving member needs only the generation, to commit
 	}
@@ -136,14 +139,17 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
 		return false // raw user data carries no checksum
 	}
+
 	u, _, err := protocol.DecodeUserData(a.UserData)
 	if (err != nil || u.Checksum == 0) && m.cfg.OwnAssignors && (len(m.cfg.Labels) > 0 || m.cfg.Capacity > 1) {
 		return true // a leader that runs Sarama may use labels and capacities, yet send no checksum
 	}
+
 	if len(a.UserData) > 0 {
 		return err == nil && (u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
 			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
 	}
+
 	if a.Version != protocol.Newest {
 		return false // the leader is another client, which sends no checksum
 	}

@@ -35,6 +35,7 @@ func (m *member) forgetTopics(gone []string) {
 	for _, t := range gone {
 		m.ended[t] = true
 	}
+
 	maps.DeleteFunc(m.ended, func(t string, _ bool) bool { return m.subscribes(t) || !has[t] })
 	maps.DeleteFunc(m.ids, func(t string, _ [16]byte) bool { return !m.subscribes(t) && !has[t] })
 }

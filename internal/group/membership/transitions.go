@@ -31,6 +31,7 @@ func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
 	m.joinAt = joinAt
 	m.completing = false
 	m.release()
+
 	if !m.cfg.cooperative() {
 		m.assign(nil)
 		if m.callbacks.running != nil && m.callbacks.running.Kind == Assign {
@@ -72,6 +73,7 @@ func (m *Machine) lose() {
 	if m.generation != strategy.NoGeneration {
 		m.lostGeneration = m.generation
 	}
+
 	m.round = strategy.NoGeneration
 	m.seen = strategy.NoGeneration
 	m.missed = false
@@ -105,10 +107,12 @@ func (m *member) loseCoordinator() {
 	if m.awaitsRound() {
 		m.contact = m.now // the session timeout does not run while a join or sync is pending
 	}
+
 	m.closeLane(Group)
 	m.closeLane(Offsets)
 	m.node, m.completing = -1, false
 	m.retry()
+
 	switch {
 	case m.state == Leaving:
 	case m.generation == strategy.NoGeneration:

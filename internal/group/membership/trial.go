@@ -26,6 +26,7 @@ func (m *Machine) setHealth(h Health) {
 	t := &m.trial
 	t.health = h.Is
 	t.passed = t.passed || h.Passed
+
 	if h.Proven && t.failed && m.rollout.OnTrial && m.parting == nil {
 		// Other members of the revision may get no record to prove themselves with.
 		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})

@@ -74,6 +74,7 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 		m.out.Refused = ErrSticky
 		return false
 	}
+
 	for _, o := range m.cfg.Offers {
 		u := protocol.UserData{Labels: labels, Capacity: capacity, Assignor: m.userData[o.Name]}
 		u.Conversion = m.cfg.Conversion
@@ -93,6 +94,7 @@ func (m *Machine) subscribe(in Subscribe) {
 		changed = changed || !maps.EqualFunc(in.UserData, m.userData, slices.Equal)
 		m.userData = in.UserData
 	}
+
 	if changed {
 		m.awaitUserData()
 		m.gather(Reason{Subscribed, "the subscription changed"})
@@ -116,6 +118,7 @@ func (m *Machine) checkTopics() {
 	if !slices.Equal(m.subscribed(), m.baseline) {
 		m.gather(Reason{TopicsChanged, "topics changed"})
 	}
+
 	for i := range m.plan {
 		t := &m.plan[i]
 		n, ok := m.count(t.Topic)
