@@ -41,7 +41,8 @@ func Send(to []netip.AddrPort, key Key) {
 // on.
 func Valid(addr netip.AddrPort) bool {
 	a := addr.Addr()
-	return addr.Port() != 0 && a.Zone() == "" && (a.IsLoopback() || a.IsGlobalUnicast() && a.Unmap() != netip.AddrFrom4([4]byte{255, 255, 255, 255}))
+	return addr.Port() != 0 && a.Zone() == "" &&
+		(a.IsLoopback() || a.IsGlobalUnicast() && a.Unmap() != netip.AddrFrom4([4]byte{255, 255, 255, 255}))
 }
 
 // A Listener receives nudges.
@@ -62,6 +63,7 @@ func Listen(addr string, heard func(Key)) (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	l := &Listener{conn: c, done: make(chan struct{})}
 	go l.run(heard)
 	return l, nil
@@ -69,6 +71,7 @@ func Listen(addr string, heard func(Key)) (*Listener, error) {
 
 func (l *Listener) run(heard func(Key)) {
 	defer close(l.done)
+	// The spare byte makes a longer datagram fail the length check.
 	buf := make([]byte, size+1)
 	for {
 		n, _, err := l.conn.ReadFromUDPAddrPort(buf)
