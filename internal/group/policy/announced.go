@@ -31,10 +31,12 @@ func (r *Round) withAnnouncedMoves(
 	if r.origin == otherPolicy {
 		return decide(withoutExpectations(r.Group))
 	}
+
 	d, err := decide(announced)
 	if err != nil || len(d.Failures) > 0 || d.withheld() == 0 {
 		return d, err
 	}
+
 	plain, err := decide(withoutExpectations(r.Group))
 	if err == nil && len(plain.Failures) == 0 && plain.withheld() < d.withheld() {
 		return plain, nil

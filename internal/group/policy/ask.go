@@ -30,6 +30,7 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 	if r.NoTimeouts {
 		timeout = noTimeout
 	}
+
 	within, err := askConstraints(ctx, timeout, t, r.first())
 	r.warn("choosing successors failed", err)
 	return within, err
@@ -42,6 +43,7 @@ func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (han
 	if len(d.Failures) == 0 || d.By == nil {
 		return first, err
 	}
+
 	fallback, fallbackErr := r.policyOf(ctx, d.By, t, d)
 	if err != nil || fallbackErr != nil {
 		return fallback, fallbackErr
@@ -58,6 +60,7 @@ func (r *Round) policyOf(
 		p.Within.Limit = func(int) int { return 0 }
 		return p, fmt.Errorf("no move waits for OnPrepare: %w", err)
 	}
+
 	p.Within, err = askConstraints(ctx, r.timeAfter(ctx, d), t, a)
 	if err != nil {
 		p.Within.Eligible = func(member, partition int) bool { return member == t.Keeper(partition) }
@@ -75,6 +78,7 @@ func both(a, b handover.Policy) handover.Policy {
 		}
 		return b.Units.Unit(g, t, partition)
 	})
+
 	if x, y := a.Within.Eligible, b.Within.Eligible; y != nil {
 		p.Within.Eligible = func(m, i int) bool { return (x == nil || x(m, i)) && y(m, i) }
 	}
@@ -108,6 +112,7 @@ func (r *Round) askUnits(
 		all := func(*strategy.Group, *strategy.Topic, int32) string { return "all" }
 		return unitFunc(all), fmt.Errorf("the assignor's units are unknown: %w", err)
 	}
+
 	return unitFunc(func(_ *strategy.Group, topic *strategy.Topic, partition int32) string {
 		if names == nil {
 			return ""
@@ -121,11 +126,13 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 	if r.NoTimeouts {
 		return noTimeout
 	}
+
 	timeout := askTime
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return timeout
 	}
+
 	left := time.Until(deadline) + overtime
 	if len(d.Failures) == 0 { // the assignor works, and may be slow
 		timeout = max(timeout, left/2)
@@ -164,6 +171,7 @@ func unitNamesOf(a strategy.Assignor) question[[]string] {
 		if provider == nil || err != nil {
 			return nil, err
 		}
+
 		names := make([]string, t.Len())
 		for i := range names {
 			topic, partition := t.Locate(i)
@@ -178,10 +186,12 @@ func ask[T any](ctx context.Context, timeout time.Duration, t *strategy.Table, q
 	if timeout == noTimeout {
 		return guard.Await(ctx, func() (T, error) { return q(ctx, t) })
 	}
+
 	var none T
 	if timeout <= 0 {
 		return none, context.DeadlineExceeded
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	own := t.Group.Clone() // the call may outlast the timeout

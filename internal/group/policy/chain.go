@@ -22,6 +22,7 @@ func FallbackOf(a strategy.Assignor) (*strategy.FallbackAssignor, bool) {
 			return &own, true
 		}
 	}
+
 	return strategy.Fallback(a), false
 }
 

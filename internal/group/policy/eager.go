@@ -23,12 +23,14 @@ func withEager(
 		_, err := assign(g)
 		return err
 	}
+
 	g = restoreClaims(join, g)
 	for {
 		a, err := assign(g)
 		if err != nil {
 			return err
 		}
+
 		withheld := partitionSet{}
 		for _, u := range a.Unassigned {
 			p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
@@ -59,6 +61,7 @@ func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
 			}
 		}
 	}
+
 	dropClaims(join, g, held)
 	return g
 }
@@ -69,6 +72,7 @@ func dropClaims(join *protocol.Join, g *strategy.Group, drop partitionSet) (drop
 		if join.Released[m.ID] == nil {
 			continue
 		}
+
 		var owned []strategy.TopicPartitions
 		for _, tp := range m.Owned {
 			kept := slices.DeleteFunc(slices.Clone(tp.Partitions), func(p int32) bool {

@@ -144,6 +144,7 @@ func (e *edits) noteRebalance() {
 	if !e.pins() {
 		e.rejected = nil
 	}
+
 	e.accepted.parts, e.rejected = slices.Clone(e.accepted.parts), maps.Clone(e.rejected) // dry runs share them
 	for i, p := range e.accepted.parts {
 		if p.forced {

@@ -22,6 +22,7 @@ func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisio
 			continue
 		}
 		judged[p.name] = true
+
 		var d *Decision
 		err := guard.Call(func() (err error) {
 			d, err = t.judgePart(ctx, r, rejected.apply(t.accepted, v), i)
@@ -30,6 +31,7 @@ func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisio
 			}
 			return err
 		})
+
 		if t.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
 			err = t.rejected[p.name] // the failure proves nothing
 		}
@@ -115,6 +117,7 @@ func (t *dryRun) assignorOf(p part) *strategy.FallbackAssignor {
 	if p.fallback == nil {
 		return a
 	}
+
 	a.First = counted{p.fallback, t.calls}
 	if t.chain.Protocol() == strategy.ProtocolCooperative {
 		a.First = strategy.Cooperative(a.First)
@@ -145,6 +148,7 @@ func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
 	if p.keeper != nil {
 		advice = "restart the members"
 	}
+
 	e := dropError{error: fmt.Errorf("%w; if that is meant, %s", err, advice), dropped: partitionSet{}}
 	for _, u := range dropped {
 		e.dropped[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = true

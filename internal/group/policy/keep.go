@@ -11,6 +11,7 @@ func (w *Watch) setKeeping(keeping bool) {
 	if w == nil {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.keeping = keeping
@@ -20,11 +21,14 @@ func (w *Watch) setKeeping(keeping bool) {
 // keepLocked keeps the accepted plugins in place of those kept so far. If one has
 // ended, as when it was withdrawn, the member has only the latest version left.
 func (w *Watch) keepLocked() {
+	// The old plugins are released last, so that one which stays accepted is
+	// kept throughout.
 	defer w.release()
 	w.release = func() {}
 	if !w.keeping || !w.edits.pins() {
 		return
 	}
+
 	release, ended := w.edits.accepted.keep()
 	defer release()
 	for _, i := range ended {
@@ -46,6 +50,7 @@ func (v *version) keep() (release func(), ended []int) {
 			ended = append(ended, i)
 		}
 	}
+
 	return func() {
 		for _, release := range releases {
 			release()

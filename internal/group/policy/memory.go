@@ -57,6 +57,7 @@ func (m *Memory) unfinished(r *Round, version string) *plan {
 	if m == nil {
 		return nil
 	}
+
 	last := m.last.Load()
 	if last == nil || last.decision.Version != version {
 		return nil
@@ -73,10 +74,12 @@ func (m *Memory) remember(g *strategy.Group, d *Decision) {
 	if m == nil {
 		return
 	}
+
 	last := m.last.Load()
 	if last != nil && g.Generation > 0 && g.Generation == last.group.Generation && sameInputs(last.group, g) {
 		return
 	}
+
 	source := d
 	if last != nil && d.moved != nil && slices.Equal(d.destinations(), last.source.destinations()) {
 		source = last.source
@@ -103,6 +106,7 @@ func sameInputs(a, b *strategy.Group) bool {
 		m.UserData = nil
 		return m
 	}
+
 	sameMember := func(a, b strategy.Member) bool { return reflect.DeepEqual(input(a), input(b)) }
 	return slices.EqualFunc(a.Members, b.Members, sameMember) && reflect.DeepEqual(a.Topics, b.Topics)
 }
@@ -125,10 +129,12 @@ func planOf(d, source *Decision) *plan {
 	if err != nil || !namesNextOwners(&d.Assignment) {
 		return nil
 	}
+
 	p := &plan{
 		Decision: d, source: source, owners: handover.Destinations(t, &d.Assignment), moved: make([]bool, t.Len()),
 	}
 	copy(p.moved, d.moved)
+
 	unfinished := false
 	for i, now := range t.Owners(&d.Assignment) {
 		from := t.Owner(i)
@@ -154,6 +160,7 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 	if err != nil || !sameInputs(p.Group, d.Group) { // a deploy may present the same group differently
 		return d
 	}
+
 	d.moved = p.moved
 	next := handover.Destinations(t, &d.Assignment)
 	recovered := len(d.Failures) < len(p.Failures)
@@ -161,6 +168,9 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 	if recovered || sameAssignor && (slices.Equal(next, p.owners) || r.extends(ctx, p, g, t, next)) {
 		return d
 	}
+
+	// The earlier assignment stands only if it is valid for this round's
+	// owners.
 	policy, unknown := r.policy(ctx, t, &Decision{By: p.By, Failures: d.Failures})
 	a := withhold(ctx, t, &p.Assignment, policy.Units)
 	err = t.Validate(&a, strategy.ProtocolCooperative)
@@ -170,6 +180,7 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 	if err != nil {
 		return d
 	}
+
 	if sameAssignor && (p.wouldLose(t, next) || r.contradicts(ctx, p)) {
 		r.warn("the assignor changed its result between rounds; completing the first one", errChangedAssignment)
 	}
@@ -194,6 +205,7 @@ func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *stra
 			return false
 		}
 	}
+
 	if more { // it may have withheld partitions under another reason
 		return true
 	}
@@ -224,6 +236,7 @@ func (r *Round) contradicts(ctx context.Context, p *plan) bool {
 	if r.Warn == nil || len(p.Failures) > 0 || len(p.Roles) > 0 {
 		return false
 	}
+
 	quiet := *r
 	quiet.OnFailure = nil
 	again := &Decision{Group: p.source.Group}

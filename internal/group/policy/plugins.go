@@ -74,6 +74,7 @@ func lacksConstraints(ctx context.Context, chain []strategy.Assignor) bool {
 	if len(Plugins(chain[0])) == 0 {
 		return false
 	}
+
 	t, err := strategy.Tabulate(&strategy.Group{
 		Topics:  []strategy.Topic{{Name: "probe", Partitions: 1}},
 		Members: []strategy.Member{{ID: "probe", Topics: []string{"probe"}}},
@@ -81,6 +82,7 @@ func lacksConstraints(ctx context.Context, chain []strategy.Assignor) bool {
 	if err != nil {
 		return false // unreachable, as the group is valid
 	}
+
 	_, err = askConstraints(ctx, askTime, t, chain[0])
 	return err != nil && !slices.ContainsFunc(chain[1:], func(a strategy.Assignor) bool {
 		stated, _ := ask(ctx, askTime, t, statesConstraints(a))

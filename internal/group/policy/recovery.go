@@ -27,10 +27,12 @@ func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	a, err := alone(r.Chain, r.Timeout).Try(ctx, t.Group)
 	if err != nil || ctx.Err() != nil {
 		return false, cmp.Or(err, ctx.Err())
 	}
+
 	used := &r.Decision.Assignment
 	return len(a.UserData) > 0 || slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
 		return !partitionlist.Equal(a.Members[m.ID], used.Members[m.ID])
@@ -45,6 +47,7 @@ func (w *Watch) retry(ctx context.Context, t *dryRun) {
 		differs, err = Retry{Chain: t.chain, Decision: t.lead.Decision, Timeout: w.timeout}.Attempt(t.accepted.pin(ctx))
 		return err
 	})
+
 	w.mu.Lock()
 	current := w.lead == t.lead && ctx.Err() == nil
 	switch {
@@ -56,6 +59,7 @@ func (w *Watch) retry(ctx context.Context, t *dryRun) {
 		w.retryAt = time.Now().Add(w.pause)
 	}
 	w.mu.Unlock()
+
 	if current && err == nil && differs {
 		t.lead.Recovered()
 	}

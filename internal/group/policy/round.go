@@ -72,10 +72,12 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	if version == "" {
 		version = versionOf(r.Assignor).name
 	}
+
 	var earlier *plan
 	if p == strategy.ProtocolCooperative && !join.Reassign {
 		earlier = r.Memory.unfinished(r, version)
 	}
+
 	// Revoked partitions are idle in a later round, so it does not wait again.
 	r.timedOut = earlier != nil && len(earlier.Failures) > 0 && earlier.Failures[0].Cause == strategy.CauseDeadline
 	d, err := r.withAnnouncedMoves(join, func(g *strategy.Group) (*Decision, error) {
@@ -84,6 +86,7 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d.Version = version
 	r.Memory.remember(r.Group, d)
 	return d, nil
@@ -104,6 +107,7 @@ func (r *Round) decideFor(
 		r.keepUnits(ctx, d)
 		return &d.Assignment, nil
 	}
+
 	err = withEager(strategy.ProtocolOf(r.Assignor), join, g, round)
 	return d, err
 }
@@ -137,6 +141,7 @@ func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strat
 	case !ok:
 		return r.Assignor.Assign(ctx, g)
 	}
+
 	own := *chain
 	again := r.timedOut
 	if again { // a round may need several calls, and has no time for a timeout in each
@@ -180,6 +185,7 @@ func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment
 	if err != nil {
 		return &d.Assignment, nil // unreachable, as the assignor has accepted the group
 	}
+
 	var policy handover.Policy
 	if handover.NeedsPolicy(r.Join, t, &d.Assignment) {
 		policy, err = r.policy(ctx, t, d)

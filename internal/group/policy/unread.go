@@ -18,12 +18,14 @@ func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []s
 		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || !read(i)
 	})
+
 	gained := 0
 	for i, owner := range handover.Destinations(t, a) {
 		if owner >= 0 && !read(i) {
 			gained++
 		}
 	}
+
 	if len(dropped) > gained {
 		return dropped
 	}

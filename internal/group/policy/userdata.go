@@ -20,6 +20,7 @@ func HasHooks(a strategy.Assignor) (userData, onAssignment bool) {
 	if remote, ok := provider.(RemoteHooks); ok {
 		userData, _ = remote.Hooks()
 	}
+
 	notifier, onAssignment := strategy.As[strategy.Notifier](a)
 	if remote, ok := notifier.(RemoteHooks); ok {
 		_, onAssignment = remote.Hooks()

@@ -97,6 +97,7 @@ func versionOf(a strategy.Assignor) (v version) {
 			v.add(versioned, link)
 		}
 	}
+
 	v.name = nameOf(v.parts)
 	if slices.ContainsFunc(v.parts, func(p part) bool { return p.pin == nil }) {
 		v.parts = []part{{name: v.name}}
@@ -111,6 +112,7 @@ func (v *version) add(versioned Versioned, fallback strategy.Assignor) {
 	if complete.After(v.complete) {
 		v.complete = complete
 	}
+
 	p := part{name: name, fallback: fallback}
 	if pinner, ok := versioned.(optional.PolicyPinner); ok {
 		p.name, p.signals, p.pin = pinner.PinPolicy()
@@ -119,5 +121,6 @@ func (v *version) add(versioned Versioned, fallback strategy.Assignor) {
 	if p.pin == nil || p.keeper != nil {
 		v.unlogged = errors.Join(v.unlogged, refused)
 	}
+
 	v.parts = append(v.parts, p)
 }

@@ -21,6 +21,7 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	if t.Validate(&d.Assignment, strategy.ProtocolCooperative) != nil {
 		return // a preview reports that
 	}
+
 	units, err := r.askUnits(ctx, d.By, t, d)
 	r.warn("reading the assignor's units failed; withholding more partitions", err)
 	a := withhold(ctx, t, &d.Assignment, units)
@@ -35,6 +36,7 @@ func getsAndAwaits(t *strategy.Table, a *strategy.Assignment) bool {
 	if !slices.Contains(t.Keepers(), strategy.NoOwner) {
 		return false
 	}
+
 	awaits := map[string]bool{}
 	for _, u := range a.Unassigned {
 		awaits[u.For] = true
