@@ -33,10 +33,12 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 	if !hooks.Exist() && !expects {
 		return e, nil
 	}
+
 	err := e.decodeJoin(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	decoded := *g
 	decoded.Members = slices.Clone(g.Members)
 	for i := range decoded.Members {
@@ -51,6 +53,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 	if e.join != nil {
 		return nil
 	}
+
 	joined := make([]protocol.JoinMember, len(e.members))
 	for i := range e.members {
 		m := &e.members[i]
@@ -64,6 +67,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 		}
 		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
 	}
+
 	e.join = e.hooks.format.DecodeJoin(joined)
 	return nil
 }
@@ -77,6 +81,7 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	if f.Name == protocol.StickyName && len(m.Owned) > 0 {
 		joiner.Previous = protocol.Previous{Generation: max(m.Generation, 0), Partitions: m.Owned}
 	}
+
 	userData, err := joiner.UserData()
 	if err != nil {
 		return nil, err
@@ -100,6 +105,7 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
 		return g
 	}
+
 	g = g.Clone()
 	for i := range g.Members {
 		g.Members[i].Owned = nil
@@ -115,15 +121,18 @@ func (e *Exchange) Sync(ctx context.Context, d *policy.Decision) (map[string]pro
 	if !sendsData && !a.Withholds() {
 		return nil, nil
 	}
+
 	err := e.decodeJoin(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
 	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
 	if !sendsData {
 		return hints, nil
 	}
+
 	encoded, err := e.join.EncodeAssignments(generation, a, hints)
 	if err != nil {
 		return nil, err

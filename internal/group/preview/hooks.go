@@ -65,6 +65,7 @@ func NewHooks(group string, a strategy.Assignor) *Hooks {
 		members: map[string]*member{}, log: slog.Default(), warned: map[string]bool{},
 		recorded: map[string]bool{},
 	}
+
 	h.provides, h.listens = policy.HasHooks(a)
 	if p, ok := strategy.As[*PerMember](a); ok {
 		h.log = cmp.Or(p.logger, h.log)
@@ -97,6 +98,7 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 	if !h.provides {
 		return m.UserData, nil
 	}
+
 	own, err := h.member(ctx, m)
 	if err != nil {
 		return nil, err
@@ -104,6 +106,7 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 	if (m.UserData != nil || h.recorded[m.ID]) && !own.assigned {
 		return m.UserData, nil
 	}
+
 	data, err := h.ask(ctx, m, own)
 	if err != nil || h.keepsRecorded(m, own, data) || data == nil {
 		return m.UserData, err
@@ -118,6 +121,7 @@ func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byt
 		return nil, err
 	}
 	defer release()
+
 	var data []byte
 	instance, topics := own.instance, slices.Clone(m.Topics)
 	err = h.call(ctx, "UserData", "getting an assignor's user data", func() (err error) {
@@ -137,14 +141,17 @@ func (h *Hooks) Receive(
 	if !h.listens {
 		return nil
 	}
+
 	own, err := h.member(ctx, m)
 	if err != nil {
 		return err
 	}
+
 	own.assigned = true
 	own.last.Generation, own.last.Partitions = generation, partitions
 	own.last.UserData, err = h.format.ReceivedData(userData)
 	h.warn("decoding the assignment's user data", err)
+
 	if h.factory == nil {
 		return nil // the member's next turn delivers it
 	}
@@ -157,6 +164,7 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 	if i < 0 || h.factory == nil && !h.listens {
 		return ctx, nil
 	}
+
 	own, err := h.member(ctx, &g.Members[i])
 	if err != nil {
 		return nil, err
@@ -164,6 +172,7 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 	if h.factory != nil {
 		return context.WithValue(ctx, leaderKey{h.factory}, own.instance), nil
 	}
+
 	release, err := h.takeTurn(ctx, own)
 	if err != nil {
 		return nil, err
@@ -262,6 +271,7 @@ func (h *Hooks) startPlugin(ctx context.Context) {
 	if h.started || h.factory != nil {
 		return
 	}
+
 	h.started = true
 	if p, ok := strategy.As[policy.Plugin](h.assignor); ok {
 		err := p.Start(ctx)
@@ -279,6 +289,7 @@ func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
+
 	release = func() { <-turn }
 	err = h.notify(ctx, own)
 	if err != nil {

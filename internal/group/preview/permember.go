@@ -62,6 +62,7 @@ func (p *PerMember) Map(f func(strategy.Assignor) (strategy.Assignor, error)) (s
 	if err != nil {
 		return nil, err
 	}
+
 	mapped := &PerMember{Assignor: a, logger: p.logger}
 	if p.New == nil {
 		return mapped, nil

@@ -25,6 +25,7 @@ func (h *Hooks) sampleBlank(ctx context.Context, m *strategy.Member, own *member
 	if !h.recorded[m.ID] || !h.provides || !h.listens || own.sampled {
 		return nil
 	}
+
 	blank := &member{instance: own.instance, last: own.last}
 	blank.last.Generation, blank.last.Partitions = strategy.NoGeneration, nil
 	data, err := h.ask(ctx, m, blank)

@@ -69,6 +69,7 @@ func (r *Rollout) Advance(to time.Duration) (rejoins bool) {
 func (r *Rollout) Note(d *policy.Decision) {
 	r.roles = d.Roles
 	r.size.Note(r.now, r.closeTimeout, succession.SizeOf(&d.Assignment, r.reports))
+
 	for id := range r.waitsUntil {
 		if !r.stopping[id] && len(d.Assignment.Members[id]) > 0 {
 			delete(r.waitsUntil, id) // the member is no longer new

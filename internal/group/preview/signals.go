@@ -18,6 +18,7 @@ func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
 	if len(others) == 0 {
 		return g
 	}
+
 	t, err := strategy.Tabulate(diagnose.WithoutSignals(g, others...))
 	if err != nil {
 		return g // the assignor reports the invalid group
@@ -34,6 +35,7 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 	if n := len(states); n > 3 {
 		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
 	}
+
 	probe := ProbeOf(ctx, a)
 	for _, g := range states {
 		names := probe.Undeclared(probe.Sample(g), declared)
@@ -55,6 +57,7 @@ func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group,
 	if len(g.Members) == 0 {
 		return err
 	}
+
 	names := ProbeOf(ctx, a).Undeclared(g, strategy.SignalsOf(a))
 	if len(names) == 0 {
 		return err
@@ -69,6 +72,7 @@ func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
 		quiet.Logger, quiet.OnFailure = slog.New(slog.DiscardHandler), nil
 		a = &quiet
 	}
+
 	return func(g *strategy.Group) (strategy.Assignment, error) {
 		if ctx.Err() != nil {
 			return strategy.Assignment{}, ctx.Err()

@@ -9,6 +9,7 @@ func Subscribed(g *strategy.Group) *strategy.Group {
 	if err != nil {
 		return g // the assignor reports the invalid group
 	}
+
 	known := *t.Group
 	known.Topics = make([]strategy.Topic, 0, len(g.Topics))
 	for i := range t.Group.Topics {
@@ -16,6 +17,7 @@ func Subscribed(g *strategy.Group) *strategy.Group {
 			known.Topics = append(known.Topics, t.Group.Topics[i])
 		}
 	}
+
 	if len(known.Topics) == len(g.Topics) {
 		return g
 	}
