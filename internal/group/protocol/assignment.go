@@ -30,6 +30,7 @@ func (a *Assignment) AppendBinary(b []byte) ([]byte, error) {
 	if err != nil {
 		return b, fmt.Errorf("assignment: %w", err)
 	}
+
 	b = grow(b, 2+size+sizeBytes(a.UserData))
 	b = binary.BigEndian.AppendUint16(b, uint16(a.Version))
 	b = appendPartitions(b, a.Partitions, topics)
@@ -46,6 +47,7 @@ func DecodeAssignment(data []byte) (Assignment, error) {
 	if len(data) == 0 {
 		return Assignment{}, nil
 	}
+
 	r := reader{format: "assignment", data: data}
 	var a Assignment
 	a.Version = r.version(Newest)

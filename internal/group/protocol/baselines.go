@@ -28,6 +28,7 @@ func (u *UserData) encodeTopics() (b []byte) {
 	if u.Baselines == nil {
 		return b
 	}
+
 	value := binary.BigEndian.AppendUint64(nil, u.Baselines.Selector)
 	value = binary.BigEndian.AppendUint32(value, uint32(len(u.Baselines.FirstAdded)))
 	for _, first := range u.Baselines.FirstAdded {
@@ -68,6 +69,7 @@ func (j *Join) FirstAdded() map[string]int32 {
 		selector uint64
 		topic    string
 	}
+
 	lowest := map[string]int32{}
 	members := map[uint64]int{}
 	subscribers := map[selected]int{}
@@ -84,6 +86,7 @@ func (j *Join) FirstAdded() map[string]int32 {
 			}
 		}
 	}
+
 	for s, n := range subscribers {
 		if s.selector != 0 && n < members[s.selector] {
 			lowest[s.topic] = 0

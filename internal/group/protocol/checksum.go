@@ -25,11 +25,13 @@ func Checksum(topics []string, rack string, u *UserData) uint64 {
 			_, _ = h.Write([]byte(t))
 		}
 	}
+
 	write(topics...)
 	write("", rack)
 	for _, key := range slices.Sorted(maps.Keys(u.Labels)) {
 		write(key, u.Labels[key])
 	}
+
 	m := strategy.Member{Capacity: u.Capacity, Draining: u.Draining}
 	binary.BigEndian.PutUint32(length[:], uint32(m.Share()))
 	_, _ = h.Write(length[:])

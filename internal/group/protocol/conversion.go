@@ -8,10 +8,10 @@ import (
 
 // A Conversion states whether a member lets the broker convert its group to the
 // consumer protocol of KIP-848. The broker refuses to convert while any
-// assignment has user data, so a static member may ask the leader to omit its
-// [Checksum]. In place of the checksum, the assignment lists every subscribed
-// topic, even topics without assigned partitions. Its user data is null if the
-// member had default settings (see [Plain]), and empty otherwise.
+// assignment has non-empty user data, so a static member may ask the leader to
+// omit its [Checksum]. In place of the checksum, the assignment lists every
+// subscribed topic, even topics without assigned partitions. Its user data is
+// null if the member had default settings (see [Plain]), and empty otherwise.
 type Conversion uint8
 
 // Values of [UserData.Conversion]. The zero value is omitted from the encoding.

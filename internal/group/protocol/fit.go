@@ -14,11 +14,14 @@ func Fit(list []strategy.TopicPartitions, room int) []strategy.TopicPartitions {
 		if room >= 0 {
 			continue
 		}
+
 		fits := n - (-room+3)/4
 		if fits <= 0 {
 			return list[:i:i]
 		}
-		return append(list[:i:i], strategy.TopicPartitions{Topic: list[i].Topic, Partitions: list[i].Partitions[:fits:fits]})
+		return append(list[:i:i], strategy.TopicPartitions{
+			Topic: list[i].Topic, Partitions: list[i].Partitions[:fits:fits],
+		})
 	}
 	return list
 }

@@ -28,6 +28,7 @@ func (n *names) find(raw []byte, after, step int32) int32 {
 	if guess := int(after) + int(step); guess >= 0 && guess < len(n.list) && n.is(int32(guess), raw) {
 		return int32(guess)
 	}
+
 	at := n.successor(after)
 	for range hops {
 		if at == end {
@@ -38,6 +39,7 @@ func (n *names) find(raw []byte, after, step int32) int32 {
 		}
 		at = n.next[at]
 	}
+
 	if i, ok := n.number[string(raw)]; ok {
 		return i
 	}
@@ -69,6 +71,7 @@ func (n *names) add(name string, after int32) int32 {
 		}
 		after, next = next, n.next[next]
 	}
+
 	i := int32(len(n.list))
 	n.list = append(n.list, name)
 	n.read = append(n.read, false)
@@ -78,6 +81,7 @@ func (n *names) add(name string, after int32) int32 {
 	} else {
 		n.next[after] = i
 	}
+
 	if n.number == nil {
 		n.number = map[string]int32{}
 	}

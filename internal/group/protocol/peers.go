@@ -74,6 +74,7 @@ func (r *reader) addr(field string) netip.AddrPort {
 		r.fail(field, at, ErrLength)
 		return netip.AddrPort{}
 	}
+
 	ip, _ := netip.AddrFromSlice(r.data[r.at : r.at+n])
 	r.at += n
 	a := netip.AddrPortFrom(ip, uint16(r.int16(field)))
@@ -90,6 +91,7 @@ func (r *reader) peers() *Peers {
 		r.fail("peers", r.at, ErrLength)
 		return nil
 	}
+
 	r.at += copy(p.Key[:], r.data[r.at:])
 	for r.left() > 0 && r.err == nil {
 		if len(p.Addrs) == MaxPeers {

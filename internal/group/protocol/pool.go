@@ -84,6 +84,7 @@ func (p *pool) rack(raw []byte) string {
 	if known, ok := p.racks[string(raw)]; ok {
 		return known
 	}
+
 	if p.racks == nil {
 		p.racks = map[string]string{}
 	}

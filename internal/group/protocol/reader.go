@@ -249,6 +249,7 @@ func (r *reader) entry(p *pool, after, step int32) (topic int32, count int) {
 			}
 		}
 	}
+
 	topic = r.name("topic", p, after, step)
 	return topic, r.count("partitions", 4)
 }

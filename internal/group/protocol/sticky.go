@@ -38,6 +38,7 @@ func AppendSticky(b []byte, owned []strategy.TopicPartitions, generation int32) 
 	if err != nil {
 		return b, fmt.Errorf("sticky user data: %w", err)
 	}
+
 	b = appendPartitions(grow(b, size+4), owned, topics)
 	return binary.BigEndian.AppendUint32(b, uint32(generation)), nil
 }
@@ -53,6 +54,7 @@ func decodeSticky(data []byte, p *pool) ([]strategy.TopicPartitions, int32, erro
 	if len(data) == 0 {
 		return nil, strategy.NoGeneration, nil
 	}
+
 	r := reader{format: "sticky user data", data: data}
 	owned := r.partitions("partitions", p)
 	if r.err != nil {

@@ -98,6 +98,7 @@ func decodeSubscription(data []byte, p *pool) (Subscription, error) {
 	if len(data) == 0 {
 		return s, nil
 	}
+
 	r := reader{format: "subscription", data: data}
 	s.Version = r.version(Newest)
 	s.Topics = p.topics(&r, "topics")
@@ -114,6 +115,7 @@ func decodeSubscription(data []byte, p *pool) (Subscription, error) {
 	if s.Version >= 3 {
 		s.Rack = r.rack("rack", p)
 	}
+
 	if r.err != nil {
 		return Subscription{Generation: strategy.NoGeneration}, r.err
 	}

@@ -101,6 +101,7 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		value = appendOptional(value, flag(r.Proven), byte(r.Health), flag(r.Passed))
 		b = appendBytes(append(b, tagRollout), value)
 	}
+
 	if s := u.Succession; s.Role != 0 {
 		if len(s.Partner) > math.MaxInt16 {
 			return nil, fmt.Errorf("a member id of %d bytes: %w", len(s.Partner), ErrLimit)
@@ -142,6 +143,7 @@ func (r *reader) rollout() Rollout {
 	proven := r.optional("rollout") == 1
 	health := Health(r.optional("rollout"))
 	passed := r.optional("rollout") == 1
+
 	if revision == "" || min(patience, age, size) < 0 || checkLabel("revision", revision) != nil {
 		r.fail("rollout", at, ErrLimit)
 	}

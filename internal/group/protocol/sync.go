@@ -43,6 +43,7 @@ func (j *Join) EncodeAssignments(
 		}
 		size += parts[i].size
 	}
+
 	all := make([]byte, 0, size)
 	out := make([]MemberAssignment, len(parts))
 	for i := range parts {
@@ -106,8 +107,8 @@ func (part *memberPart) measure(join *Join, i int, assignment *strategy.Assignme
 		envelope.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 
-	// Any user data keeps the broker from converting the group to the consumer
-	// protocol, so an envelope is sent only if it is needed.
+	// Non-empty user data keeps the broker from converting the group to the
+	// consumer protocol, so an envelope is sent only if it is needed.
 	switch {
 	case hinted || assignor != nil:
 		// There is user data anyway, so the checksum may stay.
@@ -152,10 +153,14 @@ func (part *memberPart) append(b []byte, generation int32) []byte {
 	} else {
 		b = appendPartitions(b, part.partitions, part.topics)
 	}
+
+	// Each idle topic is an entry without partitions, which raises the count at
+	// the start of the list.
 	for _, topic := range part.idle {
 		b = binary.BigEndian.AppendUint32(appendText(b, topic), 0)
 		binary.BigEndian.PutUint32(b[from:], binary.BigEndian.Uint32(b[from:])+1)
 	}
+
 	list := b[from:]
 	switch {
 	case part.sticky:

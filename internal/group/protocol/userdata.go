@@ -57,14 +57,18 @@ const (
 //	17   conversion  uint8, see [Conversion]
 //	18   rack       int16 length | rack
 //	19   rollout    int16 length | revision | int32 patience in ms | int32 age in s | int32 size; none negative
-//	                | uint8 1, only if proven
-//	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size | uint8 1, only if unproven
+//	                | uint8 1 if proven | uint8 health, see [Health] | uint8 1 if passed
+//	20   succession  uint8 role, see [Role] | int16 length | partner | int32 size
+//	                | uint8 1 if unproven | uint8 1 if on trial
 //	21   reassign   nothing
 //	22   watched    int64, a digest that is not 0
 //	23   starts     reserved: older leaders send it, and members ignore it
 //	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
 //	25   policy     int16 length | version
 //	26   released   as previous, and in its place; see [Previous.Released]
+//
+// In tags 19 and 20, the uint8 fields after the size are left out if only zeros
+// remain.
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
@@ -319,6 +323,7 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 			s.framework += itemHead + l.size.bytes
 		}
 	}
+
 	if u.Previous != nil {
 		s.previous.bytes, s.previous.topics, err = sizePartitions(u.Previous.Partitions)
 		if err != nil {

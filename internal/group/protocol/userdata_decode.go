@@ -21,10 +21,12 @@ func decodeUserData(data []byte, p *pool) (UserData, bool, error) {
 		data[len(userDataHead)] != userDataVersion {
 		return UserData{}, false, nil
 	}
+
 	r := reader{format: "user data", data: data, at: len(userDataHead) + 1}
 	if len(data) > MaxUserData {
 		r.fail("length", 0, ErrLimit)
 	}
+
 	var u UserData
 	at := r.at
 	framework := r.bytes("framework's part")
@@ -36,6 +38,7 @@ func decodeUserData(data []byte, p *pool) (UserData, bool, error) {
 	if r.err != nil {
 		return UserData{}, true, r.err
 	}
+
 	items := reader{format: r.format, data: data[:end], at: end - len(framework)}
 	u.items(&items, p)
 	if items.err != nil {
@@ -61,6 +64,7 @@ func (u *UserData) items(r *reader, p *pool) {
 			r.fail("tag", at, ErrOrder)
 			return
 		}
+
 		last = tag
 		item := reader{format: r.format, data: r.data[:r.at], at: r.at - len(value)} // errors keep absolute offsets
 		u.item(tag, &item, p)
@@ -172,6 +176,7 @@ func (r *reader) labels() map[string]string {
 		}
 		labels[key], last = value, key
 	}
+
 	if len(labels) == 0 {
 		return nil
 	}
