@@ -13,9 +13,11 @@ func (d *deploy) choose() {
 	d.successor = map[int]int{}
 	d.replacements = nil
 	d.waits = make([]protocol.Role, len(d.members))
+
 	d.findHolders()
 	d.pairIf(d.isUpdateOf)
 	d.pairIf(d.maySucceed)
+
 	stays := func(m strategy.Member) bool { return !m.Draining }
 	if slices.ContainsFunc(d.members, stays) && !slices.ContainsFunc(d.members, isBehind) {
 		d.chooseWaiting()
@@ -29,6 +31,8 @@ func (d *deploy) pairIf(suits func(to, from int) bool) {
 		if !d.members[from].Draining || len(d.holds[from]) == 0 {
 			continue
 		}
+		// The first score excludes a successor that may own none of the
+		// partitions.
 		best, bestScore := -1, []int{1, -1}
 		for _, to := range d.order {
 			if len(d.holds[to]) > 0 || !suits(to, from) {
@@ -39,6 +43,7 @@ func (d *deploy) pairIf(suits func(to, from int) bool) {
 				best, bestScore = to, score
 			}
 		}
+
 		if best >= 0 {
 			d.successor[from] = best
 			d.replacements = append(d.replacements, best)
@@ -100,10 +105,12 @@ func (d *deploy) chooseWaiting() {
 			fresh = append(fresh, m)
 		}
 	}
+
 	orphans := d.hasOrphans()
 	if orphans {
 		fresh = d.holdBackUnproven(fresh)
 	}
+
 	late := min(d.vacancies(), len(fresh))
 	d.replacements = append(d.replacements, fresh[:late]...)
 	d.awaitPredecessors(fresh[late:])
@@ -119,6 +126,7 @@ func (d *deploy) replacedRevisions() map[string]bool {
 	for _, r := range d.rollouts {
 		replaced[r.Revision] = true
 	}
+
 	staying := 0
 	for m, r := range d.rollouts {
 		if len(d.holds[m]) > 0 && !d.members[m].Draining {
@@ -126,6 +134,7 @@ func (d *deploy) replacedRevisions() map[string]bool {
 			staying++
 		}
 	}
+
 	if staying < d.size {
 		return nil
 	}
@@ -152,6 +161,7 @@ func (d *deploy) awaitPredecessors(fresh []int) {
 			olds = append(olds, m)
 		}
 	}
+
 	for _, m := range fresh {
 		k := slices.IndexFunc(olds, func(old int) bool { return d.mayReplace(m, old) })
 		if k >= 0 {
@@ -174,6 +184,7 @@ func (d *deploy) mayReplace(m, old int) bool {
 func (d *deploy) passOver(gets []bool) (again bool) {
 	isIdle := func(m int) bool { return !gets[m] }
 	k := slices.IndexFunc(d.replacements, isIdle)
+
 	before := len(d.order)
 	d.order = slices.DeleteFunc(d.order, func(m int) bool {
 		waits := d.waits[m] == protocol.RoleAwaitsPredecessor

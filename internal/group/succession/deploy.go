@@ -39,6 +39,7 @@ func (r Round) deploy() *deploy {
 	if len(r.Rollouts) == 0 || !slices.ContainsFunc(r.Group.Members, changes) {
 		return nil
 	}
+
 	t, err := strategy.Tabulate(r.Group)
 	if err != nil {
 		return nil // the assignor reports the invalid group
@@ -47,6 +48,7 @@ func (r Round) deploy() *deploy {
 	if err != nil {
 		return nil
 	}
+
 	d := &deploy{table: t, members: t.Group.Members, within: within, size: int(reportedSize(r.Rollouts))}
 	d.ages = revisionAges(r.Group.Members, r.Rollouts)
 	d.proven = provenRevisions(r.Rollouts)
@@ -80,6 +82,7 @@ func (d *deploy) findHolders() {
 			d.released[i] = true
 		}
 	}
+
 	holder := slices.Clone(d.table.Keepers())
 	for m := range d.members {
 		for _, i := range d.numbers(d.members[m].Expecting) {
@@ -88,6 +91,7 @@ func (d *deploy) findHolders() {
 			}
 		}
 	}
+
 	d.holds = make([][]int, len(d.members))
 	for i, m := range holder {
 		if m >= 0 {
@@ -108,6 +112,7 @@ func (d *deploy) view(keep bool) *strategy.Group {
 		g.Members[from].Releasing = g.Members[from].Owned
 		g.Members[to].Expecting = strategy.ByTopic(inherited)
 	}
+
 	for m, role := range d.waits {
 		switch {
 		case role == protocol.RoleAwaitsPredecessor:

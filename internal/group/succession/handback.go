@@ -21,6 +21,7 @@ func (d *deploy) failedRevisions() map[string]bool {
 	})
 	oldestFirst := func(a, b int) int { return cmp.Compare(d.ageOf(b), d.ageOf(a)) }
 	slices.SortStableFunc(asking, oldestFirst)
+
 	failed := map[string]bool{}
 	for _, m := range asking {
 		olds := slices.DeleteFunc(slices.Clone(d.order), func(old int) bool {
@@ -41,6 +42,7 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 	if d.rollouts[m].Health == protocol.HealthResting {
 		return len(olds) > 0
 	}
+
 	isInDoubt := func(old int) bool {
 		return len(d.members[old].Owned) > 0 && d.rollouts[old].Health != protocol.HealthGood
 	}
@@ -55,6 +57,7 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 func (r Round) handBack(failed map[string]bool) (Result, error) {
 	r.Group = r.Group.Clone()
 	r.Rollouts = maps.Clone(r.Rollouts)
+
 	roles := map[string]protocol.Succession{}
 	for i := range r.Group.Members {
 		m := &r.Group.Members[i]
@@ -69,6 +72,7 @@ func (r Round) handBack(failed map[string]bool) (Result, error) {
 		rollout.Patience = 0
 		r.Rollouts[m.ID] = rollout
 	}
+
 	result, err := r.pairUp(r.deploy())
 	for id, role := range result.Roles {
 		if roles[id].Role == 0 {

@@ -55,11 +55,13 @@ func AddRoles(
 	if len(rollouts) == 0 {
 		return all
 	}
+
 	size := SizeOf(a, rollouts)
 	proven := provenRevisions(rollouts)
 	unproven := unprovenMembers(j, a, roles)
 	ages := revisionAges(j.Members, rollouts)
 	oldest := slices.Max(slices.Collect(maps.Values(ages)))
+
 	for i := range j.Members {
 		id := j.Members[i].ID
 		u, hinted := hints[id]
@@ -67,7 +69,8 @@ func AddRoles(
 		u.Succession.Size = size
 		u.Succession.Unproven = unproven[id]
 		u.Succession.OnTrial = ages[rollouts[id].Revision] < oldest && !proven[rollouts[id].Revision]
-		// Any user data keeps the broker from converting the group to KIP-848.
+		// Non-empty user data keeps the broker from converting the group to
+		// KIP-848.
 		if hinted || a.UserData[id] != nil || j.Conversions[i] != protocol.ConversionAllowed {
 			u.Succession.Role = max(u.Succession.Role, protocol.RoleNone)
 		}

@@ -22,6 +22,7 @@ func SizeOf(a *strategy.Assignment, rollouts map[string]protocol.Rollout) int32 
 			working[u.For] = true
 		}
 	}
+
 	size := min(int32(len(working)), reportedSize(rollouts))
 	byRevision := map[string]int32{}
 	for id := range working {

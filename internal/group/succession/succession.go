@@ -96,6 +96,7 @@ func (r Round) Run() (Result, error) {
 	if d == nil {
 		return r.withoutRevisions()
 	}
+
 	failed := d.failedRevisions()
 	if len(failed) > 0 {
 		result, err := r.handBack(failed)
@@ -112,6 +113,7 @@ func (r Round) pairUp(d *deploy) (Result, error) {
 	if d == nil {
 		return r.withoutRevisions()
 	}
+
 	for range attempts {
 		d.choose()
 		result, err := d.assign(r.Assign)
@@ -122,6 +124,7 @@ func (r Round) pairUp(d *deploy) (Result, error) {
 		if !d.allows(a) {
 			break
 		}
+
 		gets, heirs := d.outcome(a)
 		again := d.passOver(gets)
 		if !again {
@@ -139,6 +142,7 @@ func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error
 	if err != nil || !gains {
 		return r, err
 	}
+
 	// A stopping member must get nothing new. So assign its partitions too, and
 	// then call off those moves.
 	r.Group = d.view(false)
@@ -167,6 +171,7 @@ func (d *deploy) lacksRoom(u strategy.Unassigned) bool {
 	if u.Reason == strategy.ReasonWithheld || i < 0 {
 		return false
 	}
+
 	for m := range d.members {
 		if d.mayOwn(m, i) {
 			return true
@@ -199,6 +204,7 @@ func (d *deploy) callOff(a strategy.Assignment, kept map[int]bool) strategy.Assi
 	for i := range kept {
 		owners[i] = int32(t.Keeper(i))
 	}
+
 	changed := a
 	changed.Members = t.Assignment(owners).Members
 	changed.Unassigned = slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {

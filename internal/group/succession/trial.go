@@ -19,6 +19,7 @@ func (d *deploy) beginTrials() {
 	for m, r := range d.rollouts {
 		hasWork[r.Revision] = hasWork[r.Revision] || len(d.holds[m]) > 0 || slices.Contains(d.replacements, m)
 	}
+
 	for _, m := range d.order {
 		revision := d.rollouts[m].Revision
 		if d.waits[m] == protocol.RoleAwaitsPredecessor && !hasWork[revision] {
@@ -44,6 +45,7 @@ func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]
 	for _, u := range a.Unassigned {
 		pending[u.For] = true
 	}
+
 	hasWaiting := map[string]bool{} // by revision
 	for i := range j.Members {
 		id := j.Members[i].ID
@@ -55,6 +57,7 @@ func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]
 	if len(hasWaiting) < 2 {
 		return nil
 	}
+
 	proven := provenRevisions(j.Rollouts)
 	unproven := map[string]bool{}
 	for id, r := range j.Rollouts {
@@ -76,6 +79,7 @@ func (d *deploy) hasOrphans() bool {
 	for _, i := range slices.Concat(d.holds...) {
 		held[i] = true
 	}
+
 	for i := range held {
 		mayOwn := func(m int) bool { return len(d.holds[m]) > 0 && d.mayOwn(m, i) }
 		if !held[i] && slices.ContainsFunc(d.order, mayOwn) {
