@@ -28,16 +28,19 @@ func (t *Total) Add(m *strategy.Metrics, rounds int) {
 	if m.Members == 0 {
 		return
 	}
+
 	own := OwnMetrics(m)
 	if rounds == 0 { // no move was possible
 		own.VoluntaryMinimum = 0
 	}
 	t.differs = t.differs || m.Policy != strategy.PolicyMetrics{}
+
 	s := &t.sum
 	if s.Balances == "" {
 		*s = own
 		return
 	}
+
 	if s.Balances == strategy.BalancesPartitions {
 		s.Balances = own.Balances
 	}
