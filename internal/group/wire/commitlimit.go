@@ -54,6 +54,7 @@ func (l *CommitLimit) Observe(group string, sent []Offset, codes []Code) (split 
 			return true
 		}
 	}
+
 	l.responses++
 	if l.responses >= commitLimitLife {
 		*l = CommitLimit{}

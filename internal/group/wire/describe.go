@@ -17,15 +17,19 @@ func Describe(message any) string {
 		for i := range r.Offers {
 			names[i] = r.Offers[i].Name
 		}
-		return fmt.Sprintf("JoinGroup member=%s%s offers=%s reason=%q", named(r.MemberID), instance(r.InstanceID), strings.Join(names, ","), r.Reason)
+		return fmt.Sprintf("JoinGroup member=%s%s offers=%s reason=%q",
+			named(r.MemberID), instance(r.InstanceID), strings.Join(names, ","), r.Reason)
 	case Sync:
-		return fmt.Sprintf("SyncGroup member=%s%s generation=%d assignments=%d", named(r.MemberID), instance(r.InstanceID), r.Generation, len(r.Assignments))
+		return fmt.Sprintf("SyncGroup member=%s%s generation=%d assignments=%d",
+			named(r.MemberID), instance(r.InstanceID), r.Generation, len(r.Assignments))
 	case Heartbeat:
-		return fmt.Sprintf("Heartbeat member=%s%s generation=%d", named(r.MemberID), instance(r.InstanceID), r.Generation)
+		return fmt.Sprintf("Heartbeat member=%s%s generation=%d",
+			named(r.MemberID), instance(r.InstanceID), r.Generation)
 	case Leave:
 		return fmt.Sprintf("LeaveGroup member=%s%s reason=%q", named(r.MemberID), instance(r.InstanceID), r.Reason)
 	case Commit:
-		return fmt.Sprintf("OffsetCommit member=%s%s generation=%d%s", named(r.MemberID), instance(r.InstanceID), r.Generation, offsets(r.Offsets))
+		return fmt.Sprintf("OffsetCommit member=%s%s generation=%d%s",
+			named(r.MemberID), instance(r.InstanceID), r.Generation, offsets(r.Offsets))
 	case ConsumerHeartbeat:
 		text := fmt.Sprintf("ConsumerGroupHeartbeat member=%s%s epoch=%d", r.MemberID, instance(r.InstanceID), r.Epoch)
 		if r.State != nil {
@@ -48,7 +52,8 @@ func describeReply(message any) string {
 		if r.Code != None {
 			return fmt.Sprintf("JoinGroup: %v member=%s", r.Code, named(r.MemberID))
 		}
-		return fmt.Sprintf("JoinGroup: %v member=%s generation=%d protocol=%s leader=%s members=%d", r.Code, named(r.MemberID), r.Generation, r.Protocol, named(r.Leader), len(r.Members))
+		return fmt.Sprintf("JoinGroup: %v member=%s generation=%d protocol=%s leader=%s members=%d",
+			r.Code, named(r.MemberID), r.Generation, r.Protocol, named(r.Leader), len(r.Members))
 	case SyncReply:
 		return fmt.Sprintf("SyncGroup: %v", r.Code)
 	case HeartbeatReply:
