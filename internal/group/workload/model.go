@@ -61,6 +61,7 @@ func ModelOf(t *strategy.Table) *Model {
 	if !slices.ContainsFunc(g.Topics, measured) {
 		return nil
 	}
+
 	m := &Model{
 		Work: signalOf(t, strategy.SignalLoadWork), Backlog: signalOf(t, strategy.SignalLoadBacklog),
 		Members: membersOf(g.Members),
@@ -83,6 +84,7 @@ func membersOf(members []strategy.Member) []Member {
 			}
 		}
 	}
+
 	fillUnknown(list, members)
 	for i := range members {
 		list[i].Delay = max(0, members[i].Signals[strategy.SignalLoadDelay])
@@ -116,6 +118,7 @@ func fillUnknown(list []Member, members []strategy.Member) {
 			known = append(known, m)
 		}
 	}
+
 	t := typical(known)
 	for i := range list {
 		if list[i].Speed == 0 {
@@ -132,6 +135,7 @@ func typical(members []Member) Member {
 	if len(members) == 0 {
 		return Member{Speed: 1, PartitionSpeed: 1, Slowdown: 1}
 	}
+
 	at := func(i int, signal func(Member) float64) float64 {
 		values := make([]float64, len(members))
 		for k, m := range members {
@@ -140,6 +144,7 @@ func typical(members []Member) Member {
 		slices.Sort(values)
 		return values[i]
 	}
+
 	n := len(members)
 	return Member{
 		Speed:          at(n/2, func(m Member) float64 { return m.Speed }),
@@ -173,6 +178,7 @@ func (m *Model) MembersNeeded() float64 {
 	for i, member := range m.Members {
 		before[i] = member.times(member.Slowdown)
 	}
+
 	t := m.Typical()
 	usual := typical(before)
 	if usual.Speed > t.Speed {
@@ -201,6 +207,7 @@ func (m *Model) TooHot() (hot []int) {
 	for _, member := range m.Members {
 		best = max(best, member.PartitionSpeed*max(1, member.Slowdown))
 	}
+
 	for i, work := range m.Work {
 		if best > 0 && work > best {
 			hot = append(hot, i)

@@ -133,6 +133,7 @@ func (r *Report) Encode() string {
 	for _, n := range r.numbers() {
 		text = fmt.Appendf(text, " %.3g", min(*n, maxValue))
 	}
+
 	for _, o := range r.options() {
 		switch {
 		case o.flag != nil && *o.flag:

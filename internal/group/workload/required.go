@@ -23,6 +23,7 @@ func Required(t *strategy.Table, c strategy.Constraints) (members int) {
 	for u := range left {
 		left[u] = u
 	}
+
 	for adding := false; ; {
 		var best *kind
 		most := 0
@@ -35,6 +36,7 @@ func Required(t *strategy.Table, c strategy.Constraints) (members int) {
 				best, most = k, taken
 			}
 		}
+
 		switch {
 		case best != nil:
 			_, left = best.take(units, left)
@@ -77,6 +79,7 @@ func unitsOf(t *strategy.Table, c strategy.Constraints) (units [][]int) {
 		}
 		units[u] = append(units[u], i)
 	}
+
 	slices.SortStableFunc(units, func(a, b []int) int { return len(b) - len(a) })
 	return units
 }
@@ -94,6 +97,7 @@ func kindsOf(t *strategy.Table, c strategy.Constraints, units [][]int) (kinds []
 		for _, unit := range units {
 			own.mayOwn = append(own.mayOwn, !slices.ContainsFunc(unit, barred))
 		}
+
 		same := slices.IndexFunc(kinds, func(k *kind) bool {
 			return k.limit == own.limit && slices.Equal(k.mayOwn, own.mayOwn)
 		})

@@ -185,6 +185,7 @@ func meanLoad(loads []partitionLoad) partitionLoad {
 			work += min(l.arrivals*l.cost, maxValue)
 		}
 	}
+
 	if timed == 0 {
 		return partitionLoad{}
 	}

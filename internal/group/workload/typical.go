@@ -16,12 +16,14 @@ func WithTypicalSignals(members []strategy.Member) []strategy.Member {
 	if !slices.ContainsFunc(members, measured) || !slices.ContainsFunc(members, unmeasured) {
 		return members
 	}
+
 	used := map[string]bool{}
 	for _, m := range slices.DeleteFunc(slices.Clone(members), unmeasured) {
 		for name := range m.Signals {
 			used[name] = true
 		}
 	}
+
 	members = slices.Clone(members)
 	for i, model := range membersOf(members) {
 		m := &members[i]
