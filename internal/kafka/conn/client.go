@@ -17,6 +17,7 @@ func NewClient(addrs []string, conf *sarama.Config) (sarama.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	lowered := !own.Version.IsAtLeast(conf.Version)
 	if lowered && conf.ApiVersionsRequest {
 		own.Version = conf.Version

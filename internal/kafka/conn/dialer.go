@@ -28,6 +28,7 @@ func DialerWithUserTimeout(conf *sarama.Config, timeout time.Duration) Dialer {
 	if conf.Net.Proxy.Enable {
 		return conf.Net.Proxy.Dialer
 	}
+
 	d := &net.Dialer{Timeout: conf.Net.DialTimeout, KeepAlive: conf.Net.KeepAlive, LocalAddr: conf.Net.LocalAddr}
 	if timeout > 0 {
 		d.Control = func(_, _ string, socket syscall.RawConn) error { return setUserTimeout(socket, timeout) }
@@ -41,6 +42,7 @@ func DialBroker(ctx context.Context, conf *sarama.Config, addr string) (net.Conn
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
 		fmt.Errorf("dialling took longer than Net.DialTimeout, %v", timeout))
 	defer cancel()
+
 	c, err := dial(ctx, DialerOf(conf), "tcp", addr)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -56,6 +58,7 @@ func dial(ctx context.Context, d Dialer, network, addr string) (net.Conn, error)
 	}); ok {
 		return d.DialContext(ctx, network, addr)
 	}
+
 	type result struct {
 		conn net.Conn
 		err  error
@@ -71,6 +74,7 @@ func dial(ctx context.Context, d Dialer, network, addr string) (net.Conn, error)
 			}
 		}
 	}()
+
 	select {
 	case r := <-done:
 		return r.conn, r.err

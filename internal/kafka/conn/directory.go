@@ -80,6 +80,7 @@ func (d *Directory) Reset() {
 	clear(d.nodes)
 	clear(d.named)
 	d.mu.Unlock()
+
 	if d.OnReset != nil {
 		d.OnReset()
 	}
@@ -105,10 +106,12 @@ func (d *Directory) Brokers() []string {
 // moved.
 func (d *Directory) Addrs() []string {
 	brokers := d.Brokers()
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.turn++
 	seeds := slices.DeleteFunc(slices.Clone(d.seeds), func(s string) bool { return slices.Contains(brokers, s) })
+
 	var addrs []string
 	for i := range max(len(brokers), len(seeds)) {
 		for _, list := range [][]string{brokers, seeds} {
@@ -127,6 +130,7 @@ func Canonical(ctx context.Context, conf *sarama.Config, seeds []string) ([]stri
 	if !conf.Net.ResolveCanonicalBootstrapServers {
 		return seeds, nil
 	}
+
 	resolver := net.Resolver{Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return dial(ctx, DialerOf(conf), network, addr)
 	}}
@@ -150,6 +154,7 @@ func Canonical(ctx context.Context, conf *sarama.Config, seeds []string) ([]stri
 			}
 		}
 	}
+
 	slices.Sort(addrs)
 	return slices.Compact(addrs), nil
 }

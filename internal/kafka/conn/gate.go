@@ -37,6 +37,7 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 	if cause := g.Cause(); cause != nil { // Sarama's retries would else open hundreds of connections
 		return nil, cause
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(g.ctx, func() { cancel(context.Cause(g.ctx)) })()
@@ -47,6 +48,7 @@ func (g *Gate) DialContext(ctx context.Context, network, addr string) (net.Conn,
 		}
 		return nil, err
 	}
+
 	c := &gatedConn{Conn: raw, gate: g}
 	g.mu.Lock()
 	defer g.mu.Unlock()

@@ -32,6 +32,7 @@ func (r Redialer) Dial(network, addr string) (net.Conn, error) {
 func (r Redialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	redialled := make(chan net.Conn, 1)
 	timer := time.AfterFunc(redialAfter, func() {
 		redialled <- r.redial(ctx, network, addr)
@@ -41,6 +42,7 @@ func (r Redialer) DialContext(ctx context.Context, network, addr string) (net.Co
 	if timer.Stop() {
 		return first, err
 	}
+
 	cancel()
 	other := <-redialled
 	if other == nil {

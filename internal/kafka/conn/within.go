@@ -40,11 +40,13 @@ func Within[T any](gone <-chan struct{}, send func() (T, error)) (answer T, err 
 		answer, err := send()
 		done <- result{answer, err}
 	}()
+
 	select {
 	case r := <-done:
 		return r.answer, r.err
 	case <-gone:
 	}
+
 	select {
 	case r := <-done:
 		return r.answer, r.err
