@@ -192,12 +192,14 @@ func (c *Cluster) Send(conf *sarama.Config, messages []*sarama.ProducerMessage) 
 		return err
 	}
 	defer func() { _ = client.Close() }()
+
 	// If two partitions open the same connection concurrently, Sarama may treat
 	// the connection as broken and resend delivered records. Opening the
 	// connections first avoids these duplicates.
 	for _, b := range client.Brokers() {
 		_ = b.Open(conf) // the producer reports any error
 	}
+
 	producer, err := sarama.NewAsyncProducerFromClient(client)
 	if err != nil {
 		return err
@@ -214,6 +216,7 @@ func sendAll(producer sarama.AsyncProducer, messages []*sarama.ProducerMessage) 
 			producer.Input() <- m
 		}
 	}()
+
 	failed := map[*sarama.ProducerMessage]*sarama.ProducerError{}
 	for range messages {
 		select {
@@ -222,6 +225,7 @@ func sendAll(producer sarama.AsyncProducer, messages []*sarama.ProducerMessage) 
 			failed[err.Msg] = err
 		}
 	}
+
 	if len(failed) == 0 {
 		return nil
 	}
@@ -240,6 +244,7 @@ func (c *Cluster) produce(topic string, partition int32, records int) error {
 	if err != nil {
 		return err
 	}
+
 	list := make([]*sarama.Record, records)
 	for i := range list {
 		name := fmt.Sprintf("%s-%d-%d", topic, partition, first+int64(i))
@@ -254,6 +259,7 @@ func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) 
 	if err != nil {
 		return err
 	}
+
 	batch := &sarama.RecordBatch{
 		Version: 2, ProducerID: -1, ProducerEpoch: -1, FirstTimestamp: epoch, MaxTimestamp: epoch,
 		LastOffsetDelta: int32(len(records) - 1), Records: records,
@@ -262,6 +268,7 @@ func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) 
 		Version: 7, RequiredAcks: sarama.WaitForAll, Timeout: int32(requestTimeout / time.Millisecond),
 	}
 	req.AddBatch(topic, partition, batch)
+
 	resp, err := leader.Produce(req)
 	if err != nil {
 		return err

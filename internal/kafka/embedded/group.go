@@ -89,6 +89,7 @@ func (m *member) open() error {
 	conf.Consumer.MaxWaitTime = heartbeat // a long poll would delay group requests on the same connection
 	conf.Consumer.Offsets.AutoCommit.Enable = false
 	conf.Consumer.Offsets.Initial = sarama.OffsetOldest
+
 	var err error
 	m.consumer, err = sarama.NewConsumerGroup(m.cluster.Addrs(), m.group.Name, conf)
 	return err
@@ -98,7 +99,8 @@ func (m *member) open() error {
 func (m *member) run(ctx context.Context) error {
 	defer func() { _ = m.consumer.Close() }() // ignore the error, as the cluster is shutting down too
 	for ctx.Err() == nil {
-		if err := m.consumer.Consume(ctx, m.group.Topics, m); err != nil && ctx.Err() == nil && !errors.Is(err, sarama.ErrRebalanceInProgress) {
+		if err := m.consumer.Consume(ctx, m.group.Topics, m); err != nil && ctx.Err() == nil &&
+			!errors.Is(err, sarama.ErrRebalanceInProgress) {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 	}
@@ -119,6 +121,7 @@ func (m *member) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.
 		end -= min(end, lags[int(claim.Partition())%len(lags)])
 	}
 	session.MarkOffset(claim.Topic(), claim.Partition(), end, "")
+
 	retry := time.NewTimer(heartbeat)
 	defer retry.Stop()
 	session.Commit()

@@ -54,16 +54,19 @@ func (l *leaves) leaving(r kmsg.Request) (kmsg.Response, error, bool) { //nolint
 	if !ok {
 		return nil, nil, false
 	}
+
 	members := []string{req.MemberID}
 	for i := range req.Members {
 		members = append(members, req.Members[i].MemberID)
 	}
+
 	for end := time.Now().Add(holdMost); l.wait(req.Group, members) && time.Now().Before(end); {
 		l.fake.SleepControl(func() { time.Sleep(holdPause) })
 		if l.ended.Load() {
 			break
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range members {

@@ -19,9 +19,18 @@ var sampleTopics = []Topic{
 // sampleGroups consume the sample topics, each with a different strategy and
 // lag.
 var sampleGroups = []Group{
-	{Name: "billing", Strategy: sarama.NewBalanceStrategySticky, Members: 3, Topics: []string{"orders", "payments"}, Lag: []int64{3, 0, 7}},
-	{Name: "shipping", Strategy: sarama.NewBalanceStrategyCooperativeSticky, Members: 2, Topics: []string{"orders"}, Lag: []int64{0, 1}},
-	{Name: "audit", Strategy: sarama.NewBalanceStrategyRange, Members: 3, Topics: []string{"clicks", "orders"}, Lag: []int64{12, 0, 0, 0}},
+	{
+		Name: "billing", Strategy: sarama.NewBalanceStrategySticky, Members: 3,
+		Topics: []string{"orders", "payments"}, Lag: []int64{3, 0, 7},
+	},
+	{
+		Name: "shipping", Strategy: sarama.NewBalanceStrategyCooperativeSticky, Members: 2,
+		Topics: []string{"orders"}, Lag: []int64{0, 1},
+	},
+	{
+		Name: "audit", Strategy: sarama.NewBalanceStrategyRange, Members: 3,
+		Topics: []string{"clicks", "orders"}, Lag: []int64{12, 0, 0, 0},
+	},
 }
 
 // sampleStoredGroup is a nightly job in which one member repeatedly leaves and
@@ -61,6 +70,7 @@ func (c *Cluster) fill(ctx context.Context) error {
 	if err := c.Store(ctx, sampleStoredGroup); err != nil {
 		return err
 	}
+
 	members, end := context.WithCancel(context.Background()) // the members outlive ctx
 	c.end = end
 	joining, ctx := errgroup.WithContext(ctx)

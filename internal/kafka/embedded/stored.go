@@ -52,14 +52,18 @@ func (c *Cluster) StoreRecord(group string, key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	return c.send(grouplog.Topic, grouplog.Partition(group, int32(len(all))), []*sarama.Record{{Key: key, Value: value}})
+	return c.send(grouplog.Topic, grouplog.Partition(group, int32(len(all))),
+		[]*sarama.Record{{Key: key, Value: value}})
 }
 
 func (g Generation) value(t Topic) []byte {
-	v := kmsg.GroupMetadataValue{Version: 3, ProtocolType: "consumer", Generation: g.Number, CurrentStateTimestamp: epoch.Add(g.At).UnixMilli()}
+	v := kmsg.GroupMetadataValue{
+		Version: 3, ProtocolType: "consumer", Generation: g.Number, CurrentStateTimestamp: epoch.Add(g.At).UnixMilli(),
+	}
 	if len(g.Members) > 0 {
 		v.Protocol, v.Leader = new("range"), &g.Members[0]
 	}
+
 	says := kmsg.ConsumerMemberMetadata{Topics: []string{t.Name}}
 	next := int32(0)
 	for i, id := range slices.Sorted(slices.Values(g.Members)) {
@@ -69,9 +73,11 @@ func (g Generation) value(t Topic) []byte {
 			has.Partitions = append(has.Partitions, next)
 			next++
 		}
+
 		given := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{has}}
 		v.Members = append(v.Members, kmsg.GroupMetadataValueMember{
-			MemberID: id, ClientID: id[:max(0, strings.LastIndex(id, "-"))], ClientHost: "/127.0.0.1", SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 60_000,
+			MemberID: id, ClientID: id[:max(0, strings.LastIndex(id, "-"))], ClientHost: "/127.0.0.1",
+			SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 60_000,
 			Subscription: says.AppendTo(nil), Assignment: given.AppendTo(nil),
 		})
 	}
