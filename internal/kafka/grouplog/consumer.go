@@ -169,7 +169,9 @@ func namedTopic(f *flexible) NamedTopic {
 }
 
 func metadata(f *flexible) *ConsumerMetadata {
-	m := &ConsumerMetadata{InstanceID: f.text(), Rack: f.text(), ClientID: f.text(), Host: f.text(), Topics: f.texts(), Pattern: f.text()}
+	m := &ConsumerMetadata{
+		InstanceID: f.text(), Rack: f.text(), ClientID: f.text(), Host: f.text(), Topics: f.texts(), Pattern: f.text(),
+	}
 	m.RebalanceTimeout, m.Assignor = milliseconds(f.int32()), f.text()
 	f.tags(func(tag int, body *flexible) {
 		if tag == 0 && body.int8() == 1 { // a nullable struct: 1 if present, -1 if null

@@ -73,6 +73,7 @@ func Decode(key, value []byte) (Record, error) {
 	if len(key) < 2 {
 		return Record{Kind: -1}, fmt.Errorf("key of %d bytes: %w", len(key), ErrMalformed)
 	}
+
 	r := Record{Kind: Kind(binary.BigEndian.Uint16(key)), Deleted: value == nil}
 	switch _, known := kinds[r.Kind]; {
 	case !known:
@@ -84,6 +85,7 @@ func Decode(key, value []byte) (Record, error) {
 	case r.Kind >= ConsumerGroup && r.Kind <= ConsumerCurrentAssignment:
 		return r.consumer(key, value)
 	}
+
 	names, ok := keyTexts(key[2:], 1)
 	if !ok {
 		return r, fmt.Errorf("key of %s: %w", r.Kind, ErrMalformed)
@@ -101,6 +103,7 @@ func (r Record) commit(key, value []byte) (Record, error) {
 	if r.Deleted {
 		return r, nil
 	}
+
 	if err := r.version(value); err != nil {
 		return r, err
 	}
@@ -108,7 +111,11 @@ func (r Record) commit(key, value []byte) (Record, error) {
 	if err := v.ReadFrom(value); err != nil {
 		return r, fmt.Errorf("value of %s: %w: %w", r.Kind, ErrMalformed, err)
 	}
-	r.Commit = &CommitValue{Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: v.Metadata, Time: time.UnixMilli(v.CommitTimestamp), Topic: v.TopicID}
+
+	r.Commit = &CommitValue{
+		Offset: v.Offset, LeaderEpoch: v.LeaderEpoch, Metadata: v.Metadata,
+		Time: time.UnixMilli(v.CommitTimestamp), Topic: v.TopicID,
+	}
 	return r, nil
 }
 

@@ -32,6 +32,7 @@ func Partition(group string, partitions int32) int32 {
 	if partitions < 1 {
 		return -1
 	}
+
 	h := Hash(group)
 	switch {
 	case h == math.MinInt32: // cannot be negated; Kafka's Utils.abs returns 0
