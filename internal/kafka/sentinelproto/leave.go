@@ -37,6 +37,7 @@ func (k *sentinel) leave(ctx context.Context) error {
 		if done {
 			return last
 		}
+
 		coordinator = "" // the coordinator may have moved, so look it up again
 		select {
 		case <-ctx.Done():
@@ -55,6 +56,7 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 			return errors.Is(err, sarama.ErrGroupAuthorizationFailed), err
 		}
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	c, err := transport.Dial(ctx, k.conf, coordinator, patience)
@@ -62,6 +64,7 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 		return false, err
 	}
 	defer c.Close()
+
 	member := kmsg.LeaveGroupRequestMember{MemberID: k.member.ID, Reason: new(reason)}
 	if k.hello.Instance != "" {
 		member.InstanceID = &k.hello.Instance
@@ -70,6 +73,7 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 	if err != nil {
 		return false, fmt.Errorf("leaving group %s: %w", k.hello.Group, err)
 	}
+
 	switch code { // in all these cases the member is no longer in the group
 	case sarama.ErrNoError, sarama.ErrUnknownMemberId, sarama.ErrFencedInstancedId, sarama.ErrGroupIDNotFound:
 		return true, nil
@@ -84,6 +88,7 @@ func (k *sentinel) find(ctx context.Context) (string, error) {
 	if k.member.Coordinator != "" && !slices.Contains(addrs, k.member.Coordinator) {
 		addrs = append(addrs, k.member.Coordinator)
 	}
+
 	resp, err := transport.Ask(ctx, k.conf, addrs, patience,
 		func(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
 			return transport.FindCoordinator(ctx, c, k.hello.Group, patience)

@@ -27,6 +27,7 @@ func NewListener() (*Listener, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	conn, err := net.FileConn(near)
 	_ = near.Close() // conn has its own file descriptor
 	if err != nil {
@@ -60,12 +61,15 @@ func (d *Listener) next() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var all []int
 	for i := range messages {
 		if fds, err := unix.ParseUnixRights(&messages[i]); err == nil {
 			all = append(all, fds...)
 		}
 	}
+
+	// Only the first descriptor is used, so the others would leak.
 	for i, fd := range all {
 		unix.CloseOnExec(fd)
 		if i > 0 {
@@ -75,6 +79,7 @@ func (d *Listener) next() (net.Conn, error) {
 	if len(all) == 0 {
 		return nil, errors.New("a message without a stream")
 	}
+
 	f := os.NewFile(uintptr(all[0]), "stream")
 	defer func() { _ = f.Close() }() // the connection has its own file descriptor
 	return net.FileConn(f)

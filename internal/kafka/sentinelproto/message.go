@@ -99,6 +99,7 @@ func ReadResponse(r io.Reader) error {
 	if !in.Scan() {
 		return errors.Join(in.Err(), io.ErrUnexpectedEOF)
 	}
+
 	var a Response
 	if err := json.Unmarshal(in.Bytes(), &a); err != nil {
 		return fmt.Errorf("reading the sentinel's response: %w", err)

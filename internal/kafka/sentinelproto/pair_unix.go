@@ -20,6 +20,7 @@ func Pair(kind int) (a, b *os.File, err error) {
 	}
 	unix.CloseOnExec(fds[0])
 	unix.CloseOnExec(fds[1])
+
 	// Make our end non-blocking, so that waiting on it does not occupy a
 	// thread.
 	if err := unix.SetNonblock(fds[0], true); err != nil {

@@ -33,12 +33,14 @@ func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
 	if goodbye || err != nil || k.conf == nil || k.member.ID == "" {
 		return out
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, k.hello.Patience)
 	defer cancel()
 	out.Err = k.leave(ctx)
 	if out.Err == nil {
 		out.Left = true
 	}
+
 	nudge.Send(k.member.Peers, k.member.Key)
 	return out
 }
@@ -62,6 +64,7 @@ func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 			answer(stream, err)
 			return false, fmt.Errorf("invalid sentinel message: %w", err)
 		}
+
 		switch {
 		case m.Goodbye:
 			return true, nil
@@ -85,6 +88,7 @@ func (k *sentinel) greet(h *Hello) (err error) {
 	if h.Version != Version {
 		return fmt.Errorf("unsupported sentinel protocol version %d; expected %d", h.Version, Version)
 	}
+
 	k.hello = *h
 	k.conf, err = h.Settings.Config(&k.tokens)
 	return err

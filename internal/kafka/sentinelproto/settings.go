@@ -58,12 +58,14 @@ func SettingsOf(conf *sarama.Config, roots []byte) (Settings, Problems) {
 		Version: conf.Version.String(), ClientID: conf.ClientID, KeepAlive: conf.Net.KeepAlive,
 		Dial: conf.Net.DialTimeout, Read: conf.Net.ReadTimeout, Write: conf.Net.WriteTimeout,
 	}
+
 	problems.add(conf.Net.Proxy.Enable, "Net.Proxy", "a dialer cannot be passed to another process; connect without it")
 	if a := conf.Net.LocalAddr; a != nil {
 		_, tcp := a.(*net.TCPAddr)
 		problems.add(!tcp, "Net.LocalAddr", "only a *net.TCPAddr is supported")
 		s.LocalAddr = a.String()
 	}
+
 	if conf.Net.TLS.Enable {
 		s.TLS = tlsOf(conf.Net.TLS.Config, roots, &problems)
 	}

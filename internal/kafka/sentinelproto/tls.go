@@ -80,6 +80,7 @@ func (t *TLS) config() (*tls.Config, error) {
 		MinVersion:         t.MinVersion, MaxVersion: t.MaxVersion, CipherSuites: t.CipherSuites,
 		CurvePreferences: t.Curves, NextProtos: t.NextProtos,
 	}
+
 	if t.Roots != nil {
 		var err error
 		c.RootCAs, err = pool(t.Roots)
@@ -87,6 +88,7 @@ func (t *TLS) config() (*tls.Config, error) {
 			return nil, err
 		}
 	}
+
 	for _, own := range t.Certificates {
 		key, err := x509.ParsePKCS8PrivateKey(own.Key)
 		if err != nil {
