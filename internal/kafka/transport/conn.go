@@ -119,6 +119,7 @@ func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 	if !conf.Net.TLS.Enable {
 		return raw
 	}
+
 	config := cmp.Or(conf.Net.TLS.Config, &tls.Config{MinVersion: tls.VersionTLS12}).Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(addr) // cannot fail, as dialling addr succeeded
@@ -214,6 +215,7 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, er
 	c.correlation++
 	c.request = c.formatter.AppendRequest(c.request[:0], request, c.correlation)
 	received := c.meters.sent(request.Key(), len(c.request))
+
 	now := time.Now()
 	// Set both deadlines, because the first write performs the TLS handshake,
 	// which also reads.
@@ -222,11 +224,13 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, er
 	if err == nil {
 		_, err = c.socket.Write(c.request)
 	}
+
 	b := &body{err: err}
 	if err == nil {
 		b = c.read(request, timeout)
 	}
 	received(b.size)
+
 	if errors.Is(b.err, os.ErrDeadlineExceeded) {
 		return b, conn.Silence(time.Since(now).Round(time.Millisecond))
 	}

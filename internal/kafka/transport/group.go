@@ -33,6 +33,7 @@ func LeaveGroup(
 	if err != nil {
 		return sarama.ErrNoError, err
 	}
+
 	code := resp.ErrorCode
 	for _, m := range resp.Members {
 		code = cmp.Or(code, m.ErrorCode)

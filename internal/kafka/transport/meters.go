@@ -47,6 +47,7 @@ func (m *meters) sent(key int16, size int) (received func(bodySize int)) {
 	if key == kmsg.Fetch.Int16() {
 		m.fetches.Mark(1)
 	}
+
 	began := time.Now()
 	return func(bodySize int) {
 		const header = 8

@@ -70,6 +70,7 @@ func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	if !pinned {
 		return nil
 	}
+
 	// An empty list asks for no topics, and nil for all.
 	request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata), Topics: []kmsg.MetadataRequestTopic{}}
 	response, err := c.do(ctx, request, timeout)
@@ -79,6 +80,7 @@ func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	if err != nil {
 		return conn.AfterOpen(err)
 	}
+
 	metadata := response.(*kmsg.MetadataResponse)
 	err = pin.check(c.addr, metadata)
 	if err != nil {
@@ -87,6 +89,7 @@ func (c *Conn) identify(ctx context.Context, timeout time.Duration) error {
 	if metadata.ErrorCode != 0 {
 		return sarama.KError(metadata.ErrorCode)
 	}
+
 	pin.responses.Add(1)
 	c.pin = pin
 	c.hasClusterID = metadata.ClusterID != nil && *metadata.ClusterID != ""
@@ -105,6 +108,7 @@ func (p *Pin) observe(addr string, response kmsg.Response) error {
 			return err
 		}
 	}
+
 	p.responses.Add(1)
 	return nil
 }
@@ -113,6 +117,7 @@ func (p *Pin) check(addr string, r *kmsg.MetadataResponse) error {
 	if r.ClusterID == nil || *r.ClusterID == "" {
 		return nil
 	}
+
 	p.mu.Lock()
 	if p.id == "" {
 		p.id = *r.ClusterID
@@ -122,6 +127,7 @@ func (p *Pin) check(addr string, r *kmsg.MetadataResponse) error {
 	if *r.ClusterID == want {
 		return nil
 	}
+
 	err := &ForeignError{Got: *r.ClusterID, Want: want}
 	p.report(addr, err)
 	select {
@@ -146,6 +152,7 @@ func (p *Pin) AwaitMove(ctx context.Context, conf *sarama.Config, brokers *conn.
 			return nil
 		case <-p.refused:
 		}
+
 		before := p.responses.Load()
 		if !p.staysSilent(ctx, before) {
 			continue
@@ -178,6 +185,7 @@ func (p *Pin) staysSilent(ctx context.Context, count uint64) bool {
 func survey(ctx context.Context, conf *sarama.Config, brokers *conn.Directory) *ForeignError {
 	ctx, cancel := context.WithTimeout(ctx, moveAfter)
 	defer cancel()
+
 	seeds := brokers.Seeds()
 	addrs := slices.Concat(seeds, brokers.Brokers())
 	others := make([]*ForeignError, len(addrs))
@@ -192,6 +200,7 @@ func survey(ctx context.Context, conf *sarama.Config, brokers *conn.Directory) *
 		})
 	}
 	dials.Wait()
+
 	votes := map[string]int{}
 	for _, other := range others[:len(seeds)] {
 		if other == nil {

@@ -33,6 +33,7 @@ type body struct {
 // read reads the response to a request.
 func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	defer c.setProgress(time.Time{})
+
 	var head [8]byte
 	socket := deadlineReader{c, timeout}
 	_, err := io.ReadFull(socket, head[:])
@@ -46,12 +47,14 @@ func (c *Conn) read(request kmsg.Request, timeout time.Duration) *body {
 	case size > sarama.MaxResponseSize:
 		return &body{err: fmt.Errorf("%w: %d bytes", ErrTooLarge, size)}
 	}
+
 	b := &body{size: int(size - 4), left: int(size - 4), from: &c.buffered, flexible: request.IsFlexible()}
 	b.from.Reset(io.LimitReader(socket, int64(b.size)))
 	if request.Key() != kmsg.ApiVersions.Int16() { // the ApiVersions header never has tags
 		b.tags()
 		b.fields = nil
 	}
+
 	if request.Key() == kmsg.Fetch.Int16() {
 		b.fetchTopics(request.GetVersion(), c.NewBuffer, func(records []byte) {
 			c.meters.fetchSize.Update(int64(len(records)))
@@ -121,6 +124,7 @@ func (b *body) appendTo(to []byte, n int) []byte {
 	if b.err != nil {
 		return to
 	}
+
 	at := len(to)
 	to = slices.Grow(to, n)[:at+n]
 	_, b.err = io.ReadFull(b.from, to[at:])

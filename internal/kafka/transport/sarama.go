@@ -63,6 +63,7 @@ func (c *Conn) saramaVersion(key kmsg.Key) int16 {
 	if len(c.versions) == 0 {
 		return ours.max
 	}
+
 	if c.hasClusterID {
 		kafka := c.conf.Version
 		if kafka == sarama.DefaultVersion {
@@ -82,6 +83,7 @@ func (c *Conn) negotiateLeniently(pin *Pin, timeout time.Duration) error {
 	if !c.conf.ApiVersionsRequest || pin.ignoresVersions.Load() {
 		return nil
 	}
+
 	err := c.negotiate(timeout)
 	c.versionsIgnored = errors.Is(err, conn.ErrSilent) && pin.ClusterID() == ""
 	if c.versionsIgnored {

@@ -94,6 +94,7 @@ func (c *Conn) negotiate(timeout time.Duration) error {
 	request := kmsg.NewPtrApiVersionsRequest()
 	request.Version = max(0, allowed(releases[kmsg.ApiVersions], c.conf.Version).max)
 	request.ClientSoftwareName, request.ClientSoftwareVersion = "assignkit", "1"
+
 	body, err := c.roundTrip(request, timeout)
 	if len(body.fields) >= 2 && sarama.KError(binary.BigEndian.Uint16(body.fields)) == sarama.ErrUnsupportedVersion {
 		request.Version = 0 // every broker supports version 0
@@ -102,6 +103,7 @@ func (c *Conn) negotiate(timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
+
 	response := kmsg.ApiVersionsResponse{Version: request.Version}
 	if err := response.ReadFrom(body.fields); err != nil {
 		return fmt.Errorf("malformed ApiVersions response: %w", err)
@@ -109,6 +111,7 @@ func (c *Conn) negotiate(timeout time.Duration) error {
 	if response.ErrorCode != 0 {
 		return sarama.KError(response.ErrorCode)
 	}
+
 	c.versions = make(map[int16]versionRange, len(response.ApiKeys))
 	for _, k := range response.ApiKeys {
 		c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion}
