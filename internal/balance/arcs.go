@@ -13,7 +13,8 @@ type laneCounts struct {
 
 // makeArcs builds all arcs, with flows that match the current assignment. Nodes
 // are numbered in this order: lots, members, hosts, the sink, and the nodes
-// that makePairs adds.
+// that makePairs adds. The package comment defines lots and lanes. A pair here
+// is a topic and a member; see makePairs.
 func (b *exchangeBuilder) makeArcs() {
 	problem := b.problem
 	net := b.net

@@ -40,6 +40,8 @@ func NewScript(scenario *simulation.Scenario, result *simulation.Result) *Script
 
 // changeOf returns the change that leads from a group to the next step.
 func changeOf(before *strategy.Group, step *simulation.Step) *simulation.Change {
+	// The broker did not rebalance, so the replay must not either. An empty
+	// group also has no rounds, but its last members must still leave.
 	if step.Rounds == 0 && len(step.Group.Members) > 0 {
 		return nil
 	}

@@ -103,9 +103,11 @@ func ask[R wire.Reply](c *Cluster, conn *connection, request wire.Request) (repl
 }
 
 func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Response {
+	// Redpanda closes the connection on a waiting member's second JoinGroup.
 	if c.options.Service == Redpanda && c.groups.machine.Joining(r.Group, r.MemberID) {
 		return nil
 	}
+
 	join := wire.Join{
 		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), ClientID: conn.client.name,
 		Session:   time.Duration(r.SessionTimeoutMillis) * time.Millisecond,
@@ -114,6 +116,7 @@ func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Res
 	for _, p := range r.Protocols {
 		join.Offers = append(join.Offers, wire.Offer{Name: p.Name, Metadata: p.Metadata})
 	}
+
 	reply := ask[wire.JoinReply](c, conn, join)
 	response := &kmsg.JoinGroupResponse{
 		ErrorCode: int16(reply.Code), Generation: reply.Generation, ProtocolType: &r.ProtocolType,

@@ -62,8 +62,8 @@ func (b *broker) read(request *kmsg.FetchRequest, wanted *entry, room int, atLea
 	response.LastStableOffset = end
 	response.LogStartOffset = replica.start
 
-	// The leader redirects the client to an in-sync follower in its rack, and
-	// returns no records (KIP-392).
+	// The leader redirects the client to an in-sync follower in the client's
+	// rack, and returns no records (KIP-392).
 	inRange := asked.FetchOffset >= replica.start && asked.FetchOffset <= end
 	if replica.leader == b.id && request.Rack != "" && inRange {
 		for _, follower := range replica.inSync()[1:] {

@@ -102,7 +102,7 @@ type parser struct {
 	order   []string         // group names, in order of appearance
 	topics  map[string]int32 // partition counts printed by kafka-topics
 	current string           // the group for rows without a group name
-	failure error            // the first error that a command printed
+	failure error            // the first error that a command printed, or that a broken header caused
 	notes   []string         // remarks that apply to all groups
 	total   int              // partitions counted so far, across all groups
 }
