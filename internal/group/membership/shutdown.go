@@ -133,9 +133,9 @@ func (m *member) abandon(err error) {
 // becomeEnded abandons all requests and reports the end of the shutdown.
 func (m *member) becomeEnded() {
 	m.state = Ended
-	for lane := range m.inFlight {
-		if m.inFlight[lane] != nil {
-			m.closeLane(m.inFlight[lane].lane)
+	for slot := range m.inFlight {
+		if m.inFlight[slot] != nil {
+			m.closeLane(m.inFlight[slot].lane)
 		}
 	}
 	m.out.Ended = &End{Err: m.leave.err, Left: m.leave.requested, LeaveCode: m.leave.code}
