@@ -45,10 +45,10 @@ type pendingMember struct {
 	expires Time
 }
 
-func (x *member) metadata(protocol string) []byte {
-	for i := range x.offers {
-		if x.offers[i].Name == protocol {
-			return x.offers[i].Metadata
+func (m *member) metadata(protocol string) []byte {
+	for i := range m.offers {
+		if m.offers[i].Name == protocol {
+			return m.offers[i].Metadata
 		}
 	}
 	return nil
@@ -56,8 +56,8 @@ func (x *member) metadata(protocol string) []byte {
 
 // sameOffers reports whether offers has the same assignor names and metadata as
 // the member's last JoinGroup.
-func (x *member) sameOffers(offers []wire.Offer) bool {
-	return slices.EqualFunc(x.offers, offers, func(a, b wire.Offer) bool {
+func (m *member) sameOffers(offers []wire.Offer) bool {
+	return slices.EqualFunc(m.offers, offers, func(a, b wire.Offer) bool {
 		return a.Name == b.Name && bytes.Equal(a.Metadata, b.Metadata)
 	})
 }

@@ -7,7 +7,7 @@ func (m *Machine) touch(x *member) { x.expires = m.now + x.session }
 
 // waits reports whether the member has a pending join or sync. That request
 // blocks its heartbeats, so its session does not expire meanwhile.
-func (x *member) waits() bool { return x.joining != 0 || x.syncing != 0 }
+func (m *member) waits() bool { return m.joining != 0 || m.syncing != 0 }
 
 // expire applies session and rebalance timeouts.
 func (m *Machine) expire() {
