@@ -18,19 +18,19 @@ const maxNotes = 10
 
 // Explain corrects an explanation of the assignor's input, in which members that
 // wait seem to drain or to stay. It adds notes on who waits for whom.
-func (roles Roles) Explain(explanation *strategy.Explanation) {
-	if len(roles) == 0 {
+func (rs Roles) Explain(explanation *strategy.Explanation) {
+	if len(rs) == 0 {
 		return
 	}
 
 	partition := fmt.Sprintf("%s-%d", explanation.Topic, explanation.Partition)
-	for _, text := range roles.Sentences(maxNotes) {
+	for _, text := range rs.Sentences(maxNotes) {
 		explanation.Notes = append(explanation.Notes, "deploy: "+text)
 	}
 
 	// The assignor saw waiting members as draining. If none really drains, the
 	// deploy has decided.
-	barsWaiting := roles.explainCandidates(explanation, partition)
+	barsWaiting := rs.explainCandidates(explanation, partition)
 	if barsWaiting && strings.Contains(explanation.Why, "draining") {
 		explanation.Why += " A new member counts as draining while it waits in a deploy."
 	}
@@ -46,7 +46,7 @@ func (roles Roles) Explain(explanation *strategy.Explanation) {
 	if holder == nil {
 		return
 	}
-	switch before := roles[explanation.Before]; {
+	switch before := rs[explanation.Before]; {
 	case before.Name == AwaitsSuccessor && holder.Member == explanation.Before:
 		explanation.Decided = decidedDeploy
 		explanation.Why = fmt.Sprintf("%s is stopping, and keeps %s while it waits for a successor.",
@@ -63,10 +63,10 @@ func (roles Roles) Explain(explanation *strategy.Explanation) {
 }
 
 // explainCandidates reports whether a member is barred only because it waits.
-func (roles Roles) explainCandidates(e *strategy.Explanation, partition string) (barsWaiting bool) {
+func (rs Roles) explainCandidates(e *strategy.Explanation, partition string) (barsWaiting bool) {
 	for i := range e.Members {
 		c := &e.Members[i]
-		r := roles[c.Member]
+		r := rs[c.Member]
 		c.Draining = r.IsDraining(c.Draining)
 
 		switch {

@@ -68,17 +68,17 @@ func (r Role) IsDraining(seems bool) bool {
 type Roles map[string]Role
 
 // Add records a member's role, unless it is zero.
-func (roles Roles) Add(id string, r Role) {
+func (rs Roles) Add(id string, r Role) {
 	if r.Name != "" {
-		roles[id] = r
+		rs[id] = r
 	}
 }
 
 // Sentences says who waits for whom, without full stops. After limit sentences,
 // a last one counts the others.
-func (roles Roles) Sentences(limit int) (list []string) {
-	for _, id := range slices.Sorted(maps.Keys(roles)) {
-		r := roles[id]
+func (rs Roles) Sentences(limit int) (list []string) {
+	for _, id := range slices.Sorted(maps.Keys(rs)) {
+		r := rs[id]
 		text := protocol.Succession{Role: codes[r.Name], Partner: r.Partner}.String()
 		if text != "" && r.Name != Successor { // its predecessor's sentence names it
 			list = append(list, id+" "+text)
@@ -92,10 +92,10 @@ func (roles Roles) Sentences(limit int) (list []string) {
 }
 
 // Show changes members to what the leader shows its assignor.
-func (roles Roles) Show(members []strategy.Member) {
+func (rs Roles) Show(members []strategy.Member) {
 	for i := range members {
 		m := &members[i]
-		r := roles[m.ID]
+		r := rs[m.ID]
 		m.Draining = r.SeemsDraining(m.Draining)
 		if r.Name != Predecessor {
 			continue
