@@ -92,20 +92,20 @@ func announce(
 	}
 
 	timing.fill()
-	s := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
-	s.members()
+	withheld := withheldPartitions{join: j, table: t, timing: timing, coming: map[string][]strategy.TopicPartition{}}
+	withheld.members()
 	for i := range a.Unassigned {
 		if u := &a.Unassigned[i]; u.Reason == strategy.ReasonWithheld {
-			s.look(u)
+			withheld.look(u)
 		}
 	}
 
 	if within.Limit != nil {
 		for m, count := range overlaps(t, a) {
-			s.atOnce = s.atOnce || count > within.Limit(m)
+			withheld.atOnce = withheld.atOnce || count > within.Limit(m)
 		}
 	}
-	return s.hints(a)
+	return withheld.hints(a)
 }
 
 // overlaps returns the members that may both gain and lose partitions in a round
@@ -156,62 +156,62 @@ type withheldPartitions struct {
 
 // members records which members support hints, and which partitions they are
 // releasing.
-func (s *withheldPartitions) members() {
-	s.follows, s.releasing = map[string]bool{}, map[strategy.TopicPartition]bool{}
-	for i := range s.join.Members {
-		m := &s.join.Members[i]
-		s.follows[m.ID] = s.join.Follows[i]
-		s.foreign = s.foreign || !s.join.Follows[i]
+func (w *withheldPartitions) members() {
+	w.follows, w.releasing = map[string]bool{}, map[strategy.TopicPartition]bool{}
+	for i := range w.join.Members {
+		m := &w.join.Members[i]
+		w.follows[m.ID] = w.join.Follows[i]
+		w.foreign = w.foreign || !w.join.Follows[i]
 		for _, tp := range m.Releasing {
 			for _, p := range tp.Partitions {
-				s.releasing[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
+				w.releasing[strategy.TopicPartition{Topic: tp.Topic, Partition: p}] = true
 			}
 		}
 	}
 }
 
 // look records one partition that stays unassigned until the second rebalance.
-func (s *withheldPartitions) look(u *strategy.Unassigned) {
+func (w *withheldPartitions) look(u *strategy.Unassigned) {
 	p := strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}
 	if u.For != "" {
-		s.coming[u.For] = append(s.coming[u.For], p)
+		w.coming[u.For] = append(w.coming[u.For], p)
 	}
 
-	if s.fresh && !s.foreign {
+	if w.fresh && !w.foreign {
 		return // no further owner can change the schedule
 	}
 
-	topic, ok := s.table.Topic(u.Topic)
-	if !ok || s.releasing[p] {
+	topic, ok := w.table.Topic(u.Topic)
+	if !ok || w.releasing[p] {
 		return
 	}
-	switch owner := s.table.Owner(s.table.Base(topic) + int(u.Partition)); {
+	switch owner := w.table.Owner(w.table.Base(topic) + int(u.Partition)); {
 	case owner >= 0:
-		s.fresh = true
-		s.atOnce = s.atOnce || !s.follows[s.table.Group.Members[owner].ID]
+		w.fresh = true
+		w.atOnce = w.atOnce || !w.follows[w.table.Group.Members[owner].ID]
 	case owner == strategy.Disputed: // several members claim the partition; assume that any member may revoke it
-		s.fresh = true
-		s.atOnce = s.atOnce || s.foreign
+		w.fresh = true
+		w.atOnce = w.atOnce || w.foreign
 	}
 }
 
 // hints builds each member's hints.
-func (s *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.UserData {
-	f := &protocol.FollowUp{Grace: s.timing.Grace}
-	if s.foreign {
-		f.Grace = max(f.Grace, s.timing.Heartbeat)
+func (w *withheldPartitions) hints(a *strategy.Assignment) map[string]protocol.UserData {
+	f := &protocol.FollowUp{Grace: w.timing.Grace}
+	if w.foreign {
+		f.Grace = max(f.Grace, w.timing.Heartbeat)
 	}
-	if s.fresh && !s.atOnce {
-		f.After = s.timing.After
+	if w.fresh && !w.atOnce {
+		f.After = w.timing.After
 	}
 
 	hints := map[string]protocol.UserData{}
-	for id, follows := range s.follows {
+	for id, follows := range w.follows {
 		// Skip a member whose user data has no room for hints. It then behaves
 		// like a member that ignores hints.
 		if room := protocol.HintRoom(a.UserData[id]); follows && room >= 0 {
-			slices.SortFunc(s.coming[id], strategy.TopicPartition.Compare)
-			hints[id] = protocol.UserData{FollowUp: f, Coming: protocol.Fit(strategy.ByTopic(s.coming[id]), room)}
+			slices.SortFunc(w.coming[id], strategy.TopicPartition.Compare)
+			hints[id] = protocol.UserData{FollowUp: f, Coming: protocol.Fit(strategy.ByTopic(w.coming[id]), room)}
 		}
 	}
 	return hints
