@@ -70,32 +70,32 @@ type memberPart struct {
 
 // measure chooses what the assignment of member i contains, and computes its
 // encoded size.
-func (part *memberPart) measure(join *Join, i int, assignment *strategy.Assignment, hints map[string]UserData) error {
+func (p *memberPart) measure(join *Join, i int, assignment *strategy.Assignment, hints map[string]UserData) error {
 	member := &join.Members[i]
 	var err error
-	part.partitions = assignment.Members[member.ID]
-	if join.claims[i] != nil && same(part.partitions, member.Owned) {
+	p.partitions = assignment.Members[member.ID]
+	if join.claims[i] != nil && same(p.partitions, member.Owned) {
 		// The member keeps its partitions, so its own encoding can be reused.
-		part.written = join.claims[i]
-		part.list = len(join.claims[i])
+		p.written = join.claims[i]
+		p.list = len(join.claims[i])
 	} else {
-		part.list, part.topics, err = sizePartitions(part.partitions)
+		p.list, p.topics, err = sizePartitions(p.partitions)
 		if err != nil {
 			return err
 		}
 	}
-	part.size = 2 + part.list + 4 // version, partitions, length of the user data
+	p.size = 2 + p.list + 4 // version, partitions, length of the user data
 
 	// Two formats have no envelope. Java's sticky format repeats the partitions
 	// and adds the generation, and a raw assignor's data is sent as it is.
-	part.sticky = join.name == StickyName
-	if part.sticky {
-		part.size += part.list + 4
+	p.sticky = join.name == StickyName
+	if p.sticky {
+		p.size += p.list + 4
 		return nil
 	}
 	if join.raw {
-		part.empty = assignment.UserData[member.ID]
-		part.size += len(part.empty)
+		p.empty = assignment.UserData[member.ID]
+		p.size += len(p.empty)
 		return nil
 	}
 
@@ -117,59 +117,59 @@ func (part *memberPart) measure(join *Join, i int, assignment *strategy.Assignme
 	case conversion.DropsChecksum(member):
 		// In place of the checksum, the assignment lists all subscribed topics.
 		// Its user data is null for default settings, and empty otherwise.
-		part.idle = idleTopics(member.Topics, part.partitions)
-		for _, topic := range part.idle {
-			part.size += 2 + len(topic) + 4
+		p.idle = idleTopics(member.Topics, p.partitions)
+		for _, topic := range p.idle {
+			p.size += 2 + len(topic) + 4
 		}
 		if !Plain(member) {
-			part.empty = []byte{}
+			p.empty = []byte{}
 		}
 		return nil
 	}
 
 	envelope.Assignor = assignor
-	part.user = new(envelope)
-	part.userSizes, err = part.user.measure()
+	p.user = new(envelope)
+	p.userSizes, err = p.user.measure()
 	if err != nil {
-		part.user.Conversion = 0 // drop the field to save space; the other user data still blocks conversion
-		part.userSizes, err = part.user.measure()
+		p.user.Conversion = 0 // drop the field to save space; the other user data still blocks conversion
+		p.userSizes, err = p.user.measure()
 	}
 	if err != nil {
-		part.user.Checksum = 0 // drop the checksum too; at worst, a change across a restart goes unnoticed
-		part.userSizes, err = part.user.measure()
+		p.user.Checksum = 0 // drop the checksum too; at worst, a change across a restart goes unnoticed
+		p.userSizes, err = p.user.measure()
 	}
 	if err != nil {
 		return err
 	}
-	part.size += part.userSizes.all()
+	p.size += p.userSizes.all()
 	return nil
 }
 
-func (part *memberPart) append(b []byte, generation int32) []byte {
+func (p *memberPart) append(b []byte, generation int32) []byte {
 	b = binary.BigEndian.AppendUint16(b, uint16(Newest))
 	from := len(b)
-	if part.written != nil {
-		b = append(b, part.written...)
+	if p.written != nil {
+		b = append(b, p.written...)
 	} else {
-		b = appendPartitions(b, part.partitions, part.topics)
+		b = appendPartitions(b, p.partitions, p.topics)
 	}
 
 	// Each idle topic is an entry without partitions, which raises the count at
 	// the start of the list.
-	for _, topic := range part.idle {
+	for _, topic := range p.idle {
 		b = binary.BigEndian.AppendUint32(appendText(b, topic), 0)
 		binary.BigEndian.PutUint32(b[from:], binary.BigEndian.Uint32(b[from:])+1)
 	}
 
 	list := b[from:]
 	switch {
-	case part.sticky:
+	case p.sticky:
 		b = binary.BigEndian.AppendUint32(b, uint32(len(list)+4))
 		b = append(b, list...)
 		return binary.BigEndian.AppendUint32(b, uint32(generation))
-	case part.user != nil:
-		b = binary.BigEndian.AppendUint32(b, uint32(part.userSizes.all()))
-		return part.user.append(b, part.userSizes)
+	case p.user != nil:
+		b = binary.BigEndian.AppendUint32(b, uint32(p.userSizes.all()))
+		return p.user.append(b, p.userSizes)
 	}
-	return appendBytes(b, part.empty)
+	return appendBytes(b, p.empty)
 }
