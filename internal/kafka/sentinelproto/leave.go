@@ -28,12 +28,12 @@ const reason = "the member's process has died; its sentinel leaves the group for
 
 // leave removes the member from its group. It retries until it succeeds, the
 // error is permanent, or ctx ends.
-func (k *sentinel) leave(ctx context.Context) error {
-	coordinator := k.member.Coordinator
+func (s *sentinel) leave(ctx context.Context) error {
+	coordinator := s.member.Coordinator
 	var last error
 	for wait := leastWait; ; wait = min(2*wait, mostWait) {
 		var done bool
-		done, last = k.attempt(ctx, coordinator)
+		done, last = s.attempt(ctx, coordinator)
 		if done {
 			return last
 		}
@@ -49,9 +49,9 @@ func (k *sentinel) leave(ctx context.Context) error {
 
 // attempt sends one LeaveGroup request. It returns done = true after success or
 // a permanent error.
-func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
+func (s *sentinel) attempt(ctx context.Context, coordinator string) (done bool, err error) {
 	if coordinator == "" {
-		coordinator, err = k.find(ctx)
+		coordinator, err = s.find(ctx)
 		if err != nil {
 			return errors.Is(err, sarama.ErrGroupAuthorizationFailed), err
 		}
@@ -59,19 +59,19 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	c, err := transport.Dial(ctx, k.conf, coordinator, patience)
+	c, err := transport.Dial(ctx, s.conf, coordinator, patience)
 	if err != nil {
 		return false, err
 	}
 	defer c.Close()
 
-	member := kmsg.LeaveGroupRequestMember{MemberID: k.member.ID, Reason: new(reason)}
-	if k.hello.Instance != "" {
-		member.InstanceID = &k.hello.Instance
+	member := kmsg.LeaveGroupRequestMember{MemberID: s.member.ID, Reason: new(reason)}
+	if s.hello.Instance != "" {
+		member.InstanceID = &s.hello.Instance
 	}
-	code, err := transport.LeaveGroup(ctx, c, k.hello.Group, member, patience)
+	code, err := transport.LeaveGroup(ctx, c, s.hello.Group, member, patience)
 	if err != nil {
-		return false, fmt.Errorf("leaving group %s: %w", k.hello.Group, err)
+		return false, fmt.Errorf("leaving group %s: %w", s.hello.Group, err)
 	}
 
 	switch code { // in all these cases the member is no longer in the group
@@ -79,19 +79,19 @@ func (k *sentinel) attempt(ctx context.Context, coordinator string) (done bool, 
 		return true, nil
 	}
 	kind := wire.Code(code).Kind()
-	return kind == wire.Final, fmt.Errorf("leaving group %s: %w", k.hello.Group, code)
+	return kind == wire.Final, fmt.Errorf("leaving group %s: %w", s.hello.Group, code)
 }
 
 // find asks brokers for the coordinator.
-func (k *sentinel) find(ctx context.Context) (string, error) {
-	addrs := slices.Clone(k.member.Brokers)
-	if k.member.Coordinator != "" && !slices.Contains(addrs, k.member.Coordinator) {
-		addrs = append(addrs, k.member.Coordinator)
+func (s *sentinel) find(ctx context.Context) (string, error) {
+	addrs := slices.Clone(s.member.Brokers)
+	if s.member.Coordinator != "" && !slices.Contains(addrs, s.member.Coordinator) {
+		addrs = append(addrs, s.member.Coordinator)
 	}
 
-	resp, err := transport.Ask(ctx, k.conf, addrs, patience,
+	resp, err := transport.Ask(ctx, s.conf, addrs, patience,
 		func(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
-			return transport.FindCoordinator(ctx, c, k.hello.Group, patience)
+			return transport.FindCoordinator(ctx, c, s.hello.Group, patience)
 		})
 	if err == nil && resp.ErrorCode != 0 {
 		err = sarama.KError(resp.ErrorCode)

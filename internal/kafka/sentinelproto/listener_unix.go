@@ -38,22 +38,22 @@ func NewListener() (*Listener, error) {
 }
 
 // Far returns the end of the socket that a child process inherits.
-func (d *Listener) Far() *os.File { return d.far }
+func (l *Listener) Far() *os.File { return l.far }
 
 // Next waits for a member to pass its stream. It skips messages that carry no
 // file descriptor, and fails once the listener is closed.
-func (d *Listener) Next() (net.Conn, error) {
+func (l *Listener) Next() (net.Conn, error) {
 	for {
-		conn, err := d.next()
+		conn, err := l.next()
 		if err == nil || errors.Is(err, net.ErrClosed) || errors.Is(err, os.ErrDeadlineExceeded) {
 			return conn, err
 		}
 	}
 }
 
-func (d *Listener) next() (net.Conn, error) {
+func (l *Listener) next() (net.Conn, error) {
 	oob := make([]byte, unix.CmsgSpace(4*4))
-	_, n, _, _, err := d.conn.ReadMsgUnix(make([]byte, 16), oob)
+	_, n, _, _, err := l.conn.ReadMsgUnix(make([]byte, 16), oob)
 	if err != nil {
 		return nil, err
 	}
@@ -86,10 +86,10 @@ func (d *Listener) next() (net.Conn, error) {
 }
 
 // CloseAt sets a deadline after which Next fails.
-func (d *Listener) CloseAt(at time.Time) { _ = d.conn.SetReadDeadline(at) }
+func (l *Listener) CloseAt(at time.Time) { _ = l.conn.SetReadDeadline(at) }
 
 // Close closes the listener. Streams that it has returned stay open.
-func (d *Listener) Close() error { return errors.Join(d.conn.Close(), d.far.Close()) }
+func (l *Listener) Close() error { return errors.Join(l.conn.Close(), l.far.Close()) }
 
 // Give passes one end of a stream to the [Listener] at the other end of socket.
 func Give(socket int, stream *os.File) error {

@@ -27,21 +27,21 @@ type Outcome struct {
 // ctx does not interrupt reading. To stop without removing the member, set a
 // deadline on the stream.
 func Keep(ctx context.Context, stream io.ReadWriter) Outcome {
-	k := sentinel{}
-	goodbye, err := k.read(stream)
-	out := Outcome{Group: k.hello.Group, Member: k.member.ID, Died: !goodbye, Err: err}
-	if goodbye || err != nil || k.conf == nil || k.member.ID == "" {
+	s := sentinel{}
+	goodbye, err := s.read(stream)
+	out := Outcome{Group: s.hello.Group, Member: s.member.ID, Died: !goodbye, Err: err}
+	if goodbye || err != nil || s.conf == nil || s.member.ID == "" {
 		return out
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, k.hello.Patience)
+	ctx, cancel := context.WithTimeout(ctx, s.hello.Patience)
 	defer cancel()
-	out.Err = k.leave(ctx)
+	out.Err = s.leave(ctx)
 	if out.Err == nil {
 		out.Left = true
 	}
 
-	nudge.Send(k.member.Peers, k.member.Key)
+	nudge.Send(s.member.Peers, s.member.Key)
 	return out
 }
 
@@ -56,7 +56,7 @@ type sentinel struct {
 // read handles messages until the stream ends. A read error counts as the
 // member closing the stream. An expired read deadline counts as a Goodbye,
 // because only this process sets deadlines.
-func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
+func (s *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 	in := lines(stream)
 	for in.Scan() {
 		var m Message
@@ -69,28 +69,28 @@ func (k *sentinel) read(stream io.ReadWriter) (goodbye bool, err error) {
 		case m.Goodbye:
 			return true, nil
 		case m.Hello != nil:
-			err := k.greet(m.Hello)
+			err := s.greet(m.Hello)
 			answer(stream, err)
 			if err != nil {
 				return false, err
 			}
 		case m.Member != nil:
-			k.member = *m.Member
+			s.member = *m.Member
 		case m.Token != nil:
-			k.tokens.latest = m.Token
+			s.tokens.latest = m.Token
 		}
 	}
 	return errors.Is(in.Err(), os.ErrDeadlineExceeded), nil
 }
 
 // greet validates and stores the Hello.
-func (k *sentinel) greet(h *Hello) (err error) {
+func (s *sentinel) greet(h *Hello) (err error) {
 	if h.Version != Version {
 		return fmt.Errorf("unsupported sentinel protocol version %d; expected %d", h.Version, Version)
 	}
 
-	k.hello = *h
-	k.conf, err = h.Settings.Config(&k.tokens)
+	s.hello = *h
+	s.conf, err = h.Settings.Config(&s.tokens)
 	return err
 }
 
