@@ -86,17 +86,17 @@ type borrowedConn struct {
 	response []byte
 }
 
-func (l *borrowedConn) Dial(_, _ string) (net.Conn, error) { return l, nil }
+func (c *borrowedConn) Dial(_, _ string) (net.Conn, error) { return c, nil }
 
-func (l *borrowedConn) Close() error { return nil }
+func (c *borrowedConn) Close() error { return nil }
 
-func (l *borrowedConn) Write(b []byte) (int, error) {
-	l.response = nil
-	return l.Conn.Write(b)
+func (c *borrowedConn) Write(b []byte) (int, error) {
+	c.response = nil
+	return c.Conn.Write(b)
 }
 
-func (l *borrowedConn) Read(b []byte) (int, error) {
-	n, err := l.Conn.Read(b)
-	l.response = append(l.response, b[:n]...)
+func (c *borrowedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.response = append(c.response, b[:n]...)
 	return n, err
 }
