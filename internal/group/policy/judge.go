@@ -14,26 +14,26 @@ import (
 
 // judge runs each changed part of a version in a round. It also returns the first
 // assignor's decision, if that has changed and passes.
-func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decision, rejected rejections) {
+func (dr *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decision, rejected rejections) {
 	rejected = rejections{}
 	judged := map[string]bool{} // a file that two assignors use has one version
 	for i, p := range v.parts {
-		if old := t.accepted.part(i); p.name == old.name && !old.forced || judged[p.name] {
+		if old := dr.accepted.part(i); p.name == old.name && !old.forced || judged[p.name] {
 			continue
 		}
 		judged[p.name] = true
 
 		var d *Decision
 		err := guard.Call(func() (err error) {
-			d, err = t.judgePart(ctx, r, rejected.apply(t.accepted, v), i)
+			d, err = dr.judgePart(ctx, r, rejected.apply(dr.accepted, v), i)
 			if err != nil && p.fallback != nil {
 				err = fmt.Errorf("the fallback %s: %w", p.fallback.Name(), err)
 			}
 			return err
 		})
 
-		if t.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
-			err = t.rejected[p.name] // the failure proves nothing
+		if dr.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
+			err = dr.rejected[p.name] // the failure proves nothing
 		}
 		if err != nil {
 			rejected[p.name] = err
@@ -48,10 +48,10 @@ func (t *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisio
 // that the accepted policy reads. A part that was rejected must also read those
 // that it dropped then: the old policy may do no better only because a member is
 // away. A rollback may drop any.
-func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, index int) (*Decision, error) {
+func (dr *dryRun) judgePart(ctx context.Context, round *Round, edited version, index int) (*Decision, error) {
 	changed := edited.parts[index]
-	old := t.accepted.part(index)
-	assignor := t.assignorOf(changed)
+	old := dr.accepted.part(index)
+	assignor := dr.assignorOf(changed)
 	decision, err := decideQuietly(ctx, round, assignor, edited)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 		return nil, failureOf(decision.Failures)
 	}
 
-	earlier, droppedBefore := errors.AsType[dropError](t.rejected[changed.name])
+	earlier, droppedBefore := errors.AsType[dropError](dr.rejected[changed.name])
 	dropsNothing := len(decision.unread()) == 0 && !droppedBefore
 	isRollback := changed.name == old.replaced && !old.forced
 	if dropsNothing || isRollback {
@@ -82,11 +82,11 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 
 	// Run the accepted policy on the same group, so that the edit is not blamed
 	// for partitions that neither can assign.
-	before, err := ownersBy(ctx, round, table, assignor, t.accepted)
+	before, err := ownersBy(ctx, round, table, assignor, dr.accepted)
 	needed := before
 	if err == nil && changed.fallback != nil {
 		// A fallback need not read more than the first assignor does.
-		needed, err = ownersBy(ctx, round, table, alone(t.chain, t.timeout), edited)
+		needed, err = ownersBy(ctx, round, table, alone(dr.chain, dr.timeout), edited)
 	}
 	if err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 		if before[i] >= 0 && needed[i] < 0 {
 			return false
 		}
-		return before[i] >= 0 && t.isAssigned(table, i) || earlier.dropped[table.Name(i)]
+		return before[i] >= 0 && dr.isAssigned(table, i) || earlier.dropped[table.Name(i)]
 	})
 	switch {
 	case len(dropped) > 0:
@@ -112,14 +112,14 @@ func (t *dryRun) judgePart(ctx context.Context, round *Round, edited version, in
 }
 
 // assignorOf returns a part's assignor without fallbacks.
-func (t *dryRun) assignorOf(p part) *strategy.FallbackAssignor {
-	a := alone(t.chain, t.timeout)
+func (dr *dryRun) assignorOf(p part) *strategy.FallbackAssignor {
+	a := alone(dr.chain, dr.timeout)
 	if p.fallback == nil {
 		return a
 	}
 
-	a.First = counted{p.fallback, t.calls}
-	if t.chain.Protocol() == strategy.ProtocolCooperative {
+	a.First = counted{p.fallback, dr.calls}
+	if dr.chain.Protocol() == strategy.ProtocolCooperative {
 		a.First = strategy.Cooperative(a.First)
 	}
 	return a
@@ -139,8 +139,8 @@ func ownersBy(
 // isAssigned is false if a follower sees that the group does not read a partition.
 // An edit cannot drop that one, and the leader may use the edit already. Between
 // two cooperative rounds, a moving partition has only its earlier owner.
-func (t *dryRun) isAssigned(table *strategy.Table, i int) bool {
-	return t.assigned == nil || t.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
+func (dr *dryRun) isAssigned(table *strategy.Table, i int) bool {
+	return dr.assigned == nil || dr.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
 }
 
 func (p *part) dropError(err error, dropped []strategy.Unassigned) error {

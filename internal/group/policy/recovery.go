@@ -41,15 +41,17 @@ func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 
 // retry runs a failed assignor again, so that the group does not keep the
 // fallback's assignment for ever.
-func (w *Watch) retry(ctx context.Context, t *dryRun) {
+func (w *Watch) retry(ctx context.Context, dry *dryRun) {
 	var differs bool
-	err := t.run(ctx, func(ctx context.Context) (err error) {
-		differs, err = Retry{Chain: t.chain, Decision: t.lead.Decision, Timeout: w.timeout}.Attempt(t.accepted.pin(ctx))
+	err := dry.run(ctx, func(ctx context.Context) (err error) {
+		differs, err = Retry{
+			Chain: dry.chain, Decision: dry.lead.Decision, Timeout: w.timeout,
+		}.Attempt(dry.accepted.pin(ctx))
 		return err
 	})
 
 	w.mu.Lock()
-	current := w.lead == t.lead && ctx.Err() == nil
+	current := w.lead == dry.lead && ctx.Err() == nil
 	switch {
 	case !current:
 	case err == nil:
@@ -61,6 +63,6 @@ func (w *Watch) retry(ctx context.Context, t *dryRun) {
 	w.mu.Unlock()
 
 	if current && err == nil && differs {
-		t.lead.Recovered()
+		dry.lead.Recovered()
 	}
 }
