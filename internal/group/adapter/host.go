@@ -90,7 +90,8 @@ type Host struct {
 	led atomic.Bool
 	// starting is true from StartPlugins until the first join.
 	starting atomic.Bool
-	// outdated is true from a restart with other settings until the next assignment.
+	// outdated is true from a restart with other settings until the next
+	// assignment.
 	outdated atomic.Bool
 
 	mu       sync.Mutex
@@ -129,8 +130,8 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 	return h, nil
 }
 
-// StartPlugins starts the assignor's plugins in the background, so that a broken
-// one is logged before the member leads.
+// StartPlugins starts the assignor's plugins in the background, so that a
+// broken one is logged before the member leads.
 func (h *Host) StartPlugins() {
 	if len(policy.Plugins(h.assignor)) == 0 {
 		return

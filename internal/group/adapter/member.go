@@ -71,7 +71,8 @@ func (h *Host) UserData(topics []string) []byte {
 	return data
 }
 
-// reportsPrevious reports whether the member's user data names its last assignment.
+// reportsPrevious reports whether the member's user data names its last
+// assignment.
 func (h *Host) reportsPrevious() bool {
 	return !h.Cooperative() || h.opts.Eager || h.opts.MayBeEager && protocol.NamedCooperative(h.name)
 }
@@ -113,8 +114,8 @@ func (h *Host) refreshAssignorData(topics []string) {
 	})
 }
 
-// SetAssignorData sets the data that joins send until the UserData hook supplies
-// other data. It refuses data that is too large.
+// SetAssignorData sets the data that joins send until the UserData hook
+// supplies other data. It refuses data that is too large.
 func (h *Host) SetAssignorData(data []byte) error {
 	envelope := h.description()
 	envelope.Assignor = data
@@ -128,8 +129,8 @@ func (h *Host) SetAssignorData(data []byte) error {
 	return nil
 }
 
-// SetPolicy adds the version that a watch reports to a member's user data, if it
-// fits. The watch may be nil.
+// SetPolicy adds the version that a watch reports to a member's user data, if
+// it fits. The watch may be nil.
 func SetPolicy(u *protocol.UserData, watch *policy.Watch) {
 	u.Policy = watch.Reported()
 	if !u.Fits(u.Assignor) {
@@ -183,8 +184,8 @@ func (h *Host) call(name string, f func()) {
 	}
 }
 
-// runHook calls one of the assignor's hooks, and waits for it until its timeout.
-// Behind a hook that hangs, the call runs later.
+// runHook calls one of the assignor's hooks, and waits for it until its
+// timeout. Behind a hook that hangs, the call runs later.
 func (h *Host) runHook(name string, hook func()) {
 	done := h.hooks.Add(name, func() { h.call(name, hook) })
 	finished := h.hooks.Await(done)

@@ -18,8 +18,8 @@ type Config struct {
 	// AskRestartedLeader makes a stable group ask its restarted static leader
 	// for an assignment and ignore the result, as Redpanda does.
 	AskRestartedLeader bool
-	// KeepsTimeouts makes a member's first session and rebalance timeouts final,
-	// as before Kafka 3.3.2.
+	// KeepsTimeouts makes a member's first session and rebalance timeouts
+	// final, as before Kafka 3.3.2.
 	KeepsTimeouts bool
 }
 

@@ -28,8 +28,8 @@ func (m *Machine) Members(name string) map[string]string {
 	return instances
 }
 
-// Metadata returns a group's assignor, and what a member offered for it. Both are
-// empty unless the group is stable.
+// Metadata returns a group's assignor, and what a member offered for it. Both
+// are empty unless the group is stable.
 func (m *Machine) Metadata(name, id string) (protocol string, metadata []byte) {
 	g := m.groups[name]
 	if g == nil || g.state != Stable {

@@ -10,7 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Machine coordinates the groups of one log. It is not safe for concurrent use.
+// A Machine coordinates the groups of one log. It is not safe for concurrent
+// use.
 type Machine struct {
 	cfg    Config
 	phase  Phase

@@ -16,8 +16,8 @@ const (
 
 const maxNotes = 10
 
-// Explain corrects an explanation of the assignor's input, in which members that
-// wait seem to drain or to stay. It adds notes on who waits for whom.
+// Explain corrects an explanation of the assignor's input, in which members
+// that wait seem to drain or to stay. It adds notes on who waits for whom.
 func (rs Roles) Explain(explanation *strategy.Explanation) {
 	if len(rs) == 0 {
 		return

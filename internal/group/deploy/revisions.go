@@ -7,8 +7,8 @@ type Revisions map[string]int
 // hand-over in two parts.
 const roundsPerMember = 6
 
-// RebalancesSince returns how many rebalances the progress of a deploy explains.
-// A member that keeps crashing makes no progress.
+// RebalancesSince returns how many rebalances the progress of a deploy
+// explains. A member that keeps crashing makes no progress.
 func (r Revisions) RebalancesSince(before Revisions) int {
 	gained, lost := 0, 0
 	for revision, n := range r {

@@ -1,5 +1,5 @@
-// Package deploy describes a rolling deploy in explanations, traces and reports.
-// Package succession decides who waits for whom.
+// Package deploy describes a rolling deploy in explanations, traces and
+// reports. Package succession decides who waits for whom.
 package deploy
 
 import (

@@ -49,8 +49,8 @@ const topicPrefix = "topic "
 // IsOfTopic reports whether a missing input is a result of [AbsentOfTopics].
 func IsOfTopic(input string) bool { return strings.Contains(input, topicPrefix) }
 
-// AbsentOfTopics is like [Absent], for the topics that an assignor's policy names,
-// and for its signals that only some topics have.
+// AbsentOfTopics is like [Absent], for the topics that an assignor's policy
+// names, and for its signals that only some topics have.
 func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
 	names := absentTopics(a, states)
 	for _, signal := range strategy.SignalsOf(a) {
@@ -64,8 +64,8 @@ func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
 	return names
 }
 
-// topicWithout returns the first topic that never has a signal which others have,
-// or "".
+// topicWithout returns the first topic that never has a signal which others
+// have, or "".
 func topicWithout(signal string, states []*strategy.Group) string {
 	has := map[string]bool{}
 	for _, g := range states {

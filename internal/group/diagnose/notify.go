@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Notify is [strategy.Notify] for checks and previews. A plugin gets the call in
-// the background, so Notify waits for that and returns its error.
+// Notify is [strategy.Notify] for checks and previews. A plugin gets the call
+// in the background, so Notify waits for that and returns its error.
 func Notify(ctx context.Context, a strategy.Assignor, r strategy.Received) error {
 	strategy.Notify(a, r)
 	if flusher, ok := strategy.As[optional.Flusher](a); ok {

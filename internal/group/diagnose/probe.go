@@ -40,8 +40,8 @@ func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 // results.
 func (p Probe) Differs(a, b *strategy.Group) bool { return p.DiffersFromAny(a, b) }
 
-// DiffersFromAny is [Probe.Differs] for the first variant of g that gets another
-// result.
+// DiffersFromAny is [Probe.Differs] for the first variant of g that gets
+// another result.
 func (p Probe) DiffersFromAny(g *strategy.Group, variants ...*strategy.Group) bool {
 	want := p.owners(g)
 	for _, variant := range variants {

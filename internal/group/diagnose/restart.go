@@ -23,9 +23,9 @@ func Restarts(g *strategy.Group) []*strategy.Group {
 	return variants
 }
 
-// withNewIDs returns g with the ids that a broker could give its static members.
-// The ids keep their order, because sorting by them is harmless: real ones
-// begin with the instance id.
+// withNewIDs returns g with the ids that a broker could give its static
+// members. The ids keep their order, because sorting by them is harmless: real
+// ones begin with the instance id.
 func withNewIDs(g *strategy.Group, seed int) *strategy.Group {
 	renewed := renew(g, seed, func(m *strategy.Member) string { return m.InstanceID + "-" })
 	if slices.Equal(orderOfIDs(renewed), orderOfIDs(g)) {

@@ -20,8 +20,8 @@ type Suspects struct {
 	guessed bool // the assignor declares no inputs, so it may read any
 }
 
-// SuspectsOf returns the inputs that an assignor declares, or all if it declares
-// nothing.
+// SuspectsOf returns the inputs that an assignor declares, or all if it
+// declares nothing.
 func SuspectsOf(a strategy.Assignor) Suspects {
 	user, ok := strategy.As[strategy.InputUser](a)
 	// An empty list from a plugin may mean that its author declared nothing.

@@ -2,8 +2,8 @@ package diagnose
 
 import "github.com/assignkit/assignkit/strategy"
 
-// Witnesses reduces a long series of a group's states to the few that first show
-// an input, a topic or a topic's signal. The zero value is ready.
+// Witnesses reduces a long series of a group's states to the few that first
+// show an input, a topic or a topic's signal. The zero value is ready.
 type Witnesses struct {
 	// States gives the same results in [Absent] and [AbsentOfTopics] as all
 	// states that were added.
@@ -14,7 +14,8 @@ type Witnesses struct {
 	topics     map[topicSignal]bool
 }
 
-// A topicSignal is a signal of a topic, or with an empty signal the topic itself.
+// A topicSignal is a signal of a topic, or with an empty signal the topic
+// itself.
 type topicSignal struct{ topic, signal string }
 
 // Add adds the next state of a group that has the given assignor.

@@ -42,8 +42,8 @@ func (p *postponer) detours(a *strategy.Assignment) map[strategy.TopicPartition]
 }
 
 // headStarts returns the member that is preparing, or has prepared, each
-// partition whose owner is letting go. A draining owner may have no time to wait
-// for a second preparation.
+// partition whose owner is letting go. A draining owner may have no time to
+// wait for a second preparation.
 func (p *postponer) headStarts() map[strategy.TopicPartition]int {
 	t := p.table
 	ahead := map[strategy.TopicPartition]int{}

@@ -77,10 +77,11 @@ func (t *Timing) fill() {
 // if no partition waits for a second rebalance. The arguments must describe the
 // same rebalance.
 //
-// It does not schedule the second rebalance in these cases, in which the members
-// learn of it from heartbeats:
+// It does not schedule the second rebalance in these cases, in which the
+// members learn of it from heartbeats:
 //
-//   - A member that ignores hints loses a partition, and revokes it immediately.
+//   - A member that ignores hints loses a partition, and revokes it
+//     immediately.
 //   - A member would exceed its limit if it kept its outgoing partitions.
 //   - All moving partitions are already being revoked, and their owners rejoin
 //     afterwards.
@@ -108,8 +109,8 @@ func announce(
 	return withheld.hints(a)
 }
 
-// overlaps returns the members that may both gain and lose partitions in a round
-// that withholds some, each with how many it has until it revokes.
+// overlaps returns the members that may both gain and lose partitions in a
+// round that withholds some, each with how many it has until it revokes.
 func overlaps(t *strategy.Table, a *strategy.Assignment) map[int]int {
 	if !a.Withholds() {
 		return nil

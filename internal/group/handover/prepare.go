@@ -43,13 +43,13 @@ func Pin(j *protocol.Join, g *strategy.Group) *strategy.Group {
 	return pinned
 }
 
-// A Policy is what [Arrange] must respect of an assignor. The zero value sets no
-// condition.
+// A Policy is what [Arrange] must respect of an assignor. The zero value sets
+// no condition.
 type Policy struct {
 	Units  strategy.UnitProvider // the partitions of each unit are postponed together
 	Within strategy.Constraints  // these hold for present and temporary owners too
-	// Changed says that the members prepare for another policy's moves, which makes
-	// none of them a temporary owner.
+	// Changed says that the members prepare for another policy's moves, which
+	// makes none of them a temporary owner.
 	Changed bool
 }
 
@@ -144,13 +144,15 @@ func Arrange(
 	return &sent, hints
 }
 
-// CanPostpone reports whether a member prepares, and all support postponed moves.
+// CanPostpone reports whether a member prepares, and all support postponed
+// moves.
 func CanPostpone(j *protocol.Join) bool {
 	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool { return p.Enabled }) &&
 		j.AllHandOver()
 }
 
-// IsPreparing reports whether a member is preparing a partition, or has prepared one.
+// IsPreparing reports whether a member is preparing a partition, or has
+// prepared one.
 func IsPreparing(j *protocol.Join) bool {
 	return slices.ContainsFunc(j.Preparations, func(p protocol.Preparation) bool {
 		return len(p.Running)+len(p.Done) > 0

@@ -119,8 +119,8 @@ func (m *member) reconcile() {
 	}
 }
 
-// callbackDeadline returns when a callback must end, so that the member stays in
-// the group.
+// callbackDeadline returns when a callback must end, so that the member stays
+// in the group.
 func (m *member) callbackDeadline() Time {
 	deadline := m.rebalanceStart() + m.cfg.Rebalance
 	if m.releaseTime > 0 && !m.released() {
@@ -131,9 +131,9 @@ func (m *member) callbackDeadline() Time {
 
 // revokeDeadline returns when the group may stop waiting for a revocation.
 // Sarama goes on until the group has surely stopped, because it may be in time.
-// The additional eighth is for the commit and OnRevoke. A member of the consumer
-// protocol cannot go on, as it gives up all its partitions at the timeout, unless
-// it is leaving anyway.
+// The additional eighth is for the commit and OnRevoke. A member of the
+// consumer protocol cannot go on, as it gives up all its partitions at the
+// timeout, unless it is leaving anyway.
 func (m *member) revokeDeadline() Time {
 	if m.cfg.FullRevokeTime && (m.releaseTime == 0 || m.state == Leaving) {
 		timeout := max(m.cfg.Rebalance, time.Second)

@@ -45,18 +45,19 @@ type Config struct {
 	// most Leave. It needs HandOver, and must be empty for a static member.
 	Revision string
 
-	// SingleAttempt fails a commit at its first failed attempt, for callers that
-	// retry by themselves. A commit still waits for a rebalance round to end.
+	// SingleAttempt fails a commit at its first failed attempt, for callers
+	// that retry by themselves. A commit still waits for a rebalance round to
+	// end.
 	SingleAttempt bool
-	// OutlastsDenial keeps the membership after a request that is not authorized,
-	// except for a heartbeat of the consumer protocol.
+	// OutlastsDenial keeps the membership after a request that is not
+	// authorized, except for a heartbeat of the consumer protocol.
 	OutlastsDenial bool
-	// FullRevokeTime gives a revocation the whole rebalance timeout, counted from
-	// when the member learns of it, and at least a second. The consumer protocol
-	// ignores it, except at shutdown.
+	// FullRevokeTime gives a revocation the whole rebalance timeout, counted
+	// from when the member learns of it, and at least a second. The consumer
+	// protocol ignores it, except at shutdown.
 	FullRevokeTime bool
-	// RevokesBeforeJoin makes a rebalance wait for a slow revocation, which then
-	// needs no round of its own.
+	// RevokesBeforeJoin makes a rebalance wait for a slow revocation, which
+	// then needs no round of its own.
 	RevokesBeforeJoin bool
 	// Reword returns the reason that JoinGroup or LeaveGroup carries. If it is
 	// nil, they carry [Reason.Text].
@@ -97,9 +98,9 @@ type Config struct {
 	Nudge netip.AddrPort
 
 	// UserData limits how long a join waits for the assignors' user data. After
-	// that time, the member joins with the latest data that it got. If the limit is
-	// not 0, the event loop must send a [UserData] input after [Start] and each
-	// [Output.Assigned].
+	// that time, the member joins with the latest data that it got. If the
+	// limit is not 0, the event loop must send a [UserData] input after [Start]
+	// and each [Output.Assigned].
 	UserData time.Duration
 
 	// Gather delays a rebalance, so that one rebalance covers several changes

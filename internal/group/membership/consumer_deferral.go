@@ -19,8 +19,8 @@ type Unstarted struct {
 	// NeedsOffsets is true if only their offsets end the wait. Otherwise it is
 	// enough that other members own the partitions.
 	NeedsOffsets bool
-	// Guessed is true if the member would otherwise start the partitions at their
-	// beginning. A wait in vain then skips no record.
+	// Guessed is true if the member would otherwise start the partitions at
+	// their beginning. A wait in vain then skips no record.
 	Guessed bool
 }
 
@@ -58,9 +58,9 @@ func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return len(d.unstarted[t].Partitions) == 0 })
 }
 
-// describeForDeferral sends a ConsumerGroupDescribe request before the join, and
-// then between heartbeats, while topics are deferred. It reports whether other
-// requests must wait.
+// describeForDeferral sends a ConsumerGroupDescribe request before the join,
+// and then between heartbeats, while topics are deferred. It reports whether
+// other requests must wait.
 func (m *ConsumerMachine) describeForDeferral() bool {
 	d := &m.deferred
 	due := len(d.topics) > 0 && (d.until == 0 || m.move.hasTurn && m.now >= d.describeAt)
@@ -100,11 +100,12 @@ func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	m.continueDeferral()
 }
 
-// narrowDeferral keeps a topic deferred only if a running member may have yet to
-// start it. The response does not show members' patterns, so they are assumed
-// to equal this member's pattern. A member that is shutting down shows no
-// subscription, so it counts as subscribed to every topic. A restarted static
-// member does not defer the topics of its own partitions, or it would lose them.
+// narrowDeferral keeps a topic deferred only if a running member may have yet
+// to start it. The response does not show members' patterns, so they are
+// assumed to equal this member's pattern. A member that is shutting down shows
+// no subscription, so it counts as subscribed to every topic. A restarted
+// static member does not defer the topics of its own partitions, or it would
+// lose them.
 func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	deferred := &m.deferred
 
@@ -152,7 +153,8 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	})
 }
 
-// continueDeferral follows each describe request. The first one begins the wait.
+// continueDeferral follows each describe request. The first one begins the
+// wait.
 func (m *ConsumerMachine) continueDeferral() {
 	d := &m.deferred
 	d.describeAt = m.now + refreshPause

@@ -14,8 +14,8 @@ import (
 )
 
 // Members of the consumer protocol cannot send each other data. They hand
-// partitions over by describing the group, which shows every member's target and
-// epoch:
+// partitions over by describing the group, which shows every member's target
+// and epoch:
 //
 //  1. A member describes the group at each new epoch. If its target has
 //     partitions of a peer, it prefetches and prepares them, and sends frequent
@@ -53,7 +53,8 @@ const (
 	// describePause. The pause is longer if all members together would exceed
 	// describeBudget bytes per second.
 	describePause = 200 * time.Millisecond
-	// describeTimeout is how long a describe request may delay the next heartbeat.
+	// describeTimeout is how long a describe request may delay the next
+	// heartbeat.
 	describeTimeout = 5 * time.Second
 	// A member that cannot describe the group stops using hand-overs, and tries
 	// again after describeRetry. If the group exceeds describeBudget, the wait

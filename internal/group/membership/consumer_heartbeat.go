@@ -17,9 +17,10 @@ const (
 	conversionPatience = 10 * time.Second
 	// refreshPause is the least time between metadata refreshes for topic ids.
 	refreshPause = time.Second
-	// maxReleaseTime allows for a request in flight, the heartbeat that releases
-	// partitions, and a retransmission. It is below the usual heartbeat interval,
-	// so an OnAssign that uses its whole deadline leaves the next revocation time.
+	// maxReleaseTime allows for a request in flight, the heartbeat that
+	// releases partitions, and a retransmission. It is below the usual
+	// heartbeat interval, so an OnAssign that uses its whole deadline leaves
+	// the next revocation time.
 	maxReleaseTime = 2 * time.Second
 )
 

@@ -1,8 +1,8 @@
 // Package membership implements the member side of Kafka's group protocols as
-// pure state machines: [Machine] for the classic protocol, and [ConsumerMachine]
-// for the consumer protocol (KIP-848). They use no goroutines, clock, I/O, locks
-// or randomness. The consumer runs them over the network. Simulations and tests
-// run them in virtual time.
+// pure state machines: [Machine] for the classic protocol, and
+// [ConsumerMachine] for the consumer protocol (KIP-848). They use no
+// goroutines, clock, I/O, locks or randomness. The consumer runs them over the
+// network. Simulations and tests run them in virtual time.
 //
 // # Event loop
 //
@@ -63,7 +63,8 @@
 // m.retained. It leaves m.started before its Revoke or Lost callback begins,
 // and leaves m.announced when that callback returns. So m.started and m.lost
 // are disjoint subsets of m.announced. Only the reconcile method starts
-// callbacks. Set m.callbacks.unsettled after changing any set that the method reads.
+// callbacks. Set m.callbacks.unsettled after changing any set that the method
+// reads.
 //
 // # Classic protocol
 //

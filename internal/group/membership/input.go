@@ -37,8 +37,8 @@ type Subscribe struct {
 	Created []string
 	// Regex is the pattern in a form that a broker can evaluate, or "".
 	Regex string
-	// Baselines go to the leader in the next join, if not nil. Topics must then be
-	// sorted. A change starts no rebalance.
+	// Baselines go to the leader in the next join, if not nil. Topics must then
+	// be sorted. A change starts no rebalance.
 	Baselines *protocol.Baselines
 	// Unstarted lists the topics with partitions that have no offset, sorted. A
 	// new [ConsumerMachine] defers subscribing to them.
@@ -124,15 +124,16 @@ type Commit struct {
 	ID      uint64
 	Offsets []wire.Offset
 	Rewind  bool // store the offsets even if they are lower than the stored ones
-	// Explicit marks the application's own commit. It is also stored if only its
-	// metadata is new, and [Output.Ignored] reports an offset that is too low.
+	// Explicit marks the application's own commit. It is also stored if only
+	// its metadata is new, and [Output.Ignored] reports an offset that is too
+	// low.
 	Explicit bool
 	// Starts marks start offsets. Any other commit of the member takes their
 	// place, even one of a lower offset, and they are never sent again.
 	Starts bool
-	// Renewals is how many of the last Offsets are stored already. The member sends
-	// them again, or its own last commit in their place. Any other commit replaces
-	// them, and they fail after [RenewalPatience].
+	// Renewals is how many of the last Offsets are stored already. The member
+	// sends them again, or its own last commit in their place. Any other commit
+	// replaces them, and they fail after [RenewalPatience].
 	Renewals int
 }
 
@@ -176,8 +177,9 @@ type EndLinger struct{}
 // StopWaiting makes the member wait for no partner in a rolling deploy.
 type StopWaiting struct{}
 
-// Health sets [protocol.Rollout.Health] for later joins. A failing member starts a
-// rebalance if the group has an older revision, unless it has ever passed.
+// Health sets [protocol.Rollout.Health] for later joins. A failing member
+// starts a rebalance if the group has an older revision, unless it has ever
+// passed.
 type Health struct {
 	Is     protocol.Health
 	Proven bool // see [protocol.Rollout.Proven]

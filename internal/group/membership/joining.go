@@ -141,8 +141,8 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 	m.inherits = wasLeader && plain
 	switch {
 	case wasLeader && !plain:
-		// Only a leader that has computed the assignment watches its policy, its
-		// signals and the other members' topics.
+		// Only a leader that has computed the assignment watches its policy,
+		// its signals and the other members' topics.
 		m.requestRejoin(leaderRestarted)
 	case r.Leader == "":
 		// If this member replaced the last member of the consumer protocol, the

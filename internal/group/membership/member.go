@@ -124,15 +124,16 @@ type Status struct {
 	Problem     error // why some topics or partitions are not being read, or nil
 	Unanswered  int   // commits that had no response, and so may reach the coordinator late
 	Confirmed   Time  // when the last accepted heartbeat was sent
-	// Assigned and Announced are those of partitionSets. They must not be changed.
+	// Assigned and Announced are those of partitionSets. They must not be
+	// changed.
 	Assigned, Announced []strategy.TopicPartition
 	Deferring           bool // the member waits for others to start partitions; see [Subscribe.Unstarted]
 	// ByBroker says that the broker assigns, and so watches the subscribed
 	// topics. ByRegex says that it also looks for new matches of the pattern.
 	ByBroker, ByRegex bool
 	Succession        protocol.Succession
-	// AwaitsTrial says that the member is not ready, as it has had no partitions
-	// and its revision is unproven.
+	// AwaitsTrial says that the member is not ready, as it has had no
+	// partitions and its revision is unproven.
 	AwaitsTrial bool
 	// FailedTrial says that the member is not ready, as its revision has handed
 	// partitions back and the member has not proven itself since.
@@ -151,8 +152,8 @@ func (m *member) status(p strategy.Protocol) Status {
 	return s
 }
 
-// Held returns the partitions from their assignment until their Revoke or Lost has
-// returned, sorted. The caller must not change the result.
+// Held returns the partitions from their assignment until their Revoke or Lost
+// has returned, sorted. The caller must not change the result.
 func (s *Status) Held() []strategy.TopicPartition { return set(s.Assigned).plus(s.Announced) }
 
 // State returns the member's state.

@@ -58,9 +58,9 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	return offers, nil
 }
 
-// keptThroughRound reports whether the member has joined a generation whose sync
-// failed, and still owns its partitions there. Other clients' leaders take the
-// partitions of a member that names an older generation than the others.
+// keptThroughRound reports whether the member has joined a generation whose
+// sync failed, and still owns its partitions there. Other clients' leaders take
+// the partitions of a member that names an older generation than the others.
 func (m *Machine) keptThroughRound() bool {
 	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.generation && !m.missed
 }

@@ -104,21 +104,24 @@ type Output struct {
 	// of its partitions to prepare.
 	Unprepared bool
 
-	// HandOverLate is set when a leaving member has no time left for its hand-over.
+	// HandOverLate is set when a leaving member has no time left for its
+	// hand-over.
 	HandOverLate bool
 
 	// HandOverSkipped is set when [Leave.Prompt] prevents or interrupts a
 	// hand-over to other members.
 	HandOverSkipped bool
 
-	// ShortSessionRefused is set when the coordinator refuses [Config.StoppingSession].
+	// ShortSessionRefused is set when the coordinator refuses
+	// [Config.StoppingSession].
 	ShortSessionRefused bool
 
-	// Rest is set when the member begins to hand its partitions back. It is the time
-	// until its revision's next trial.
+	// Rest is set when the member begins to hand its partitions back. It is the
+	// time until its revision's next trial.
 	Rest Time
 
-	// HandBackRefused is set when a failing member of a new revision must go on.
+	// HandBackRefused is set when a failing member of a new revision must go
+	// on.
 	HandBackRefused bool
 
 	// CutOff is set when a [CutOff] input has shortened the shutdown.
@@ -163,8 +166,9 @@ type Request struct {
 	Lane Lane
 	Node int32 // the coordinator's node id, or -1 for [Any]
 	Body wire.Request
-	// ShortSession, if not 0, is how soon the session ends after a lost response to
-	// a join or sync. Within that time, the request must be repeated or fail.
+	// ShortSession, if not 0, is how soon the session ends after a lost
+	// response to a join or sync. Within that time, the request must be
+	// repeated or fail.
 	ShortSession Time
 }
 
@@ -202,8 +206,8 @@ type Callback struct {
 // Compute is the input for the assignor named by Protocol.
 type Compute struct {
 	Generation int32
-	// Reissue tells apart different inputs for one generation. A coordinator that
-	// takes over during a round uses that round's generation again.
+	// Reissue tells apart different inputs for one generation. A coordinator
+	// that takes over during a round uses that round's generation again.
 	Reissue  int
 	Protocol string
 	Leader   string
@@ -219,8 +223,8 @@ type Assigned struct {
 	UserData   []byte
 	Topics     []string // the member's subscription in that rebalance, sorted
 	// Inherited says that the member is a restarted leader, and keeps the
-	// assignment of its previous instance. The event loop must check it, and send
-	// [InheritanceRefused] in any doubt.
+	// assignment of its previous instance. The event loop must check it, and
+	// send [InheritanceRefused] in any doubt.
 	Inherited bool
 }
 

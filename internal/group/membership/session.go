@@ -6,10 +6,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member that hands over before it stops is often killed or cut off meanwhile,
-// and the group then waits for its session to expire. So it asks for a short
-// session when it rejoins. Brokers before Kafka 3.3.2 keep the first timeout, and
-// do not say so. The member therefore never needs to get the long one back.
+// A member that hands over before it stops is often killed or cut off
+// meanwhile, and the group then waits for its session to expire. So it asks for
+// a short session when it rejoins. Brokers before Kafka 3.3.2 keep the first
+// timeout, and do not say so. The member therefore never needs to get the long
+// one back.
 
 // defaultStoppingSession outlasts a pause of 8 s, or a lost heartbeat and the
 // search for the coordinator that follows it.

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
-// trial is the state of a member whose revision may fail. The member reports its
-// health, and the leader decides whether it hands its partitions back. So the
-// application's own draining and capacity stay as they are.
+// trial is the state of a member whose revision may fail. The member reports
+// its health, and the leader decides whether it hands its partitions back. So
+// the application's own draining and capacity stay as they are.
 type trial struct {
 	health   protocol.Health // see [Health]
 	reported protocol.Health // in the last join
@@ -28,7 +28,8 @@ func (m *Machine) setHealth(h Health) {
 	t.passed = t.passed || h.Passed
 
 	if h.Proven && t.failed && m.rollout.OnTrial && m.parting == nil {
-		// Other members of the revision may get no record to prove themselves with.
+		// Other members of the revision may get no record to prove themselves
+		// with.
 		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
 	}
 	if h.Proven != t.proven {
@@ -62,7 +63,8 @@ func (m *Machine) noteHealthReported() {
 	}
 }
 
-// advanceTrial requests a rebalance to hand the partitions back, or to end that.
+// advanceTrial requests a rebalance to hand the partitions back, or to end
+// that.
 func (m *Machine) advanceTrial() {
 	handsBack := m.rollout.Role == protocol.RoleHandsBack
 	switch {
@@ -92,8 +94,9 @@ func (m *Machine) followTrial(gives set) {
 	m.judgeTrial()
 }
 
-// judgeTrial keeps a failed member unready until it is proven. It would otherwise
-// be ready at the start of each trial, and a good member would be stopped for it.
+// judgeTrial keeps a failed member unready until it is proven. It would
+// otherwise be ready at the start of each trial, and a good member would be
+// stopped for it.
 func (m *Machine) judgeTrial() {
 	idle := len(m.assigned) == 0 && !m.rollout.Unproven
 	switch {

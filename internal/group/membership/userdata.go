@@ -4,12 +4,12 @@ import "maps"
 
 // A dataCollection tracks the assignors' user data. The event loop collects it
 // after each assignment. That may be days before the next join, so the machine
-// then asks for a refresh. If a request fails or is late, the join has the latest
-// data that the member got.
+// then asks for a refresh. If a request fails or is late, the join has the
+// latest data that the member got.
 type dataCollection struct {
 	changing bool // an assignor's data can change between assignments
-	// settled means that the next join needs no refresh. Retries get none either,
-	// as a join with other bytes would start another rebalance.
+	// settled means that the next join needs no refresh. Retries get none
+	// either, as a join with other bytes would start another rebalance.
 	settled bool
 	rejoins int // the number of Rejoin inputs before the latest request
 }
@@ -34,8 +34,8 @@ func (m *Machine) setUserData(in UserData) {
 	m.keepUserData(in.ByName)
 }
 
-// keepUserData replaces the data of the named assignors. The others keep theirs,
-// because an assignor may give nothing to a member without data.
+// keepUserData replaces the data of the named assignors. The others keep
+// theirs, because an assignor may give nothing to a member without data.
 func (m *Machine) keepUserData(byName map[string][]byte) {
 	merged := map[string][]byte{} // the old map may be the caller's
 	maps.Copy(merged, m.userData)
@@ -43,8 +43,9 @@ func (m *Machine) keepUserData(byName map[string][]byte) {
 	m.userData = merged
 }
 
-// needsRefresh reports whether to ask for user data before the join that is due.
-// A second round has the data from after the first, and partitions wait for it.
+// needsRefresh reports whether to ask for user data before the join that is
+// due. A second round has the data from after the first, and partitions wait
+// for it.
 func (m *Machine) needsRefresh() bool {
 	late := m.dataBy > 0
 	second := m.reason.Cause == FollowUp || m.reason.Cause == Announced
@@ -63,8 +64,8 @@ func (m *Machine) settleUserData() {
 	m.data.settled = true
 }
 
-// dataPredatesRejoin reports whether the user data may lack the change for which
-// a Rejoin has asked.
+// dataPredatesRejoin reports whether the user data may lack the change for
+// which a Rejoin has asked.
 func (m *Machine) dataPredatesRejoin() bool {
 	return m.data.changing && m.data.rejoins < m.rejoins.asked
 }

@@ -17,9 +17,10 @@ const (
 	unknownPolicy // another member has led
 )
 
-// withAnnouncedMoves decides for the round's group. That shows the announced moves,
-// so that a sticky assignor confirms them. But an edit of the policy cancels them.
-// If their origin is unknown, they are cancelled if that saves moves.
+// withAnnouncedMoves decides for the round's group. That shows the announced
+// moves, so that a sticky assignor confirms them. But an edit of the policy
+// cancels them. If their origin is unknown, they are cancelled if that saves
+// moves.
 func (r *Round) withAnnouncedMoves(
 	join *protocol.Join, decide func(*strategy.Group) (*Decision, error),
 ) (*Decision, error) {

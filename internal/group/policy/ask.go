@@ -14,8 +14,8 @@ import (
 const (
 	// askTime is the usual limit on a question for units or constraints.
 	askTime = 2 * time.Second
-	// overtime is how far a round may run past its deadline. [strategy.Fallback]
-	// may have used it up.
+	// overtime is how far a round may run past its deadline.
+	// [strategy.Fallback] may have used it up.
 	overtime = time.Second
 
 	noTimeout time.Duration = math.MaxInt64
@@ -36,8 +36,8 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 	return within, err
 }
 
-// policy returns the units and constraints that hold for a decision. If they are
-// unknown, it returns an error and a policy that is safe for any assignor.
+// policy returns the units and constraints that hold for a decision. If they
+// are unknown, it returns an error and a policy that is safe for any assignor.
 func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (handover.Policy, error) {
 	first, err := r.policyOf(ctx, r.first(), t, d)
 	if len(d.Failures) == 0 || d.By == nil {
@@ -100,8 +100,8 @@ func (f unitFunc) Unit(g *strategy.Group, t *strategy.Topic, partition int32) st
 	return f(g, t, partition)
 }
 
-// askUnits returns an assignor's units, in a form that runs none of its code. If
-// they are unknown, all partitions are one unit.
+// askUnits returns an assignor's units, in a form that runs none of its code.
+// If they are unknown, all partitions are one unit.
 func (r *Round) askUnits(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (strategy.UnitProvider, error) {
@@ -143,8 +143,8 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 // A question runs an assignor's code on a group.
 type question[T any] func(context.Context, *strategy.Table) (T, error)
 
-// ConstraintsOf returns the constraints of an assignor outside a round. It waits
-// only briefly for the assignor's code.
+// ConstraintsOf returns the constraints of an assignor outside a round. It
+// waits only briefly for the assignor's code.
 func ConstraintsOf(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.Constraints, error) {
 	return askConstraints(ctx, askTime, t, a)
 }

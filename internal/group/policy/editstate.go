@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// dryRunInterval is the time between dry runs of one version. A dry run may fail
-// by accident, and a request for a rebalance may get lost.
+// dryRunInterval is the time between dry runs of one version. A dry run may
+// fail by accident, and a request for a rebalance may get lost.
 const dryRunInterval = 10 * time.Second
 
 // An editState is the state of the latest version of one rules file or plugin.
@@ -29,23 +29,26 @@ const (
 //
 //  1. The first version is accepted. A later one is pending, unless it is the
 //     accepted one again (see).
-//  2. A dry run makes an edit accepted, rejected or dormant (judge). Another dry
-//     run may change the last two. Until then, rounds use the accepted version.
+//  2. A dry run makes an edit accepted, rejected or dormant (judge). Another
+//     dry run may change the last two. Until then, rounds use the accepted
+//     version.
 //  3. If the accepted plugin ends, the latest one is forced (force).
-//  4. A rebalance makes a forced edit accepted (noteLed, noteFollowed). It drops
-//     the rejection of a policy that cannot be pinned, which it has used anyway.
+//  4. A rebalance makes a forced edit accepted (noteLed, noteFollowed). It
+//     drops the rejection of a policy that cannot be pinned, which it has used
+//     anyway.
 //
 // A dry run is due as follows:
 //
-//  5. The leader tries an edit at once, and then every 10 s until it has decided
-//     the assignment. If the edit is undone, the leader confirms that once.
+//  5. The leader tries an edit at once, and then every 10 s until it has
+//     decided the assignment. If the edit is undone, the leader confirms that
+//     once.
 //  6. A follower tries an edit once between two rebalances, as that costs a
 //     request. If the request fails, it tries again after 10 s (postpone).
-//  7. A round first tries a pending or dormant edit. A new leader also tries one
-//     whose assignor has failed, as a single dry run may fail by accident.
+//  7. A round first tries a pending or dormant edit. A new leader also tries
+//     one whose assignor has failed, as a single dry run may fail by accident.
 //
-// If a policy cannot be pinned, rounds always use its latest version, and rules 6
-// and 7 are off.
+// If a policy cannot be pinned, rounds always use its latest version, and rules
+// 6 and 7 are off.
 type edits struct {
 	unjudged bool // there are no dry runs, and rounds use the latest version
 
@@ -176,7 +179,8 @@ func (e *edits) isDueInRound() bool {
 	return e.pins() && (e.has(editPending) || e.has(editDormant) || !e.led && e.hasFailure())
 }
 
-// hasFailure reports whether a part is rejected because its assignor has failed.
+// hasFailure reports whether a part is rejected because its assignor has
+// failed.
 func (e *edits) hasFailure() bool {
 	for i, p := range e.seen.parts {
 		if e.state(i) == editRejected && errors.Is(e.rejected[p.name], errFails) {

@@ -12,8 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// judge runs each changed part of a version in a round. It also returns the first
-// assignor's decision, if that has changed and passes.
+// judge runs each changed part of a version in a round. It also returns the
+// first assignor's decision, if that has changed and passes.
 func (dr *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decision, rejected rejections) {
 	rejected = rejections{}
 	judged := map[string]bool{} // a file that two assignors use has one version
@@ -44,10 +44,10 @@ func (dr *dryRun) judge(ctx context.Context, r *Round, v version) (first *Decisi
 	return first, rejected
 }
 
-// judgePart fails if the part's assignor does, or if it leaves a partition unread
-// that the accepted policy reads. A part that was rejected must also read those
-// that it dropped then: the old policy may do no better only because a member is
-// away. A rollback may drop any.
+// judgePart fails if the part's assignor does, or if it leaves a partition
+// unread that the accepted policy reads. A part that was rejected must also
+// read those that it dropped then: the old policy may do no better only because
+// a member is away. A rollback may drop any.
 func (dr *dryRun) judgePart(ctx context.Context, round *Round, edited version, index int) (*Decision, error) {
 	changed := edited.parts[index]
 	old := dr.accepted.part(index)
@@ -136,9 +136,10 @@ func ownersBy(
 	return handover.Destinations(table, &d.Assignment), nil
 }
 
-// isAssigned is false if a follower sees that the group does not read a partition.
-// An edit cannot drop that one, and the leader may use the edit already. Between
-// two cooperative rounds, a moving partition has only its earlier owner.
+// isAssigned is false if a follower sees that the group does not read a
+// partition. An edit cannot drop that one, and the leader may use the edit
+// already. Between two cooperative rounds, a moving partition has only its
+// earlier owner.
 func (dr *dryRun) isAssigned(table *strategy.Table, i int) bool {
 	return dr.assigned == nil || dr.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
 }

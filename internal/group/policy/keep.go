@@ -1,7 +1,7 @@
 package policy
 
-// Keep makes the accepted version of each plugin outlast upgrades, until Release.
-// [Watch.Run] calls both.
+// Keep makes the accepted version of each plugin outlast upgrades, until
+// Release. [Watch.Run] calls both.
 func (w *Watch) Keep() { w.setKeeping(true) }
 
 // Release lets replaced versions of plugins end.
@@ -18,8 +18,9 @@ func (w *Watch) setKeeping(keeping bool) {
 	w.keepLocked()
 }
 
-// keepLocked keeps the accepted plugins in place of those kept so far. If one has
-// ended, as when it was withdrawn, the member has only the latest version left.
+// keepLocked keeps the accepted plugins in place of those kept so far. If one
+// has ended, as when it was withdrawn, the member has only the latest version
+// left.
 func (w *Watch) keepLocked() {
 	// The old plugins are released last, so that one which stays accepted is
 	// kept throughout.

@@ -17,8 +17,8 @@ import (
 // move partitions for ever. The zero value is ready, and it is safe for
 // concurrent use.
 //
-// The assignor runs in every round. While moves are under way and its inputs and
-// policy are unchanged, a different result counts only if:
+// The assignor runs in every round. While moves are under way and its inputs
+// and policy are unchanged, a different result counts only if:
 //
 //   - an application asked for the rebalance;
 //   - a failed assignor has recovered;
@@ -122,8 +122,8 @@ func hasStoppedWaiting(d *Decision, rollouts map[string]protocol.Rollout) bool {
 	return false
 }
 
-// planOf returns nil if a decision needs no further round, or does not say where
-// its withheld partitions go.
+// planOf returns nil if a decision needs no further round, or does not say
+// where its withheld partitions go.
 func planOf(d, source *Decision) *plan {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || !namesNextOwners(&d.Assignment) {
@@ -154,7 +154,8 @@ var errChangedAssignment = errors.New("the assignor chose other moves for an unc
 	"if its outside data has changed, rebalance again once the group is stable; " +
 	"it should not depend on the order of a map, on chance or on the time")
 
-// complete returns the decision of a later round. The assignor has made d for g.
+// complete returns the decision of a later round. The assignor has made d for
+// g.
 func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Decision) *Decision {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || !sameInputs(p.Group, d.Group) { // a deploy may present the same group differently
@@ -228,11 +229,11 @@ func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
 }
 
 // contradicts reports whether the assignor now has another result for the very
-// group that the plan was made for. A different result for a later round's group
-// proves nothing, because other owners may break a tie another way.
+// group that the plan was made for. A different result for a later round's
+// group proves nothing, because other owners may break a tie another way.
 func (r *Round) contradicts(ctx context.Context, p *plan) bool {
-	// After a failure, another run could miss the deadline. In a deploy, the plan
-	// is not the assignor's alone.
+	// After a failure, another run could miss the deadline. In a deploy, the
+	// plan is not the assignor's alone.
 	if r.Warn == nil || len(p.Failures) > 0 || len(p.Roles) > 0 {
 		return false
 	}

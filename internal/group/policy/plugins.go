@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Plugin is an assignor that runs in a process of its own. RemoteHooks tells it
-// from a user's assignor that happens to have a Start method.
+// A Plugin is an assignor that runs in a process of its own. RemoteHooks tells
+// it from a user's assignor that happens to have a Start method.
 type Plugin interface {
 	RemoteHooks
 	Start(context.Context) error
@@ -31,8 +31,8 @@ func Plugins(a strategy.Assignor) (list []Plugin) {
 	return list
 }
 
-// StartPlugins starts an assignor's plugins, and waits for them. Those that fail
-// go on trying in the background.
+// StartPlugins starts an assignor's plugins, and waits for them. Those that
+// fail go on trying in the background.
 func StartPlugins(ctx context.Context, a strategy.Assignor) error {
 	var errs []error
 	for _, p := range Plugins(a) {

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// rejections says why parts of a version are not accepted, by their names. It does
-// not change once a watch has it.
+// rejections says why parts of a version are not accepted, by their names. It
+// does not change once a watch has it.
 type rejections map[string]error
 
 func rejectAll(v version, err error) rejections {
@@ -60,9 +60,9 @@ func (r rejections) apply(accepted, v version) version {
 type dropError struct {
 	error
 	dropped partitionSet
-	// dormant is true while nobody subscribes to them, and the edit changes nothing
-	// else. There is nothing to correct if their topic is retired. The edit still
-	// waits, because their subscriber may only be restarting.
+	// dormant is true while nobody subscribes to them, and the edit changes
+	// nothing else. There is nothing to correct if their topic is retired. The
+	// edit still waits, because their subscriber may only be restarting.
 	dormant bool
 }
 
@@ -71,7 +71,8 @@ func isDormant(err error) bool {
 	return e.dormant
 }
 
-// lacksPartitions reports whether a dropped partition is no longer in the group.
+// lacksPartitions reports whether a dropped partition is no longer in the
+// group.
 func (e dropError) lacksPartitions(t *strategy.Table) bool {
 	for p := range e.dropped {
 		if handover.PartitionNumber(t, p) < 0 {

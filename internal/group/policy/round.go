@@ -14,14 +14,16 @@ import (
 
 // A Round is the leader's work between one JoinGroup and its SyncGroup. Every
 // host and simulation calls [Round.Decide], and [Round.Arrange] if it sends
-// hints. Whatever the assignor does, a cooperative group then keeps these rules:
+// hints. Whatever the assignor does, a cooperative group then keeps these
+// rules:
 //
 //   - No member gets a partition while another owns part of its unit.
 //   - Later rounds complete the first round's assignment; see [Memory].
 //   - Postponed and announced moves keep the constraints.
 type Round struct {
-	// Assignor decides. Live hosts pass a [*strategy.FallbackAssignor]. The result
-	// of any other assignor is not validated, and its error ends the round.
+	// Assignor decides. Live hosts pass a [*strategy.FallbackAssignor]. The
+	// result of any other assignor is not validated, and its error ends the
+	// round.
 	Assignor strategy.Assignor
 	// Assign, if not nil, is called in place of the assignor's own method.
 	Assign func(context.Context, *strategy.Group) (strategy.Assignment, error)
@@ -32,8 +34,8 @@ type Round struct {
 	HandOver *handover.Timing            // nil sends no hints about moves
 	Memory   *Memory                     // nil in a dry run
 
-	// NoTimeouts waits for units and constraints exactly until the context ends.
-	// A preview then does not depend on the machine's speed.
+	// NoTimeouts waits for units and constraints exactly until the context
+	// ends. A preview then does not depend on the machine's speed.
 	NoTimeouts bool
 
 	// OnFailure replaces that of the FallbackAssignor. It may be nil.
@@ -57,8 +59,8 @@ type Decision struct {
 	// Version names the policy, unless that cannot change; see [Versioned].
 	Version string
 
-	// moved marks the partitions that earlier rounds of the rebalance revoked or
-	// withheld. It is nil in a first round.
+	// moved marks the partitions that earlier rounds of the rebalance revoked
+	// or withheld. It is nil in a first round.
 	moved []bool
 }
 

@@ -11,8 +11,8 @@ import (
 
 // Dropped returns the partitions for which an edit is rejected: those that were
 // read, and that its assignment leaves unread without meaning to. read takes a
-// partition's number in t. A limit may leave out any partition, so it drops none
-// if it only exchanges them.
+// partition's number in t. A limit may leave out any partition, so it drops
+// none if it only exchanges them.
 func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []strategy.Unassigned {
 	dropped := slices.DeleteFunc(unintended(a), func(u strategy.Unassigned) bool {
 		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
@@ -42,7 +42,8 @@ func unintended(a *strategy.Assignment) []strategy.Unassigned {
 
 func (d *Decision) unread() []strategy.Unassigned { return unintended(&d.Assignment) }
 
-// unreadError returns an error that lists the partitions, or nil if there are none.
+// unreadError returns an error that lists the partitions, or nil if there are
+// none.
 func unreadError(verb string, d *Decision, list []strategy.Unassigned, suspects diagnose.Suspects) error {
 	if len(list) == 0 {
 		return nil

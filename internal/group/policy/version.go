@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Versioned is implemented by assignors whose policy can change while they are in
-// use: rules files and plugins.
+// Versioned is implemented by assignors whose policy can change while they are
+// in use: rules files and plugins.
 type Versioned interface {
 	// PolicyVersion names the policy that Assign would use now. Until the time
 	// complete, its file may be half written. The error says why a later change
@@ -20,7 +20,8 @@ type Versioned interface {
 	PolicyVersion() (version string, complete time.Time, refused error)
 }
 
-// CanChange reports whether the policy of an assignor or its fallbacks can change.
+// CanChange reports whether the policy of an assignor or its fallbacks can
+// change.
 func CanChange(a strategy.Assignor) bool { return versionOf(a).name != "" }
 
 // A version describes the policy of an assignor and its fallbacks.
@@ -32,8 +33,9 @@ type version struct {
 	parts    []part // never changed in place
 }
 
-// A part is the version of one rules file or plugin. Each is accepted or rejected
-// by itself. A policy that cannot all be pinned has one part, with only a name.
+// A part is the version of one rules file or plugin. Each is accepted or
+// rejected by itself. A policy that cannot all be pinned has one part, with
+// only a name.
 type part struct {
 	name     string
 	replaced string            // the version that was accepted before
@@ -41,8 +43,8 @@ type part struct {
 	signals  []string
 	pin      func(context.Context) context.Context
 	keeper   optional.PolicyKeeper // nil except for a plugin
-	// forced is true if the part is in use only because the accepted one has ended.
-	// It must still pass a dry run to start a rebalance.
+	// forced is true if the part is in use only because the accepted one has
+	// ended. It must still pass a dry run to start a rebalance.
 	forced bool
 }
 

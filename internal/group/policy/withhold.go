@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// keepUnits withholds whole units for an assignor that withholds by itself, such
-// as a cooperative plugin.
+// keepUnits withholds whole units for an assignor that withholds by itself,
+// such as a cooperative plugin.
 func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	if !d.Assignment.Withholds() || !namesNextOwners(&d.Assignment) {
 		return
@@ -30,8 +30,8 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	}
 }
 
-// getsAndAwaits reports whether a member gets an unowned partition while another
-// is withheld for it.
+// getsAndAwaits reports whether a member gets an unowned partition while
+// another is withheld for it.
 func getsAndAwaits(t *strategy.Table, a *strategy.Assignment) bool {
 	if !slices.Contains(t.Keepers(), strategy.NoOwner) {
 		return false

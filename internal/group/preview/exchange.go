@@ -90,16 +90,16 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	return s.AppendBinary(nil)
 }
 
-// Decide runs the leader's round, given the table of e.Group. The caller sets the
-// round's assignor, memory and revisions.
+// Decide runs the leader's round, given the table of e.Group. The caller sets
+// the round's assignor, memory and revisions.
 func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, round policy.Round) (*policy.Decision, error) {
 	round.Group, round.NoTimeouts = Declared(round.Assignor, e.input(t)), true
 	e.round = &round
 	return guard.Await(ctx, func() (*policy.Decision, error) { return round.Decide(ctx) })
 }
 
-// input returns the assignor's input. Eager members report their last assignment
-// only if their format has room for it.
+// input returns the assignor's input. Eager members report their last
+// assignment only if their format has room for it.
 func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	g := Subscribed(t.Group)
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
@@ -113,8 +113,8 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	return g
 }
 
-// Sync sends a valid decision to the members, and returns the hand-over hints by
-// member id.
+// Sync sends a valid decision to the members, and returns the hand-over hints
+// by member id.
 func (e *Exchange) Sync(ctx context.Context, d *policy.Decision) (map[string]protocol.UserData, error) {
 	a, generation := &d.Assignment, d.Group.Generation
 	sendsData := e.hooks.listens || len(a.UserData) > 0

@@ -91,9 +91,9 @@ func hooksAround(p *PerMember, a strategy.Assignor) bool {
 // Exist reports whether the assignor has any hook.
 func (h *Hooks) Exist() bool { return h.provides || h.listens }
 
-// UserData returns the assignor's user data for m's next join. What the scenario
-// gives as m.UserData stands in for the hook's data, until the hook returns some
-// after an OnAssignment. See also [Hooks.Record].
+// UserData returns the assignor's user data for m's next join. What the
+// scenario gives as m.UserData stands in for the hook's data, until the hook
+// returns some after an OnAssignment. See also [Hooks.Record].
 func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error) {
 	if !h.provides {
 		return m.UserData, nil
@@ -306,8 +306,8 @@ func (h *Hooks) notify(ctx context.Context, own *member) error {
 	})
 }
 
-// call runs a hook and reports its failure. If ctx ends first, call abandons the
-// hook's goroutine and returns ctx's error.
+// call runs a hook and reports its failure. If ctx ends first, call abandons
+// the hook's goroutine and returns ctx's error.
 func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
 	stop := guard.Watch(ctx, name)
 	defer stop()

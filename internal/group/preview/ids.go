@@ -14,9 +14,9 @@ import (
 const IDDoubt = "its assignment depends on the member ids of static members. Kafka gives them new ids at each " +
 	"restart, which shows at the next rebalance. Use the instance id: Member.InstanceID, or member.instance in rules"
 
-// DependsOnIDs reports whether an assignor assigns g differently once its static
-// members have new ids, as after a restart. It probes the whole group, because a
-// policy may name any member.
+// DependsOnIDs reports whether an assignor assigns g differently once its
+// static members have new ids, as after a restart. It probes the whole group,
+// because a policy may name any member.
 func DependsOnIDs(ctx context.Context, a strategy.Assignor, g *strategy.Group) bool {
 	if _, byBroker := strategy.As[BrokerAssignor](a); byBroker {
 		return false // the user cannot change how the broker breaks ties
@@ -47,8 +47,8 @@ func withoutHistory(g *strategy.Group, a strategy.Assignor) *strategy.Group {
 	return &fresh
 }
 
-// probeWithHooks returns a probe of variants of the original group. Their members
-// join anew, so that user data holds the ids of the variant.
+// probeWithHooks returns a probe of variants of the original group. Their
+// members join anew, so that user data holds the ids of the variant.
 func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy.Group) diagnose.Probe {
 	return func(g *strategy.Group) (strategy.Assignment, error) {
 		hooks := NewHooks(g.Name, a)

@@ -15,9 +15,9 @@ func Reads(a strategy.Assignor, name string) bool {
 	return name != "" && strings.TrimPrefix(a.Name(), prefix) == strings.TrimPrefix(name, prefix)
 }
 
-// Record notes that a real member sent the user data that the scenario gives it,
-// even if that is nil. A local hook knows nothing of that member's machine. So
-// its data counts only once it shows that it depends on the assignment.
+// Record notes that a real member sent the user data that the scenario gives
+// it, even if that is nil. A local hook knows nothing of that member's machine.
+// So its data counts only once it shows that it depends on the assignment.
 func (h *Hooks) Record(id string) { h.recorded[id] = true }
 
 // sampleBlank notes a recorded member's hook data before its first assignment.

@@ -52,7 +52,8 @@ func canProbe(g *strategy.Group, declared []string) bool {
 }
 
 // NameUndeclared adds to an assignor's error the undeclared signals with which
-// it would not have failed. It probes the whole group, as a sample may not fail.
+// it would not have failed. It probes the whole group, as a sample may not
+// fail.
 func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group, err error) error {
 	if len(g.Members) == 0 {
 		return err

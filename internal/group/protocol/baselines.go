@@ -6,7 +6,8 @@ import (
 	"slices"
 )
 
-// UnknownBaseline stands for a topic whose added partitions a member cannot name.
+// UnknownBaseline stands for a topic whose added partitions a member cannot
+// name.
 const UnknownBaseline = -1
 
 // Baselines are what a member knows of the partitions that were added since the
@@ -51,8 +52,8 @@ func (r *reader) baselines() *Baselines {
 	return b
 }
 
-// Baseline returns the first added partition of a topic as member i knows it, or
-// [UnknownBaseline].
+// Baseline returns the first added partition of a topic as member i knows it,
+// or [UnknownBaseline].
 func (j *Join) Baseline(i int, topic string) int32 {
 	n, subscribed := slices.BinarySearch(j.Members[i].Topics, topic)
 	if !subscribed || j.baselines[i] == nil {
@@ -61,8 +62,8 @@ func (j *Join) Baseline(i int, topic string) int32 {
 	return j.baselines[i].FirstAdded[n]
 }
 
-// FirstAdded returns, by topic, the lowest partition that any member knows to be
-// added. A member also knows that a topic is new if it lacks the topic, and
+// FirstAdded returns, by topic, the lowest partition that any member knows to
+// be added. A member also knows that a topic is new if it lacks the topic, and
 // another member with the same [Baselines.Selector] has it.
 func (j *Join) FirstAdded() map[string]int32 {
 	type selected struct {

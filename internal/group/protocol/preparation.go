@@ -17,8 +17,8 @@ type Preparation struct {
 	Running, Done []strategy.TopicPartitions
 }
 
-// AllHandOver reports whether every member takes part in hand-overs, and supports
-// [Postponed].
+// AllHandOver reports whether every member takes part in hand-overs, and
+// supports [Postponed].
 func (j *Join) AllHandOver() bool {
 	return !slices.ContainsFunc(j.Preparations, func(p Preparation) bool { return !p.Known })
 }

@@ -56,17 +56,18 @@ func (r Role) Waits() bool { return r == RoleAwaitsPredecessor || r == RoleAwait
 // Outgoing reports whether the member's partitions are meant for a successor.
 func (r Role) Outgoing() bool { return r == RoleAwaitsSuccessor || r == RolePredecessor }
 
-// A Succession is the leader's response to a [Rollout]. It is encoded only if it
-// has a role.
+// A Succession is the leader's response to a [Rollout]. It is encoded only if
+// it has a role.
 type Succession struct {
 	Role    Role
 	Partner string // a member id, or ""
 	Size    int32  // how many members have partitions, without those that a deploy has added
-	// Unproven says that the member's revision has no proven member. If the member
-	// has no partitions, it is not ready. Otherwise it must rejoin once it is proven.
+	// Unproven says that the member's revision has no proven member. If the
+	// member has no partitions, it is not ready. Otherwise it must rejoin once
+	// it is proven.
 	Unproven bool
-	// OnTrial says that the group has members of an older revision, and none that
-	// has proven this member's. Older leaders check only the former.
+	// OnTrial says that the group has members of an older revision, and none
+	// that has proven this member's. Older leaders check only the former.
 	OnTrial bool
 }
 

@@ -24,7 +24,8 @@ const (
 // UserData is this project's envelope for the user data of subscriptions and
 // assignments. [StickyName] and raw assignors do not use it.
 //
-// The layout is fixed, as programs of other versions read it. Integers are big-endian.
+// The layout is fixed, as programs of other versions read it. Integers are
+// big-endian.
 //
 //	offset  bytes  content
 //	0       4      ff ff ff ff: int32 -1, where Java's cooperative-sticky reads a generation: none

@@ -141,7 +141,8 @@ func (d *deploy) replacedRevisions() map[string]bool {
 	return replaced
 }
 
-// vacancies returns how many members the group has lately lost and not replaced.
+// vacancies returns how many members the group has lately lost and not
+// replaced.
 func (d *deploy) vacancies() int {
 	now := 0
 	for m := range d.members {
@@ -171,8 +172,8 @@ func (d *deploy) awaitPredecessors(fresh []int) {
 	}
 }
 
-// mayReplace reports whether a member has a newer revision than another, and may
-// own some of its partitions.
+// mayReplace reports whether a member has a newer revision than another, and
+// may own some of its partitions.
 func (d *deploy) mayReplace(m, old int) bool {
 	from, to := d.rollouts[old].Revision, d.rollouts[m].Revision
 	return from != to && d.ages[from] >= d.ages[to] && len(d.takes(m, d.holds[old])) > 0

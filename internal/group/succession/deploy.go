@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A deploy is a group in which members start or stop. Members and partitions are
-// numbered as in its table.
+// A deploy is a group in which members start or stop. Members and partitions
+// are numbered as in its table.
 type deploy struct {
 	table    *strategy.Table
 	members  []strategy.Member
@@ -61,8 +61,8 @@ func (r Round) deploy() *deploy {
 	return d
 }
 
-// revisionAges returns the age of each revision's oldest member. Members without
-// a revision are the oldest.
+// revisionAges returns the age of each revision's oldest member. Members
+// without a revision are the oldest.
 func revisionAges(members []strategy.Member, rollouts map[string]protocol.Rollout) map[string]time.Duration {
 	ages := map[string]time.Duration{}
 	for i := range members {

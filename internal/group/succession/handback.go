@@ -14,7 +14,8 @@ import (
 const Rest = time.Minute
 
 // failedRevisions returns the revisions that leave their partitions to older
-// members. It takes them whole, or one member's partitions would go to the next.
+// members. It takes them whole, or one member's partitions would go to the
+// next.
 func (d *deploy) failedRevisions() map[string]bool {
 	asking := slices.DeleteFunc(slices.Clone(d.order), func(m int) bool {
 		return d.members[m].Draining || !d.rollouts[m].Health.AsksToHandBack()

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// SizeOf returns how many members have partitions once an assignment's moves are
-// complete. Members on trial do not count, as they only replace others early: a
-// group with several revisions grows no larger than its largest one.
+// SizeOf returns how many members have partitions once an assignment's moves
+// are complete. Members on trial do not count, as they only replace others
+// early: a group with several revisions grows no larger than its largest one.
 func SizeOf(a *strategy.Assignment, rollouts map[string]protocol.Rollout) int32 {
 	working := map[string]bool{}
 	for id, list := range a.Members {

@@ -63,8 +63,8 @@ import (
 type Round struct {
 	Group    *strategy.Group
 	Rollouts map[string]protocol.Rollout // by member id; see [RolloutsOf]
-	// Constraints returns the assignor's constraints. It is called only during a
-	// deploy. If it fails, the round ignores revisions.
+	// Constraints returns the assignor's constraints. It is called only during
+	// a deploy. If it fails, the round ignores revisions.
 	Constraints func(*strategy.Table) (strategy.Constraints, error)
 	// Assign runs the assignor. It may be called several times, and the last
 	// result counts.

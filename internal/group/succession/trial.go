@@ -12,8 +12,8 @@ import (
 // exceeds the time after which a failing handler makes a member unready.
 const TrialTime = 15 * time.Second
 
-// beginTrials gives one waiting member its ordinary share, for each revision that
-// has no work yet.
+// beginTrials gives one waiting member its ordinary share, for each revision
+// that has no work yet.
 func (d *deploy) beginTrials() {
 	hasWork := map[string]bool{}
 	for m, r := range d.rollouts {
@@ -38,8 +38,8 @@ func provenRevisions(rollouts map[string]protocol.Rollout) map[string]bool {
 	return proven
 }
 
-// unprovenMembers returns the members that get [protocol.Succession.Unproven]. A
-// group with one revision has none.
+// unprovenMembers returns the members that get [protocol.Succession.Unproven].
+// A group with one revision has none.
 func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession) map[string]bool {
 	pending := map[string]bool{} // members whose partitions are yet to come
 	for _, u := range a.Unassigned {
@@ -89,9 +89,10 @@ func (d *deploy) hasOrphans() bool {
 	return false
 }
 
-// holdBackUnproven lets the new members of unproven revisions wait until the next
-// rebalance, and returns the other new members. A successor that is killed as it
-// loads state leaves orphans, which would go to it again after each restart.
+// holdBackUnproven lets the new members of unproven revisions wait until the
+// next rebalance, and returns the other new members. A successor that is killed
+// as it loads state leaves orphans, which would go to it again after each
+// restart.
 func (d *deploy) holdBackUnproven(fresh []int) (others []int) {
 	for _, m := range fresh {
 		stays := func(old int) bool { return !d.members[old].Draining && d.mayReplace(m, old) }

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// progress says whether the application finishes the records that it begins. Lag
-// does not show that: records also wait for a batch to fill, or for Resume. A
-// record that is skipped or dead-lettered is not handled.
+// progress says whether the application finishes the records that it begins.
+// Lag does not show that: records also wait for a batch to fill, or for Resume.
+// A record that is skipped or dead-lettered is not handled.
 type progress struct {
 	handledAt time.Time     // when it last handled a record
 	beganAt   time.Time     // when it began the first record after that, or zero

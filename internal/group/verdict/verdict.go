@@ -14,8 +14,8 @@ type Verdict struct {
 	// Unassigned counts the partitions that the strategy left without an owner,
 	// and Withheld those that only wait for the next cooperative round.
 	Unassigned, Withheld int
-	// Intended counts those that it means to leave unread. They are no fault, so
-	// Unassigned leaves them out.
+	// Intended counts those that it means to leave unread. They are no fault,
+	// so Unassigned leaves them out.
 	Intended int
 	// Plain is true if the figures are those that all strategies share.
 	Plain bool

@@ -57,7 +57,8 @@ type Heartbeat struct {
 	Generation                  int32
 }
 
-// Leave takes a member out of the group. A static member may leave MemberID empty.
+// Leave takes a member out of the group. A static member may leave MemberID
+// empty.
 type Leave struct {
 	Group, MemberID, InstanceID string
 	Reason                      string
@@ -70,7 +71,8 @@ type Commit struct {
 	Offsets                     []Offset
 }
 
-// An Offset is the position of a group in one partition: the next record to process.
+// An Offset is the position of a group in one partition: the next record to
+// process.
 type Offset struct {
 	strategy.TopicPartition
 	Offset      int64

@@ -13,7 +13,8 @@ const (
 	TargetUtilisation = 0.8
 	// ClearlySlower is the smallest slowdown that is not treated as noise.
 	ClearlySlower = 1.5
-	// LeastDelay is the delay, in seconds, from which a member counts as behind.
+	// LeastDelay is the delay, in seconds, from which a member counts as
+	// behind.
 	LeastDelay = 2
 )
 

@@ -12,8 +12,9 @@ const (
 	catchUpTime = 240
 	// mostGrowth is the most that a single member may multiply the members by.
 	mostGrowth = 2
-	// longDelay is the delay, in seconds, at which one member alone puts its group
-	// behind. A shorter one may be a burst, which more members would not prevent.
+	// longDelay is the delay, in seconds, at which one member alone puts its
+	// group behind. A shorter one may be a burst, which more members would not
+	// prevent.
 	longDelay = 30
 )
 
@@ -45,7 +46,8 @@ func (s *Survey) Need(members []strategy.Member, partitions []strategy.TopicPart
 	var work []float64
 	reported := slices.SortedFunc(maps.Keys(s.Reports), strategy.TopicPartition.Compare)
 	usualCost := s.costWithoutFailures(reported)
-	// More members do not help one that fails while others work, as a bad image does.
+	// More members do not help one that fails while others work, as a bad image
+	// does.
 	failsAlone := func(w Writer) bool { return s.newest[w].Failing && usualCost > 0 }
 
 	// A partition needs enough capacity for its arrivals, or to clear its

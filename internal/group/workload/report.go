@@ -74,11 +74,13 @@ type Report struct {
 	Unmeasured bool
 	Gauge      GaugeState // set only for the group's first partition
 
-	// Idle says that the partition has next to no work, and that its writer will
-	// announce a change of that in IdleSum. Readers can thus skip the report.
+	// Idle says that the partition has next to no work, and that its writer
+	// will announce a change of that in IdleSum. Readers can thus skip the
+	// report.
 	Idle bool
-	// IdleSum is a checksum of the partitions whose reports the writer has stored
-	// as Idle. It is set only in the report of the writer's first partition.
+	// IdleSum is a checksum of the partitions whose reports the writer has
+	// stored as Idle. It is set only in the report of the writer's first
+	// partition.
 	IdleSum uint64
 }
 
@@ -147,7 +149,8 @@ func (r *Report) Encode() string {
 	return string(text)
 }
 
-// Decode reads a report. It ignores unknown fields, which later releases may add.
+// Decode reads a report. It ignores unknown fields, which later releases may
+// add.
 func Decode(metadata string) (report Report, err error) {
 	fields := strings.Fields(metadata)
 	numbers := report.numbers()

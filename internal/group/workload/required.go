@@ -63,7 +63,8 @@ func (k *kind) take(units [][]int, left []int) (taken int, rest []int) {
 	return taken, rest
 }
 
-// unitsOf groups the partitions that must have one owner, the largest units first.
+// unitsOf groups the partitions that must have one owner, the largest units
+// first.
 func unitsOf(t *strategy.Table, c strategy.Constraints) (units [][]int) {
 	byName := map[string]int{}
 	for i := range t.Len() {

@@ -6,10 +6,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// WithTypicalSignals gives members without a speed the load signals of a typical
-// member, as [Survey.Apply] does for a leader. It adds only the signals that
-// matter: those that a measured member has, and a limiting partition speed. It
-// does not modify its argument.
+// WithTypicalSignals gives members without a speed the load signals of a
+// typical member, as [Survey.Apply] does for a leader. It adds only the signals
+// that matter: those that a measured member has, and a limiting partition
+// speed. It does not modify its argument.
 func WithTypicalSignals(members []strategy.Member) []strategy.Member {
 	measured := func(m strategy.Member) bool { return isPositive(m.Signals[strategy.SignalLoadSpeed]) }
 	unmeasured := func(m strategy.Member) bool { return !measured(m) }

@@ -16,14 +16,15 @@ type Dialer interface {
 	Dial(network, addr string) (net.Conn, error)
 }
 
-// DialerOf returns the application's dialer if conf has one, or else a [Redialer].
+// DialerOf returns the application's dialer if conf has one, or else a
+// [Redialer].
 func DialerOf(conf *sarama.Config) Dialer { return DialerWithUserTimeout(conf, 0) }
 
-// DialerWithUserTimeout is like [DialerOf], but Linux ends a dial or a connection
-// whose packets are not acknowledged within the timeout. A broker that is slow
-// to respond keeps its connection, but not one that stops reading for that long
-// with its receive buffer full. Zero sets no timeout, and the application's
-// dialer never gets one.
+// DialerWithUserTimeout is like [DialerOf], but Linux ends a dial or a
+// connection whose packets are not acknowledged within the timeout. A broker
+// that is slow to respond keeps its connection, but not one that stops reading
+// for that long with its receive buffer full. Zero sets no timeout, and the
+// application's dialer never gets one.
 func DialerWithUserTimeout(conf *sarama.Config, timeout time.Duration) Dialer {
 	if conf.Net.Proxy.Enable {
 		return conf.Net.Proxy.Dialer

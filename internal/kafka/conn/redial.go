@@ -9,8 +9,8 @@ import (
 const (
 	// redialAfter is how long a dial runs alone.
 	redialAfter = time.Second
-	// redialTimeout limits each further dial. That is enough for two of a name's
-	// addresses, as Go gives each at least 2 s.
+	// redialTimeout limits each further dial. That is enough for two of a
+	// name's addresses, as Go gives each at least 2 s.
 	redialTimeout = 4 * time.Second
 )
 
@@ -18,9 +18,9 @@ const (
 // connection. A single dial never looks its name up again, spends half of its
 // time on a dead address out of two, and pauses up to 16 s between packets.
 //
-// The first dial goes on, so that slow networks and name servers still work. Its
-// error is the result if none connects. A DNS lookup that hangs holds up all
-// dials, because a [net.Resolver] merges concurrent lookups of one name.
+// The first dial goes on, so that slow networks and name servers still work.
+// Its error is the result if none connects. A DNS lookup that hangs holds up
+// all dials, because a [net.Resolver] merges concurrent lookups of one name.
 type Redialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // Dial implements golang.org/x/net/proxy.Dialer.

@@ -121,7 +121,8 @@ type Topic struct {
 	Records []int
 }
 
-// Create creates topics and the records in them. It returns when they can be read.
+// Create creates topics and the records in them. It returns when they can be
+// read.
 func (c *Cluster) Create(ctx context.Context, topics ...Topic) error {
 	req := &sarama.CreateTopicsRequest{
 		Version: 4, Timeout: requestTimeout, TopicDetails: map[string]*sarama.TopicDetail{},

@@ -13,8 +13,8 @@ import (
 // has: a new process owns no partitions and has no generation.
 type staticJoins struct {
 	mu sync.Mutex
-	// joins has each instance's requests since its last restart. kfake keeps one
-	// of them as the member's state.
+	// joins has each instance's requests since its last restart. kfake keeps
+	// one of them as the member's state.
 	joins map[instance][]*kmsg.JoinGroupRequest
 }
 

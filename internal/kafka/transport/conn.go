@@ -1,7 +1,8 @@
 // Package transport sends any Kafka request, encoded by kmsg, on a connection
 // that is dialled and authenticated as a sarama.Config says. It exists because
 // Sarama's request types lack fetch sessions, topic ids, OffsetForLeaderEpoch
-// and the consumer group protocol, and because Sarama decodes all records at once.
+// and the consumer group protocol, and because Sarama decodes all records at
+// once.
 //
 // The package lends each connection to Sarama for SASL authentication, and
 // updates Sarama's metric registry under Sarama's names. Only transact and
@@ -145,7 +146,8 @@ func (c *Conn) setProgress(at time.Time) {
 	c.progress = at
 }
 
-// Close closes the connection. It skips TLS's closing message, which could block.
+// Close closes the connection. It skips TLS's closing message, which could
+// block.
 func (c *Conn) Close() { _ = c.raw.Close() }
 
 // Do sends a request and returns the response. The caller must set the

@@ -32,9 +32,9 @@ func (e *ForeignError) Error() string {
 // is safe for concurrent use.
 type Pin struct {
 	*conn.Gate
-	// LenientVersions makes connections work with every peer that Sarama works with.
-	// ApiVersions is then optional, and the requests and their versions are
-	// those of Sarama's consumer group. Set it before the first use.
+	// LenientVersions makes connections work with every peer that Sarama works
+	// with. ApiVersions is then optional, and the requests and their versions
+	// are those of Sarama's consumer group. Set it before the first use.
 	//
 	// A broker that reports both its versions and a cluster id is no mock. It
 	// gets any request that the Kafka release in sarama.Config.Version has.
@@ -164,7 +164,8 @@ func (p *Pin) AwaitMove(ctx context.Context, conf *sarama.Config, brokers *conn.
 	}
 }
 
-// staysSilent reports whether the count of responses stands still for moveAfter.
+// staysSilent reports whether the count of responses stands still for
+// moveAfter.
 func (p *Pin) staysSilent(ctx context.Context, count uint64) bool {
 	for range moveAfter / time.Second {
 		select {

@@ -51,7 +51,8 @@ var saramaReleases = map[kmsg.Key][]release{
 	},
 }
 
-// LenientVersions reports whether conf's dialer is a [Pin] with LenientVersions set.
+// LenientVersions reports whether conf's dialer is a [Pin] with LenientVersions
+// set.
 func LenientVersions(conf *sarama.Config) bool {
 	pin, pinned := conf.Net.Proxy.Dialer.(*Pin)
 	return pinned && pin.LenientVersions

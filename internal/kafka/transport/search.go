@@ -67,8 +67,9 @@ func search(
 
 // conclusive reports whether a retry's outcome makes it useless to wait for the
 // first search: it has the offsets, the broker is unreachable, or an error such
-// as a moved leader holds for both. A closed connection, a timeout or an unknown
-// error may be the retry's alone, as when the first has filled the broker's queue.
+// as a moved leader holds for both. A closed connection, a timeout or an
+// unknown error may be the retry's alone, as when the first has filled the
+// broker's queue.
 func conclusive(response *kmsg.ListOffsetsResponse, err error) bool {
 	if err != nil {
 		_, unreachable := errors.AsType[dialError](err)
