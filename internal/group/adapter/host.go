@@ -90,7 +90,8 @@ type Host struct {
 	led atomic.Bool
 	// starting is true from StartPlugins until the first join.
 	starting atomic.Bool
-	// outdated is true from a restart with other settings until the next assignment.
+	// outdated is true from a restart with other settings until the next
+	// assignment.
 	outdated atomic.Bool
 
 	mu       sync.Mutex
@@ -114,23 +115,28 @@ func New(a strategy.Assignor, o Options) (*Host, error) {
 	case a.Name() == protocol.StickyName && (len(o.Labels) > 0 || o.Capacity > 1 || o.Rack != ""):
 		return nil, ErrSticky
 	}
+
 	f, _ := policy.FallbackOf(a)
 	o.Labels = maps.Clone(o.Labels)
 	h := &Host{assignor: f, name: a.Name(), protocol: f.Protocol(), opts: o}
 	h.hooks.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	h.previous.Generation = strategy.NoGeneration
+
+	// A trial encoding checks the labels, capacity and rack once, so that no
+	// join fails on them.
 	if _, err := h.description().AppendBinary(nil); err != nil {
 		return nil, errors.Unwrap(err)
 	}
 	return h, nil
 }
 
-// StartPlugins starts the assignor's plugins in the background, so that a broken
-// one is logged before the member leads.
+// StartPlugins starts the assignor's plugins in the background, so that a
+// broken one is logged before the member leads.
 func (h *Host) StartPlugins() {
 	if len(policy.Plugins(h.assignor)) == 0 {
 		return
 	}
+
 	h.starting.Store(true)
 	go func() {
 		ctx := context.Background() // closing a plugin ends its start

@@ -17,9 +17,10 @@ const (
 	unknownPolicy // another member has led
 )
 
-// withAnnouncedMoves decides for the round's group. That shows the announced moves,
-// so that a sticky assignor confirms them. But an edit of the policy cancels them.
-// If their origin is unknown, they are cancelled if that saves moves.
+// withAnnouncedMoves decides for the round's group. That shows the announced
+// moves, so that a sticky assignor confirms them. But an edit of the policy
+// cancels them. If their origin is unknown, they are cancelled if that saves
+// moves.
 func (r *Round) withAnnouncedMoves(
 	join *protocol.Join, decide func(*strategy.Group) (*Decision, error),
 ) (*Decision, error) {
@@ -31,10 +32,12 @@ func (r *Round) withAnnouncedMoves(
 	if r.origin == otherPolicy {
 		return decide(withoutExpectations(r.Group))
 	}
+
 	d, err := decide(announced)
 	if err != nil || len(d.Failures) > 0 || d.withheld() == 0 {
 		return d, err
 	}
+
 	plain, err := decide(withoutExpectations(r.Group))
 	if err == nil && len(plain.Failures) == 0 && plain.withheld() < d.withheld() {
 		return plain, nil

@@ -1,7 +1,7 @@
 package policy
 
-// Keep makes the accepted version of each plugin outlast upgrades, until Release.
-// [Watch.Run] calls both.
+// Keep makes the accepted version of each plugin outlast upgrades, until
+// Release. [Watch.Run] calls both.
 func (w *Watch) Keep() { w.setKeeping(true) }
 
 // Release lets replaced versions of plugins end.
@@ -11,20 +11,25 @@ func (w *Watch) setKeeping(keeping bool) {
 	if w == nil {
 		return
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.keeping = keeping
 	w.keepLocked()
 }
 
-// keepLocked keeps the accepted plugins in place of those kept so far. If one has
-// ended, as when it was withdrawn, the member has only the latest version left.
+// keepLocked keeps the accepted plugins in place of those kept so far. If one
+// has ended, as when it was withdrawn, the member has only the latest version
+// left.
 func (w *Watch) keepLocked() {
+	// The old plugins are released last, so that one which stays accepted is
+	// kept throughout.
 	defer w.release()
 	w.release = func() {}
 	if !w.keeping || !w.edits.pins() {
 		return
 	}
+
 	release, ended := w.edits.accepted.keep()
 	defer release()
 	for _, i := range ended {
@@ -46,6 +51,7 @@ func (v *version) keep() (release func(), ended []int) {
 			ended = append(ended, i)
 		}
 	}
+
 	return func() {
 		for _, release := range releases {
 			release()

@@ -14,14 +14,16 @@ import (
 
 // A Round is the leader's work between one JoinGroup and its SyncGroup. Every
 // host and simulation calls [Round.Decide], and [Round.Arrange] if it sends
-// hints. Whatever the assignor does, a cooperative group then keeps these rules:
+// hints. Whatever the assignor does, a cooperative group then keeps these
+// rules:
 //
 //   - No member gets a partition while another owns part of its unit.
 //   - Later rounds complete the first round's assignment; see [Memory].
 //   - Postponed and announced moves keep the constraints.
 type Round struct {
-	// Assignor decides. Live hosts pass a [*strategy.FallbackAssignor]. The result
-	// of any other assignor is not validated, and its error ends the round.
+	// Assignor decides. Live hosts pass a [*strategy.FallbackAssignor]. The
+	// result of any other assignor is not validated, and its error ends the
+	// round.
 	Assignor strategy.Assignor
 	// Assign, if not nil, is called in place of the assignor's own method.
 	Assign func(context.Context, *strategy.Group) (strategy.Assignment, error)
@@ -32,8 +34,8 @@ type Round struct {
 	HandOver *handover.Timing            // nil sends no hints about moves
 	Memory   *Memory                     // nil in a dry run
 
-	// NoTimeouts waits for units and constraints exactly until the context ends.
-	// A preview then does not depend on the machine's speed.
+	// NoTimeouts waits for units and constraints exactly until the context
+	// ends. A preview then does not depend on the machine's speed.
 	NoTimeouts bool
 
 	// OnFailure replaces that of the FallbackAssignor. It may be nil.
@@ -57,8 +59,8 @@ type Decision struct {
 	// Version names the policy, unless that cannot change; see [Versioned].
 	Version string
 
-	// moved marks the partitions that earlier rounds of the rebalance revoked or
-	// withheld. It is nil in a first round.
+	// moved marks the partitions that earlier rounds of the rebalance revoked
+	// or withheld. It is nil in a first round.
 	moved []bool
 }
 
@@ -72,10 +74,12 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	if version == "" {
 		version = versionOf(r.Assignor).name
 	}
+
 	var earlier *plan
 	if p == strategy.ProtocolCooperative && !join.Reassign {
 		earlier = r.Memory.unfinished(r, version)
 	}
+
 	// Revoked partitions are idle in a later round, so it does not wait again.
 	r.timedOut = earlier != nil && len(earlier.Failures) > 0 && earlier.Failures[0].Cause == strategy.CauseDeadline
 	d, err := r.withAnnouncedMoves(join, func(g *strategy.Group) (*Decision, error) {
@@ -84,6 +88,7 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	d.Version = version
 	r.Memory.remember(r.Group, d)
 	return d, nil
@@ -104,6 +109,7 @@ func (r *Round) decideFor(
 		r.keepUnits(ctx, d)
 		return &d.Assignment, nil
 	}
+
 	err = withEager(strategy.ProtocolOf(r.Assignor), join, g, round)
 	return d, err
 }
@@ -137,6 +143,7 @@ func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strat
 	case !ok:
 		return r.Assignor.Assign(ctx, g)
 	}
+
 	own := *chain
 	again := r.timedOut
 	if again { // a round may need several calls, and has no time for a timeout in each
@@ -180,6 +187,7 @@ func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment
 	if err != nil {
 		return &d.Assignment, nil // unreachable, as the assignor has accepted the group
 	}
+
 	var policy handover.Policy
 	if handover.NeedsPolicy(r.Join, t, &d.Assignment) {
 		policy, err = r.policy(ctx, t, d)

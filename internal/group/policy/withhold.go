@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// keepUnits withholds whole units for an assignor that withholds by itself, such
-// as a cooperative plugin.
+// keepUnits withholds whole units for an assignor that withholds by itself,
+// such as a cooperative plugin.
 func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	if !d.Assignment.Withholds() || !namesNextOwners(&d.Assignment) {
 		return
@@ -21,6 +21,7 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	if t.Validate(&d.Assignment, strategy.ProtocolCooperative) != nil {
 		return // a preview reports that
 	}
+
 	units, err := r.askUnits(ctx, d.By, t, d)
 	r.warn("reading the assignor's units failed; withholding more partitions", err)
 	a := withhold(ctx, t, &d.Assignment, units)
@@ -29,12 +30,13 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	}
 }
 
-// getsAndAwaits reports whether a member gets an unowned partition while another
-// is withheld for it.
+// getsAndAwaits reports whether a member gets an unowned partition while
+// another is withheld for it.
 func getsAndAwaits(t *strategy.Table, a *strategy.Assignment) bool {
 	if !slices.Contains(t.Keepers(), strategy.NoOwner) {
 		return false
 	}
+
 	awaits := map[string]bool{}
 	for _, u := range a.Unassigned {
 		awaits[u.For] = true

@@ -16,18 +16,20 @@ type Dialer interface {
 	Dial(network, addr string) (net.Conn, error)
 }
 
-// DialerOf returns the application's dialer if conf has one, or else a [Redialer].
+// DialerOf returns the application's dialer if conf has one, or else a
+// [Redialer].
 func DialerOf(conf *sarama.Config) Dialer { return DialerWithUserTimeout(conf, 0) }
 
-// DialerWithUserTimeout is like [DialerOf], but Linux ends a dial or a connection
-// whose packets are not acknowledged within the timeout. A broker that is slow
-// to respond keeps its connection, but not one that stops reading for that long
-// with its receive buffer full. Zero sets no timeout, and the application's
-// dialer never gets one.
+// DialerWithUserTimeout is like [DialerOf], but Linux ends a dial or a
+// connection whose packets are not acknowledged within the timeout. A broker
+// that is slow to respond keeps its connection, but not one that stops reading
+// for that long with its receive buffer full. Zero sets no timeout, and the
+// application's dialer never gets one.
 func DialerWithUserTimeout(conf *sarama.Config, timeout time.Duration) Dialer {
 	if conf.Net.Proxy.Enable {
 		return conf.Net.Proxy.Dialer
 	}
+
 	d := &net.Dialer{Timeout: conf.Net.DialTimeout, KeepAlive: conf.Net.KeepAlive, LocalAddr: conf.Net.LocalAddr}
 	if timeout > 0 {
 		d.Control = func(_, _ string, socket syscall.RawConn) error { return setUserTimeout(socket, timeout) }
@@ -41,6 +43,7 @@ func DialBroker(ctx context.Context, conf *sarama.Config, addr string) (net.Conn
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
 		fmt.Errorf("dialling took longer than Net.DialTimeout, %v", timeout))
 	defer cancel()
+
 	c, err := dial(ctx, DialerOf(conf), "tcp", addr)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
@@ -56,6 +59,7 @@ func dial(ctx context.Context, d Dialer, network, addr string) (net.Conn, error)
 	}); ok {
 		return d.DialContext(ctx, network, addr)
 	}
+
 	type result struct {
 		conn net.Conn
 		err  error
@@ -71,6 +75,7 @@ func dial(ctx context.Context, d Dialer, network, addr string) (net.Conn, error)
 			}
 		}
 	}()
+
 	select {
 	case r := <-done:
 		return r.conn, r.err

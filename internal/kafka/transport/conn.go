@@ -1,7 +1,8 @@
 // Package transport sends any Kafka request, encoded by kmsg, on a connection
 // that is dialled and authenticated as a sarama.Config says. It exists because
 // Sarama's request types lack fetch sessions, topic ids, OffsetForLeaderEpoch
-// and the consumer group protocol, and because Sarama decodes all records at once.
+// and the consumer group protocol, and because Sarama decodes all records at
+// once.
 //
 // The package lends each connection to Sarama for SASL authentication, and
 // updates Sarama's metric registry under Sarama's names. Only transact and
@@ -119,6 +120,7 @@ func secure(raw net.Conn, conf *sarama.Config, addr string) net.Conn {
 	if !conf.Net.TLS.Enable {
 		return raw
 	}
+
 	config := cmp.Or(conf.Net.TLS.Config, &tls.Config{MinVersion: tls.VersionTLS12}).Clone()
 	if config.ServerName == "" {
 		config.ServerName, _, _ = net.SplitHostPort(addr) // cannot fail, as dialling addr succeeded
@@ -144,7 +146,8 @@ func (c *Conn) setProgress(at time.Time) {
 	c.progress = at
 }
 
-// Close closes the connection. It skips TLS's closing message, which could block.
+// Close closes the connection. It skips TLS's closing message, which could
+// block.
 func (c *Conn) Close() { _ = c.raw.Close() }
 
 // Do sends a request and returns the response. The caller must set the
@@ -214,6 +217,7 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, er
 	c.correlation++
 	c.request = c.formatter.AppendRequest(c.request[:0], request, c.correlation)
 	received := c.meters.sent(request.Key(), len(c.request))
+
 	now := time.Now()
 	// Set both deadlines, because the first write performs the TLS handshake,
 	// which also reads.
@@ -222,11 +226,13 @@ func (c *Conn) roundTrip(request kmsg.Request, timeout time.Duration) (*body, er
 	if err == nil {
 		_, err = c.socket.Write(c.request)
 	}
+
 	b := &body{err: err}
 	if err == nil {
 		b = c.read(request, timeout)
 	}
 	received(b.size)
+
 	if errors.Is(b.err, os.ErrDeadlineExceeded) {
 		return b, conn.Silence(time.Since(now).Round(time.Millisecond))
 	}

@@ -51,7 +51,8 @@ var saramaReleases = map[kmsg.Key][]release{
 	},
 }
 
-// LenientVersions reports whether conf's dialer is a [Pin] with LenientVersions set.
+// LenientVersions reports whether conf's dialer is a [Pin] with LenientVersions
+// set.
 func LenientVersions(conf *sarama.Config) bool {
 	pin, pinned := conf.Net.Proxy.Dialer.(*Pin)
 	return pinned && pin.LenientVersions
@@ -63,6 +64,7 @@ func (c *Conn) saramaVersion(key kmsg.Key) int16 {
 	if len(c.versions) == 0 {
 		return ours.max
 	}
+
 	if c.hasClusterID {
 		kafka := c.conf.Version
 		if kafka == sarama.DefaultVersion {
@@ -82,6 +84,7 @@ func (c *Conn) negotiateLeniently(pin *Pin, timeout time.Duration) error {
 	if !c.conf.ApiVersionsRequest || pin.ignoresVersions.Load() {
 		return nil
 	}
+
 	err := c.negotiate(timeout)
 	c.versionsIgnored = errors.Is(err, conn.ErrSilent) && pin.ClusterID() == ""
 	if c.versionsIgnored {
