@@ -3,9 +3,10 @@
 // tags, except generated ones. It exits with 1 if it reports anything.
 //
 // With -since, it also reports the failure messages that tests have gained since
-// that commit, unless they say what was wanted.
+// that commit, unless they say what was wanted. In the files that are arguments,
+// it reports older messages too.
 //
-//	go run ./internal/lint/onestep [-since COMMIT]
+//	go run ./internal/lint/onestep [-since COMMIT [FILE...]]
 package main
 
 import (
@@ -18,6 +19,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 )
 
@@ -28,7 +30,7 @@ const maxValues = 2
 func main() {
 	since := flag.String("since", "", "check the failure messages that this `commit` does not have")
 	flag.Parse()
-	findings, err := check(*since)
+	findings, err := check(*since, flag.Args())
 	for _, finding := range findings {
 		fmt.Fprintln(os.Stderr, finding)
 	}
@@ -40,20 +42,21 @@ func main() {
 	}
 }
 
-func check(since string) ([]string, error) {
+func check(since string, strict []string) ([]string, error) {
 	if since == "" {
-		return checkTree(os.DirFS("."), nil)
+		return checkTree(os.DirFS("."), nil, nil)
 	}
 	old, err := messagesAt(since)
 	if err != nil {
 		return nil, err
 	}
-	return checkTree(os.DirFS("."), old)
+	return checkTree(os.DirFS("."), old, strict)
 }
 
 // checkTree returns the findings in all Go files of a tree. It skips hidden
-// directories, and those that hold downloads or the results of a build.
-func checkTree(tree fs.FS, old messages) ([]string, error) {
+// directories, and those that hold downloads or the results of a build. No
+// message counts as old in the files that strict names.
+func checkTree(tree fs.FS, old messages, strict []string) ([]string, error) {
 	var findings []string
 	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
@@ -68,7 +71,12 @@ func checkTree(tree fs.FS, old messages) ([]string, error) {
 		if err != nil {
 			return err
 		}
-		found, err := checkFile(name, source, old)
+
+		exempt := old
+		if slices.Contains(strict, name) {
+			exempt = messages{}
+		}
+		found, err := checkFile(name, source, exempt)
 		findings = append(findings, found...)
 		return err
 	})

@@ -63,7 +63,7 @@ func TestCheckTree(t *testing.T) {
 }
 
 func TestCheckTreeReportsSyntaxErrors(t *testing.T) {
-	_, err := checkTree(fstest.MapFS{"broken.go": {Data: []byte("package p\nfunc {")}}, nil)
+	_, err := checkTree(fstest.MapFS{"broken.go": {Data: []byte("package p\nfunc {")}}, nil, nil)
 	if err == nil || !strings.Contains(err.Error(), "broken.go:2") {
 		t.Errorf("checkTree's error = %v, want one at broken.go:2", err)
 	}

@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"errors"
+	"strings"
 	"testing"
 	"testing/fstest"
 )
@@ -33,5 +34,16 @@ func TestOnlyNewMessagesMustSayWhatWasWanted(t *testing.T) {
 		if err != nil || len(findings) != want {
 			t.Errorf("checkFile(%q) = %q, %v, want %d findings", statement, findings, err, want)
 		}
+	}
+}
+
+func TestOldMessagesAreNotExemptInStrictFiles(t *testing.T) {
+	file := &fstest.MapFile{Data: []byte("package p\nfunc _() { t.Error(\"failed\") }")}
+	tree := fstest.MapFS{"core/p_test.go": file, "other/p_test.go": file}
+
+	findings, err := checkTree(tree, messages{"failed": true}, []string{"core/p_test.go"})
+
+	if err != nil || len(findings) != 1 || !strings.HasPrefix(findings[0], "core/p_test.go:2:") {
+		t.Errorf("checkTree() = %q, %v, want one finding, in core/p_test.go", findings, err)
 	}
 }
