@@ -21,22 +21,23 @@ jobs:
     # As root in a container, .ci/run installs the tools that the lane needs.
     container: golang:1.26-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the API and line widths are compared with the first release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
+          # Java takes the home folder from /etc/passwd, and not from $HOME.
           path: |
             ~/.cache/go-build
             ~/.cache/assignkit
-            ~/.m2/repository
+            /root/.m2/repository
             /go/pkg/mod
           # A cache is saved only under a new key.
           key: ci-${{ matrix.lane }}-${{ github.sha }}
           restore-keys: ci-${{ matrix.lane }}-
       - if: github.event_name == 'schedule' && matrix.lane == 'serving' # for Kubernetes' servers
-        uses: mamba-org/setup-micromamba@v2
+        uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run ${{ github.event_name == 'schedule' && '--long' || '' }} --lane ${{ matrix.lane }}
@@ -46,8 +47,8 @@ jobs:
     runs-on: macos-latest
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-go@v5
+      - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
           check-latest: true
