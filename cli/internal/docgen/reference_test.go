@@ -98,7 +98,9 @@ func commandPage(t *testing.T, cmd *cobra.Command) string {
 	}
 	var page strings.Builder
 	must(t, doc.GenMarkdown(cmd, &page))
-	return page.String()
+
+	// Cobra's page has all flags in one block.
+	return strings.Replace(page.String(), cmd.NonInheritedFlags().FlagUsages(), root.FlagUsages(cmd, 0), 1)
 }
 
 // mergedPage joins the pages of a command and its subcommands, without their

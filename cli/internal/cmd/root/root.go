@@ -93,7 +93,10 @@ without a cluster.`,
 	}
 
 	cmd.SetVersionTemplate("{{.Name}} {{.Version}}\n")
-	cmd.SetUsageTemplate(strings.ReplaceAll(cmd.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 80 "))
+	cmd.SetUsageTemplate(strings.NewReplacer(
+		".LocalFlags.FlagUsages ", "flagUsages . 80 ",
+		".InheritedFlags.FlagUsages ", ".InheritedFlags.FlagUsagesWrapped 80 ",
+	).Replace(cmd.UsageTemplate()))
 	cmd.SetIn(io.In)
 	cmd.SetOut(io.Out)
 	cmd.SetErr(io.Err)
