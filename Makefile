@@ -1,5 +1,5 @@
-# PKG and BENCH select the packages and benchmarks for the bench and mutate
-# targets. BASE is the commit that bench compares with.
+# PKG and BENCH select the package and the benchmarks for the target bench. BASE
+# is the commit that it compares with.
 PKG ?= ./strategies/sticky
 BENCH ?= Assign/half/topics=100$$
 BASE ?= origin/main
@@ -8,6 +8,11 @@ COUNT ?= 6
 # whole groups, the tests that wait on real time, and the kits for users' tests.
 QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... | \
 	grep -vE '/(suites/.*|saramagroup|sentinel|consumertest|strategytest)$$')
+# MUTATE selects the packages of the target mutate: the core, or else PKG if it
+# was given.
+CORE = ./strategy ./strategies/range ./strategies/roundrobin ./strategies/rules ./strategies/sticky ./callbacks \
+	./simulation ./bench ./consumer/saramawrap
+MUTATE = $(if $(filter file,$(origin PKG)),$(CORE),$(PKG))
 
 .PHONY: quick test e2e lint check bench mutate
 
@@ -30,5 +35,9 @@ check:
 bench:
 	bench/compare '$(BASE)' '$(PKG)' '$(BENCH)' '$(COUNT)'
 
+# Gremlins would also mutate the subfolders of a package.
 mutate:
-	go run github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0 unleash --timeout-coefficient 10 '$(PKG)'
+	set -e; for package in $(MUTATE); do \
+		go run github.com/go-gremlins/gremlins/cmd/gremlins@v0.6.0 unleash \
+			--timeout-coefficient 10 --invert-logical --exclude-files / "$$package"; \
+	done
