@@ -29,7 +29,10 @@
 //   - [github.com/assignkit/assignkit/strategy/strategytest] checks an assignor.
 //   - [github.com/assignkit/assignkit/strategies/sticky] is the default, and
 //     [github.com/assignkit/assignkit/strategies/rules] reads a policy from a
-//     file. The other built-in assignors are beside them.
+//     file.
+//   - [github.com/assignkit/assignkit/strategies/range] gives each member a
+//     contiguous chunk of each topic. The other built-in assignors are beside
+//     it.
 //   - [github.com/assignkit/assignkit/plugin] runs an assignor as an executable
 //     of its own.
 //   - [github.com/assignkit/assignkit/franzbalancer] runs one in franz-go.
