@@ -38,6 +38,17 @@ import (
 // [strategy.SignalActive], one such dry run is enough. While a member has slowed
 // down, it takes four. If a dry run times out, the leader runs no more dry runs until
 // the next assignment.
+//
+// Further rules apply:
+//
+//   - Partitions on an unresponsive broker get their topic's average, if at
+//     least half of the topic was measured.
+//   - The leader starts no rebalance for signals while it has fewer
+//     measurements than it had for the last assignment.
+//   - A new leader starts without the delay of HoldDown.
+//   - Uptime compares the member's clock with the leader's, and is never
+//     negative. A static member that reports it causes a rebalance when it
+//     restarts.
 type Signals struct {
 	// Measure lists the application's own signals. A signal named "lag" or
 	// "rate" replaces the built-in signal of that name.

@@ -27,4 +27,30 @@
 // A plugin is not sandboxed: it has all the permissions of the user that runs
 // it. See docs/assign/write-a-plugin.md for details, and package plugin/proto
 // for the wire protocol.
+//
+// Plugins need Unix sockets, and do not run on Windows. If the path of
+// [Config.Private] is too long for a socket, sockets go to /tmp, /var/tmp or
+// /dev/shm.
+//
+// # Hooks
+//
+// A UserData or OnAssignment call that exceeds [Config.NoticeTimeout] ends the
+// process, which restarts at once. Repeated timeouts of those two methods make
+// the host skip only them, for up to 30 s.
+//
+// If the plugin has user data, a member's first join waits up to
+// [Config.StartTimeout] for it to start. After a restart, the new process gets
+// the last OnAssignment again before it is asked for user data. Another version
+// does not. So in its first join after an upgrade, a consumer sends the older
+// version's data, and other hosts send that of a plugin without memory.
+//
+// # Signals and child processes
+//
+// A plugin ignores SIGTERM, which systemd sends to both it and its host,
+// because the host needs it during the hand-over. Its children do not ignore
+// SIGTERM. So systemd ends a pool of workers before the hand-over, unless they
+// ignore it themselves.
+//
+// In Python, prefer the spawn method of multiprocessing, because gRPC can crash
+// a forked child.
 package plugin

@@ -44,4 +44,39 @@
 //     withholds the partitions that another member still owns.
 //   - Implement the optional interfaces that you need; [Assignor] lists them.
 //   - Run [github.com/assignkit/assignkit/strategy/strategytest] in your tests.
+//
+// # Later rounds
+//
+// A cooperative move takes two rounds, and Assign runs in both. With hand-over,
+// [Table.Keeper] already names the new owner in the second.
+//
+// If Assign chooses other moves in the second round although its inputs are
+// unchanged, the leader warns and completes the first round's assignment.
+// Changed user data does not count as a changed input. The different result
+// does apply in these cases:
+//
+//   - A member has called the consumer's Rejoin.
+//   - A failed assignor has recovered.
+//   - The earlier result breaks the constraints.
+//   - It keeps all earlier moves, and either assigns more partitions or is
+//     confirmed by a second call.
+//
+// To decide whether to warn, the leader may call Assign once more. During a
+// rolling deploy it skips this call, and may not warn.
+//
+// # Timing of user data
+//
+// The consumer waits 2 s for [UserDataProvider.UserData]. Data that arrives
+// later starts no rebalance. A member joins without data only if no call has
+// succeeded yet, or if the last successful one returned nil.
+//
+// The consumer also asks after each assignment, and sends that copy in a move's
+// second round. While a slow call runs, [Notifier.OnAssignment] waits its turn.
+// The latest 16 calls of the two methods are kept.
+//
+// # Explanations through a wrapper
+//
+// "assignctl explain" shows the inner assignor's reasons, under that assignor's
+// name, only if the [Wrapper] left the assignment unchanged. Implement
+// [Explainer] to give your own.
 package strategy

@@ -29,6 +29,11 @@
 //  7. Log to standard error. The host parses JSON lines with @level and
 //     @message as structured records.
 //
+// It must also ignore SIGTERM, and return INVALID_ARGUMENT for a malformed
+// request. The version that Describe returns is 1 to 64 printable ASCII
+// characters without spaces. PolicyService, which has the constraints, is
+// optional.
+//
 // # Message encoding
 //
 // In this request, topic a has two partitions and topic b has one. Member x

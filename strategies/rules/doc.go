@@ -38,6 +38,53 @@
 //     2³¹ − 1. It is the first 31 bits of the SHA-256 of the text or the
 //     decimal digits, so it is the same in every process and release.
 //
+// # Misleading expressions
+//
+// These load, but cause a doubt in a preview. A member warns once for each
+// version of the file.
+//
+//   - "a; b" means b alone. Write a && b.
+//   - In "eligible: ! (a)", YAML drops the !. Write not (a).
+//   - "n // 2" is n, and a comment. Write int(n / 2).
+//   - Outside a | block, YAML joins lines, so a // comment includes the next
+//     line. Write /* note */.
+//   - partition.number / 2 is 0, 0.5, 1 and so on. In together, or before ==,
+//     != or in, write int(partition.number / 2).
+//   - A condition in together makes two sets, so all other partitions share an
+//     owner too. If you want that, write condition ? 1 : 0. For one set, write
+//     condition ? "unit" : partition.topic + "/" + string(partition.number).
+//   - A value of together that does not read partition, such as false, makes
+//     one set of all partitions. If you want that, write 0 * partition.number.
+//   - The range 1..2 has only 1 and 2, so 1.5 is not in it. Write x >= 1 && x
+//     <= 2. This is a doubt only when an actual value is a fraction between the
+//     bounds.
+//   - n in [3-5] means n in [-2]. Write n in 3..5, which includes 5.
+//   - n ^ 1 is n to the power of 1. Write n + 1 - n % 2 * 2.
+//   - x >= "16Gi" is true for 8Gi. Write float(trimSuffix(x, "Gi")) >= 16.
+//   - x >= "1.10" is true for 1.9. Within one major version, write int(split(x,
+//     ".")[1]) >= 10.
+//
+// Sizes and versions cause a doubt only when two actual values compare in the
+// wrong order. 1.9 and 1.12 pass as decimals, unless the expression contains
+// the word "version". The suffix m means a thousandth beside a plain number, as
+// for CPUs. It means a megabyte beside a unit, as in the JVM's 4096m and 2g.
+//
+// # Missing signals in weight
+//
+// If weight needs a signal that any subscribed topic lacks, every partition
+// weighs 1. Mixing measured and guessed weights would overload the owners of
+// the guessed partitions. Only partition.lag falls back to the group's weights,
+// if it has any.
+//
+// # Options
+//
+// Partitions that must move, off a draining member or to make room within a
+// limit, do not count for max_moves. A live member drains before it leaves, and
+// that extra rebalance may move up to max_moves more than a preview shows.
+//
+// With locality, per_topic or host, it is an error to set max_moves, or a
+// tolerance or hysteresis above 0.
+//
 // # Errors during evaluation
 //
 // These fail the assignment, with an error that names the member and partition:

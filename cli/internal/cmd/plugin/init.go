@@ -48,7 +48,11 @@ func newInit(io *iostreams.Streams) *cobra.Command {
 		Use:   "init NAME",
 		Short: "Create a new plugin project, with a test",
 		Long: `Create a plugin project in Go or Python. It contains a working assignor, a test
-and a README with build instructions. Existing files are never overwritten.`,
+and a README with build instructions. Existing files are never overwritten.
+
+For Go, leave --replace out only if Go fetches assignkit from your own Git host.
+The flag writes an absolute path into go.mod. To build where that path is
+missing, run 'go mod vendor' first, which needs a path without spaces.`,
 		Example: `  assignctl plugin init pinned --replace ../assignkit
   assignctl plugin init tenants --language python --dir plugins/tenants`,
 		Args: cobra.ExactArgs(1),

@@ -12,7 +12,7 @@ const maxRecords = 5
 
 // firstRecords is a log handler that passes on only the first record with each
 // message and stack. The checks make hundreds of calls, in which one bug logs the
-// same stack again and again.
+// same stack repeatedly.
 type firstRecords struct {
 	slog.Handler
 	seen *seenMessages // shared with derived handlers

@@ -17,6 +17,16 @@ import org.apache.kafka.common.config.ConfigException;
  * the worker's. A connector's configuration cannot set system properties, so
  * they can be trusted. The allowlist applies in every Connect worker, and in
  * any other JVM that defines an entry.
+ *
+ * <p>It covers {@code assignkit.command}, {@code assignkit.strategy} and {@code
+ * assignkit.members} for every consumer in the JVM, including those that
+ * connectors create. For {@link BrokerAssignor}, it also covers {@code
+ * assignkit.brokers} and {@code assignkit.command.config}. An unset property
+ * needs no entry, and the other properties may be set freely. A value that is
+ * not listed fails the consumer's constructor.
+ *
+ * <p>Under an allowlist, only the jar's own class loader is searched for a
+ * {@code classpath:} file.
  */
 final class Allowlist {
     private static final String PREFIX = "assignkit.allowed.";

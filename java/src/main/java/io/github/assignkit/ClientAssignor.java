@@ -26,7 +26,16 @@ import org.slf4j.LoggerFactory;
  * An assignor for the classic consumer that delegates to an assignctl process.
  * Name it in {@code partition.assignment.strategy} and set {@code
  * assignkit.strategy}. Consumers share a process if their settings differ only
- * in labels, capacity or conversion.
+ * in labels, capacity or conversion. They then also share a plugin's state. The
+ * process ends when the last of them closes.
+ *
+ * <p>A static member that restarts with other labels, capacity, rack or topics
+ * starts a rebalance, except under the eager {@code sticky}. Before
+ * kafka-clients 3.4, a new rack starts none, and a leader sees only racks in
+ * user data, where this class puts {@code client.rack}.
+ *
+ * <p>Kafka gives assignors no way to start a rebalance, so this class uses
+ * reflection.
  */
 public final class ClientAssignor implements ConsumerPartitionAssignor, Configurable {
     private static final Logger LOG = LoggerFactory.getLogger(ClientAssignor.class);
