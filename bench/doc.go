@@ -12,4 +12,20 @@
 //
 // Apart from time and memory, all results depend only on the workload, the seed
 // and the assignor. They are the same on every machine.
+//
+// # Timings of the profiles
+//
+//   - Downtime is log-normal, with a median of 15 s and a 95th percentile of 35
+//     s. A deploy stops the next pod 5 s after the previous one rejoins.
+//   - Dynamic members leave and return with new ids. A static member causes no
+//     rebalance if it returns within 60 s.
+//   - A crash is detected after 45 s, even if the replacement has already
+//     joined.
+//   - One rebalance covers all changes within 3 s, the heartbeat interval.
+//   - In the workload switch, the group uses range until every member supports
+//     the new strategy. Totals and assertions exclude those steps.
+//
+// On your own group, pods crash about 20 times, and the flapping pod is a
+// dynamic one if there is any. An added pod copies the labels of a present one,
+// except the label that names its host.
 package bench

@@ -59,6 +59,10 @@ generation, instance, rack, capacity, labels, uptime (seconds) and signals
 A group can also have these fields: racks, weights and leader_racks (each keyed
 by topic), and signals (keyed by name, then by topic).
 
+A member without topics subscribes to nothing. Unknown fields are ignored.
+Unknown topics, likely misspellings and groups without any subscription cause a
+warning.
+
 An output line is one of:
 
   {"assignment": {"a": {"orders": [0, 1]}}, "unassigned": {}}

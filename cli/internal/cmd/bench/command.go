@@ -63,6 +63,19 @@ a flapping pod, a restart of all pods, and scaling between half and twice its
 size. A real group's own strategy is compared too, if it has a model. The
 verdict says whether another would do better, and the last lines how to switch.
 
+If the group's strategy does not stay balanced, a balanced one does better, even
+with more moves. Otherwise a strategy must win in moves or skew, and lose in
+neither. If --strategy leaves the group's strategy out, assertions skip it.
+
+For your own group, the default strategies are sticky, range-even and
+roundrobin. JSON, CSV, --compare and assertions add range. For a KIP-848 group
+they are uniform, broker-range and sticky. Loads are partition counts unless you
+add --weights lag, but strategies still get the signal lag. --label and --racks
+work with --members, and --member-table with any group.
+
+Tables and JSON take under 500 MB for any group within the limits. --assert and
+--html keep the steps of a run, which takes gigabytes for the largest groups.
+
 Required ACLs for a live group: Describe on the group and on its topics. To use
 measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
 cluster is changed.
@@ -74,13 +87,36 @@ partition leaders between racks, and "all" selects everything. --list shows the
 names. A workload can also be a scenario file or a consumer's trace. Files are
 not random, so every seed gives the same result.
 
+A name that ends in .yaml, .yml, .json, .jsonl, .txt or .gz is read as a file. A
+scenario's strategy is ignored. A trace's lags become weights.
+
+The verdict names the strategy that moved least among those that stayed
+balanced. If none did, it compares moves with skew. If another strategy had a
+lower skew without moving more, that one leads instead. Each quoted skew is the
+worst of all runs.
+
+A strategy is not ranked if it lacks an input or a topic that it names, needs
+its fallback, leaves partitions unassigned or breaks its constraints. A run with
+either of the last two counts as neither EVEN nor NO EXCESS.
+
+The minimum starts from the strategy's previous assignment, so an earlier
+mistake is not counted twice. DISTURBED omits members that an eager rebalance
+merely stops. --time cannot see a plugin's allocations.
+
 range-even is Kafka's range assignor.
 
 -o wide and --html add a table of the moves in whole deploys, with and without
-the consumer's Config.Revision.
+the consumer's Config.Revision. It has the means of the first five seeds, for
+the dynamic rolling workloads, surge, growth, mixed and a scenario's deploys.
+With revisions, pods stop and start at the same times, and CloseTimeout is 60 s.
+A stopping member thus waits 20 s for a successor, and some pods take longer to
+start. In growth, moves of the added partitions count too.
 
 If a policy depends on labels, racks or topic names, give them to the generated
-workloads with --label, --racks and --topics.
+workloads with --label, --racks and --topics. Members take the values in turn,
+and so do partition leaders for racks. Repeat --label for each key; an empty
+value leaves the label out. --topics replaces the topics, or only renames them
+in a workload that needs its own. These flags do not apply to files.
 
 The output is the same on every machine, except for the columns that --time
 adds. To detect regressions, save the results with -o json and compare a later
@@ -88,6 +124,40 @@ run with that file:
 
   assignctl bench -o json > before.json
   assignctl bench --compare before.json
+
+--compare uses the seeds that both results share. Runs match by workload and by
+strategy, as you typed it, and the command fails if none matches. You may run a
+subset. An added strategy, workload or seed is a doubt. --fail-if-worse also
+fails in these cases:
+
+  - A strategy or workload file is new while a saved one did not run.
+  - A workload and strategy share no seed with the baseline.
+  - The baseline is of other topics or another group. No figure then counts as
+    better or worse.
+  - The baseline lacks a figure, or regret or excess is known only there.
+  - A label, rack or declared signal is missing that the baseline had.
+
+A baseline records --topics and your own group, with its number of pods. A live
+group still matches after a restart or a rebalance. It does not if a client ID,
+a member's property, a partition's racks, or a signal that the strategy reads
+has changed.
+
+If a baseline has no number of pods, each member is a pod. If it records no
+topics, it is taken to match --topics unless its figures show others. If it
+lacks the figure fallbacks, a fallback is only a doubt.
+
+More fallbacks are worse. With more of them, more unassigned partitions or a
+newly missing input, nothing counts as better. If both results know the policy's
+own optimum, policy_regret and policy_excess get the verdict, and a plain regret
+or excess only "differs".
+
+A change in time or memory counts only if a two-sided Mann-Whitney U test finds
+it significant at 5%. It needs at least four seeds, and ten are better. Use an
+idle machine, because the test cannot detect background load.
+
+To keep spreadsheets from running formulas, CSV adds ' before text that starts
+with =, +, -, @, a tab or a carriage return. Control characters are escaped.
+JSON and CSV do not mark EXCESS with "*".
 
 --assert takes an expression, as in simulate. In every workload, the expression
 must be true after each step. A scenario's own assertions are checked too.

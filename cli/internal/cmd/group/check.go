@@ -67,6 +67,20 @@ For behind, lag must rise over about a minute and four commits, by 100 records
 and 5% of the records that arrived. Past lag is estimated from record
 timestamps; --watch measures it.
 
+The command reads the last 10 minutes of __consumer_offsets, up to a million
+records. If it may not read that topic, it needs --watch to find stalls. A
+member without any commit stays undecided on a quiet topic, as it may have
+started at the end of the log. A client that commits only delivered records
+stays behind aborted records at the end of a quiet log, and can look stalled.
+
+With revisions, unstable ignores six rebalances for each replaced member. The
+command counts those members by comparing the revisions at the start and end of
+the checked period. So a crash loop is still reported, and a deploy that was
+rolled back may be.
+
+Under the name sticky, a group is balanced if its totals are even, or if it is
+right for per_topic. Otherwise the suggested moves are those for even totals.
+
 What the command could not know is a doubt, and comes first. Examples are hidden
 groups, unreadable history, a cluster without groups, and --ignore with every
 kind. Undecided and unreadable groups are doubts that begin with "not checked".

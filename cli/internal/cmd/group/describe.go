@@ -57,6 +57,10 @@ had when it last joined. For such a group, and with -o wide, it also names the
 leader. Coordinators do not report it, so the command reads __consumer_offsets
 for up to 3 s. -o wide also adds racks, topics and labels.
 
+Packages consumer and saramagroup send their version. So do franzbalancer, if it
+is also the client's hook, and the jar, if the strategy has hooks. The jar with
+a rules file, Sarama's own group and KIP-848 members send none.
+
 During a rebalance, the command shows the members and waits for the rebalance to
 finish.
 

@@ -32,6 +32,10 @@ TYPE is "classic" if a member computes the assignment, or "consumer" if the
 broker computes it (KIP-848). PROTOCOL is the kind of client, such as
 "consumer". For Kafka Connect workers, PROTOCOL is "connect".
 
+Kafka cannot list the groups of an offline partition of __consumer_offsets. This
+command and group check then show the other groups, and fail. They need Describe
+on that topic to notice it.
+
 Required ACLs: Describe on the groups. Brokers omit groups that you are not
 authorized to describe.`,
 		Example: `  assignctl group list --brokers embedded

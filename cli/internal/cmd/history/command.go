@@ -41,12 +41,34 @@ const long = `Show a group's past rebalances, one row per generation. Each row s
 the cause, membership changes, the assignor, the partitions that moved and the
 balance. Nothing in the cluster is changed.
 
-The command flags members that keep rejoining, rebalance storms, idle members
-and avoidable moves.
+The command warns of these conditions:
+
+  flapping   A member returned 3 times within an hour. Members are matched by
+             instance ID, or else by client ID and host. If N members share
+             those, the threshold is 3 x N. With only a log, N is the group's
+             size.
+  storm      The group had 10 generations within 5 minutes. A fast rolling
+             deploy can cause this.
+  idle       A member has no partitions in the last generation, is not draining,
+             and has no role in a deploy.
+  avoidable  A generation has excess moves.
+
+A member has "left" if it sent LeaveGroup, unless it is static and left
+temporarily. It is "lost" if its session or the rebalance timeout expired.
+Brokers before Kafka 2.7 do not log whom the rebalance timeout evicts.
+
+A row also lists members whose policy version has changed. The cause "the leader
+has another policy version" is inferred if nothing else explains the rebalance.
+An earlier edit that caused no rebalance can thus get the blame.
 
 With --brokers or --profile, the command reads the group's records in
 __consumer_offsets. This works for any client and for both group protocols. The
 history goes back as far as log compaction allows.
+
+Those records have no partition counts, so the command infers them from
+assignments. If a subscribed topic is deleted or recreated smaller, its missing
+partitions count once under EXCESS, and then under WITHHELD. Traces have the
+true counts.
 
 Broker logs (--broker-log) show why each rebalance started and how members left.
 Traces (--trace) show each rebalance as the members saw it. Logs and traces also

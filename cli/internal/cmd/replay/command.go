@@ -52,6 +52,15 @@ second table has the totals. Parentheses show how each total differs from the
 row "recorded". To see the final assignment or to add more events, use
 simulate --trace.
 
+The row "recorded" is left out if you add events, or if an assignment is missing
+or invalid. If a leader wrote no trace, its generation is missing, and the
+changes appear in the next step. A closing member's own trace ends with that
+member draining, and does not show that it left.
+
+Changes to weights, leader racks, uptime or signals other than load do not
+create a step. The first values apply until something else about the topic or
+member changes.
+
 Both commands read a trace of up to 1 GiB, with at most 40 million partitions
 and 4 million members summed over all generations. simulate --import and bench
 read up to 64 MiB.
@@ -60,7 +69,9 @@ read up to 64 MiB.
 "recorded".
 
 --anonymise replaces the names in the trace before the replay. --save writes the
-anonymised trace to a file that you can share.
+anonymised trace to a file that you can share. Names keep their order, so range,
+roundrobin and sticky produce the same assignments. Results can differ for
+sticky?host=LABEL, and for rules and plugins that inspect names or labels.
 
 ` + protocols.Help + `
 `

@@ -68,6 +68,19 @@ in one file:
   assignctl group describe -o json
       Includes subscriptions, racks, labels, capacities and uptimes.
 
+An import skips prompts, log messages, Markdown and line prefixes. It rejects
+truncated or wrapped rows, since skipping one would change the group. It also
+rejects most rows without their heading, a rebalancing group, and a table inside
+a JSON string, as Ansible prints it. Without partition counts, the highest
+partition shown is the topic's last. Without instance IDs, a member counts as
+static if its ID ends in a UUID and does not begin with its client ID.
+
+Scenarios, cases, imports, traces, baselines and logs may be UTF-8 or UTF-16,
+and may be gzipped. Size limits apply after decompression. Terminal escape
+sequences are removed. A JSON object with "events" or "assert" is a scenario.
+One that is valid both as a scenario and as a case counts as a case, unless the
+file name ends in .yaml or .yml.
+
 --trace replays recorded rebalances under each strategy. The row "recorded"
 shows what really happened. --import also accepts a trace. The simulation then
 starts from the group's state after the last recorded rebalance.
@@ -79,6 +92,22 @@ to sticky. JSON and YAML add the group's own strategy as an extra result, marked
 
 For such a group, tables measure load by partition count. MAX-LAG and MIN-LAG
 show the highest and lowest lag per member. New members subscribe to all topics.
+
+A client is recognised by its default client ID, or by the form of a KIP-848
+member ID. Where clients differ under one strategy name, the preview takes the
+model that reproduces the assignment. Sarama's and kafka-go's assignors order
+members by member ID alone, and ignore racks. Sarama's roundrobin puts partition
+10 before 2. kafka-go's range spreads the remainder over the group, and its
+roundrobin restarts for each topic.
+
+Live members send their uptime only if the group's strategy reads it. Only a
+strategy with the name of the group's own gets their user data. For other
+strategies and for new members, the UserData hook runs on your machine. The hook
+also takes over if its data changes with the member's assignment.
+
+If the strategy declares the signal rate, a live preview counts the records
+whose timestamps are within the last 30 s. It watches a topic without such
+records for 2 s instead.
 
 Required ACLs for a live group: Describe on the group and on its topics. To use
 measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
@@ -96,9 +125,30 @@ it is a gateway. This describes three pods of four members, and adds a fourth:
 
   --members 12 --pods 3 --join 4,host=new
 
+If all pods have the same client IDs, a new pod of their size gets those too.
+Under sticky?host=LABEL, the moves that even the hosts count as needed, unless
+there is a tolerance. If the members are even, regret then measures the hosts.
+
 A broker makes up the IDs of dynamic members, and many strategies go by their
 order. Where that order is left to chance, the report gives the span of the
 figures over other orders. Names that you choose keep their order.
+
+The rules for those orders are:
+
+  - Members given by a count, their replacements, and new members of a KIP-848
+    group can sort anywhere. A new member of a real group sorts anywhere among
+    those with its client ID. If a client ID holds a Deployment's pod name, such
+    as web-7d9f8-b2x4k, its replacement sorts anywhere among those of web-.
+  - The spans cover the moves after the start, and the skew, unassigned
+    partitions and rack misses at the end. Pauses and --what-if use one order.
+  - Up to 720 orders are tried, and fewer in a larger preview. "About" marks a
+    sample, which is always the same, and may miss the extremes. With a plugin,
+    the other orders have at most 20 steps in all.
+  - A preview of 10,000 partitions, or of many steps and members, tries none
+    without --full. It says so for range and roundrobin, and if it has
+    assertions. For a real group, --join N always tries the first and the last
+    place.
+  - A strategy that matches or hashes the IDs gets a note, and no span.
 
 --member-table gives labels and capacities to members by instance ID or rack,
 also to those that join later. With the table and the strategy of a broker's
@@ -114,6 +164,10 @@ static. After a count, instance=web adds the static members web-1, web-2 and so
 on, or continues that series. This syntax is for flags only: in a scenario,
 write a member as a mapping.
 
+Put double quotes around an item that contains commas:
+
+  --members 'a,"label.p=0,1,2"'.
+
 A deploy replaces each member with a new member that has a new ID. Static
 members keep their identity, so no partitions move. Compare:
 
@@ -122,6 +176,31 @@ members keep their identity, so no partitions move. Compare:
 
 The report shows a whole deploy's moves per partition, with and without the
 consumer's Config.Revision. The best possible figure is 1.
+
+That table is left out if a real group's clients have no revisions. With a
+surge, the first new member is on trial, and takes its ordinary share. Revisions
+do not affect an eager strategy, so "if cooperative" marks the figure of its
+cooperative form. A replacement's ID sorts where the old one did. With real IDs,
+range and roundrobin move other amounts.
+
+If partitions have lag, --what-if also lists the sizes that lower MAX-LAG. If
+one partition holds at least an even share of the lag, the report names it: more
+members cannot get below that.
+
+The table of partitions lists only those that move in a single step, or lose
+their owner; --full lists all. UNASSIGNED leaves out the partitions that the
+rule allow_unread covers. JSON, assertions and bench count them. In the table of
+utilisation, a member without load signals gets the median speed, scaled by its
+capacity.
+
+--html replaces its file atomically, so that must be a regular file. The same
+run produces the same bytes, except with bench --time. To stay below 5 MiB, a
+report condenses more than 250 rows of partitions, 500 members, 240 steps or 24
+strategies.
+
+If one call of a strategy takes 4 s, the command names the strategy on standard
+error. After a minute, it exits with 1. --timeout 10m raises that limit. A
+plugin has its own parameter timeout.
 
 An assertion (--assert, or assert: in a scenario) is an expression that must be
 true after every step, including the start. For example:
@@ -138,14 +217,19 @@ Failed assertions are listed after the normal output, and the exit code is 3.
 
 What a run could not know, such as a missing input, is a doubt. Doubts precede
 the results. If standard error goes elsewhere, it gets them too. With --strict,
-the exit code is then 3.
+the exit code is then 3. JUnit has a suite "doubts", whose tests are skipped, or
+fail with --strict. If a strategy reads an input that no step has, its summary
+begins with "input missing", and assertions are checked without that input.
 
 ` + protocols.Help + `
 --failover simulates a coordinator failure during a rebalance. It uses the first
 rebalance after the initial assignment. That rebalance runs five times, and the
 coordinator dies in a different phase each time. The output shows what state the
-new coordinator loads, what the members see and how long recovery takes. See
-docs/assignctl/estimate-pauses.md.
+new coordinator loads, what the members see and how long recovery takes. No
+partition ever has two owners, because the coordinator stores an assignment
+before sending it. The gap is longest if half of the members have synced,
+because the partitions that they revoked wait for the failover.
+See docs/assignctl/estimate-pauses.md.
 
 REGRET, MINIMUM and EXCESS go by what each strategy balances, within its
 constraints. They are "-" if its optimum is not known.

@@ -40,6 +40,9 @@ any other strategy, it uses sticky in place of Kafka's uniform assignor.
 revoke, assign, prepare, plan, start, poll, watch, stale, backoff and takeover.
 It also sets retries (a number) and phases (aligned or own). prepare is a
 warm-up that handover runs before a move, and the other protocols after it.
+All assigned partitions warm up in parallel, even those that the member has just
+revoked, and PrepareTimeout never expires. A leaving member waits at most 10 s
+for the warm-up, as with the default CloseTimeout.
 See docs/assignctl/estimate-pauses.md.
 `
 
