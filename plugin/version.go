@@ -60,7 +60,8 @@ func (h *hosted) verify() error {
 	path := h.path
 	h.catalog.mu.Unlock()
 
-	// Hash the executable only if it has changed since the last reload.
+	// Hashing reads the whole executable, so trust an earlier check while the
+	// file and its modification time are the same.
 	info, err := os.Stat(path)
 	if err == nil && !h.wasVerified(info) {
 		err = entry.compareFile(path)
