@@ -37,6 +37,7 @@ func benchmarkSteps(b *testing.B, s bench.Shape, phase string) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	step := func(name string, f func() error) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
@@ -47,6 +48,7 @@ func benchmarkSteps(b *testing.B, s bench.Shape, phase string) {
 			}
 		})
 	}
+
 	request := AssignRequest(t)
 	bytes, err := proto.Marshal(request)
 	if err != nil {
@@ -60,11 +62,24 @@ func benchmarkSteps(b *testing.B, s bench.Shape, phase string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	step("request", func() error { AssignRequest(t); return nil })
-	step("marshal", func() error { _, err := proto.Marshal(request); return err })
+
+	step("request", func() error {
+		AssignRequest(t)
+		return nil
+	})
+	step("marshal", func() error {
+		_, err := proto.Marshal(request)
+		return err
+	})
 	step("unmarshal", func() error { return proto.Unmarshal(bytes, &pluginproto.AssignRequest{}) })
-	step("group", func() error { _, err := Group(request); return err })
-	step("response", func() error { _, err := AssignResponse(t.Group, &answer); return err })
+	step("group", func() error {
+		_, err := Group(request)
+		return err
+	})
+	step("response", func() error {
+		_, err := AssignResponse(t.Group, &answer)
+		return err
+	})
 	step("unmarshal and assignment", func() error {
 		r := &pluginproto.AssignResponse{}
 		if err := proto.Unmarshal(answered, r); err != nil {

@@ -15,13 +15,13 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// The type "over" wraps an assignor, and encodes and decodes each request and
+// overWire wraps an assignor, and encodes and decodes each request and
 // response. It imitates a plugin call without starting a process.
-type over struct{ strategy.Assignor }
+type overWire struct{ strategy.Assignor }
 
-func (o over) Unwrap() strategy.Assignor { return o.Assignor }
+func (o overWire) Unwrap() strategy.Assignor { return o.Assignor }
 
-func (o over) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (o overWire) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Assignment{}, err
@@ -30,6 +30,7 @@ func (o over) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	if err := copied(AssignRequest(t), request); err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	there, err := Group(request)
 	if err != nil {
 		return strategy.Assignment{}, err
@@ -42,6 +43,7 @@ func (o over) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	response := &pluginproto.AssignResponse{}
 	if err := copied(answer, response); err != nil {
 		return strategy.Assignment{}, err
@@ -58,10 +60,13 @@ func copied(from, to proto.Message) error {
 }
 
 func TestContract(t *testing.T) {
-	for _, a := range []strategy.Assignor{sticky.Assignor{}, rangestrategy.Assignor{}, roundrobin.Assignor{}, strategy.Cooperative(joined{sticky.Assignor{}})} {
+	for _, a := range []strategy.Assignor{
+		sticky.Assignor{}, rangestrategy.Assignor{}, roundrobin.Assignor{},
+		strategy.Cooperative(joined{sticky.Assignor{}}),
+	} {
 		t.Run(a.Name(), func(t *testing.T) {
 			t.Parallel()
-			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return over{a} })
+			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return overWire{a} })
 		})
 	}
 }

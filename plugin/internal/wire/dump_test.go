@@ -12,10 +12,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// dumped formats every field of a group, for comparisons.
-func dumped(g *strategy.Group) string {
+// groupText formats every field of a group, for comparisons.
+func groupText(g *strategy.Group) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "group %q generation %d leader %q\n", g.Name, g.Generation, g.Leader)
+
 	for _, t := range g.Topics {
 		fmt.Fprintf(&b, "topic %q partitions %d weights %v racks", t.Name, t.Partitions, t.Weights)
 		for _, racks := range t.Racks {
@@ -27,9 +28,11 @@ func dumped(g *strategy.Group) string {
 		}
 		b.WriteByte('\n')
 	}
+
 	for _, m := range g.Members {
-		fmt.Fprintf(&b, "member %q instance %q rack %q topics %q generation %d capacity %d draining %t data %x labels", m.ID, m.InstanceID, m.Rack, m.Topics,
-			m.Generation, m.Capacity, m.Draining, m.UserData)
+		fmt.Fprintf(&b, "member %q instance %q rack %q topics %q", m.ID, m.InstanceID, m.Rack, m.Topics)
+		fmt.Fprintf(&b, " generation %d capacity %d draining %t", m.Generation, m.Capacity, m.Draining)
+		fmt.Fprintf(&b, " data %x labels", m.UserData)
 		for _, k := range slices.Sorted(maps.Keys(m.Labels)) {
 			fmt.Fprintf(&b, " %q=%q", k, m.Labels[k])
 		}
@@ -37,12 +40,13 @@ func dumped(g *strategy.Group) string {
 		for _, k := range slices.Sorted(maps.Keys(m.Signals)) {
 			fmt.Fprintf(&b, " %q=%v", k, m.Signals[k])
 		}
-		fmt.Fprintf(&b, " owned %s releasing %s expecting %s\n", listed(m.Owned), listed(m.Releasing), listed(m.Expecting))
+		fmt.Fprintf(&b, " owned %s releasing %s expecting %s\n",
+			partitionsText(m.Owned), partitionsText(m.Releasing), partitionsText(m.Expecting))
 	}
 	return b.String()
 }
 
-func listed(list []strategy.TopicPartitions) string {
+func partitionsText(list []strategy.TopicPartitions) string {
 	var b strings.Builder
 	for _, tp := range list {
 		fmt.Fprintf(&b, "%q%v", tp.Topic, tp.Partitions)
@@ -50,12 +54,13 @@ func listed(list []strategy.TopicPartitions) string {
 	return b.String()
 }
 
-// answered formats an assignment, with unassigned partitions sorted.
-func answered(a *strategy.Assignment) string {
+// assignmentText formats an assignment, with unassigned partitions sorted.
+func assignmentText(a *strategy.Assignment) string {
 	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(a.Members)) {
-		fmt.Fprintf(&b, "%q: %s\n", id, listed(a.Members[id]))
+		fmt.Fprintf(&b, "%q: %s\n", id, partitionsText(a.Members[id]))
 	}
+
 	var lines []string
 	for _, u := range a.Unassigned {
 		line := fmt.Sprintf("%q-%d %s for %q", u.Topic, u.Partition, u.Reason, u.For)
@@ -66,6 +71,7 @@ func answered(a *strategy.Assignment) string {
 	}
 	slices.Sort(lines)
 	fmt.Fprintf(&b, "%s\nstopped %q\n", strings.Join(lines, "\n"), a.Stopped)
+
 	for _, id := range slices.Sorted(maps.Keys(a.UserData)) {
 		fmt.Fprintf(&b, "data for %q: %x\n", id, a.UserData[id])
 	}
@@ -78,52 +84,56 @@ type fataler interface {
 	Fatalf(format string, args ...any)
 }
 
-// asked encodes a group as a request.
-func asked(t fataler, g *strategy.Group) *pluginproto.AssignRequest {
+// encodeGroup encodes a group as a request.
+func encodeGroup(t fataler, g *strategy.Group) *pluginproto.AssignRequest {
 	t.Helper()
 	table, err := strategy.Tabulate(g)
 	if err != nil {
-		t.Fatalf("%v", err)
+		t.Fatalf("Tabulate = %v, want nil", err)
 	}
 	return AssignRequest(table)
 }
 
-// sent returns a group after encoding and decoding.
-func sent(t fataler, g *strategy.Group) *strategy.Group {
+// roundTripGroup returns a group after encoding and decoding.
+func roundTripGroup(t fataler, g *strategy.Group) *strategy.Group {
 	t.Helper()
-	data, err := proto.Marshal(asked(t, g))
+	data, err := proto.Marshal(encodeGroup(t, g))
 	if err != nil {
-		t.Fatalf("marshalling the request: %v", err)
+		t.Fatalf("Marshal of the request = %v, want nil", err)
 	}
+
 	r := &pluginproto.AssignRequest{}
 	if err := proto.Unmarshal(data, r); err != nil {
-		t.Fatalf("unmarshalling the request: %v", err)
+		t.Fatalf("Unmarshal of the request = %v, want nil", err)
 	}
 	got, err := Group(r)
 	if err != nil {
-		t.Fatalf("reading the request: %v", err)
+		t.Fatalf("Group = %v, want nil", err)
 	}
 	return got
 }
 
-// The function "returned" encodes an assignment and decodes it again.
-func returned(t fataler, table *strategy.Table, g *strategy.Group, a *strategy.Assignment) strategy.Assignment {
+// roundTripAssignment encodes an assignment and decodes it again.
+func roundTripAssignment(
+	t fataler, table *strategy.Table, g *strategy.Group, a *strategy.Assignment,
+) strategy.Assignment {
 	t.Helper()
 	response, err := AssignResponse(g, a)
 	if err != nil {
-		t.Fatalf("writing the response: %v", err)
+		t.Fatalf("AssignResponse = %v, want nil", err)
 	}
 	data, err := proto.Marshal(response)
 	if err != nil {
-		t.Fatalf("marshalling the response: %v", err)
+		t.Fatalf("Marshal of the response = %v, want nil", err)
 	}
+
 	r := &pluginproto.AssignResponse{}
 	if err := proto.Unmarshal(data, r); err != nil {
-		t.Fatalf("unmarshalling the response: %v", err)
+		t.Fatalf("Unmarshal of the response = %v, want nil", err)
 	}
 	got, err := Assignment(table, r)
 	if err != nil {
-		t.Fatalf("reading the response: %v", err)
+		t.Fatalf("Assignment = %v, want nil", err)
 	}
 	return got
 }

@@ -11,7 +11,8 @@ import (
 
 // odd lists unusual names that must stay distinct after encoding.
 var odd = []string{
-	"a", "b", "a.b", " ", "\x00", "é", "話題", "\ufffd", "\xff", "\xfe", "a\xff", "\xff\xff", "\xed\xa0\x80", "\xc0\x80", `\xff`,
+	"a", "b", "a.b", " ", "\x00", "é", "話題", "\ufffd",
+	"\xff", "\xfe", "a\xff", "\xff\xff", "\xed\xa0\x80", "\xc0\x80", `\xff`,
 	`"\xff"`, `"\xfe"`, `"`, `""`, `"a"`, `"\u00e9"`, `"broken`, `"\"\\xff\""`, `'\xff'`, "`a`", `\"`, "\"\xff",
 }
 
@@ -19,16 +20,29 @@ var (
 	name = rapid.OneOf(rapid.SampledFrom(odd), rapid.StringMatching("[a-c]{1,2}"),
 		rapid.Map(rapid.SliceOfN(rapid.Byte(), 1, 5), func(b []byte) string { return string(b) }))
 	maybeName = rapid.OneOf(rapid.Just(""), name)
-	signal    = rapid.OneOf(rapid.Float64Range(-strategy.MaxWeight, strategy.MaxWeight), rapid.SampledFrom([]float64{0, 1, -5e-324, strategy.MaxWeight, -strategy.MaxWeight}))
-	data      = rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOfN(rapid.Byte(), 0, 4))
+	signal    = rapid.OneOf(rapid.Float64Range(-strategy.MaxWeight, strategy.MaxWeight),
+		rapid.SampledFrom([]float64{0, 1, -5e-324, strategy.MaxWeight, -strategy.MaxWeight}))
+	data = rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOfN(rapid.Byte(), 0, 4))
+)
+
+// Generators of a member's fields.
+var (
+	generations = rapid.OneOf(rapid.Int32Range(1, 2), rapid.Int32Range(-1, 3), rapid.Int32())
+	capacities  = rapid.OneOf(rapid.Int32Range(0, 3), rapid.Int32Range(0, strategy.MaxCapacity))
+	labelSets   = rapid.OneOf(rapid.Just(map[string]string(nil)), rapid.MapOfN(maybeName, maybeName, 0, 3))
+	signalSets  = rapid.OneOf(rapid.Just(map[string]float64(nil)), rapid.MapOfN(maybeName, signal, 0, 3))
+	uptimes     = rapid.OneOf(rapid.Just(time.Duration(0)),
+		rapid.Map(rapid.Int64Min(0), func(n int64) time.Duration { return time.Duration(n) }))
 )
 
 // topic generates a random topic.
 func topic(t *rapid.T) strategy.Topic {
 	n := rapid.Int32Range(0, 5).Draw(t, "partitions")
 	topic := strategy.Topic{Name: name.Draw(t, "topic"), Partitions: n}
+
 	if rapid.Bool().Draw(t, "weighed") {
-		weight := rapid.OneOf(rapid.Float64Range(0, strategy.MaxWeight), rapid.SampledFrom([]float64{0, 1, 5e-324, strategy.MaxWeight}))
+		weight := rapid.OneOf(rapid.Float64Range(0, strategy.MaxWeight),
+			rapid.SampledFrom([]float64{0, 1, 5e-324, strategy.MaxWeight}))
 		topic.Weights = rapid.SliceOfN(weight, int(n), int(n)).Draw(t, "weights")
 	}
 	if rapid.Bool().Draw(t, "racked") {
@@ -65,24 +79,28 @@ func group(t *rapid.T) *strategy.Group {
 		}
 		g.Topics = append(g.Topics, next)
 	}
+
 	var topics []string
 	for i := range g.Topics {
 		topics = append(topics, g.Topics[i].Name)
 	}
 	topics = append(topics, "a")
 	shared := topics
+
 	for range rapid.IntRange(0, 5).Draw(t, "members") {
 		m := strategy.Member{
 			ID: name.Draw(t, "id"), InstanceID: maybeName.Draw(t, "instance"), Rack: maybeName.Draw(t, "rack"),
 			Topics:     rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(topics), maybeName), 0, 5).Draw(t, "subscription"),
-			Generation: rapid.OneOf(rapid.Int32Range(1, 2), rapid.Int32Range(-1, 3), rapid.Int32()).Draw(t, "generation"),
-			Capacity:   rapid.OneOf(rapid.Int32Range(0, 3), rapid.Int32Range(0, strategy.MaxCapacity)).Draw(t, "capacity"),
+			Generation: generations.Draw(t, "generation"),
+			Capacity:   capacities.Draw(t, "capacity"),
 			Draining:   rapid.Bool().Draw(t, "draining"),
-			Labels:     rapid.OneOf(rapid.Just(map[string]string(nil)), rapid.MapOfN(maybeName, maybeName, 0, 3)).Draw(t, "labels"),
+			Labels:     labelSets.Draw(t, "labels"),
 			UserData:   data.Draw(t, "data"),
-			Uptime:     rapid.OneOf(rapid.Just(time.Duration(0)), rapid.Map(rapid.Int64Min(0), func(n int64) time.Duration { return time.Duration(n) })).Draw(t, "uptime"),
-			Signals:    rapid.OneOf(rapid.Just(map[string]float64(nil)), rapid.MapOfN(maybeName, signal, 0, 3)).Draw(t, "signals"),
-			Owned:      claims(t, topics, "owned"), Releasing: claims(t, topics, "releasing"), Expecting: claims(t, topics, "expecting"),
+			Uptime:     uptimes.Draw(t, "uptime"),
+			Signals:    signalSets.Draw(t, "signals"),
+			Owned:      claims(t, topics, "owned"),
+			Releasing:  claims(t, topics, "releasing"),
+			Expecting:  claims(t, topics, "expecting"),
 		}
 		if rapid.Bool().Draw(t, "shared") {
 			m.Topics = shared
@@ -91,6 +109,7 @@ func group(t *rapid.T) *strategy.Group {
 		g.Members = append(g.Members, m)
 		g.Leader = m.ID
 	}
+
 	if rapid.Bool().Draw(t, "settled") {
 		return settled(t, g)
 	}
@@ -105,8 +124,9 @@ func settled(t *rapid.T, g *strategy.Group) *strategy.Group {
 	}
 	table, err := strategy.Tabulate(bare)
 	if err != nil {
-		t.Fatalf("%v", err)
+		t.Fatal(err)
 	}
+
 	owner := table.Unowned()
 	for i := range owner {
 		topic, _ := table.Locate(i)
@@ -114,6 +134,7 @@ func settled(t *rapid.T, g *strategy.Group) *strategy.Group {
 			owner[i] = rapid.SampledFrom(readers).Draw(t, "owner")
 		}
 	}
+
 	a := table.Assignment(owner)
 	for i := range g.Members {
 		if rapid.IntRange(0, 3).Draw(t, "tidy") > 0 {
@@ -136,8 +157,11 @@ func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 		if rapid.Bool().Draw(t, "forgotten") {
 			continue
 		}
+
 		p := table.Name(i)
-		u := strategy.Unassigned{Topic: p.Topic, Partition: p.Partition, Reason: rapid.SampledFrom(strategy.Reasons()).Draw(t, "reason")}
+		u := strategy.Unassigned{
+			Topic: p.Topic, Partition: p.Partition, Reason: rapid.SampledFrom(strategy.Reasons()).Draw(t, "reason"),
+		}
 		if len(members) > 0 && rapid.Bool().Draw(t, "promised") {
 			u.For = rapid.SampledFrom(members).Draw(t, "for").ID
 		}
@@ -147,6 +171,7 @@ func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 		}
 		rest = append(rest, u)
 	}
+
 	a := table.Assignment(owner)
 	a.Unassigned = rapid.Permutation(rest).Draw(t, "order")
 	a.Stopped = rapid.SampledFrom([]string{"", "racks", "é"}).Draw(t, "stopped")
