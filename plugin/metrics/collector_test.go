@@ -18,8 +18,8 @@ import (
 	"github.com/assignkit/assignkit/plugin/metrics"
 )
 
-// TestShow covers an unused plugin and one with every kind of failure.
-func TestShow(t *testing.T) {
+// One plugin is unused, and the other has had every kind of failure.
+func TestCollectorExportsStats(t *testing.T) {
 	now := time.Unix(1000, 0)
 	shown := metrics.Shown{Now: now, Stats: []plugin.Stats{
 		{Plugin: "new"},
@@ -30,8 +30,7 @@ func TestShow(t *testing.T) {
 			Assigns: 7, AssignTime: 2500 * time.Millisecond,
 		},
 	}}
-	var want strings.Builder
-	for _, line := range []string{
+	wantSeries := []string{
 		`backoff_seconds{plugin="new"} 0`,
 		`backoff_seconds{plugin="old"} 1.5`,
 		`last_failure_timestamp_seconds{plugin="old"} 999.5`,
@@ -49,21 +48,24 @@ func TestShow(t *testing.T) {
 		`failures_total{cause="other",plugin="new"} 0`,
 		`assign_duration_seconds_sum{plugin="old"} 2.5`,
 		`assign_duration_seconds_count{plugin="old"} 7`,
-	} {
-		want.WriteString("assignkit_plugin_" + line + "\n")
 	}
+
 	page := read(t, shown)
-	for line := range strings.Lines(want.String()) {
-		if !strings.Contains(page, line) {
-			t.Errorf("there is no %s", line)
+
+	for _, series := range wantSeries {
+		if line := "assignkit_plugin_" + series + "\n"; !strings.Contains(page, line) {
+			t.Errorf("the page is\n%s\nwant the line %s", page, line)
 		}
 	}
-	if strings.Contains(page, `last_failure_timestamp_seconds{plugin="new"}`) || strings.Contains(page, `info{plugin="new"`) {
-		t.Errorf("what is not known is shown:\n%s", page)
+	for _, unknown := range []string{`last_failure_timestamp_seconds{plugin="new"}`, `info{plugin="new"`} {
+		if strings.Contains(page, unknown) {
+			t.Errorf("the page is\n%s\nwant no %s", page, unknown)
+		}
 	}
+
 	problems, err := testutil.CollectAndLint(shown)
 	if err != nil || len(problems) > 0 {
-		t.Errorf("%v, %v", problems, err)
+		t.Errorf("CollectAndLint = %v, %v, want no problems", problems, err)
 	}
 }
 
@@ -74,62 +76,70 @@ func read(t *testing.T, c prometheus.Collector) string {
 	if err := registry.Register(c); err != nil {
 		t.Fatal(err)
 	}
+
 	page := httptest.NewRecorder()
-	promhttp.HandlerFor(registry, promhttp.HandlerOpts{}).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	return page.Body.String()
 }
 
-// A plugin's series exist only while it is loaded.
-func TestUse(t *testing.T) {
+func TestSeriesExistWhilePluginIsLoaded(t *testing.T) {
 	catalog, remove, err := openCatalog()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer remove()
 	defer catalog.Close()
+
 	m := metrics.New(catalog)
 	if n := testutil.CollectAndCount(m); n != 0 {
-		t.Errorf("%d series of nobody", n)
+		t.Errorf("%d series before Load, want 0", n)
 	}
-	a, err := catalog.Load("sticky")
+
+	assignor, err := catalog.Load("sticky")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n := testutil.CollectAndCount(m, "assignkit_plugin_running"); n != 1 {
-		t.Errorf("%d series", n)
+		t.Errorf("%d series of assignkit_plugin_running after Load, want 1", n)
 	}
-	if err := a.Close(); err != nil {
+
+	if err := assignor.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if n := testutil.CollectAndCount(m); n != 0 {
-		t.Errorf("%d series of nobody", n)
+		t.Errorf("%d series after Close, want 0", n)
 	}
 }
 
 // docs/reference/metrics.md must list exactly the exported metrics.
-func TestDocs(t *testing.T) {
+func TestReferenceListsEveryMetric(t *testing.T) {
 	text, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## Plugins\n")
 	if !found {
-		t.Fatal("it says nothing about plugins")
+		t.Fatal("the reference has no section on plugins, want \"## Plugins\"")
 	}
 	var listed []string
-	for _, line := range regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [`a-z, -]+ \\| (?:counter|gauge|summary) \\|").FindAllStringSubmatch(section, -1) {
+	row := regexp.MustCompile("(?m)^\\| `([a-z_]+)` \\| [`a-z, -]+ \\| (?:counter|gauge|summary) \\|")
+	for _, line := range row.FindAllStringSubmatch(section, -1) {
 		listed = append(listed, line[1])
 	}
+
 	var described []string
 	descs := make(chan *prometheus.Desc, 100)
 	metrics.New(nil).Describe(descs)
 	close(descs)
+	name := regexp.MustCompile(`fqName: "assignkit_plugin_([a-z_]+)"`)
 	for d := range descs {
-		described = append(described, regexp.MustCompile(`fqName: "assignkit_plugin_([a-z_]+)"`).FindStringSubmatch(d.String())[1])
+		described = append(described, name.FindStringSubmatch(d.String())[1])
 	}
+
 	slices.Sort(listed)
 	slices.Sort(described)
 	if !slices.Equal(listed, described) {
-		t.Errorf("it lists\n%q\nand there are\n%q", listed, described)
+		t.Errorf("the reference lists\n%q\nwant\n%q", listed, described)
 	}
 }

@@ -29,6 +29,7 @@ func Example() {
 		plugin.Serve(sticky.Assignor{})
 		return
 	}
+
 	catalog, remove, err := openCatalog() // calls plugin.Open on a temporary folder with one plugin
 	if err != nil {
 		log.Fatal(err)
@@ -39,7 +40,7 @@ func Example() {
 	}
 	handler := promhttp.HandlerFor(registry, promhttp.HandlerOpts{}) // for http.Handle("/metrics", handler)
 
-	a, err := catalog.Load("sticky")
+	assignor, err := catalog.Load("sticky")
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -47,17 +48,19 @@ func Example() {
 		Name: "billing", Topics: []strategy.Topic{{Name: "orders", Partitions: 2}},
 		Members: []strategy.Member{{ID: "billing-1", Topics: []string{"orders"}, Generation: strategy.NoGeneration}},
 	}
-	if _, err := a.Assign(context.Background(), group); err != nil {
+	if _, err := assignor.Assign(context.Background(), group); err != nil {
 		log.Fatal(err)
 	}
 
 	page := httptest.NewRecorder()
 	handler.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for lines := bufio.NewScanner(page.Body); lines.Scan(); {
-		if strings.HasPrefix(lines.Text(), "assignkit_plugin_") && !strings.Contains(lines.Text(), "_duration_seconds_sum") {
-			fmt.Println(lines.Text())
+		line := lines.Text()
+		if strings.HasPrefix(line, "assignkit_plugin_") && !strings.Contains(line, "_duration_seconds_sum") {
+			fmt.Println(line)
 		}
 	}
+
 	if err := catalog.Close(); err != nil {
 		log.Fatal(err)
 	}
@@ -85,6 +88,7 @@ func openCatalog() (c *plugin.Catalog, remove func(), err error) {
 		return nil, nil, err
 	}
 	remove = func() { _ = os.RemoveAll(dir) }
+
 	self, err := os.Executable()
 	if err != nil {
 		return nil, remove, err
@@ -101,6 +105,7 @@ func openCatalog() (c *plugin.Catalog, remove func(), err error) {
 	if err := os.WriteFile(path, program, 0o700); err != nil {
 		return nil, remove, err
 	}
+
 	locked, err := plugin.Describe(context.Background(), cfg, path)
 	if err != nil {
 		return nil, remove, err
