@@ -23,13 +23,15 @@ func TestBuildBundlesSubpackages(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(t.TempDir(), "assignor-nested")
 	out := pythontest.Run(t, project, "-m", "assignkit_plugin.build", path)
+
 	if strings.Count(out, "not bundled: ") != 2 || !strings.Contains(out, "table.json") {
 		t.Errorf("want table.json and tests reported, got\n%s", out)
 	}
 	pythontest.Alone(t, t.TempDir(), path)
 	if list := pythontest.Alone(t, project, "-m", "zipfile", "-l", path); strings.Contains(list, "other.py") {
-		t.Errorf("the plugin contains\n%s", list)
+		t.Errorf("the plugin contains\n%s\nwant no other.py", list)
 	}
 }

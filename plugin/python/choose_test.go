@@ -24,7 +24,8 @@ var policies string
 var standalone string
 
 func TestChooserEqualsGo(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, policies)
+	assignor, _ := open(t, plugin.Config{}, policies)
+
 	for function, choose := range functions {
 		for _, constraints := range []string{
 			"", "eligible", "together", "eligible together",
@@ -34,11 +35,12 @@ func TestChooserEqualsGo(t *testing.T) {
 			if constraints != "" {
 				control = strategy.ChooseWithin("test", strategy.ConstraintsFunc(namedConstraints), choose)
 			}
+
 			name := function + " " + constraints
 			t.Run(name, func(t *testing.T) {
 				first := uint64(crc32.ChecksumIEEE([]byte(name)))
 				for i := range uint64(tune.Cases(16)) {
-					compareHistory(t, a, control, name, first+i)
+					compareHistory(t, assignor, control, name, first+i)
 				}
 			})
 		}
@@ -56,6 +58,7 @@ func compareHistory(t *testing.T, a, control strategy.Assignor, name string, see
 			t.Fatalf("seed %d, round %d: assignment =\n%s\nwant\n%s\nfor %+v",
 				seed, round, assignmentText(got), assignmentText(want), h.group)
 		}
+
 		h.apply(&got)
 		if !got.Withholds() || h.random.IntN(4) == 0 { // some events come between the two rounds
 			h.change()
@@ -86,7 +89,7 @@ func assignmentText(a strategy.Assignment) string {
 
 // This is the difference from Go that docs/assign/write-in-python.md states.
 func TestChooserMakesNoRoom(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, policies)
+	assignor, _ := open(t, plugin.Config{}, policies)
 	g := &strategy.Group{
 		Name:   "capacity limit",
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 2}, {Name: "payments", Partitions: 1}},
@@ -95,11 +98,13 @@ func TestChooserMakesNoRoom(t *testing.T) {
 			{ID: "trial", Topics: []string{"orders"}},
 		},
 	}
-	got := assignValid(t, a, g).Unassigned
+
+	got := assignValid(t, assignor, g).Unassigned
 	want := strategy.Unassigned{Topic: "payments", Reason: strategy.ReasonLimit}
 	if len(got) != 1 || got[0] != want {
 		t.Errorf("Unassigned in Python = %v, want only %v", got, want)
 	}
+
 	control := strategy.ChooseWithin("test", strategy.ConstraintsFunc(namedConstraints), functions["capacity"])
 	got = assignValid(t, control, g).Unassigned
 	if len(got) > 0 {

@@ -36,6 +36,7 @@ func newHistory(name string, seed uint64) *history {
 		h.group.Topics = append(h.group.Topics, topic)
 		names = append(names, topic.Name)
 	}
+
 	if strings.Contains(name, "spare") {
 		h.group.Members = []strategy.Member{{ID: "spare", Topics: names}}
 		h.fixed = 1
@@ -89,6 +90,7 @@ func (h *history) change() {
 	candidates := len(h.group.Members) - h.fixed
 	i := h.fixed + h.random.IntN(candidates)
 	m := &h.group.Members[i]
+
 	switch event := h.random.IntN(9); {
 	case event < 2 && candidates > 1:
 		h.group.Members = slices.Delete(h.group.Members, i, i+1)
@@ -118,6 +120,7 @@ func (h *history) apply(a *strategy.Assignment) {
 		m.Generation = h.group.Generation
 		m.Expecting = nil
 		m.Releasing = nil
+
 		for _, u := range a.Unassigned {
 			one := strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}}
 			had := slices.ContainsFunc(before, func(tp strategy.TopicPartitions) bool {

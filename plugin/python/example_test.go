@@ -14,9 +14,11 @@ func Example() {
 		panic(err)
 	}
 	defer os.RemoveAll(project)
+
 	if err := os.CopyFS(project, python.Files); err != nil {
 		panic(err)
 	}
+
 	entries, err := os.ReadDir(project)
 	if err != nil {
 		panic(err)

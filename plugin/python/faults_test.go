@@ -30,22 +30,23 @@ import (
 	"github.com/assignkit/assignkit/plugin"
 )
 
-// TestKilled kills the plugin between calls, and then makes the plugin kill
-// itself during a call.
-func TestKilled(t *testing.T) {
-	a, log := open(t, plugin.Config{}, toFirst)
+// The plugin is killed between calls, and then kills itself during calls.
+func TestKilledPluginRestarts(t *testing.T) {
+	assignor, log := open(t, plugin.Config{}, toFirst)
 	first := log.pid(t)
+
 	if err := syscall.Kill(first, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "another process", func() bool { return log.pid(t) != first })
-	checkRestart(t, a)
+	checkRestart(t, assignor)
+
 	for _, way := range []string{`os.kill(os.getpid(), signal.SIGKILL)`, `os.abort()`, `os._exit(3)`} {
-		_, err := a.Assign(t.Context(), doing(way))
+		_, err := assignor.Assign(t.Context(), doing(way))
 		if !errors.Is(err, plugin.ErrCrashed) {
-			t.Errorf("%s: %v", way, err)
+			t.Errorf("Assign that runs %s = %v, want ErrCrashed", way, err)
 		}
-		checkRestart(t, a)
+		checkRestart(t, assignor)
 	}
 }
 
@@ -59,8 +60,8 @@ func TestOutlastsSIGTERMAndSIGINT(t *testing.T) {
 	}
 }
 
-// withChildren is a plugin that starts a child for each call, and signals it. The
-// group's name says how. The call fails unless the signal ends the child.
+// withChildren is a plugin that starts a child for each call, and signals it.
+// The group's name says how. The call fails unless the signal ends the child.
 const withChildren = `
 import multiprocessing, os, signal, subprocess, time
 os.environ["GRPC_ENABLE_FORK_SUPPORT"] = "0"  # gRPC's own fork handlers sometimes crash a server's child
@@ -112,20 +113,20 @@ if __name__ == "__main__":
 `
 
 func TestChildrenGetSignals(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, withChildren)
+	assignor, _ := open(t, plugin.Config{}, withChildren)
 	for _, way := range []string{
 		`fork(%s)`, `popen(%s)`, `popen(%s, preexec_fn=os.getpid)`, `forked_process(%s)`,
 		`new_interpreter(%s, "spawn")`, `new_interpreter(%s, "forkserver")`, `grandchild_keeps_handler(%s)`,
 	} {
 		for _, signal := range []string{"signal.SIGTERM", "signal.SIGINT"} {
 			todo := fmt.Sprintf(way, signal)
-			if _, err := a.Assign(t.Context(), doing(todo)); err != nil {
+			if _, err := assignor.Assign(t.Context(), doing(todo)); err != nil {
 				t.Errorf("%s: got %v, want a child that handles the signal as usual", todo, err)
 			}
 		}
 	}
 
-	if starts := a.Stats().Starts; starts != 1 {
+	if starts := assignor.Stats().Starts; starts != 1 {
 		t.Errorf("got %d starts, want 1", starts)
 	}
 }
@@ -141,12 +142,12 @@ func checkRestart(t *testing.T, a *plugin.Assignor) {
 }
 
 // Calls to a suspended or looping plugin time out, and the next call succeeds.
-func TestHangs(t *testing.T) {
-	a, log := open(t, plugin.Config{}, toFirst)
+func TestHangingPluginIsReplaced(t *testing.T) {
+	assignor, log := open(t, plugin.Config{}, toFirst)
 	ask := func(todo string, limit time.Duration) error {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
-		_, err := a.Assign(ctx, doing(todo))
+		_, err := assignor.Assign(ctx, doing(todo))
 		return err
 	}
 	stop := func() {
@@ -155,17 +156,28 @@ func TestHangs(t *testing.T) {
 		}
 		eventually(t, "the stop", func() bool { return state(log.pid(t)) == "T" }) // SIGSTOP is not immediate
 	}
-	for _, c := range []struct {
+
+	tests := []struct {
+		name   string
 		todo   string
 		before func()
-	}{{"", stop}, {"while True: pass", func() {}}, {"time.sleep(1000)", func() {}}} {
+	}{
+		{name: "suspended", before: stop},
+		{name: "endless loop", todo: "while True: pass", before: func() {}},
+		{name: "long sleep", todo: "time.sleep(1000)", before: func() {}},
+	}
+
+	for _, c := range tests {
 		c.before()
 		pid := log.pid(t)
+
 		if err := ask(c.todo, 300*time.Millisecond); !errors.Is(err, plugin.ErrUnresponsive) {
-			t.Errorf("%q: %v", c.todo, err)
+
+			t.Errorf("%s: Assign = %v, want ErrUnresponsive", c.name, err)
 		}
+
 		eventually(t, "the end of the process", func() bool { return gone(pid) })
-		checkRestart(t, a)
+		checkRestart(t, assignor)
 	}
 }
 
@@ -182,8 +194,7 @@ func state(pid int) string {
 	return rest[:min(1, len(rest))]
 }
 
-// TestHostKilled kills a host, and waits for its plugin to exit.
-func TestHostKilled(t *testing.T) {
+func TestExitsWithHost(t *testing.T) {
 	pythontest.Use(t)
 	self, err := os.Executable()
 	if err != nil {
@@ -198,36 +209,45 @@ func TestHostKilled(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = cmd.Process.Kill(); _ = cmd.Wait() }()
+	defer func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	}()
+
 	line, err := bufio.NewReader(out).ReadString('\n')
 	if err != nil {
 		t.Fatal(err)
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(line))
 	if err != nil || gone(pid) {
-		t.Fatalf("the plugin is process %q, and gone: %v", line, err)
+		t.Fatalf("the host printed %q, %v, want the PID of a running plugin", line, err)
 	}
+
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	eventually(t, "the end of the plugin", func() bool { return gone(pid) })
 }
 
-// TestByHand starts a plugin without a host.
-func TestByHand(t *testing.T) {
+func TestRunWithoutHostExplainsItself(t *testing.T) {
 	pythontest.Use(t)
 	cmd := exec.CommandContext(t.Context(), pythontest.Write(t, "test", toFirst))
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
+
 	_, err := cmd.Output()
-	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 || !strings.Contains(stderr.String(), "assignor-test is an assignor plugin (first)") {
-		t.Errorf("%v: %s", err, &stderr)
+
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 1 {
+		t.Errorf("the plugin ended with %v, want exit status 1", err)
+	}
+	if want := "assignor-test is an assignor plugin (first)"; !strings.Contains(stderr.String(), want) {
+		t.Errorf("standard error = %q, want %q in it", &stderr, want)
 	}
 }
 
 // The plugin accepts only the host's key, and exits when its standard input
 // closes.
-func TestTLS(t *testing.T) {
+func TestAcceptsOnlyHostKey(t *testing.T) {
 	pythontest.Use(t)
 	dir := t.TempDir()
 	ours, others := certificate(t), certificate(t)
@@ -248,11 +268,16 @@ func TestTLS(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	line := handshake(t, stdout)
 	fields := strings.Split(line, "|")
-	if len(fields) != 6 || strings.Join(append(fields[:3:3], fields[4]), "|") != "1|1|unix|grpc" || filepath.Dir(fields[3]) != dir {
-		t.Fatalf("the handshake is %q", line)
+	if len(fields) != 6 || strings.Join(append(fields[:3:3], fields[4]), "|") != "1|1|unix|grpc" {
+		t.Fatalf("the handshake is %q, want 1|1|unix|SOCKET|grpc|CERTIFICATE", line)
 	}
+	if filepath.Dir(fields[3]) != dir {
+		t.Fatalf("the socket is %s, want it in %s", fields[3], dir)
+	}
+
 	der, err := base64.RawStdEncoding.DecodeString(fields[5])
 	if err != nil {
 		t.Fatal(err)
@@ -263,31 +288,43 @@ func TestTLS(t *testing.T) {
 	}
 	roots := x509.NewCertPool()
 	roots.AddCert(theirs)
-	for _, c := range []struct {
-		what string
-		key  []tls.Certificate
-		in   bool
-	}{{"the host's", []tls.Certificate{ours}, true}, {"another", []tls.Certificate{others}, false}, {"no", nil, false}} {
+
+	tests := []struct {
+		name     string
+		key      []tls.Certificate
+		accepted bool
+	}{
+		{name: "the host's certificate", key: []tls.Certificate{ours}, accepted: true},
+		{name: "another certificate", key: []tls.Certificate{others}},
+		{name: "no certificate"},
+	}
+
+	for _, c := range tests {
+
 		conn, err := net.Dial("unix", fields[3])
 		if err != nil {
 			t.Fatal(err)
 		}
 		_ = conn.SetDeadline(time.Now().Add(patience))
-		client := tls.Client(conn, &tls.Config{Certificates: c.key, RootCAs: roots, ServerName: "localhost", NextProtos: []string{"h2"}})
+		client := tls.Client(conn, &tls.Config{
+			Certificates: c.key, RootCAs: roots, ServerName: "localhost", NextProtos: []string{"h2"},
+		})
 		// Send the HTTP/2 preface and an empty SETTINGS frame.
 		_, err = io.WriteString(client, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")
 		if err == nil {
 			_, err = client.Read(make([]byte, 9)) // an accepted client receives the server's settings
 		}
-		if in := err == nil; in != c.in {
-			t.Errorf("with %s certificate: %v", c.what, err)
+
+		if accepted := err == nil; accepted != c.accepted {
+			t.Errorf("%s: accepted = %t (%v), want %t", c.name, accepted, err, c.accepted)
 		}
 		_ = conn.Close()
 	}
+
 	_ = stdin.Close()
 	_, _ = io.Copy(io.Discard, stdout)
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("it ended: %v", err)
+		t.Errorf("Wait after closing standard input = %v, want nil", err)
 	}
 }
 
@@ -297,7 +334,7 @@ func handshake(t *testing.T, r io.Reader) string {
 	t.Helper()
 	line, err := bufio.NewReader(r).ReadString('\n')
 	if err != nil {
-		t.Fatalf("%q and no handshake: %v", line, err)
+		t.Fatalf("read %q, %v, want a handshake line", line, err)
 	}
 	return strings.TrimSpace(line)
 }
@@ -308,10 +345,13 @@ func certificate(t *testing.T) tls.Certificate {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	now := time.Now()
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(now.UnixNano()), NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour), DNSNames: []string{"localhost"},
-		KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		SerialNumber: big.NewInt(now.UnixNano()), DNSNames: []string{"localhost"},
+		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(time.Hour),
+		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 		BasicConstraintsValid: true, IsCA: true,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)

@@ -16,9 +16,10 @@ import (
 )
 
 // The generated Python and Go code must describe the same protocol.
-func TestGenerated(t *testing.T) {
+func TestGeneratedCodeMatchesGo(t *testing.T) {
 	pythontest.Use(t)
-	text := pythontest.Run(t, ".", "-c", "from assignkit_plugin import assignor_pb2 as pb; print(pb.DESCRIPTOR.serialized_pb.hex())")
+	const printDescriptor = "from assignkit_plugin import assignor_pb2 as pb; print(pb.DESCRIPTOR.serialized_pb.hex())"
+	text := pythontest.Run(t, ".", "-c", printDescriptor)
 	data, err := hex.DecodeString(strings.TrimSpace(text))
 	if err != nil {
 		t.Fatal(err)
@@ -27,13 +28,15 @@ func TestGenerated(t *testing.T) {
 	if err := proto.Unmarshal(data, &got); err != nil {
 		t.Fatal(err)
 	}
+
 	want := protodesc.ToFileDescriptorProto(pluginproto.File_assignkit_plugin_v1_assignor_proto)
 	want.Name = got.Name
 	for _, d := range []*descriptorpb.FileDescriptorProto{&got, want} {
 		clearJSONNames(d.MessageType)
 	}
+
 	if !proto.Equal(&got, want) {
-		t.Errorf("the code is of another protocol: go generate ./plugin/python\n%s", &got)
+		t.Errorf("Python's descriptor is\n%s\nwant Go's; run go generate ./plugin/python", &got)
 	}
 }
 

@@ -14,9 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Every field of a group reaches Python.
-func TestGroup(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, `
+func TestEveryGroupFieldReachesPython(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, `
 import dataclasses, json
 from assignkit_plugin import Answer, serve
 
@@ -34,20 +33,30 @@ serve(assign, name="shows")
 		Topics: []strategy.Topic{
 			{Name: "none", Partitions: 0},
 			{Name: "t", Partitions: 3, Weights: []float64{1, 0.5, 0}, Racks: [][]string{{"r1", "r2"}, {}, {"r2"}},
-				LeaderRacks: []string{"r2", "", "r3"}, Signals: map[string][]float64{"lag": {7, 0, 1.5}, "größe": {1, 2, 3}}},
+				LeaderRacks: []string{"r2", "", "r3"},
+				Signals:     map[string][]float64{"lag": {7, 0, 1.5}, "größe": {1, 2, 3}}},
 			{Name: "u", Partitions: 1},
 		},
 		Members: []strategy.Member{
 			{ID: "b", InstanceID: "static", Rack: "r1", Topics: []string{"t"}, Owned: some("t", 2, 0), Generation: 3,
-				Releasing: some("t", 0), Expecting: some("t", 1), Capacity: 5, Labels: map[string]string{"zone": "x"}, UserData: []byte("data"),
+				Releasing: some("t", 0), Expecting: some("t", 1), Capacity: 5,
+				Labels: map[string]string{"zone": "x"}, UserData: []byte("data"),
 				Uptime: 90 * time.Second, Signals: map[string]float64{"cpu": 0.25}},
-			{ID: "a", Topics: []string{"t", "unknown"}, Owned: some("gone", 7, -1), Generation: strategy.NoGeneration, Draining: true},
+			{
+				ID:         "a",
+				Topics:     []string{"t", "unknown"},
+				Owned:      some("gone", 7, -1),
+				Generation: strategy.NoGeneration,
+				Draining:   true,
+			},
 		},
 	}
-	answer, err := a.Assign(t.Context(), g)
+
+	answer, err := assignor.Assign(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	const want = `{"name": "größe", "generation": 4, "leader": "b",
 		"topics": [
 			{"name": "none", "partitions": 0, "weights": [], "racks": [], "leader_racks": [], "signals": {}},
@@ -55,11 +64,12 @@ serve(assign, name="shows")
 				"leader_racks": ["r2", "", "r3"], "signals": {"lag": [7, 0, 1.5], "größe": [1, 2, 3]}},
 			{"name": "u", "partitions": 1, "weights": [], "racks": [], "leader_racks": [], "signals": {}}],
 		"members": [
-			{"id": "b", "instance_id": "static", "rack": "r1", "topics": ["t"], "owned": {"t": [2, 0]}, "generation": 3, "releasing": {"t": [0]},
-				"expecting": {"t": [1]}, "capacity": 5, "draining": false, "labels": {"zone": "x"}, "user_data": "data",
-				"uptime": 90, "signals": {"cpu": 0.25}},
-			{"id": "a", "instance_id": "", "rack": "", "topics": ["t", "unknown"], "owned": {"gone": [7, -1]}, "generation": -1, "releasing": {},
-				"expecting": {}, "capacity": 1, "draining": true, "labels": {}, "user_data": "", "uptime": 0, "signals": {}}]}`
+			{"id": "b", "instance_id": "static", "rack": "r1", "topics": ["t"], "owned": {"t": [2, 0]},
+				"generation": 3, "releasing": {"t": [0]}, "expecting": {"t": [1]}, "capacity": 5, "draining": false,
+				"labels": {"zone": "x"}, "user_data": "data", "uptime": 90, "signals": {"cpu": 0.25}},
+			{"id": "a", "instance_id": "", "rack": "", "topics": ["t", "unknown"], "owned": {"gone": [7, -1]},
+				"generation": -1, "releasing": {}, "expecting": {}, "capacity": 1, "draining": true,
+				"labels": {}, "user_data": "", "uptime": 0, "signals": {}}]}`
 	var gotAny, wantAny any
 	if err := json.Unmarshal(answer.UserData["b"], &gotAny); err != nil {
 		t.Fatal(err)
@@ -68,13 +78,13 @@ serve(assign, name="shows")
 		t.Fatal(err)
 	}
 	if !reflect.DeepEqual(gotAny, wantAny) {
-		t.Errorf("got %s", answer.UserData["b"])
+		t.Errorf("Python saw\n%s\nwant\n%s", answer.UserData["b"], want)
 	}
 }
 
 // Python and Go must resolve ownership claims in the same way.
-func TestKeepers(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, `
+func TestKeepersEqualGo(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, `
 from assignkit_plugin import Answer, serve
 
 def assign(group):
@@ -89,20 +99,24 @@ def assign(group):
 
 serve(assign, name="keeps")
 `)
+
 	for seed := range uint64(300) {
 		g := claims(rand.New(rand.NewPCG(seed, 0)))
 		table, err := strategy.Tabulate(g)
 		if err != nil {
 			t.Fatal(err)
 		}
-		answer, err := a.Assign(t.Context(), g)
+
+		answer, err := assignor.Assign(t.Context(), g)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		got := table.Owners(&answer)
 		for i := range table.Len() {
 			if int(got[i]) != table.Keeper(i) {
-				t.Fatalf("seed %d, %v: kept by member %d, want %d, in\n%+v", seed, table.Name(i), got[i], table.Keeper(i), table.Group.Members)
+				t.Fatalf("seed %d, %v: kept by member %d, want %d, in\n%+v",
+					seed, table.Name(i), got[i], table.Keeper(i), table.Group.Members)
 			}
 		}
 	}

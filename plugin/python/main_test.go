@@ -40,7 +40,8 @@ func TestMain(m *testing.M) {
 // host starts a plugin, prints its PID and waits to be killed.
 func host(path string) {
 	log := &logBuffer{}
-	_, err := plugin.Unlocked(context.Background(), plugin.Config{StartTimeout: patience, Logger: slog.New(slog.NewTextHandler(log, nil))}, path, pythontest.Environment)
+	cfg := plugin.Config{StartTimeout: patience, Logger: slog.New(slog.NewTextHandler(log, nil))}
+	_, err := plugin.Unlocked(context.Background(), cfg, path, pythontest.Environment)
 	m := pidPattern.FindStringSubmatch(log.String())
 	if err != nil || m == nil {
 		fmt.Println(err, log)
@@ -75,7 +76,7 @@ func (l *logBuffer) pid(t *testing.T) int {
 	t.Helper()
 	all := pidPattern.FindAllStringSubmatch(l.String(), -1)
 	if len(all) == 0 {
-		t.Fatalf("no plugin was started:\n%s", l)
+		t.Fatalf("the log is\n%s\nwant a line on a started plugin", l)
 	}
 	pid, err := strconv.Atoi(all[len(all)-1][1])
 	if err != nil {
@@ -95,9 +96,10 @@ func open(t *testing.T, cfg plugin.Config, main string) (*plugin.Assignor, *logB
 	}
 	cfg.NoticeTimeout = patience
 	cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+
 	a, err := plugin.Unlocked(context.Background(), cfg, pythontest.Write(t, "test", main), pythontest.Environment)
 	if err != nil {
-		t.Fatalf("%v\n%s", err, log)
+		t.Fatalf("Unlocked = %v, want nil; the log:\n%s", err, log)
 	}
 	t.Cleanup(func() {
 		if err := a.Close(); err != nil {
@@ -114,7 +116,7 @@ func open(t *testing.T, cfg plugin.Config, main string) (*plugin.Assignor, *logB
 func eventually(t *testing.T, what string, f func() bool) {
 	t.Helper()
 	if !poll.Within(patience, 5*time.Millisecond, f) {
-		t.Fatalf("waiting for %s in vain", what)
+		t.Fatalf("timed out, want %s", what)
 	}
 }
 
@@ -129,7 +131,9 @@ func groupOf(members, topics int, partitions int32) *strategy.Group {
 		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: partitions})
 	}
 	for i := range members {
-		g.Members = append(g.Members, strategy.Member{ID: fmt.Sprintf("m%03d", i), Topics: names, Generation: strategy.NoGeneration})
+		g.Members = append(g.Members, strategy.Member{
+			ID: fmt.Sprintf("m%03d", i), Topics: names, Generation: strategy.NoGeneration,
+		})
 	}
 	return g
 }

@@ -36,19 +36,29 @@ class Crashes:
 serve(Crashes())
 `
 
-func TestPolicy(t *testing.T) {
-	a, _ := open(t, plugin.Config{}, constrained)
+func TestFallbackKeepsPythonConstraints(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, constrained)
 	table, _ := strategy.Tabulate(groupOf(3, 2, 4))
-	b, err := a.Balance(t.Context(), table)
-	if err != nil || b.Of != strategy.BalancesPartitions || !slices.Equal(a.Inputs(), []string{"member.labels.tier"}) {
-		t.Errorf("balance %v, %v; inputs %q", b, err, a.Inputs())
+
+	b, err := assignor.Balance(t.Context(), table)
+	if err != nil || b.Of != strategy.BalancesPartitions {
+		t.Errorf("Balance = %v, %v, want a balance of partitions", b, err)
 	}
-	f := strategy.Fallback(a)
+	if want := []string{"member.labels.tier"}; !slices.Equal(assignor.Inputs(), want) {
+		t.Errorf("Inputs = %q, want %q", assignor.Inputs(), want)
+	}
+
+	// The plugin crashes in Assign, so the fallback decides.
+	f := strategy.Fallback(assignor)
 	f.Logger, f.Timeout = slog.New(slog.DiscardHandler), patience
 	got, err := f.Assign(t.Context(), table.Group)
+
 	owners := table.Owners(&got)
 	counts := fmt.Sprint(got.Count("m000"), got.Count("m001"), got.Count("m002"))
-	if err != nil || counts != "0 2 6" || !slices.Equal(owners[:4], owners[4:]) {
-		t.Errorf("got %v, %v", got.Members, err)
+	if err != nil || counts != "0 2 6" {
+		t.Errorf("Assign = %v, %v, want the counts 0 2 6", got.Members, err)
+	}
+	if !slices.Equal(owners[:4], owners[4:]) {
+		t.Errorf("owners = %v, want the same for both topics", owners)
 	}
 }

@@ -23,9 +23,8 @@ import (
 //go:embed testdata/large.py
 var largeGroupScript string
 
-// TestTemplate builds a Python project from only the template and embedded
-// files.
-func TestTemplate(t *testing.T) {
+// The project is made of only the template and the embedded files.
+func TestTemplateBuildsAWorkingPlugin(t *testing.T) {
 	pythontest.Use(t)
 	project := t.TempDir()
 	write := func(from fs.FS) {
@@ -48,29 +47,36 @@ func TestTemplate(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	write(os.DirFS("../../cli/internal/cmd/plugin/templates/python"))
 	write(python.Files)
+
 	path := filepath.Join(project, "plugins", "assignor-little-one")
 	if out := pythontest.Alone(t, project, "-m", "unittest"); !strings.Contains(out, "\nOK") {
-		t.Errorf("python3 -m unittest printed\n%s", out)
+		t.Errorf("python3 -m unittest printed\n%s\nwant OK", out)
 	}
 	t.Log(pythontest.Alone(t, project, "-c", largeGroupScript))
+
 	pythontest.Alone(t, project, "-m", "assignkit_plugin.build", path)
-	a, err := plugin.Unlocked(context.Background(), plugin.Config{Private: t.TempDir(), StartTimeout: patience, CallTimeout: patience}, path, pythontest.Environment)
+	cfg := plugin.Config{Private: t.TempDir(), StartTimeout: patience, CallTimeout: patience}
+	assignor, err := plugin.Unlocked(context.Background(), cfg, path, pythontest.Environment)
+
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
-	if a.Name() != "cooperative-little-one" || a.Protocol() != strategy.ProtocolCooperative {
-		t.Errorf("Name, Protocol = %q, %v, want cooperative-little-one, cooperative", a.Name(), a.Protocol())
+	defer assignor.Close()
+
+	if assignor.Name() != "cooperative-little-one" || assignor.Protocol() != strategy.ProtocolCooperative {
+		t.Errorf("Name, Protocol = %q, %v, want cooperative-little-one, cooperative",
+			assignor.Name(), assignor.Protocol())
 	}
-	checkJoin(t, a)
-	checkSettles(t, a)
+	checkJoin(t, assignor)
+	checkSettles(t, assignor)
 	for seed := range uint64(10) {
-		compareHistory(t, a, strategy.Choose("little-one", functions["capacity"]), "group", seed)
+		compareHistory(t, assignor, strategy.Choose("little-one", functions["capacity"]), "group", seed)
 	}
 	strategytest.Options{Patience: time.Minute}.Run(t,
-		func() strategy.Assignor { return pythontest.Shared{Assignor: a} })
+		func() strategy.Assignor { return pythontest.Shared{Assignor: assignor} })
 }
 
 // checkJoin checks that a fourth member takes one partition from each of three,
@@ -86,10 +92,12 @@ func checkJoin(t *testing.T, a strategy.Assignor) {
 		})
 	}
 	g.Members = append(g.Members, strategy.Member{ID: "d", Topics: []string{"orders"}})
+
 	got, err := a.Assign(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var want []strategy.Unassigned
 	for _, p := range []int32{3, 7, 11} {
 		want = append(want, strategy.Unassigned{
@@ -110,10 +118,12 @@ func checkSettles(t *testing.T, a strategy.Assignor) {
 		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: int32(20 + 40*i)})
 		g.Members = append(g.Members, strategy.Member{ID: name, Topics: []string{name, string(rune('b' + i))}})
 	}
+
 	first, err := a.Assign(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for i := range g.Members {
 		g.Members[i].Owned = first.Members[g.Members[i].ID]
 	}
