@@ -16,11 +16,13 @@ import (
 // plugin. It reports the median times and the plugin's overhead. The ns/op
 // figure covers both calls.
 func BenchmarkAssign(b *testing.B) {
-	a, err := Unlocked(context.Background(), Config{Private: b.TempDir(), CallTimeout: time.Minute}, executable(b, folder(b), "sticky"))
+	cfg := Config{Private: b.TempDir(), CallTimeout: time.Minute}
+	a, err := Unlocked(context.Background(), cfg, executable(b, folder(b), "sticky"))
 	if err != nil {
 		b.Fatal(err)
 	}
 	defer a.Close()
+
 	for _, s := range []bench.Shape{
 		{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Equal},
 		{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal},
@@ -36,26 +38,30 @@ func benchmarkAssign(b *testing.B, a *Assignor, s bench.Shape, phase string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	var here, there []time.Duration
+
+	var inProcess, asPlugin []time.Duration
 	for b.Loop() {
-		here = append(here, timed(b, sticky.Assignor{}, g))
-		there = append(there, timed(b, a, g))
+		inProcess = append(inProcess, timed(b, sticky.Assignor{}, g))
+		asPlugin = append(asPlugin, timed(b, a, g))
 	}
-	slices.Sort(here)
-	slices.Sort(there)
-	in, plugin := here[len(here)/2].Seconds()*1e3, there[len(there)/2].Seconds()*1e3
-	b.ReportMetric(in, "in-process-ms")
-	b.ReportMetric(plugin, "plugin-ms")
-	b.ReportMetric(plugin-in, "over-ms")
-	b.ReportMetric((there[0]-here[0]).Seconds()*1e3, "least-over-ms")
+
+	slices.Sort(inProcess)
+	slices.Sort(asPlugin)
+	inProcessMedian := inProcess[len(inProcess)/2].Seconds() * 1e3
+	pluginMedian := asPlugin[len(asPlugin)/2].Seconds() * 1e3
+	b.ReportMetric(inProcessMedian, "in-process-ms")
+	b.ReportMetric(pluginMedian, "plugin-ms")
+	b.ReportMetric(pluginMedian-inProcessMedian, "over-ms")
+	b.ReportMetric((asPlugin[0]-inProcess[0]).Seconds()*1e3, "least-over-ms")
 }
 
 func timed(b *testing.B, a strategy.Assignor, g *strategy.Group) time.Duration {
 	began := time.Now()
 	answer, err := a.Assign(b.Context(), g)
 	took := time.Since(began)
+
 	if err == nil && len(answer.Members) != len(g.Members) {
-		err = fmt.Errorf("%d members in the answer", len(answer.Members))
+		err = fmt.Errorf("the assignment has %d members, want %d", len(answer.Members), len(g.Members))
 	}
 	if err != nil {
 		b.Fatal(err)

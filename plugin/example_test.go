@@ -27,6 +27,7 @@ func Example() {
 		plugin.Serve(sticky.Assignor{})
 		return
 	}
+
 	dir, err := os.MkdirTemp("", "plugins")
 	if err != nil {
 		panic(err)
@@ -45,11 +46,13 @@ func Example() {
 		panic(err)
 	}
 	defer catalog.Close()
-	a, err := catalog.Load("sticky") // returns a strategy.Assignor, which can be used in consumer.Config
+	// The result is a strategy.Assignor, which can be used in consumer.Config.
+	assignor, err := catalog.Load("sticky")
 	if err != nil {
 		panic(err)
 	}
-	answer, err := a.Assign(context.Background(), &strategy.Group{
+
+	answer, err := assignor.Assign(context.Background(), &strategy.Group{
 		Topics:  []strategy.Topic{{Name: "orders", Partitions: 4}},
 		Members: []strategy.Member{{ID: "a", Topics: []string{"orders"}}, {ID: "b", Topics: []string{"orders"}}},
 	})
@@ -71,6 +74,7 @@ func installSelf(cfg plugin.Config, path string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := os.WriteFile(path, program, 0o700); err != nil {
 		return err
 	}
@@ -78,6 +82,7 @@ func installSelf(cfg plugin.Config, path string) error {
 	if err != nil {
 		return err
 	}
+
 	var lock plugin.Lock
 	lock.Add(locked)
 	return lock.Write(cfg.Lock)

@@ -50,7 +50,7 @@ func useFakes(t *testing.T, a *Assignor, main fakeMain) *fakeSystem {
 	t.Cleanup(func() {
 		_ = a.Close()
 		if n := s.running(); n > 0 {
-			t.Errorf("%d processes outlive Close", n)
+			t.Errorf("%d processes run after Close, want 0", n)
 		}
 		time.Sleep(2 * time.Hour) // an exit does not wake a sleeping assignor
 	})
@@ -61,9 +61,11 @@ func (s *fakeSystem) start(l *launch, ctx context.Context) (*process, error) {
 	f := &fakeProcess{runner: newRunner(l.path, "fake", 0, l.out), started: time.Now()}
 	f.runner.killGroup = func(int) { f.exit("signal: killed") }
 	f.runner.began(math.MaxInt32, f) // no real process has this PID
+
 	s.mu.Lock()
 	s.processes = append(s.processes, f)
 	s.mu.Unlock()
+
 	p := &process{
 		client: newClient(f), out: l.out, runner: f.runner,
 		host: goplugin.NewClient(&goplugin.ClientConfig{}),
@@ -145,6 +147,7 @@ func (p *fakeProcess) Invoke(ctx context.Context, _ string, request, response an
 		result, err = p.handle(ctx, request)
 		done <- err
 	}()
+
 	select {
 	case <-ctx.Done():
 		return status.FromContextError(ctx.Err()).Err()
@@ -203,6 +206,7 @@ func followsScript(p *fakeProcess) strategy.Assignor {
 	if err != nil {
 		panic(err)
 	}
+
 	switch a.fault {
 	case "crash at start":
 		return exitsAtStart(p)

@@ -23,40 +23,50 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A stage is the fixture for process tests: a log, a socket folder and a
+// A fixture holds what process tests share: a log, a socket folder and a
 // baseline for leak checks.
-type stage struct {
-	log    *logBook
+type fixture struct {
+	log    *logRecorder
 	dir    string // appears in the environment of every plugin process
 	before goleak.Option
 }
 
-func newStage(t testing.TB) *stage {
+func newFixture(t testing.TB) *fixture {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ak") // t.TempDir is too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	return &stage{log: &logBook{}, dir: dir, before: goleak.IgnoreCurrent()}
+	return &fixture{log: &logRecorder{}, dir: dir, before: goleak.IgnoreCurrent()}
 }
 
 // plugin returns the named test plugin without starting it. The plugin must
 // describe itself as the sticky assignor.
-func (s *stage) plugin(t testing.TB, cfg Config, name string) *Assignor {
+func (f *fixture) plugin(t testing.TB, cfg Config, name string) *Assignor {
 	t.Helper()
-	cfg.Logger = slog.New(slog.NewTextHandler(s.log, nil))
+	cfg.Logger = slog.New(slog.NewTextHandler(f.log, nil))
 	cfg.CallTimeout = cmp.Or(cfg.CallTimeout, patience)
 	cfg = cfg.withDefaults()
 	if raceEnabled {
 		cfg.Memory = 0 // the race detector needs more memory than a limit would allow
 	}
+
 	path, sum := starter(t, name)
-	expected := description{name: "sticky", version: "0.0.0", onAssignment: name == "remembering", userData: name == "remembering" || name == "datapanics"}
+	expected := description{
+		name:         "sticky",
+		version:      "0.0.0",
+		onAssignment: name == "remembering",
+		userData:     name == "remembering" || name == "datapanics",
+	}
 	sup := newSupervisor(name, cfg.Logger.With("plugin", name), &image{
-		cfg: cfg, private: &private{path: s.dir}, path: path, copied: path, sum: sum, described: &expected,
+		cfg: cfg, private: &private{path: f.dir}, path: path, copied: path, sum: sum, described: &expected,
 	})
-	a := newAssignor(sup, expected, cfg, func() error { sup.close(); return nil })
+
+	a := newAssignor(sup, expected, cfg, func() error {
+		sup.close()
+		return nil
+	})
 	t.Cleanup(func() { _ = a.Close() })
 	return a
 }
@@ -81,28 +91,29 @@ func starter(t testing.TB, name string) (path string, sum []byte) {
 	return path, hash[:]
 }
 
-// gone fails the test if plugins have leaked processes, sockets or goroutines.
-func (s *stage) gone(t testing.TB) {
+// checkNoLeaks fails the test if plugins have leaked processes, sockets or
+// goroutines.
+func (f *fixture) checkNoLeaks(t testing.TB) {
 	t.Helper()
-	eventually(t, "processes are left", func() []string { return marked(s.dir) })
-	eventually(t, "children are left", children)
-	eventually(t, "sockets are left", func() []string {
-		left, _ := filepath.Glob(filepath.Join(s.dir, "*"))
+	awaitNone(t, "plugin processes", func() []string { return marked(f.dir) })
+	awaitNone(t, "child processes", children)
+	awaitNone(t, "sockets", func() []string {
+		left, _ := filepath.Glob(filepath.Join(f.dir, "*"))
 		return left
 	})
-	goleak.VerifyNone(t, s.before)
+	goleak.VerifyNone(t, f.before)
 }
 
-// eventually waits until the given function returns an empty list.
-func eventually(t testing.TB, what string, left func() []string) {
+// awaitNone waits until the given function returns an empty list.
+func awaitNone(t testing.TB, what string, left func() []string) {
 	t.Helper()
-	var is []string
+	var got []string
 	empty := func() bool {
-		is = left()
-		return len(is) == 0
+		got = left()
+		return len(got) == 0
 	}
 	if !poll.Within(20*time.Second, 5*time.Millisecond, empty) {
-		t.Fatalf("%s: %q", what, is)
+		t.Fatalf("%s = %q, want none", what, got)
 	}
 }
 
@@ -137,22 +148,22 @@ func pid(t testing.TB, a *Assignor) int {
 	a.supervisor.mu.Lock()
 	defer a.supervisor.mu.Unlock()
 	if a.supervisor.image.current == nil {
-		t.Fatal("the plugin does not run")
+		t.Fatal("the plugin has no process, want a running one")
 	}
 	n, _ := strconv.Atoi(a.supervisor.image.current.runner.ID())
 	return n
 }
 
-// The type "second" is the fallback assignor in tests. Its assignment differs
-// from the sticky assignor's.
-type second struct{ roundrobin.Assignor }
+// allToFirst is the fallback assignor in tests. It assigns every partition to
+// the first member, so its assignment differs from the sticky assignor's.
+type allToFirst struct{ roundrobin.Assignor }
 
-func (second) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (allToFirst) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	owners := make([]int32, t.Len()) // assigns every partition to the first member
+	owners := make([]int32, t.Len())
 	return t.Assignment(owners), nil
 }
 

@@ -18,67 +18,131 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// These plugins fail before they are ready.
 func init() {
 	maps.Copy(faulty, map[string]func(){
-		"exits":     func() { fmt.Fprintln(os.Stderr, "the cause"); os.Exit(3) },
-		"panics":    func() { panic("the cause") },
-		"stack":     func() { deep(200) },
-		"stops":     func() { fmt.Fprintln(os.Stderr, "the cause"); stop(); time.Sleep(time.Hour) },
-		"sleeps":    func() { fmt.Fprintln(os.Stderr, "the cause"); time.Sleep(time.Hour) },
-		"garbage":   func() { fmt.Println("the cause\x00\xff\x1b[31m|1|2|3"); os.Exit(0) },
-		"mute":      func() { fmt.Fprintln(os.Stderr, "the cause"); _ = os.Stdout.Close(); time.Sleep(time.Hour) },
-		"version":   func() { fmt.Fprintln(os.Stderr, "the cause"); shake(2, "unix", "x", "") },
-		"elsewhere": func() { fmt.Fprintln(os.Stderr, "the cause"); shake(1, "unix", "/tmp/elsewhere", "") },
-		"tcp":       func() { fmt.Fprintln(os.Stderr, "the cause"); shake(1, "tcp", "127.0.0.1:1", "") },
-		"netrpc":    func() { fmt.Printf("1|1|unix|%s|netrpc|\n", inSocketDir("s")); time.Sleep(time.Hour) },
-		"nothing":   func() { fmt.Fprintln(os.Stderr, "the cause"); shake(1, "unix", inSocketDir("none"), "") },
-		"badcert": func() {
-			fmt.Fprintln(os.Stderr, "the cause")
-			shake(1, "unix", inSocketDir("s"), strings.Repeat("QUJD", 40))
+		"exits":  func() { exitWithCause(3) },
+		"panics": func() { panic("the cause") },
+		"stack":  func() { deep(200) },
+		"stops":  stopWithCause,
+		"sleeps": func() {
+			printCause()
+			time.Sleep(time.Hour)
 		},
-		"printslong": func() { fmt.Print(strings.Repeat("long ", 5000)); Serve(sticky.Assignor{}) },
+		"garbage": func() {
+			fmt.Println("the cause\x00\xff\x1b[31m|1|2|3")
+			os.Exit(0)
+		},
+		"mute": func() {
+			printCause()
+			_ = os.Stdout.Close()
+			time.Sleep(time.Hour)
+		},
+		"version":   func() { printHandshake(2, "unix", "x", "") },
+		"elsewhere": func() { printHandshake(1, "unix", "/tmp/elsewhere", "") },
+		"tcp":       func() { printHandshake(1, "tcp", "127.0.0.1:1", "") },
+		"nothing":   func() { printHandshake(1, "unix", inSocketDir("none"), "") },
+		"badcert":   func() { printHandshake(1, "unix", inSocketDir("s"), strings.Repeat("QUJD", 40)) },
+		"netrpc": func() {
+			fmt.Printf("1|1|unix|%s|netrpc|\n", inSocketDir("s"))
+			time.Sleep(time.Hour)
+		},
+		"renamed":    func() { Serve(named{"another", sticky.Assignor{}}) },
+		"unnamed":    func() { Serve(named{"", sticky.Assignor{}}) },
+		"namepanics": func() { Serve(namePanics{}) },
+		"forkearly": func() {
+			child(true)
+			child(false)
+			exitWithCause(6)
+		},
+	})
+}
 
-		"callexits":  inCall(func(context.Context) { fmt.Fprintln(os.Stderr, "the cause"); os.Exit(4) }),
-		"callpanics": inCall(func(context.Context) { go panic("the cause"); time.Sleep(time.Hour) }),
-		"callstack":  inCall(func(context.Context) { go deep(200); time.Sleep(time.Hour) }),
-		"callstops":  inCall(func(context.Context) { fmt.Fprintln(os.Stderr, "the cause"); stop(); time.Sleep(time.Hour) }),
+// These plugins fail in a call or after it.
+func init() {
+	maps.Copy(faulty, map[string]func(){
+		"callexits":  inCall(func(context.Context) { exitWithCause(4) }),
+		"callstops":  inCall(func(context.Context) { stopWithCause() }),
+		"recovered":  inCall(func(context.Context) { panic("the cause") }),
+		"allocates":  inCall(func(context.Context) { allocate() }),
+		"datapanics": func() { Serve(dataPanics{}) },
+		"between":    between,
+		"callpanics": inCall(func(context.Context) {
+			go panic("the cause")
+			time.Sleep(time.Hour)
+		}),
+		"callstack": inCall(func(context.Context) {
+			go deep(200)
+			time.Sleep(time.Hour)
+		}),
 		"loops": inCall(func(context.Context) {
-			fmt.Fprintln(os.Stderr, "the cause")
+			printCause()
 			for i := 0; ; i++ {
 				_ = i
 			}
 		}),
-		"listens":     inCall(func(ctx context.Context) { fmt.Fprintln(os.Stderr, "the cause"); <-ctx.Done() }),
-		"recovered":   inCall(func(context.Context) { panic("the cause") }),
-		"floods":      inCall(func(context.Context) { flood() }),
-		"between":     between,
-		"allocates":   inCall(func(context.Context) { allocate() }),
-		"renamed":     func() { Serve(named{"another", sticky.Assignor{}}) },
-		"unnamed":     func() { Serve(named{"", sticky.Assignor{}}) },
-		"namepanics":  func() { Serve(namePanics{}) },
-		"datapanics":  func() { Serve(dataPanics{}) },
-		"forks":       inCall(func(context.Context) { child(false); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(5) }),
-		"forkssid":    inCall(func(context.Context) { child(true); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(5) }),
-		"forkearly":   func() { child(true); child(false); fmt.Fprintln(os.Stderr, "the cause"); os.Exit(6) },
-		"parent":      func() { child(true); child(false); Serve(sticky.Assignor{}) },
-		"child":       func() { time.Sleep(time.Hour) },
-		"busy":        func() { Serve(busy{}) },
-		"slowstart":   func() { awaitGate(); Serve(sticky.Assignor{}) },
-		"remembering": func() { Serve(&remembering{}) },
-		"logs":        inCall(func(context.Context) { logs() }),
-		"doomedhost":  playDoomedHost,
+		"listens": inCall(func(ctx context.Context) {
+			printCause()
+			<-ctx.Done()
+		}),
+		"forks": inCall(func(context.Context) {
+			child(false)
+			exitWithCause(5)
+		}),
+		"forkssid": inCall(func(context.Context) {
+			child(true)
+			exitWithCause(5)
+		}),
 	})
 }
 
-// shake prints a handshake and keeps running.
-func shake(version int, network, address, certificate string) {
+// These programs do not fail by themselves.
+func init() {
+	maps.Copy(faulty, map[string]func(){
+		"floods":      inCall(func(context.Context) { flood() }),
+		"logs":        inCall(func(context.Context) { logs() }),
+		"busy":        func() { Serve(busy{}) },
+		"remembering": func() { Serve(&remembering{}) },
+		"child":       func() { time.Sleep(time.Hour) },
+		"killedhost":  playKilledHost,
+		"printslong": func() {
+			fmt.Print(strings.Repeat("long ", 5000))
+			Serve(sticky.Assignor{})
+		},
+		"parent": func() {
+			child(true)
+			child(false)
+			Serve(sticky.Assignor{})
+		},
+		"slowstart": func() {
+			awaitGate()
+			Serve(sticky.Assignor{})
+		},
+	})
+}
+
+// printCause writes the line that tests expect in the host's error and log.
+func printCause() { fmt.Fprintln(os.Stderr, "the cause") }
+
+func exitWithCause(status int) {
+	printCause()
+	os.Exit(status)
+}
+
+func stopWithCause() {
+	printCause()
+	_ = syscall.Kill(os.Getpid(), syscall.SIGSTOP)
+	time.Sleep(time.Hour)
+}
+
+// printHandshake prints the cause and a handshake, and keeps running.
+func printHandshake(version int, network, address, certificate string) {
+	printCause()
 	fmt.Printf("1|%d|%s|%s|grpc|%s\n", version, network, address, certificate)
 	time.Sleep(time.Hour)
 }
 
 func inSocketDir(name string) string { return os.Getenv("PLUGIN_UNIX_SOCKET_DIR") + "/" + name }
-
-func stop() { _ = syscall.Kill(os.Getpid(), syscall.SIGSTOP) }
 
 // deep panics with a stack trace that is longer than the output that the host
 // keeps.
@@ -114,6 +178,7 @@ func child(session bool) {
 	if err != nil {
 		panic(err)
 	}
+
 	cmd := exec.Command(self)
 	cmd.Args[0] = FilePrefix + "child"
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
@@ -135,8 +200,7 @@ func between() {
 	Serve(hooked{before: func(context.Context) {
 		go func() {
 			awaitGate()
-			fmt.Fprintln(os.Stderr, "the cause")
-			os.Exit(7)
+			exitWithCause(7)
 		}()
 	}})
 }

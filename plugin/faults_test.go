@@ -99,11 +99,11 @@ var faultTable = map[string]fault{
 	"answer that does not end": {plugin: "rawslow", expires: callTimeout, hung: "responding", want: ErrUnresponsive,
 		cause: "did not respond in time"},
 	"long error": {plugin: "rawstatus", cause: "(512000 bytes)", tail: "xxxx"},
-	"killed between calls": {plugin: "sticky", between: killed, answers: true,
+	"killed between calls": {plugin: "sticky", between: killBetweenCalls, answers: true,
 		cause: "it exited: signal: killed", tail: "plugin=sticky"},
-	"crash between calls": {plugin: "between", between: ended, answers: true,
+	"crash between calls": {plugin: "between", between: letExit, answers: true,
 		cause: "it exited: exit status 7"},
-	"stopped before a call": {plugin: "sticky", between: stopped, expires: callTimeout,
+	"stopped before a call": {plugin: "sticky", between: suspend, expires: callTimeout,
 		want: ErrUnresponsive, cause: "did not respond in time", tail: "sticky"},
 	"prints before the handshake":      {plugin: "prints", answers: true, quiet: true},
 	"prints much before the handshake": {plugin: "printslong", answers: true, quiet: true},
@@ -124,25 +124,25 @@ var faultTable = map[string]fault{
 	},
 }
 
-func killed(t *testing.T, a *Assignor) {
+func killBetweenCalls(t *testing.T, a *Assignor) {
 	before := a.Stats()
 	_ = syscall.Kill(pid(t, a), syscall.SIGKILL)
 	awaitFailure(t, a, before)
 }
 
-func stopped(t *testing.T, a *Assignor) {
+func suspend(t *testing.T, a *Assignor) {
 	_ = syscall.Kill(pid(t, a), syscall.SIGSTOP)
 	waitStopped(t, strconv.Itoa(pid(t, a)))
 }
 
-// ended lets the plugin exit, and waits until the host has detected the exit.
-func ended(t *testing.T, a *Assignor) {
+// letExit lets the plugin exit, and waits until the host has detected the exit.
+func letExit(t *testing.T, a *Assignor) {
 	openGate(t, a)
 	awaitFailure(t, a, Stats{})
 }
 
 func awaitFailure(t *testing.T, a *Assignor, before Stats) {
-	eventually(t, "the plugin runs on", func() []string {
+	awaitNone(t, "plugins without a new failure", func() []string {
 		if a.Stats().Failures == before.Failures {
 			return []string{"running"}
 		}
@@ -154,6 +154,7 @@ func TestFaults(t *testing.T) {
 	tune.Slow(t)
 	linuxOnly(t)
 	t.Parallel()
+
 	for name, f := range faultTable {
 		t.Run(name, func(t *testing.T) {
 			if f.memory != 0 {
@@ -162,6 +163,7 @@ func TestFaults(t *testing.T) {
 			if ranInSubprocess(t) {
 				return
 			}
+
 			if strings.HasPrefix(f.cause, "it exited") {
 				exitTime = patience // a busy machine reports the exit status late
 			}
@@ -173,61 +175,71 @@ func TestFaults(t *testing.T) {
 // checkFault calls a plugin that has a fallback, and checks the result and
 // cleanup.
 func checkFault(t *testing.T, f fault) {
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience, Memory: f.memory}, f.plugin)
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience, Memory: f.memory}, f.plugin)
 	var failures []strategy.Failure
-	assignor := &strategy.FallbackAssignor{
-		First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: a.supervisor.log,
+	chain := &strategy.FallbackAssignor{
+		First: assignor, Then: []strategy.Assignor{allToFirst{}}, Timeout: patience, Logger: assignor.supervisor.log,
 		OnFailure: func(x strategy.Failure) { failures = append(failures, x) },
 	}
+
 	g := smallGroup()
 	if f.expires == callTimeout && f.plugin != "stops" {
-		warm(t, a)
+		startPlugin(t, assignor)
 	}
 	if f.between != nil {
-		if _, err := assignor.Assign(context.Background(), g); err != nil || len(failures) > 0 {
-			t.Fatal("the first answer:", err, failures)
+		if _, err := chain.Assign(context.Background(), g); err != nil || len(failures) > 0 {
+			t.Fatalf("first Assign = %v with the failures %v, want nil and none", err, failures)
 		}
-		f.between(t, a)
+		f.between(t, assignor)
 	}
+
 	deadline := newManualDeadline()
 	switch f.expires {
 	case callTimeout:
-		assignor.First = withContext{a, deadline}
+		chain.First = withContext{assignor, deadline}
 	case startTimeout:
-		a.supervisor.startProcess = func(l *launch, _ context.Context) (*process, error) { return l.start(deadline) }
+		assignor.supervisor.startProcess = func(l *launch, _ context.Context) (*process, error) {
+			return l.start(deadline)
+		}
 	}
+
 	var got strategy.Assignment
 	var err error
 	var calling sync.WaitGroup
-	calling.Go(func() { got, err = assignor.Assign(context.Background(), g) })
+	calling.Go(func() { got, err = chain.Assign(context.Background(), g) })
 	if f.expires != 0 {
-		until(t, "the plugin hangs", func() bool { return inFlight(a, 1) && strings.Contains(lastOutput(a), f.hung) })
+		until(t, "the plugin hangs", func() bool {
+			return inFlight(assignor, 1) && strings.Contains(lastOutput(assignor), f.hung)
+		})
 		deadline.expire()
 	}
 	calling.Wait()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("Assign with a fallback = %v, want nil", err)
 	}
-	by := strategy.Assignor(second{})
+
+	by := strategy.Assignor(allToFirst{})
 	if f.answers {
 		by = sticky.Assignor{}
 	}
 	if want, _ := by.Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
-		t.Errorf("the answer is %v, and that of the right assignor %v", got, want)
+		t.Errorf("Assign = %v, want %v, as from %T", got, want, by)
 	}
 	if f.want != nil && (len(failures) != 1 || !errors.Is(failures[0].Err, f.want)) {
-		t.Errorf("failures %v, want one that is %v", failures, f.want)
+		t.Errorf("failures = %v, want one that is %v", failures, f.want)
 	}
-	if err := a.Close(); err != nil {
-		t.Error(err)
+
+	if err := assignor.Close(); err != nil {
+		t.Errorf("Close = %v, want nil", err)
 	}
-	s.gone(t)
-	checkAlarms(t, f, s.log)
+	fixture.checkNoLeaks(t)
+	checkWarnings(t, f, fixture.log)
 }
 
-// warm starts a plugin, so that its startup does not count toward a call.
-func warm(t *testing.T, a *Assignor) {
+// startPlugin starts a plugin, so that its startup does not count toward a
+// call.
+func startPlugin(t *testing.T, a *Assignor) {
 	p, err := a.supervisor.acquire(context.Background())
 	if err != nil {
 		t.Fatal(err)
@@ -235,31 +247,36 @@ func warm(t *testing.T, a *Assignor) {
 	a.supervisor.release(p)
 }
 
-// checkAlarms expects one log line with the cause and the plugin's last output.
-func checkAlarms(t *testing.T, f fault, log *logBook) {
+// checkWarnings expects one log line with the cause and the plugin's last
+// output.
+func checkWarnings(t *testing.T, f fault, log *logRecorder) {
 	t.Helper()
 	f.tail = cmp.Or(f.tail, "the cause")
-	alarms := log.alarms()
+	warnings := log.warnings()
 	if f.expires == callTimeout { // a call cannot end ahead of a manual deadline
-		alarms = slices.DeleteFunc(alarms, func(l string) bool { return strings.Contains(l, "the caller's deadline") })
+		warnings = slices.DeleteFunc(warnings, func(l string) bool {
+			return strings.Contains(l, "the caller's deadline")
+		})
 	}
-	if f.plugin == "floods" && len(alarms) > 1 {
-		alarms = alarms[:1] // the warning repeats if the output lasts more than a second
+	if f.plugin == "floods" && len(warnings) > 1 {
+		warnings = warnings[:1] // the warning repeats if the output lasts more than a second
 	}
+
 	want := 1
 	if f.quiet {
 		want = 0
 	}
-	if len(alarms) != want {
-		t.Errorf("%d lines of level Warn and above, want %d:\n%s", len(alarms), want, strings.Join(alarms, "\n"))
+	if len(warnings) != want {
+		t.Errorf("%d lines of level Warn and above, want %d:\n%s", len(warnings), want, strings.Join(warnings, "\n"))
 		return
 	}
-	for _, l := range alarms {
+
+	for _, l := range warnings {
 		if !strings.Contains(l, f.cause) || !strings.Contains(l, f.tail) {
 			t.Errorf("the log says %s\nwant %q and %q in it", l, f.cause, f.tail)
 		}
 		if len(l) > 4<<10 {
-			t.Errorf("a log line has %d bytes", len(l))
+			t.Errorf("a log line has %d bytes, want at most 4 KiB", len(l))
 		}
 	}
 }

@@ -24,6 +24,7 @@ type collected struct{ sticky.Assignor }
 func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	a, err := c.Assignor.Assign(ctx, g)
 	before := collectedAt()
+
 	much := make([]byte, 2*garbage)
 	for range 100 { // the setting is updated asynchronously
 		runtime.GC()
@@ -32,6 +33,7 @@ func (c collected) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	a.Stopped = fmt.Sprintf("%d, %d of %d, %d MiB", before, collectedAt(), len(much), debug.SetMemoryLimit(-1)>>20)
 	runtime.KeepAlive(much)
 	return a, err
@@ -46,48 +48,64 @@ func collectedAt() uint64 {
 
 // A plugin runs the garbage collector rarely while its heap is small, and at
 // Go's default rate once its heap is large.
-func TestGarbageWaits(t *testing.T) {
+func TestPluginCollectsRarelyWhileHeapIsSmall(t *testing.T) {
 	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return
 	}
-	for _, c := range []struct {
+
+	tests := []struct {
 		name        string
 		memory      int64
 		environment map[string]string
 		says        string
 	}{
-		{"default", 0, nil, "800, 100 of 67108864, 1536 MiB"},
-		{"no limit", -1, nil, "800, 100 of 67108864, 8796093022207 MiB"},
-		{"set", 0, map[string]string{"GOGC": "70", "GOMEMLIMIT": "1GiB"}, "70, 70 of 67108864, 1024 MiB"},
-	} {
+		{name: "default", says: "800, 100 of 67108864, 1536 MiB"},
+		{name: "no limit", memory: -1, says: "800, 100 of 67108864, 8796093022207 MiB"},
+		{
+			name:        "set",
+			environment: map[string]string{"GOGC": "70", "GOMEMLIMIT": "1GiB"},
+			says:        "70, 70 of 67108864, 1024 MiB",
+		},
+	}
+
+	for _, c := range tests {
 		t.Run(c.name, func(t *testing.T) {
 			var names []string
 			for name, value := range c.environment {
 				t.Setenv(name, value)
 				names = append(names, name)
 			}
-			cfg := Config{Private: t.TempDir(), CallTimeout: time.Minute, StartTimeout: time.Minute, Memory: c.memory, Logger: slog.New(slog.DiscardHandler)}
-			a, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "collected"), names...)
+			cfg := Config{
+				Private:      t.TempDir(),
+				CallTimeout:  time.Minute,
+				StartTimeout: time.Minute,
+				Memory:       c.memory,
+				Logger:       slog.New(slog.DiscardHandler),
+			}
+			assignor, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "collected"), names...)
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer a.Close()
-			answer, err := a.Assign(t.Context(), testGroups()[0])
-			if err != nil || answer.Stopped != c.says {
-				t.Errorf("%q, %v, want %q", answer.Stopped, err, c.says)
+			defer assignor.Close()
+
+			got, err := assignor.Assign(t.Context(), testGroups()[0])
+
+			if err != nil || got.Stopped != c.says {
+				t.Errorf("the plugin's GC settings = %q, %v, want %q", got.Stopped, err, c.says)
 			}
 		})
 	}
 }
 
 func TestLatePercent(t *testing.T) {
-	for _, c := range []struct {
-		live    uint64
-		percent int
-	}{{0, 800}, {1 << 20, 800}, {4 << 20, 800}, {8 << 20, 400}, {32 << 20, 100}, {1 << 30, 100}, {1 << 50, 100}} {
-		if got := latePercent(c.live); got != c.percent {
-			t.Errorf("%d bytes: %d %%, want %d", c.live, got, c.percent)
+	percents := map[uint64]int{ // by live bytes
+		0: 800, 1 << 20: 800, 4 << 20: 800, 8 << 20: 400, 32 << 20: 100, 1 << 30: 100, 1 << 50: 100,
+	}
+
+	for live, want := range percents {
+		if got := latePercent(live); got != want {
+			t.Errorf("latePercent(%d) = %d, want %d", live, got, want)
 		}
 	}
 }

@@ -34,6 +34,7 @@ func TestUserDataWaitsForOnlyOneFailingStart(t *testing.T) {
 	watched(t, "hang", func(h *watchedHost) {
 		useFakes(h.t, h.plugin, hangsAtStart)
 		h.plugin.timeouts.notice = time.Second
+
 		for _, want := range []time.Duration{h.cfg.withDefaults().StartTimeout, h.plugin.timeouts.notice} {
 			began := time.Now()
 			_, err := policy.StartForUserData(h.t.Context(), h.chain)
@@ -49,27 +50,34 @@ func TestUserDataWaitsForOnlyOneFailingStart(t *testing.T) {
 
 func TestHooksOutlastASlowRestart(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{StartTimeout: 5 * time.Second, NoticeTimeout: time.Second}, "remembering")
-		system := useFakes(t, a, func(*fakeProcess) strategy.Assignor {
+		assignor := newFixture(t).plugin(t, Config{
+			StartTimeout: 5 * time.Second, NoticeTimeout: time.Second,
+		}, "remembering")
+		system := useFakes(t, assignor, func(*fakeProcess) strategy.Assignor {
 			time.Sleep(3 * time.Second)
 			return slowData{&remembering{}}
 		})
-		warm(t, a)
+		startPlugin(t, assignor)
 		kill := func() {
 			all := system.all()
 			all[len(all)-1].exit("signal: killed")
 		}
-		kill()
-		a.OnAssignment(strategy.Received{Generation: 1})
-		a.OnAssignment(strategy.Received{Generation: 2, Group: "600ms"})
-		wantUserData(t, a, "1 2")
-		kill()
-		wantUserData(t, a, "2")
-		wantUserData(t, a, "2")
 
-		a.OnAssignment(strategy.Received{Generation: 3, Group: "1h"}) // it hangs, and so is not repeated
+		// The calls wait for the restart, which takes longer than NoticeTimeout.
+		kill()
+		assignor.OnAssignment(strategy.Received{Generation: 1})
+		assignor.OnAssignment(strategy.Received{Generation: 2, Group: "600ms"})
+		wantUserData(t, assignor, "1 2")
+
+		// A new process is told the latest assignment again, and only once.
+		kill()
+		wantUserData(t, assignor, "2")
+		wantUserData(t, assignor, "2")
+
+		// A call that hangs is not repeated.
+		assignor.OnAssignment(strategy.Received{Generation: 3, Group: "1h"})
 		time.Sleep(time.Minute)
-		wantUserData(t, a, "")
+		wantUserData(t, assignor, "")
 	})
 }
 
@@ -95,7 +103,9 @@ func forEachLateHook(t *testing.T, main fakeMain, test func(t *testing.T, a *Ass
 	} {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
-				a := newStage(t).plugin(t, Config{NoticeTimeout: time.Second, CallTimeout: time.Second}, "remembering")
+				a := newFixture(t).plugin(t, Config{
+					NoticeTimeout: time.Second, CallTimeout: time.Second,
+				}, "remembering")
 				useFakes(t, a, func(p *fakeProcess) strategy.Assignor { return lateHooks{main(p)} })
 				if err := a.Start(t.Context()); err != nil {
 					t.Fatal(err)
@@ -175,9 +185,9 @@ func (c crashingData) UserData([]string) ([]byte, error) {
 
 func TestCrashesInAHookBackOff(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{}, "remembering")
+		a := newFixture(t).plugin(t, Config{}, "remembering")
 		useFakes(t, a, func(p *fakeProcess) strategy.Assignor { return crashingData{&remembering{}, p} })
-		warm(t, a)
+		startPlugin(t, a)
 
 		if _, err := a.UserData(nil); !errors.Is(err, ErrCrashed) {
 			t.Errorf("UserData: got %v, want %v", err, ErrCrashed)
@@ -188,13 +198,15 @@ func TestCrashesInAHookBackOff(t *testing.T) {
 	})
 }
 
-func TestAnotherVersionHearsNoOldAssignment(t *testing.T) {
+func TestNewVersionIsNotToldTheOldAssignment(t *testing.T) {
 	watched(t, "leader", func(h *watchedHost) {
 		h.wantRound("pci", 0)
 		h.plugin.OnAssignment(strategy.Received{})
 		wantUserData(h.t, h.plugin, "pci after 1")
+
 		h.upgrade("2", "web", time.Minute)
 		wantUserData(h.t, h.plugin, "web after 0")
+
 		version, err := policy.StartForUserData(h.t.Context(), h.chain)
 		if err != nil || !strings.HasPrefix(version, "2@") {
 			h.t.Errorf("the supplier is %q, %v, want version 2", version, err)
@@ -204,19 +216,22 @@ func TestAnotherVersionHearsNoOldAssignment(t *testing.T) {
 
 func TestPluginOutlastsSIGTERM(t *testing.T) {
 	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "remembering")
-	warm(t, a)
-	if err := syscall.Kill(pid(t, a), syscall.SIGTERM); err != nil {
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "remembering")
+	startPlugin(t, assignor)
+
+	if err := syscall.Kill(pid(t, assignor), syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	err := ask(a)
-	if starts := a.Stats().Starts; err != nil || starts != 1 {
+	err := ask(assignor)
+
+	if starts := assignor.Stats().Starts; err != nil || starts != 1 {
 		t.Errorf("Assign = %v after %d starts, want nil from the first process", err, starts)
 	}
-	_ = a.Close()
-	if alarms := s.log.alarms(); len(alarms) > 0 {
-		t.Errorf("logged %q, want a quiet stop", alarms)
+
+	_ = assignor.Close()
+	if warnings := fixture.log.warnings(); len(warnings) > 0 {
+		t.Errorf("logged %q, want a quiet stop", warnings)
 	}
-	s.gone(t)
+	fixture.checkNoLeaks(t)
 }

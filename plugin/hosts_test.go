@@ -20,15 +20,15 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// Environment variables for playDoomedHost.
+// Environment variables for playKilledHost.
 const (
 	hostPlugin  = "ASSIGNKIT_TEST_PLUGIN"
 	hostPrivate = "ASSIGNKIT_TEST_PRIVATE"
 )
 
-// playDoomedHost starts a plugin, prints its PID, calls it and waits to be
+// playKilledHost starts a plugin, prints its PID, calls it and waits to be
 // killed.
-func playDoomedHost() {
+func playKilledHost() {
 	a, err := Unlocked(context.Background(), Config{
 		StartTimeout: patience, Private: os.Getenv(hostPrivate), CallTimeout: time.Hour,
 		Logger: slog.New(slog.DiscardHandler), Memory: -1,
@@ -37,17 +37,19 @@ func playDoomedHost() {
 		fmt.Println("error:", err)
 		os.Exit(1)
 	}
+
 	fmt.Println(a.supervisor.image.current.runner.ID())
 	_, _ = a.Assign(context.Background(), smallGroup())
 	time.Sleep(time.Hour)
 }
 
-func TestHostKilled(t *testing.T) {
+func TestPluginExitsWithKilledHost(t *testing.T) {
 	tune.Slow(t)
 	linuxOnly(t)
 	if ranInSubprocess(t) {
 		return
 	}
+
 	for name, plugin := range map[string]string{
 		"idle": "sticky", "stopped": "callstops", "in an endless loop": "loops", "with children": "parent",
 	} {
@@ -58,8 +60,9 @@ func TestHostKilled(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer func() { _ = os.RemoveAll(dir) }()
+
 			folder := folder(t)
-			host := exec.Command(executable(t, folder, "doomedhost"))
+			host := exec.Command(executable(t, folder, "killedhost"))
 			host.Env = append(os.Environ(), hostPlugin+"="+executable(t, folder, plugin), hostPrivate+"="+dir)
 			host.Stderr = os.Stderr
 			out, err := host.StdoutPipe()
@@ -69,40 +72,46 @@ func TestHostKilled(t *testing.T) {
 			if err := host.Start(); err != nil {
 				t.Fatal(err)
 			}
+
 			line, err := bufio.NewReader(out).ReadString('\n')
 			pid := strings.TrimSpace(line)
 			if err != nil || !alive(pid) {
-				t.Fatalf("the host says %q: %v", line, err)
+				t.Fatalf("the host printed %q, %v, want the PID of a running plugin", line, err)
 			}
 			if plugin == "callstops" {
 				waitStopped(t, pid)
 			}
+
 			if err := host.Process.Signal(syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
 			_ = host.Wait()
-			eventually(t, "the plugin lives on", func() []string {
+			awaitNone(t, "states of the live plugin", func() []string {
 				if alive(pid) {
 					return []string{state(pid)}
 				}
 				return nil
 			})
+
 			left := func() []string {
 				folders, _ := filepath.Glob(filepath.Join(dir, "*"))
 				return folders
 			}
 			if len(left()) != 1 {
-				t.Fatalf("the host has left %q, and its folder was to be there", left())
+				t.Fatalf("the killed host left %q, want its one private folder", left())
 			}
 
-			next, err := Unlocked(context.Background(), Config{Private: dir, Logger: slog.New(slog.DiscardHandler), Memory: -1, StartTimeout: patience}, executable(t, folder, "sticky-next"))
+			// The next host cleans up, even if its own plugin fails to start.
+			cfg := Config{Private: dir, Logger: slog.New(slog.DiscardHandler), Memory: -1, StartTimeout: patience}
+			next, err := Unlocked(context.Background(), cfg, executable(t, folder, "sticky-next"))
 			if err == nil {
-				t.Fatal("nobody plays the next", next.Close())
+				_ = next.Close()
+				t.Fatal("Unlocked of an unknown test plugin = nil, want an error")
 			}
 			if folders := left(); len(folders) != 0 {
-				t.Errorf("the next host has left %q", folders)
+				t.Errorf("the next host left %q, want nothing", folders)
 			}
-			eventually(t, "processes are left", func() []string { return marked("PLUGIN_UNIX_SOCKET_DIR=" + dir) })
+			awaitNone(t, "plugin processes", func() []string { return marked("PLUGIN_UNIX_SOCKET_DIR=" + dir) })
 			goleak.VerifyNone(t, before)
 		})
 	}
@@ -111,7 +120,7 @@ func TestHostKilled(t *testing.T) {
 // waitStopped waits until a process has been stopped.
 func waitStopped(t *testing.T, pid string) {
 	t.Helper()
-	eventually(t, "the plugin is not stopped", func() []string {
+	awaitNone(t, "states of the plugin other than stopped", func() []string {
 		if is := state(pid); is != "T" {
 			return []string{is}
 		}
@@ -129,4 +138,7 @@ func state(pid string) string {
 	return after[:1]
 }
 
-func alive(pid string) bool { s := state(pid); return s != "" && s != "Z" && s != "X" }
+func alive(pid string) bool {
+	s := state(pid)
+	return s != "" && s != "Z" && s != "X"
+}

@@ -42,6 +42,7 @@ func (z *zoned) Constraints(_ context.Context, t *strategy.Table) (strategy.Cons
 		z.process.exit("exit status 4")
 	case z.fault == "hang":
 		z.process.hang()
+
 	}
 	eligible := func(m, _ int) bool { return t.Group.Members[m].Labels["zone"] == z.fault }
 	return strategy.Constraints{Eligible: eligible}, nil
@@ -53,8 +54,8 @@ func (z *zoned) UserData([]string) ([]byte, error) {
 	return fmt.Appendf(nil, "%s after %d", z.fault, z.notices.Load()), nil
 }
 
-// A watchedHost is a member with dry runs. Its plugin and its fallback's rules at
-// first admit the zone pci.
+// A watchedHost is a member with dry runs. Its plugin and its fallback's rules
+// at first admit the zone pci.
 type watchedHost struct {
 	t       *testing.T
 	cfg     Config
@@ -75,7 +76,7 @@ func watched(t *testing.T, name string, story func(*watchedHost)) {
 }
 
 func newWatchedHost(t *testing.T) *watchedHost {
-	h := &watchedHost{t: t, cfg: quiet(t, folder(t)), rules: filepath.Join(t.TempDir(), "p.yaml")}
+	h := &watchedHost{t: t, cfg: testConfig(t, folder(t)), rules: filepath.Join(t.TempDir(), "p.yaml")}
 	h.lock("1", "pci")
 	h.editFallback("pci")
 	h.catalog = open(t, h.cfg)
@@ -83,16 +84,19 @@ func newWatchedHost(t *testing.T) *watchedHost {
 	h.system = useFakes(t, h.plugin, func(p *fakeProcess) strategy.Assignor {
 		return &zoned{fakeScripted: followsScript(p).(fakeScripted)}
 	})
+
 	log := slog.New(slog.DiscardHandler)
 	file, err := rules.Open(h.rules, log)
 	h.must(err)
 	h.chain = strategy.Fallback(h.plugin, file)
 	h.chain.Logger = log
+
 	h.watch = policy.NewWatch(h.chain, 10*time.Second, func() *slog.Logger { return log })
 	h.watch.Describe = func(context.Context) (*policy.Description, error) {
 		all := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3}}}
 		return &policy.Description{Group: h.group(), Assigned: all}, nil
 	}
+
 	ctx, stop := context.WithCancel(t.Context())
 	h.stop = stop
 	go h.watch.Run(ctx)
@@ -151,12 +155,14 @@ func (h *watchedHost) wantRound(owner string, failures int) {
 	h.watch.Prepare(h.t.Context(), round)
 	d, err := round.Decide(h.t.Context())
 	h.must(err)
+
 	h.asked.Store(0)
 	h.watch.Assigned(&policy.Lead{
 		Decision:  d,
 		Next:      func(context.Context) *policy.Round { return &policy.Round{Group: d.Next(h.group().Members)} },
 		Rebalance: func(string) { h.asked.Add(1) },
 	})
+
 	if d.Assignment.Count(owner) != 4 || len(d.Failures) != failures {
 		h.t.Fatalf("got %v after the failures %v, want all for %s after %d",
 			d.Assignment.Members, d.Failures, owner, failures)
@@ -182,6 +188,8 @@ func (h *watchedHost) wantAtMost(versions int) {
 	}
 }
 
+// No member is in the zone pcl, so a version that admits only that zone would
+// leave every partition unassigned.
 func TestRejectedUpgradeNeverDecides(t *testing.T) {
 	for fault, failure := range map[string]string{"pcl": "would leave", "crash": "it fails", "hang": "it fails"} {
 		for _, wait := range []time.Duration{0, time.Minute} {
@@ -191,12 +199,17 @@ func TestRejectedUpgradeNeverDecides(t *testing.T) {
 					if role == "follower" {
 						h.watch.Assigned(nil)
 					}
+
 					h.upgrade("2", fault, wait)
+
 					h.wantRound("pci", 0)
+
+					// The kept version restarts from its own copy.
 					h.system.all()[0].exit("signal: killed")
 					time.Sleep(time.Minute)
 					h.wantStatus(false, failure)
 					h.wantRound("pci", 0)
+
 					h.upgrade("3", "web", time.Minute)
 					h.wantStatus(true, "")
 					h.wantRound("web", 0)
@@ -209,42 +222,57 @@ func TestRejectedUpgradeNeverDecides(t *testing.T) {
 
 func TestKeptVersion(t *testing.T) {
 	watched(t, "gets the hooks, and has its state", func(h *watchedHost) {
-		for _, step := range [][2]string{{"pci", "pci after 1"}, {"pcl", "pci after 2"}, {"web", "web after 1"}} {
-			h.upgrade("1", step[0], time.Minute)
+		steps := []struct{ zone, want string }{
+			{zone: "pci", want: "pci after 1"},
+			{zone: "pcl", want: "pci after 2"}, // rejected, so the kept version counts on
+			{zone: "web", want: "web after 1"},
+		}
+
+		for _, step := range steps {
+			h.upgrade("1", step.zone, time.Minute)
 			h.plugin.OnAssignment(strategy.Received{})
-			if got, err := h.plugin.UserData(nil); string(got) != step[1] {
-				h.t.Errorf("UserData = %q, %v; want %q", got, err, step[1])
+			if got, err := h.plugin.UserData(nil); string(got) != step.want {
+				h.t.Errorf("UserData after an upgrade to %s = %q, %v, want %q", step.zone, got, err, step.want)
 			}
 		}
 	})
+
 	watched(t, "does not serve a host without dry runs", func(h *watchedHost) {
 		h.wantRound("pci", 0)
 		h.upgrade("2", "pcl", time.Minute)
 		other := load(h.t, h.catalog, "p")
 		defer func() { h.must(other.Close()) }()
+
 		a, err := other.Assign(h.t.Context(), h.group())
 		h.must(err)
+
 		if data, _ := other.UserData(nil); len(a.Unassigned) != 4 || string(data) != "pcl after 0" {
 			h.t.Errorf("got %+v and the user data %q, want those of the latest version", a, data)
 		}
 	})
+
 	watched(t, "ends with its host", func(h *watchedHost) {
 		h.wantRound("pci", 0)
 		h.upgrade("2", "pcl", time.Minute)
+
 		h.stop()
 		h.wantAtMost(1)
 	})
+
 	watched(t, "ends when it is withdrawn", func(h *watchedHost) {
 		h.wantRound("pci", 0)
 		h.upgrade("2", "pcl", time.Minute)
+
 		h.withdraw()
 		h.wantAtMost(0)
+
 		h.upgrade("3", "crash", time.Minute)
 		h.wantRound("pci", 1)
 		if got := h.watch.Reported(); !strings.HasPrefix(got, "3@") {
 			h.t.Errorf("the member reports %s, want version 3", got)
 		}
 	})
+
 	for fault, failure := range map[string]string{"pcl": "would leave", "crash": "it fails", "web": ""} {
 		watched(t, "its successor is still judged/"+fault, func(h *watchedHost) {
 			h.withdraw()
@@ -253,14 +281,17 @@ func TestKeptVersion(t *testing.T) {
 			h.wantStatus(failure == "", failure)
 		})
 	}
+
 	watched(t, "its withdrawal starts no rebalance", func(h *watchedHost) {
 		h.wantRound("pci", 0)
 		h.editFallback("web")
+
 		h.withdraw()
 		time.Sleep(time.Minute)
 		h.wantStatus(false, "lock")
 		h.wantRound("web", 1)
 	})
+
 	watched(t, "must have run", func(h *watchedHost) {
 		h.lock("2", "web")
 		h.wantRound("web", 0)
@@ -270,27 +301,36 @@ func TestKeptVersion(t *testing.T) {
 func TestFallbackIsJudgedApart(t *testing.T) {
 	watched(t, "rejected fallback", func(h *watchedHost) {
 		h.wantRound("pci", 0)
+
 		h.editFallback("pcl")
 		h.wantStatus(false, "the fallback")
+
 		h.upgrade("2", "web", time.Minute)
 		h.wantStatus(true, "the fallback")
 		h.wantRound("web", 0)
+
 		time.Sleep(time.Minute)
 		h.wantStatus(false, "the fallback")
+
 		h.withdraw()
 		h.wantRound("pci", 1)
 	})
+
 	watched(t, "rejected plugin", func(h *watchedHost) {
 		h.wantRound("pci", 0)
+
 		h.upgrade("2", "crash", time.Minute)
 		h.editFallback("web")
 		h.wantStatus(false, "it fails")
+
 		h.withdraw()
 		h.wantRound("web", 1)
 	})
+
 	watched(t, "while it decides", func(h *watchedHost) {
 		h.upgrade("2", "crash", time.Minute)
 		h.wantRound("pci", 1)
+
 		h.editFallback("web")
 		h.wantStatus(true, "")
 		h.wantRound("web", 1)
@@ -303,12 +343,14 @@ func TestSeededUpgradesLeaveNothing(t *testing.T) {
 		random := rand.New(rand.NewPCG(1, 2))
 		owner := "pci"
 		h.wantRound(owner, 0)
+
 		for range 150 {
 			zone := []string{"pci", "web", "pcl", "crash"}[random.IntN(4)]
 			if random.IntN(3) == 0 {
 				h.watch.Assigned(nil)
 			}
 			h.upgrade(strconv.Itoa(random.IntN(3)), zone, time.Duration(random.IntN(3))*time.Second)
+
 			versions := 2
 			if zone == "pci" || zone == "web" {
 				owner, versions = zone, 1

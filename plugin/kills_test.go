@@ -34,20 +34,27 @@ func TestKills(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
 	}
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "sticky")
+
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "sticky")
 	fallbacks := 0
 	var failure error
-	assignor := &strategy.FallbackAssignor{
-		First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: a.supervisor.log,
-		OnFailure: func(f strategy.Failure) { fallbacks, failure = fallbacks+1, f.Err },
+	chain := &strategy.FallbackAssignor{
+		First: assignor, Then: []strategy.Assignor{allToFirst{}}, Timeout: patience, Logger: assignor.supervisor.log,
+		OnFailure: func(f strategy.Failure) {
+			fallbacks++
+			failure = f.Err
+		},
 	}
+
 	random := rand.New(rand.NewPCG(*killSeed, 0))
 	var killing sync.WaitGroup
-	kills, rebalances := 0, *killRebalances
+	kills := 0
+	rebalances := *killRebalances
 	if testing.Short() {
 		rebalances /= 5
 	}
+
 	for i := range rebalances {
 		if random.IntN(8) == 0 {
 			kills++
@@ -60,40 +67,52 @@ func TestKills(t *testing.T) {
 				}
 			})
 		}
+
 		g := randomGroup(random, int32(i))
 		before := fallbacks
-		got, err := assignor.Assign(context.Background(), g)
+		got, err := chain.Assign(context.Background(), g)
 		if err != nil {
-			t.Fatalf("rebalance %d failed: %v", i, err)
+			t.Fatalf("rebalance %d: Assign = %v, want nil", i, err)
 		}
-		if err := strategy.Validate(g, &got, strategy.ProtocolOf(a)); err != nil {
-			t.Fatalf("the plan of rebalance %d is invalid: %v", i, err)
+
+		if err := strategy.Validate(g, &got, strategy.ProtocolOf(assignor)); err != nil {
+			t.Fatalf("rebalance %d: Validate = %v, want nil", i, err)
 		}
 		if fallbacks == before {
 			if want, _ := (sticky.Assignor{}).Assign(context.Background(), g); !reflect.DeepEqual(got, want) {
-				t.Fatalf("rebalance %d: the plugin answered %v, and sticky %v", i, got, want)
+				t.Fatalf("rebalance %d: Assign = %v, want %v, as in process", i, got, want)
 			}
 		} else if errors.Is(failure, ErrBackoff) {
-			time.Sleep(time.Until(a.Stats().Retry)) // wait, so that one backoff does not span most of the rebalances
+			// Otherwise one backoff could span most of the rebalances.
+			time.Sleep(time.Until(assignor.Stats().Retry))
 		}
 	}
+
 	killing.Wait()
-	if err := a.Close(); err != nil {
-		t.Error(err)
+	if err := assignor.Close(); err != nil {
+		t.Errorf("Close = %v, want nil", err)
 	}
-	stats := a.Stats()
+
+	stats := assignor.Stats()
 	t.Logf("%d rebalances, %d kills, %d answered by the plugin, %d by the fallback; %d starts, %d failures",
 		rebalances, kills, rebalances-fallbacks, fallbacks, stats.Starts, stats.Failures)
 	if fallbacks > rebalances/2 {
-		t.Errorf("the plugin answered only %d of %d", rebalances-fallbacks, rebalances)
+		t.Errorf("the plugin made %d of %d assignments, want at least half", rebalances-fallbacks, rebalances)
 	}
-	s.gone(t)
+	fixture.checkNoLeaks(t)
 }
 
 func randomGroup(random *rand.Rand, generation int32) *strategy.Group {
-	g := &strategy.Group{Name: "g", Generation: generation, Leader: "m0", Topics: []strategy.Topic{{Name: "t", Partitions: 1 + random.Int32N(200)}}}
+	g := &strategy.Group{
+		Name:       "g",
+		Generation: generation,
+		Leader:     "m0",
+		Topics:     []strategy.Topic{{Name: "t", Partitions: 1 + random.Int32N(200)}},
+	}
 	for i := range 1 + random.IntN(20) {
-		g.Members = append(g.Members, strategy.Member{ID: "m" + strconv.Itoa(i), Topics: []string{"t"}, Generation: strategy.NoGeneration})
+		g.Members = append(g.Members, strategy.Member{
+			ID: "m" + strconv.Itoa(i), Topics: []string{"t"}, Generation: strategy.NoGeneration,
+		})
 	}
 	return g
 }

@@ -24,17 +24,21 @@ import (
 // the plugins must still succeed, because Load does not verify checksums.
 func lockedPlugins(t testing.TB, plugins int) (cfg Config, names []string) {
 	t.Helper()
-	dir, private := folder(t), t.TempDir()
+	dir := folder(t)
+	private := t.TempDir()
+
 	lock := &Lock{}
 	for i := range plugins {
 		name := fmt.Sprintf("p%d", i)
 		executable(t, dir, name)
 		lock.Add(Locked{
-			Name: name, Version: "1.0.0", Assignor: "sticky", Rebalance: strategy.ProtocolEager.String(), Protocol: ProtocolVersion,
+			Name: name, Version: "1.0.0", Protocol: ProtocolVersion,
+			Assignor: "sticky", Rebalance: strategy.ProtocolEager.String(),
 			SHA256: map[string]string{Platform(): strings.Repeat("0", 64)},
 		})
 		names = append(names, name)
 	}
+
 	cfg = Config{
 		StartTimeout: patience, CallTimeout: patience,
 		Lock: filepath.Join(dir, DefaultLock), Private: private,
@@ -64,49 +68,77 @@ func loadAll(t testing.TB, cfg Config, names []string) *Catalog {
 func TestLoadStartsNothing(t *testing.T) {
 	cfg, names := lockedPlugins(t, 5)
 	before := runtime.NumGoroutine()
-	c := loadAll(t, cfg, names)
+
+	catalog := loadAll(t, cfg, names)
+
 	if now := runtime.NumGoroutine(); now > before {
-		t.Errorf("%d goroutines began", now-before)
+		t.Errorf("Load started %d goroutines, want 0", now-before)
 	}
 	if left, _ := os.ReadDir(cfg.Private); len(left) > 0 {
-		t.Errorf("%s was made", left[0].Name())
+		t.Errorf("Load made %s in the private folder, want nothing", left[0].Name())
 	}
-	for _, s := range c.Stats() {
+	for _, s := range catalog.Stats() {
 		if s.Running || s.Starts > 0 || s.Failures > 0 {
-			t.Errorf("%+v", s)
+			t.Errorf("Stats = %+v, want no process, starts or failures", s)
 		}
 	}
-	if err := c.Close(); err != nil {
-		t.Error(err)
+	if err := catalog.Close(); err != nil {
+		t.Errorf("Close = %v, want nil", err)
 	}
 }
 
-// TestSpoiled corrupts an executable after Load. The fallback must assign, one
-// log line must give the cause, and nothing may leak.
-func TestSpoiled(t *testing.T) {
+// If an executable changes after Load, the fallback must assign, one log line
+// must give the cause, and nothing may leak.
+func TestExecutableChangedAfterLoadFallsBack(t *testing.T) {
 	linuxOnly(t)
 	foreign := "\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xf3\x00" + strings.Repeat("\x00", 60)
-	for name, c := range map[string]struct {
+
+	tests := map[string]struct {
 		locked string // the file's content when the lock file is written
 		text   string // the file's content when the plugin is called; "" removes the file
 		mode   os.FileMode
 		want   error
 		cause  string
 	}{
-		"swapped":                {"#!/bin/sh\n", "#!/bin/sh\nexit 9\n", 0o755, ErrChanged, "lock it again"},
-		"no bit to be run":       {"#!/bin/sh\n", "#!/bin/sh\n", 0o644, ErrUnsafe, "is not executable: chmod +x"},
-		"for everybody to write": {"#!/bin/sh\n", "#!/bin/sh\n", 0o757, ErrUnsafe, "chmod o-w"},
-		"gone":                   {"#!/bin/sh\n", "", 0, ErrNotFound, "assignor-p: no such file"},
-		"for another platform": {foreign, foreign, 0o755, ErrStart,
-			"the file is an executable for linux/riscv64, but this host is " + Platform()},
-	} {
+		"swapped": {
+			locked: "#!/bin/sh\n",
+			text:   "#!/bin/sh\nexit 9\n",
+			mode:   0o755,
+			want:   ErrChanged,
+			cause:  "lock it again",
+		},
+		"no bit to be run": {
+			locked: "#!/bin/sh\n",
+			text:   "#!/bin/sh\n",
+			mode:   0o644,
+			want:   ErrUnsafe,
+			cause:  "is not executable: chmod +x",
+		},
+		"for everybody to write": {
+			locked: "#!/bin/sh\n",
+			text:   "#!/bin/sh\n",
+			mode:   0o757,
+			want:   ErrUnsafe,
+			cause:  "chmod o-w",
+		},
+		"gone": {locked: "#!/bin/sh\n", want: ErrNotFound, cause: "assignor-p: no such file"},
+		"for another platform": {
+			locked: foreign,
+			text:   foreign,
+			mode:   0o755,
+			want:   ErrStart,
+			cause:  "the file is an executable for linux/riscv64, but this host is " + Platform(),
+		},
+	}
+
+	for name, c := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
+			fixture := newFixture(t)
 			dir := folder(t)
 			cfg := Config{
 				StartTimeout: patience, CallTimeout: patience,
-				Lock: filepath.Join(dir, DefaultLock), Private: s.dir,
-				Logger: slog.New(slog.NewTextHandler(s.log, nil)),
+				Lock: filepath.Join(dir, DefaultLock), Private: fixture.dir,
+				Logger: slog.New(slog.NewTextHandler(fixture.log, nil)),
 			}
 			path := filepath.Join(dir, FilePrefix+"p")
 			write(t, path, c.locked, 0o755)
@@ -114,92 +146,126 @@ func TestSpoiled(t *testing.T) {
 			entry.SHA256[Platform()] = fmt.Sprintf("%x", sha256.Sum256([]byte(c.locked)))
 			relock(t, cfg, &Lock{Plugins: []Locked{entry}})
 			catalog := open(t, cfg)
-			a := load(t, catalog, "p")
+			assignor := load(t, catalog, "p")
+
 			if c.text == "" {
 				_ = os.Remove(path)
 			} else {
 				write(t, path, c.text, c.mode)
 			}
+
 			var failed error
-			f := &strategy.FallbackAssignor{First: a, Then: []strategy.Assignor{second{}}, Timeout: patience, Logger: cfg.Logger, OnFailure: func(x strategy.Failure) { failed = x.Err }}
+			f := &strategy.FallbackAssignor{
+				First:     assignor,
+				Then:      []strategy.Assignor{allToFirst{}},
+				Timeout:   patience,
+				Logger:    cfg.Logger,
+				OnFailure: func(x strategy.Failure) { failed = x.Err },
+			}
 			got, err := f.Assign(context.Background(), smallGroup())
-			if want, _ := (second{}).Assign(context.Background(), smallGroup()); err != nil || !reflect.DeepEqual(got, want) {
-				t.Errorf("%v, %v, and the answer of the other was wanted", got, err)
+
+			want, _ := allToFirst{}.Assign(context.Background(), smallGroup())
+			if err != nil || !reflect.DeepEqual(got, want) {
+				t.Errorf("Assign = %v, %v, want the fallback's %v", got, err, want)
 			}
 			if !errors.Is(failed, c.want) {
-				t.Errorf("%v, want %v", failed, c.want)
+				t.Errorf("the plugin's failure = %v, want %v", failed, c.want)
 			}
-			if lines := s.log.alarms(); len(lines) != 1 || !strings.Contains(lines[0], c.cause) {
-				t.Errorf("%q, want one line with %q", lines, c.cause)
+			if lines := fixture.log.warnings(); len(lines) != 1 || !strings.Contains(lines[0], c.cause) {
+				t.Errorf("warnings = %q, want one line with %q", lines, c.cause)
 			}
 			refused := int64(1)
 			if errors.Is(c.want, ErrStart) {
 				refused = 0
 			}
-			if st := a.Stats(); st.Starts != 0 || st.Failures != 1 || st.Causes.Refused != refused {
-				t.Errorf("%+v", st)
+			if st := assignor.Stats(); st.Starts != 0 || st.Failures != 1 || st.Causes.Refused != refused {
+				t.Errorf("Stats = %+v, want 0 starts, 1 failure and %d refused", st, refused)
 			}
+
 			if err := catalog.Close(); err != nil {
-				t.Error(err)
+				t.Errorf("Close = %v, want nil", err)
 			}
-			s.gone(t)
+			fixture.checkNoLeaks(t)
 		})
 	}
 }
 
-// TestNotExecuted covers files that cannot run on this platform.
-func TestNotExecuted(t *testing.T) {
+func TestUnlockedReportsFilesThatCannotRun(t *testing.T) {
 	linuxOnly(t)
-	for name, c := range map[string]struct {
+
+	tests := map[string]struct {
 		text  string
 		mode  os.FileMode
 		want  error
 		cause string
 	}{
-		"no executable": {"x", 0o755, ErrStart, "exec format error"},
-		"another platform": {"\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xb7\x00" +
-			strings.Repeat("\x00", 60), 0o755, ErrStart, "exec format error"},
-		"no interpreter": {"#!/no/such/interpreter\n", 0o755, ErrStart,
-			"the interpreter in its first line may be missing"},
-		"no bit to be run": {"#!/bin/sh\n", 0o644, ErrUnsafe, "chmod +x"},
-		"script that ends": {"#!/bin/sh\necho the cause >&2\nexit 9\n", 0o755, ErrStart,
-			"it exited: exit status 9 before it was ready; it wrote: the cause"},
-		"script that is mute": {"#!/bin/sh\n", 0o755, ErrStart, "it exited with status 0"},
-	} {
+		"no executable": {text: "x", mode: 0o755, want: ErrStart, cause: "exec format error"},
+		"another platform": {
+			text: "\x7fELF\x02\x01\x01" + strings.Repeat("\x00", 9) + "\x02\x00\xb7\x00" +
+				strings.Repeat("\x00", 60),
+			mode:  0o755,
+			want:  ErrStart,
+			cause: "exec format error",
+		},
+		"no interpreter": {
+			text:  "#!/no/such/interpreter\n",
+			mode:  0o755,
+			want:  ErrStart,
+			cause: "the interpreter in its first line may be missing",
+		},
+		"no bit to be run": {text: "#!/bin/sh\n", mode: 0o644, want: ErrUnsafe, cause: "chmod +x"},
+		"script that ends": {
+			text:  "#!/bin/sh\necho the cause >&2\nexit 9\n",
+			mode:  0o755,
+			want:  ErrStart,
+			cause: "it exited: exit status 9 before it was ready; it wrote: the cause",
+		},
+		"script that is mute": {text: "#!/bin/sh\n", mode: 0o755, want: ErrStart, cause: "it exited with status 0"},
+	}
+
+	for name, c := range tests {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(folder(t), FilePrefix+"x")
 			if err := os.WriteFile(path, []byte(c.text), c.mode); err != nil {
 				t.Fatal(err)
 			}
-			private := newStage(t).dir
-			a, err := Unlocked(context.Background(), Config{Private: private, StartTimeout: patience, Logger: slog.New(slog.DiscardHandler)}, path)
+			private := newFixture(t).dir
+
+			cfg := Config{Private: private, StartTimeout: patience, Logger: slog.New(slog.DiscardHandler)}
+			assignor, err := Unlocked(context.Background(), cfg, path)
+
 			if err == nil {
-				t.Fatal("it runs", a.Close())
+				_ = assignor.Close()
+				t.Fatalf("Unlocked = nil, want %v", c.want)
 			}
 			if !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.cause) {
-				t.Error(err)
+				t.Errorf("Unlocked = %v, want %v with %q", err, c.want, c.cause)
 			}
 			if left, _ := os.ReadDir(private); len(left) > 0 {
-				t.Errorf("%s is left", left[0].Name())
+				t.Errorf("the private folder holds %s, want nothing", left[0].Name())
 			}
 		})
 	}
 }
 
-func TestTooLarge(t *testing.T) {
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
+func TestTooLargeRequestStartsNoProcess(t *testing.T) {
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience}, "sticky")
 	g := smallGroup()
 	g.Members[0].UserData = make([]byte, 65<<20)
-	if _, err := a.Assign(context.Background(), g); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "2 members and 4 partitions has 68") {
-		t.Error(err)
+
+	_, err := assignor.Assign(context.Background(), g)
+
+	const want = "2 members and 4 partitions has 68"
+	if !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), want) {
+		t.Errorf("Assign = %v, want ErrTooLarge with %q", err, want)
 	}
-	if st := a.Stats(); st.Starts != 0 {
-		t.Errorf("%+v", st)
+	if st := assignor.Stats(); st.Starts != 0 {
+		t.Errorf("Starts = %d, want 0", st.Starts)
 	}
 }
 
-func TestCallTime(t *testing.T) {
+func TestTimeoutWithinEndsBeforeTheDeadline(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		for left, want := range map[time.Duration]time.Duration{
 			time.Hour: time.Minute, 10 * time.Second: 10*time.Second - maxMargin,
@@ -207,12 +273,13 @@ func TestCallTime(t *testing.T) {
 		} {
 			ctx, cancel := context.WithTimeout(context.Background(), left)
 			if got := timeoutWithin(ctx, time.Minute); got > want || left > 0 && got != want {
-				t.Errorf("%s of %s, want %s", got, left, want)
+				t.Errorf("timeoutWithin(1m) with %s left = %s, want %s", left, got, want)
 			}
 			cancel()
 		}
+
 		if got := timeoutWithin(context.Background(), time.Minute); got != time.Minute {
-			t.Error(got)
+			t.Errorf("timeoutWithin(1m) without a deadline = %s, want 1m", got)
 		}
 	})
 }

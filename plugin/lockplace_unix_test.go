@@ -10,7 +10,7 @@ import (
 )
 
 // A lock file that any user could replace is neither read nor written.
-func TestLockPlace(t *testing.T) {
+func TestLockInWorldWritableFolderIsRefused(t *testing.T) {
 	dir := folder(t)
 	path := filepath.Join(dir, DefaultLock)
 	if err := new(Lock).Write(path); err != nil {
@@ -19,14 +19,16 @@ func TestLockPlace(t *testing.T) {
 	if err := os.Chmod(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
+
 	if _, err := ReadLock(path); !errors.Is(err, ErrUnsafe) {
-		t.Errorf("read: %v", err)
+		t.Errorf("ReadLock = %v, want ErrUnsafe", err)
 	}
 	if err := new(Lock).Write(path); !errors.Is(err, ErrUnsafe) {
-		t.Errorf("write: %v", err)
+		t.Errorf("Write = %v, want ErrUnsafe", err)
 	}
+
 	left, err := os.ReadDir(dir)
 	if err != nil || len(left) != 1 {
-		t.Errorf("%v are left; %v", left, err)
+		t.Errorf("the folder holds %v, %v, want only the lock file", left, err)
 	}
 }

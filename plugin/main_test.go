@@ -37,6 +37,7 @@ func ranInSubprocess(t *testing.T) bool {
 		return false
 	}
 	t.Parallel()
+
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -52,12 +53,13 @@ func ranInSubprocess(t *testing.T) bool {
 			args = append(args, "-"+f.Name+"="+f.Value.String())
 		}
 	})
+
 	cmd := exec.CommandContext(t.Context(), self, args...)
 	cmd.Env = append(os.Environ(), variable+"=1")
 	out, err := cmd.CombinedOutput()
 	t.Logf("output of the subprocess:\n%s", out)
 	if err != nil || !strings.Contains(string(out), "--- PASS: "+t.Name()+" (") {
-		t.Errorf("the test did not pass in its subprocess (error: %v)", err)
+		t.Errorf("the subprocess ended with %v, want a PASS of this test", err)
 	}
 	return true
 }
@@ -70,6 +72,7 @@ func executable(t testing.TB, folder, name string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	path := filepath.Join(folder, FilePrefix+name)
 	if err := os.Link(self, path); err != nil {
 		data, err := os.ReadFile(self)

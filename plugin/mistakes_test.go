@@ -8,7 +8,7 @@ import (
 )
 
 // Each first mistake with a catalog gets an error with its remedy.
-func TestFirstMistakes(t *testing.T) {
+func TestCommonMistakesNameTheRemedy(t *testing.T) {
 	dir := t.TempDir()
 	lock := &Lock{}
 	lock.Add(Locked{
@@ -20,19 +20,27 @@ func TestFirstMistakes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]struct {
+
+	tests := map[string]struct {
 		cfg        Config
 		load, want string
 	}{
-		"folder as the lock": {Config{Lock: dir}, "team", "name the lock file in it, such as " + path},
-		"file name":          {Config{Lock: path}, "assignor-team", `did you mean "team"?`},
-		"typo":               {Config{Lock: path}, "taem", `did you mean "team"?`},
-	} {
+		"folder as the lock": {
+			cfg:  Config{Lock: dir},
+			load: "team",
+			want: "name the lock file in it, such as " + path,
+		},
+		"file name": {cfg: Config{Lock: path}, load: "assignor-team", want: `did you mean "team"?`},
+		"typo":      {cfg: Config{Lock: path}, load: "taem", want: `did you mean "team"?`},
+	}
+
+	for name, c := range tests {
 		catalog, err := Open(c.cfg)
 		if err == nil {
 			_, err = catalog.Load(c.load)
 			_ = catalog.Close()
 		}
+
 		if !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: error = %v, want it to contain %q", name, err, c.want)
 		}

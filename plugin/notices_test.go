@@ -16,88 +16,111 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestNoticesInOrder(t *testing.T) {
+func TestNoticesArriveInOrder(t *testing.T) {
 	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, NoticeTimeout: patience}, "remembering")
-	warm(t, a)
-	a.described.onAssignment, a.described.userData = true, true
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, NoticeTimeout: patience}, "remembering")
+	startPlugin(t, assignor)
+	assignor.described.onAssignment, assignor.described.userData = true, true
+
 	var want []string
 	partitions := []int32{1, 2}
 	for i := range 30 {
-		a.OnAssignment(strategy.Received{Group: "1ms", Generation: int32(i), Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}})
+		assignor.OnAssignment(strategy.Received{
+			Group:      "1ms",
+			Generation: int32(i),
+			Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}},
+		})
 		partitions[0] = -1 // OnAssignment must have copied the slice
 		want = append(want, strconv.Itoa(i))
 	}
-	data, err := a.UserData([]string{"t"})
+
+	data, err := assignor.UserData([]string{"t"})
 	if err != nil || string(data) != strings.Join(want, " ") {
-		t.Errorf("%s, %v, want %v", data, err, want)
+		t.Errorf("UserData = %q, %v, want the generations %v", data, err, want)
 	}
-	_ = a.Close()
-	a.OnAssignment(strategy.Received{Group: "1ms"})
-	if alarms := s.log.alarms(); len(alarms) > 0 {
-		t.Error(alarms)
+
+	// A notice after Close is dropped silently.
+	_ = assignor.Close()
+	assignor.OnAssignment(strategy.Received{Group: "1ms"})
+	if warnings := fixture.log.warnings(); len(warnings) > 0 {
+		t.Errorf("warnings = %q, want none", warnings)
 	}
-	s.gone(t)
+	fixture.checkNoLeaks(t)
 }
 
 // If a plugin hangs in OnAssignment, the caller is not blocked and UserData
 // times out.
-func TestNoticesHang(t *testing.T) {
+func TestHangingOnAssignmentDoesNotBlockCaller(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		s := newStage(t)
-		a := s.plugin(t, Config{StartTimeout: patience, NoticeTimeout: 200 * time.Millisecond}, "remembering")
-		useFakes(t, a, func(*fakeProcess) strategy.Assignor { return &remembering{} })
-		warm(t, a)
-		a.described.onAssignment, a.described.userData = true, true
+		fixture := newFixture(t)
+		assignor := fixture.plugin(t, Config{
+			StartTimeout: patience, NoticeTimeout: 200 * time.Millisecond,
+		}, "remembering")
+		useFakes(t, assignor, func(*fakeProcess) strategy.Assignor { return &remembering{} })
+		startPlugin(t, assignor)
+		assignor.described.onAssignment, assignor.described.userData = true, true
+
 		began := time.Now()
 		for i := range 2 * maxNotices {
-			a.OnAssignment(strategy.Received{Group: "1h", Generation: int32(i)})
+			assignor.OnAssignment(strategy.Received{Group: "1h", Generation: int32(i)})
 		}
 		if took := time.Since(began); took != 0 {
-			t.Errorf("OnAssignment blocked for %s", took)
+			t.Errorf("OnAssignment blocked for %s, want 0s", took)
 		}
+
 		time.Sleep(time.Millisecond) // keeps the timeouts of the two hooks apart
 		began = time.Now()
-		if _, err := a.UserData(nil); !errors.Is(err, ErrUnresponsive) {
-			t.Error(err)
+		if _, err := assignor.UserData(nil); !errors.Is(err, ErrUnresponsive) {
+			t.Errorf("UserData = %v, want ErrUnresponsive", err)
 		}
 		if took := time.Since(began); took != 200*time.Millisecond {
 			t.Errorf("UserData took %s, want the notice timeout", took)
 		}
-		if len(s.log.all("dropped the oldest assignment notification")) == 0 {
-			t.Error("nothing says that notices were left out")
+		if len(fixture.log.all("dropped the oldest assignment notification")) == 0 {
+			t.Error("the log has no line on dropped notifications, want one")
 		}
 	})
 }
 
-func TestUserDataPanics(t *testing.T) {
+func TestPluginSurvivesPanicInUserData(t *testing.T) {
 	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, NoticeTimeout: patience}, "datapanics")
-	warm(t, a)
-	a.described.userData = true
-	if _, err := a.UserData(nil); err == nil || !strings.Contains(err.Error(), "panic: the cause") {
-		t.Error(err)
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, NoticeTimeout: patience}, "datapanics")
+	startPlugin(t, assignor)
+	assignor.described.userData = true
+
+	if _, err := assignor.UserData(nil); err == nil || !strings.Contains(err.Error(), "panic: the cause") {
+		t.Errorf("UserData = %v, want an error with the panic", err)
 	}
+
 	var lines []string
-	until(t, "its stack is logged", func() bool { lines = s.log.all(`msg="the assignor panicked"`); return len(lines) > 0 })
+	until(t, "its stack is logged", func() bool {
+		lines = fixture.log.all(`msg="the assignor panicked"`)
+		return len(lines) > 0
+	})
 	if len(lines) != 1 || !strings.Contains(lines[0], "level=ERROR") || !strings.Contains(lines[0], "dataPanics") {
-		t.Errorf("the log has %q", lines)
+		t.Errorf("the log has %q, want one ERROR line with the stack of dataPanics", lines)
 	}
-	if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
-		t.Error("it goes on:", err)
+
+	if _, err := assignor.Assign(context.Background(), smallGroup()); err != nil {
+		t.Errorf("Assign after the panic = %v, want nil", err)
 	}
-	_ = a.Close()
-	s.gone(t)
+
+	_ = assignor.Close()
+	fixture.checkNoLeaks(t)
 }
 
-func TestNoticesQueue(t *testing.T) {
+func TestFullNoticeQueueDropsTheOldest(t *testing.T) {
 	var n notices
 	var mu sync.Mutex
 	var got []int
 	var work func()
-	begin := func(f func()) bool { work = f; return true }
+	begin := func(f func()) bool {
+		work = f
+		return true
+	}
+
 	for i := range maxNotices + 2 {
 		dropped, queued := n.add(begin, func() {
 			mu.Lock()
@@ -105,25 +128,28 @@ func TestNoticesQueue(t *testing.T) {
 			got = append(got, i)
 		})
 		if dropped != (i >= maxNotices) || !queued {
-			t.Errorf("number %d: dropped %t, queued %t", i, dropped, queued)
+			t.Errorf("add number %d = %t, %t, want %t, true", i, dropped, queued, i >= maxNotices)
 		}
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	if err := n.wait(ctx); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+		t.Errorf("wait with a cancelled context = %v, want context.Canceled", err)
 	}
+
 	work()
 	if len(got) != maxNotices || !slices.IsSorted(got) || got[0] != 2 {
-		t.Error(got)
+		t.Errorf("notices run = %v, want 2 to %d in order", got, maxNotices+1)
 	}
 	if err := n.wait(context.Background()); err != nil {
-		t.Error(err)
+		t.Errorf("wait after the work = %v, want nil", err)
 	}
+
 	if _, queued := n.add(func(func()) bool { return false }, func() {}); queued {
-		t.Error("queued, where nobody works")
+		t.Error("add without a worker queued the notice, want it refused")
 	}
 	if err := n.wait(context.Background()); err != nil {
-		t.Error("there is nothing to wait for:", err)
+		t.Errorf("wait after a refused notice = %v, want nil", err)
 	}
 }

@@ -11,90 +11,109 @@ import (
 	"unicode/utf8"
 )
 
-func newTestOutput() (*output, *logBook) {
-	book := &logBook{}
-	log := slog.New(slog.NewTextHandler(book, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	return newOutput(log, &rateLimiter{}), book
+func newTestOutput() (*output, *logRecorder) {
+	recorder := &logRecorder{}
+	log := slog.New(slog.NewTextHandler(recorder, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	return newOutput(log, &rateLimiter{}), recorder
 }
 
-func TestOutputDrops(t *testing.T) {
-	o, book := newTestOutput()
+func TestOutputDropsLinesAboveTheRateLimit(t *testing.T) {
+	o, recorder := newTestOutput()
 	now := time.Unix(1000, 0)
+
 	for i := range 1000 {
 		o.line(now, fmt.Sprint("line ", i))
 	}
-	if n := len(book.all("line ")); n != maxLinesPerSecond {
+	if n := len(recorder.all("line ")); n != maxLinesPerSecond {
 		t.Errorf("%d lines were logged, want %d", n, maxLinesPerSecond)
 	}
 	if tail := o.last(); !strings.HasSuffix(tail, "line 999\n") || len(tail) > tailSize {
-		t.Errorf("the tail is %q", tail)
+		t.Errorf("the tail is %q, want at most %d bytes that end with line 999", tail, tailSize)
 	}
+
+	// The first line of the next second brings the warning.
 	o.line(now.Add(time.Second), "later")
-	if said := book.all("dropped lines"); len(said) != 1 || !strings.Contains(said[0], "level=WARN") ||
+	if said := recorder.all("dropped lines"); len(said) != 1 || !strings.Contains(said[0], "level=WARN") ||
 		!strings.Contains(said[0], "lines=800") {
-		t.Error(said)
+		t.Errorf("warnings = %q, want one about 800 dropped lines", said)
 	}
-	if len(book.all("later")) != 1 {
-		t.Error("the next second's line is not there")
+	if len(recorder.all("later")) != 1 {
+		t.Errorf("the next second's line was logged %d times, want 1", len(recorder.all("later")))
 	}
+
+	// The end of the output brings it too, and only once.
 	for range 201 {
 		o.line(now.Add(time.Second), "more")
 	}
 	o.end()
 	o.end()
-	if said := book.all("dropped lines"); len(said) != 2 || !strings.Contains(said[1], "lines=2") {
-		t.Error(said)
+	if said := recorder.all("dropped lines"); len(said) != 2 || !strings.Contains(said[1], "lines=2") {
+		t.Errorf("warnings = %q, want a second one, about 2 dropped lines", said)
 	}
 }
 
 // Two processes of one plugin share the log's rate limit, but each keeps its
 // own recent output.
-func TestOutputShares(t *testing.T) {
-	a, book := newTestOutput()
+func TestOutputsShareTheRateLimit(t *testing.T) {
+	a, recorder := newTestOutput()
 	b := newOutput(a.log, a.limiter)
+
 	for range maxLinesPerSecond {
 		a.line(time.Unix(1000, 0), "of a")
 		b.line(time.Unix(1000, 0), "of b")
 	}
-	if n := len(book.all("of ")); n != maxLinesPerSecond {
-		t.Errorf("%d lines were logged", n)
+
+	if n := len(recorder.all("of ")); n != maxLinesPerSecond {
+		t.Errorf("%d lines were logged, want %d", n, maxLinesPerSecond)
 	}
 	if strings.Contains(a.last(), "of b") || strings.Contains(b.last(), "of a") {
-		t.Error("a tail has lines of another process")
+		t.Errorf("the tails are %q and %q, want only each process's own lines", a.last(), b.last())
 	}
 }
 
-func TestOutputCause(t *testing.T) {
-	for _, cause := range []string{"panic: boom", "fatal error: runtime: out of memory", "panic: " + strings.Repeat("x", 3*tailSize)} {
-		o, book := newTestOutput()
+func TestOutputTailKeepsTheCauseOfACrash(t *testing.T) {
+	causes := []string{
+		"panic: boom", "fatal error: runtime: out of memory", "panic: " + strings.Repeat("x", 3*tailSize),
+	}
+	for _, cause := range causes {
+		o, recorder := newTestOutput()
+
 		o.line(time.Unix(1000, 0), "before")
 		o.line(time.Unix(1000, 0), cause)
 		for i := range 1000 {
 			o.line(time.Unix(1000, 0), fmt.Sprintf("goroutine %d", i))
 		}
 		o.end()
+
 		tail := o.last()
-		if !strings.HasPrefix(tail, cause[:min(400, len(cause))]) || !strings.HasSuffix(tail, "goroutine 999\n") || len(tail) > tailSize {
-			t.Errorf("%d bytes: %q", len(tail), tail)
+		if !strings.HasPrefix(tail, cause[:min(400, len(cause))]) || !strings.HasSuffix(tail, "goroutine 999\n") {
+			t.Errorf("the tail is %q, want %.40q first and goroutine 999 last", tail, cause)
 		}
-		if alarms := book.alarms(); len(alarms) > 0 {
-			t.Errorf("a long stack is no alarm: %q", alarms)
+		if len(tail) > tailSize {
+			t.Errorf("the tail has %d bytes, want at most %d", len(tail), tailSize)
+		}
+		if warnings := recorder.warnings(); len(warnings) > 0 {
+			t.Errorf("warnings = %q, want none for a long stack", warnings)
 		}
 	}
 }
 
-func TestOutputLines(t *testing.T) {
-	for name, c := range map[string]struct{ in, logged, tail string }{
-		"ends":             {"a\r\nb\n\n  \nc", "a b c", "a\nb\nc\n"},
-		"invalid UTF-8":    {"a\xff\xfeb", "a\uFFFDb", "a\uFFFDb\n"},
-		"control bytes":    {"\x1b[31mred\x00\ttab", "\x1b[31mred\x00\ttab", "?[31mred?\ttab\n"},
-		"JSON's own lines": {`{"@message":"a\nb\u001b"}`, "a\nb\x1b", "a\nb?\n"},
-	} {
+func TestOutputSplitsAndCleansLines(t *testing.T) {
+	tests := map[string]struct{ in, logged, tail string }{
+		"ends":             {in: "a\r\nb\n\n  \nc", logged: "a b c", tail: "a\nb\nc\n"},
+		"invalid UTF-8":    {in: "a\xff\xfeb", logged: "a\uFFFDb", tail: "a\uFFFDb\n"},
+		"control bytes":    {in: "\x1b[31mred\x00\ttab", logged: "\x1b[31mred\x00\ttab", tail: "?[31mred?\ttab\n"},
+		"JSON's own lines": {in: `{"@message":"a\nb\u001b"}`, logged: "a\nb\x1b", tail: "a\nb?\n"},
+	}
+
+	for name, c := range tests {
 		t.Run(name, func(t *testing.T) {
-			o, book := newTestOutput()
+			o, recorder := newTestOutput()
+
 			o.read(strings.NewReader(c.in), nil)
+
 			var logged []string
-			for _, l := range book.all("msg=") {
+			for _, l := range recorder.all("msg=") {
 				_, text, _ := strings.Cut(l, "msg=")
 				if unquoted, err := unquote(text); err == nil {
 					text = unquoted
@@ -116,36 +135,54 @@ func unquote(s string) (text string, err error) {
 	return text, err
 }
 
-func TestOutputLongLines(t *testing.T) {
-	o, book := newTestOutput()
+func TestOutputTruncatesLongLines(t *testing.T) {
+	o, recorder := newTestOutput()
 	var seen []string
-	see := func(line string) bool { seen = append(seen, line); return strings.HasSuffix(line, "end") }
+	see := func(line string) bool {
+		seen = append(seen, line)
+		return strings.HasSuffix(line, "end")
+	}
 	long := strings.Repeat("ä", 10*lineSize)
+
 	o.read(strings.NewReader(long+"\nshort\n"+long+"the end\nlast"), see)
-	if len(seen) != 4 || len(seen[0]) > 2*lineSize || seen[1] != "short" || !strings.HasSuffix(seen[2], "ääthe end") || seen[3] != "last" {
-		t.Errorf("%d lines were seen", len(seen))
+
+	if len(seen) != 4 {
+		t.Fatalf("the callback saw %d lines, want 4", len(seen))
 	}
-	if n := len(book.all("msg=")); n != 3 {
-		t.Errorf("%d lines were logged, and those that were for somebody else were not to be", n)
+	if len(seen[0]) > 2*lineSize {
+		t.Errorf("the first line has %d bytes, want at most %d", len(seen[0]), 2*lineSize)
 	}
-	for _, l := range book.all("msg=") {
+	if seen[1] != "short" || seen[3] != "last" {
+		t.Errorf("the lines after the long ones are %q and %q, want short and last", seen[1], seen[3])
+	}
+	if !strings.HasSuffix(seen[2], "ääthe end") {
+		t.Errorf("the third line is %q, want it to keep its end", seen[2])
+	}
+
+	if n := len(recorder.all("msg=")); n != 3 {
+		t.Errorf("%d lines were logged, want the 3 that the callback did not take", n)
+	}
+	for _, l := range recorder.all("msg=") {
 		if len(l) > lineSize+200 || !utf8.ValidString(l) {
-			t.Errorf("a line of %d bytes", len(l))
+			t.Errorf("a log line has %d bytes, want at most %d, in valid UTF-8", len(l), lineSize+200)
 		}
 	}
 	if tail := o.last(); len(tail) > tailSize || !utf8.ValidString(tail) {
-		t.Errorf("a tail of %d bytes", len(tail))
+		t.Errorf("the tail has %d bytes, want at most %d, in valid UTF-8", len(tail), tailSize)
 	}
 }
 
-func TestOutputBroken(t *testing.T) {
-	o, book := newTestOutput()
+func TestOutputKeepsLinesBeforeAReadError(t *testing.T) {
+	o, recorder := newTestOutput()
+
 	o.read(io.MultiReader(strings.NewReader("a\nb"), brokenReader{}), nil)
-	if len(book.all("msg=a")) != 1 {
-		t.Error("what came before is not there")
+
+	if len(recorder.all("msg=a")) != 1 {
+		t.Errorf("the log has %q, want the line before the error once", recorder.all(""))
 	}
+
 	if n, err := o.Write([]byte("x\n" + strings.Repeat("y", 2*lineSize))); n != 2+2*lineSize || err != nil {
-		t.Error(n, err)
+		t.Errorf("Write = %d, %v, want %d, nil", n, err, 2+2*lineSize)
 	}
 }
 
@@ -154,7 +191,7 @@ type brokenReader struct{}
 func (brokenReader) Read([]byte) (int, error) { return 0, errors.New("broken") }
 
 func TestPrintable(t *testing.T) {
-	for in, want := range map[string]string{
+	tests := map[string]string{
 		"":                        "",
 		"a\tb\nc":                 "a\tb\nc",
 		"\x1b]0;x\x07\x7f\u0085":  "?]0;x???",
@@ -163,9 +200,11 @@ func TestPrintable(t *testing.T) {
 		strings.Repeat("x", 31):   strings.Repeat("x", 15) + " ... (31 bytes)",
 		strings.Repeat("ä", 16):   strings.Repeat("ä", 7) + " ... (32 bytes)",
 		strings.Repeat("\x00", 9): strings.Repeat("?", 9),
-	} {
+	}
+
+	for in, want := range tests {
 		if got := printable(in, 30); got != want {
-			t.Errorf("%q becomes %q, want %q", in, got, want)
+			t.Errorf("printable(%q, 30) = %q, want %q", in, got, want)
 		}
 	}
 }

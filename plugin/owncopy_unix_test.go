@@ -14,7 +14,9 @@ import (
 
 func init() {
 	faulty["rewrites"] = func() {
-		if os.Remove(os.Args[0]) != nil || os.WriteFile(os.Args[0], []byte("#!/bin/sh\nexit 9\n"), 0o500) != nil { //nolint:gosec // it has to be run
+		replacement := []byte("#!/bin/sh\nexit 9\n")
+		//nolint:gosec // it has to be run
+		if os.Remove(os.Args[0]) != nil || os.WriteFile(os.Args[0], replacement, 0o500) != nil {
 			os.Exit(8)
 		}
 		Serve(sticky.Assignor{})
@@ -24,45 +26,52 @@ func init() {
 // Describe must fail if the plugin modifies the private copy of its executable.
 func TestDescribePluginThatChangesItsCopy(t *testing.T) {
 	dir := folder(t)
-	p, err := Describe(t.Context(), quiet(t, dir), executable(t, dir, "rewrites"))
+
+	p, err := Describe(t.Context(), testConfig(t, dir), executable(t, dir, "rewrites"))
+
 	if !errors.Is(err, ErrChanged) {
-		t.Errorf("is locked as %v, %v", p, err)
+		t.Errorf("Describe = %v, %v, want ErrChanged", p, err)
 	}
 }
 
 // If the private copy of an executable has been modified, the host does not run
 // it again.
-func TestChangedCopyIsMadeAnew(t *testing.T) {
+func TestChangedCopyIsReplaced(t *testing.T) {
 	dir := folder(t)
-	cfg := quiet(t, dir)
+	cfg := testConfig(t, dir)
 	log := filepath.Join(t.TempDir(), "log")
 	lockScript(t, cfg, "p", script{log: log})
-	c := open(t, cfg)
-	a := load(t, c, "p")
-	if err := ask(a); err != nil {
+	catalog := open(t, cfg)
+	assignor := load(t, catalog, "p")
+	if err := ask(assignor); err != nil {
 		t.Fatal(err)
 	}
-	copies, err := filepath.Glob(filepath.Join(c.private.dir(), "run-*", "assignor-p"))
+
+	copies, err := filepath.Glob(filepath.Join(catalog.private.dir(), "run-*", "assignor-p"))
 	if err != nil || len(copies) != 1 {
-		t.Fatal(copies, err)
+		t.Fatalf("private copies = %q, %v, want one", copies, err)
 	}
 	if err := os.Remove(copies[0]); err != nil {
 		t.Fatal(err)
 	}
 	write(t, copies[0], "#!/bin/sh\nexit 9\n", 0o500)
-	kill(t, a)
-	if err := ask(a); err != nil {
-		t.Error(err)
+	kill(t, assignor)
+
+	if err := ask(assignor); err != nil {
+		t.Errorf("Assign after the copy changed = %v, want nil", err)
 	}
-	if got := strings.Join(lines(log), ", "); got != "started 1, asked 1, started 1, asked 1" {
-		t.Error(got)
+	const want = "started 1, asked 1, started 1, asked 1"
+	if got := strings.Join(lines(log), ", "); got != want {
+		t.Errorf("the plugin's log = %q, want %q", got, want)
 	}
+
+	// Once the original has changed too, there is nothing to copy.
 	write(t, filepath.Join(dir, "assignor-p"), "#!/bin/sh\nexit 9\n", 0o755)
-	if err := os.RemoveAll(c.private.dir()); err != nil {
+	if err := os.RemoveAll(catalog.private.dir()); err != nil {
 		t.Fatal(err)
 	}
-	kill(t, a)
-	if err := ask(a); !errors.Is(err, ErrChanged) {
-		t.Error(err)
+	kill(t, assignor)
+	if err := ask(assignor); !errors.Is(err, ErrChanged) {
+		t.Errorf("Assign after the original changed = %v, want ErrChanged", err)
 	}
 }

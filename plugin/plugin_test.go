@@ -15,24 +15,26 @@ import (
 
 // A plugin returns the same assignments as its assignor does in process, even
 // if the plugin prints output before the handshake.
-func TestAnswers(t *testing.T) {
+func TestPluginAssignsAsInProcess(t *testing.T) {
 	for _, name := range []string{"sticky", "prints"} {
 		t.Run(name, func(t *testing.T) {
-			a, err := Unlocked(context.Background(), Config{
+			assignor, err := Unlocked(context.Background(), Config{
 				StartTimeout: patience, CallTimeout: patience,
 				Logger: slog.New(slog.NewTextHandler(t.Output(), nil)), Private: t.TempDir(),
 			}, executable(t, folder(t), name))
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			for _, g := range testGroups() {
-				got, err := a.Assign(context.Background(), g)
+				got, err := assignor.Assign(context.Background(), g)
 				want, _ := sticky.Assignor{}.Assign(context.Background(), g)
 				if err != nil || !reflect.DeepEqual(got, want) {
-					t.Errorf("%s: %v, %v, want %v", g.Name, got, err, want)
+					t.Errorf("Assign(%s) = %v, %v, want %v", g.Name, got, err, want)
 				}
 			}
-			if err := a.Close(); err != nil {
+
+			if err := assignor.Close(); err != nil {
 				t.Fatal(err)
 			}
 		})
@@ -44,12 +46,14 @@ func TestContract(t *testing.T) {
 	if ranInSubprocess(t) {
 		return
 	}
-	a, err := Unlocked(context.Background(), Config{
+
+	assignor, err := Unlocked(context.Background(), Config{
 		StartTimeout: patience, CallTimeout: patience, Private: t.TempDir(),
 	}, executable(t, folder(t), "sticky"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
-	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return a })
+	defer assignor.Close()
+
+	strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return assignor })
 }

@@ -59,48 +59,52 @@ func checkFallback(t *testing.T, a strategy.Assignor, g *strategy.Group, first, 
 }
 
 func TestConstraintsSurviveAssign(t *testing.T) {
-	for name, fail := range map[string]func(*fakeProcess){
+	failures := map[string]func(*fakeProcess){
 		"error": func(*fakeProcess) {},
 		"crash": func(p *fakeProcess) { p.exit("exit status 4") },
 		"hang":  (*fakeProcess).hang,
-	} {
+	}
+
+	for name, fail := range failures {
 		for _, restarts := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, " restarts=", restarts), func(t *testing.T) {
-				tune.Bubble(t, func(t *testing.T) { testConstraintsSurvive(t, fail, restarts) })
+				tune.Bubble(t, func(t *testing.T) {
+					// The plugin's lock entry is silent on constraints.
+					assignor := newFixture(t).plugin(t, Config{}, "sticky")
+					useFakes(t, assignor, func(p *fakeProcess) strategy.Assignor {
+						if !restarts && assignor.Stats().Starts > 0 {
+							return hangsAtStart(p)
+						}
+						return constrained{fail: func() { fail(p) }}
+					})
+
+					checkFallback(t, strategy.Cooperative(assignor), followUp(), 0, 9)
+
+					for generation := int32(2); restarts && generation < 12; generation++ {
+						g := followUp()
+						g.Generation = generation
+						checkFallback(t, assignor, g, 0, 9)
+					}
+				})
 			})
 		}
 	}
 }
 
-func testConstraintsSurvive(t *testing.T, fail func(*fakeProcess), restarts bool) {
-	a := newStage(t).plugin(t, Config{}, "sticky") // its lock entry is silent on constraints
-	useFakes(t, a, func(p *fakeProcess) strategy.Assignor {
-		if !restarts && a.Stats().Starts > 0 {
-			return hangsAtStart(p)
-		}
-		return constrained{fail: func() { fail(p) }}
-	})
-	checkFallback(t, strategy.Cooperative(a), followUp(), 0, 9)
-	for generation := int32(2); restarts && generation < 12; generation++ {
-		g := followUp()
-		g.Generation = generation
-		checkFallback(t, a, g, 0, 9)
-	}
-}
-
 func TestConstraintsOfPluginThatNeverStarts(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		marked := newStage(t).plugin(t, Config{}, "sticky")
+		marked := newFixture(t).plugin(t, Config{}, "sticky")
 		marked.supervisor.image.described.policy.constraints = true
 		useFakes(t, marked, exitsAtStart)
 		checkFallback(t, marked, testGroups()[0], 0, 0)
 
-		plain := newStage(t).plugin(t, Config{}, "sticky")
+		plain := newFixture(t).plugin(t, Config{}, "sticky")
 		system := useFakes(t, plain, exitsAtStart)
 		table, _ := strategy.Tabulate(followUp())
 		c, err := plain.Constraints(t.Context(), table)
 		if !c.IsZero() || err != nil || len(system.all()) > 0 {
-			t.Errorf("got %v, %v from %d processes", c, err, len(system.all()))
+			t.Errorf("Constraints = %v, %v after %d starts, want no constraints, error or start",
+				c, err, len(system.all()))
 		}
 		checkFallback(t, plain, testGroups()[0], 3, 3)
 	})
@@ -108,32 +112,33 @@ func TestConstraintsOfPluginThatNeverStarts(t *testing.T) {
 
 func TestBalanceNamesHostLabel(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{}, "sticky")
-		useFakes(t, a, func(*fakeProcess) strategy.Assignor { return sticky.Assignor{Host: "pod"} })
+		assignor := newFixture(t).plugin(t, Config{}, "sticky")
+		useFakes(t, assignor, func(*fakeProcess) strategy.Assignor { return sticky.Assignor{Host: "pod"} })
 		table, err := strategy.Tabulate(followUp())
 		if err != nil {
 			t.Fatal(err)
 		}
 
 		// The plugin's balance is unknown until it has started.
-		_, err = a.Assign(t.Context(), table.Group)
+		_, err = assignor.Assign(t.Context(), table.Group)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := a.Balance(t.Context(), table)
+		got, err := assignor.Balance(t.Context(), table)
 		if err != nil || got.Host != "pod" {
 			t.Errorf("Balance = %+v, %v, want the Host pod", got, err)
 		}
 	})
 }
 
-func TestStatesConstraints(t *testing.T) {
+func TestDescribeReportsConstraints(t *testing.T) {
 	sometimes := strategy.ConstraintsFunc(func(t *strategy.Table) (c strategy.Constraints) {
 		if t.Len() > 1000 {
 			c.Limit = func(int) int { return 1000 }
 		}
 		return c
 	})
+
 	for want, list := range map[bool][]strategy.Assignor{
 		false: {sticky.Assignor{}, measuring{}, strategy.Cooperative(strategy.Fallback(sticky.Assignor{}))},
 		true:  {constrained{}, strategy.Fallback(constrained{}), sticky.Assignor{Within: sometimes}},
@@ -141,7 +146,7 @@ func TestStatesConstraints(t *testing.T) {
 		for _, a := range list {
 			r, err := newService(a, func() {}).Describe(t.Context(), nil)
 			if err != nil || r.GetConstraints() != want {
-				t.Errorf("%#v: want %t", a, want)
+				t.Errorf("Describe of %#v has Constraints = %t, %v, want %t", a, r.GetConstraints(), err, want)
 			}
 		}
 	}
@@ -149,35 +154,43 @@ func TestStatesConstraints(t *testing.T) {
 
 func TestPolicyOfLockedPlugin(t *testing.T) {
 	dir := folder(t)
-	cfg := quiet(t, dir)
+	cfg := testConfig(t, dir)
 	entry, err := Describe(t.Context(), cfg, executable(t, dir, "constrained"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	lock := &Lock{Plugins: []Locked{entry}}
 	relock(t, cfg, lock)
+
+	// Older hosts reject a lock file with new keys.
 	var keys struct{ Plugins []map[string]any }
 	data, _ := lock.encode()
 	err = yaml.Load(data, &keys)
 	if err != nil || len(keys.Plugins[0]) != 6 {
-		t.Errorf("older hosts reject new keys: %v\n%s", err, data)
+		t.Errorf("yaml.Load = %v, want an entry with 6 keys in\n%s", err, data)
 	}
-	c, err := Open(cfg)
+
+	catalog, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	a, err := c.Load("constrained")
+	defer catalog.Close()
+	assignor, err := catalog.Load("constrained")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	table, _ := strategy.Tabulate(followUp())
 	answer, _ := constrained{}.Assign(t.Context(), table.Group)
-	m, err := table.MeasureFor(t.Context(), a, &answer)
-	if p := m.Policy; err != nil || !p.Constrained || !p.Known || p.Regret != 0 || m.Regret == 0 {
-		t.Errorf("got %+v, %v", m, err)
+	m, err := table.MeasureFor(t.Context(), assignor, &answer)
+
+	if p := m.Policy; err != nil || !p.Constrained || !p.Known || p.Regret != 0 {
+		t.Errorf("MeasureFor has Policy = %+v, %v, want known constraints and no regret", p, err)
 	}
-	if got := strategy.InputsOf(a); !slices.Equal(got, constrained{}.Inputs()) {
-		t.Errorf("inputs are %q", got)
+	if m.Regret == 0 {
+		t.Error("Regret without the constraints = 0, want more")
+	}
+	if got := strategy.InputsOf(assignor); !slices.Equal(got, constrained{}.Inputs()) {
+		t.Errorf("InputsOf = %q, want %q", got, constrained{}.Inputs())
 	}
 }

@@ -24,198 +24,221 @@ func lasting(d time.Duration) *strategy.Group {
 	return g
 }
 
-func TestManyGroups(t *testing.T) {
+func TestConcurrentCallsShareOneProcess(t *testing.T) {
 	linuxOnly(t)
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+
 	var asking sync.WaitGroup
 	for i := range 20 {
 		asking.Go(func() {
 			for range 5 {
 				g := lasting(time.Duration(i) * time.Millisecond)
-				got, err := a.Assign(context.Background(), g)
+				got, err := assignor.Assign(context.Background(), g)
 				if err == nil {
 					err = strategy.Validate(g, &got, strategy.ProtocolEager)
 				}
 				if err != nil {
-					t.Error(err)
+					t.Errorf("Assign and Validate = %v, want nil", err)
 				}
 			}
 		})
 	}
 	asking.Wait()
-	if st := a.Stats(); st.Starts != 1 || st.Answers != 100 || st.Failures != 0 {
-		t.Errorf("%+v", st)
+
+	if st := assignor.Stats(); st.Starts != 1 || st.Answers != 100 || st.Failures != 0 {
+		t.Errorf("Starts, Answers, Failures = %d, %d, %d, want 1, 100, 0", st.Starts, st.Answers, st.Failures)
 	}
-	_ = a.Close()
-	s.gone(t)
+
+	_ = assignor.Close()
+	fixture.checkNoLeaks(t)
 }
 
 // If the host kills the process because one call hangs, the other calls in
 // flight are retried.
-func TestHangAmongOthers(t *testing.T) {
+func TestOtherCallsAreRetriedAfterAHang(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		s := newStage(t)
-		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
-		useFakes(t, a, serving(busy{}))
-		warm(t, a)
+		fixture := newFixture(t)
+		assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+		useFakes(t, assignor, serving(busy{}))
+		startPlugin(t, assignor)
+
 		var asking sync.WaitGroup
 		asking.Go(func() {
 			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 			defer cancel()
-			if _, err := a.Assign(ctx, lasting(time.Hour)); !errors.Is(err, ErrUnresponsive) {
-				t.Error(err)
+			if _, err := assignor.Assign(ctx, lasting(time.Hour)); !errors.Is(err, ErrUnresponsive) {
+				t.Errorf("Assign that hangs = %v, want ErrUnresponsive", err)
 			}
 		})
 		for range 4 {
 			asking.Go(func() {
-				if _, err := a.Assign(context.Background(), lasting(500*time.Millisecond)); err != nil {
-					t.Error(err)
+				if _, err := assignor.Assign(context.Background(), lasting(500*time.Millisecond)); err != nil {
+					t.Errorf("Assign beside the hang = %v, want nil", err)
 				}
 			})
 		}
 		asking.Wait()
-		if st := a.Stats(); st.Starts != 2 || st.Failures != 1 {
-			t.Errorf("%+v", st)
+
+		if st := assignor.Stats(); st.Starts != 2 || st.Failures != 1 {
+			t.Errorf("Starts, Failures = %d, %d, want 2, 1", st.Starts, st.Failures)
 		}
 	})
 }
 
 // Cancelling a call does not count as a plugin failure, and the process
 // finishes its other calls.
-func TestCancelled(t *testing.T) {
+func TestCancelledCallIsNoFailure(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		s := newStage(t)
-		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
-		system := useFakes(t, a, serving(busy{}))
-		warm(t, a)
+		fixture := newFixture(t)
+		assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "busy")
+		system := useFakes(t, assignor, serving(busy{}))
+		startPlugin(t, assignor)
+
 		var asking sync.WaitGroup
 		asking.Go(func() {
-			if _, err := a.Assign(context.Background(), lasting(700*time.Millisecond)); err != nil {
-				t.Error(err)
+			if _, err := assignor.Assign(context.Background(), lasting(700*time.Millisecond)); err != nil {
+				t.Errorf("Assign beside the cancelled call = %v, want nil", err)
 			}
 		})
 		ctx, cancel := context.WithCancel(context.Background())
 		asking.Go(func() {
-			_, err := a.Assign(ctx, lasting(time.Hour))
+			_, err := assignor.Assign(ctx, lasting(time.Hour))
 			if !errors.Is(err, context.Canceled) || errors.Is(err, ErrUnresponsive) {
-				t.Error(err)
+				t.Errorf("cancelled Assign = %v, want context.Canceled without ErrUnresponsive", err)
 			}
 		})
 		synctest.Wait() // both calls are in flight
 		cancel()
 		asking.Wait()
-		if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
-			t.Error(err)
+
+		if _, err := assignor.Assign(context.Background(), smallGroup()); err != nil {
+			t.Errorf("the next Assign = %v, want nil", err)
 		}
 		if !system.all()[0].exited() {
-			t.Error("the process that may still be busy keeps running")
+			t.Error("the first process runs, want it stopped, as it may still be busy")
 		}
-		if st := a.Stats(); st.Failures != 0 || st.Starts != 2 {
-			t.Errorf("%+v", st)
+		if st := assignor.Stats(); st.Failures != 0 || st.Starts != 2 {
+			t.Errorf("Starts, Failures = %d, %d, want 2, 0", st.Starts, st.Failures)
 		}
-		if alarms := s.log.alarms(); len(alarms) > 0 {
-			t.Error(alarms)
+		if warnings := fixture.log.warnings(); len(warnings) > 0 {
+			t.Errorf("warnings = %q, want none", warnings)
 		}
 	})
 }
 
 // Several callers wait for the same process to start. If one caller times out
 // or cancels, the remaining caller still succeeds.
-func TestOneStart(t *testing.T) {
+func TestCallersShareOneStart(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		s := newStage(t)
-		a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
-		useFakes(t, a, func(*fakeProcess) strategy.Assignor {
+		fixture := newFixture(t)
+		assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, "slowstart")
+		useFakes(t, assignor, func(*fakeProcess) strategy.Assignor {
 			time.Sleep(time.Second)
 			return sticky.Assignor{}
 		})
+
 		var asking, impatient sync.WaitGroup
 		asking.Go(func() {
-			if _, err := a.Assign(context.Background(), smallGroup()); err != nil {
-				t.Error(err)
+			if _, err := assignor.Assign(context.Background(), smallGroup()); err != nil {
+				t.Errorf("Assign without a deadline = %v, want nil", err)
 			}
 		})
-		for _, end := range []context.CancelFunc{nil, func() {}} {
+		for _, cancels := range []bool{false, true} {
 			impatient.Go(func() {
 				ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 				defer cancel()
 				want := ErrUnresponsive
-				if end != nil {
+				if cancels {
 					cancel()
 					want = context.Canceled
 				}
-				if _, err := a.Assign(ctx, smallGroup()); !errors.Is(err, want) {
-					t.Errorf("%v, want %v", err, want)
+				if _, err := assignor.Assign(ctx, smallGroup()); !errors.Is(err, want) {
+					t.Errorf("Assign that ends early = %v, want %v", err, want)
 				}
 			})
 		}
 		impatient.Wait()
 		asking.Wait()
-		if st := a.Stats(); st.Starts != 1 || st.Failures != 0 {
-			t.Errorf("%+v", st)
+
+		if st := assignor.Stats(); st.Starts != 1 || st.Failures != 0 {
+			t.Errorf("Starts, Failures = %d, %d, want 1, 0", st.Starts, st.Failures)
 		}
 	})
 }
 
-// TestClose closes a plugin in each of its states, while calls are in flight.
-func TestClose(t *testing.T) {
+// The plugin is closed twice at once, while calls are in flight.
+func TestCloseInEveryState(t *testing.T) {
 	linuxOnly(t)
 	if ranInSubprocess(t) {
 		return
 	}
-	for name, c := range map[string]struct {
+
+	tests := map[string]struct {
 		plugin string
-		before func(t *testing.T, a *Assignor)
+		before func(t *testing.T, assignor *Assignor)
 	}{
-		"never started":    {"sticky", func(*testing.T, *Assignor) {}},
-		"during calls":     {"busy", warm},
-		"during a start":   {"slowstart", func(*testing.T, *Assignor) {}},
-		"a hanging start":  {"stops", func(*testing.T, *Assignor) {}},
-		"stopped":          {"busy", func(t *testing.T, a *Assignor) { warm(t, a); stopped(t, a) }},
-		"during a backoff": {"exits", backOffForLong},
-	} {
+		"never started":   {plugin: "sticky", before: func(*testing.T, *Assignor) {}},
+		"during calls":    {plugin: "busy", before: startPlugin},
+		"during a start":  {plugin: "slowstart", before: func(*testing.T, *Assignor) {}},
+		"a hanging start": {plugin: "stops", before: func(*testing.T, *Assignor) {}},
+		"stopped": {
+			plugin: "busy",
+			before: func(t *testing.T, assignor *Assignor) {
+				startPlugin(t, assignor)
+				suspend(t, assignor)
+			},
+		},
+		"during a backoff": {plugin: "exits", before: backOffForLong},
+	}
+
+	for name, c := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := newStage(t)
-			a := s.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, c.plugin)
-			c.before(t, a)
+			fixture := newFixture(t)
+			assignor := fixture.plugin(t, Config{StartTimeout: patience, CallTimeout: patience}, c.plugin)
+			c.before(t, assignor)
+
 			var asking sync.WaitGroup
 			var answered atomic.Int32
 			if name != "never started" {
 				for range 4 {
 					asking.Go(func() {
-						_, err := a.Assign(context.Background(), lasting(time.Minute))
+						_, err := assignor.Assign(context.Background(), lasting(time.Minute))
 						switch {
 						case err == nil:
 							answered.Add(1)
 						case !errors.Is(err, ErrClosed) && !errors.Is(err, ErrCrashed) && !errors.Is(err, ErrBackoff):
-							t.Error(err)
+							t.Errorf("Assign during Close = %v, want ErrClosed, ErrCrashed or ErrBackoff", err)
 						}
 					})
 				}
-				until(t, "the calls have begun", func() bool { return inFlight(a, 4) || a.Stats().Assigns > 4 })
+				until(t, "the calls have begun", func() bool {
+					return inFlight(assignor, 4) || assignor.Stats().Assigns > 4
+				})
 			}
+
 			for range 2 {
 				asking.Go(func() {
-					if err := a.Close(); err != nil {
-						t.Error(err)
+					if err := assignor.Close(); err != nil {
+						t.Errorf("Close = %v, want nil", err)
 					}
 				})
 			}
 			asking.Wait()
+
 			if answered.Load() > 0 {
-				t.Error("there was an answer")
+				t.Errorf("%d calls succeeded, want 0", answered.Load())
 			}
-			if _, err := a.Assign(context.Background(), smallGroup()); !errors.Is(err, ErrClosed) {
-				t.Error(err)
+			if _, err := assignor.Assign(context.Background(), smallGroup()); !errors.Is(err, ErrClosed) {
+				t.Errorf("Assign after Close = %v, want ErrClosed", err)
 			}
-			if _, err := a.UserData(nil); !errors.Is(err, ErrClosed) {
-				t.Error(err)
+			if _, err := assignor.UserData(nil); !errors.Is(err, ErrClosed) {
+				t.Errorf("UserData after Close = %v, want ErrClosed", err)
 			}
-			if alarms := s.log.all("process did not exit"); len(alarms) > 0 {
-				t.Error(alarms)
+			if warnings := fixture.log.all("process did not exit"); len(warnings) > 0 {
+				t.Errorf("the log has %q, want every process to exit", warnings)
 			}
-			s.gone(t)
+			fixture.checkNoLeaks(t)
 		})
 	}
 }
@@ -224,28 +247,41 @@ func TestClose(t *testing.T) {
 func backOffForLong(t *testing.T, a *Assignor) {
 	err := ask(a)
 	if !errors.Is(err, ErrStart) {
-		t.Fatal(err)
+		t.Fatalf("Assign = %v, want ErrStart", err)
 	}
+
 	a.supervisor.mu.Lock()
 	defer a.supervisor.mu.Unlock()
 	a.supervisor.image.backoff.until = time.Now().Add(time.Hour)
 }
 
-func TestBackoffEnds(t *testing.T) {
+func TestBackoffRefusesCallsUntilItEnds(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{}, "fake")
-		useFakes(t, a, exitsAtStart)
-		for i, step := range []struct {
+		assignor := newFixture(t).plugin(t, Config{}, "fake")
+		useFakes(t, assignor, exitsAtStart)
+
+		steps := []struct {
+			name    string
 			wait    time.Duration
 			delayed bool
-		}{{0, false}, {0, false}, {0, true}, {minBackoff - 1, true}, {1, false}, {2*minBackoff - 1, true}} {
+		}{
+			{name: "first start"},
+			{name: "immediate retry"},
+			{name: "start of the first backoff", delayed: true},
+			{name: "just before its end", wait: minBackoff - 1, delayed: true},
+			{name: "at its end", wait: 1},
+			{name: "just before the end of the second", wait: 2*minBackoff - 1, delayed: true},
+		}
+
+		for _, step := range steps {
 			time.Sleep(step.wait)
-			err := ask(a)
+			err := ask(assignor)
 			if !errors.Is(err, ErrStart) || errors.Is(err, ErrBackoff) != step.delayed {
-				t.Errorf("call %d: %v, want a backoff: %t", i, err, step.delayed)
+				t.Errorf("%s: Assign = %v, want ErrStart, with ErrBackoff: %t", step.name, err, step.delayed)
 			}
 		}
-		if left := time.Until(a.Stats().Retry); left != 1 {
+
+		if left := time.Until(assignor.Stats().Retry); left != 1 {
 			t.Errorf("Stats.Retry is in %v, want 1ns", left)
 		}
 	})

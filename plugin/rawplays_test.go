@@ -5,6 +5,7 @@ package plugin
 import (
 	"bytes"
 	"compress/gzip"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/binary"
 	"fmt"
@@ -15,8 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"crypto/tls"
-
 	"google.golang.org/protobuf/proto"
 
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
@@ -24,8 +23,12 @@ import (
 
 // These plugins send malformed gRPC.
 func init() {
-	faulty["rawsocket"] = func() { playSocket(func(c net.Conn) { _, _ = io.WriteString(c, "the answer is 42\r\n\r\n") }, false) }
-	faulty["rawtls"] = func() { playSocket(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0xff}, 1<<16)) }, true) }
+	faulty["rawsocket"] = func() {
+		playSocket(func(c net.Conn) { _, _ = io.WriteString(c, "the answer is 42\r\n\r\n") }, false)
+	}
+	faulty["rawtls"] = func() {
+		playSocket(func(c net.Conn) { _, _ = c.Write(bytes.Repeat([]byte{0xff}, 1<<16)) }, true)
+	}
 	faulty["rawsilent"] = func() {
 		playSocket(func(c net.Conn) {
 			fmt.Fprintln(os.Stderr, "accepted")
@@ -39,7 +42,10 @@ func init() {
 	faulty["rawempty"] = rawAnswer(func(w io.Writer) { frame(w, 0, nil) })
 	faulty["rawnone"] = rawAnswer(func(io.Writer) {})
 	faulty["rawhalf"] = rawAnswer(func(w io.Writer) { _, _ = w.Write([]byte{0, 0, 0, 1, 0, 7}) })
-	faulty["rawdeclared"] = rawAnswer(func(w io.Writer) { head(w, 0, 1<<30); _, _ = w.Write(make([]byte, 100)) })
+	faulty["rawdeclared"] = rawAnswer(func(w io.Writer) {
+		head(w, 0, 1<<30)
+		_, _ = w.Write(make([]byte, 100))
+	})
 	faulty["rawstreamed"] = rawAnswer(func(w io.Writer) {
 		head(w, 0, 1<<30)
 		for chunk := make([]byte, 1<<20); ; {
@@ -92,18 +98,21 @@ func playSocket(say func(net.Conn), encrypted bool) {
 
 // rawListen listens on a socket and prints the plugin handshake.
 func rawListen() (net.Listener, *tls.Config) {
-	fmt.Fprintln(os.Stderr, "the cause")
+	printCause()
 	config, _, err := newCertificate(time.Now())
 	if err != nil {
 		panic(err)
 	}
 	config.NextProtos = []string{"h2"}
+
 	path := inSocketDir("raw")
 	l, err := net.Listen("unix", path)
 	if err != nil {
 		panic(err)
 	}
-	fmt.Printf("1|%d|unix|%s|grpc|%s\n", ProtocolVersion, path, base64.RawStdEncoding.EncodeToString(config.Certificates[0].Certificate[0]))
+
+	certificate := base64.RawStdEncoding.EncodeToString(config.Certificates[0].Certificate[0])
+	fmt.Printf("1|%d|unix|%s|grpc|%s\n", ProtocolVersion, path, certificate)
 	return l, config
 }
 
@@ -136,6 +145,7 @@ func playHTTP(assign func(http.ResponseWriter)) {
 			w.Header().Set("Grpc-Status", "12")
 		}
 	})}
+
 	_ = server.ServeTLS(l, "", "")
 }
 

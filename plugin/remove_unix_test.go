@@ -13,13 +13,14 @@ import (
 // A partly removed folder keeps its marker file, so that the next host can
 // finish removing it.
 func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
-	base := quiet(t, folder(t)).Private
+	base := testConfig(t, folder(t)).Private
 	var was unix.Rlimit
 	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &was); err != nil {
 		t.Fatal(err)
 	}
 	few := was
 	few.Cur = 128
+
 	failed := 0
 	for free := range 8 {
 		p := &private{base: base}
@@ -30,6 +31,8 @@ func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		// With too few file descriptors, the removal fails partway.
 		if err := unix.Setrlimit(unix.RLIMIT_NOFILE, &few); err != nil {
 			t.Fatal(err)
 		}
@@ -39,21 +42,29 @@ func TestFolderThatCannotBeRemovedKeepsItsMark(t *testing.T) {
 		if back := unix.Setrlimit(unix.RLIMIT_NOFILE, &was); back != nil {
 			t.Fatal(back)
 		}
-		_, left := os.Lstat(dir)
-		_, mark := os.Lstat(filepath.Join(dir, markName))
-		if (left == nil) != (err != nil) || (left == nil) != (mark == nil) {
-			t.Errorf("%d files may be opened: removing: %v, the folder: %v, its mark: %v", free, err, left, mark)
+
+		_, folderErr := os.Lstat(dir)
+		_, markErr := os.Lstat(filepath.Join(dir, markName))
+		if (folderErr == nil) != (err != nil) {
+			t.Errorf("%d free: remove = %v and Lstat = %v, want an error exactly if the folder is left",
+				free, err, folderErr)
+		}
+		if (folderErr == nil) != (markErr == nil) {
+			t.Errorf("%d free: Lstat of the folder and its mark = %v and %v, want both or neither left",
+				free, folderErr, markErr)
 		}
 		if err != nil {
 			failed++
 		}
 	}
+
 	if failed == 0 || failed == 8 {
-		t.Errorf("%d of 8 could not be removed", failed)
+		t.Errorf("%d of 8 removals failed, want some but not all", failed)
 	}
+
 	sweep(base)
 	if left := inFolder(t, base); len(left) > 0 {
-		t.Errorf("%v is left", left)
+		t.Errorf("after sweep the private folder holds %v, want nothing", left)
 	}
 }
 

@@ -15,19 +15,35 @@ import (
 
 func TestRestartsWithoutACall(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{}, "fake")
-		system := useFakes(t, a, serving(sticky.Assignor{}))
-		warm(t, a)
-		for i, step := range []struct{ uptime, delay time.Duration }{
-			{0, 0}, {0, minBackoff}, {maxBackoff, 2 * minBackoff},
-			{maxBackoff + 1, 0}, // rare exits do not add up to a long backoff
-		} {
+		assignor := newFixture(t).plugin(t, Config{}, "fake")
+		system := useFakes(t, assignor, serving(sticky.Assignor{}))
+		startPlugin(t, assignor)
+
+		// Rare exits do not add up to a long backoff.
+		steps := []struct {
+			name          string
+			uptime, delay time.Duration
+		}{
+			{name: "first exit"},
+			{name: "second exit", delay: minBackoff},
+			{name: "exit after the longest backoff", uptime: maxBackoff, delay: 2 * minBackoff},
+			{name: "exit after a longer run", uptime: maxBackoff + 1},
+		}
+
+		for i, step := range steps {
 			time.Sleep(step.uptime)
 			system.all()[i].exit("signal: killed")
 			time.Sleep(step.delay)
+
 			all := system.all()
-			if len(all) != i+2 || time.Since(all[i+1].started) != 0 || !a.Stats().Running {
-				t.Fatalf("exit %d: no restart after exactly %v: %+v", i+1, step.delay, a.Stats())
+			if len(all) != i+2 {
+				t.Fatalf("%s: %d processes were started after %v, want %d", step.name, len(all), step.delay, i+2)
+			}
+			if early := time.Since(all[i+1].started); early != 0 {
+				t.Fatalf("%s: the restart came after %v, want %v", step.name, step.delay-early, step.delay)
+			}
+			if !assignor.Stats().Running {
+				t.Fatalf("%s: Running = false, want true", step.name)
 			}
 		}
 	})
@@ -35,19 +51,21 @@ func TestRestartsWithoutACall(t *testing.T) {
 
 func TestFailedStartIsRetried(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		a := newStage(t).plugin(t, Config{}, "fake")
+		assignor := newFixture(t).plugin(t, Config{}, "fake")
 		began := time.Now()
-		system := useFakes(t, a, func(p *fakeProcess) strategy.Assignor {
+		system := useFakes(t, assignor, func(p *fakeProcess) strategy.Assignor {
 			if time.Since(began) < time.Second {
 				return exitsAtStart(p)
 			}
 			return sticky.Assignor{}
 		})
-		err := a.Start(t.Context())
+
+		err := assignor.Start(t.Context())
 		if !errors.Is(err, ErrStart) {
-			t.Fatalf("Start returned %v", err)
+			t.Fatalf("Start = %v, want ErrStart", err)
 		}
 		time.Sleep(time.Minute)
+
 		var starts []int64
 		for _, p := range system.all() {
 			starts = append(starts, p.started.Sub(began).Milliseconds())
@@ -55,8 +73,8 @@ func TestFailedStartIsRetried(t *testing.T) {
 		if want := []int64{0, 0, 100, 300, 700, 1500}; !slices.Equal(starts, want) {
 			t.Errorf("started after %v ms, want %v", starts, want)
 		}
-		if stats := a.Stats(); !stats.Running || stats.Starts != 1 {
-			t.Errorf("%+v", stats)
+		if stats := assignor.Stats(); !stats.Running || stats.Starts != 1 {
+			t.Errorf("Running, Starts = %t, %d, want true, 1", stats.Running, stats.Starts)
 		}
 	})
 }

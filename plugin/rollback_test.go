@@ -60,8 +60,10 @@ func (h *watchedHost) upgradeFormat() *atomic.Value {
 	h.system = useFakes(h.t, h.plugin, func(p *fakeProcess) strategy.Assignor {
 		return &formatted{zoned: zoned{fakeScripted: followsScript(p).(fakeScripted)}, broken: &broken}
 	})
+
 	h.rejoin("pci", "web")
 	h.wantRound("pci", 0)
+
 	h.upgrade("2", "web", time.Minute)
 	h.rejoin("pci", "web")
 	h.wantRound("web", 0)
@@ -71,6 +73,7 @@ func (h *watchedHost) upgradeFormat() *atomic.Value {
 func TestRollbackOverNewUserData(t *testing.T) {
 	watched(t, "leader", func(h *watchedHost) {
 		h.upgradeFormat()
+
 		h.upgrade("1", "pci", time.Minute)
 		for _, zone := range []string{"pci", "web"} { // the members reload in turn
 			h.wantStatus(false, "unknown format 2")
@@ -78,29 +81,36 @@ func TestRollbackOverNewUserData(t *testing.T) {
 			h.wantRound("web", 0)
 			time.Sleep(time.Minute)
 		}
+
 		h.wantStatus(true, "")
 		h.wantRound("pci", 0)
 		h.wantAtMost(1)
 	})
+
 	watched(t, "the newer version is then an upgrade again", func(h *watchedHost) {
 		broken := h.upgradeFormat()
+
 		h.upgrade("1", "pci", time.Minute)
 		h.rejoin("pci", "web")
 		h.wantRound("web", 0)
 		time.Sleep(time.Minute)
 		h.wantRound("pci", 0)
+
 		broken.Store("2: Assign fails")
 		h.upgrade("2", "web", time.Minute)
 		h.rejoin("pci", "web")
 		h.wantRound("pci", 0)
 	})
+
 	watched(t, "follower, after a rejected correction", func(h *watchedHost) {
 		h.upgradeFormat()
 		h.watch.Assigned(nil)
+
 		h.upgrade("3", "pcl", time.Minute)
 		h.upgrade("1", "pci", time.Minute)
 		h.rejoin("pci", "web")
 		h.watch.Assigned(nil)
+
 		time.Sleep(time.Minute)
 		h.wantStatus(false, "")
 		h.wantAtMost(1)
@@ -113,6 +123,7 @@ func TestBadRollbackNeverDecides(t *testing.T) {
 		watched(t, fault, func(h *watchedHost) {
 			broken := h.upgradeFormat()
 			broken.Store("1: " + fault)
+
 			h.upgrade("1", "pci", time.Minute)
 			for range 2 {
 				h.rejoin("pci", "web")

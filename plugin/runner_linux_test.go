@@ -19,8 +19,9 @@ func TestOutputIsReadAfterTheDeadline(t *testing.T) {
 	if err := errors.Join(err, out.SetReadDeadline(time.Unix(1, 0))); err != nil {
 		t.Fatal(err)
 	}
+
 	if got, err := io.ReadAll(&pipeReader{file: out}); err != nil || string(got) != "the cause" {
-		t.Errorf("read %q, %v", got, err)
+		t.Errorf("ReadAll = %q, %v, want %q", got, err, "the cause")
 	}
 }
 
@@ -29,9 +30,14 @@ func TestIsExiting(t *testing.T) {
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+
 	var child bool
 	err := waitFor(cmd, func() { child = isExiting(cmd.Process.Pid) })
-	if self := isExiting(os.Getpid()); err != nil || !child || self {
-		t.Errorf("an exited child: %t, %v; this process: %t", child, err, self)
+
+	if err != nil || !child {
+		t.Errorf("isExiting of an exited child = %t, %v, want true", child, err)
+	}
+	if isExiting(os.Getpid()) {
+		t.Error("isExiting of this process = true, want false")
 	}
 }

@@ -19,13 +19,15 @@ func TestStderrEndsAfterStdoutIsTaken(t *testing.T) {
 			_, err := io.ReadAll(r.Stderr())
 			ended <- err
 		}()
+
 		synctest.Wait()
 		if len(ended) > 0 {
-			t.Error("standard error ended before Stdout was called")
+			t.Error("standard error ended before Stdout was called, want it to wait")
 		}
+
 		r.Stdout()
 		if err := <-ended; err != nil {
-			t.Error(err)
+			t.Errorf("ReadAll of standard error = %v, want nil", err)
 		}
 	})
 }
@@ -34,24 +36,34 @@ func TestStderrEndsAfterStdoutIsTaken(t *testing.T) {
 // and only within the context.
 func TestLateExitStatus(t *testing.T) {
 	const stall = 3 * time.Second
-	for _, c := range []struct {
+
+	tests := []struct {
+		name          string
 		gone, killed  bool
 		timeout, want time.Duration
 	}{
-		{gone: true, timeout: patience, want: stall},
-		{killed: true, timeout: patience, want: stall},
-		{gone: true, timeout: time.Second, want: time.Second},
-		{timeout: patience, want: exitTime},
-	} {
+		{name: "gone", gone: true, timeout: patience, want: stall},
+		{name: "killed", killed: true, timeout: patience, want: stall},
+		{name: "gone, with a short context", gone: true, timeout: time.Second, want: time.Second},
+		{name: "may still run", timeout: patience, want: exitTime},
+	}
+
+	for _, c := range tests {
 		tune.Bubble(t, func(t *testing.T) {
 			r := newRunner("x", "id", 0, nil)
 			r.gone, r.killed = c.gone, c.killed
 			defer time.AfterFunc(stall, func() { close(r.exited) }).Stop()
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
+
 			began := time.Now()
-			if how := r.awaitExitStatus(ctx); time.Since(began) != c.want || (how != "") != (c.want == stall) {
-				t.Errorf("%+v: %q after %v", c, how, time.Since(began))
+			status := r.awaitExitStatus(ctx)
+
+			if took := time.Since(began); took != c.want {
+				t.Errorf("%s: awaitExitStatus took %v, want %v", c.name, took, c.want)
+			}
+			if wantStatus := c.want == stall; (status != "") != wantStatus {
+				t.Errorf("%s: awaitExitStatus = %q, want a status: %t", c.name, status, wantStatus)
 			}
 		})
 	}

@@ -36,13 +36,16 @@ func (s script) put(t testing.TB, dir, name string) Locked {
 	if err := os.Mkdir(bins, 0o755); err == nil {
 		executable(t, bins, "scripted")
 	}
+
 	if s.version == "" {
 		s.version = "1"
 	}
 	if s.name == "" {
 		s.name = "sticky"
 	}
-	text := fmt.Sprintf("#!/bin/sh\nPLAY_VERSION=%q PLAY_NAME=%q PLAY_FAULT=%q PLAY_GATE=%q PLAY_LOG=%q PLAY_OUT=%q exec %q\n",
+
+	text := fmt.Sprintf(
+		"#!/bin/sh\nPLAY_VERSION=%q PLAY_NAME=%q PLAY_FAULT=%q PLAY_GATE=%q PLAY_LOG=%q PLAY_OUT=%q exec %q\n",
 		s.version, s.name, s.fault, s.gate, s.log, s.out, bin)
 	path := filepath.Join(dir, FilePrefix+name)
 	// Replace the file atomically, as an installer would.
@@ -50,6 +53,7 @@ func (s script) put(t testing.TB, dir, name string) Locked {
 	if err := os.Rename(path+".new", path); err != nil {
 		t.Fatal(err)
 	}
+
 	_, sum, err := Sum(path)
 	if err != nil {
 		t.Fatal(err)
@@ -112,6 +116,7 @@ func playHost() {
 			_, err = a.Assign(context.Background(), testGroups()[0])
 		}
 	}
+
 	fmt.Println("answered:", err)
 	_, _ = bufio.NewReader(os.Stdin).ReadByte()
 }
@@ -131,13 +136,18 @@ func hostProcess(t testing.TB, cfg Config) (cmd *exec.Cmd, end func()) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	})
+
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	if line != "answered: <nil>\n" {
-		t.Fatalf("%q, %v", line, err)
+		t.Fatalf("the host printed %q, %v, want \"answered: <nil>\"", line, err)
 	}
 	return cmd, func() {
 		_ = stdin.Close()
@@ -180,7 +190,7 @@ func ask(a *Assignor) error {
 func until(t testing.TB, what string, is func() bool) {
 	t.Helper()
 	if !poll.Within(30*time.Second, 2*time.Millisecond, is) {
-		t.Fatal("never: ", what)
+		t.Fatalf("timed out, want this to hold: %s", what)
 	}
 }
 

@@ -32,98 +32,114 @@ func (m measuring) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 
 // The host reads a plugin's signal names from the lock file, without starting
 // the plugin. The plugin receives the signals' values.
-func TestSignals(t *testing.T) {
+func TestPluginGetsItsLockedSignals(t *testing.T) {
 	dir := folder(t)
-	cfg := quiet(t, dir)
+	cfg := testConfig(t, dir)
 	path := executable(t, dir, "measuring")
 	want := []string{"heat", strategy.SignalLag, strategy.SignalUptime}
+
 	entry, err := Describe(t.Context(), cfg, path)
 	if err != nil || !slices.Equal(entry.Signals, want) {
-		t.Fatalf("locked are %q, %v, want %q", entry.Signals, err, want)
+		t.Fatalf("Describe has Signals = %q, %v, want %q", entry.Signals, err, want)
 	}
+
 	lock := &Lock{}
 	lock.Add(entry)
 	relock(t, cfg, lock)
-	c, err := Open(cfg)
+	catalog, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	a, err := c.Load("measuring")
+	defer catalog.Close()
+	assignor, err := catalog.Load("measuring")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := strategy.SignalsOf(strategy.Fallback(strategy.Cooperative(a), sticky.Assignor{})); !slices.Equal(got, want) || a.Stats().Starts > 0 {
-		t.Errorf("it looks at %q, want %q, and was started %d times", got, want, a.Stats().Starts)
+
+	wrapped := strategy.Fallback(strategy.Cooperative(assignor), sticky.Assignor{})
+	if got := strategy.SignalsOf(wrapped); !slices.Equal(got, want) {
+		t.Errorf("SignalsOf = %q, want %q", got, want)
 	}
+	if starts := assignor.Stats().Starts; starts > 0 {
+		t.Errorf("Starts after SignalsOf = %d, want 0", starts)
+	}
+
 	g := testGroups()[0]
 	g.Topics[0].LeaderRacks = []string{"r", "", "", "", "", "s"}
 	g.Topics[0].Signals = map[string][]float64{strategy.SignalLag: {1, 2, 3, 4, 5, -6}, "heat": make([]float64, 6)}
 	g.Members[0].Uptime, g.Members[0].Signals = 1500, map[string]float64{"heat": 0.5}
-	answer, err := a.Assign(t.Context(), g)
-	if seen := "map[heat:[0 0 0 0 0 0] lag:[1 2 3 4 5 -6]] [r     s] 1.5µs map[heat:0.5]"; err != nil || answer.Stopped != seen {
-		t.Errorf("it saw %q, %v, want %q", answer.Stopped, err, seen)
+	answer, err := assignor.Assign(t.Context(), g)
+	const seen = "map[heat:[0 0 0 0 0 0] lag:[1 2 3 4 5 -6]] [r     s] 1.5µs map[heat:0.5]"
+	if err != nil || answer.Stopped != seen {
+		t.Errorf("the plugin saw %q, %v, want %q", answer.Stopped, err, seen)
 	}
 }
 
 // A plugin whose signals differ from the lock file is rejected.
-func TestOtherSignals(t *testing.T) {
+func TestPluginWithOtherSignalsIsRefused(t *testing.T) {
 	dir := folder(t)
-	cfg := quiet(t, dir)
+	cfg := testConfig(t, dir)
 	executable(t, dir, "measuring")
 	lock := &Lock{}
 	entry := selfEntry(t, "measuring")
 	entry.Signals = []string{strategy.SignalLag}
 	lock.Add(entry)
 	relock(t, cfg, lock)
-	c, err := Open(cfg)
+	catalog, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer c.Close()
-	a, err := c.Load("measuring")
+	defer catalog.Close()
+	assignor, err := catalog.Load("measuring")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = a.Assign(t.Context(), testGroups()[0])
-	if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(),
-		"with signals heat, lag, uptime, but the lock file has") {
-		t.Error(err)
+
+	_, err = assignor.Assign(t.Context(), testGroups()[0])
+	const want = "with signals heat, lag, uptime, but the lock file has"
+	if !errors.Is(err, ErrChanged) || !strings.Contains(err.Error(), want) {
+		t.Errorf("Assign = %v, want ErrChanged with %q", err, want)
 	}
+
 	entry.Signals = nil
 	lock.Add(entry)
 	if lock.Plugins[0].Signals != nil {
-		t.Errorf("the entry was not replaced: %+v", lock.Plugins[0])
+		t.Errorf("Signals after Add of an entry without any = %q, want nil", lock.Plugins[0].Signals)
 	}
 }
 
-func TestSignalsThatCannotBe(t *testing.T) {
+func TestInvalidSignalsAreRefused(t *testing.T) {
 	many := make([]string, 1<<20)
 	for i := range many {
 		many[i] = fmt.Sprint("s", i)
 	}
-	for _, c := range []struct {
+
+	tests := []struct {
 		name    string
 		signals []string
 		says    string
 	}{
-		{"too many", many, "too many signals: at least 65, and the maximum is 64"},
-		{"no name", []string{"lag", ""}, `invalid signal name ""`},
-		{"odd bytes", []string{"\x1b[2J"}, `invalid signal name "?[2J"`},
-		{"a long name", []string{strings.Repeat("x", 1<<20)}, "use 1 to 249"},
-	} {
+		{name: "too many", signals: many, says: "too many signals: at least 65, and the maximum is 64"},
+		{name: "no name", signals: []string{"lag", ""}, says: `invalid signal name ""`},
+		{name: "odd bytes", signals: []string{"\x1b[2J"}, says: `invalid signal name "?[2J"`},
+		{name: "a long name", signals: []string{strings.Repeat("x", 1<<20)}, says: "use 1 to 249"},
+	}
+
+	for _, c := range tests {
 		err := decodeDescription(&pluginproto.DescribeResponse{Name: "x", Version: "1", Signals: c.signals}).check()
 		if err == nil || !strings.Contains(err.Error(), c.says) || len(err.Error()) > 1000 {
-			t.Errorf("%s: %.300v, want %q", c.name, err, c.says)
+			t.Errorf("%s: check = %.300v, want %q in at most 1000 bytes", c.name, err, c.says)
 		}
 	}
+
 	atLimit := &pluginproto.DescribeResponse{Name: "x", Version: "1", Signals: many[:maxSignals]}
 	if err := decodeDescription(atLimit).check(); err != nil {
-		t.Error(err)
+		t.Errorf("check with the most signals allowed = %v, want nil", err)
 	}
+
 	lock := &Lock{Plugins: []Locked{anEntry("x")}}
 	lock.Plugins[0].Signals = []string{"lag", "heat"}
 	if err := lock.Write(filepath.Join(folder(t), DefaultLock)); !errors.Is(err, ErrLock) {
-		t.Errorf("signals out of order were locked: %v", err)
+		t.Errorf("Write with unsorted signals = %v, want ErrLock", err)
 	}
 }

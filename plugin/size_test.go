@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"strconv"
@@ -39,61 +38,86 @@ func sending(size int, times int32) *strategy.Group {
 	r := rand.NewChaCha8([32]byte{1})
 	_, _ = r.Read(data)
 	return &strategy.Group{
-		Topics:  []strategy.Topic{{Name: "t", Partitions: 2}},
-		Members: []strategy.Member{{ID: "a", Topics: []string{"t"}, Generation: strategy.NoGeneration, UserData: data, Capacity: times}},
+		Topics: []strategy.Topic{{Name: "t", Partitions: 2}},
+		Members: []strategy.Member{
+			{ID: "a", Topics: []string{"t"}, Generation: strategy.NoGeneration, UserData: data, Capacity: times},
+		},
 	}
 }
 
 // Messages up to the size limit are delivered, whether compressed or not. Both
 // the host and the plugin reject a larger message and report its size. The
 // fallback assignor is then used.
-func TestSizes(t *testing.T) {
+func TestMessageSizeLimit(t *testing.T) {
 	tune.NoRace(t, "it computes much, on one goroutine")
 	tune.Slow(t)
 	if ranInSubprocess(t) {
 		return
 	}
+
 	cfg := Config{
 		StartTimeout: patience, Private: t.TempDir(), CallTimeout: time.Minute,
 		Logger: slog.New(slog.DiscardHandler),
 	}
-	a, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "echo"))
+	assignor, err := Unlocked(t.Context(), cfg, executable(t, folder(t), "echo"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer a.Close()
+	defer assignor.Close()
+
 	const most = wire.MaxMessage
-	for _, c := range []struct {
+
+	tests := []struct {
 		name  string
 		size  int
 		times int32
 		says  string // expected error; "" for success
 	}{
-		{"a small group", 10, 1, ""},
-		{"just below what is compressed", compressAbove - 100, 1, ""},
-		{"compressed", compressAbove + 100, 1, ""},
-		{"the answer compressed", 1 << 20, 5, ""},
-		{"just below the limit", most - 100, 1, ""},
-		{"the group above the limit", most, 1,
-			"assign: message too large: the request for 1 members and 2 partitions has 671089"},
-		{"the answer above the limit", 1 << 20, 65, "assign: message too large: the response has 681574"},
-		{"a small group again", 10, 1, ""},
-	} {
+		{name: "a small group", size: 10, times: 1},
+		{name: "just below what is compressed", size: compressAbove - 100, times: 1},
+		{name: "compressed", size: compressAbove + 100, times: 1},
+		{name: "the answer compressed", size: 1 << 20, times: 5},
+		{name: "just below the limit", size: most - 100, times: 1},
+		{
+			name:  "the group above the limit",
+			size:  most,
+			times: 1,
+			says:  "assign: message too large: the request for 1 members and 2 partitions has 671089",
+		},
+		{
+			name:  "the answer above the limit",
+			size:  1 << 20,
+			times: 65,
+			says:  "assign: message too large: the response has 681574",
+		},
+		{name: "a small group again", size: 10, times: 1},
+	}
+
+	for _, c := range tests {
 		g := sending(c.size, c.times)
-		time.Sleep(time.Until(a.Stats().Retry)) // the previous case may have caused a backoff
-		answer, err := a.Assign(t.Context(), g)
+		time.Sleep(time.Until(assignor.Stats().Retry)) // the previous case may have caused a backoff
+
+		answer, err := assignor.Assign(t.Context(), g)
+
 		switch {
 		case c.says == "" && err != nil:
-			t.Errorf("%s: %v", c.name, err)
+			t.Errorf("%s: Assign = %v, want nil", c.name, err)
 		case c.says == "" && !bytes.Equal(answer.UserData["a"], bytes.Repeat(g.Members[0].UserData, int(c.times))):
-			t.Errorf("%s: the data came back as %d bytes", c.name, len(answer.UserData["a"]))
-		case c.says != "" && (!errors.Is(err, ErrTooLarge) || !strings.Contains(fmt.Sprint(err), c.says) || !strings.Contains(fmt.Sprint(err), strconv.Itoa(most))):
-			t.Errorf("%s: %.300v, want %q", c.name, err, c.says)
+			t.Errorf("%s: the user data has %d bytes, want the %d sent",
+				c.name, len(answer.UserData["a"]), c.size*int(c.times))
+		case c.says != "" && (!errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), c.says)):
+			t.Errorf("%s: Assign = %.300v, want ErrTooLarge with %q", c.name, err, c.says)
+		case c.says != "" && !strings.Contains(err.Error(), strconv.Itoa(most)):
+			t.Errorf("%s: Assign = %.300v, want the limit %d in it", c.name, err, most)
 		}
+
 		if c.says != "" {
-			answer, err = strategy.Fallback(a, sticky.Assignor{}).Assign(t.Context(), g)
-			if err != nil || strategy.Validate(g, &answer, strategy.ProtocolEager) != nil {
-				t.Errorf("%s, with a fallback: %v", c.name, err)
+			answer, err = strategy.Fallback(assignor, sticky.Assignor{}).Assign(t.Context(), g)
+			if err == nil {
+				err = strategy.Validate(g, &answer, strategy.ProtocolEager)
+			}
+			if err != nil {
+				t.Errorf("%s: Assign with a fallback = %v, want a valid assignment", c.name, err)
 			}
 		}
 	}

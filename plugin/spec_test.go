@@ -59,13 +59,14 @@ func parse(t *testing.T, spec, lock string) (strategy.Assignor, *Assignor) {
 	if strings.Contains(spec, "?") {
 		sep = "&"
 	}
+
 	a, err := strategy.Parse(spec + sep + "lock=" + url.PathEscape(lock))
 	if err != nil {
 		t.Fatal(err)
 	}
 	p, ok := strategy.As[*Assignor](a)
 	if !ok {
-		t.Fatalf("%s is no plugin: %T", spec, a)
+		t.Fatalf("Parse(%q) = %T, want a plugin", spec, a)
 	}
 	return a, p
 }
@@ -91,53 +92,68 @@ func opened() int {
 
 func TestSpecsShareAProcess(t *testing.T) {
 	lock := lockedFolder(t)
-	first, p := parse(t, "plugin:sticky", lock)
-	second, q := parse(t, "plugin:sticky?cooperative&timeout=123456", lock)
-	if p.supervisor != q.supervisor || opened() != 1 {
-		t.Errorf("%d catalogs are open, one is wanted", opened())
+
+	first, firstPlugin := parse(t, "plugin:sticky", lock)
+	second, secondPlugin := parse(t, "plugin:sticky?cooperative&timeout=123456", lock)
+
+	if firstPlugin.supervisor != secondPlugin.supervisor {
+		t.Error("the specifications have two supervisors, want one")
 	}
-	if q.timeouts.call.Milliseconds() != 123456 || p.timeouts.call == q.timeouts.call {
-		t.Errorf("the timeouts of calls are %v and %v", p.timeouts.call, q.timeouts.call)
+	if opened() != 1 {
+		t.Errorf("%d catalogs are open, want 1", opened())
+	}
+	firstTimeout, secondTimeout := firstPlugin.timeouts.call, secondPlugin.timeouts.call
+	if secondTimeout.Milliseconds() != 123456 || firstTimeout == secondTimeout {
+		t.Errorf("call timeouts = %v and %v, want 123456 ms for the second only", firstTimeout, secondTimeout)
 	}
 	if first.Name() != "sticky" || second.Name() != "cooperative-sticky" {
-		t.Errorf("they are called %s and %s", first.Name(), second.Name())
+		t.Errorf("names = %s and %s, want sticky and cooperative-sticky", first.Name(), second.Name())
 	}
+
 	askOnce(t, first)
 	if err := strategy.Close(first); err != nil {
 		t.Fatal(err)
 	}
 	askOnce(t, second)
-	if s := q.Stats(); s.Starts != 1 || !s.Running {
-		t.Errorf("with one of two closed: %+v", s)
+	if s := secondPlugin.Stats(); s.Starts != 1 || !s.Running {
+		t.Errorf("with one of two closed, Starts, Running = %d, %t, want 1, true", s.Starts, s.Running)
 	}
+
 	if err := strategy.Close(second); err != nil {
 		t.Fatal(err)
 	}
-	if opened() != 0 || q.Stats().Running {
-		t.Errorf("with both closed %d catalogs are open; %+v", opened(), q.Stats())
+	if opened() != 0 {
+		t.Errorf("with both closed, %d catalogs are open, want 0", opened())
+	}
+	if secondPlugin.Stats().Running {
+		t.Error("with both closed, Running = true, want false")
 	}
 }
 
 func TestSpecFallsBack(t *testing.T) {
 	lock := lockedFolder(t)
-	registerBehind()
-	a, p := parse(t, "plugin:sticky?fallback=behind", lock)
+	registerFallback()
+	assignor, p := parse(t, "plugin:sticky?fallback=behind", lock)
 	if err := os.Remove(filepath.Join(filepath.Dir(lock), "assignor-sticky")); err != nil {
 		t.Fatal(err)
 	}
-	askOnce(t, a)
+
+	askOnce(t, assignor)
+
 	if s := p.Stats(); s.Failures == 0 || s.Answers != 0 {
-		t.Errorf("a plugin that is not there: %+v", s)
+		t.Errorf("Failures, Answers of a missing plugin = %d, %d, want some, 0", s.Failures, s.Answers)
 	}
-	if err := strategy.Close(a); err != nil || opened() != 0 {
-		t.Errorf("%d catalogs are left open; %v", opened(), err)
+
+	if err := strategy.Close(assignor); err != nil || opened() != 0 {
+		t.Errorf("Close = %v with %d catalogs left open, want nil and 0", err, opened())
 	}
 }
 
 // An unusable specification fails immediately and leaves nothing open.
-func TestSpecErrors(t *testing.T) {
+func TestUnusableSpecLeavesNothingOpen(t *testing.T) {
 	lock := url.PathEscape(lockedFolder(t))
-	for spec, want := range map[string]error{
+
+	tests := map[string]error{
 		"plugin:other?lock=" + lock:                           ErrNotLocked,
 		"plugin:../sticky?lock=" + lock:                       ErrUnsafe,
 		"plugin:sticky?lock=" + lock + ".not":                 ErrNotLocked,
@@ -150,28 +166,33 @@ func TestSpecErrors(t *testing.T) {
 		"plugin:sticky?timeout=9000000000000000&lock=" + lock: strategy.ErrSpec,
 		"plugin:sticky?timeout=-1&lock=" + lock:               strategy.ErrSpec,
 		"plugin":                                              strategy.ErrSpec,
-	} {
+	}
+
+	for spec, want := range tests {
 		a, err := strategy.Parse(spec)
 		if !errors.Is(err, want) {
-			t.Errorf("%s: %v, not %v", spec, err, want)
+			t.Errorf("Parse(%q) = %v, want %v", spec, err, want)
 		}
 		if err == nil {
 			_ = strategy.Close(a)
 		}
 	}
+
 	if opened() != 0 {
-		t.Errorf("%d catalogs are left open", opened())
+		t.Errorf("%d catalogs are left open, want 0", opened())
 	}
 }
 
 func TestReloadAll(t *testing.T) {
 	lock := lockedFolder(t)
 	if err := ReloadAll(context.Background()); err != nil {
-		t.Errorf("without any: %v", err)
+		t.Errorf("ReloadAll without an open catalog = %v, want nil", err)
 	}
-	a, p := parse(t, "plugin:sticky", lock)
-	defer strategy.Close(a)
-	askOnce(t, a)
+
+	assignor, p := parse(t, "plugin:sticky", lock)
+	defer strategy.Close(assignor)
+	askOnce(t, assignor)
+
 	path := filepath.Join(filepath.Dir(lock), "assignor-sticky")
 	data, err := os.ReadFile(path)
 	if err != nil {
@@ -184,26 +205,29 @@ func TestReloadAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	lockAgain(t, filepath.Dir(lock))
+
 	if err := ReloadAll(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	if s := p.Stats(); s.Starts != 2 || !s.Running {
-		t.Errorf("after the upgrade: %+v", s)
+		t.Errorf("after the upgrade, Starts, Running = %d, %t, want 2, true", s.Starts, s.Running)
 	}
-	askOnce(t, a)
+	askOnce(t, assignor)
+
 	if err := os.WriteFile(lock, []byte("version: 99\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := ReloadAll(context.Background()); !errors.Is(err, ErrLock) {
-		t.Errorf("with a lock file of a newer version: %v", err)
+		t.Errorf("ReloadAll with a newer lock format = %v, want ErrLock", err)
 	}
-	askOnce(t, a)
-	if err := strategy.Close(a); err != nil || opened() != 0 {
-		t.Errorf("%d catalogs are left open; %v", opened(), err)
+	askOnce(t, assignor)
+
+	if err := strategy.Close(assignor); err != nil || opened() != 0 {
+		t.Errorf("Close = %v with %d catalogs left open, want nil and 0", err, opened())
 	}
 }
 
-var registerBehind = sync.OnceFunc(func() {
+var registerFallback = sync.OnceFunc(func() {
 	strategy.Register("behind", strategy.Definition{
 		New: func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{}, nil },
 	})

@@ -7,25 +7,27 @@ import (
 )
 
 // A failed start is counted under its most specific cause.
-func TestCauses(t *testing.T) {
-	for _, c := range []struct {
+func TestFailuresAreCountedByCause(t *testing.T) {
+	tests := []struct {
 		err  error
 		want Causes
 	}{
-		{fmt.Errorf("%w: no such file", ErrNotFound), Causes{Refused: 1}},
-		{&Error{Plugin: "p", Op: "start", Err: ErrNotLocked}, Causes{Refused: 1}},
-		{fmt.Errorf("%w: its sha256 is another", ErrChanged), Causes{Refused: 1}},
-		{ErrUnsafe, Causes{Refused: 1}},
-		{fmt.Errorf("%w: %w", ErrStart, ErrCrashed), Causes{Start: 1}},
-		{fmt.Errorf("%w: signal: killed", ErrCrashed), Causes{Crash: 1}},
-		{ErrUnresponsive, Causes{Unresponsive: 1}},
-		{ErrTooLarge, Causes{Answer: 1}},
-		{errors.New("something else"), Causes{Other: 1}},
-	} {
+		{err: fmt.Errorf("%w: no such file", ErrNotFound), want: Causes{Refused: 1}},
+		{err: &Error{Plugin: "p", Op: "start", Err: ErrNotLocked}, want: Causes{Refused: 1}},
+		{err: fmt.Errorf("%w: its sha256 is another", ErrChanged), want: Causes{Refused: 1}},
+		{err: ErrUnsafe, want: Causes{Refused: 1}},
+		{err: fmt.Errorf("%w: %w", ErrStart, ErrCrashed), want: Causes{Start: 1}},
+		{err: fmt.Errorf("%w: signal: killed", ErrCrashed), want: Causes{Crash: 1}},
+		{err: ErrUnresponsive, want: Causes{Unresponsive: 1}},
+		{err: ErrTooLarge, want: Causes{Answer: 1}},
+		{err: errors.New("something else"), want: Causes{Other: 1}},
+	}
+
+	for _, c := range tests {
 		var got Causes
 		got.count(c.err)
 		if got != c.want {
-			t.Errorf("%v counts as %+v", c.err, got)
+			t.Errorf("count(%v) = %+v, want %+v", c.err, got, c.want)
 		}
 	}
 }

@@ -11,29 +11,37 @@ import (
 // Stopping a plugin must not terminate an OS thread of the host. If it did, the
 // kernel would kill other child processes that the thread had started with
 // Pdeathsig.
-func TestThreadsStay(t *testing.T) {
-	s := newStage(t)
-	a := s.plugin(t, Config{StartTimeout: patience}, "sticky")
-	g := &strategy.Group{Name: "g", Generation: 1, Leader: "m", Topics: []strategy.Topic{{Name: "t", Partitions: 1}}, Members: []strategy.Member{{ID: "m", Topics: []string{"t"}}}}
+func TestStoppingAPluginEndsNoHostThread(t *testing.T) {
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: patience}, "sticky")
+	g := &strategy.Group{
+		Name:       "g",
+		Generation: 1,
+		Leader:     "m",
+		Topics:     []strategy.Topic{{Name: "t", Partitions: 1}},
+		Members:    []strategy.Member{{ID: "m", Topics: []string{"t"}}},
+	}
 	use := func() {
 		t.Helper()
-		if _, err := a.Assign(context.Background(), g); err != nil {
+		if _, err := assignor.Assign(context.Background(), g); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Close(); err != nil {
+		if err := assignor.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	use()
 	before := threads(t)
+
 	for range 3 {
-		a = s.plugin(t, Config{StartTimeout: patience}, "sticky")
+		assignor = fixture.plugin(t, Config{StartTimeout: patience}, "sticky")
 		use()
 	}
+
 	after := threads(t)
 	for id := range before {
 		if !after[id] {
-			t.Errorf("thread %s of the host has ended with a plugin", id)
+			t.Errorf("thread %s of the host has ended, want it to outlive the plugins", id)
 		}
 	}
 }

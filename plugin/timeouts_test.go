@@ -23,46 +23,73 @@ func TestTimeouts(t *testing.T) {
 			<-ctx.Done()
 		}}
 	}
-	for name, c := range map[string]struct {
+
+	tests := map[string]struct {
 		main  fakeMain
 		cfg   Config
 		took  time.Duration
 		want  error
 		cause string
 	}{
-		"start timeout": {hangsAtStart, Config{StartTimeout: time.Second}, time.Second,
-			ErrStart, "it was not ready within 1s"},
-		"call timeout": {hangsInCall, Config{CallTimeout: time.Second}, time.Second,
-			ErrUnresponsive, "did not respond in time"},
+		"start timeout": {
+			main:  hangsAtStart,
+			cfg:   Config{StartTimeout: time.Second},
+			took:  time.Second,
+			want:  ErrStart,
+			cause: "it was not ready within 1s",
+		},
+		"call timeout": {
+			main:  hangsInCall,
+			cfg:   Config{CallTimeout: time.Second},
+			took:  time.Second,
+			want:  ErrUnresponsive,
+			cause: "did not respond in time",
+		},
 		"deadline in a start": {
-			hangsAtStart, Config{}, deadline - maxMargin, ErrUnresponsive, "it was not ready yet",
+			main:  hangsAtStart,
+			took:  deadline - maxMargin,
+			want:  ErrUnresponsive,
+			cause: "it was not ready yet",
 		},
 		"deadline in a call": {
-			hangsInCall, Config{}, deadline - maxMargin, ErrUnresponsive, "did not respond in time",
+			main:  hangsInCall,
+			took:  deadline - maxMargin,
+			want:  ErrUnresponsive,
+			cause: "did not respond in time",
 		},
 		"heeds its context": {
-			heedsContext, Config{}, deadline - maxMargin, ErrUnresponsive, "did not respond in time",
+			main:  heedsContext,
+			took:  deadline - maxMargin,
+			want:  ErrUnresponsive,
+			cause: "did not respond in time",
 		},
-	} {
+	}
+
+	for name, c := range tests {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
-				s := newStage(t)
-				a := s.plugin(t, c.cfg, "fake")
-				useFakes(t, a, c.main)
+				fixture := newFixture(t)
+				assignor := fixture.plugin(t, c.cfg, "fake")
+				useFakes(t, assignor, c.main)
 				var failure error
-				assignor := &strategy.FallbackAssignor{
-					First: a, Then: []strategy.Assignor{second{}}, Timeout: deadline, Logger: a.supervisor.log,
+				chain := &strategy.FallbackAssignor{
+					First:     assignor,
+					Then:      []strategy.Assignor{allToFirst{}},
+					Timeout:   deadline,
+					Logger:    assignor.supervisor.log,
 					OnFailure: func(f strategy.Failure) { failure = f.Err },
 				}
+
 				began := time.Now()
-				_, err := assignor.Assign(t.Context(), smallGroup())
+				_, err := chain.Assign(t.Context(), smallGroup())
+
 				if took := time.Since(began); err != nil || took != c.took {
-					t.Errorf("got %v after %v, want an assignment after %v", err, took, c.took)
+					t.Errorf("Assign = %v after %v, want an assignment after %v", err, took, c.took)
 				}
 				if !errors.Is(failure, c.want) {
 					t.Errorf("the failure is %v, want %v", failure, c.want)
 				}
-				checkAlarms(t, fault{cause: c.cause}, s.log)
+				checkWarnings(t, fault{cause: c.cause}, fixture.log)
 			})
 		})
 	}
@@ -71,12 +98,14 @@ func TestTimeouts(t *testing.T) {
 func TestCloseKillsAfterGracePeriod(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		for ignoresStdin, want := range map[bool]time.Duration{false: 0, true: exitGrace} {
-			a := newStage(t).plugin(t, Config{}, "fake")
-			system := useFakes(t, a, serving(sticky.Assignor{}))
-			warm(t, a)
+			assignor := newFixture(t).plugin(t, Config{}, "fake")
+			system := useFakes(t, assignor, serving(sticky.Assignor{}))
+			startPlugin(t, assignor)
 			system.all()[0].ignoresStdin.Store(ignoresStdin)
+
 			began := time.Now()
-			_ = a.Close()
+			_ = assignor.Close()
+
 			if took := time.Since(began); took != want {
 				t.Errorf("Close took %v, want %v", took, want)
 			}

@@ -21,84 +21,97 @@ import (
 // upgrading opens a catalog and loads version 1 of a plugin.
 func upgrading(t *testing.T, first script) (Config, *Catalog, *Assignor) {
 	t.Helper()
-	cfg := quiet(t, folder(t))
+	cfg := testConfig(t, folder(t))
 	lockScript(t, cfg, "p", first)
 	c := open(t, cfg)
 	return cfg, c, load(t, c, "p")
 }
 
-func TestUpgrade(t *testing.T) {
+func TestReloadUpgradesARunningPlugin(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
-	cfg, c, a := upgrading(t, script{log: log})
+	cfg, catalog, assignor := upgrading(t, script{log: log})
+
 	for _, running := range []bool{false, true} {
-		if err := c.Reload(t.Context()); err != nil { // nothing has changed
+		if err := catalog.Reload(t.Context()); err != nil { // nothing has changed
 			t.Fatal(err)
 		}
-		if got := a.Stats().Running; got != running {
-			t.Errorf("running: %t", got)
+		if got := assignor.Stats().Running; got != running {
+			t.Errorf("Running after Reload = %t, want %t", got, running)
 		}
-		if err := ask(a); err != nil {
+		if err := ask(assignor); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	lockScript(t, cfg, "p", script{version: "2", log: log})
-	if err := c.Reload(t.Context()); err != nil {
+	if err := catalog.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if s := c.Stats(); len(s) != 1 || s[0].Version != "2" || s[0].Starts != 2 || s[0].Failures != 0 {
-		t.Errorf("%+v", s)
+	if s := catalog.Stats(); len(s) != 1 || s[0].Version != "2" || s[0].Starts != 2 || s[0].Failures != 0 {
+		t.Errorf("Stats = %+v, want one plugin of version 2, with 2 starts and no failure", s)
 	}
+
 	before := count(log, "asked 2")
-	if err := ask(a); err != nil || count(log, "asked 2") != before+1 {
-		t.Errorf("%v: %v", err, lines(log))
+	if err := ask(assignor); err != nil || count(log, "asked 2") != before+1 {
+		t.Errorf("Assign = %v with the log %q, want one more call of version 2", err, lines(log))
 	}
-	kill(t, a) // the restart must use the new version
-	if err := ask(a); err != nil || count(log, "asked 2") != before+2 || count(log, "started 1") != 1 {
-		t.Errorf("%v: %v", err, lines(log))
+
+	kill(t, assignor) // the restart must use the new version
+	if err := ask(assignor); err != nil || count(log, "asked 2") != before+2 || count(log, "started 1") != 1 {
+		t.Errorf("Assign after a kill = %v with the log %q, want version 2 to restart and respond", err, lines(log))
 	}
-	until(t, "the old copy is gone", func() bool { return len(inFolder(t, c.private.dir())) == 2 })
+	until(t, "the old copy is gone", func() bool { return len(inFolder(t, catalog.private.dir())) == 2 })
 }
 
 func TestUpgradeOfOneThatDoesNotRun(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	cfg, c, a := upgrading(t, script{log: log})
 	lockScript(t, cfg, "p", script{version: "2", log: log})
-	if err := errors.Join(c.Reload(t.Context()), ask(a)); err != nil || count(log, "started 1") != 0 || count(log, "started 2") != 1 {
-		t.Errorf("%v: %v", err, lines(log))
+
+	if err := errors.Join(c.Reload(t.Context()), ask(a)); err != nil {
+		t.Errorf("Reload and Assign = %v, want nil", err)
+	}
+
+	if count(log, "started 1") != 0 || count(log, "started 2") != 1 {
+		t.Errorf("the plugin's log = %q, want one start, of version 2", lines(log))
 	}
 }
 
 // During an upgrade, the old process finishes its call in flight while the new
 // process handles new calls.
 func TestUpgradeWhileACallIsInFlight(t *testing.T) {
-	log, gate := filepath.Join(t.TempDir(), "log"), filepath.Join(t.TempDir(), "gate")
-	cfg := quiet(t, folder(t))
+	log := filepath.Join(t.TempDir(), "log")
+	gate := filepath.Join(t.TempDir(), "gate")
+	cfg := testConfig(t, folder(t))
 	lockScript(t, cfg, "p", script{log: log, gate: gate})
-	c := open(t, cfg)
-	a := load(t, c, "p")
+	catalog := open(t, cfg)
+	assignor := load(t, catalog, "p")
+
 	answered := make(chan error, 1)
-	go func() { answered <- ask(a) }()
-	until(t, "it is asked", func() bool { return count(log, "asked 1") == 1 })
+	go func() { answered <- ask(assignor) }()
+	until(t, "version 1 has the call", func() bool { return count(log, "asked 1") == 1 })
+
 	lockScript(t, cfg, "p", script{version: "2", log: log})
-	if err := errors.Join(c.Reload(t.Context()), ask(a)); err != nil {
+	if err := errors.Join(catalog.Reload(t.Context()), ask(assignor)); err != nil {
 		t.Fatal(err)
 	}
 	select {
 	case err := <-answered:
-		t.Fatal("it waits at no gate: ", err)
+		t.Fatalf("the first call returned %v, want it to wait for its gate", err)
 	default:
 	}
+
 	write(t, gate, "", 0o600)
 	if err := <-answered; err != nil || count(log, "asked 1") != 1 {
-		t.Errorf("%v: %v", err, lines(log))
+		t.Errorf("the first call = %v with the log %q, want nil from one call of version 1", err, lines(log))
 	}
-	if got := a.Stats(); got.Failures != 0 || got.Version != "2" {
-		t.Errorf("%+v", got)
+	if got := assignor.Stats(); got.Failures != 0 || got.Version != "2" {
+		t.Errorf("Version, Failures = %s, %d, want 2, 0", got.Version, got.Failures)
 	}
 }
 
-func TestUpgradesThatFail(t *testing.T) {
-	for _, c := range []struct {
+func TestFailedUpgradeKeepsTheOldVersion(t *testing.T) {
+	tests := []struct {
 		name  string
 		next  script
 		entry func(*Locked)
@@ -106,65 +119,120 @@ func TestUpgradesThatFail(t *testing.T) {
 		want  error
 		words string
 	}{
-		{name: "crashes at start", next: script{fault: "crash at start"}, want: ErrStart, words: "exit status 3 before it was ready; it wrote: out of luck"},
-		{name: "hangs at start", next: script{fault: "hang at start"}, time: time.Second, want: ErrStart,
-			words: "it was not ready yet"},
-		{name: "crashes when asked", next: script{fault: "crash"}, want: ErrCrashed,
-			words: "self-test: group number 1, a new group: the plugin crashed"},
 		{
-			name: "hangs when asked", next: script{fault: "hang"}, time: time.Second,
-			want: ErrUnresponsive, words: "self-test: group number 1",
+			name:  "crashes at start",
+			next:  script{fault: "crash at start"},
+			want:  ErrStart,
+			words: "exit status 3 before it was ready; it wrote: out of luck",
 		},
-		{name: "answers with an error", next: script{fault: "error"},
-			words: "self-test: group number 1, a new group: no such tenant"},
+		{
+			name:  "hangs at start",
+			next:  script{fault: "hang at start"},
+			time:  time.Second,
+			want:  ErrStart,
+			words: "it was not ready yet",
+		},
+		{
+			name:  "crashes when asked",
+			next:  script{fault: "crash"},
+			want:  ErrCrashed,
+			words: "self-test: group number 1, a new group: the plugin crashed",
+		},
+		{
+			name:  "hangs when asked",
+			next:  script{fault: "hang"},
+			time:  time.Second,
+			want:  ErrUnresponsive,
+			words: "self-test: group number 1",
+		},
+		{
+			name:  "answers with an error",
+			next:  script{fault: "error"},
+			words: "self-test: group number 1, a new group: no such tenant",
+		},
 		{name: "answers with nothing", next: script{fault: "nothing"}, words: "self-test: group number 1"},
-		{name: "is another version", entry: func(e *Locked) { e.Version = "3" }, want: ErrChanged,
-			words: `version "2", eager, but the lock file has "sticky" version "3"`},
-		{name: "has another name", next: script{name: "other"}, entry: func(e *Locked) { e.Assignor = "sticky" },
-			want: ErrChanged, words: `the plugin reports "other"`},
-		{name: "is another file", entry: func(e *Locked) { e.SHA256[AnyPlatform] = sumOf("a") }, want: ErrChanged, words: "lock it again"},
-		{name: "changes its name in use", next: script{name: "other"}, want: ErrChanged,
-			words: "it is now eager other but was eager sticky, which cannot change while it is in use: give the " +
-				"plugin another name"},
-		{name: "changes its protocol in use", entry: func(e *Locked) { e.Rebalance = "cooperative" }, want: ErrChanged,
-			words: "now cooperative sticky but was eager sticky"},
-		{name: "speaks another version of the protocol", entry: func(e *Locked) { e.Protocol = 2 }, want: ErrStart,
-			words: "plugin protocol version 2"},
-	} {
+		{
+			name:  "is another version",
+			entry: func(e *Locked) { e.Version = "3" },
+			want:  ErrChanged,
+			words: `version "2", eager, but the lock file has "sticky" version "3"`,
+		},
+		{
+			name:  "has another name",
+			next:  script{name: "other"},
+			entry: func(e *Locked) { e.Assignor = "sticky" },
+			want:  ErrChanged,
+			words: `the plugin reports "other"`,
+		},
+		{
+			name:  "is another file",
+			entry: func(e *Locked) { e.SHA256[AnyPlatform] = sumOf("a") },
+			want:  ErrChanged,
+			words: "lock it again",
+		},
+		{
+			name: "changes its name in use",
+			next: script{name: "other"},
+			want: ErrChanged,
+			words: "it is now eager other but was eager sticky, which cannot change while it is in use: " +
+				"give the plugin another name",
+		},
+		{
+			name:  "changes its protocol in use",
+			entry: func(e *Locked) { e.Rebalance = "cooperative" },
+			want:  ErrChanged,
+			words: "now cooperative sticky but was eager sticky",
+		},
+		{
+			name:  "speaks another version of the protocol",
+			entry: func(e *Locked) { e.Protocol = 2 },
+			want:  ErrStart,
+			words: "plugin protocol version 2",
+		},
+	}
+
+	for _, c := range tests {
 		t.Run(c.name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
-				cfg, catalog, a := upgrading(t, script{})
-				system := useFakes(t, a, followsScript)
-				if err := ask(a); err != nil {
+				cfg, catalog, assignor := upgrading(t, script{})
+				system := useFakes(t, assignor, followsScript)
+				if err := ask(assignor); err != nil {
 					t.Fatal(err)
 				}
+
 				c.next.version = "2"
 				entry := c.next.put(t, cfg.Folders[0], "p")
 				if c.entry != nil {
 					c.entry(&entry)
 				}
 				relock(t, cfg, &Lock{Plugins: []Locked{entry}})
+
 				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 				defer cancel()
 				began := time.Now()
 				err := catalog.Reload(ctx)
+
 				if took := time.Since(began); took != c.time {
 					t.Errorf("Reload took %v, want %v", took, c.time)
 				}
 				if n := system.running(); n != 1 {
 					t.Errorf("%d processes run, want only the old one", n)
 				}
-				var e *Error
-				if !errors.As(err, &e) || e.Plugin != "p" || c.want != nil && !errors.Is(err, c.want) ||
-					!strings.Contains(err.Error(), c.words) {
-					t.Errorf("%v, and wanted %v: %s", err, c.want, c.words)
+				if e, ok := errors.AsType[*Error](err); !ok || e.Plugin != "p" {
+					t.Fatalf("Reload = %v, want an *Error of the plugin p", err)
 				}
-				if err := ask(a); err != nil || a.Stats().Version != "1" || a.Stats().Starts != 1 {
-					t.Errorf("the old one: %v, %+v", err, a.Stats())
+				if c.want != nil && !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.words) {
+					t.Errorf("Reload = %v, want %v with %q", err, c.want, c.words)
 				}
-				kill(t, a) // the restart must use the old version
-				if err := ask(a); err != nil || a.Stats().Version != "1" {
-					t.Errorf("the old one, again: %v, %+v", err, a.Stats())
+
+				if err := ask(assignor); err != nil || assignor.Stats().Version != "1" || assignor.Stats().Starts != 1 {
+					t.Errorf("Assign = %v with %+v, want nil from the first process of version 1",
+						err, assignor.Stats())
+				}
+
+				kill(t, assignor)
+				if err := ask(assignor); err != nil || assignor.Stats().Version != "1" {
+					t.Errorf("Assign after a kill = %v with %+v, want nil from version 1", err, assignor.Stats())
 				}
 			})
 		})
@@ -172,92 +240,102 @@ func TestUpgradesThatFail(t *testing.T) {
 }
 
 func TestPluginThatIsNotLockedAnyMore(t *testing.T) {
-	cfg, c, a := upgrading(t, script{})
-	if err := ask(a); err != nil {
+	cfg, catalog, assignor := upgrading(t, script{})
+	if err := ask(assignor); err != nil {
 		t.Fatal(err)
 	}
 	before, err := ReadLock(cfg.Lock)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	relock(t, cfg, &Lock{})
 	for range 2 {
-		if err := c.Reload(t.Context()); !errors.Is(err, ErrNotLocked) {
-			t.Errorf("Reload: %v", err)
+		if err := catalog.Reload(t.Context()); !errors.Is(err, ErrNotLocked) {
+			t.Errorf("Reload = %v, want ErrNotLocked", err)
 		}
 	}
-	if err := ask(a); !errors.Is(err, ErrNotLocked) {
-		t.Errorf("Assign: %v", err)
+
+	if err := ask(assignor); !errors.Is(err, ErrNotLocked) {
+		t.Errorf("Assign = %v, want ErrNotLocked", err)
 	}
-	if _, err := c.Load("p"); !errors.Is(err, ErrNotLocked) {
-		t.Errorf("Load: %v", err)
+	if _, err := catalog.Load("p"); !errors.Is(err, ErrNotLocked) {
+		t.Errorf("Load = %v, want ErrNotLocked", err)
 	}
-	if data, err := a.UserData(nil); data != nil || err != nil {
-		t.Errorf("UserData: %s, %v", data, err)
+	if data, err := assignor.UserData(nil); data != nil || err != nil {
+		t.Errorf("UserData = %q, %v, want nil, nil", data, err)
 	}
-	fallback := strategy.Fallback(a, sticky.Assignor{})
+
+	fallback := strategy.Fallback(assignor, sticky.Assignor{})
 	g := testGroups()[0]
 	answer, err := fallback.Assign(t.Context(), g)
 	if err == nil {
 		err = strategy.Validate(g, &answer, strategy.ProtocolEager)
 	}
 	if err != nil {
-		t.Errorf("the fallback: %v", err)
+		t.Errorf("Assign with a fallback = %v, want a valid assignment", err)
 	}
-	until(t, "the process and the copy are gone", func() bool { return len(inFolder(t, c.private.dir())) == 1 })
+	until(t, "the process and the copy are gone", func() bool { return len(inFolder(t, catalog.private.dir())) == 1 })
+
 	relock(t, cfg, before)
-	if err := errors.Join(c.Reload(t.Context()), ask(a)); err != nil {
-		t.Errorf("locked again: %v", err)
+	if err := errors.Join(catalog.Reload(t.Context()), ask(assignor)); err != nil {
+		t.Errorf("Reload and Assign once locked again = %v, want nil", err)
 	}
 }
 
 func TestReloadOfABrokenLock(t *testing.T) {
-	cfg, c, a := upgrading(t, script{})
+	cfg, catalog, assignor := upgrading(t, script{})
+
 	write(t, cfg.Lock, "version: 9\n", 0o644)
-	if err := c.Reload(t.Context()); !errors.Is(err, ErrLock) {
-		t.Error(err)
+	if err := catalog.Reload(t.Context()); !errors.Is(err, ErrLock) {
+		t.Errorf("Reload of a newer lock format = %v, want ErrLock", err)
 	}
+
 	_ = os.Remove(cfg.Lock)
-	if err := c.Reload(t.Context()); !errors.Is(err, os.ErrNotExist) {
-		t.Error(err)
+	if err := catalog.Reload(t.Context()); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("Reload of a missing lock file = %v, want os.ErrNotExist", err)
 	}
-	if err := ask(a); err != nil {
-		t.Error(err)
+
+	if err := ask(assignor); err != nil {
+		t.Errorf("Assign after the failed reloads = %v, want nil", err)
 	}
-	_ = c.Close()
-	if err := c.Reload(t.Context()); err == nil {
-		t.Error("a closed catalog was reloaded")
+
+	_ = catalog.Close()
+	if err := catalog.Reload(t.Context()); err == nil {
+		t.Error("Reload after Close = nil, want an error")
 	}
-	if err := ask(a); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+	if err := ask(assignor); !errors.Is(err, ErrClosed) {
+		t.Errorf("Assign after Close = %v, want ErrClosed", err)
 	}
-	if _, err := c.Load("p"); !errors.Is(err, ErrClosed) {
-		t.Error(err)
+	if _, err := catalog.Load("p"); !errors.Is(err, ErrClosed) {
+		t.Errorf("Load after Close = %v, want ErrClosed", err)
 	}
 }
 
 // While the catalog is open, concurrent reloads must not cause any call to
 // fail.
-func TestCatalogConcurrently(t *testing.T) {
-	cfg, c, first := upgrading(t, script{})
+func TestConcurrentReloadsFailNoCall(t *testing.T) {
+	cfg, catalog, first := upgrading(t, script{})
 	if err := ask(first); err != nil {
 		t.Fatal(err)
 	}
+
 	stop := make(chan struct{})
 	var users, others sync.WaitGroup
 	for range 3 {
 		users.Go(func() {
 			for range 15 {
-				a, err := c.Load("p")
+				assignor, err := catalog.Load("p")
 				if err == nil {
-					err = errors.Join(ask(a), a.Close())
+					err = errors.Join(ask(assignor), assignor.Close())
 				}
 				if err != nil {
-					t.Error(err)
+					t.Errorf("Load, Assign and Close = %v, want nil", err)
 				}
 			}
 		})
 	}
+
 	for n := range 2 {
 		others.Go(func() {
 			for i := 0; ; i++ {
@@ -269,34 +347,38 @@ func TestCatalogConcurrently(t *testing.T) {
 				if n == 0 {
 					lockScript(t, cfg, "p", script{out: strings.Repeat("/", i%3)}) // changes the file's checksum
 				}
-				_ = c.Reload(t.Context()) // may fail, because the executable and the lock file briefly disagree
-				_ = c.Stats()
+				// Reload may fail while the executable and lock file disagree.
+				_ = catalog.Reload(t.Context())
+				_ = catalog.Stats()
 			}
 		})
 	}
+
 	users.Wait()
 	var closing sync.WaitGroup
 	for range 2 {
-		closing.Go(func() { _ = c.Close() })
+		closing.Go(func() { _ = catalog.Close() })
 	}
 	closing.Wait()
 	close(stop)
 	others.Wait()
+
 	if left := inFolder(t, cfg.Private); len(left) != 0 {
-		t.Errorf("%v is left", left)
+		t.Errorf("the private folder holds %v, want nothing", left)
 	}
 }
 
 // BenchmarkOpen measures the startup cost of five unused 20 MB plugins.
 func BenchmarkOpen(b *testing.B) {
 	dir := folder(b)
-	cfg := quiet(b, dir)
+	cfg := testConfig(b, dir)
 	lock := &Lock{}
 	for _, name := range []string{"a", "b", "c", "d", "e"} {
 		write(b, filepath.Join(dir, FilePrefix+name), strings.Repeat("x", 20<<20), 0o755)
 		lock.Add(anEntry(name))
 	}
 	relock(b, cfg, lock)
+
 	for name, load := range map[string]int{"loaded=0": 0, "loaded=5": 5} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
@@ -319,36 +401,39 @@ func BenchmarkOpen(b *testing.B) {
 
 // If the executable and the lock file are both replaced, a first call uses the
 // new version even before Reload.
-func TestAskedBeforeReload(t *testing.T) {
-	cfg, c, a := upgrading(t, script{})
+func TestFirstCallUsesNewVersionBeforeReload(t *testing.T) {
+	cfg, catalog, assignor := upgrading(t, script{})
 	lockScript(t, cfg, "p", script{version: "2"})
-	if err := errors.Join(ask(a), c.Reload(t.Context())); err != nil {
+
+	if err := errors.Join(ask(assignor), catalog.Reload(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	if s := a.Stats(); s.Version != "2" || s.Starts != 1 || s.Failures != 0 {
-		t.Errorf("%+v", s)
+	if s := assignor.Stats(); s.Version != "2" || s.Starts != 1 || s.Failures != 0 {
+		t.Errorf("Version, Starts, Failures = %s, %d, %d, want 2, 1, 0", s.Version, s.Starts, s.Failures)
 	}
 
 	lockScript(t, cfg, "added", script{})
-	added := load(t, c, "added")
+	added := load(t, catalog, "added")
 	script{version: "2"}.put(t, filepath.Dir(cfg.Lock), "added")
 	if err := added.Start(t.Context()); !errors.Is(err, ErrChanged) {
-		t.Errorf("replaced and not locked: %v", err)
+		t.Errorf("Start of an unlocked replacement = %v, want ErrChanged", err)
 	}
 }
 
 // A specification's timeout parameter also extends the plugin's start timeout.
 func TestSpecTimeoutCoversStart(t *testing.T) {
-	cfg := quiet(t, folder(t))
+	cfg := testConfig(t, folder(t))
 	cfg.StartTimeout = time.Millisecond
 	lockScript(t, cfg, "p", script{})
 	name := "slow" + strconv.FormatInt(time.Now().UnixNano(), 10) // a name can be registered only once
 	strategy.Register(name, Definition(cfg))
+
 	a, err := strategy.Parse(name + ":p?timeout=60000")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if err := errors.Join(ask(a.(*Assignor)), strategy.Close(a)); err != nil {
-		t.Error(err)
+		t.Errorf("Assign and Close = %v, want nil", err)
 	}
 }

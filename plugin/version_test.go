@@ -11,20 +11,21 @@ import (
 )
 
 func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
-	cfg, c, a := upgrading(t, script{})
-	if err := errors.Join(ask(a), c.Reload(t.Context())); err != nil {
+	cfg, catalog, assignor := upgrading(t, script{})
+	if err := errors.Join(ask(assignor), catalog.Reload(t.Context())); err != nil {
 		t.Fatal(err)
 	}
-	first, _, _ := a.PolicyVersion()
+	first, _, _ := assignor.PolicyVersion()
+
 	next := script{version: "2"}.put(t, cfg.Folders[0], "p")
-	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+	if err := catalog.Reload(t.Context()); !errors.Is(err, ErrChanged) {
 		t.Errorf("Reload returned %v, want ErrChanged", err)
 	}
-	if got, _, err := a.PolicyVersion(); got != first || !errors.Is(err, ErrChanged) {
+	if got, _, err := assignor.PolicyVersion(); got != first || !errors.Is(err, ErrChanged) {
 		t.Errorf("the version is %s with %v, want %s with ErrChanged", got, err, first)
 	}
-	if err := ask(a); err != nil {
-		t.Errorf("the old version should go on, but: %v", err)
+	if err := ask(assignor); err != nil {
+		t.Errorf("Assign of the old version = %v, want nil", err)
 	}
 
 	newcomer := load(t, open(t, cfg), "p")
@@ -36,49 +37,52 @@ func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
 	}
 
 	relock(t, cfg, &Lock{Plugins: []Locked{next}})
-	if err := c.Reload(t.Context()); err != nil {
+	if err := catalog.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	want := "2@" + next.SHA256[AnyPlatform][:12]
-	if got, _, err := a.PolicyVersion(); got != want || err != nil {
+	if got, _, err := assignor.PolicyVersion(); got != want || err != nil {
 		t.Errorf("the version is %s with %v, want %s", got, err, want)
 	}
 }
 
-// A start rereads the lock file, and so can upgrade the plugin without a reload.
+// A start rereads the lock file, and so can upgrade a plugin without a reload.
+
 func TestUpgradeAtStartEndsARefusal(t *testing.T) {
-	cfg, c, a := upgrading(t, script{})
+	cfg, catalog, assignor := upgrading(t, script{})
 	next := script{version: "2"}.put(t, cfg.Folders[0], "p")
-	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+	if err := catalog.Reload(t.Context()); !errors.Is(err, ErrChanged) {
 		t.Fatalf("Reload returned %v, want ErrChanged", err)
 	}
 
 	relock(t, cfg, &Lock{Plugins: []Locked{next}})
-	if err := ask(a); err != nil {
+	if err := ask(assignor); err != nil {
 		t.Fatal(err)
 	}
 
 	want := "2@" + next.SHA256[AnyPlatform][:12]
-	if got, _, err := a.PolicyVersion(); got != want || err != nil {
+	if got, _, err := assignor.PolicyVersion(); got != want || err != nil {
 		t.Errorf("the version is %s with %v, want %s without an error", got, err, want)
 	}
 }
 
 func TestReloadRefusesAnExecutableOverwrittenInPlace(t *testing.T) {
-	cfg, c, _ := upgrading(t, script{})
+	cfg, catalog, _ := upgrading(t, script{})
 	path := filepath.Join(cfg.Folders[0], FilePrefix+"p")
+
 	// Two writes within one tick of the file system's clock get the same time.
 	installed := time.Now().Add(-time.Hour)
 	if err := os.Chtimes(path, installed, installed); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Reload(t.Context()); err != nil {
+	if err := catalog.Reload(t.Context()); err != nil {
 		t.Fatal(err)
 	}
+
 	if err := os.WriteFile(path, []byte("#!/bin/sh\n"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Reload(t.Context()); !errors.Is(err, ErrChanged) {
+	if err := catalog.Reload(t.Context()); !errors.Is(err, ErrChanged) {
 		t.Errorf("Reload returned %v, want ErrChanged", err)
 	}
 }
