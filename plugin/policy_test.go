@@ -110,6 +110,25 @@ func TestConstraintsOfPluginThatNeverStarts(t *testing.T) {
 	})
 }
 
+func TestConstraintsFailAfterClose(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		assignor := newFixture(t).plugin(t, Config{}, "sticky")
+		useFakes(t, assignor, serving(constrained{}))
+		startPlugin(t, assignor)
+		table, err := strategy.Tabulate(followUp())
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		_ = assignor.Close()
+		_, err = assignor.Constraints(t.Context(), table)
+
+		if !errors.Is(err, ErrClosed) {
+			t.Errorf("Constraints after Close = %v, want ErrClosed", err)
+		}
+	})
+}
+
 func TestBalanceNamesHostLabel(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		assignor := newFixture(t).plugin(t, Config{}, "sticky")
