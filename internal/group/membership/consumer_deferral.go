@@ -19,8 +19,8 @@ type Unstarted struct {
 	// NeedsOffsets is true if only their offsets end the wait. Otherwise it is
 	// enough that other members own the partitions.
 	NeedsOffsets bool
-	// Guessed is true if the member would otherwise start the partitions at their
-	// beginning. A wait in vain then skips no record.
+	// Guessed is true if the member would otherwise start the partitions at
+	// their beginning. A wait in vain then skips no record.
 	Guessed bool
 }
 
@@ -51,15 +51,16 @@ func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 	for _, u := range unstarted {
 		d.unstarted[u.Topic] = u
 	}
+
 	if m.state == Down {
 		d.topics = slices.Sorted(maps.Keys(d.unstarted))
 	}
 	d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return len(d.unstarted[t].Partitions) == 0 })
 }
 
-// describeForDeferral sends a ConsumerGroupDescribe request before the join, and
-// then between heartbeats, while topics are deferred. It reports whether other
-// requests must wait.
+// describeForDeferral sends a ConsumerGroupDescribe request before the join,
+// and then between heartbeats, while topics are deferred. It reports whether
+// other requests must wait.
 func (m *ConsumerMachine) describeForDeferral() bool {
 	d := &m.deferred
 	due := len(d.topics) > 0 && (d.until == 0 || m.move.hasTurn && m.now >= d.describeAt)
@@ -73,6 +74,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 		m.continueDeferral()
 		return false
 	}
+
 	d.describing = true
 	m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	return true
@@ -81,6 +83,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	m.deferred.describing = false
+
 	switch {
 	case r.Code.Kind() == wire.Moved:
 		m.loseCoordinator()
@@ -93,14 +96,16 @@ func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
 	case m.cfg.InstanceID != "": // the member may own partitions, which a wait would cost it
 		m.deferred.topics = nil
 	}
+
 	m.continueDeferral()
 }
 
-// narrowDeferral keeps a topic deferred only if a running member may have yet to
-// start it. The response does not show members' patterns, so they are assumed
-// to equal this member's pattern. A member that is shutting down shows no
-// subscription, so it counts as subscribed to every topic. A restarted static
-// member does not defer the topics of its own partitions, or it would lose them.
+// narrowDeferral keeps a topic deferred only if a running member may have yet
+// to start it. The response does not show members' patterns, so they are
+// assumed to equal this member's pattern. A member that is shutting down shows
+// no subscription, so it counts as subscribed to every topic. A restarted
+// static member does not defer the topics of its own partitions, or it would
+// lose them.
 func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	deferred := &m.deferred
 
@@ -148,7 +153,8 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	})
 }
 
-// continueDeferral follows each describe request. The first one begins the wait.
+// continueDeferral follows each describe request. The first one begins the
+// wait.
 func (m *ConsumerMachine) continueDeferral() {
 	d := &m.deferred
 	d.describeAt = m.now + refreshPause

@@ -14,8 +14,8 @@ import (
 )
 
 // Members of the consumer protocol cannot send each other data. They hand
-// partitions over by describing the group, which shows every member's target and
-// epoch:
+// partitions over by describing the group, which shows every member's target
+// and epoch:
 //
 //  1. A member describes the group at each new epoch. If its target has
 //     partitions of a peer, it prefetches and prepares them, and sends frequent
@@ -53,7 +53,8 @@ const (
 	// describePause. The pause is longer if all members together would exceed
 	// describeBudget bytes per second.
 	describePause = 200 * time.Millisecond
-	// describeTimeout is how long a describe request may delay the next heartbeat.
+	// describeTimeout is how long a describe request may delay the next
+	// heartbeat.
 	describeTimeout = 5 * time.Second
 	// A member that cannot describe the group stops using hand-overs, and tries
 	// again after describeRetry. If the group exceeds describeBudget, the wait
@@ -129,12 +130,14 @@ func (m *ConsumerMachine) describeGroup() {
 
 func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
+
 	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
 	if self >= 0 && m.cfg.Rack == "" && r.Members[self].Rack != "" && !m.rackReported {
 		m.rackReported = true
 		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker keeps the rack %q of this instance id's "+
 			"previous member; set Rack, or restart once with LeaveOnClose set to LeaveAlways", r.Members[self].Rack))
 	}
+
 	switch {
 	case m.state == Leaving:
 	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Transient:
@@ -174,6 +177,7 @@ func (m *ConsumerMachine) describeFailed(code wire.Code) {
 		m.usePlain(describeRetry, Plain{Code: code})
 		return
 	}
+
 	m.move.failed, m.move.wanted = true, true
 	m.retry()
 }
@@ -334,6 +338,7 @@ func (m *ConsumerMachine) heartbeatDelay() Time {
 	if m.generation == strategy.NoGeneration {
 		return 0
 	}
+
 	if v.outdatedAt > 0 {
 		d = min(d, max(outdatedPulse, (m.beatAt-v.outdatedAt)/4))
 	}

@@ -58,9 +58,9 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	return offers, nil
 }
 
-// keptThroughRound reports whether the member has joined a generation whose sync
-// failed, and still owns its partitions there. Other clients' leaders take the
-// partitions of a member that names an older generation than the others.
+// keptThroughRound reports whether the member has joined a generation whose
+// sync failed, and still owns its partitions there. Other clients' leaders take
+// the partitions of a member that names an older generation than the others.
 func (m *Machine) keptThroughRound() bool {
 	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.generation && !m.missed
 }
@@ -86,6 +86,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	if o.Policy != nil {
 		u.Policy = o.Policy()
 	}
+
 	j := protocol.Joiner{Name: o.Name, Protocol: o.Protocol, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
 	j.Previous.Generation = m.generation
 	if !m.cfg.cooperative() || o.Name == protocol.StickyName {

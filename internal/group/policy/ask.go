@@ -14,8 +14,8 @@ import (
 const (
 	// askTime is the usual limit on a question for units or constraints.
 	askTime = 2 * time.Second
-	// overtime is how far a round may run past its deadline. [strategy.Fallback]
-	// may have used it up.
+	// overtime is how far a round may run past its deadline.
+	// [strategy.Fallback] may have used it up.
 	overtime = time.Second
 
 	noTimeout time.Duration = math.MaxInt64
@@ -30,18 +30,20 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 	if r.NoTimeouts {
 		timeout = noTimeout
 	}
+
 	within, err := askConstraints(ctx, timeout, t, r.first())
 	r.warn("choosing successors failed", err)
 	return within, err
 }
 
-// policy returns the units and constraints that hold for a decision. If they are
-// unknown, it returns an error and a policy that is safe for any assignor.
+// policy returns the units and constraints that hold for a decision. If they
+// are unknown, it returns an error and a policy that is safe for any assignor.
 func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (handover.Policy, error) {
 	first, err := r.policyOf(ctx, r.first(), t, d)
 	if len(d.Failures) == 0 || d.By == nil {
 		return first, err
 	}
+
 	fallback, fallbackErr := r.policyOf(ctx, d.By, t, d)
 	if err != nil || fallbackErr != nil {
 		return fallback, fallbackErr
@@ -58,6 +60,7 @@ func (r *Round) policyOf(
 		p.Within.Limit = func(int) int { return 0 }
 		return p, fmt.Errorf("no move waits for OnPrepare: %w", err)
 	}
+
 	p.Within, err = askConstraints(ctx, r.timeAfter(ctx, d), t, a)
 	if err != nil {
 		p.Within.Eligible = func(member, partition int) bool { return member == t.Keeper(partition) }
@@ -75,6 +78,7 @@ func both(a, b handover.Policy) handover.Policy {
 		}
 		return b.Units.Unit(g, t, partition)
 	})
+
 	if x, y := a.Within.Eligible, b.Within.Eligible; y != nil {
 		p.Within.Eligible = func(m, i int) bool { return (x == nil || x(m, i)) && y(m, i) }
 	}
@@ -96,8 +100,8 @@ func (f unitFunc) Unit(g *strategy.Group, t *strategy.Topic, partition int32) st
 	return f(g, t, partition)
 }
 
-// askUnits returns an assignor's units, in a form that runs none of its code. If
-// they are unknown, all partitions are one unit.
+// askUnits returns an assignor's units, in a form that runs none of its code.
+// If they are unknown, all partitions are one unit.
 func (r *Round) askUnits(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (strategy.UnitProvider, error) {
@@ -108,6 +112,7 @@ func (r *Round) askUnits(
 		all := func(*strategy.Group, *strategy.Topic, int32) string { return "all" }
 		return unitFunc(all), fmt.Errorf("the assignor's units are unknown: %w", err)
 	}
+
 	return unitFunc(func(_ *strategy.Group, topic *strategy.Topic, partition int32) string {
 		if names == nil {
 			return ""
@@ -121,11 +126,13 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 	if r.NoTimeouts {
 		return noTimeout
 	}
+
 	timeout := askTime
 	deadline, ok := ctx.Deadline()
 	if !ok {
 		return timeout
 	}
+
 	left := time.Until(deadline) + overtime
 	if len(d.Failures) == 0 { // the assignor works, and may be slow
 		timeout = max(timeout, left/2)
@@ -136,8 +143,8 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 // A question runs an assignor's code on a group.
 type question[T any] func(context.Context, *strategy.Table) (T, error)
 
-// ConstraintsOf returns the constraints of an assignor outside a round. It waits
-// only briefly for the assignor's code.
+// ConstraintsOf returns the constraints of an assignor outside a round. It
+// waits only briefly for the assignor's code.
 func ConstraintsOf(ctx context.Context, a strategy.Assignor, t *strategy.Table) (strategy.Constraints, error) {
 	return askConstraints(ctx, askTime, t, a)
 }
@@ -164,6 +171,7 @@ func unitNamesOf(a strategy.Assignor) question[[]string] {
 		if provider == nil || err != nil {
 			return nil, err
 		}
+
 		names := make([]string, t.Len())
 		for i := range names {
 			topic, partition := t.Locate(i)
@@ -178,10 +186,12 @@ func ask[T any](ctx context.Context, timeout time.Duration, t *strategy.Table, q
 	if timeout == noTimeout {
 		return guard.Await(ctx, func() (T, error) { return q(ctx, t) })
 	}
+
 	var none T
 	if timeout <= 0 {
 		return none, context.DeadlineExceeded
 	}
+
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	own := t.Group.Clone() // the call may outlast the timeout

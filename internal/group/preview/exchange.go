@@ -33,10 +33,12 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 	if !hooks.Exist() && !expects {
 		return e, nil
 	}
+
 	err := e.decodeJoin(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	decoded := *g
 	decoded.Members = slices.Clone(g.Members)
 	for i := range decoded.Members {
@@ -51,6 +53,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 	if e.join != nil {
 		return nil
 	}
+
 	joined := make([]protocol.JoinMember, len(e.members))
 	for i := range e.members {
 		m := &e.members[i]
@@ -64,6 +67,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 		}
 		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
 	}
+
 	e.join = e.hooks.format.DecodeJoin(joined)
 	return nil
 }
@@ -77,6 +81,7 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	if f.Name == protocol.StickyName && len(m.Owned) > 0 {
 		joiner.Previous = protocol.Previous{Generation: max(m.Generation, 0), Partitions: m.Owned}
 	}
+
 	userData, err := joiner.UserData()
 	if err != nil {
 		return nil, err
@@ -85,21 +90,22 @@ func (e *Exchange) subscription(f policy.Format, m *strategy.Member, data []byte
 	return s.AppendBinary(nil)
 }
 
-// Decide runs the leader's round, given the table of e.Group. The caller sets the
-// round's assignor, memory and revisions.
+// Decide runs the leader's round, given the table of e.Group. The caller sets
+// the round's assignor, memory and revisions.
 func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, round policy.Round) (*policy.Decision, error) {
 	round.Group, round.NoTimeouts = Declared(round.Assignor, e.input(t)), true
 	e.round = &round
 	return guard.Await(ctx, func() (*policy.Decision, error) { return round.Decide(ctx) })
 }
 
-// input returns the assignor's input. Eager members report their last assignment
-// only if their format has room for it.
+// input returns the assignor's input. Eager members report their last
+// assignment only if their format has room for it.
 func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	g := Subscribed(t.Group)
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
 		return g
 	}
+
 	g = g.Clone()
 	for i := range g.Members {
 		g.Members[i].Owned = nil
@@ -107,23 +113,26 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	return g
 }
 
-// Sync sends a valid decision to the members, and returns the hand-over hints by
-// member id.
+// Sync sends a valid decision to the members, and returns the hand-over hints
+// by member id.
 func (e *Exchange) Sync(ctx context.Context, d *policy.Decision) (map[string]protocol.UserData, error) {
 	a, generation := &d.Assignment, d.Group.Generation
 	sendsData := e.hooks.listens || len(a.UserData) > 0
 	if !sendsData && !a.Withholds() {
 		return nil, nil
 	}
+
 	err := e.decodeJoin(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
 	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
 	if !sendsData {
 		return hints, nil
 	}
+
 	encoded, err := e.join.EncodeAssignments(generation, a, hints)
 	if err != nil {
 		return nil, err

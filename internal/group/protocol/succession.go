@@ -56,17 +56,18 @@ func (r Role) Waits() bool { return r == RoleAwaitsPredecessor || r == RoleAwait
 // Outgoing reports whether the member's partitions are meant for a successor.
 func (r Role) Outgoing() bool { return r == RoleAwaitsSuccessor || r == RolePredecessor }
 
-// A Succession is the leader's response to a [Rollout]. It is encoded only if it
-// has a role.
+// A Succession is the leader's response to a [Rollout]. It is encoded only if
+// it has a role.
 type Succession struct {
 	Role    Role
 	Partner string // a member id, or ""
 	Size    int32  // how many members have partitions, without those that a deploy has added
-	// Unproven says that the member's revision has no proven member. If the member
-	// has no partitions, it is not ready. Otherwise it must rejoin once it is proven.
+	// Unproven says that the member's revision has no proven member. If the
+	// member has no partitions, it is not ready. Otherwise it must rejoin once
+	// it is proven.
 	Unproven bool
-	// OnTrial says that the group has members of an older revision, and none that
-	// has proven this member's. Older leaders check only the former.
+	// OnTrial says that the group has members of an older revision, and none
+	// that has proven this member's. Older leaders check only the former.
 	OnTrial bool
 }
 
@@ -101,6 +102,7 @@ func (u *UserData) encodeSuccession() (b []byte, err error) {
 		value = appendOptional(value, flag(r.Proven), byte(r.Health), flag(r.Passed))
 		b = appendBytes(append(b, tagRollout), value)
 	}
+
 	if s := u.Succession; s.Role != 0 {
 		if len(s.Partner) > math.MaxInt16 {
 			return nil, fmt.Errorf("a member id of %d bytes: %w", len(s.Partner), ErrLimit)
@@ -142,6 +144,7 @@ func (r *reader) rollout() Rollout {
 	proven := r.optional("rollout") == 1
 	health := Health(r.optional("rollout"))
 	passed := r.optional("rollout") == 1
+
 	if revision == "" || min(patience, age, size) < 0 || checkLabel("revision", revision) != nil {
 		r.fail("rollout", at, ErrLimit)
 	}

@@ -14,13 +14,15 @@ import (
 const Rest = time.Minute
 
 // failedRevisions returns the revisions that leave their partitions to older
-// members. It takes them whole, or one member's partitions would go to the next.
+// members. It takes them whole, or one member's partitions would go to the
+// next.
 func (d *deploy) failedRevisions() map[string]bool {
 	asking := slices.DeleteFunc(slices.Clone(d.order), func(m int) bool {
 		return d.members[m].Draining || !d.rollouts[m].Health.AsksToHandBack()
 	})
 	oldestFirst := func(a, b int) int { return cmp.Compare(d.ageOf(b), d.ageOf(a)) }
 	slices.SortStableFunc(asking, oldestFirst)
+
 	failed := map[string]bool{}
 	for _, m := range asking {
 		olds := slices.DeleteFunc(slices.Clone(d.order), func(old int) bool {
@@ -41,6 +43,7 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 	if d.rollouts[m].Health == protocol.HealthResting {
 		return len(olds) > 0
 	}
+
 	isInDoubt := func(old int) bool {
 		return len(d.members[old].Owned) > 0 && d.rollouts[old].Health != protocol.HealthGood
 	}
@@ -55,6 +58,7 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 func (r Round) handBack(failed map[string]bool) (Result, error) {
 	r.Group = r.Group.Clone()
 	r.Rollouts = maps.Clone(r.Rollouts)
+
 	roles := map[string]protocol.Succession{}
 	for i := range r.Group.Members {
 		m := &r.Group.Members[i]
@@ -69,6 +73,7 @@ func (r Round) handBack(failed map[string]bool) (Result, error) {
 		rollout.Patience = 0
 		r.Rollouts[m.ID] = rollout
 	}
+
 	result, err := r.pairUp(r.deploy())
 	for id, role := range result.Roles {
 		if roles[id].Role == 0 {

@@ -12,13 +12,14 @@ import (
 // exceeds the time after which a failing handler makes a member unready.
 const TrialTime = 15 * time.Second
 
-// beginTrials gives one waiting member its ordinary share, for each revision that
-// has no work yet.
+// beginTrials gives one waiting member its ordinary share, for each revision
+// that has no work yet.
 func (d *deploy) beginTrials() {
 	hasWork := map[string]bool{}
 	for m, r := range d.rollouts {
 		hasWork[r.Revision] = hasWork[r.Revision] || len(d.holds[m]) > 0 || slices.Contains(d.replacements, m)
 	}
+
 	for _, m := range d.order {
 		revision := d.rollouts[m].Revision
 		if d.waits[m] == protocol.RoleAwaitsPredecessor && !hasWork[revision] {
@@ -37,13 +38,14 @@ func provenRevisions(rollouts map[string]protocol.Rollout) map[string]bool {
 	return proven
 }
 
-// unprovenMembers returns the members that get [protocol.Succession.Unproven]. A
-// group with one revision has none.
+// unprovenMembers returns the members that get [protocol.Succession.Unproven].
+// A group with one revision has none.
 func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession) map[string]bool {
 	pending := map[string]bool{} // members whose partitions are yet to come
 	for _, u := range a.Unassigned {
 		pending[u.For] = true
 	}
+
 	hasWaiting := map[string]bool{} // by revision
 	for i := range j.Members {
 		id := j.Members[i].ID
@@ -55,6 +57,7 @@ func unprovenMembers(j *protocol.Join, a *strategy.Assignment, roles map[string]
 	if len(hasWaiting) < 2 {
 		return nil
 	}
+
 	proven := provenRevisions(j.Rollouts)
 	unproven := map[string]bool{}
 	for id, r := range j.Rollouts {
@@ -76,6 +79,7 @@ func (d *deploy) hasOrphans() bool {
 	for _, i := range slices.Concat(d.holds...) {
 		held[i] = true
 	}
+
 	for i := range held {
 		mayOwn := func(m int) bool { return len(d.holds[m]) > 0 && d.mayOwn(m, i) }
 		if !held[i] && slices.ContainsFunc(d.order, mayOwn) {
@@ -85,9 +89,10 @@ func (d *deploy) hasOrphans() bool {
 	return false
 }
 
-// holdBackUnproven lets the new members of unproven revisions wait until the next
-// rebalance, and returns the other new members. A successor that is killed as it
-// loads state leaves orphans, which would go to it again after each restart.
+// holdBackUnproven lets the new members of unproven revisions wait until the
+// next rebalance, and returns the other new members. A successor that is killed
+// as it loads state leaves orphans, which would go to it again after each
+// restart.
 func (d *deploy) holdBackUnproven(fresh []int) (others []int) {
 	for _, m := range fresh {
 		stays := func(old int) bool { return !d.members[old].Draining && d.mayReplace(m, old) }

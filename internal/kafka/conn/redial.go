@@ -9,8 +9,8 @@ import (
 const (
 	// redialAfter is how long a dial runs alone.
 	redialAfter = time.Second
-	// redialTimeout limits each further dial. That is enough for two of a name's
-	// addresses, as Go gives each at least 2 s.
+	// redialTimeout limits each further dial. That is enough for two of a
+	// name's addresses, as Go gives each at least 2 s.
 	redialTimeout = 4 * time.Second
 )
 
@@ -18,9 +18,9 @@ const (
 // connection. A single dial never looks its name up again, spends half of its
 // time on a dead address out of two, and pauses up to 16 s between packets.
 //
-// The first dial goes on, so that slow networks and name servers still work. Its
-// error is the result if none connects. A DNS lookup that hangs holds up all
-// dials, because a [net.Resolver] merges concurrent lookups of one name.
+// The first dial goes on, so that slow networks and name servers still work.
+// Its error is the result if none connects. A DNS lookup that hangs holds up
+// all dials, because a [net.Resolver] merges concurrent lookups of one name.
 type Redialer func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // Dial implements golang.org/x/net/proxy.Dialer.
@@ -32,6 +32,7 @@ func (r Redialer) Dial(network, addr string) (net.Conn, error) {
 func (r Redialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	redialled := make(chan net.Conn, 1)
 	timer := time.AfterFunc(redialAfter, func() {
 		redialled <- r.redial(ctx, network, addr)
@@ -41,6 +42,7 @@ func (r Redialer) DialContext(ctx context.Context, network, addr string) (net.Co
 	if timer.Stop() {
 		return first, err
 	}
+
 	cancel()
 	other := <-redialled
 	if other == nil {
