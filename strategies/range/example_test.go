@@ -17,11 +17,13 @@ func ExampleAssignor() {
 		for c := range consumers {
 			g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint("c", c), Topics: []string{"t"}})
 		}
+
 		a, err := rangeassign.Assignor{}.Assign(context.Background(), g)
 		if err != nil {
 			fmt.Println(err)
 			return
 		}
+
 		for i, m := range g.Members {
 			if i > 0 {
 				fmt.Print(", ")
@@ -45,11 +47,19 @@ func ExampleAssignor() {
 
 // The two variants differ when the partitions do not divide evenly.
 func ExampleAssignor_even() {
-	for _, size := range []struct{ partitions, consumers int }{{3, 2}, {5, 4}, {7, 3}, {9, 8}, {10, 4}} {
+	sizes := []struct{ partitions, consumers int }{
+		{partitions: 3, consumers: 2},
+		{partitions: 5, consumers: 4},
+		{partitions: 7, consumers: 3},
+		{partitions: 9, consumers: 8},
+		{partitions: 10, consumers: 4},
+	}
+	for _, size := range sizes {
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: int32(size.partitions)}}}
 		for c := range size.consumers {
 			g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint("c", c), Topics: []string{"t"}})
 		}
+
 		fmt.Printf("%d over %d:", size.partitions, size.consumers)
 		for _, assignor := range []rangeassign.Assignor{{Even: true}, {}} {
 			a, err := assignor.Assign(context.Background(), g)
@@ -57,6 +67,7 @@ func ExampleAssignor_even() {
 				fmt.Println(err)
 				return
 			}
+
 			var counts []int
 			for _, m := range g.Members {
 				counts = append(counts, a.Count(m.ID))

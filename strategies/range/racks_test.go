@@ -11,35 +11,42 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestRacksByHand compares small assignments with a naive implementation. The
-// naive implementation assigns rack-local partitions first, keeping topics
+// The naive implementation assigns rack-local partitions first, keeping topics
 // co-partitioned. It then assigns the remaining partitions.
-func TestRacksByHand(t *testing.T) {
+func TestRacksMatchNaiveImplementation(t *testing.T) {
 	random := rand.New(rand.NewPCG(881, 0))
-	moved := 0
+	changedByRacks := 0
 	for range 5000 {
 		g := rackGroup(random)
+		naive := strategy.Assignment{Members: naiveAssignment(g)}
+
 		a := assign(t, rangeassign.Assignor{Even: true}, g)
-		want := strategy.Assignment{Members: byHand(g)}
-		if got, want := groupjson.AppendAssignment(nil, &a), groupjson.AppendAssignment(nil, &want); string(got) != string(want) {
-			t.Fatalf("%s\ngot  %s\nwant %s", groupjson.AppendGroup(nil, g), got, want)
+
+		got := string(groupjson.AppendAssignment(nil, &a))
+		if want := string(groupjson.AppendAssignment(nil, &naive)); got != want {
+			t.Fatalf("Assign(%s)\ngot  %s\nwant %s", groupjson.AppendGroup(nil, g), got, want)
 		}
+
+		// The comparison shows little unless racks often change the result.
 		for i := range g.Members {
 			g.Members[i].Rack = ""
 		}
 		plain := assign(t, rangeassign.Assignor{Even: true}, g)
-		if string(groupjson.AppendAssignment(nil, &a)) != string(groupjson.AppendAssignment(nil, &plain)) {
-			moved++
+		if got != string(groupjson.AppendAssignment(nil, &plain)) {
+			changedByRacks++
 		}
 	}
-	if moved < 1000 {
-		t.Errorf("racks make a difference in %d groups only", moved)
+
+	if changedByRacks < 1000 {
+		t.Errorf("racks change %d assignments, want at least 1000", changedByRacks)
 	}
 }
 
+// rackGroup draws a group in which most topics and members have racks.
 func rackGroup(random *rand.Rand) *strategy.Group {
 	racks := []string{"a", "b", "c", "d"}[:1+random.IntN(4)]
 	g := &strategy.Group{}
+
 	for n := range 1 + random.IntN(4) {
 		topic := strategy.Topic{Name: fmt.Sprint("t", n), Partitions: int32(random.IntN(3) * 4)}
 		if random.IntN(6) > 0 {
@@ -53,6 +60,7 @@ func rackGroup(random *rand.Rand) *strategy.Group {
 		}
 		g.Topics = append(g.Topics, topic)
 	}
+
 	for m := range 1 + random.IntN(6) {
 		member := strategy.Member{ID: fmt.Sprint("m", m)}
 		if random.IntN(5) > 0 {
@@ -68,7 +76,7 @@ func rackGroup(random *rand.Rand) *strategy.Group {
 	return g
 }
 
-// quota tracks how many more partitions of one topic each member may get.
+// quota tracks how many more partitions of one topic each member eligible get.
 type quota struct {
 	has         map[string]int
 	size, extra int
@@ -88,11 +96,11 @@ func (q *quota) give(id string) {
 	}
 }
 
-func byHand(g *strategy.Group) map[string][]strategy.TopicPartitions {
+func naiveAssignment(g *strategy.Group) map[string][]strategy.TopicPartitions {
 	subscribers := make([][]*strategy.Member, len(g.Topics))
 	quotas := make([]*quota, len(g.Topics))
-	places := make([][]string, len(g.Topics))
-	aware := make([]bool, len(g.Topics))
+	owners := make([][]string, len(g.Topics))
+	rackAware := make([]bool, len(g.Topics))
 	for n := range g.Topics {
 		topic := &g.Topics[n]
 		for i := range g.Members {
@@ -100,20 +108,23 @@ func byHand(g *strategy.Group) map[string][]strategy.TopicPartitions {
 				subscribers[n] = append(subscribers[n], &g.Members[i])
 			}
 		}
-		C := max(1, len(subscribers[n]))
-		quotas[n] = &quota{has: map[string]int{}, size: int(topic.Partitions) / C, extra: int(topic.Partitions) % C}
-		places[n] = make([]string, topic.Partitions)
-		aware[n] = differ(topic, subscribers[n])
+		readers := max(1, len(subscribers[n]))
+		partitions := int(topic.Partitions)
+		quotas[n] = &quota{has: map[string]int{}, size: partitions / readers, extra: partitions % readers}
+		owners[n] = make([]string, topic.Partitions)
+		rackAware[n] = racksMatter(topic, subscribers[n])
 	}
+
 	matches := func(n, p int, m *strategy.Member) bool {
 		return m.Rack == "" || len(g.Topics[n].Racks) > 0 && slices.Contains(g.Topics[n].Racks[p], m.Rack)
 	}
-	if slices.Contains(aware, true) {
+	if slices.Contains(rackAware, true) {
 		done := make([]bool, len(g.Topics))
 		for n := range g.Topics {
 			if done[n] {
 				continue
 			}
+
 			var alike []int
 			for k := range g.Topics {
 				if g.Topics[k].Partitions == g.Topics[n].Partitions && slices.Equal(subscribers[k], subscribers[n]) {
@@ -121,35 +132,39 @@ func byHand(g *strategy.Group) map[string][]strategy.TopicPartitions {
 					done[k] = true
 				}
 			}
+
 			switch {
-			case len(alike) > 1:
-				for p := range places[n] {
+			case len(alike) > 1: // co-partitioned topics get the same owners
+				for p := range owners[n] {
 					for _, m := range subscribers[n] {
-						fits := quotas[n].room(m.ID) > 0 && !slices.ContainsFunc(alike, func(k int) bool { return !matches(k, p, m) })
-						if !fits {
+						misses := slices.ContainsFunc(alike, func(k int) bool { return !matches(k, p, m) })
+						if quotas[n].room(m.ID) == 0 || misses {
 							continue
 						}
 						for _, k := range alike {
-							places[k][p] = m.ID
+							owners[k][p] = m.ID
 							quotas[k].give(m.ID)
 						}
 						break
 					}
 				}
-			case aware[n]:
-				deal(places[n], quotas[n], subscribers[n], func(p int, m *strategy.Member) bool { return matches(n, p, m) })
+			case rackAware[n]:
+				local := func(p int, m *strategy.Member) bool { return matches(n, p, m) }
+				deal(owners[n], quotas[n], subscribers[n], local)
 			}
 		}
 	}
+
 	answer := map[string][]strategy.TopicPartitions{}
 	for i := range g.Members {
 		answer[g.Members[i].ID] = nil
 	}
 	for n := range g.Topics {
-		deal(places[n], quotas[n], subscribers[n], func(int, *strategy.Member) bool { return true })
-		for p, id := range places[n] {
+		deal(owners[n], quotas[n], subscribers[n], func(int, *strategy.Member) bool { return true })
+		for p, id := range owners[n] {
 			if id != "" {
-				answer[id] = append(answer[id], strategy.TopicPartitions{Topic: g.Topics[n].Name, Partitions: []int32{int32(p)}})
+				one := strategy.TopicPartitions{Topic: g.Topics[n].Name, Partitions: []int32{int32(p)}}
+				answer[id] = append(answer[id], one)
 			}
 		}
 	}
@@ -158,12 +173,12 @@ func byHand(g *strategy.Group) map[string][]strategy.TopicPartitions {
 
 // deal gives each member in turn the lowest unassigned partitions for which it
 // is eligible, up to its quota.
-func deal(place []string, q *quota, members []*strategy.Member, may func(p int, m *strategy.Member) bool) {
+func deal(owners []string, q *quota, members []*strategy.Member, eligible func(p int, m *strategy.Member) bool) {
 	for _, m := range members {
 		room := q.room(m.ID)
-		for p := range place {
-			if room > 0 && place[p] == "" && may(p, m) {
-				place[p] = m.ID
+		for p := range owners {
+			if room > 0 && owners[p] == "" && eligible(p, m) {
+				owners[p] = m.ID
 				q.give(m.ID)
 				room--
 			}
@@ -171,16 +186,18 @@ func deal(place []string, q *quota, members []*strategy.Member, may func(p int, 
 	}
 }
 
-// differ reports whether a topic's partitions have different sets of racks, and
-// some subscriber is in one of those racks.
-func differ(topic *strategy.Topic, members []*strategy.Member) bool {
+// racksMatter reports whether a topic's partitions have different sets of
+// racks, and some subscriber is in one of those racks.
+func racksMatter(topic *strategy.Topic, members []*strategy.Member) bool {
 	var all []string
 	for _, racks := range topic.Racks {
 		all = append(all, racks...)
 	}
 	slices.Sort(all)
 	all = slices.Compact(all)
-	if !slices.ContainsFunc(members, func(m *strategy.Member) bool { return m.Rack != "" && slices.Contains(all, m.Rack) }) {
+
+	nearReplica := func(m *strategy.Member) bool { return m.Rack != "" && slices.Contains(all, m.Rack) }
+	if !slices.ContainsFunc(members, nearReplica) {
 		return false
 	}
 	return slices.ContainsFunc(topic.Racks, func(racks []string) bool {
