@@ -12,19 +12,22 @@ import (
 // BenchmarkAssign measures a whole Assign call, including the conversion
 // between names and the solver's indexes.
 func BenchmarkAssign(b *testing.B) {
-	for _, s := range []bench.Shape{
+	shapes := []bench.Shape{
 		{Topics: 1000, Partitions: 1000, Members: 5000, Subscriptions: bench.Equal},
 		{Topics: 100, Partitions: 100, Members: 100, Subscriptions: bench.Half},
 		{Topics: 1000, Partitions: 50, Members: 500, Subscriptions: bench.Nested},
 		{Topics: 1000, Partitions: 100, Members: 1000, Subscriptions: bench.Half},
 		{Topics: 1000, Partitions: 100, Members: 1000, Subscriptions: bench.Half, Capacities: 4},
-	} {
+	}
+
+	for _, s := range shapes {
 		for _, phase := range bench.Phases {
 			b.Run(s.String()+"/step="+phase, func(b *testing.B) {
 				g, err := s.Group(b.Context(), phase, sticky.Assignor{})
 				if err != nil {
 					b.Fatal(err)
 				}
+
 				b.ReportAllocs()
 				var stopped string
 				for b.Loop() {
@@ -34,10 +37,12 @@ func BenchmarkAssign(b *testing.B) {
 					}
 					stopped = a.Stopped
 				}
+
 				if stopped != "" {
-					b.Fatal("the budget ended at", stopped)
+					b.Fatalf("Stopped = %q, want the solver to finish", stopped)
 				}
-				b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(s.Topics*s.Partitions), "ns/partition")
+				perCall := float64(b.Elapsed().Nanoseconds()) / float64(b.N)
+				b.ReportMetric(perCall/float64(s.Topics*s.Partitions), "ns/partition")
 			})
 		}
 	}
@@ -52,6 +57,7 @@ func BenchmarkCooperative(b *testing.B) {
 		b.Fatal(err)
 	}
 	a := strategy.Cooperative(sticky.Assignor{})
+
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := a.Assign(context.Background(), g); err != nil {
@@ -69,6 +75,7 @@ func BenchmarkGrid(b *testing.B) {
 			if err != nil {
 				b.Fatal(err)
 			}
+
 			for _, a := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
 				b.Run(s.String()+"/step="+phase+"/"+a.Name(), func(b *testing.B) {
 					b.ReportAllocs()

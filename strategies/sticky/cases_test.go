@@ -3,6 +3,7 @@ package sticky_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -33,12 +34,13 @@ type expectation struct {
 	}
 }
 
-func TestCases(t *testing.T) {
+func TestRecordedCases(t *testing.T) {
 	for _, file := range []string{"optimum.jsonl", "reported.jsonl"} {
 		text, err := os.ReadFile(filepath.Join("..", "..", "testdata", "cases", file))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		cases := 0
 		lines := bufio.NewScanner(bytes.NewReader(text))
 		lines.Buffer(nil, 1<<20)
@@ -49,13 +51,15 @@ func TestCases(t *testing.T) {
 			}
 			g, err := groupjson.Decode(lines.Bytes())
 			if err != nil {
-				t.Fatalf("%s: %v", want.Name, err)
+				t.Fatalf("%s: Decode = %v, want no error", want.Name, err)
 			}
+
 			cases++
 			t.Run(file+"/"+want.Name, func(t *testing.T) { want.check(t, g) })
 		}
+
 		if err := lines.Err(); err != nil || cases < 20 {
-			t.Fatalf("%s: %d cases, %v", file, cases, err)
+			t.Fatalf("%s: read %d cases, %v, want at least 20", file, cases, err)
 		}
 	}
 }
@@ -66,12 +70,13 @@ func (want *expectation) check(t *testing.T, g *strategy.Group) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if want.Expect.SortedLoads != nil {
 		if got := loads(g, &answer); !slices.Equal(got, want.Expect.SortedLoads) {
 			t.Errorf("loads %v, want %v", got, want.Expect.SortedLoads)
 		}
 		if m.Regret != 0 {
-			t.Errorf("regret %v, and the loads are the best there are", m.Regret)
+			t.Errorf("Regret = %v, want 0 for the optimal loads", m.Regret)
 		}
 	}
 	if v := want.Expect.VoluntaryMoves; v != nil && (m.Voluntary != *v || m.VoluntaryMinimum != *v) {
@@ -80,27 +85,29 @@ func (want *expectation) check(t *testing.T, g *strategy.Group) {
 	if s := want.Expect.MaxTopicSkew; s != nil && m.TopicSkew > *s {
 		t.Errorf("topic skew %d, want at most %d", m.TopicSkew, *s)
 	}
-	want.forbidden(t, &answer)
-	want.cooperative(t, g)
+
+	want.checkForbidden(t, &answer)
+	want.checkCooperative(t, g)
 }
 
-func (want *expectation) forbidden(t *testing.T, a *strategy.Assignment) {
+func (want *expectation) checkForbidden(t *testing.T, a *strategy.Assignment) {
 	for _, f := range want.Expect.Forbidden {
 		for _, tp := range a.Members[f[0]] {
 			if tp.Topic == f[1] {
-				t.Errorf("%s was given %s %v", f[0], f[1], tp.Partitions)
+				t.Errorf("%s gets %s %v, want none of that topic", f[0], f[1], tp.Partitions)
 			}
 		}
 	}
 }
 
-// cooperative checks the case under the cooperative protocol, which may take
-// several rounds.
-func (want *expectation) cooperative(t *testing.T, g *strategy.Group) {
+// checkCooperative checks the case under the cooperative protocol, which may
+// take several rounds.
+func (want *expectation) checkCooperative(t *testing.T, g *strategy.Group) {
 	first, rounds, last := settle(t, strategy.Cooperative(sticky.Assignor{}), g)
+
 	for _, id := range want.Expect.FirstRoundNothing {
 		if len(first.Members[id]) > 0 {
-			t.Errorf("%s was given %v in the first round", id, first.Members[id])
+			t.Errorf("%s gets %v in the first round, want nothing", id, first.Members[id])
 		}
 	}
 	for _, w := range want.Expect.Withheld {
@@ -108,15 +115,13 @@ func (want *expectation) cooperative(t *testing.T, g *strategy.Group) {
 		if !slices.ContainsFunc(first.Unassigned, func(u strategy.Unassigned) bool {
 			return u.Topic == topic && u.Partition == partition && u.Reason == strategy.ReasonWithheld
 		}) {
-			t.Errorf("%s-%d is not withheld: %v", topic, partition, first.Unassigned)
+			t.Errorf("Unassigned = %v, want %s-%d withheld", first.Unassigned, topic, partition)
 		}
 	}
-	want.forbidden(t, &first)
-	want.forbidden(t, &last)
-	most := want.Expect.MaxRounds
-	if most == 0 {
-		most = 2
-	}
+	want.checkForbidden(t, &first)
+
+	want.checkForbidden(t, &last)
+	most := cmp.Or(want.Expect.MaxRounds, 2)
 	if rounds > most {
 		t.Errorf("settled in %d rounds, want %d at most", rounds, most)
 	}
@@ -133,6 +138,7 @@ type tester interface {
 	Fatal(...any)
 }
 
+// assign returns the assignment, and fails the test unless it is valid.
 func assign(t tester, a strategy.Assignor, g *strategy.Group) strategy.Assignment {
 	t.Helper()
 	answer, err := a.Assign(context.Background(), g)
@@ -148,7 +154,9 @@ func assign(t tester, a strategy.Assignor, g *strategy.Group) strategy.Assignmen
 // settle runs cooperative rounds until every partition is assigned, for at most
 // 10 rounds. It returns the first assignment, the number of rounds and the last
 // assignment.
-func settle(t tester, a strategy.Assignor, g *strategy.Group) (first strategy.Assignment, rounds int, last strategy.Assignment) {
+func settle(
+	t tester, a strategy.Assignor, g *strategy.Group,
+) (first strategy.Assignment, rounds int, last strategy.Assignment) {
 	t.Helper()
 	for rounds = 1; ; rounds++ {
 		last = assign(t, a, g)
@@ -158,15 +166,19 @@ func settle(t tester, a strategy.Assignor, g *strategy.Group) (first strategy.As
 		if len(last.Unassigned) == 0 || rounds == 10 {
 			return first, rounds, last
 		}
+
 		next := *g
 		next.Members = slices.Clone(g.Members)
 		for i := range next.Members {
-			next.Members[i].Owned, next.Members[i].Generation = last.Members[next.Members[i].ID], 100+int32(rounds)
+			m := &next.Members[i]
+			m.Owned = last.Members[m.ID]
+			m.Generation = 100 + int32(rounds)
 		}
 		g = &next
 	}
 }
 
+// loads returns the members' partition counts, sorted.
 func loads(g *strategy.Group, a *strategy.Assignment) []int {
 	out := []int{}
 	for _, m := range g.Members {
@@ -176,47 +188,69 @@ func loads(g *strategy.Group, a *strategy.Assignment) []int {
 	return out
 }
 
-// The parameters in a specification take effect.
-func TestParameters(t *testing.T) {
-	if a, err := strategy.Parse("sticky"); err != nil || a != (sticky.Assignor{}) || a.Name() != "sticky" {
-		t.Errorf("without parameters it is %+v, %v", a, err)
+func TestSpecWithoutParametersGivesZeroAssignor(t *testing.T) {
+	a, err := strategy.Parse("sticky")
+
+	if err != nil || a != (sticky.Assignor{}) {
+		t.Fatalf("Parse = %+v, %v, want the zero Assignor", a, err)
 	}
-	if d, _ := strategy.Lookup("sticky"); d.Parameters[2].Default != strconv.Itoa(balance.DefaultBudget) {
-		t.Errorf("said to be the default: %+v", d.Parameters[2])
+	if a.Name() != "sticky" {
+		t.Errorf("Name = %q, want sticky", a.Name())
 	}
-	g := &strategy.Group{
-		Topics: []strategy.Topic{{Name: "t", Partitions: 4}},
-		Members: []strategy.Member{
-			{ID: "a", Topics: []string{"t"}, Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2}}}},
-			{ID: "b", Topics: []string{"t"}, Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{3}}}},
-		},
+}
+
+func TestDefinitionStatesDefaultBudget(t *testing.T) {
+	definition, _ := strategy.Lookup("sticky")
+
+	if budget := definition.Parameters[2]; budget.Default != strconv.Itoa(balance.DefaultBudget) {
+		t.Errorf("parameter = %+v, want the default %d", budget, balance.DefaultBudget)
 	}
-	half := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 9}, {Name: "u", Partitions: 9}}}
+}
+
+func TestSpecParametersTakeEffect(t *testing.T) {
+	owner := func(id string, partitions ...int32) strategy.Member {
+		owned := []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
+		return strategy.Member{ID: id, Topics: []string{"t"}, Generation: 1, Owned: owned}
+	}
+	uneven := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "t", Partitions: 4}},
+		Members: []strategy.Member{owner("a", 0, 1, 2), owner("b", 3)},
+	}
+	mixed := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 9}, {Name: "u", Partitions: 9}}}
 	for i, topics := range [][]string{{"t"}, {"t", "u"}, {"u"}} {
-		half.Members = append(half.Members, strategy.Member{ID: string(rune('a' + i)), Topics: topics})
+		mixed.Members = append(mixed.Members, strategy.Member{ID: string(rune('a' + i)), Topics: topics})
 	}
-	for _, c := range []struct {
+
+	cases := []struct {
 		spec    string
 		group   *strategy.Group
 		loads   []int
 		stopped string
 	}{
-		{spec: "sticky", group: g, loads: []int{2, 2}},
-		{spec: "sticky?tolerance=0", group: g, loads: []int{2, 2}},
-		{spec: "sticky?tolerance=1", group: g, loads: []int{1, 3}},
-		{spec: "sticky", group: half, loads: []int{6, 6, 6}},
-		{spec: "sticky?budget=1", group: half, stopped: "balance"},
-	} {
+		{spec: "sticky", group: uneven, loads: []int{2, 2}},
+		{spec: "sticky?tolerance=0", group: uneven, loads: []int{2, 2}},
+		{spec: "sticky?tolerance=1", group: uneven, loads: []int{1, 3}},
+		{spec: "sticky", group: mixed, loads: []int{6, 6, 6}},
+		{spec: "sticky?budget=1", group: mixed, stopped: "balance"},
+	}
+
+	for _, c := range cases {
 		a, err := strategy.Parse(c.spec)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		answer := assign(t, a, c.group)
-		if got := loads(c.group, &answer); c.loads != nil && !slices.Equal(got, c.loads) || answer.Stopped != c.stopped {
-			t.Errorf("%s: loads %v, stopped %q, want %v, %q", c.spec, got, answer.Stopped, c.loads, c.stopped)
+
+		if got := loads(c.group, &answer); c.loads != nil && !slices.Equal(got, c.loads) {
+			t.Errorf("%s: loads = %v, want %v", c.spec, got, c.loads)
+		}
+		if answer.Stopped != c.stopped {
+			t.Errorf("%s: Stopped = %q, want %q", c.spec, answer.Stopped, c.stopped)
 		}
 	}
-	if got := assign(t, sticky.Assignor{Budget: 1, Within: byParity}, half).Stopped; got != "balance" {
+
+	if got := assign(t, sticky.Assignor{Budget: 1, Within: byParity}, mixed).Stopped; got != "balance" {
 		t.Errorf("with Within and a budget of 1, Stopped = %q, want balance", got)
 	}
 }
@@ -229,21 +263,37 @@ func TestExplainsAPartitionThatTheAssignmentOmits(t *testing.T) {
 	}
 }
 
-func TestErrors(t *testing.T) {
-	ended, cancel := context.WithCancel(t.Context())
+func TestAssignFailsWithCancelledContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := (sticky.Assignor{}).Assign(ended, &strategy.Group{}); !errors.Is(err, context.Canceled) {
-		t.Errorf("an ended context gives %v", err)
+
+	_, err := sticky.Assignor{}.Assign(ctx, &strategy.Group{})
+
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("Assign = %v, want context.Canceled", err)
 	}
-	if _, err := (sticky.Assignor{}).Assign(t.Context(), &strategy.Group{Members: []strategy.Member{{}}}); err == nil {
-		t.Error("a member without an id is taken")
+}
+
+func TestAssignRefusesInvalidInput(t *testing.T) {
+	cases := map[string]struct {
+		assignor sticky.Assignor
+		group    strategy.Group
+	}{
+		"a member without an ID": {group: strategy.Group{Members: []strategy.Member{{}}}},
+		"a negative tolerance":   {assignor: sticky.Assignor{Tolerance: -1}},
 	}
-	if _, err := (sticky.Assignor{Tolerance: -1}).Assign(t.Context(), &strategy.Group{}); err == nil {
-		t.Error("a tolerance below 0 is taken")
+
+	for name, c := range cases {
+		if _, err := c.assignor.Assign(t.Context(), &c.group); err == nil {
+			t.Errorf("%s: Assign = nil, want an error", name)
+		}
 	}
+}
+
+func TestParseRefusesInvalidParameters(t *testing.T) {
 	for _, spec := range []string{"sticky?tolerance=much", "sticky?budget=much"} {
 		if _, err := strategy.Parse(spec); err == nil {
-			t.Errorf("%s is taken", spec)
+			t.Errorf("Parse(%q) = nil, want an error", spec)
 		}
 	}
 }

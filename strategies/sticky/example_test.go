@@ -12,14 +12,18 @@ import (
 // member gets its share, and no partition moves between the first two members.
 func Example() {
 	orders := []string{"orders"}
+	owns := func(partitions ...int32) []strategy.TopicPartitions {
+		return []strategy.TopicPartitions{{Topic: "orders", Partitions: partitions}}
+	}
 	group := &strategy.Group{
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 10}},
 		Members: []strategy.Member{
-			{ID: "billing-1", Topics: orders, Generation: 4, Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{1, 3, 5, 7, 9}}}},
-			{ID: "billing-2", Topics: orders, Generation: 4, Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{0, 2, 4, 6, 8}}}},
+			{ID: "billing-1", Topics: orders, Generation: 4, Owned: owns(1, 3, 5, 7, 9)},
+			{ID: "billing-2", Topics: orders, Generation: 4, Owned: owns(0, 2, 4, 6, 8)},
 			{ID: "billing-3", Topics: orders},
 		},
 	}
+
 	answer, err := sticky.Assignor{}.Assign(context.Background(), group)
 	if err != nil {
 		fmt.Println(err)
@@ -28,6 +32,7 @@ func Example() {
 	for _, m := range group.Members {
 		fmt.Println(m.ID, answer.Members[m.ID])
 	}
+
 	metrics, err := strategy.Measure(group, &answer)
 	if err != nil {
 		fmt.Println(err)

@@ -25,6 +25,7 @@ func property(t *testing.T, n int, f func(*rapid.T)) {
 	if err := checks.Value.Set(strconv.Itoa(n)); err != nil {
 		t.Fatal(err)
 	}
+
 	rapid.Check(t, f)
 }
 
@@ -38,12 +39,14 @@ func drawSmall(t *rapid.T) *strategy.Group {
 		left -= n
 		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: n})
 	}
+
 	same := rapid.Bool().Draw(t, "equal subscriptions")
 	capacities := rapid.Bool().Draw(t, "capacities")
 	racks := rapid.SampledFrom([]string{"", "", "a", "ab"}).Draw(t, "racks of members")
 	if racks != "" {
 		drawRacks(t, g)
 	}
+
 	for i := range rapid.IntRange(1, 4).Draw(t, "members") {
 		m := strategy.Member{ID: fmt.Sprintf("m%d", i), Generation: rapid.Int32Range(-1, 2).Draw(t, "generation")}
 		for _, name := range names {
@@ -54,6 +57,7 @@ func drawSmall(t *rapid.T) *strategy.Group {
 				m.Owned = append(m.Owned, strategy.TopicPartitions{Topic: name, Partitions: list})
 			}
 		}
+
 		if capacities {
 			m.Capacity = rapid.Int32Range(1, 4).Draw(t, "capacity")
 			m.Draining = rapid.IntRange(0, 3).Draw(t, "draining") == 0
@@ -85,15 +89,17 @@ func drawRacks(t *rapid.T, g *strategy.Group) {
 	}
 }
 
-// A cost ranks assignments by these values, in order:
-//
-//   - partitions on draining members that another member could take
-//   - Σ load²/capacity, times 12
-//   - Σ load² of the draining members
-//   - Σ of the hosts' squared loads
-//   - voluntary moves
-//   - partitions outside their racks
+// A cost ranks assignments by the values below, in order.
 type cost [6]int64
+
+const (
+	costMisplaced       = iota // partitions on draining members that another member could take
+	costSquares                // Σ load²/capacity, times 12
+	costDrainingSquares        // Σ load² of the draining members
+	costHostSquares            // Σ of the hosts' squared loads
+	costMoves                  // voluntary moves
+	costRackMisses             // partitions outside their racks
+)
 
 // costOf returns the cost of an assignment. It includes the balance across
 // hosts only if the flag is set.
@@ -103,7 +109,7 @@ func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 	loads := make([]int64, len(g.Members))
 	for i, o := range owner {
 		if k := table.Keeper(i); k >= 0 && int(o) != k {
-			c[4]++
+			c[costMoves]++
 		}
 		if o < 0 {
 			continue
@@ -113,18 +119,20 @@ func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 		if g.Members[o].Draining && slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
 			return !m.Draining && slices.Contains(m.Topics, g.Topics[topic].Name)
 		}) {
-			c[0]++
+			c[costMisplaced]++
 		}
-		if all := g.Topics[topic].Racks; len(all) > 0 && len(all[p]) > 0 && g.Members[o].Rack != "" && !slices.Contains(all[p], g.Members[o].Rack) {
-			c[5]++
+		all, rack := g.Topics[topic].Racks, g.Members[o].Rack
+		if len(all) > 0 && len(all[p]) > 0 && rack != "" && !slices.Contains(all[p], rack) {
+			c[costRackMisses]++
 		}
 	}
+
 	sums := map[string]int64{}
 	for m, l := range loads {
 		if share := int64(g.Members[m].Share()); share > 0 {
-			c[1] += l * l * 12 / share
+			c[costSquares] += l * l * 12 / share
 		} else {
-			c[2] += l * l
+			c[costDrainingSquares] += l * l
 		}
 		host, ok := g.Members[m].Labels["host"]
 		if !ok {
@@ -134,7 +142,7 @@ func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 	}
 	for _, sum := range sums {
 		if hosts {
-			c[3] += sum * sum
+			c[costHostSquares] += sum * sum
 		}
 	}
 	return c
@@ -144,6 +152,7 @@ func costOf(table *strategy.Table, owner []int32, hosts bool) cost {
 func bestCost(table *strategy.Table, hosts bool) cost {
 	owner := make([]int32, table.Len())
 	best := cost{math.MaxInt64}
+
 	var place func(i int)
 	place = func(i int) {
 		if i == len(owner) {
@@ -152,6 +161,7 @@ func bestCost(table *strategy.Table, hosts bool) cost {
 			}
 			return
 		}
+
 		topic, _ := table.Locate(i)
 		owner[i] = strategy.NoOwner
 		list := table.Subscribers(topic)
@@ -163,11 +173,12 @@ func bestCost(table *strategy.Table, hosts bool) cost {
 			place(i + 1)
 		}
 	}
+
 	place(0)
 	return best
 }
 
-func TestAgainstBruteForce(t *testing.T) {
+func TestAssignMatchesBruteForce(t *testing.T) {
 	property(t, tune.Cases(20_000), func(t *rapid.T) {
 		g := drawSmall(t)
 		table, err := strategy.Tabulate(g)
@@ -175,19 +186,24 @@ func TestAgainstBruteForce(t *testing.T) {
 			t.Fatal(err)
 		}
 		a := sticky.Assignor{Host: rapid.SampledFrom([]string{"", "host"}).Draw(t, "label of hosts")}
+		want := bestCost(table, a.Host != "")
+
 		answer := assign(t, a, g)
-		got, want := costOf(table, table.Owners(&answer), a.Host != ""), bestCost(table, a.Host != "")
-		if got != want {
-			t.Fatalf("misplaced, squares, squares of draining, of hosts, moves, rack misses: got %v, want %v\n%v", got, want, answer.Members)
+		if got := costOf(table, table.Owners(&answer), a.Host != ""); got != want {
+			t.Fatalf("misplaced, squares, squares of draining, of hosts, moves, rack misses = %v, want %v\n%v",
+				got, want, answer.Members)
 		}
 		if answer.Stopped != "" {
-			t.Fatal("stopped at", answer.Stopped)
+			t.Fatalf("Stopped = %q, want the solver to finish", answer.Stopped)
 		}
+
+		// The cooperative protocol must reach the same balance.
 		_, rounds, last := settle(t, strategy.Cooperative(a), g)
 		if rounds > 2 {
-			t.Fatalf("settled in %d rounds", rounds)
+			t.Fatalf("settled in %d rounds, want at most 2", rounds)
 		}
-		if end := costOf(table, table.Owners(&last), a.Host != ""); !slices.Equal(end[:4], want[:4]) {
+		end := costOf(table, table.Owners(&last), a.Host != "")
+		if !slices.Equal(end[:costMoves], want[:costMoves]) {
 			t.Fatalf("cooperative rounds end with loads of cost %v, want %v", end, want)
 		}
 	})
@@ -195,67 +211,80 @@ func TestAgainstBruteForce(t *testing.T) {
 
 // Each load stays within the tolerance of its optimum. Setting a tolerance
 // never causes more moves.
-func TestTolerance(t *testing.T) {
+func TestToleranceBoundsLoadsAndAddsNoMoves(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)
 		tolerance := rapid.Int32Range(1, 3).Draw(t, "tolerance")
+
 		strict := assign(t, sticky.Assignor{}, g)
 		loose := assign(t, sticky.Assignor{Tolerance: tolerance}, g)
-		s, err := strategy.Measure(g, &strict)
+
+		strictMetrics, err := strategy.Measure(g, &strict)
 		if err != nil {
 			t.Fatal(err)
 		}
-		l, err := strategy.Measure(g, &loose)
+		looseMetrics, err := strategy.Measure(g, &loose)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if l.Voluntary > s.Voluntary {
-			t.Fatalf("tolerance %d moves %d, without it %d", tolerance, l.Voluntary, s.Voluntary)
+		if got, most := looseMetrics.Voluntary, strictMetrics.Voluntary; got > most {
+			t.Fatalf("tolerance %d moves %d partitions, want at most the %d without it", tolerance, got, most)
 		}
-		for _, m := range g.Members { // allow one extra, because a member's optimal load can vary by one
-			if d := loose.Count(m.ID) - strict.Count(m.ID); !m.Draining && (d > int(tolerance)+1 || d < -int(tolerance)-1) {
-				t.Fatalf("load of %s is %d, strict %d, tolerance %d", m.ID, loose.Count(m.ID), strict.Count(m.ID), tolerance)
+
+		// Allow one extra, because a member's optimal load can vary by one.
+		slack := int(tolerance) + 1
+		for _, m := range g.Members {
+			got, optimal := loose.Count(m.ID), strict.Count(m.ID)
+			if !m.Draining && (got > optimal+slack || got < optimal-slack) {
+				t.Fatalf("load of %s = %d, want within %d of %d", m.ID, got, slack, optimal)
 			}
 		}
 	})
 }
 
-// Any budget gives a valid, reproducible assignment.
-func TestBudget(t *testing.T) {
+func TestAnyBudgetGivesValidReproducibleAssignment(t *testing.T) {
 	property(t, 2_000, func(t *rapid.T) {
 		g := drawSmall(t)
 		a := sticky.Assignor{Budget: rapid.Int64Range(1, 2_000).Draw(t, "budget")}
+
 		answer := assign(t, a, g)
 		again := assign(t, a, g)
+
 		table, err := strategy.Tabulate(g)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if !slices.Equal(table.Owners(&answer), table.Owners(&again)) || answer.Stopped != again.Stopped {
-			t.Fatal("two answers to one group")
+			t.Fatalf("second Assign = %+v, want the first, %+v", again, answer)
 		}
 	})
 }
 
 // With equal subscriptions and equally sized hosts, host loads differ by at
 // most one.
-func TestHosts(t *testing.T) {
+func TestEqualHostsGetEvenLoads(t *testing.T) {
 	property(t, 500, func(t *rapid.T) {
 		hosts, each := rapid.IntRange(1, 4).Draw(t, "hosts"), rapid.IntRange(1, 4).Draw(t, "members each")
 		n := rapid.Int32Range(0, 40).Draw(t, "partitions")
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: n}}}
 		for i := range hosts * each {
-			m := strategy.Member{ID: fmt.Sprintf("m%02d", i), Topics: []string{"t"}, Labels: map[string]string{"host": strconv.Itoa(i % hosts)}}
+			m := strategy.Member{
+				ID: fmt.Sprintf("m%02d", i), Topics: []string{"t"},
+				Labels: map[string]string{"host": strconv.Itoa(i % hosts)},
+			}
 			if owned := rapid.SliceOfN(rapid.Int32Range(0, 40), 0, 9).Draw(t, "owned"); len(owned) > 0 {
-				m.Owned, m.Generation = []strategy.TopicPartitions{{Topic: "t", Partitions: owned}}, 1
+				m.Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: owned}}
+				m.Generation = 1
 			}
 			g.Members = append(g.Members, m)
 		}
+
 		a, err := strategy.Parse("sticky?host=host")
 		if err != nil {
 			t.Fatal(err)
 		}
 		answer := assign(t, a, g)
+
 		sums := map[string]int{}
 		for _, m := range g.Members {
 			sums[m.Labels["host"]] += answer.Count(m.ID)
@@ -265,10 +294,10 @@ func TestHosts(t *testing.T) {
 			most, least = max(most, s), min(least, s)
 		}
 		if most-least > 1 {
-			t.Fatalf("hosts hold %v", sums)
+			t.Fatalf("loads of the hosts = %v, want them to differ by at most 1", sums)
 		}
 		if m, err := strategy.Measure(g, &answer); err != nil || m.Regret != 0 {
-			t.Fatalf("members are not balanced any more: %+v, %v", m, err)
+			t.Fatalf("Measure = %+v, %v, want the members balanced too", m, err)
 		}
 	})
 }

@@ -21,11 +21,13 @@ func TestLocalityAgainstPeers(t *testing.T) {
 	if file := os.Getenv("ASSIGNKIT_PEER_CASES"); file != "" {
 		files = append(files, file)
 	}
+
 	for _, file := range files {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		var groups, compared, better, worseByDefault int
 		for line := range bytes.Lines(text) {
 			groups++
@@ -35,18 +37,22 @@ func TestLocalityAgainstPeers(t *testing.T) {
 			}
 			g, err := groupjson.Decode(line)
 			if err != nil {
-				t.Fatalf("%s:%d: %v", file, groups, err)
+				t.Fatalf("%s:%d: Decode = %v, want no error", file, groups, err)
 			}
-			ours, plain := assign(t, sticky.Assignor{Locality: true}, g), assign(t, sticky.Assignor{}, g)
+
+			ours := assign(t, sticky.Assignor{Locality: true}, g)
+			plain := assign(t, sticky.Assignor{}, g)
+
 			for _, lists := range []map[string]map[string][]int32{c.Peer, c.Range, c.RoundRobin} {
 				peer := assignmentOf(lists)
 				if lists == nil || !slices.Equal(loads(g, peer), loads(g, &ours)) {
 					continue
 				}
+
 				compared++
 				switch got, want := offRack(g, &ours), offRack(g, peer); {
 				case got > want:
-					t.Errorf("%s:%d: %d partitions off their rack, the peer has %d", file, groups, got, want)
+					t.Errorf("%s:%d: %d partitions off their rack, want at most %d", file, groups, got, want)
 				case got < want:
 					better++
 				}
@@ -55,10 +61,11 @@ func TestLocalityAgainstPeers(t *testing.T) {
 				}
 			}
 		}
+
 		t.Logf("%s: %d groups, %d comparisons, better in %d; without locality worse in %d",
 			file, groups, compared, better, worseByDefault)
 		if compared == 0 {
-			t.Errorf("%s has no equally balanced assignment", file)
+			t.Errorf("%s has no equally balanced assignment, want at least one", file)
 		}
 	}
 }
@@ -73,11 +80,13 @@ func assignmentOf(lists map[string]map[string][]int32) *strategy.Assignment {
 	return a
 }
 
+// offRack counts the partitions that have no replica in their owner's rack.
 func offRack(g *strategy.Group, a *strategy.Assignment) (count int) {
 	racks := map[string][][]string{}
 	for _, topic := range g.Topics {
 		racks[topic.Name] = topic.Racks
 	}
+
 	for _, m := range g.Members {
 		for _, tp := range a.Members[m.ID] {
 			for _, p := range tp.Partitions {

@@ -25,15 +25,17 @@ func perTopicCost(table *strategy.Table, owner []int32) []int64 {
 		part := table.Unowned()
 		copy(part[table.Base(topic):table.Base(topic+1)], owner[table.Base(topic):])
 		alone := costOf(table, part, false)
-		topics += alone[1] + 12*alone[2]
+		topics += alone[costSquares] + 12*alone[costDrainingSquares]
 	}
-	return []int64{c[0], topics, c[1] + 12*c[2], c[4]}
+	return []int64{c[costMisplaced], topics, c[costSquares] + 12*c[costDrainingSquares], c[costMoves]}
 }
 
+// bestPerTopicCost tries every eligible owner for the partitions from i on.
 func bestPerTopicCost(table *strategy.Table, c strategy.Constraints, owner []int32, i int) []int64 {
 	if i == len(owner) {
 		return perTopicCost(table, owner)
 	}
+
 	topic, _ := table.Locate(i)
 	candidates := slices.DeleteFunc(slices.Clone(table.Subscribers(topic)), func(m int32) bool {
 		return c.Eligible != nil && !c.Eligible(int(m), i)
@@ -41,6 +43,7 @@ func bestPerTopicCost(table *strategy.Table, c strategy.Constraints, owner []int
 	if len(candidates) == 0 {
 		candidates = []int32{strategy.NoOwner}
 	}
+
 	best := []int64{math.MaxInt64}
 	for _, m := range candidates {
 		owner[i] = m
@@ -56,7 +59,7 @@ var byParity = strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constrain
 	return strategy.Constraints{Eligible: func(member, partition int) bool { return member%2 == partition%2 }}
 })
 
-func TestPerTopicAgainstBruteForce(t *testing.T) {
+func TestPerTopicMatchesBruteForce(t *testing.T) {
 	property(t, tune.Cases(5_000), func(t *rapid.T) {
 		g := drawSmall(t)
 		table, err := strategy.Tabulate(g)
@@ -69,6 +72,7 @@ func TestPerTopicAgainstBruteForce(t *testing.T) {
 			a.Within = byParity
 			c = byParity(table)
 		}
+
 		answer := assign(t, a, g)
 		got := perTopicCost(table, table.Owners(&answer))
 		want := bestPerTopicCost(table, c, table.Unowned(), 0)
@@ -76,6 +80,7 @@ func TestPerTopicAgainstBruteForce(t *testing.T) {
 			t.Fatalf("misplaced, squares of topics, of totals, moves = %v (stopped: %q), want %v",
 				got, answer.Stopped, want)
 		}
+
 		if len(answer.Unassigned) == 0 { // settle waits for every partition
 			_, rounds, _ := settle(t, strategy.Cooperative(a), g)
 			if rounds > 2 {
@@ -118,17 +123,21 @@ func TestPerTopicPrefersRacks(t *testing.T) {
 	g.Topics[0].Racks = [][]string{{"b"}, {"a"}, {"b"}, {"a"}}
 	g.Members[0].Rack = "a"
 	g.Members[1].Rack = "b"
+
 	answer := assign(t, sticky.Assignor{PerTopic: true}, g)
+
 	if got := answer.Members["m0"][0].Partitions; !slices.Equal(got, []int32{1, 3}) {
 		t.Errorf("m0 keeps %v of busy, want [1 3], which are in its rack", got)
 	}
 }
 
-func TestPerTopicExplains(t *testing.T) {
+func TestPerTopicExplainsMoveBySpread(t *testing.T) {
 	g := lopsided()
 	a := sticky.Assignor{PerTopic: true}
 	answer := assign(t, a, g)
+
 	e, err := strategy.Explain(t.Context(), a, g, &answer, strategy.TopicPartition{Topic: "busy", Partition: 3})
+
 	want := "m1 has busy-3 so that the topic is even, which ranks above even totals. " +
 		"If m0 took busy-3, it would have 3 of that topic and m1 would have 1. The topic would be less even."
 	if err != nil || e.Decided != strategy.ObjectiveSpread || e.Why != want {
@@ -136,13 +145,14 @@ func TestPerTopicExplains(t *testing.T) {
 	}
 }
 
-func TestPerTopicRefusals(t *testing.T) {
+func TestPerTopicRefusesOtherOptions(t *testing.T) {
 	for _, other := range []string{"tolerance=1", "host=host", "locality"} {
 		_, err := strategy.Parse("sticky?per_topic&" + other)
 		if err == nil || !strings.Contains(err.Error(), "per_topic cannot be combined") {
 			t.Errorf("with %s: error = %v, want a refusal by name", other, err)
 		}
 	}
+
 	limited := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints {
 		return strategy.Constraints{Limit: func(int) int { return 5 }}
 	})
