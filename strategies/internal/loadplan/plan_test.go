@@ -37,6 +37,7 @@ func planOf(t *testing.T, c strategy.Constraints, members ...member) *plan {
 			model.Work = append(model.Work, work)
 			model.Backlog = append(model.Backlog, work*m.backlog)
 		}
+
 		speed := cmp.Or(m.speed, 1)
 		model.Members = append(model.Members,
 			workload.Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1 / speed, Delay: m.delay, Burst: m.burst})
@@ -45,6 +46,7 @@ func planOf(t *testing.T, c strategy.Constraints, members ...member) *plan {
 			Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
 		})
 	}
+
 	racks := slices.Repeat([][]string{{"near"}}, len(model.Work))
 	g.Topics = []strategy.Topic{{Name: "t", Partitions: int32(len(model.Work)), Racks: racks}}
 	table, err := strategy.Tabulate(g)
@@ -67,15 +69,18 @@ type stepCase struct {
 	want    []move
 }
 
-func testStep(t *testing.T, step func(*plan, context.Context), cases map[string]stepCase) {
+// checkStep runs one step of a plan on each case.
+func checkStep(t *testing.T, step func(*plan, context.Context), cases map[string]stepCase) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			p := planOf(t, c.within, c.members...)
+
 			step(p, t.Context())
+
 			var got []move
 			for i, why := range p.causes {
 				if why != causeNone {
-					got = append(got, move{int32(i), p.owner[i], why})
+					got = append(got, move{partition: int32(i), to: p.owner[i], why: why})
 				}
 			}
 			if !slices.Equal(got, c.want) {
@@ -98,6 +103,7 @@ func checkTotals(t *testing.T, p *plan) {
 				count++
 			}
 		}
+
 		if math.Abs(p.load[m]-load) > rounding || p.count[m] != count {
 			t.Errorf("load and count of member %d = %v and %d, want %v and %d", m, p.load[m], p.count[m], load, count)
 		}
@@ -116,14 +122,15 @@ func TestPlace(t *testing.T) {
 		}
 	}
 	leaving := func(work ...float64) member { return member{work: work, draining: true} }
-	testStep(t, place, map[string]stepCase{
+
+	checkStep(t, place, map[string]stepCase{
 		"the largest goes to the least loaded": {
 			members: []member{leaving(0.2, 0.4), {work: times(1, 0.1)}, {work: times(1, 0.2)}},
-			want:    []move{{0, 2, causeUnowned}, {1, 1, causeUnowned}},
+			want:    []move{{partition: 0, to: 2, why: causeUnowned}, {partition: 1, to: 1, why: causeUnowned}},
 		},
 		"a quiet one goes by count": {
 			members: []member{leaving(0), {work: []float64{0.1, 0}}, {work: times(1, 0.7)}},
-			want:    []move{{0, 2, causeUnowned}},
+			want:    []move{{partition: 0, to: 2, why: causeUnowned}},
 		},
 		"the only eligible member makes room": {
 			members: []member{leaving(0.2), {work: times(1, 0.1)}, {}},
@@ -131,30 +138,31 @@ func TestPlace(t *testing.T) {
 				Limit:    limit(1).Limit,
 				Eligible: func(m, i int) bool { return m == 1 || i == 1 },
 			},
-			want: []move{{0, 1, causeLimit}, {1, 2, causeLimit}},
+			want: []move{{partition: 0, to: 1, why: causeLimit}, {partition: 1, to: 2, why: causeLimit}},
 		},
 		"a member at its limit gets none": {
 			members: []member{leaving(0.2), {work: times(2, 0.1)}, {work: times(1, 0.5)}},
 			within:  limit(2),
-			want:    []move{{0, 2, causeUnowned}},
+			want:    []move{{partition: 0, to: 2, why: causeUnowned}},
 		},
 	})
 }
 
 func TestFill(t *testing.T) {
 	fill := func(p *plan, ctx context.Context) { p.fill(ctx, p.underused(), false) }
-	testStep(t, fill, map[string]stepCase{
+
+	checkStep(t, fill, map[string]stepCase{
 		"a new member takes from the most loaded": {
 			members: []member{{work: times(2, 0.2)}, {work: times(2, 0.4)}, {}},
-			want:    []move{{2, 2, causeFill}},
+			want:    []move{{partition: 2, to: 2, why: causeFill}},
 		},
 		"a slow member is tried with the lightest": {
 			members: []member{{work: []float64{0.3, 0.1, 0.3}}, {work: times(2, 0.3)}, {speed: 0.5}},
-			want:    []move{{1, 2, causeFill}},
+			want:    []move{{partition: 1, to: 2, why: causeFill}},
 		},
 		"a new member gets its share of the quiet ones": {
 			members: []member{{work: []float64{0.5, 0, 0}}, {}},
-			want:    []move{{1, 1, causeFill}},
+			want:    []move{{partition: 1, to: 1, why: causeFill}},
 		},
 		"a member with little work gets no more": {
 			members: []member{{work: times(4, 0.2)}, {work: times(1, 0.1)}},
@@ -163,11 +171,13 @@ func TestFill(t *testing.T) {
 }
 
 func TestRelieve(t *testing.T) {
-	behind, light := member{work: times(4, 0.25), backlog: 1}, member{work: times(4, 0.1)}
-	testStep(t, (*plan).relieve, map[string]stepCase{
+	behind := member{work: times(4, 0.25), backlog: 1}
+	light := member{work: times(4, 0.1)}
+
+	checkStep(t, (*plan).relieve, map[string]stepCase{
 		"the least loaded takes": {
 			members: []member{behind, {work: times(4, 0.12)}, light},
-			want:    []move{{0, 2, causeOverload}},
+			want:    []move{{partition: 0, to: 2, why: causeOverload}},
 		},
 		"no backlog":                {members: []member{{work: behind.work}, light}},
 		"the other has a delay":     {members: []member{behind, {work: light.work, delay: 2}}},
@@ -177,20 +187,20 @@ func TestRelieve(t *testing.T) {
 		},
 		"a member takes one large partition": {
 			members: []member{{work: times(8, 0.2), backlog: 1}, {work: times(1, 0.1)}},
-			want:    []move{{0, 1, causeOverload}},
+			want:    []move{{partition: 0, to: 1, why: causeOverload}},
 		},
 		"too slow for its only partition": {
 			members: []member{{work: times(1, 0.3), backlog: 1, speed: 0.2}, light},
-			want:    []move{{0, 1, causeTooSlow}},
+			want:    []move{{partition: 0, to: 1, why: causeTooSlow}},
 		},
 		"members at their limit trade": {
 			members: []member{behind, light},
 			within:  limit(4),
-			want:    []move{{0, 1, causeOverload}, {4, 0, causeMakeRoom}},
+			want:    []move{{partition: 0, to: 1, why: causeOverload}, {partition: 4, to: 0, why: causeMakeRoom}},
 		},
 		"the other makes room for a large one": {
 			members: []member{{work: times(2, 0.55), backlog: 1}, {work: []float64{0.4, 0.3}}},
-			want:    []move{{1, 1, causeOverload}, {3, 0, causeMakeRoom}},
+			want:    []move{{partition: 1, to: 1, why: causeOverload}, {partition: 3, to: 0, why: causeMakeRoom}},
 		},
 		"an exchange that does not help is undone": {
 			members: []member{{work: times(2, 0.55), backlog: 1}, {work: []float64{0.5, 0.3}}},
@@ -201,35 +211,41 @@ func TestRelieve(t *testing.T) {
 func TestGiveBack(t *testing.T) {
 	crowded := member{work: times(8, 0.12), burst: 2, rack: "far"}
 	far := member{work: times(4, 0.12), rack: "far"}
-	testStep(t, (*plan).giveBack, map[string]stepCase{
-		"crowded":                 {members: []member{crowded, far}, want: []move{{0, 1, causeCrowded}}},
+
+	checkStep(t, (*plan).giveBack, map[string]stepCase{
+		"crowded": {
+			members: []member{crowded, far},
+			want:    []move{{partition: 0, to: 1, why: causeCrowded}},
+		},
 		"no record has waited":    {members: []member{{work: crowded.work}, far}},
 		"below its limit":         {members: []member{{work: times(8, 0.11), burst: 2}, far}},
 		"the other has one fewer": {members: []member{crowded, {work: times(7, 0.05)}}},
 		"the other lacks room":    {members: []member{crowded, {work: times(4, 0.18)}}},
 		"the partition's rack comes first": {
 			members: []member{crowded, far, {work: times(5, 0.12), rack: "near"}},
-			want:    []move{{0, 2, causeCrowded}},
+			want:    []move{{partition: 0, to: 2, why: causeCrowded}},
 		},
 		"but not before the counts": {
 			members: []member{crowded, far, {work: times(7, 0.08), rack: "near"}},
-			want:    []move{{0, 1, causeCrowded}},
+			want:    []move{{partition: 0, to: 1, why: causeCrowded}},
 		},
 	})
 }
 
 func TestHasEvenCounts(t *testing.T) {
 	owning := func(n int) member { return member{work: times(n, 0.1)} }
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		members []member
 		want    bool
 	}{
-		"after one move":         {[]member{owning(3), owning(5)}, true},
-		"a member with one":      {[]member{owning(1), owning(3)}, true},
-		"after two moves":        {[]member{owning(2), owning(6)}, false},
-		"a new member":           {[]member{owning(4), owning(4), {}}, true},
-		"an emptied slow member": {[]member{owning(4), owning(4), {speed: 0.5}}, false},
-	} {
+		"after one move":         {members: []member{owning(3), owning(5)}, want: true},
+		"a member with one":      {members: []member{owning(1), owning(3)}, want: true},
+		"after two moves":        {members: []member{owning(2), owning(6)}, want: false},
+		"a new member":           {members: []member{owning(4), owning(4), {}}, want: true},
+		"an emptied slow member": {members: []member{owning(4), owning(4), {speed: 0.5}}, want: false},
+	}
+
+	for name, c := range cases {
 		got := planOf(t, strategy.Constraints{}, c.members...).hasEvenCounts()
 		if got != c.want {
 			t.Errorf("%s: hasEvenCounts() = %v, want %v", name, got, c.want)

@@ -5,20 +5,26 @@ import (
 	"testing"
 )
 
-// Racks keep their numbers when rackNames switches to a map.
-func TestRackNames(t *testing.T) {
+// rackNames searches a list up to fewRacks names, and a map beyond that.
+func TestRacksKeepTheirNumbersAsMoreAreAdded(t *testing.T) {
 	var names rackNames
 	for n := range int32(3 * fewRacks) {
 		if got := names.add(strconv.Itoa(int(n))); got != n {
-			t.Fatalf("rack %d is number %d", n, got)
+			t.Fatalf("add of a new rack = %d, want %d", got, n)
 		}
+
 		for known := range n + 1 {
-			if again, found := names.add(strconv.Itoa(int(known))), names.find(strconv.Itoa(int(known))); again != known || found != known {
-				t.Fatalf("of %d racks, number %d is number %d and %d", n+1, known, again, found)
+			name := strconv.Itoa(int(known))
+			if got := names.add(name); got != known {
+				t.Fatalf("with %d racks, add(%q) = %d, want %d", n+1, name, got, known)
+			}
+			if got := names.find(name); got != known {
+				t.Fatalf("with %d racks, find(%q) = %d, want %d", n+1, name, got, known)
 			}
 		}
+
 		if got := names.find("elsewhere"); got != n+1 {
-			t.Fatalf("of %d racks, one that has no number is number %d", n+1, got)
+			t.Fatalf("find of an unknown rack = %d, want the number of racks, %d", got, n+1)
 		}
 	}
 }
