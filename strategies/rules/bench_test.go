@@ -18,6 +18,7 @@ func benchGroup(b *testing.B) *strategy.Table {
 		partitions = 500
 		members    = 500
 	)
+
 	g := &strategy.Group{Name: "g"}
 	var names []string
 	for i := range topics {
@@ -29,12 +30,16 @@ func benchGroup(b *testing.B) *strategy.Table {
 		names = append(names, t.Name)
 		g.Topics = append(g.Topics, t)
 	}
+
 	for i := range members {
 		g.Members = append(g.Members, strategy.Member{
 			ID: fmt.Sprintf("m%03d", i), Topics: names, Rack: string(rune('a' + i%3)),
-			Labels: map[string]string{"tier": []string{"gold", "silver"}[i%2], "cpu": strconv.Itoa(2 + i%7), "pod": strconv.Itoa(i)},
+			Labels: map[string]string{
+				"tier": []string{"gold", "silver"}[i%2], "cpu": strconv.Itoa(2 + i%7), "pod": strconv.Itoa(i),
+			},
 		})
 	}
+
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		b.Fatal(err)
@@ -46,18 +51,37 @@ func benchGroup(b *testing.B) *strategy.Table {
 // the solver.
 func BenchmarkEvaluate(b *testing.B) {
 	t := benchGroup(b)
-	for _, c := range []struct {
+	cases := []struct {
 		name   string
 		config rules.Config
 	}{
-		{"sees=topic", rules.Config{Eligible: `member.labels.tier == "gold" || partition.topic != "signals.logs.tenant03"`}},
-		{"sees=racks", rules.Config{Eligible: `member.rack in partition.racks`}},
-		{"sees=number", rules.Config{Eligible: `member.labels.tier == "gold" || partition.number % 10 != 0`}},
-		{"sees=all", rules.Config{Eligible: `member.id != "m007" || partition.number > 3`}},
-		{"sees=range", rules.Config{Eligible: `number(member.labels, "cpu", 1) in 2..4 || partition.weight in 1..9`}},
-		{"sees=prefer", rules.Config{Prefer: `member.rack in partition.racks ? 1 : 0`}},
-		{"sees=no-member", rules.Config{Weight: `partition.lag + 1`, Together: `partition.number`}},
-	} {
+		{
+			name: "sees=topic",
+			config: rules.Config{
+				Eligible: `member.labels.tier == "gold" || partition.topic != "signals.logs.tenant03"`,
+			},
+		},
+		{name: "sees=racks", config: rules.Config{Eligible: `member.rack in partition.racks`}},
+		{
+			name:   "sees=number",
+			config: rules.Config{Eligible: `member.labels.tier == "gold" || partition.number % 10 != 0`},
+		},
+		{
+			name:   "sees=all",
+			config: rules.Config{Eligible: `member.id != "m007" || partition.number > 3`},
+		},
+		{
+			name:   "sees=range",
+			config: rules.Config{Eligible: `number(member.labels, "cpu", 1) in 2..4 || partition.weight in 1..9`},
+		},
+		{name: "sees=prefer", config: rules.Config{Prefer: `member.rack in partition.racks ? 1 : 0`}},
+		{
+			name:   "sees=no-member",
+			config: rules.Config{Weight: `partition.lag + 1`, Together: `partition.number`},
+		},
+	}
+
+	for _, c := range cases {
 		b.Run(c.name, func(b *testing.B) {
 			a := mustNew(b, c.config)
 			for b.Loop() {
@@ -65,7 +89,9 @@ func BenchmarkEvaluate(b *testing.B) {
 					b.Fatal(err)
 				}
 			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/float64(t.Len()*len(t.Group.Members)), "ns/pair")
+
+			perCall := float64(b.Elapsed().Nanoseconds()) / float64(b.N)
+			b.ReportMetric(perCall/float64(t.Len()*len(t.Group.Members)), "ns/pair")
 		})
 	}
 }
@@ -74,8 +100,11 @@ func BenchmarkEvaluate(b *testing.B) {
 func BenchmarkAssign(b *testing.B) {
 	g := benchGroup(b).Group
 	a := mustNew(b, rules.Config{
-		Eligible: `member.labels.tier == "gold" || partition.topic != "signals.logs.tenant03"`, Weight: `partition.lag + 1`, Capacity: `number(member.labels, "cpu", 1)`,
+		Eligible: `member.labels.tier == "gold" || partition.topic != "signals.logs.tenant03"`,
+		Weight:   `partition.lag + 1`,
+		Capacity: `number(member.labels, "cpu", 1)`,
 	})
+
 	for b.Loop() {
 		if _, err := a.Assign(b.Context(), g); err != nil {
 			b.Fatal(err)

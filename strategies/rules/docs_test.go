@@ -23,10 +23,16 @@ func TestDocs(t *testing.T) {
 		t.Fatal(err)
 	}
 	page := string(text)
-	for name, content := range map[string]string{"variables": variablesTable(), "functions": functionsList(), "errors": errorsShown(t)} {
+
+	generated := map[string]string{
+		"variables": variablesTable(),
+		"functions": functionsList(),
+		"errors":    errorsShown(t),
+	}
+	for name, content := range generated {
 		part := regexp.MustCompile(`(?s)(<!-- ` + name + `[^>]*-->\n).*?(<!-- end -->)`)
-		if len(part.FindAllString(page, -1)) != 1 {
-			t.Fatalf("%s has no place for %s", file, name)
+		if n := len(part.FindAllString(page, -1)); n != 1 {
+			t.Fatalf("%s has %d markers for %s, want 1", file, n, name)
 		}
 		page = part.ReplaceAllStringFunc(page, func(old string) string {
 			m := part.FindStringSubmatch(old)
@@ -34,30 +40,34 @@ func TestDocs(t *testing.T) {
 		})
 	}
 	golden.Check(t, file, page)
+
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for _, b := range blocks {
 		if _, err := Parse("docs/assign/write-rules.md", []byte(b[1])); err != nil {
-			t.Error(err)
+			t.Errorf("Parse of an example = %v, want no error", err)
 		}
 	}
 	if len(blocks) < 2 {
-		t.Error("there are no examples")
+		t.Errorf("the page has %d examples, want at least 2", len(blocks))
 	}
 }
 
 func variablesTable() string {
 	var b strings.Builder
 	b.WriteString("| Variable | Type | Meaning |\n|---|---|---|\n")
+
 	env := reflect.TypeFor[onPair]()
 	for i := range env.NumField() {
 		variable := env.Field(i)
 		if variable.Anonymous {
 			continue
 		}
+
 		of := variable.Type.Elem()
 		for k := range of.NumField() {
 			f := of.Field(k)
-			fmt.Fprintf(&b, "| `%s.%s` | %s | %s |\n", variable.Tag.Get("expr"), f.Tag.Get("expr"), kindName(f.Type), f.Tag.Get("doc"))
+			fmt.Fprintf(&b, "| `%s.%s` | %s | %s |\n",
+				variable.Tag.Get("expr"), f.Tag.Get("expr"), kindName(f.Type), f.Tag.Get("doc"))
 		}
 	}
 	return b.String()
@@ -91,19 +101,26 @@ func functionsList() string {
 }
 
 func errorsShown(t *testing.T) string {
-	_, err := Parse("gold.yaml", []byte("name: gold-first\neligible: membr.rack == \"a\"\nweight: partition.log + 1\ncapacity: member.labels.cpu\n"))
+	const text = `name: gold-first
+eligible: membr.rack == "a"
+weight: partition.log + 1
+capacity: member.labels.cpu
+`
+	_, err := Parse("gold.yaml", []byte(text))
 	if err == nil {
-		t.Fatal("taken")
+		t.Fatal("Parse = nil, want an error for each rule")
 	}
 	return "```text\n" + err.Error() + "\n```\n"
 }
 
 // Every rule variable has a name and documentation in its struct tags.
 func TestVariablesAreExplained(t *testing.T) {
-	for _, of := range []reflect.Type{reflect.TypeFor[memberVariables](), reflect.TypeFor[partitionVariables](), reflect.TypeFor[groupVariables]()} {
+	for _, of := range []reflect.Type{
+		reflect.TypeFor[memberVariables](), reflect.TypeFor[partitionVariables](), reflect.TypeFor[groupVariables](),
+	} {
 		for i := range of.NumField() {
 			if f := of.Field(i); f.Tag.Get("expr") == "" || f.Tag.Get("doc") == "" {
-				t.Errorf("%s.%s has no name or no explanation", of, f.Name)
+				t.Errorf("%s.%s has the tag %q, want both expr and doc", of, f.Name, f.Tag)
 			}
 		}
 	}

@@ -11,10 +11,14 @@ import (
 // Only members in the zone "pci" may consume the payments topic. The other
 // topic's partitions are assigned so that the load is even.
 func Example() {
-	a, err := rules.New(rules.Config{Name: "pci", Eligible: `partition.topic != "payments" || member.labels.zone == "pci"`})
+	a, err := rules.New(rules.Config{
+		Name:     "pci",
+		Eligible: `partition.topic != "payments" || member.labels.zone == "pci"`,
+	})
 	if err != nil {
 		panic(err)
 	}
+
 	topics := []string{"orders", "payments"}
 	answer, err := a.Assign(context.Background(), &strategy.Group{
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 2}, {Name: "payments", Partitions: 2}},
@@ -26,6 +30,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
+
 	for _, id := range []string{"a", "b"} {
 		for _, owned := range answer.Members[id] {
 			fmt.Println(id, owned.Topic, owned.Partitions)

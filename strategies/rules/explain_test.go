@@ -20,42 +20,128 @@ func TestExplain(t *testing.T) {
 		}
 		return m
 	}
-	for _, test := range []struct {
+
+	cases := []struct {
 		name    string
 		config  Config
 		topics  []strategy.Topic
 		members []strategy.Member
-		of      int32
+		of      int32 // the partition to explain
 		decided strategy.Objective
 		says    string
 	}{
-		{"eligible", Config{Eligible: `member.labels.zone == "a"`}, weights(1, 2), []strategy.Member{member("a"), member("b")}, 0,
-			strategy.ObjectiveEligibility, "no other member can take it (1 is not eligible)"},
-		{"nobody is eligible", Config{Eligible: `partition.number > 0`}, weights(1, 2), []strategy.Member{member("a"), member("b")}, 0,
-			strategy.ObjectiveEligibility, "t-0 is unassigned"},
-		{"the limit", Config{Limit: "1"}, weights(1, 1), []strategy.Member{member("a"), member("b")}, 0,
-			strategy.ObjectiveLimit, "no other member can take it (1 is at the partition limit)"},
-		{"beyond the limit", Config{Limit: "1"}, weights(1, 1), []strategy.Member{member("a", 0)}, 1,
-			strategy.ObjectiveLimit, "has reached its partition limit"},
-		{"together", Config{Together: "1", Weight: "partition.weight"}, weights(1, 5), []strategy.Member{member("a", 0), member("b", 1)}, 0,
-			strategy.ObjectiveTogether, "the partitions that must stay together with it"},
-		{"shed", Config{Weight: "partition.weight", Hysteresis: -1, Tolerance: -1}, weights(4, 4, 3, 3), []strategy.Member{member("a", 0, 1, 2, 3), member("b")}, 1,
-			strategy.ObjectiveBalance, "because a had more than its share"},
-		{"preference", Config{Prefer: `member.labels.zone == "b" ? 1 : 0`, Weight: "2.0"}, weights(1, 1), []strategy.Member{member("a"), member("b"), member("c")}, 0,
-			strategy.ObjectivePreference, "b is preferred"},
-		{"kept as any move is worse", Config{Weight: "partition.weight"}, weights(10, 10, 9, 8), []strategy.Member{member("a", 0, 1), member("b", 2, 3)}, 0,
-			strategy.ObjectiveBalance, "a keeps t-0"},
-		{"tolerance", Config{Weight: "partition.weight"}, weights(5, 1, 1, 1, 1, 1, 1), []strategy.Member{member("a", 0, 1), member("b", 2, 3, 4, 5, 6)}, 1,
-			strategy.ObjectiveMovement, "would not make loads more even"},
-		{"max_moves", Config{Weight: "partition.weight", MaxMoves: -1}, weights(4, 4, 3, 3), []strategy.Member{member("a", 0, 1, 2, 3), member("b")}, 1,
-			strategy.ObjectiveMaxMoves, "max_moves is 0; without that limit b would get it"},
-		{"max_moves, others first", Config{Weight: "partition.weight", MaxMoves: -1}, weights(4, 4, 3, 3), []strategy.Member{member("a", 0, 1, 2, 3), member("b")}, 0,
-			strategy.ObjectiveMaxMoves, "this partition would still stay, but 2 more would move"},
-		{"tolerance, strictly elsewhere", Config{Weight: "partition.weight"}, weights(100, 100, 100, 10, 95, 95, 90), []strategy.Member{member("a", 0, 1, 2, 3), member("b", 4, 5, 6)}, 3,
-			strategy.ObjectiveTolerance, "without them, b would get it"},
-		{"capacity 0", Config{Capacity: `member.labels.zone == "a" ? 0 : 1`, Weight: "partition.weight"}, weights(4, 3), []strategy.Member{member("a", 0), member("b")}, 0,
-			strategy.ObjectiveDraining, "which is draining"},
-	} {
+		{
+			name:    "eligible",
+			config:  Config{Eligible: `member.labels.zone == "a"`},
+			topics:  weights(1, 2),
+			members: []strategy.Member{member("a"), member("b")},
+			decided: strategy.ObjectiveEligibility,
+			says:    "no other member can take it (1 is not eligible)",
+		},
+		{
+			name:    "nobody is eligible",
+			config:  Config{Eligible: `partition.number > 0`},
+			topics:  weights(1, 2),
+			members: []strategy.Member{member("a"), member("b")},
+			decided: strategy.ObjectiveEligibility,
+			says:    "t-0 is unassigned",
+		},
+		{
+			name:    "the limit",
+			config:  Config{Limit: "1"},
+			topics:  weights(1, 1),
+			members: []strategy.Member{member("a"), member("b")},
+			decided: strategy.ObjectiveLimit,
+			says:    "no other member can take it (1 is at the partition limit)",
+		},
+		{
+			name:    "beyond the limit",
+			config:  Config{Limit: "1"},
+			topics:  weights(1, 1),
+			members: []strategy.Member{member("a", 0)},
+			of:      1,
+			decided: strategy.ObjectiveLimit,
+			says:    "has reached its partition limit",
+		},
+		{
+			name:    "together",
+			config:  Config{Together: "1", Weight: "partition.weight"},
+			topics:  weights(1, 5),
+			members: []strategy.Member{member("a", 0), member("b", 1)},
+			decided: strategy.ObjectiveTogether,
+			says:    "the partitions that must stay together with it",
+		},
+		{
+			name:    "an overloaded member gives it up",
+			config:  Config{Weight: "partition.weight", Hysteresis: -1, Tolerance: -1},
+			topics:  weights(4, 4, 3, 3),
+			members: []strategy.Member{member("a", 0, 1, 2, 3), member("b")},
+			of:      1,
+			decided: strategy.ObjectiveBalance,
+			says:    "because a had more than its share",
+		},
+		{
+			name:    "preference",
+			config:  Config{Prefer: `member.labels.zone == "b" ? 1 : 0`, Weight: "2.0"},
+			topics:  weights(1, 1),
+			members: []strategy.Member{member("a"), member("b"), member("c")},
+			decided: strategy.ObjectivePreference,
+			says:    "b is preferred",
+		},
+		{
+			name:    "kept as any move is worse",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(10, 10, 9, 8),
+			members: []strategy.Member{member("a", 0, 1), member("b", 2, 3)},
+			decided: strategy.ObjectiveBalance,
+			says:    "a keeps t-0",
+		},
+		{
+			name:    "tolerance",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(5, 1, 1, 1, 1, 1, 1),
+			members: []strategy.Member{member("a", 0, 1), member("b", 2, 3, 4, 5, 6)},
+			of:      1,
+			decided: strategy.ObjectiveMovement,
+			says:    "would not make loads more even",
+		},
+		{
+			name:    "max_moves",
+			config:  Config{Weight: "partition.weight", MaxMoves: -1},
+			topics:  weights(4, 4, 3, 3),
+			members: []strategy.Member{member("a", 0, 1, 2, 3), member("b")},
+			of:      1,
+			decided: strategy.ObjectiveMaxMoves,
+			says:    "max_moves is 0; without that limit b would get it",
+		},
+		{
+			name:    "max_moves, others first",
+			config:  Config{Weight: "partition.weight", MaxMoves: -1},
+			topics:  weights(4, 4, 3, 3),
+			members: []strategy.Member{member("a", 0, 1, 2, 3), member("b")},
+			decided: strategy.ObjectiveMaxMoves,
+			says:    "this partition would still stay, but 2 more would move",
+		},
+		{
+			name:    "tolerance, strictly elsewhere",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(100, 100, 100, 10, 95, 95, 90),
+			members: []strategy.Member{member("a", 0, 1, 2, 3), member("b", 4, 5, 6)},
+			of:      3,
+			decided: strategy.ObjectiveTolerance,
+			says:    "without them, b would get it",
+		},
+		{
+			name:    "capacity 0",
+			config:  Config{Capacity: `member.labels.zone == "a" ? 0 : 1`, Weight: "partition.weight"},
+			topics:  weights(4, 3),
+			members: []strategy.Member{member("a", 0), member("b")},
+			decided: strategy.ObjectiveDraining,
+			says:    "which is draining",
+		},
+	}
+
+	for _, test := range cases {
 		t.Run(test.name, func(t *testing.T) {
 			test.config.Name = "rules"
 			a, err := New(test.config)
@@ -63,16 +149,19 @@ func TestExplain(t *testing.T) {
 				t.Fatal(err)
 			}
 			g := &strategy.Group{Topics: test.topics, Members: test.members}
+
 			answer, err := a.Assign(t.Context(), g)
 			if err != nil {
 				t.Fatal(err)
 			}
-			e, err := strategy.Explain(t.Context(), a, g, &answer, strategy.TopicPartition{Topic: "t", Partition: test.of})
+			of := strategy.TopicPartition{Topic: "t", Partition: test.of}
+			e, err := strategy.Explain(t.Context(), a, g, &answer, of)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			if e.Decided != test.decided || !strings.Contains(e.Why, test.says) {
-				t.Errorf("by %s: %s", e.Decided, e.Why)
+				t.Errorf("Decided, Why = %s, %q, want %s, %q", e.Decided, e.Why, test.decided, test.says)
 				for i := range e.Members {
 					t.Logf("%+v", e.Members[i])
 				}
@@ -81,20 +170,31 @@ func TestExplain(t *testing.T) {
 	}
 }
 
-// TestExplainUnits uses fractional weights and capacities, which are scaled for
-// the solver.
-func TestExplainUnits(t *testing.T) {
+// Fractional weights and capacities are scaled for the solver, but must be
+// explained as the rules gave them.
+func TestExplainReportsUnscaledValues(t *testing.T) {
 	a, err := New(Config{Name: "rules", Weight: "partition.number + 0.25", Capacity: "1.5"})
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 3}}, Members: []strategy.Member{{ID: "m", Topics: []string{"t"}}}}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "t", Partitions: 3}},
+		Members: []strategy.Member{{ID: "m", Topics: []string{"t"}}},
+	}
 	answer, err := a.Assign(t.Context(), g)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	e, err := strategy.Explain(t.Context(), a, g, &answer, strategy.TopicPartition{Topic: "t", Partition: 2})
-	if err != nil || e.Weight != 2.25 || e.Members[0].Load != 3.75 || e.Members[0].Capacity != 1.5 || e.Members[0].Ratio != 2.5 {
-		t.Errorf("%+v, %v", e, err)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if e.Weight != 2.25 {
+		t.Errorf("Weight = %v, want 2.25", e.Weight)
+	}
+	if m := e.Members[0]; m.Load != 3.75 || m.Capacity != 1.5 || m.Ratio != 2.5 {
+		t.Errorf("Load, Capacity, Ratio = %v, %v, %v, want 3.75, 1.5, 2.5", m.Load, m.Capacity, m.Ratio)
 	}
 }

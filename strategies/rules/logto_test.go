@@ -20,18 +20,20 @@ func TestLogTo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var log bytes.Buffer
 	a.(*rules.File).LogTo(slog.New(slog.NewTextHandler(&log, nil)))
 	g := &strategy.Group{
 		Topics:  []strategy.Topic{{Name: "orders", Partitions: 2}},
 		Members: []strategy.Member{{ID: "a", Topics: []string{"orders"}}},
 	}
+
 	for _, want := range []string{"signal=lag", "signal=rate"} {
 		if _, err := a.Assign(t.Context(), g); err != nil {
 			t.Fatal(err)
 		}
 		if !strings.Contains(log.String(), want) {
-			t.Errorf("the log has no %s:\n%s", want, log.String())
+			t.Errorf("log = %q, want it to contain %s", log.String(), want)
 		}
 		write("name: by-lag\nweight: partition.rate + 1\n")
 	}

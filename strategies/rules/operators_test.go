@@ -11,14 +11,15 @@ import (
 )
 
 // operatorGroup returns a group with one member and one partition. The
-// partition is assigned only if the "eligible" rule is true. If the flag is
-// set, the member has no labels or signals.
+// partition is assigned only if the "eligible" rule is true. A bare member has
+// no labels or signals.
 func operatorGroup(bare bool) *strategy.Group {
 	m := strategy.Member{ID: "m", Topics: []string{"eu.orders"}, Generation: strategy.NoGeneration}
 	if !bare {
 		m.Labels = map[string]string{"tier": "gold", "cpu": "16", "empty": "", "nan": "NaN", "inf": "Inf"}
 		m.Signals = map[string]float64{"load": 2.5, "idle": 0}
 	}
+
 	topic := strategy.Topic{Name: "eu.orders", Partitions: 1, Signals: map[string][]float64{"depth": {0}}}
 	return &strategy.Group{Name: "g", Leader: "m", Members: []strategy.Member{m}, Topics: []strategy.Topic{topic}}
 }
@@ -155,39 +156,60 @@ var refused = map[string]string{
 	`let v = upper(member.labels.x); v==nil`:  "directly",
 }
 
+// eligible evaluates an expression as the "eligible" rule of an operatorGroup.
 func eligible(t *testing.T, source string, bare bool) (bool, error) {
 	a, err := rules.New(rules.Config{Name: "test", Eligible: source, Logger: quiet})
 	if err != nil {
-		t.Errorf("%s does not load: %v", source, err)
+		t.Errorf("New(%s) = %v, want no error", source, err)
 		return true, nil
 	}
+
 	got, err := a.Assign(t.Context(), operatorGroup(bare))
 	return len(got.Members["m"]) == 1, err
 }
 
-func TestOperators(t *testing.T) {
-	for i, source := range slices.Concat(trueWhenMissing, trueWhenPresent) {
+func TestExpressionsAreTrue(t *testing.T) {
+	for _, source := range slices.Concat(trueWhenMissing, trueWhenPresent) {
 		if ok, err := eligible(t, source, false); !ok {
-			t.Errorf("%s is not true: %v", source, err)
-		}
-		if ok, err := eligible(t, source, true); !ok && i < len(trueWhenMissing) {
-			t.Errorf("%s is not true for a member without labels: %v", source, err)
+			t.Errorf("%s = false, %v, want true", source, err)
 		}
 	}
+}
+
+func TestExpressionsAreTrueWithoutLabelsAndSignals(t *testing.T) {
+	for _, source := range trueWhenMissing {
+		if ok, err := eligible(t, source, true); !ok {
+			t.Errorf("%s = false, %v, want true", source, err)
+		}
+	}
+
+	// These may be false without labels, but must not panic.
+	for _, source := range trueWhenPresent {
+		_, _ = eligible(t, source, true)
+	}
+}
+
+func TestFailingExpressionsSayWhy(t *testing.T) {
 	for source, want := range failing {
 		if _, err := eligible(t, source, false); !says(err, want) {
-			t.Errorf("%s: got %v, want an error with %q", source, err, want)
+			t.Errorf("%s: Assign = %v, want an error with %q", source, err, want)
 		}
 	}
+}
+
+func TestRefusedExpressionsGetAHint(t *testing.T) {
 	for source, want := range refused {
 		if _, err := rules.New(rules.Config{Name: "test", Eligible: source}); !says(err, want) {
-			t.Errorf("%s: got %v, want a refusal with %q", source, err, want)
+			t.Errorf("%s: New = %v, want a refusal with %q", source, err, want)
 		}
 	}
+}
+
+func TestEveryBuiltinHasACase(t *testing.T) {
 	all := strings.Join(slices.Concat(trueWhenMissing, trueWhenPresent), " ")
 	for _, name := range expression.Builtins() {
 		if !strings.Contains(all, name+"(") {
-			t.Errorf("no case calls %s", name)
+			t.Errorf("no case calls %s, want one in trueWhenPresent", name)
 		}
 	}
 }
@@ -201,17 +223,21 @@ func says(err error, want string) bool {
 // A weight rule that has a default for a missing signal applies even if a topic
 // lacks the signal. The assignor still requests that signal.
 func TestWeightWithDefault(t *testing.T) {
-	for source, signal := range map[string]string{
+	cases := map[string]string{
 		`partition.signals.depth ?? 1`:                                 "depth",
 		`partition.signals.depth != nil ? partition.signals.depth : 1`: "depth",
 		`"depth" in partition.signals ? 3 : 1`:                         "depth",
 		`partition.lag ?? 1`:                                           "lag",
 		`partition.rate ?? 1`:                                          "rate",
-	} {
+	}
+
+	for source, signal := range cases {
 		a := mustNew(t, rules.Config{Weight: source})
 		if got := a.Signals(); !slices.Equal(got, []string{signal}) {
-			t.Errorf("%s measures %q", source, got)
+			t.Errorf("%s: Signals = %q, want only %s", source, got, signal)
 		}
+
+		// Topic a's one partition weighs as much as topic b's three.
 		both := []string{"a", "b"}
 		got, err := a.Assign(t.Context(), &strategy.Group{
 			Members: []strategy.Member{{ID: "x", Topics: both}, {ID: "y", Topics: both}},
@@ -220,7 +246,7 @@ func TestWeightWithDefault(t *testing.T) {
 			},
 		})
 		if err != nil || len(got.Members["x"]) != 1 || len(got.Members["y"]) != 1 {
-			t.Errorf("%s: %v, %v; want one topic for each member", source, got.Members, err)
+			t.Errorf("%s: Assign = %v, %v, want one topic for each member", source, got.Members, err)
 		}
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-const whole = `
+const everyRule = `
 name: gold-first
 wire: gold.v1
 eligible: member.labels.tier == "gold" || partition.topic != "payments"
@@ -29,7 +29,7 @@ limit: 20
 options: {tolerance: 0.05, hysteresis: 0, max_moves: 0, locality: FALSE}
 `
 
-func TestOptionAmongTheRules(t *testing.T) {
+func TestParseSuggestsOptionsForTopLevelOption(t *testing.T) {
 	_, err := rules.Parse("r.yaml", []byte("name: x\nper_topic: true"))
 	const want = "options: {per_topic: ...}"
 	if err == nil || !strings.Contains(err.Error(), want) {
@@ -37,7 +37,7 @@ func TestOptionAmongTheRules(t *testing.T) {
 	}
 }
 
-func TestConflictingOptions(t *testing.T) {
+func TestParseRefusesConflictingOptions(t *testing.T) {
 	for options, want := range map[string]string{
 		"locality_moves: 1":               "needs locality: true",
 		"locality: true, per_topic: true": "cannot be combined with locality",
@@ -51,70 +51,125 @@ func TestConflictingOptions(t *testing.T) {
 	}
 }
 
-func TestParse(t *testing.T) {
-	a, err := rules.Parse("r.yaml", []byte(whole))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if a.Name() != "gold.v1" {
-		t.Error(a.Name())
-	}
-	a, err = rules.Parse("r.yaml", []byte("name: x\nweight: 2\neligible: true"))
-	if err != nil || a.Name() != "x" {
-		t.Error(a, err)
+func TestNameIsTheWireNameIfThereIsOne(t *testing.T) {
+	for text, want := range map[string]string{
+		everyRule:                            "gold.v1",
+		"name: x\nweight: 2\neligible: true": "x",
+	} {
+		a, err := rules.Parse("r.yaml", []byte(text))
+		if err != nil {
+			t.Fatalf("Parse(%q) = %v, want no error", text, err)
+		}
+		if a.Name() != want {
+			t.Errorf("Parse(%q).Name() = %q, want %q", text, a.Name(), want)
+		}
 	}
 }
 
 // The error messages are kept in testdata, so that changes show up in review.
 func TestParseErrors(t *testing.T) {
-	var b strings.Builder
-	for _, text := range []string{
-		"", "name: x\n---\nname: y\n", "- a", "a", "name: Gold First", "name: x\nwire: \"\\n\"", "weight: 1", "nam: x", "name: x\nnothing_near: 1", "name: x\nname: y", "name: [x]",
-		"name: x\nlimit: member.cpu", "name: x\nlimit: many", "name: x\noptions: {tolerence: 1}", "name: x\noptions: {tolerance: -1}", "name: x\noptions: {hysteresis: .nan}", "name: x\noptions: {max_moves: 1.5}", "name: x\noptions: 3",
-		"name: x\neligible: membr.rack == \"a\"", "name: x\neligible: 'member.rak == \"a\"'", "name: x\nweight: |\n    partition.lag +\n      partition.log\n", "name: x\nweight: >-\n    partition.lag\n    + partition.lug\n",
-		"name: x\neligible:", "name: x\neligible: ''", "name: x\nprefer: member.rack in partition.racks ? 1 : 0", "name: x\nprefer: member.rack == \"a\" #b", "name: x\neligible: \"a\" == member.rack", "name: x\neligible: !member.draining",
-		"name: x\neligible: *a", "name: x\neligible: [1]", "name: x\ntogether: split(partition.topic, \".\")", "name: x\nweight: member.capacity", "name: x\ncapacity: partition.lag", "name: x\ncapacity: number(member.labels)", "name: x\ncapacity: number(\"cpu\", 1)",
-		"name: x\ncapacity: member.labels.cpu", "name: x\nweight: a\ncapacity: b", "name: x\n\tweight: a", "name: x\nweight: " + strings.Repeat("1+", 2050) + "1", "name: " + strings.Repeat("x", rules.MaxFile), "a: &a {b: [[[[[[[[[[[[]]]]]]]]]]]]}", "name: \xff",
-	} {
+	invalid := []string{
+		"",
+		"name: x\n---\nname: y\n",
+		"- a",
+		"a",
+		"name: Gold First",
+		"name: x\nwire: \"\\n\"",
+		"weight: 1",
+		"nam: x",
+		"name: x\nnothing_near: 1",
+		"name: x\nname: y",
+		"name: [x]",
+		"name: x\nlimit: member.cpu",
+		"name: x\nlimit: many",
+		"name: x\noptions: {tolerence: 1}",
+		"name: x\noptions: {tolerance: -1}",
+		"name: x\noptions: {hysteresis: .nan}",
+		"name: x\noptions: {max_moves: 1.5}",
+		"name: x\noptions: 3",
+		"name: x\neligible: membr.rack == \"a\"",
+		"name: x\neligible: 'member.rak == \"a\"'",
+		"name: x\nweight: |\n    partition.lag +\n      partition.log\n",
+		"name: x\nweight: >-\n    partition.lag\n    + partition.lug\n",
+		"name: x\neligible:",
+		"name: x\neligible: ''",
+		"name: x\nprefer: member.rack in partition.racks ? 1 : 0",
+		"name: x\nprefer: member.rack == \"a\" #b",
+		"name: x\neligible: \"a\" == member.rack",
+		"name: x\neligible: !member.draining",
+		"name: x\neligible: *a",
+		"name: x\neligible: [1]",
+		"name: x\ntogether: split(partition.topic, \".\")",
+		"name: x\nweight: member.capacity",
+		"name: x\ncapacity: partition.lag",
+		"name: x\ncapacity: number(member.labels)",
+		"name: x\ncapacity: number(\"cpu\", 1)",
+		"name: x\ncapacity: member.labels.cpu",
+		"name: x\nweight: a\ncapacity: b",
+		"name: x\n\tweight: a",
+		"name: x\nweight: " + strings.Repeat("1+", 2050) + "1",
+		"name: " + strings.Repeat("x", rules.MaxFile),
+		"a: &a {b: [[[[[[[[[[[[]]]]]]]]]]]]}",
+		"name: \xff",
+	}
+
+	var messages strings.Builder
+	for _, text := range invalid {
 		_, err := rules.Parse("r.yaml", []byte(text))
 		if err == nil {
-			t.Errorf("%q is taken", text)
+			t.Errorf("Parse(%q) = nil, want an error", text)
 			continue
 		}
-		fmt.Fprintf(&b, "%.100q\n%v\n\n", text, err)
+		fmt.Fprintf(&messages, "%.100q\n%v\n\n", text, err)
 	}
-	golden.Check(t, filepath.Join("testdata", "errors.txt"), []byte(b.String()))
+
+	golden.Check(t, filepath.Join("testdata", "errors.txt"), []byte(messages.String()))
 }
 
-func TestLoad(t *testing.T) {
+func TestSpecLoadsFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "r.yaml")
+
 	if _, err := strategy.Parse("rules:" + file); !errors.Is(err, fs.ErrNotExist) {
-		t.Error(err)
+		t.Errorf("Parse without the file = %v, want fs.ErrNotExist", err)
 	}
+
 	if err := os.WriteFile(file, []byte("name: mine\nlimit: 3\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	a, err := strategy.Parse("rules:" + file + "?cooperative")
 	if err != nil || a.Name() != "cooperative-mine" {
-		t.Error(a, err)
+		t.Errorf("Parse = %v, %v, want an assignor named cooperative-mine", a, err)
 	}
+}
+
+func TestLoadRefusesDirectory(t *testing.T) {
 	if _, err := rules.Load(t.TempDir()); err == nil {
-		t.Error("a directory is taken")
+		t.Error("Load = nil, want an error")
 	}
 }
 
 // For any input, Parse and Assign either succeed or return an error.
 func FuzzParse(f *testing.F) {
-	f.Add([]byte(whole))
-	for _, rule := range []string{"eligible: partition.racks[0] == member.host", "weight: 1 / partition.number", "capacity: group.members - 2", "prefer: len(member.topics) ^ 99", "together: partition.topic + string(partition.number)", "limit: 1", "options: {max_moves: 1}"} {
+	f.Add([]byte(everyRule))
+	for _, rule := range []string{
+		"eligible: partition.racks[0] == member.host",
+		"weight: 1 / partition.number",
+		"capacity: group.members - 2",
+		"prefer: len(member.topics) ^ 99",
+		"together: partition.topic + string(partition.number)",
+		"limit: 1",
+		"options: {max_moves: 1}",
+	} {
 		f.Add([]byte("name: x\n" + rule))
 	}
 	slog.SetDefault(quiet)
+
 	f.Fuzz(func(t *testing.T, text []byte) {
 		a, err := rules.Parse("r.yaml", text)
 		if err != nil {
 			return
 		}
+
 		g := group(map[string]string{"a": "1", "b": "2"}, 4, 3, 2, 1)
 		answer, err := a.Assign(t.Context(), g)
 		if err != nil {
@@ -126,12 +181,15 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
+// The file is UTF-16 with CRLF. It has a Markdown fence and no-break spaces, as
+// if pasted from a web page.
 func TestParseWindowsFile(t *testing.T) {
 	text := []byte("\xff\xfe")
 	for _, b := range []byte("```yaml\r\nname:\xa0mine\r\ncapacity: 1\xa0+\xa01\r\n```") {
 		text = append(text, b, 0)
 	}
+
 	if a, err := rules.Parse("x", text); err != nil || a.Name() != "mine" {
-		t.Errorf("got %v, %v", a, err)
+		t.Errorf("Parse = %v, %v, want an assignor named mine", a, err)
 	}
 }

@@ -19,7 +19,9 @@ func TestAllowUnread(t *testing.T) {
 		Topics:  []strategy.Topic{{Name: "audit", Partitions: 2}, {Name: "orders", Partitions: 2}},
 		Members: []strategy.Member{{ID: "a", Topics: []string{"audit", "orders"}}},
 	}
-	for text, want := range map[string]string{
+
+	// Each value is an error, or the unassigned partitions' Intended flags.
+	cases := map[string]string{
 		excludes: "[false false]",
 		excludes + "allow_unread: partition.topic == 'audit'":                "[true true]",
 		excludes + "allow_unread: partition.topic == 'audit'\nbalance: load": "[true true]",
@@ -28,12 +30,16 @@ func TestAllowUnread(t *testing.T) {
 		"allow_unread: 1 % partition.number == 0":                            "for partition audit-0",
 		"limit: 3\nallow_unread: true":                                       "[true]",
 		"allow_unread: true":                                                 "[]",
-	} {
+	}
+
+	for text, want := range cases {
 		a, err := rules.Parse("p.yaml", []byte("name: p\n"+text))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		result, err := strategy.Cooperative(a).Assign(t.Context(), g)
+
 		var intended []bool
 		for _, u := range result.Unassigned {
 			intended = append(intended, u.Intended)
@@ -59,11 +65,13 @@ func TestAllowUnreadHoldsWhereRulesAreTheConstraints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	g := &strategy.Group{
 		Topics:  []strategy.Topic{{Name: "audit", Partitions: 2}, {Name: "orders", Partitions: 2}},
 		Members: []strategy.Member{{ID: "a", Topics: []string{"audit", "orders"}}},
 	}
 	first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
+
 	for _, a := range []strategy.Assignor{
 		sticky.Assignor{Within: file}, load.Assignor{Within: file}, strategy.ChooseWithin("first", file, first),
 	} {
