@@ -35,22 +35,27 @@ func newGroupOfOne() *strategy.Group {
 }
 
 func TestHungConstraintsGetNoSecondTimeout(t *testing.T) {
-	for name, c := range map[string]struct{ timeout, deadline, want time.Duration }{
-		"as in the consumer":         {30 * time.Second, 30 * time.Second, 31 * time.Second},
+	cases := map[string]struct{ timeout, deadline, want time.Duration }{
+		"as in the consumer":         {timeout: 30 * time.Second, deadline: 30 * time.Second, want: 31 * time.Second},
 		"as in another Kafka client": {want: 6 * time.Second},
-	} {
+	}
+
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
 				f := strategy.Fallback(silent{})
-				f.Timeout, f.Logger = c.timeout, slog.New(slog.DiscardHandler)
+				f.Timeout = c.timeout
+				f.Logger = slog.New(slog.DiscardHandler)
 				ctx := t.Context()
 				if c.deadline > 0 {
 					var cancel context.CancelFunc
 					ctx, cancel = context.WithTimeout(ctx, c.deadline)
 					defer cancel()
 				}
+
 				began := time.Now()
 				_, err := f.Assign(ctx, newGroupOfOne())
+
 				if took := time.Since(began); err != nil || took != c.want {
 					t.Errorf("Assign returned %v after %v, want nil after %v", err, took, c.want)
 				}
@@ -59,6 +64,8 @@ func TestHungConstraintsGetNoSecondTimeout(t *testing.T) {
 	}
 }
 
+// If the first assignor's constraints are unknown, only a fallback with its own
+// constraints may give a partition a new owner.
 func TestFallbackWithItsOwnConstraints(t *testing.T) {
 	parse := func(text string) strategy.Assignor {
 		a, err := rules.Parse("rules.yaml", []byte("name: own\n"+text))
@@ -67,20 +74,24 @@ func TestFallbackWithItsOwnConstraints(t *testing.T) {
 		}
 		return a
 	}
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		fallback strategy.Assignor
-		want     int
+		want     int // how many of the four partitions are assigned
 	}{
-		"none":                   {sticky.Assignor{}, 0},
-		"rules that state none":  {parse("weight: 1"), 0},
-		"a limit":                {parse("limit: 3"), 3},
-		"one that excludes none": {parse("eligible: partition.topic != 'gold'"), 4},
-	} {
+		"none":                   {fallback: sticky.Assignor{}, want: 0},
+		"rules that state none":  {fallback: parse("weight: 1"), want: 0},
+		"a limit":                {fallback: parse("limit: 3"), want: 3},
+		"one that excludes none": {fallback: parse("eligible: partition.topic != 'gold'"), want: 4},
+	}
+
+	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
 				f := strategy.Fallback(silent{}, c.fallback)
 				f.Logger = slog.New(slog.DiscardHandler)
+
 				a, err := f.Assign(t.Context(), newGroupOfOne())
+
 				if got := a.Count("a"); err != nil || got != c.want {
 					t.Errorf("%d partitions are assigned, with error %v; want %d", got, err, c.want)
 				}

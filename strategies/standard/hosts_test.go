@@ -240,7 +240,7 @@ func TestRulesDeclareHostLabel(t *testing.T) {
 
 func TestRulesRefuseWhatHostCannotDo(t *testing.T) {
 	const exact = "cannot be combined with host"
-	for text, want := range map[string]string{
+	refusals := map[string]string{
 		hostRules + "weight: 2":               "weight: " + exact,
 		hostRules + "prefer: 1":               "prefer: " + exact,
 		hostRules + "together: 1":             "together: " + exact,
@@ -256,7 +256,9 @@ func TestRulesRefuseWhatHostCannotDo(t *testing.T) {
 		"options: {host: null}":               "expected the name of a member label",
 		"options: {host: [a]}":                "expected the name of a member label",
 		"host: h":                             "options: {host: ...}",
-	} {
+	}
+
+	for text, want := range refusals {
 		_, err := rules.Parse("p.yaml", []byte("name: p\n"+text))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error = %v, want it to contain %q", text, err, want)
@@ -268,6 +270,7 @@ func TestRulesRefuseWhatHostCannotDo(t *testing.T) {
 func decidedByHosts(t *testing.T, by strategy.Assignor, group *strategy.Group) (n int) {
 	t.Helper()
 	step := settled(t, by, group)
+
 	for partition := range group.Topics[0].Partitions {
 		of := strategy.TopicPartition{Topic: "t", Partition: partition}
 		explanation, err := strategy.Explain(t.Context(), by, group, &step.Assignment, of)
@@ -294,8 +297,8 @@ func TestHostsExplainPlacements(t *testing.T) {
 			t.Errorf("%s: partitions placed for the hosts = %d, want 1", by.Name(), got)
 		}
 
-		// Two members of the new pod get two partitions each. Without any one of
-		// those four, the members would be as even.
+		// Two members of the new pod get two partitions each. Without any one
+		// of those four, the members would be as even.
 		if got := decidedByHosts(t, by, fourthPod()); got != 4 {
 			t.Errorf("%s: partitions moved for the hosts = %d, want 4", by.Name(), got)
 		}

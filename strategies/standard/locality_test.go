@@ -40,7 +40,7 @@ func validAssignment(t *testing.T, a strategy.Assignor, g *strategy.Group) strat
 		err = strategy.Validate(g, &got, strategy.ProtocolOf(a))
 	}
 	if err != nil || got.Stopped != "" {
-		t.Fatalf("stopped at %q, error %v", got.Stopped, err)
+		t.Fatalf("Stopped, error = %q, %v, want a complete and valid assignment", got.Stopped, err)
 	}
 	return got
 }
@@ -59,6 +59,7 @@ func crossed(members int, racks string) *strategy.Group {
 		g.Members = append(g.Members,
 			strategy.Member{ID: id, Rack: id, Topics: []string{"t"}, Generation: 1, Owned: topicT()})
 	}
+
 	for p, rack := range racks {
 		g.Topics[0].Racks = append(g.Topics[0].Racks, []string{string(rack)})
 		owned := &g.Members[p%members].Owned[0]
@@ -69,36 +70,55 @@ func crossed(members int, racks string) *strategy.Group {
 
 func TestLocalityOptions(t *testing.T) {
 	const local = "options: {locality: true}\n"
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		assignor strategy.Assignor
-		a        []int32
+		want     []int32 // the partitions of member a
 	}{
-		"sticky":         {parseSpec(t, "sticky"), []int32{0, 2}},
-		"rules":          {parseRules(t, "options: {locality: false}"), []int32{0, 2}},
-		"sticky local":   {parseSpec(t, "sticky?locality"), []int32{1, 3}},
-		"rules local":    {parseRules(t, local), []int32{1, 3}},
-		"sticky limited": {parseSpec(t, "sticky?locality&locality_moves=3"), []int32{1, 2}},
-		"rules limited":  {parseRules(t, "options: {locality: true, locality_moves: 3}"), []int32{1, 2}},
-		"no trade fits":  {parseSpec(t, "sticky?locality&locality_moves=1"), []int32{0, 2}},
-		"eligible":       {parseRules(t, local+`eligible: member.id == "b" || partition.number < 3`), []int32{1, 2}},
-		"capacity":       {parseRules(t, local+`capacity: 'member.id == "a" ? 3 : 1'`), []int32{1, 2, 3}},
-	} {
-		got := validAssignment(t, c.assignor, crossed(2, "baba")).Members["a"]
-		// Partitions 0 and 2 are in the same rack, so they are interchangeable.
-		// The same is true of 1 and 3.
-		parity := func(list []int32) (count [2]int) {
-			for _, p := range list {
-				count[p%2]++
-			}
-			return count
+		"sticky":       {assignor: parseSpec(t, "sticky"), want: []int32{0, 2}},
+		"rules":        {assignor: parseRules(t, "options: {locality: false}"), want: []int32{0, 2}},
+		"sticky local": {assignor: parseSpec(t, "sticky?locality"), want: []int32{1, 3}},
+		"rules local":  {assignor: parseRules(t, local), want: []int32{1, 3}},
+		"sticky limited": {
+			assignor: parseSpec(t, "sticky?locality&locality_moves=3"),
+			want:     []int32{1, 2},
+		},
+		"rules limited": {
+			assignor: parseRules(t, "options: {locality: true, locality_moves: 3}"),
+			want:     []int32{1, 2},
+		},
+		"no trade fits": {
+			assignor: parseSpec(t, "sticky?locality&locality_moves=1"),
+			want:     []int32{0, 2},
+		},
+		"eligible": {
+			assignor: parseRules(t, local+`eligible: member.id == "b" || partition.number < 3`),
+			want:     []int32{1, 2},
+		},
+		"capacity": {
+			assignor: parseRules(t, local+`capacity: 'member.id == "a" ? 3 : 1'`),
+			want:     []int32{1, 2, 3},
+		},
+	}
+
+	// Partitions 0 and 2 are in the same rack, so they are interchangeable. The
+	// same is true of 1 and 3.
+	parity := func(list []int32) (count [2]int) {
+		for _, p := range list {
+			count[p%2]++
 		}
-		if parity(got[0].Partitions) != parity(c.a) {
-			t.Errorf("%s: a has %v, want the like of %v", name, got, c.a)
+		return count
+	}
+
+	for name, c := range cases {
+		got := validAssignment(t, c.assignor, crossed(2, "baba")).Members["a"]
+
+		if parity(got[0].Partitions) != parity(c.want) {
+			t.Errorf("%s: a has %v, want %v or others of the same racks", name, got, c.want)
 		}
 	}
 }
 
-func TestLocalityRefusals(t *testing.T) {
+func TestStickyRefusesInvalidLocalityOptions(t *testing.T) {
 	for spec, want := range map[string]string{
 		"sticky?locality&host=h":           "cannot be combined with host",
 		"sticky?locality_moves=2":          "needs locality",
@@ -108,11 +128,15 @@ func TestLocalityRefusals(t *testing.T) {
 			t.Errorf("%s: error %v, want %q", spec, err, want)
 		}
 	}
+
 	negative := sticky.Assignor{Locality: true, LocalityMoves: -1}
 	if _, err := negative.Assign(t.Context(), crossed(2, "ab")); err == nil {
-		t.Error("a negative limit is accepted")
+		t.Error("with a negative LocalityMoves, Assign = nil, want an error")
 	}
-	for text, want := range map[string]string{
+}
+
+func TestRulesRefuseInvalidLocalityOptions(t *testing.T) {
+	refusals := map[string]string{
 		"options: {racks: leader}":                     "racks: needs locality",
 		"options: {locality: yes}":                     "not true or false",
 		"options: {locality_moves: 2}":                 "locality_moves: needs locality",
@@ -124,7 +148,9 @@ func TestLocalityRefusals(t *testing.T) {
 		"options: {locality: true}\nprefer: 2":         "prefer: cannot be combined",
 		"options: {locality: true}\ntogether: 2":       "together: cannot be combined",
 		"options: {locality: true}\nlimit: 2":          "limit: cannot be combined",
-	} {
+	}
+
+	for text, want := range refusals {
 		_, err := rules.Parse("local.yaml", []byte("name: local\n"+text))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: error %v, want %q", text, err, want)
@@ -139,6 +165,7 @@ func TestLocalityIsExplained(t *testing.T) {
 	} {
 		g := crossed(2, "bx")
 		got := validAssignment(t, a, g)
+
 		for p, want := range []string{
 			"t-0 moves from a to b for rack locality: it is not local to rack a of a",
 			"t-1 moves from b to a for rack locality: the move lets another partition",
@@ -146,7 +173,8 @@ func TestLocalityIsExplained(t *testing.T) {
 			of := strategy.TopicPartition{Topic: "t", Partition: int32(p)}
 			e, err := strategy.Explain(t.Context(), a, g, &got, of)
 			if err != nil || e.Decided != strategy.ObjectiveRacks || !strings.HasPrefix(e.Why, want) {
-				t.Errorf("%s: %s: %q, error %v; want %q", a.Name(), e.Decided, e.Why, err, want)
+				t.Errorf("%s: Decided, Why, error = %s, %q, %v, want racks and %q",
+					a.Name(), e.Decided, e.Why, err, want)
 			}
 		}
 	}
@@ -159,20 +187,23 @@ func TestLocalityByLeader(t *testing.T) {
 	g.Topics[0].Racks = [][]string{{"a", "b"}, {"a", "b"}}
 	g.Topics[0].LeaderRacks = []string{"b", ""}
 	before := g.Clone()
+
 	if got := validAssignment(t, parseSpec(t, "sticky?locality"), g); !reflect.DeepEqual(got.Members["a"], topicT(0)) {
-		t.Errorf("by replicas: %v", got.Members)
+		t.Errorf("by replicas, assignment = %v, want a to keep t-0", got.Members)
 	}
+
 	for _, a := range []strategy.Assignor{
 		parseSpec(t, "sticky?locality&racks=leader"), parseRules(t, "options: {locality: true, racks: leader}"),
 	} {
 		got := validAssignment(t, a, g)
 		e, err := strategy.Explain(t.Context(), a, g, &got, strategy.TopicPartition{Topic: "t"})
 		if err != nil || e.Owner != "b" || !strings.Contains(e.Why, "not local to rack a") {
-			t.Errorf("%s: %v, %q, error %v", a.Name(), got.Members, e.Why, err)
+			t.Errorf("%s: Owner, Why, error = %s, %q, %v, want a move to b for its rack", a.Name(), e.Owner, e.Why, err)
 		}
 	}
+
 	if !reflect.DeepEqual(g, before) {
-		t.Error("the group was changed")
+		t.Errorf("group after the calls = %+v, want it unchanged: %+v", g, before)
 	}
 }
 
@@ -188,24 +219,28 @@ func TestLocalityWithEligibility(t *testing.T) {
 	eager := parseRules(t, `options: {locality: true}
 eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 	a := strategy.Cooperative(eager)
-	r := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(1, 2))
+
 	for n := range 200 {
 		g := &strategy.Group{Topics: []strategy.Topic{{Name: "orders"}, {Name: "payments"}}}
-		for m := range 2 + r.IntN(8) {
+		for m := range 2 + random.IntN(8) {
 			g.Members = append(g.Members, strategy.Member{
-				ID: fmt.Sprint("m", m), Rack: strconv.Itoa(r.IntN(3)), Topics: []string{"orders", "payments"},
+				ID: fmt.Sprint("m", m), Rack: strconv.Itoa(random.IntN(3)), Topics: []string{"orders", "payments"},
 				Labels: map[string]string{"tier": []string{"gold", "bronze"}[m%2]},
 			})
 		}
 		for i := range g.Topics {
-			g.Topics[i].Partitions = 1 + r.Int32N(30)
+			g.Topics[i].Partitions = 1 + random.Int32N(30)
 		}
+
+		// The first owners are chosen before the racks are known.
 		adopt(g, validAssignment(t, eager, g), false)
 		for i := range g.Topics {
 			for range g.Topics[i].Partitions {
-				g.Topics[i].Racks = append(g.Topics[i].Racks, []string{strconv.Itoa(r.IntN(3))})
+				g.Topics[i].Racks = append(g.Topics[i].Racks, []string{strconv.Itoa(random.IntN(3))})
 			}
 		}
+
 		subscribed := g.Clone()
 		for m := 1; m < len(g.Members); m += 2 {
 			subscribed.Members[m].Topics = []string{"orders"}
@@ -214,6 +249,7 @@ eligible: member.labels.tier == "gold" || partition.topic != "payments"`)
 		if got := validAssignment(t, eager, g); !reflect.DeepEqual(got.Members, want.Members) {
 			t.Fatalf("case %d: got %v, want %v", n, got.Members, want.Members)
 		}
+
 		promises := n%2 == 0
 		adopt(g, validAssignment(t, a, g), promises)
 		second := validAssignment(t, a, g)
@@ -235,12 +271,14 @@ func TestLocalityLimitHoldsPerRebalance(t *testing.T) {
 			for round, withheld := range []int{2, 0, 2, 0, 2, 0, 0} {
 				got := validAssignment(t, a, g)
 				if len(got.Unassigned) != withheld {
-					t.Fatalf("%s, promises %v: round %d withholds %v", a.Name(), promises, round, got.Unassigned)
+					t.Fatalf("%s, promises %v: round %d withholds %v, want %d partitions",
+						a.Name(), promises, round, got.Unassigned, withheld)
 				}
 				adopt(g, got, promises)
 			}
+
 			if got := g.Members[0].Owned; !reflect.DeepEqual(got, topicT(1, 3, 5)) {
-				t.Errorf("%s, promises %v: a ends with %v", a.Name(), promises, got)
+				t.Errorf("%s, promises %v: a ends with %v, want t-1, t-3 and t-5", a.Name(), promises, got)
 			}
 		}
 	}
@@ -253,6 +291,7 @@ func adopt(g *strategy.Group, a strategy.Assignment, promises bool) {
 		m.Owned = a.Members[m.ID]
 		m.Generation++
 		m.Expecting = nil
+
 		for _, u := range a.Unassigned {
 			if !promises || u.For != m.ID {
 				continue

@@ -43,6 +43,7 @@ func TestEveryStrategyHasBalance(t *testing.T) {
 			t.Errorf("%s has no method Balance, want one as in strategies/roundrobin", name)
 			continue
 		}
+
 		b, err := balancer.Balance(t.Context(), table)
 		if err != nil || b.Assignor != a.Name() {
 			t.Errorf("%s: Balance.Assignor = %q, %v, want its Name, %q", name, b.Assignor, err, a.Name())
@@ -57,6 +58,7 @@ func TestEveryStrategyHasImportHint(t *testing.T) {
 		t.Fatalf("ReadFile = %v, want no error", err)
 	}
 	hint := regexp.MustCompile(`(?s)func strategyHint.*?\n}`).FindString(string(source))
+
 	for _, name := range strategy.Names() {
 		if !strings.Contains(hint, strconv.Quote(name)) {
 			t.Errorf("Parse suggests no import for %q, want that name in strategyHint of strategy/spec.go", name)
@@ -69,15 +71,18 @@ func TestEveryStrategyKeepsItsNameInTraces(t *testing.T) {
 		if d, _ := strategy.Lookup(name); d.Argument != "" {
 			continue // the user chooses its protocol name
 		}
+
 		protocol := newAssignor(t, name).Name()
 		line := &trace.Rebalance{Time: time.Unix(1, 0), Group: "g", Generation: 1, Member: "m", Assignor: protocol}
 		var in, out bytes.Buffer
 		if err := trace.NewWriter(&in).Write(line); err != nil {
 			t.Fatalf("Write = %v, want no error", err)
 		}
+
 		if err := trace.Anonymise(&out, "trace", in.Bytes(), "g"); err != nil {
 			t.Fatalf("Anonymise = %v, want no error", err)
 		}
+
 		if !strings.Contains(out.String(), `"assignor":`+strconv.Quote(protocol)) {
 			t.Errorf("Anonymise hides %q, want that name in public of internal/format/trace/anonymise.go", protocol)
 		}

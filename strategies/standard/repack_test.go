@@ -22,6 +22,7 @@ func measuredTopics(members int, sizes ...int) *strategy.Group {
 			Signals: map[string][]float64{strategy.SignalLoadWork: slices.Repeat([]float64{0.01}, size)},
 		})
 	}
+
 	for m := range members {
 		g.Members = append(g.Members, strategy.Member{ID: fmt.Sprint("m", m), Topics: names, Generation: 1})
 	}
@@ -58,12 +59,14 @@ func TestWholeTopicsAreRepacked(t *testing.T) {
 		giveTopic(grown, m, m)
 	}
 	groups := map[string]*strategy.Group{"new topic": grown, "exact fit": measuredTopics(2, 6, 6, 4, 4, 4)}
+
 	for shape, g := range groups {
 		table, _ := strategy.Tabulate(g)
 		assignors := constrainedAssignors(wholeTopicsWithin(table, []int{12, 12, 12}))
 		for _, more := range []string{"", "balance: load", "weight: partition.number + 1", "options: {max_moves: 0}"} {
 			assignors["rules "+more] = parseRules(t, policy+more)
 		}
+
 		for name, by := range assignors {
 			a := validAssignment(t, by, g)
 			if len(a.Unassigned) > 0 {
@@ -75,20 +78,22 @@ func TestWholeTopicsAreRepacked(t *testing.T) {
 
 // drawPackable returns a group whose topics fit the limits in at least one way.
 func drawPackable(seed uint64) (*strategy.Table, strategy.Constraints) {
-	r := rand.New(rand.NewPCG(seed, 2))
-	limits := make([]int, 2+r.IntN(3))
-	sizes := make([]int, 3+r.IntN(6))
+	random := rand.New(rand.NewPCG(seed, 2))
+	limits := make([]int, 2+random.IntN(3))
+	sizes := make([]int, 3+random.IntN(6))
 	for n := range sizes {
-		sizes[n] = 1 + r.IntN(6)
-		limits[r.IntN(len(limits))] += sizes[n]
+		sizes[n] = 1 + random.IntN(6)
+		limits[random.IntN(len(limits))] += sizes[n]
 	}
+
 	g := measuredTopics(len(limits), sizes...)
-	g.Members[0].Draining = r.IntN(4) == 0
+	g.Members[0].Draining = random.IntN(4) == 0
 	for n := range sizes {
-		if r.IntN(4) > 0 {
-			giveTopic(g, r.IntN(len(limits)), n)
+		if random.IntN(4) > 0 {
+			giveTopic(g, random.IntN(len(limits)), n)
 		}
 	}
+
 	t, _ := strategy.Tabulate(g)
 	return t, wholeTopicsWithin(t, limits)
 }
@@ -105,6 +110,7 @@ func TestRepackedGroupsSettle(t *testing.T) {
 				a = validAssignment(t, strategy.Cooperative(by), table.Group)
 				table = afterRound(table.Group, &a, seed%2 == 0)
 			}
+
 			if len(a.Unassigned) > 0 {
 				t.Errorf("seed %d, %s: got %d unassigned or withheld, want 0", seed, name, len(a.Unassigned))
 			}

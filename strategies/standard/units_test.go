@@ -11,22 +11,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// joining assigns as range does, and has the optional interfaces of inner.
-type joining struct {
+// rangeWrapper assigns as range does, and has the optional interfaces of inner.
+type rangeWrapper struct {
 	name  string
 	inner strategy.Assignor
 }
 
-func (j joining) Name() string              { return j.name }
-func (j joining) Unwrap() strategy.Assignor { return j.inner }
+func (j rangeWrapper) Name() string              { return j.name }
+func (j rangeWrapper) Unwrap() strategy.Assignor { return j.inner }
 
-func (joining) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (rangeWrapper) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	return rangeassign.Assignor{}.Assign(ctx, g)
 }
 
-type alone struct{ joining }
+// withoutUnits is a rangeWrapper that says no partitions belong together.
+type withoutUnits struct{ rangeWrapper }
 
-func (alone) Unit(*strategy.Group, *strategy.Topic, int32) string { return "" }
+func (withoutUnits) Unit(*strategy.Group, *strategy.Topic, int32) string { return "" }
 
 // Member a owns x-0 and x-1. Member b joins, and topic y is new. The assignor
 // gives b both x-1 and y-1.
@@ -35,19 +36,21 @@ func TestCooperativeKeepsAJoinTogether(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]struct {
+	cases := map[string]struct {
 		assignor strategy.Assignor
-		waits    bool
+		waits    bool // whether y-1 is withheld until x-1 is free
 	}{
-		"range":                   {rangeassign.Assignor{}, true},
-		"a wrapper of sticky":     {joining{"mine", sticky.Assignor{}}, true},
-		"a wrapper of rules":      {joining{"mine", plain}, true},
-		"a user's own load":       {joining{"load", nil}, true},
-		"it says that none joins": {alone{joining{"mine", nil}}, false},
-		"sticky":                  {joining{"sticky", sticky.Assignor{}}, false},
-		"load":                    {joining{"load", load.Assignor{}}, false},
-		"rules":                   {joining{plain.Name(), plain}, false},
-	} {
+		"range":                {assignor: rangeassign.Assignor{}, waits: true},
+		"a wrapper of sticky":  {assignor: rangeWrapper{name: "mine", inner: sticky.Assignor{}}, waits: true},
+		"a wrapper of rules":   {assignor: rangeWrapper{name: "mine", inner: plain}, waits: true},
+		"a user's own load":    {assignor: rangeWrapper{name: "load"}, waits: true},
+		"it declares no units": {assignor: withoutUnits{rangeWrapper{name: "mine"}}},
+		"sticky":               {assignor: rangeWrapper{name: "sticky", inner: sticky.Assignor{}}},
+		"load":                 {assignor: rangeWrapper{name: "load", inner: load.Assignor{}}},
+		"rules":                {assignor: rangeWrapper{name: plain.Name(), inner: plain}},
+	}
+
+	for name, c := range cases {
 		topics := []string{"x", "y"}
 		g := &strategy.Group{
 			Topics: []strategy.Topic{{Name: "x", Partitions: 2}, {Name: "y", Partitions: 2}},
@@ -56,10 +59,12 @@ func TestCooperativeKeepsAJoinTogether(t *testing.T) {
 				{ID: "b", Topics: topics},
 			},
 		}
+
 		a, err := strategy.Cooperative(c.assignor).Assign(t.Context(), g)
 		if err == nil {
 			err = strategy.Validate(g, &a, strategy.ProtocolCooperative)
 		}
+
 		if waits := a.Count("b") == 0; err != nil || waits != c.waits || a.Count("a") != 2 {
 			t.Errorf("%s: got %v and error %v; want y-0 for a, and y-1 to wait: %t", name, a.Members, err, c.waits)
 		}
