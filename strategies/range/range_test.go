@@ -246,6 +246,23 @@ func TestAssignFailsWithCancelledContext(t *testing.T) {
 	}
 }
 
+// Assign checks its context again after every 1024 topics.
+func TestAssignCoversThousandsOfTopics(t *testing.T) {
+	const topics = 2500
+	g := &strategy.Group{Members: []strategy.Member{{ID: "a"}}}
+	for n := range topics {
+		name := fmt.Sprint("t", n)
+		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: 1})
+		g.Members[0].Topics = append(g.Members[0].Topics, name)
+	}
+
+	a := assign(t, rangeassign.Assignor{}, g)
+
+	if got := a.Count("a"); got != topics {
+		t.Errorf("Assign = %d partitions, want %d", got, topics)
+	}
+}
+
 func TestAssignRefusesMemberWithoutID(t *testing.T) {
 	g := &strategy.Group{Members: []strategy.Member{{}}}
 
