@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +15,8 @@ func TestExplain(t *testing.T) {
 		return []strategy.Topic{{Name: "t", Partitions: int32(len(list)), Weights: list}}
 	}
 	member := func(id string, owned ...int32) strategy.Member {
-		m := strategy.Member{ID: id, Topics: []string{"t"}, Generation: 1, Labels: map[string]string{"zone": id}}
+		m := strategy.Member{ID: id, Topics: []string{"t"}, Generation: 1, Rack: id}
+		m.Labels = map[string]string{"zone": id}
 		if len(owned) > 0 {
 			m.Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: owned}}
 		}
@@ -139,6 +141,46 @@ func TestExplain(t *testing.T) {
 			decided: strategy.ObjectiveDraining,
 			says:    "which is draining",
 		},
+		{
+			name:    "a step is told in the rule's own weights",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(4.5, 3.5),
+			members: []strategy.Member{member("a", 0, 1), member("b")},
+			of:      1,
+			decided: strategy.ObjectiveBalance,
+			says:    "the load of a went from 8 to 4.5, and the load of b from 0 to 3.5",
+		},
+		{
+			name:    "another member has the highest load",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(2, 5, 1, 5, 100),
+			members: []strategy.Member{member("a", 1), member("b", 0, 2, 3), member("c", 4)},
+			decided: strategy.ObjectiveBalance,
+			says:    "moving it would not lower the highest load",
+		},
+		{
+			name:    "without tolerance, another would move",
+			config:  Config{Weight: "partition.weight", MaxMoves: 9},
+			topics:  weights(2, 1, 10, 10),
+			members: []strategy.Member{member("a", 3), member("b", 0, 1, 2)},
+			decided: strategy.ObjectiveMovement,
+			says:    "other moves even out the loads",
+		},
+		{
+			name:    "locality",
+			config:  Config{Locality: true},
+			topics:  []strategy.Topic{{Name: "t", Partitions: 2, Racks: [][]string{{"b"}, {"a"}}}},
+			members: []strategy.Member{member("a", 0), member("b", 1)},
+			decided: strategy.ObjectiveRacks,
+			says:    "t-0 moves from a to b for rack locality",
+		},
+		{
+			name:    "balance, although locality is on",
+			config:  Config{Locality: true},
+			topics:  []strategy.Topic{{Name: "t", Partitions: 2, Racks: [][]string{{"b"}, {"a"}}}},
+			members: []strategy.Member{member("a", 0, 1), member("b")},
+			decided: strategy.ObjectiveBalance,
+		},
 	}
 
 	for _, test := range cases {
@@ -196,5 +238,83 @@ func TestExplainReportsUnscaledValues(t *testing.T) {
 	}
 	if m := e.Members[0]; m.Load != 3.75 || m.Capacity != 1.5 || m.Ratio != 2.5 {
 		t.Errorf("Load, Capacity, Ratio = %v, %v, %v, want 3.75, 1.5, 2.5", m.Load, m.Capacity, m.Ratio)
+	}
+}
+
+// explainFirst assigns a topic of two partitions to the members, and explains
+// partition 0.
+func explainFirst(t *testing.T, config Config, members ...strategy.Member) strategy.Explanation {
+	t.Helper()
+	config.Name = "rules"
+	a, err := New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 2}}, Members: members}
+	answer, err := a.Assign(t.Context(), g)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	e, err := a.Explain(t.Context(), g, &answer, strategy.TopicPartition{Topic: "t"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return e
+}
+
+func subscriber(id string) strategy.Member { return strategy.Member{ID: id, Topics: []string{"t"}} }
+
+func TestExplainReportsFractionalWeightAndConfiguredCapacity(t *testing.T) {
+	member := subscriber("a")
+	member.Capacity = 3
+
+	e := explainFirst(t, Config{Weight: "2.25 - partition.number"}, member)
+
+	if e.Weight != 2.25 || e.Members[0].Capacity != 3 {
+		t.Errorf("Weight, Capacity = %v, %v, want 2.25, 3", e.Weight, e.Members[0].Capacity)
+	}
+}
+
+func TestExplainQuotesEligibleForExcludedMembersOnly(t *testing.T) {
+	e := explainFirst(t, Config{Eligible: `member.id != "b"`}, subscriber("a"), subscriber("b"), subscriber("c"))
+
+	const quote = `the eligible rule is false: member.id != "b"`
+	for _, m := range e.Members {
+		if want := m.Member == "b"; strings.Contains(m.Says, quote) != want {
+			t.Errorf("Says of %s = %q, want the rule quoted: %t", m.Member, m.Says, want)
+		}
+	}
+}
+
+func TestExplainNotesAllowUnreadForUnassignedPartitionsOnly(t *testing.T) {
+	const note = "allow_unread is true: partition.number == 0"
+	for eligible, want := range map[string]bool{"false": true, "true": false} {
+		e := explainFirst(t, Config{Eligible: eligible, AllowUnread: "partition.number == 0"}, subscriber("a"))
+
+		if slices.Contains(e.Notes, note) != want {
+			t.Errorf("with eligible %s, Notes = %q, want %q among them: %t", eligible, e.Notes, note, want)
+		}
+	}
+}
+
+func TestExplainRefusesUnknownPartitions(t *testing.T) {
+	a, err := New(Config{Name: "rules", Prefer: "1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "t", Partitions: 2}},
+		Members: []strategy.Member{subscriber("a")},
+	}
+
+	for name, of := range map[string]strategy.TopicPartition{
+		"an unknown topic":   {Topic: "u"},
+		"a negative number":  {Topic: "t", Partition: -1},
+		"one after the last": {Topic: "t", Partition: 2},
+	} {
+		if _, err := a.Explain(t.Context(), g, &strategy.Assignment{}, of); err == nil {
+			t.Errorf("%s: Explain = nil, want an error", name)
+		}
 	}
 }

@@ -189,6 +189,21 @@ func TestExpressionsAreTrueWithoutLabelsAndSignals(t *testing.T) {
 	}
 }
 
+func TestKnownValuesAreNotNil(t *testing.T) {
+	g := operatorGroup(false)
+	g.Members[0].Rack = "r"
+	g.Topics[0].Racks = [][]string{{"r"}}
+	g.Topics[0].LeaderRacks = []string{"r"}
+	g.Topics[0].Weights = []float64{0}
+
+	for _, field := range []string{"member.rack", "partition.racks", "partition.leader_rack", "partition.weight"} {
+		answer, err := mustNew(t, rules.Config{Eligible: field + " != nil"}).Assign(t.Context(), g)
+		if err != nil || answer.Count("m") != 1 {
+			t.Errorf("%s != nil is false, with error %v, want true", field, err)
+		}
+	}
+}
+
 func TestFailingExpressionsSayWhy(t *testing.T) {
 	for source, want := range failing {
 		if _, err := eligible(t, source, false); !says(err, want) {

@@ -37,6 +37,27 @@ func TestParseSuggestsOptionsForTopLevelOption(t *testing.T) {
 	}
 }
 
+func TestParseRefusesUnknownWords(t *testing.T) {
+	for line, want := range map[string]string{
+		"balance: lag":             `"lag" is not load or weight`,
+		"options: {locality: yes}": `"yes" is not true or false`,
+		"options: {racks: all}":    `"all" is not leader or replicas`,
+	} {
+		if _, err := rules.Parse("r.yaml", []byte("name: x\n"+line)); !says(err, want) {
+			t.Errorf("%s: error = %v, want it to contain %q", line, err, want)
+		}
+	}
+}
+
+func TestErrorInBlockHasSamePositionWithoutFinalNewline(t *testing.T) {
+	const text = "name: x\nweight: |\n    partitoin.lag"
+	for _, ending := range []string{"", "\n"} {
+		if _, err := rules.Parse("r.yaml", []byte(text+ending)); !says(err, "r.yaml:3:5:") {
+			t.Errorf("Parse(%q) = %v, want an error at 3:5", text+ending, err)
+		}
+	}
+}
+
 func TestParseRefusesConflictingOptions(t *testing.T) {
 	for options, want := range map[string]string{
 		"locality_moves: 1":               "needs locality: true",
@@ -139,6 +160,19 @@ func TestSpecLoadsFile(t *testing.T) {
 	a, err := strategy.Parse("rules:" + file + "?cooperative")
 	if err != nil || a.Name() != "cooperative-mine" {
 		t.Errorf("Parse = %v, %v, want an assignor named cooperative-mine", a, err)
+	}
+}
+
+func TestSpecHintsAtWorkingDirectoryOnlyForMissingRelativePath(t *testing.T) {
+	for path, wantHint := range map[string]bool{
+		"missing.yaml": true,
+		filepath.Join(t.TempDir(), "missing.yaml"): false,
+		"testdata/errors.txt":                      false, // exists, but holds no rules
+	} {
+		_, err := strategy.Parse("rules:" + path)
+		if err == nil || strings.Contains(err.Error(), "relative to the working directory") != wantHint {
+			t.Errorf("Parse of %s = %v, want an error, with the hint: %t", path, err, wantHint)
+		}
 	}
 }
 

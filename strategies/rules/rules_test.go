@@ -242,6 +242,11 @@ func TestEachRuleAffectsTheAssignment(t *testing.T) {
 			group:  group(ab, 1, 1, 1, 1),
 			want:   "a[0 1] b[2 3]",
 		},
+		"the highest and lowest preferences": {
+			config: rules.Config{Prefer: `(member.id == "a") == (partition.number == 1) ? 1000 : -1000`},
+			group:  group(ab, 1, 1),
+			want:   "a[1] b[0]",
+		},
 		"limit": {
 			config: rules.Config{Limit: `1`},
 			group:  group(ab, 1, 1, 1),
@@ -398,6 +403,17 @@ func TestMaxMovesCoversBothCooperativeRounds(t *testing.T) {
 	}
 }
 
+func TestMaxMovesAppliesInFirstCooperativeRound(t *testing.T) {
+	g := group(map[string]string{"a": "", "b": ""}, 1, 1, 1, 1, 1, 1)
+	g.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3, 4, 5}}}
+
+	answer, err := strategy.Cooperative(mustNew(t, rules.Config{MaxMoves: 1})).Assign(t.Context(), g)
+
+	if err != nil || answer.Count("a") != 5 || len(answer.Unassigned) != 1 {
+		t.Errorf("Assign = %s, %v, want one of a's partitions withheld", render(g, &answer), err)
+	}
+}
+
 func TestFailedConstraintAllowsOnlyTheOwner(t *testing.T) {
 	g := group(map[string]string{"a": "", "b": ""}, 1)
 	g.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0}}}
@@ -546,6 +562,32 @@ func TestEachWarningIsLoggedOnce(t *testing.T) {
 	}, "\n") + "\n"
 	if log.String() != want {
 		t.Errorf("log:\n%s\nwant:\n%s", log.String(), want)
+	}
+}
+
+func TestOnePositiveCapacityCausesNoWarning(t *testing.T) {
+	var log strings.Builder
+	a := mustNew(t, rules.Config{Capacity: `int(member.labels.x)`, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+
+	_, err := a.Assign(t.Context(), group(map[string]string{"a": "1", "b": "0"}, 1, 1))
+
+	if err != nil || log.Len() > 0 {
+		t.Errorf("Assign = %v and logs %q, want no error and no log", err, log.String())
+	}
+}
+
+// The rule computes another missing signal's name for each partition.
+func TestWarningsStopAtOneHundredKinds(t *testing.T) {
+	var log strings.Builder
+	a := mustNew(t, rules.Config{
+		Weight: `number(partition.signals, string(partition.number), 1)`,
+		Logger: slog.New(slog.NewTextHandler(&log, nil)),
+	})
+
+	_, err := a.Assign(t.Context(), group(map[string]string{"a": ""}, make([]float64, 150)...))
+
+	if got := strings.Count(log.String(), "\n"); err != nil || got != 100 {
+		t.Errorf("Assign = %v and logs %d warnings, want no error and 100", err, got)
 	}
 }
 
