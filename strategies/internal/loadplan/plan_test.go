@@ -17,43 +17,65 @@ type member struct {
 	work         []float64 // of each of its partitions
 	backlog      float64   // of each partition, in seconds of its arrivals
 	speed        float64   // the default is 1
+	slowdown     float64   // the default is 1/speed
 	delay, burst float64
 	rack         string // the replicas are in the rack "near"
+	capacity     int32
 	draining     bool
+	left         bool // it is not in the group, so its partitions have no owner
 }
 
 func times(n int, work float64) []float64 { return slices.Repeat([]float64{work}, n) }
 
-// planOf returns a plan without moves. The partitions are numbered in the order
-// of their owners.
-func planOf(t *testing.T, c strategy.Constraints, members ...member) *plan {
+// tableOf returns a measured group with one topic. The partitions are numbered
+// in the order of their owners.
+func tableOf(t *testing.T, members ...member) *strategy.Table {
 	t.Helper()
 	g := &strategy.Group{Generation: 2}
-	model := &workload.Model{}
-	for i, m := range members {
+	var work, backlog []float64
+	for _, m := range members {
 		var owned []int32
-		for _, work := range m.work {
-			owned = append(owned, int32(len(model.Work)))
-			model.Work = append(model.Work, work)
-			model.Backlog = append(model.Backlog, work*m.backlog)
+		for _, w := range m.work {
+			owned = append(owned, int32(len(work)))
+			work = append(work, w)
+			backlog = append(backlog, w*m.backlog)
+		}
+		if m.left {
+			continue
 		}
 
 		speed := cmp.Or(m.speed, 1)
-		model.Members = append(model.Members,
-			workload.Member{Speed: speed, PartitionSpeed: speed, Slowdown: 1 / speed, Delay: m.delay, Burst: m.burst})
 		g.Members = append(g.Members, strategy.Member{
-			ID: fmt.Sprint("m", i), Topics: []string{"t"}, Rack: m.rack, Draining: m.draining,
+			ID: fmt.Sprint("m", len(g.Members)), Topics: []string{"t"},
+			Rack: m.rack, Capacity: m.capacity, Draining: m.draining,
 			Generation: 1, Owned: []strategy.TopicPartitions{{Topic: "t", Partitions: owned}},
+			Signals: map[string]float64{
+				strategy.SignalLoadSpeed:    speed,
+				strategy.SignalLoadSlowdown: cmp.Or(m.slowdown, 1/speed),
+				strategy.SignalLoadDelay:    m.delay,
+				strategy.SignalLoadBurst:    m.burst,
+			},
 		})
 	}
 
-	racks := slices.Repeat([][]string{{"near"}}, len(model.Work))
-	g.Topics = []strategy.Topic{{Name: "t", Partitions: int32(len(model.Work)), Racks: racks}}
+	g.Topics = []strategy.Topic{{
+		Name:       "t",
+		Partitions: int32(len(work)),
+		Racks:      slices.Repeat([][]string{{"near"}}, len(work)),
+		Signals:    map[string][]float64{strategy.SignalLoadWork: work, strategy.SignalLoadBacklog: backlog},
+	}}
 	table, err := strategy.Tabulate(g)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return newPlan(table, model, c)
+	return table
+}
+
+// planOf returns a plan without moves.
+func planOf(t *testing.T, c strategy.Constraints, members ...member) *plan {
+	t.Helper()
+	table := tableOf(t, members...)
+	return newPlan(table, workload.ModelOf(table), c)
 }
 
 // A move is a partition with its new owner.
@@ -114,14 +136,17 @@ func limit(n int) strategy.Constraints {
 	return strategy.Constraints{Limit: func(int) int { return n }}
 }
 
+func leaving(work ...float64) member { return member{work: work, draining: true} }
+
 func TestPlace(t *testing.T) {
 	place := func(p *plan, ctx context.Context) {
-		_, err := p.place(ctx, nil)
+		_, err := p.place(ctx, p.underused())
 		if err != nil {
 			t.Errorf("error = %v, want nil", err)
 		}
 	}
-	leaving := func(work ...float64) member { return member{work: work, draining: true} }
+	far := member{work: times(1, 0.1), rack: "far"}
+	near := member{work: times(1, 0.4), rack: "near"}
 
 	checkStep(t, place, map[string]stepCase{
 		"the largest goes to the least loaded": {
@@ -145,7 +170,76 @@ func TestPlace(t *testing.T) {
 			within:  limit(2),
 			want:    []move{{partition: 0, to: 2, why: causeUnowned}},
 		},
+		"other partitions stay": {
+			members: []member{{work: times(1, 0.1)}, {work: times(1, 0.2)}, leaving(0.3)},
+			want:    []move{{partition: 2, to: 0, why: causeUnowned}},
+		},
+		"a slower member gets one that it can keep up with": {
+			members: []member{leaving(0.1), {work: times(1, 0.05), speed: 0.5}, {work: times(1, 0.5)}},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
+		"a quiet one goes to the first member if that has the fewest": {
+			members: []member{{work: times(1, 0.7)}, {work: []float64{0.1, 0}}, leaving(0)},
+			want:    []move{{partition: 3, to: 0, why: causeUnowned}},
+		},
+		"a tenth of the mean demand is still quiet": {
+			members: []member{leaving(0.1), {work: times(1, 1.9), speed: 2}, {work: times(2, 1), speed: 8}},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
+		"a unit may have more work than one partition can": {
+			members: []member{leaving(0.6, 0.6), {}},
+			within:  strategy.Constraints{Together: func(int) string { return "both" }},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}, {partition: 1, to: 1, why: causeUnowned}},
+		},
+		"the last room goes to a partition without an owner": {
+			members: []member{leaving(0.4), {work: times(1, 0.2), left: true}, {}},
+			within:  limit(1),
+			want:    []move{{partition: 0, to: 0, why: causeLimit}, {partition: 1, to: 1, why: causeUnowned}},
+		},
+		"the last room goes to the largest": {
+			members: []member{leaving(0.4, 0.1), {}},
+			within:  limit(1),
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}, {partition: 1, to: 0, why: causeLimit}},
+		},
+		"the last room goes to the largest, which comes second": {
+			members: []member{leaving(0.1, 0.4), {}},
+			within:  limit(1),
+			want:    []move{{partition: 0, to: 0, why: causeLimit}, {partition: 1, to: 1, why: causeUnowned}},
+		},
+		"its rack comes before the least loaded": {
+			members: []member{leaving(0.3), far, near},
+			want:    []move{{partition: 0, to: 2, why: causeUnowned}},
+		},
+		"a member without partitions comes before its rack": {
+			members: []member{leaving(0.3), {rack: "far"}, near},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
+		"the member in its rack lacks room": {
+			members: []member{leaving(0.3), far, {work: times(1, 0.6), rack: "near"}},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
+		"the member in its rack has a delay": {
+			members: []member{leaving(0.3), far, {work: near.work, rack: "near", delay: 2}},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
+		"a member without a rack is local": {
+			members: []member{leaving(0.3), {work: far.work}, near},
+			want:    []move{{partition: 0, to: 1, why: causeUnowned}},
+		},
 	})
+}
+
+func TestPlaceReportsWhetherAnyOwnerIsNew(t *testing.T) {
+	// With a limit of 1, the draining member must keep its partition.
+	for most, want := range map[int]bool{1: false, 2: true} {
+		p := planOf(t, limit(most), member{work: times(1, 0.1)}, leaving(0.2))
+
+		got, err := p.place(t.Context(), nil)
+
+		if err != nil || got != want {
+			t.Errorf("with a limit of %d, place = %t, %v, want %t", most, got, err, want)
+		}
+	}
 }
 
 func TestFill(t *testing.T) {
@@ -167,12 +261,47 @@ func TestFill(t *testing.T) {
 		"a member with little work gets no more": {
 			members: []member{{work: times(4, 0.2)}, {work: times(1, 0.1)}},
 		},
+		"of two equally loaded members, the first gives": {
+			members: []member{{work: times(2, 0.4)}, {work: times(2, 0.4)}, {}},
+			want:    []move{{partition: 0, to: 2, why: causeFill}},
+		},
+		"a member keeps its only partition": {
+			members: []member{{work: times(1, 0.4)}, {speed: 2, slowdown: 1}},
+		},
+		"a new member takes one that is above its share": {
+			members: []member{{work: times(2, 0.6)}, {work: times(1, 0.1)}, {}},
+			want:    []move{{partition: 0, to: 2, why: causeFill}},
+		},
+		"a new member takes only what it is eligible for": {
+			members: []member{{work: times(2, 0.4)}, {}},
+			within:  strategy.Constraints{Eligible: func(m, i int) bool { return m == 0 || i == 1 }},
+			want:    []move{{partition: 1, to: 1, why: causeFill}},
+		},
+		"a member with more capacity fills up to its share": {
+			members: []member{{work: times(4, 0.05)}, {work: times(2, 0.05), capacity: 3}},
+			want:    []move{{partition: 0, to: 1, why: causeFill}, {partition: 1, to: 1, why: causeFill}},
+		},
+		"a slow member is not tried with another's only partition": {
+			members: []member{{work: times(1, 0.1)}, {work: times(2, 0.3)}, {speed: 0.5}},
+			want:    []move{{partition: 1, to: 2, why: causeFill}},
+		},
+		"a member that is too slow for the lightest is not tried": {
+			members: []member{{work: times(2, 0.3)}, {work: times(2, 0.3)}, {speed: 0.25}},
+		},
+		"the first quiet one moves": {
+			members: []member{{work: []float64{0, 0, 0.5}}, {}},
+			want:    []move{{partition: 0, to: 1, why: causeFill}},
+		},
+		"a single quiet one stays": {
+			members: []member{{work: []float64{0.5, 0}}, {}},
+		},
 	})
 }
 
 func TestRelieve(t *testing.T) {
 	behind := member{work: times(4, 0.25), backlog: 1}
 	light := member{work: times(4, 0.1)}
+	slow := member{work: times(1, 0.3), backlog: 1, speed: 0.2}
 
 	checkStep(t, (*plan).relieve, map[string]stepCase{
 		"the least loaded takes": {
@@ -190,7 +319,7 @@ func TestRelieve(t *testing.T) {
 			want:    []move{{partition: 0, to: 1, why: causeOverload}},
 		},
 		"too slow for its only partition": {
-			members: []member{{work: times(1, 0.3), backlog: 1, speed: 0.2}, light},
+			members: []member{slow, light},
 			want:    []move{{partition: 0, to: 1, why: causeTooSlow}},
 		},
 		"members at their limit trade": {
@@ -204,6 +333,49 @@ func TestRelieve(t *testing.T) {
 		},
 		"an exchange that does not help is undone": {
 			members: []member{{work: times(2, 0.55), backlog: 1}, {work: []float64{0.5, 0.3}}},
+		},
+		"a member takes small ones up to 15 % of its capacity": {
+			// A backlog of 30 s doubles the demand, to 7.5 % for each.
+			members: []member{{work: times(16, 0.0375), backlog: 30}, {work: times(1, 0.1)}},
+			want:    []move{{partition: 0, to: 1, why: causeOverload}, {partition: 1, to: 1, why: causeOverload}},
+		},
+		"a small gain is not worth overloading the other": {
+			members: []member{{work: times(10, 0.1), backlog: 1}, {work: times(1, 0.84)}},
+		},
+		"a partition that is too busy for any member stays": {
+			members: []member{{work: times(1, 3), backlog: 9}, light},
+		},
+		"too slow, but without a backlog": {
+			members: []member{{work: slow.work, speed: slow.speed}, light},
+		},
+		"at 90 % of its speed, a member is not too slow": {
+			members: []member{{work: times(1, 0.45), backlog: 1, speed: 0.5}, light},
+			want:    []move{{partition: 0, to: 1, why: causeOverload}},
+		},
+		"too slow, and the first member is faster": {
+			members: []member{light, slow},
+			want:    []move{{partition: 4, to: 0, why: causeTooSlow}},
+		},
+		"too slow, and the member in its rack has a delay": {
+			members: []member{slow, {work: light.work, rack: "far"}, {work: light.work, rack: "near", delay: 2}},
+			want:    []move{{partition: 0, to: 1, why: causeTooSlow}},
+		},
+		"a member with a delay does not trade": {
+			members: []member{behind, {work: light.work, delay: 2}},
+			within:  limit(4),
+		},
+		"trading stops once the member keeps up": {
+			members: []member{behind, light, light},
+			within:  limit(4),
+			want:    []move{{partition: 0, to: 1, why: causeOverload}, {partition: 4, to: 0, why: causeMakeRoom}},
+		},
+		"trading goes on until the member keeps up": {
+			members: []member{{work: times(4, 0.3), backlog: 1}, light, light},
+			within:  limit(4),
+			want: []move{
+				{partition: 0, to: 1, why: causeOverload}, {partition: 1, to: 2, why: causeOverload},
+				{partition: 4, to: 0, why: causeMakeRoom}, {partition: 8, to: 0, why: causeMakeRoom},
+			},
 		},
 	})
 }
@@ -229,6 +401,13 @@ func TestGiveBack(t *testing.T) {
 			members: []member{crowded, far, {work: times(7, 0.08), rack: "near"}},
 			want:    []move{{partition: 0, to: 1, why: causeCrowded}},
 		},
+		"the other has two fewer": {
+			members: []member{{work: times(6, 0.05)}, crowded},
+			want:    []move{{partition: 6, to: 0, why: causeCrowded}},
+		},
+		"quiet ones stay": {
+			members: []member{{work: []float64{0.5, 0.5, 0.01, 0.01}, burst: 2}, {work: times(1, 0.5)}},
+		},
 	})
 }
 
@@ -238,10 +417,14 @@ func TestHasEvenCounts(t *testing.T) {
 		members []member
 		want    bool
 	}{
-		"after one move":         {members: []member{owning(3), owning(5)}, want: true},
-		"a member with one":      {members: []member{owning(1), owning(3)}, want: true},
-		"after two moves":        {members: []member{owning(2), owning(6)}, want: false},
-		"a new member":           {members: []member{owning(4), owning(4), {}}, want: true},
+		"after one move":    {members: []member{owning(3), owning(5)}, want: true},
+		"a member with one": {members: []member{owning(1), owning(3)}, want: true},
+		"after two moves":   {members: []member{owning(2), owning(6)}, want: false},
+		"a new member":      {members: []member{owning(4), owning(4), {}}, want: true},
+		"an emptied member that is 1.5 times slower": {
+			members: []member{owning(4), owning(4), {slowdown: 1.5}},
+			want:    false,
+		},
 		"an emptied slow member": {members: []member{owning(4), owning(4), {speed: 0.5}}, want: false},
 	}
 
