@@ -62,10 +62,27 @@ func TestExplainPerTopic(t *testing.T) {
 			})
 		}
 
-		ExplainPerTopic(&e)
+		decided := ExplainPerTopic(&e)
 
 		if e.Decided != c.want {
 			t.Errorf("%s: Decided = %s, want %s", name, e.Decided, c.want)
+		}
+		if want := c.want == strategy.ObjectiveSpread; decided != want {
+			t.Errorf("%s: ExplainPerTopic = %t, want %t", name, decided, want)
+		}
+	}
+}
+
+func TestExplainPerTopicIgnoresMembersThatAreNoRivals(t *testing.T) {
+	for name, other := range map[string]strategy.Candidate{
+		"a member that the totals rule out": {Member: "b", Capacity: 1, InTopic: 2, Effect: strategy.EffectWorse},
+		"a member without capacity":         {Member: "b", InTopic: 2, Effect: strategy.EffectSame},
+	} {
+		e := strategy.Explanation{Owner: "a", Before: "a", Fate: strategy.FateKept, Decided: strategy.ObjectiveBalance}
+		e.Members = []strategy.Candidate{{Member: "a", Capacity: 1, InTopic: 2}, other}
+
+		if ExplainPerTopic(&e) {
+			t.Errorf("%s: ExplainPerTopic = true with Why %q, want false", name, e.Why)
 		}
 	}
 }
