@@ -67,10 +67,12 @@ func (m *App) PollOnce(most int) []*consumer.Batch {
 	m.T.Helper()
 	ctx, cancel := context.WithTimeout(m.T.Context(), embeddedtest.Patience)
 	defer cancel()
+
 	batches, err := m.Poll(ctx, most)
 	if err != nil {
 		m.T.Fatalf("%s: polling: %v; callbacks %q", m.Name, err, m.Noted())
 	}
+
 	m.NoteBatches(batches)
 	return batches
 }

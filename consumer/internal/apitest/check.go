@@ -30,6 +30,7 @@ func OnceEach[R Recorder](t *testing.T, n int, members ...R) {
 		}
 		return len(all) >= n
 	})
+
 	slices.Sort(all)
 	if unique := slices.Compact(slices.Clone(all)); len(all) != n || len(unique) != n {
 		t.Errorf("%d records were handled, %d of them different; want %d", len(all), len(unique), n)
@@ -47,6 +48,7 @@ func InOrder(t *testing.T, records []string) {
 		if _, err := fmt.Sscan(at, &offset); err != nil {
 			t.Fatal(err)
 		}
+
 		if want, ok := next[partition]; ok && offset != want {
 			t.Errorf("%s was handled where %s@%d was next", r, partition, want)
 		}
@@ -84,10 +86,12 @@ func Stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 		t.Fatal(err)
 	}
 	defer func() { _ = admin.Close() }() // the result is known by then
+
 	resp, err := admin.ListConsumerGroupOffsets(group, map[string][]int32{topic: {partition}})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	b := resp.GetBlock(topic, partition)
 	return b.Offset, b.LeaderEpoch
 }

@@ -35,6 +35,7 @@ type Reading struct {
 func NewReading(t *testing.T, cfg consumer.ReaderConfig) *Reading {
 	t.Helper()
 	r := &Reading{Member: membertest.New(t, "reader"), records: map[string][]int64{}}
+
 	note := func(what string) func(strategy.TopicPartition) {
 		return func(p strategy.TopicPartition) {
 			r.Mu.Lock()
@@ -45,6 +46,7 @@ func NewReading(t *testing.T, cfg consumer.ReaderConfig) *Reading {
 	}
 	cfg.OnCaughtUp, cfg.OnDeleted = note("caught up"), note("deleted")
 	cfg.Observer = r.Watch(consumer.Config{}).Observer
+
 	var err error
 	r.Reader, err = consumer.NewReader(cfg)
 	if err != nil {
@@ -108,6 +110,7 @@ func (r *Reading) Wants(partition string, first, last int64) {
 	for o := first; o < last; o++ {
 		want = append(want, o)
 	}
+
 	if got := r.Of(partition); !slices.Equal(got, want) {
 		if len(got) > 20 {
 			got = append(got[:10], got[len(got)-10:]...)

@@ -37,6 +37,7 @@ func (m *SaramaApp) Cleanup(s sarama.ConsumerGroupSession) error {
 	if s.Context().Err() == nil {
 		m.T.Error("the session's context is live during Cleanup, want it cancelled")
 	}
+
 	m.Notef("cleanup %d", len(s.Claims()["orders"]))
 	if m.OnCleanup != nil {
 		return m.OnCleanup(s)
@@ -49,6 +50,7 @@ func (m *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consume
 	m.Claims.Add(1)
 	defer m.Claims.Add(-1)
 	m.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
+
 	for {
 		select {
 		case r, ok := <-c.Messages():
