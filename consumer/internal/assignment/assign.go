@@ -38,6 +38,7 @@ const (
 func (m *Manager) Assign(ctx context.Context, c Change) error {
 	m.keepPrepared(c.Prepared)
 	t := task{Change: c, deleted: m.takeDeleted(c.Generation), patience: min(pendingPatience, m.startTimeout()/2)}
+
 	bounded, cancel := context.WithTimeout(ctx, m.startTimeout())
 	defer cancel()
 	offsets, err := m.findStarts(bounded, t)
@@ -52,6 +53,7 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 		m.postpone(t, 0)
 		return nil
 	}
+
 	c.Prepared.await(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -83,6 +85,7 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 		m.opts.Topics.Confirm(ctx, unknown, false)
 		unknown = slices.DeleteFunc(unknown, m.opts.Topics.Exists)
 	}
+
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
 	if err == nil {
 		// A leader with stale metadata may assign a deleted topic. Its offsets, in
@@ -92,6 +95,7 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 				offsets.Postpone(p, errNoPartition)
 			}
 		}
+
 		patience := starts.Patience{Timeout: min(startPatience, m.startTimeout()/3)}
 		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, patience)
 	}
@@ -107,9 +111,11 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	if len(t.Partitions) == 0 {
 		return nil
 	}
+
 	outdated := m.dropOutdated(ctx, t, offsets)
 	m.settle(t.Partitions, true)
 	m.opts.Table.Track(t.Partitions, offsets)
+
 	// Overwrite offsets committed before the topic was recreated, so that the
 	// next owner does not resume from them.
 	m.opts.Committer.Overwrite(outdated, func(err error) {
@@ -117,11 +123,13 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 			m.opts.Log.Warn("resetting the offsets of a recreated topic failed", "error", err)
 		}
 	})
+
 	err := m.callAssign(ctx, t.Change, offsets)
 	if err == nil {
 		m.endWaits(t.Partitions)
 		return nil
 	}
+
 	if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
 		return fmt.Errorf("consumer: OnAssign: %w", err)
 	}
@@ -129,6 +137,7 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	for _, p := range t.Partitions {
 		m.opts.Problems.SetFailure(waitKey(p), 0, err)
 	}
+
 	m.undoAssign(ctx, t)
 	t.failures++
 	m.postpone(t, wait.Backoff(retryFirst, retryMost, t.failures))
@@ -145,6 +154,7 @@ func (m *Manager) undoAssign(assigning context.Context, t task) {
 			interrupt(cause)
 		}
 	})()
+
 	ctx, cancel := m.withCallbackDeadline(ctx, t.Deadline)
 	defer cancel()
 	m.callRevoke(ctx, t.Generation, t.Partitions, nil)
@@ -152,6 +162,7 @@ func (m *Manager) undoAssign(assigning context.Context, t task) {
 
 func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Offsets) error {
 	m.opts.Table.Add(c.Partitions)
+
 	a := &callbacks.Assignment{
 		Event: m.event(c.Generation), Added: strategy.ByTopic(c.Partitions), SeekFunc: m.opts.Seek,
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
@@ -168,10 +179,12 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	for _, added := range a.Added {
 		a.TopicIDs[added.Topic] = m.opts.Topics.ID(added.Topic)
 	}
+
 	m.logChange(slog.LevelInfo, "partitions assigned", &a.Event, a.Added)
 	ctx, cancel := m.withCallbackDeadline(ctx, c.Deadline)
 	err := m.call("assign", a.Added, func() error { return m.opts.Callbacks.Assigned(ctx, a) })
 	cancel()
+
 	if starts := a.End(); err == nil {
 		m.opts.Table.SetStarts(c.Partitions, offsets, starts, a.Resets())
 	}
@@ -191,6 +204,7 @@ func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topi
 	defer m.mu.Unlock()
 	deleted := m.deleted
 	m.deleted = nil
+
 	// Deleting and recreating the topic each bump the group epoch. If more
 	// epochs have passed, another member may have committed in between.
 	if m.opts.SkipsEpochs && generation > m.deletedIn+2 {
@@ -207,6 +221,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	if m.opts.CommitsByID() {
 		return nil
 	}
+
 	deleted := map[strategy.TopicPartition]topics.ID{}
 	for _, p := range t.Partitions {
 		id, was := t.deleted[p]
@@ -218,6 +233,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	if len(deleted) == 0 {
 		return nil
 	}
+
 	m.opts.Topics.Confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare), false)
 	dropped := commit.Offsets{}
 	for p, id := range deleted {
@@ -236,6 +252,7 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 	if m.deleted == nil {
 		m.deleted = map[strategy.TopicPartition]topics.ID{}
 	}
+
 	m.deletedIn = generation
 	for _, p := range parts {
 		m.deleted[p] = topics.ID{}
@@ -255,6 +272,7 @@ func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generat
 	if generation == previous {
 		return // under KIP-848, one epoch revokes a deleted topic and then assigns its replacement
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// A recreated topic's offsets are valid again once other members own its

@@ -67,6 +67,7 @@ func (d *deferrals) turn() (end func()) {
 	before := d.last
 	d.last = mine
 	d.mu.Unlock()
+
 	if before != nil {
 		<-before
 	}
@@ -93,6 +94,7 @@ func (m *Manager) Enter(c Change) (leave func()) {
 		}
 	}
 	d.mu.Unlock()
+
 	leave = d.turn()
 	m.endWaits(c.Partitions)
 	m.settle(c.Partitions, false)
@@ -120,6 +122,7 @@ func (m *Manager) postpone(t task, delay time.Duration) {
 	if len(t.Partitions) == 0 {
 		return
 	}
+
 	ctx, stop := m.untilShutdown(m.opts.Shutdown.Handlers)
 	d := &deferral{left: len(t.Partitions), stop: stop}
 	if m.deferrals.waiting == nil {
@@ -128,11 +131,13 @@ func (m *Manager) postpone(t task, delay time.Duration) {
 	for _, p := range t.Partitions {
 		m.deferrals.waiting[p] = d
 	}
+
 	m.opts.Shutdown.Workers.Go(func() {
 		defer stop()
 		if !wait.Sleep(ctx, delay) {
 			return
 		}
+
 		offsets, err := m.findStarts(ctx, t)
 		if err == nil {
 			err = m.resume(ctx, t, d, offsets)
@@ -164,24 +169,29 @@ func (m *Manager) resume(waiting context.Context, t task, d *deferral, offsets p
 	defer m.deferrals.turn()()
 	t.Partitions = slices.DeleteFunc(slices.Clone(t.Partitions),
 		func(p strategy.TopicPartition) bool { return m.deferrals.waiting[p] != d })
+
 	ctx, cancel := context.WithCancelCause(m.opts.Shutdown.Callbacks)
 	defer cancel(nil)
 	m.deferrals.setRunning(t.Partitions, cancel)
 	defer m.deferrals.setRunning(nil, nil)
+
 	var held []strategy.TopicPartition
 	m.withHeld(t.Partitions, func(parts []strategy.TopicPartition) { held = parts })
 	if waiting.Err() != nil {
 		return nil // the partitions are being revoked or lost
 	}
 	t.Partitions = held
+
 	t = m.postponeUnknown(t, offsets)
 	if len(t.Partitions) == 0 {
 		return nil
 	}
+
 	if owned := slices.Collect(callbacks.Each(m.opts.Table.Owned())); m.opts.Eager && len(owned) > 0 {
 		m.reassign(ctx, t, owned)
 		return nil
 	}
+
 	ctx, stop := m.untilShutdown(ctx)
 	defer stop()
 	if err := m.assign(ctx, t, offsets); err != nil && ctx.Err() == nil {
@@ -199,11 +209,13 @@ func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPa
 		Generation: t.Generation, Partitions: owned, Deadline: time.Now().Add(m.opts.RebalanceTimeout),
 	})
 	m.opts.Table.Forget(owned)
+
 	t.deleted = maps.Clone(t.deleted)
 	for _, p := range owned {
 		delete(t.deleted, p) // the revocation has committed valid offsets
 	}
 	t = t.with(slices.SortedFunc(slices.Values(slices.Concat(owned, t.Partitions)), strategy.TopicPartition.Compare))
+
 	// Wait until the offsets that the revocation committed are readable. An
 	// offset that was still pending would cause another revocation.
 	t.patience = m.startTimeout()
@@ -233,15 +245,18 @@ func (m *Manager) postponeUnknown(t task, offsets partition.Offsets) task {
 			}
 			continue
 		}
+
 		unknown, why = append(unknown, p), fmt.Errorf("the committed offset of group %s: %w", m.opts.Group, why)
 		m.opts.Problems.Set(waitKey(p), 0, partition.Unreadable(p, why))
 		if t.polls == 0 {
 			m.opts.Trouble(p, why)
 		}
 	}
+
 	later := t.with(unknown)
 	later.polls++
 	m.postpone(later, wait.Backoff(retryFirst, partition.PendingInterval, later.polls))
+
 	t.polls = 0
 	return t.with(known)
 }

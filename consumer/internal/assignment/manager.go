@@ -131,6 +131,7 @@ func watched(opts *Options) callbacks.Callbacks {
 	watch := func(callback string, parts []strategy.TopicPartitions, f func() error) error {
 		return opts.Problems.Call(callback+" of "+partition.Names(parts), opts.SlowCallback, f)
 	}
+
 	return callbacks.Funcs{
 		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			return watch("OnAssign", a.Added, func() error { return inner.Assigned(ctx, a) })
@@ -196,10 +197,12 @@ func (m *Manager) callRemoval(
 ) {
 	ctx, cancel := m.opts.Shutdown.Step(ctx, len(e.Current) == 0)
 	defer cancel()
+
 	err := m.call(kind, parts, func() error { return f(ctx) })
 	if err == nil {
 		return
 	}
+
 	if errors.Is(err, callbacks.ErrTimeout) || ctx.Err() != nil && !WasLost(ctx) {
 		err = fmt.Errorf("%w (%w)", err, shutdown.ErrUnclean)
 	}
@@ -213,9 +216,11 @@ func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() e
 	blocked := func(took time.Duration) { o.CallbackBlocked(Blocked{kind, parts, took, o.RebalanceTimeout - took}) }
 	half := time.AfterFunc(o.RebalanceTimeout/2, func() { blocked(time.Since(began)) })
 	all := time.AfterFunc(o.RebalanceTimeout, func() { blocked(time.Since(began)) })
+
 	err := f()
 	half.Stop()
 	all.Stop()
+
 	took := time.Since(began)
 	if errors.Is(err, callbacks.ErrTimeout) {
 		blocked(took)

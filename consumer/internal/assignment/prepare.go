@@ -42,6 +42,8 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 		if prep.wanted && !stays {
 			prep.wanted = false
 			prep.cancel(callbacks.ErrCalledOff)
+			// Makes the goroutine of prepare run OnDiscard, if it has run
+			// OnPrepare. The channel has room for this one value.
 			prep.assigned <- false
 		} else if wait.Closed(prep.ended) {
 			delete(m.preparations, part)
@@ -61,9 +63,13 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 			cancel: cancel, wanted: true, callback: new(atomic.Value),
 			assigned: make(chan bool, 1), returned: make(chan struct{}), ended: make(chan struct{}),
 		}
+
+		// This preparation waits for the previous one. If that is stuck,
+		// AwaitPreparations must still be able to name its callback.
 		if previous != nil {
 			prep.callback = previous.callback
 		}
+
 		m.preparations[part] = prep
 		added = append(added, part)
 
@@ -179,6 +185,7 @@ func (c *Claim) await(ctx context.Context) {
 	if len(c.busy) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, shutdown.Grace)
 	defer cancel()
 	for _, done := range c.busy {
@@ -216,6 +223,7 @@ func (m *Manager) AwaitPreparations() error {
 		return nil
 	case <-m.opts.Shutdown.Callbacks.Done():
 	}
+
 	var errs []error
 	for _, at := range slices.SortedFunc(maps.Keys(m.preparations), strategy.TopicPartition.Compare) {
 		p := m.preparations[at]

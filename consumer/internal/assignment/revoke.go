@@ -25,12 +25,15 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 	defer release(m.opts.Table.WorkersOf(c.Partitions))
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
+
 	began := time.Now()
 	confirmed := m.confirmDeletions(ctx, c.Partitions)
 	undrained, drained := split(c.Partitions, m.drain(ctx, c.Partitions))
 	deleted := slices.Concat(c.Deleted, <-confirmed)
+
 	m.abandon(undrained, time.Since(began))
 	m.callLost(ctx, c.Generation, undrained, callbacks.LossUndrained, partition.ErrUndrained)
+
 	var workers []*partition.Worker
 	if ctx.Err() == nil {
 		deleted, drained = split(drained, deleted)
@@ -41,6 +44,7 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 		m.callLost(ctx, c.Generation, drained, m.opts.LossReason(), context.Cause(ctx))
 		return
 	}
+
 	m.callRevoke(ctx, c.Generation, drained, workers)
 	release(workers)
 	m.flushStarts(ctx, drained)
@@ -52,12 +56,14 @@ func (m *Manager) Revoke(ctx context.Context, c Change) {
 func (m *Manager) flushStarts(ctx context.Context, parts []strategy.TopicPartition) {
 	ctx, endStep := m.opts.Shutdown.Step(ctx, false)
 	defer endStep()
+
 	patience := startPatience
 	if len(m.opts.Starts.Due(parts)) > 0 {
 		patience = max(patience, DrainTimeout(ctx, m.opts.RebalanceTimeout))
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
+
 	err := m.opts.Starts.Flush(ctx, parts)
 	m.reportStarts(parts, cmp.Or(err, errors.New("the application may still commit the partition")))
 }
@@ -77,6 +83,7 @@ func (m *Manager) reportStarts(parts []strategy.TopicPartition, cause error) {
 func (m *Manager) commit(ctx context.Context, parts []strategy.TopicPartition) []*partition.Worker {
 	ctx, done := m.CommitContext(ctx)
 	defer done()
+
 	resolving, cancel := context.WithTimeout(ctx, DrainTimeout(ctx, topics.RequestTimeout))
 	defer cancel()
 	workers := m.opts.Table.ResolveSeeks(resolving, parts, m.opts.Committer.SeekLost)
@@ -128,6 +135,7 @@ func (m *Manager) confirmDeletions(
 	}
 	suspects := slices.DeleteFunc(slices.Clone(parts),
 		func(p strategy.TopicPartition) bool { return staying[p.Topic] != 0 })
+
 	deleted := make(chan []strategy.TopicPartition, 1)
 	if len(suspects) == 0 || m.opts.Shutdown.HasBegun() {
 		deleted <- nil
@@ -144,6 +152,7 @@ func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []
 	for _, w := range workers {
 		w.Stop()
 	}
+
 	if !await(ctx, workers, DrainTimeout(ctx, m.opts.RevokeTimeout), m.opts.Shutdown.Hurry) {
 		for _, w := range workers {
 			if offset := w.Progress.InFlight(); offset != partition.NoOffset && !WasLost(ctx) {
@@ -153,6 +162,7 @@ func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []
 		}
 		m.awaitCancelled(ctx, workers)
 	}
+
 	return running(workers)
 }
 
@@ -217,6 +227,7 @@ func (m *Manager) callRevoke(
 	if len(parts) == 0 {
 		return
 	}
+
 	r := &callbacks.Revocation{
 		Event: m.event(generation), Removed: strategy.ByTopic(parts),
 		Positions: map[strategy.TopicPartition]int64{}, CommitFunc: m.opts.Committer.Commit,
@@ -226,12 +237,14 @@ func (m *Manager) callRevoke(
 			r.Positions[w.At] = next
 		}
 	}
+
 	m.logChange(slog.LevelInfo, "partitions revoked", &r.Event, r.Removed)
 	m.callRemoval(ctx, "revoke", &r.Event, r.Removed, func(ctx context.Context) error {
 		err := m.opts.Callbacks.Revoked(ctx, r)
 		if !errors.Is(err, callbacks.ErrTimeout) || !WasLost(ctx) || !m.opts.Shutdown.HasBegun() {
 			return err
 		}
+
 		// The partitions were lost while OnRevoke was running. Wait for the
 		// callback, so that it does not outlive Run.
 		ctx, cancel := m.opts.Shutdown.Step(m.opts.Shutdown.Callbacks, len(r.Current) == 0)
@@ -318,6 +331,7 @@ func split(parts, list []strategy.TopicPartition) (in, out []strategy.TopicParti
 	for _, p := range list {
 		listed[p] = true
 	}
+
 	for _, p := range parts {
 		if listed[p] {
 			in = append(in, p)
