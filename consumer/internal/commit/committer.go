@@ -82,9 +82,11 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	result := make(chan error, 1)
 	c.table.TrustCommits()
 	c.request(offsets, epochs, c.timed(ctx, offsets), func(err error) { result <- err })
+
 	select {
 	case err := <-result:
 		return err
@@ -111,11 +113,13 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 		done(nil)
 		return
 	}
+
 	offsets = maps.Clone(offsets) // the caller may reuse its map
 	reply := c.replies.add(func(err error) {
 		report(err)
 		done(err)
 	})
+
 	c.loop.Post(func() {
 		list, refused := c.table.Admit(offsets, epochs)
 		c.send(list, nil, func(failed Failures) {
@@ -142,6 +146,7 @@ func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	if c.Transactions != nil {
 		c.Transactions.CommitSeeks(c.table.Seeks(workers))
 	}
+
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
 	for again := true; again && c.loop.Post(send); {
@@ -198,6 +203,7 @@ func (c *Committer) ReportFailures(failed Failures) {
 func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(again bool)) {
 	list := c.table.Due(workers, last)
 	report := c.timedAuto(offsetsOf(list))
+
 	c.send(list, c.renewals(workers, last), func(failed Failures) {
 		report(maps.Clone(failed).Err())
 		again := false
@@ -210,6 +216,7 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 				delete(failed, o.TopicPartition)
 			}
 		}
+
 		c.ReportFailures(failed)
 		done(again)
 	})
@@ -329,9 +336,11 @@ func (r *pendingReplies) add(reply func(error)) func(error) {
 		r.open[&reply] = true
 	}
 	r.mu.Unlock()
+
 	if closed {
 		reply(shutdown.ErrNotRunning)
 	}
+
 	return func(err error) {
 		r.mu.Lock()
 		open := r.open[&reply]

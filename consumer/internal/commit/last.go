@@ -37,12 +37,14 @@ func (l *lastCommits) note(o wire.Offset, err error, keep func(previous lastComm
 	if !l.shutdown.HasBegun() {
 		return
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	next := lastCommit{callbacks.Offset{Offset: o.Offset, Metadata: o.Metadata}, err}
 	if previous, ok := l.results[o.TopicPartition]; ok && keep(previous, previous.Offset == next.Offset) {
 		return
 	}
+
 	if l.results == nil {
 		l.results = map[strategy.TopicPartition]lastCommit{}
 	}
@@ -61,6 +63,7 @@ func (l *lastCommits) failed(c partition.Commit, err error) {
 	if l.needless(c) {
 		return
 	}
+
 	if c.Rewind {
 		err = fmt.Errorf("the last Seek or reset is lost: %w", err)
 	}
@@ -94,6 +97,7 @@ func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 	if !c.last.shutdown.HasBegun() {
 		return
 	}
+
 	var due []partition.Commit
 	err := c.loop.Call(context.Background(), func() error {
 		due = c.table.Due(workers, false)
@@ -102,6 +106,7 @@ func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 	if err != nil {
 		return // the loop has ended before this callback, which Run reports
 	}
+
 	for _, o := range due {
 		if !c.last.needless(o) {
 			c.last.unsent(o.Offset, cause)

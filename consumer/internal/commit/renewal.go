@@ -48,9 +48,11 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 	if due.IsEmpty() {
 		return nil
 	}
+
 	workers = slices.DeleteFunc(slices.Clone(workers), func(w *partition.Worker) bool {
 		return !due.Has(w.At) || w.IsMissing() // a commit that names its topic would be stored for a recreated one
 	})
+
 	if c.Transactions != nil {
 		c.Transactions.Renew(c.table.Known(workers))
 		return nil

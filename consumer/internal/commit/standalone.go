@@ -70,6 +70,7 @@ func (s *Standalone) Commit(ctx context.Context, offsets Offsets) error {
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.Offset) int { return a.Compare(b.TopicPartition) })
+
 	report := s.timed(ctx, offsets)
 	err := s.exclusively(ctx, func(ctx context.Context) error { return s.send(ctx, list, failed) })
 	if err == nil {
@@ -92,6 +93,7 @@ func (s *Standalone) Flush(ctx context.Context) error {
 	return s.exclusively(ctx, func(ctx context.Context) error {
 		list, failed := s.due(), Failures{}
 		report := s.timedAuto(list)
+
 		if err := s.send(ctx, list, failed); err != nil {
 			report(err)
 			for _, o := range list {
@@ -99,10 +101,12 @@ func (s *Standalone) Flush(ctx context.Context) error {
 			}
 			return failed.Err()
 		}
+
 		report(failed.Err())
 		if len(failed) == 0 {
 			return nil
 		}
+
 		err := &callbacks.CommitError{Failed: failed}
 		s.Failed(err)
 		if errors.Is(err, ErrGroupHasMembers) || errors.Is(err, groupclient.ErrUnauthorized) {
@@ -144,11 +148,13 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 	if len(list) == 0 {
 		return nil
 	}
+
 	defer s.pending()()
 	codes, err := s.Client.CommitOutside(ctx, list)
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
+
 	for i, o := range list {
 		p, err := s.Partitions.Get(o.TopicPartition), outsiderError(codes[i])
 		if p != nil {
@@ -158,6 +164,7 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 			failed[o.TopicPartition] = err
 			continue
 		}
+
 		s.Positions.Store(o)
 		if p != nil {
 			p.Committed.Store(o.Offset)
