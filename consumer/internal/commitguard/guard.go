@@ -100,6 +100,7 @@ func (g *Guard) BeginWrite(p strategy.TopicPartition, fetchedAfter Moment) bool 
 	if s.writing || s.pending > 0 || s.changed > fetchedAfter || holdsRecords || s.transaction {
 		return false
 	}
+
 	s.writing = true
 	return true
 }
@@ -145,11 +146,13 @@ func (g *Guard) BeginTransaction(parts []strategy.TopicPartition) bool {
 	g.Trust()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+
 	for _, p := range parts {
 		if g.stateLocked(p).writing {
 			return false
 		}
 	}
+
 	for _, p := range parts {
 		g.changeLocked(p).transaction = true
 	}
@@ -162,6 +165,7 @@ func (g *Guard) BeginDelivery(ctx context.Context, p strategy.TopicPartition) bo
 	if g.trusted.Load() {
 		return true
 	}
+
 	return wait.Until(ctx, func() bool {
 		g.mu.Lock()
 		defer g.mu.Unlock()
