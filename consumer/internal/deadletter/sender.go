@@ -110,6 +110,7 @@ func interrupted(failure, reason error) error {
 func backOff(ctx context.Context, l Letter, attempt int) (err error) {
 	delay, cancel := context.WithTimeout(ctx, wait.Backoff(leastWait, mostWait, attempt))
 	defer cancel()
+
 	wait.Until(delay, func() bool {
 		err = l.Obsolete()
 		return err != nil
@@ -134,6 +135,7 @@ func (s *Sender) try(ctx context.Context, l Letter) error {
 func (s *Sender) produce(ctx context.Context, l Letter, weight int64) error {
 	m := l.Build()
 	result := make(chan error, 1)
+
 	go func() { result <- s.sendInTurn(ctx, m, weight) }()
 	slow := time.After(slowTime)
 	for {
@@ -155,10 +157,12 @@ func (s *Sender) sendInTurn(ctx context.Context, m *sarama.ProducerMessage, weig
 		return err
 	}
 	defer release()
+
 	err = s.enter(func() error {
 		_, _, err := s.producer.SendMessage(m)
 		return err
 	})
+
 	if _, panicked := errors.AsType[*strategy.PanicError](err); panicked { // a closed producer panics
 		return fmt.Errorf("%w (%w)", sarama.ErrShuttingDown, err)
 	}

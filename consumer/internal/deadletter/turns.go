@@ -37,6 +37,7 @@ func (t *turnTable) acquire(ctx context.Context, to destination, weight int64) (
 		t.addUsers(to, -1)
 		return nil, err
 	}
+
 	return func() {
 		entry.Release(weight)
 		t.addUsers(to, -1)
@@ -51,6 +52,7 @@ func (t *turnTable) addUsers(to destination, n int) *turn {
 		entry = &turn{Weighted: semaphore.NewWeighted(alone)}
 		t.entries[to] = entry
 	}
+
 	entry.users += n
 	if entry.users == 0 {
 		delete(t.entries, to)
