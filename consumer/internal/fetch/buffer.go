@@ -43,9 +43,11 @@ func (f *Fetcher) charge(p *Partition, bytes int64) {
 	if bytes >= 0 {
 		return
 	}
+
 	if p.full {
 		f.route(p)
 	}
+
 	if f.free() <= 0 {
 		return
 	}
@@ -94,10 +96,12 @@ func (p *Partition) take() (*Batch, error) {
 func (p *Partition) decodeNext() (*Batch, error) {
 	f := p.fetcher
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
+
 	p.thinTimeline(c.next.Offset)
 	f.mu.Unlock()
 	b, err := c.decode(budget, f.pool)
 	f.mu.Lock()
+
 	switch {
 	case errors.Is(p.err, ErrClosed):
 		return nil, p.err
@@ -106,12 +110,14 @@ func (p *Partition) decodeNext() (*Batch, error) {
 		p.drop()
 		return nil, p.err
 	}
+
 	f.charge(p, b.Bytes)
 	if len(c.raw) == 0 {
 		p.queue = dropFirst(p.queue)
 		b.Bytes += c.size
 	}
 	p.held += b.Bytes
+
 	if f.pool != nil {
 		p.lend(b)
 	}

@@ -79,13 +79,16 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 			end = Position{b.LastOffset() + 1, b.LeaderEpoch()}
 		}
 	}
+
 	if end.Offset == start.Offset {
 		return nil
 	}
+
 	a.outline = outline{end, epochs, times}
 	c := &chunk{
 		raw: raw, buffer: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
 	}
+
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
 		slices.SortFunc(c.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
@@ -115,6 +118,7 @@ func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 		}
 		c.raw = c.raw[len(b):]
 	}
+
 	if pool != nil && len(c.raw) == 0 {
 		out.buffers = append(out.buffers, c.buffer)
 	}
@@ -129,10 +133,12 @@ func (c *chunk) add(out *Batch, b records.Batch, pool *records.Pool) error {
 	if last < c.next.Offset {
 		return nil
 	}
+
 	for len(c.aborted) > 0 && c.aborted[0].FirstOffset <= last {
 		c.aborting[c.aborted[0].ProducerID] = true
 		c.aborted = c.aborted[1:]
 	}
+
 	producer, transactional := b.Producer()
 	// Decode records that are not aborted, and markers that may end an aborted
 	// transaction.
@@ -154,6 +160,7 @@ func (c *chunk) add(out *Batch, b records.Batch, pool *records.Pool) error {
 			}
 		}
 	}
+
 	c.next = Position{last + 1, b.LeaderEpoch()}
 	return nil
 }

@@ -42,6 +42,7 @@ func (b *broker) dialCloser() {
 	if b.closer != nil || b.poll.session.id == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithCancel(context.Background())
 	closer := &sessionCloser{id: make(chan int32, 1), cancel: cancel, done: make(chan struct{})}
 	b.closer = closer
@@ -63,15 +64,18 @@ func (s *sessionCloser) run(ctx context.Context, b *broker) error {
 		return err
 	}
 	defer c.Close()
+
 	r := kmsg.NewPtrFetchRequest()
 	r.Version = c.Version(kmsg.Fetch)
 	r.ReplicaID = -1
 	r.SessionEpoch = -1
+
 	select {
 	case r.SessionID = <-s.id:
 	case <-ctx.Done():
 		return nil // no session is left to end
 	}
+
 	c.OnRecords = func([]byte) {}
 	_, err = transport.Do[*kmsg.FetchResponse](ctx, c, r, closeTimeout)
 	return err

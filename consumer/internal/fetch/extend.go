@@ -15,6 +15,7 @@ func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
 		if extended || !possible {
 			return extended
 		}
+
 		select {
 		case <-p.wake:
 		case <-ctx.Done():
@@ -29,6 +30,7 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	f := p.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	switch {
 	case p.held >= f.cfg.PartitionBuffer, p.held >= f.share() && f.free() <= 0:
 		return false, false
@@ -37,14 +39,17 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	case p.queue[0].rewind:
 		return false, false
 	}
+
 	next, err := p.decodeNext()
 	if err != nil {
 		return false, false
 	}
+
 	b.add(next.part)
 	for _, part := range next.later {
 		b.add(part)
 	}
+
 	b.Next = next.Next
 	b.LeaderEpoch = next.LeaderEpoch
 	b.HighWatermark = next.HighWatermark

@@ -40,10 +40,12 @@ func New(cfg Config) (*Fetcher, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+
 	// Choose the backoff's random jitter only once, so that partitions that
 	// failed together are still retried in one request.
 	cfg.Backoff = wait.Backoff(cfg.Backoff, cfg.Backoff, 1)
 	cfg.MaxBackoff = max(cfg.Backoff, wait.Backoff(cfg.MaxBackoff, cfg.MaxBackoff, 1))
+
 	f := &Fetcher{
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
 		lost: map[*Partition]bool{},
@@ -53,10 +55,12 @@ func New(cfg Config) (*Fetcher, error) {
 		f.pool = new(records.Pool)
 	}
 	f.ended, f.end = context.WithCancel(context.Background())
+
 	if cfg.Metadata == nil {
 		f.cfg.Metadata = metadata.New(cfg.Sarama, cfg.Brokers, cfg.Timeout)
 		context.AfterFunc(f.ended, f.cfg.Metadata.Close)
 	}
+
 	f.cfg.Metadata.Watch(f.updated)
 	f.running.Go(f.refreshMetadata)
 	f.running.Go(f.reporter)
@@ -75,11 +79,13 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	if start.From == callbacks.FromCommitted {
 		return nil, fmt.Errorf("fetch: %s-%d: the caller must resolve the committed offset", at.Topic, at.Partition)
 	}
+
 	p := newPartition(f, at, start, epoch)
 	if f.cfg.TopicID != nil {
 		p.topicID = f.cfg.TopicID(at.Topic)
 		p.pinned = p.topicID != topicID{}
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch {
@@ -88,6 +94,7 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	case f.parts[at] != nil:
 		return nil, fmt.Errorf("%w: %s-%d", ErrOpen, at.Topic, at.Partition)
 	}
+
 	f.parts[at] = p
 	if t := f.cfg.Metadata.Topic(at.Topic); t != nil && (p.pinned || t.ID == topicID{}) {
 		_ = f.follow(p, t) // after an error, f.route requests new metadata
@@ -106,16 +113,20 @@ func (f *Fetcher) Close() {
 	for _, p := range f.parts {
 		p.close()
 	}
+
 	down := map[*broker]bool{} // copied now, because cancelled requests will mark brokers as down
 	for _, b := range f.brokers {
 		down[b] = b.down
 	}
 	f.mu.Unlock()
+
 	f.running.Wait()
+
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	for _, b := range f.brokers {
 		if down[b] {
 			b.poll.session.id = 0 // do not wait for this broker

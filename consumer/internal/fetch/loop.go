@@ -66,6 +66,7 @@ func (l *requestLoop) add(p *Partition) {
 		f.loops++
 		f.running.Go(l.run)
 	}
+
 	// The long poll in flight does not include p, so fetch p with short polls
 	// until the long poll returns.
 	if l == b.poll && l.inFlight {
@@ -86,6 +87,7 @@ func (l *requestLoop) hasWork() bool {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
+
 	l.queue = slices.DeleteFunc(l.queue, func(t queueEntry) bool { return !t.valid() })
 	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	if !l.running {

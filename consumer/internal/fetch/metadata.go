@@ -50,16 +50,19 @@ func (f *Fetcher) refreshMetadata() {
 		case <-f.find:
 			wait.Sleep(f.ended, gather)
 		}
+
 		names, failures := f.wanted(periodic)
 		if len(names) == 0 {
 			continue
 		}
+
 		switch { // this broker's metadata may be stale, so try another
 		case failures > maxRetries:
 			f.cfg.Metadata.Rotate(5 * time.Second)
 		case failures > 1:
 			f.cfg.Metadata.Rotate(50 * time.Millisecond)
 		}
+
 		response, err := f.cfg.Metadata.Refresh(f.ended, names, nil)
 		f.lookedUp(names, response, err)
 	}
@@ -79,6 +82,7 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 	for p := range f.lost {
 		topics[p.at.Topic], failures = true, max(failures, p.failures)
 	}
+
 	if periodic {
 		for _, name := range f.outdated() {
 			topics[name] = true
@@ -96,6 +100,7 @@ func (f *Fetcher) outdated() []string {
 	sample := map[int32]*metadata.Topic{} // by leader, its topic with the newest metadata
 	size := 0
 	old := map[string]bool{}
+
 	for at, p := range f.parts {
 		t := f.cfg.Metadata.Topic(at.Topic)
 		if t == nil || p.replica != nobody && isOld(t, f.cfg.ReplicaRefresh) {
@@ -110,11 +115,14 @@ func (f *Fetcher) outdated() []string {
 			sample[p.leader] = t
 		}
 	}
+
 	for _, t := range sample {
 		if old[t.Name] {
 			due[t.Name] = true
 		}
 	}
+
+	// After a leader change, others are likely, so refresh every old topic.
 	if size <= metadata.Many || time.Since(f.movedAt) < 2*f.cfg.Refresh {
 		maps.Copy(due, old)
 	}
@@ -162,6 +170,7 @@ func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) 
 			f.setback(p, fmt.Errorf("finding the leader: %w", failure))
 			continue
 		}
+
 		err := f.follow(p, r.Topics[p.at.Topic])
 		p.missing = errors.Is(err, ErrMissing) || p.missing && err != nil
 		if err != nil {
@@ -239,6 +248,7 @@ func (f *Fetcher) lead(p *Partition, node, epoch int32) {
 		f.report(LeaderMoved{Partition: p.at, From: p.last, To: node, Epoch: epoch})
 		f.movedAt = time.Now()
 	}
+
 	p.leader = node
 	p.last = node
 	p.leaderEpoch = epoch

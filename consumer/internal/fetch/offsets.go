@@ -201,12 +201,14 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 	if len(queries) == 0 {
 		return nil
 	}
+
 	asked := make([]transport.OffsetQuery, len(queries))
 	for i, q := range queries {
 		asked[i] = transport.OffsetQuery{
 			TopicPartition: q.at, Timestamp: cmp.Or(timestamp, q.timestamp), LeaderEpoch: q.leaderEpoch,
 		}
 	}
+
 	results, err := l.askOffsets(asked, committed)
 	for i, r := range results {
 		queries[i].record(Position{r.Offset, r.LeaderEpoch}, r.Err)
@@ -224,6 +226,7 @@ func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) 
 	if !transport.HasSearch(asked) {
 		return conn.Timed(&l.timeout, send)
 	}
+
 	l.searching.Store(true)
 	defer l.searching.Store(false)
 	return send(l.timeout.Get())

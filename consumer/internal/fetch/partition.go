@@ -114,6 +114,7 @@ func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 		if b != nil || err != nil {
 			return b, err
 		}
+
 		select {
 		case <-p.wake:
 		case <-ctx.Done():
@@ -178,6 +179,7 @@ func (p *Partition) State() State {
 	if p.session != nil && p.session.answered.After(s.Answered) { // session responses omit unchanged partitions
 		s.Answered = p.session.answered
 	}
+
 	// A partition that is queued for the loop's next request waits for this
 	// response too. The broker's other responses say nothing about it.
 	if p.loop != nil && p.loop.link != nil {

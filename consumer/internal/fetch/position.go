@@ -30,6 +30,7 @@ func (p *Partition) advance(c *chunk, o *outline) {
 	for _, m := range o.times {
 		p.timeline = p.timeline.add(m)
 	}
+
 	p.next = o.end
 	p.checked = p.leaderEpoch
 	p.confirmed = true
@@ -46,6 +47,7 @@ func (p *Partition) confirm() {
 	if p.confirmed {
 		return
 	}
+
 	p.confirmed = true
 	if p.next.Epoch == unknown {
 		p.next.Epoch = p.leaderEpoch
@@ -75,6 +77,7 @@ func (p *Partition) check(end Position) {
 	if end.Offset < 0 || end.Epoch < 0 {
 		return // the log has no epochs, as with old message formats
 	}
+
 	// If we fetched records from epochs that the leader does not have, the logs
 	// diverge at the first such record.
 	if i := slices.IndexFunc(p.epochs, func(e epochStart) bool { return e.epoch > end.Epoch }); i >= 0 {
@@ -83,6 +86,7 @@ func (p *Partition) check(end Position) {
 	if end.Offset >= p.next.Offset {
 		return
 	}
+
 	report := Truncated{Partition: p.at, Wanted: p.next.Offset, Diverged: end.Offset, Next: end.Offset}
 	if f.cfg.OutOfRange == Fail {
 		report.Next = unknown
@@ -120,6 +124,7 @@ func (p *Partition) resume(start, end, latest Position) {
 		p.fail(report.Wanted, fmt.Errorf("%w: the valid range is %d to %d", ErrOutOfRange, start.Offset, end.Offset))
 		return
 	}
+
 	report.Next = to.Offset
 	p.rejected = report.Wanted
 	f.report(report)
@@ -133,6 +138,7 @@ func (p *Partition) reset(to Position) {
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
 	p.timeline = p.timeline[:p.timeline.before(to.Offset)]
 	p.thinned = 0
+
 	p.next = to
 	p.checked = p.leaderEpoch
 	p.wasReset = true
@@ -151,6 +157,7 @@ func (p *Partition) Covers(at Position) bool {
 	if p.wasReset || p.first.Offset == unknown || at.Offset < p.first.Offset || at.Offset > p.next.Offset {
 		return false
 	}
+
 	epoch := p.first.Epoch
 	for _, e := range p.epochs {
 		if e.offset < at.Offset {

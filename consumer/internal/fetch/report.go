@@ -86,10 +86,12 @@ func (f *Fetcher) reporter() {
 			ended = true
 		case <-f.reported:
 		}
+
 		f.mu.Lock()
 		reports := f.reports
 		f.reports = nil
 		f.mu.Unlock()
+
 		for _, r := range reports {
 			log(f.cfg.Logger, &limit, r)
 			if f.cfg.Report != nil {
@@ -106,10 +108,12 @@ func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
 	if !ok {
 		return
 	}
+
 	l = l.With("broker", r.Broker)
 	if r.Addr != "" { // the address may be unknown after a rebootstrap
 		l = l.With("addr", r.Addr)
 	}
+
 	switch omitted, ok := limit.Allow(); {
 	case !ok:
 	case r.Err == nil:

@@ -147,11 +147,13 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	r.MaxBytes = f.maxBytes()
 	r.SessionEpoch = -1
 	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
+
 	// A lagging partition must not wait for MinBytes. The partitions that could
 	// supply the missing bytes may be in other requests, or have a full buffer.
 	if l == l.broker.backlog {
 		r.MinBytes = 0 // the broker responds immediately, unless it reads from tiered storage
 	}
+
 	if f.cfg.ReadCommitted {
 		r.IsolationLevel = 1
 	}
@@ -170,9 +172,11 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	if l == l.broker.backlog {
 		most = max(8, int(maxBytes/expected))
 	}
+
 	list := make([]queueEntry, 0, min(most, len(l.queue)))
 	taken := 0
 	defer func() { l.queue = slices.Delete(l.queue, 0, taken) }()
+
 	for ; taken < len(l.queue) && len(list) < most; taken++ {
 		switch t := l.queue[taken]; {
 		case !t.valid():
@@ -193,6 +197,7 @@ func (l *requestLoop) ask(p *Partition, version int16) *partitionRequest {
 	if version >= firstWithTopicIDs {
 		k.topic, k.id = "", p.topicID
 	}
+
 	var a *partitionRequest
 	if l.session != nil {
 		p.turn++ // stop the short polls that fetched the partition until now
@@ -200,6 +205,7 @@ func (l *requestLoop) ask(p *Partition, version int16) *partitionRequest {
 	} else {
 		a = &partitionRequest{key: k}
 	}
+
 	a.queueEntry = queueEntry{p, p.turn}
 	a.offset, a.epoch = p.next.Offset, p.leaderEpoch
 	a.limit = max(p.fetcher.cfg.PartitionBytes, p.needs)
@@ -214,11 +220,13 @@ func (l *requestLoop) addTopic(r *round, list []queueEntry) {
 		a := l.ask(t.Partition, r.request.Version)
 		r.asks = append(r.asks, a)
 		r.request.MaxBytes = max(r.request.MaxBytes, t.needs)
+
 		wire := &topic.Partitions[i]
 		wire.Default()
 		wire.Partition, wire.FetchOffset = t.at.Partition, a.offset
 		wire.CurrentLeaderEpoch, wire.PartitionMaxBytes = a.epoch, a.limit
 	}
+
 	r.request.Topics = append(r.request.Topics, topic)
 	l.link.CountFetch(topic.Topic)
 }

@@ -31,15 +31,18 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 	defer f.mu.Unlock()
 	l.inFlight = false
 	l.release(true)
+
 	if l.session != nil {
 		l.session.epoch = 0
 		list = append(list, l.session.entries()...)
 	}
+
 	tooLarge := l != l.broker.offsets && l != l.broker.search && errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
 		l.broker.reached(err)
 		l.broker.broke()
 	}
+
 	for _, t := range list {
 		switch {
 		case !t.valid():
@@ -117,6 +120,7 @@ func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse)
 func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*partitionRequest) {
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
+
 	sets := l.sets
 	named = make([]*partitionRequest, 0, len(sets))
 	for i := range response.Topics {
@@ -142,6 +146,7 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 		}
 		s.id, list = 0, s.entries()
 	}
+
 	for _, t := range list {
 		if t.valid() {
 			l.refused(t.Partition, fmt.Errorf("broker %d: %w", l.broker.node, code))
@@ -178,6 +183,7 @@ func (l *requestLoop) settle(asks []*partitionRequest, mayOmit bool) {
 			served = append(served, a.Partition)
 		}
 	}
+
 	for _, p := range served {
 		f.route(p)
 	}
@@ -200,6 +206,7 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	if f.cfg.ReadCommitted && r.LastStableOffset >= 0 {
 		a.readable = r.LastStableOffset
 	}
+
 	node := r.PreferredReadReplica
 	if node < 0 || node == a.leader || l.broker.node != a.leader {
 		return
@@ -220,6 +227,7 @@ func (l *requestLoop) empty(a *partitionRequest, owed bool) {
 	was := p.caughtUp
 	p.caughtUp = a.offset >= p.readable && p.source() == l.broker.node
 	partial := records.Size(a.set.raw)
+
 	switch {
 	case p.source() != l.broker.node:
 		f.route(p)

@@ -18,6 +18,7 @@ func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
 	}
+
 	var to *requestLoop
 	switch {
 	case p.leader == nobody:
@@ -31,6 +32,7 @@ func (f *Fetcher) route(p *Partition) {
 	default:
 		to = f.broker(p.source()).backlog
 	}
+
 	p.move(to)
 	switch {
 	case to != nil:
@@ -76,6 +78,7 @@ func (f *Fetcher) setback(p *Partition, err error) {
 func (f *Fetcher) retry(p *Partition) {
 	p.failures++
 	p.move(nil)
+
 	turn := p.turn
 	time.AfterFunc(min(f.cfg.Backoff<<min(max(p.failures-2, 0), 10), f.cfg.MaxBackoff), func() {
 		f.mu.Lock()

@@ -73,6 +73,7 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	if s.epoch != 0 {
 		return changed
 	}
+
 	all := append(s.entries(), changed...)
 	// Sorting by topic keeps the request small. The fixed order causes no
 	// starvation, because a lagging partition that gets no records leaves the

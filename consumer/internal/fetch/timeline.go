@@ -46,11 +46,13 @@ func (p *Partition) thinTimeline(offset int64) {
 	if n-p.timeline.before(p.thinned) <= thinEvery {
 		return
 	}
+
 	now := time.Now().UnixMilli()
 	past := p.timeline[:n-1].merge(now, 0) // add may still extend the last one
 	for span := int64(markMillis); len(past) > mostPastMarks && span > 0; span *= 2 {
 		past = past.merge(now, span)
 	}
+
 	p.timeline = append(past, p.timeline[n-1:]...)
 	p.thinned = offset
 }

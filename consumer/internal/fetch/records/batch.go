@@ -76,6 +76,7 @@ func Split(raw []byte) (Batch, error) {
 	if size <= magicAt {
 		return nil, fmt.Errorf("%w: batch size %d", ErrCorrupt, size)
 	}
+
 	b := Batch(raw[:size:size])
 	switch magic := b[magicAt]; {
 	case magic > 2:
@@ -152,6 +153,7 @@ func (b Batch) Decode(pool *Pool) (r Records, allocated int, err error) {
 		r, err = b.convert()
 		return r, cap(r.raw), err
 	}
+
 	r = Records{
 		raw: b[recordsAt:], left: int(int32At(b, countAt)), offset: int64At(b, 0),
 		time: max(-1, int64At(b, firstTimeAt)), appended: b.has(appendTimeBit),
@@ -159,6 +161,7 @@ func (b Batch) Decode(pool *Pool) (r Records, allocated int, err error) {
 	if r.appended {
 		r.time = max(-1, int64At(b, maxTimeAt))
 	}
+
 	if codec := sarama.CompressionCodec(b[attributesAt+1] & codecBits); codec != sarama.CompressionNone && r.left != 0 {
 		r.raw, err = decompress(codec, r.raw, pool)
 		if err != nil {
@@ -166,6 +169,7 @@ func (b Batch) Decode(pool *Pool) (r Records, allocated int, err error) {
 		}
 		allocated = cap(r.raw)
 	}
+
 	if r.left != 0 && !r.right() {
 		return Records{}, 0, fmt.Errorf("%w: the batch does not hold the %d records that it declares", ErrCorrupt,
 			r.left)

@@ -23,6 +23,7 @@ func parseMessage(b Batch) (m message, err error) {
 	if b[magicAt] == 1 {
 		m.time, rest = int64At(rest, 0), rest[8:]
 	}
+
 	for _, field := range []*[]byte{&m.key, &m.value} {
 		if len(rest) < 4 || int(int32At(rest, 0)) > len(rest)-4 {
 			return m, fmt.Errorf("%w: the message at offset %d is cut off", ErrCorrupt, m.offset)
@@ -96,6 +97,7 @@ func (r *Records) add(m *message) {
 		}
 		record = append(binary.AppendVarint(record, size), field...)
 	}
+
 	record = append(record, 0) // no headers
 	r.raw = append(binary.AppendVarint(r.raw, int64(len(record))), record...)
 	r.left++

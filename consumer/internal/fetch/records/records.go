@@ -37,6 +37,7 @@ func (r *Records) right() bool {
 	if len(rest) < r.left*smallRecord {
 		preload(rest)
 	}
+
 	for range r.left {
 		length, at := varint(rest, 0)
 		if at < 0 || length < 0 || length > int64(len(rest)-at) || at > 1 && rest[at-1] == 0 {
@@ -59,9 +60,11 @@ func rightRecord(raw []byte) bool {
 	value, at := varint(raw, at)
 	at = skip(raw, at, value)
 	headers, at := varint(raw, at)
+
 	if at < 0 || headers > int64(len(raw)-at) {
 		return false
 	}
+
 	for range 2 * max(0, headers) { // a key and a value each
 		size, start := varint(raw, at)
 		at = skip(raw, start, size)
@@ -119,16 +122,19 @@ func (r *Records) Next(record *Record) {
 	raw := r.raw[at:end:end]
 	r.raw = r.raw[end:]
 	r.left--
+
 	sooner, at := varint(raw, 1)
 	nearer, at := varint(raw, at)
 	record.Offset, record.Timestamp = r.offset+nearer, r.time
 	if !r.appended {
 		record.Timestamp += sooner
 	}
+
 	size, at := varint(raw, at)
 	record.Key, at = field(raw, at, size)
 	size, at = varint(raw, at)
 	record.Value, at = field(raw, at, size)
+
 	record.Headers = nil
 	if headers, at := varint(raw, at); headers > 0 {
 		record.Headers = headersOf(raw[at:], int(headers))

@@ -42,20 +42,25 @@ func inflateZstd(raw []byte, limit int, pool *Pool) ([]byte, error) {
 	if limit > DefaultLimit {
 		decoder = zstdLarge
 	}
+
 	if size, declared := declaredSize(raw); declared {
 		// Without a buffer, the decoder adds the spare bytes itself.
 		return decoder.DecodeAll(raw, pool.Get(size+zstdSpare))
 	}
+
 	zstdSlots <- struct{}{}
 	defer func() { <-zstdSlots }()
+
 	buffer := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(buffer)
 	buffer.Reset()
 	buffer.Grow(zstdRoom)
+
 	all, err := decoder.DecodeAll(raw, buffer.AvailableBuffer())
 	if err != nil {
 		return nil, err
 	}
+
 	*buffer = *bytes.NewBuffer(slices.Grow(all, zstdRoom)) // for the next frame of this size
 	return pool.clone(all), nil
 }
