@@ -70,10 +70,12 @@ func (l *Ledger) Reset(inherited []Range) {
 func (l *Ledger) Add(offset int64, epoch int32) (t Ticket, unfinished bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	t = Ticket{l.entries.PushBack(&entry{Range: Range{l.end, offset + 1, epoch}})}
 	l.end, l.through = offset+1, offset+1
 	l.pending++
 	defer l.report()
+
 	for len(l.inherited) > 0 && l.inherited[0].To <= offset {
 		l.inherited = l.inherited[1:]
 	}
@@ -108,6 +110,7 @@ func (l *Ledger) finish(e *list.Element) {
 	this := entryOf(e)
 	this.done = true
 	l.pending--
+
 	for _, neighbour := range [...]*list.Element{e.Prev(), e.Next()} {
 		if neighbour == nil {
 			continue
@@ -117,6 +120,7 @@ func (l *Ledger) finish(e *list.Element) {
 			l.entries.Remove(neighbour)
 		}
 	}
+
 	for e := l.entries.Front(); e != nil && entryOf(e).done; e = l.entries.Front() {
 		l.entries.Remove(e)
 	}
@@ -150,11 +154,13 @@ func (l *Ledger) Snapshot() (first int64, ranges []Range) {
 			ranges = append(ranges, r)
 		}
 	}
+
 	for e := l.entries.Front(); e != nil; e = e.Next() {
 		if entryOf(e).done {
 			add(entryOf(e).Range)
 		}
 	}
+
 	first = l.first()
 	for _, r := range l.inherited {
 		r.From = max(r.From, l.end, first)

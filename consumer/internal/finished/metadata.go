@@ -41,6 +41,7 @@ type Set struct {
 func (s Set) Encode(application string, limit int) (metadata string, complete bool) {
 	room := base64.RawURLEncoding.DecodedLen(max(0, limit-len(prefix)-len(";")-len(application))) - sumBytes
 	data := binary.AppendUvarint(bytes.Clone(s.TopicID[:idBytes]), uint64(s.Offset))
+
 	end := s.Offset
 	epoch := int32(-1)
 	count := 0
@@ -60,6 +61,7 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 		epoch = r.Epoch
 		count++
 	}
+
 	complete = count == len(s.Ranges)
 	if count == 0 {
 		return application, complete
@@ -82,11 +84,13 @@ func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
 	if match[1] != version {
 		return nil, fmt.Errorf("format version %s is unknown", match[1])
 	}
+
 	data, err := base64.RawURLEncoding.DecodeString(match[2])
 	size := len(data) - sumBytes
 	if err != nil || size <= idBytes || crc32.ChecksumIEEE(data[:size]) != binary.BigEndian.Uint32(data[size:]) {
 		return nil, errCorrupt
 	}
+
 	stored := [idBytes]byte(data)
 	own := [idBytes]byte(topicID[:])
 	unknown := [idBytes]byte{}
@@ -106,15 +110,18 @@ func decodeRanges(data []byte, offset int64) (ranges []Range, err error) {
 		data = data[n:]
 		return int64(v)
 	}
+
 	stored := next()
 	if stored != offset {
 		return nil, fmt.Errorf("the data belongs to offset %d", stored)
 	}
+
 	for end, epoch := offset, int32(-1); len(data) > 0; {
 		skipped := next()
 		if skipped&1 == 1 {
 			epoch = int32(next())
 		}
+
 		from := end + skipped>>1
 		to := from + next()
 		if from < end || to <= from { // an offset overflowed, or the data is truncated
