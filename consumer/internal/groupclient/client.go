@@ -111,11 +111,13 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 	if cfg.Outcome == nil {
 		cfg.Outcome = func(kmsg.Key, error) {}
 	}
+
 	l := &Client{cfg: cfg, deliver: deliver}
 	l.ended, l.end = context.WithCancelCause(context.Background())
 	l.offsets = newOffsetConn(l, true)
 	l.lags = newOffsetConn(l, false)
 	l.outside = newOffsetConn(l, false)
+
 	for i := range l.conns {
 		l.conns[i] = newConnection(l, membership.Lane(i))
 		l.running.Go(l.conns[i].run)
@@ -164,6 +166,7 @@ func (l *Client) Close() {
 		c.cut()
 	}
 	l.running.Wait()
+
 	l.offsets.close()
 	l.lags.close()
 	l.outside.close()

@@ -285,6 +285,7 @@ func (f *offsetConn) request(
 	if err := f.connect(ctx); err != nil {
 		return nil, err
 	}
+
 	resp, err := conn.Timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
 		return f.conn.fetchOffsets(ctx, &f.client.cfg, parts, f.stable, timeout)
 	})
@@ -300,6 +301,7 @@ func (f *offsetConn) connect(ctx context.Context) error {
 	if f.conn.Conn != nil {
 		return nil
 	}
+
 	first := !f.needed.Swap(true)
 	found, err := f.client.find(ctx, first)
 	if err != nil {
@@ -308,6 +310,7 @@ func (f *offsetConn) connect(ctx context.Context) error {
 	if found.Code != wire.None {
 		return lookupError{fmt.Errorf("finding the coordinator: %w", sarama.KError(found.Code))}
 	}
+
 	f.conn, err = f.client.dial(ctx, found.Node, f.timeout)
 	return err
 }

@@ -74,6 +74,7 @@ func (a *connection) run() {
 		a.drop()
 		a.mu.Unlock()
 	}()
+
 	for {
 		select {
 		case <-a.client.ended.Done():
@@ -104,13 +105,16 @@ func (a *connection) next() bool {
 	if r.Body == nil { // Warm only opens the connection; the next request reports any failure
 		return true
 	}
+
 	d := Delivery{lane: a.id, epoch: epoch, Input: membership.Replied{ID: r.ID, Body: body}}
 	if err != nil {
 		d.Input = membership.Disconnected{Lane: a.id}
 	}
+
 	if !a.finish(epoch, err) {
 		return true // the state machine no longer expects the result
 	}
+
 	if err != nil {
 		a.client.cfg.Logger.Debug("coordinator connection failed", "lane", a.id.String(), "error", err)
 	}
@@ -187,6 +191,7 @@ func (a *connection) find(ctx context.Context) (wire.Reply, error) {
 	a.lookedUp = true
 	a.client.rediscovering.Store(!first)
 	a.client.dropEarly()
+
 	found, err := a.client.find(ctx, first)
 	if first && err == nil && found.Code == wire.None {
 		a.client.dialEarly(found.Node)
@@ -204,6 +209,7 @@ func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c so
 	}
 	a.drop()
 	a.mu.Unlock()
+
 	c, err = a.client.dial(ctx, node, a.timeout)
 	if err != nil {
 		return c, false, err

@@ -72,6 +72,7 @@ func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout 
 		return wire.ConsumerDescribeReply{Code: wire.UnsupportedVersion}, nil
 	}
 	request.Groups = []string{r.Group}
+
 	resp, err := transport.Do[*kmsg.ConsumerGroupDescribeResponse](ctx, s.Conn, request, timeout)
 	if err != nil {
 		return nil, err
@@ -79,6 +80,7 @@ func (s socket) describe(ctx context.Context, r *wire.ConsumerDescribe, timeout 
 	if len(resp.Groups) != 1 {
 		return nil, fmt.Errorf("broker %s described %d groups instead of one", s.Addr(), len(resp.Groups))
 	}
+
 	g := &resp.Groups[0]
 	reply := wire.ConsumerDescribeReply{
 		Code: wire.Code(g.ErrorCode), Throttle: duration(resp.ThrottleMillis),

@@ -86,6 +86,7 @@ func (l *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorRepl
 	case resp.ErrorCode != 0:
 		return wire.FindCoordinatorReply{Code: wire.Code(resp.ErrorCode), Node: -1}, nil
 	}
+
 	l.cfg.Brokers.Set(resp.NodeID, addrOf(resp))
 	return wire.FindCoordinatorReply{Node: resp.NodeID}, nil
 }

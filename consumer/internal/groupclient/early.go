@@ -19,9 +19,11 @@ func (l *Client) dialEarly(node int32) {
 	if l.offsets.needed.Load() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(l.ended, idleAfter)
 	early := &earlyConn{offer: make(chan socket), cancel: cancel}
 	l.early.Store(early)
+
 	l.running.Go(func() {
 		defer cancel()
 		defer close(early.offer)
@@ -29,6 +31,7 @@ func (l *Client) dialEarly(node int32) {
 		if err != nil {
 			return // the fetch dials again, and reports its failure
 		}
+
 		select {
 		case early.offer <- c:
 		case <-ctx.Done():
@@ -51,6 +54,7 @@ func (f *offsetConn) takeEarly(ctx context.Context) {
 	if early == nil || f != f.client.offsets || f.needed.Load() {
 		return
 	}
+
 	select {
 	case c, ok := <-early.offer:
 		if ok {

@@ -53,14 +53,17 @@ func (s socket) join(ctx context.Context, r *wire.Join, timeout time.Duration) (
 	if request.Version < 0 || r.InstanceID != "" && request.Version < firstStaticJoin {
 		return wire.JoinReply{Code: wire.UnsupportedVersion}, nil
 	}
+
 	for _, o := range r.Offers {
 		request.Protocols = append(request.Protocols, kmsg.JoinGroupRequestProtocol{Name: o.Name, Metadata: o.Metadata})
 	}
+
 	resp, err := transport.Do[*kmsg.JoinGroupResponse](ctx, s.Conn, request, timeout)
 	s.CountJoin(r.Group, err != nil || resp.ErrorCode != 0)
 	if err != nil {
 		return nil, err
 	}
+
 	reply := wire.JoinReply{
 		Code: wire.Code(resp.ErrorCode), MemberID: resp.MemberID, Generation: resp.Generation,
 		Protocol: text(resp.Protocol), Leader: resp.LeaderID,
@@ -86,6 +89,7 @@ func (s socket) sync(ctx context.Context, r *wire.Sync, timeout time.Duration) (
 		request.GroupAssignment = append(request.GroupAssignment,
 			kmsg.SyncGroupRequestGroupAssignment{MemberID: a.ID, MemberAssignment: a.Assignment})
 	}
+
 	resp, err := transport.Do[*kmsg.SyncGroupResponse](ctx, s.Conn, request, timeout)
 	s.CountSync(r.Group, err != nil || resp.ErrorCode != 0)
 	if err != nil {

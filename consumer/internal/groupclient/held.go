@@ -34,6 +34,7 @@ func (a *connection) exchangeHeld(ctx context.Context, c socket, r wire.Request,
 			a.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: a.id, epoch: epoch})
 		}
 	})
+
 	cfg := &a.client.cfg
 	return c.exchange(ctx, r, max(cfg.Request, cfg.Rebalance+joinSlack))
 }
@@ -127,6 +128,7 @@ func (a *connection) try(ctx context.Context, c socket, r *membership.Request, e
 	if result.err == nil {
 		result.reply, result.err = a.exchangeHeld(ctx, result.socket, r.Body, epoch)
 	}
+
 	select {
 	case results <- result:
 		if result.err == nil {
@@ -134,6 +136,7 @@ func (a *connection) try(ctx context.Context, c socket, r *membership.Request, e
 		}
 	case <-ctx.Done():
 	}
+
 	if result.socket.Conn != nil {
 		result.socket.Close()
 	}

@@ -32,6 +32,7 @@ func (l *Client) reportOutcome(request wire.Request, reply wire.Reply, err error
 	default:
 		return
 	}
+
 	if code != wire.None {
 		err = sarama.KError(code)
 	}

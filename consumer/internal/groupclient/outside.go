@@ -148,6 +148,7 @@ func (f *offsetConn) findFailed(left []int, codes []wire.Code, err error) ([]int
 	if !ok || wire.Code(code).Kind() != wire.Final {
 		return left, err
 	}
+
 	for _, i := range left {
 		codes[i] = wire.Code(code)
 	}
