@@ -118,6 +118,7 @@ func (c *collector) assigned(p *Plan) {
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now()
 	c.trigger.Settled()
+
 	switch {
 	case p == nil || len(p.uses) == 0:
 	case p.Assignment.Withholds():
@@ -268,6 +269,7 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	assignor, watch := c.assignor, c.watch
 	c.mu.Unlock()
 	names := c.opts.signalsOf(assignor, watch)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scope = c.scope
@@ -278,6 +280,7 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 			c.setScopeLocked(scope)
 		}
 	}
+
 	c.begun++
 	c.measuring, c.cancel = &scope, cancel
 	return c.begun, scope
@@ -289,6 +292,7 @@ func (c *collector) report(ctx context.Context, name string, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
+
 	c.mu.Lock()
 	before := c.troubles[name]
 	c.troubles[name] = err
@@ -296,6 +300,7 @@ func (c *collector) report(ctx context.Context, name string, err error) {
 		delete(c.troubles, name)
 	}
 	c.mu.Unlock()
+
 	if (before == nil) != (err == nil) {
 		c.opts.SignalTrouble(name, err)
 	}

@@ -92,6 +92,7 @@ func countMoved(a, b *strategy.Assignment) (moved int) {
 		if partitionlist.Equal(list, other) {
 			continue
 		}
+
 		kept := map[strategy.TopicPartition]bool{}
 		for p := range callbacks.Each(other) {
 			kept[p] = true

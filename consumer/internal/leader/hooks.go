@@ -63,6 +63,7 @@ func (p *Planner) collectUserData(refresh bool, suppliers []supplier) UserData {
 	if !refresh {
 		p.suppliers = suppliers
 	}
+
 	all := UserData{ByName: map[string][]byte{}}
 	for i, a := range p.opts.Assignors {
 		name := p.names[i]
@@ -110,12 +111,14 @@ func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()
 		if assignor == nil {
 			return
 		}
+
 		var err error
 		r.Group = p.opts.Group
 		r.UserData, err = p.formats[assignorName].ReceivedData(r.UserData)
 		if err != nil {
 			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
 		}
+
 		p.opts.guard("notifying an assignor", assignorName, func() error {
 			strategy.Notify(assignor, r)
 			return nil

@@ -24,12 +24,14 @@ func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) err
 	if err != nil {
 		return fmt.Errorf("describing the group failed: %w", err)
 	}
+
 	if !slices.ContainsFunc(described.Members, func(m protocol.JoinMember) bool { return m.ID == memberID }) {
 		return errors.New("the group's description lacks this member")
 	}
 	if described.Assignor != name {
 		return errRebalancing
 	}
+
 	return p.opts.Call(func() error {
 		return checkAssignment(ctx, p.assignors[name].First, p.groupOf(described), described.Members)
 	})
@@ -107,10 +109,12 @@ func IsPlain(a strategy.Assignor) bool {
 	if w, ok := a.(optional.TransparentWrapper); ok {
 		inner = w.AssignsExactlyAs()
 	}
+
 	v := reflect.Indirect(reflect.ValueOf(inner))
 	if !v.IsValid() || strategy.ProtocolOf(a) != strategy.ProtocolEager {
 		return false
 	}
+
 	// To import these packages would register their names in every program.
 	const ours = "github.com/assignkit/assignkit/strategies/"
 	switch v.Type().PkgPath() {

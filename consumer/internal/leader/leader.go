@@ -108,10 +108,12 @@ func New(ctx context.Context, opts Options) *Planner {
 		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, formats: map[string]policy.Format{},
 		hooks: &hookqueue.Queue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
 	}
+
 	p.hooks.OnHang = func(hook string) {
 		opts.Log.Error("an assignor's hook has not returned; its other hooks wait until it does",
 			"hook", hook, "after", HookTimeout)
 	}
+
 	for _, a := range opts.Assignors {
 		f, ok := policy.FallbackOf(a)
 		if !ok {
@@ -125,6 +127,7 @@ func New(ctx context.Context, opts Options) *Planner {
 		p.names = append(p.names, a.Name())
 		p.formats[a.Name()] = policy.FormatOf(a)
 	}
+
 	p.watchPolicies()
 	return p
 }
@@ -274,6 +277,7 @@ func (o *Options) signalsOf(a strategy.Assignor, watch *policy.Watch) (names []s
 	}); err != nil {
 		o.report("listing an assignor's signals", name, err)
 	}
+
 	for _, signal := range watch.Signals() {
 		if !slices.Contains(names, signal) {
 			names = append(names, signal)

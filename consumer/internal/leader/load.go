@@ -74,6 +74,7 @@ func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
 	ctx, cancel := withTimeout(ctx, max(c.opts.Signals.Timeout, longestMeasurement))
 	defer cancel()
 	reports, err := c.opts.LoadReports(ctx)
+
 	var names []string
 	c.update(func() {
 		if c.reading != read { // measuring has stopped
@@ -84,12 +85,14 @@ func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
 		if reports == nil {
 			return
 		}
+
 		survey := workload.NewSurvey(reports, c.scope.Members, time.Now())
 		g := &strategy.Group{Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members)}
 		c.recall(survey, g.Members)
 		survey.Apply(g)
 		err = errors.Join(err, c.storeLoad(g, names))
 	})
+
 	for _, name := range names {
 		c.report(ctx, name, err)
 	}
@@ -121,6 +124,7 @@ func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 		}
 		sightings[w] = last
 	}
+
 	c.sightings = sightings
 }
 
@@ -152,6 +156,7 @@ func highestLag(g *strategy.Group) (highest float64) {
 	if err != nil {
 		return 0
 	}
+
 	lags := make([]float64, len(g.Members))
 	for topic := range t.Group.Topics {
 		for p, lag := range t.Group.Topics[topic].Signals[strategy.SignalLag] {

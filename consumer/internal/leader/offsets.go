@@ -104,6 +104,7 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition) {
 	led, leaderless := s.opts.Topics.ByLeader(parts)
 	s.noteMoved(leaderless...) // an election may be under way
+
 	var asking sync.WaitGroup
 	for leader, list := range led {
 		if s.brokers[leader.Node] == nil {
@@ -225,17 +226,20 @@ func (s *offsetSurvey) listOffsets(
 	if len(queries) == 0 {
 		return nil
 	}
+
 	parts := slices.SortedFunc(maps.Keys(queries), strategy.TopicPartition.Compare)
 	asked := make([]transport.OffsetQuery, len(parts))
 	for i, p := range parts {
 		asked[i] = transport.OffsetQuery{TopicPartition: p, Timestamp: queries[p], LeaderEpoch: -1}
 	}
+
 	committed := s.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
 	responses, err := transport.ListOffsetsAt(ctx, a, addr, asked, committed, s.opts.Signals.measureTimeout())
 	if err != nil {
 		s.noteFailed(err, len(parts))
 		return nil
 	}
+
 	found := make(partitionOffsets, len(parts))
 	for i, p := range parts {
 		switch err := responses[i].Err; {

@@ -94,6 +94,7 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 		p.Spec = p.Failures[len(p.Failures)-1].Next
 		return
 	}
+
 	p.DecidedBy = p.By
 	if p.assignor.Protocol() == strategy.ProtocolCooperative {
 		p.DecidedBy = strategy.Cooperative(p.By)
@@ -199,6 +200,7 @@ func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]prot
 	if len(peers.Addrs) < 2 || len(peers.Addrs) > protocol.MaxPeers {
 		return
 	}
+
 	_, _ = rand.Read(peers.Key[:]) // never fails
 	for i, addr := range join.Nudge {
 		id := join.Members[i].ID

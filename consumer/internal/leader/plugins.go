@@ -34,6 +34,7 @@ func (p *Planner) StartPlugins(
 		key := pluginProblem(p.names[i])
 		problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", key))
 		group.Go(func() { p.startPlugins(ctx, a, key, problems) })
+
 		p.pluginContext = ctx
 		if userData, _ := policy.HasHooks(a); userData {
 			p.awaited.Add(1)
@@ -57,6 +58,7 @@ func (p *Planner) startPlugins(
 	if err == nil || ctx.Err() != nil {
 		return
 	}
+
 	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: %w", err)
 	for stalls := policy.ReportStartFailure(ctx, p.opts.Log, a, err); stalls; {
 		problems.Set(key, 0, failure)

@@ -34,6 +34,7 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	if chain == nil || time.Since(last.at) < requirementLife && reflect.DeepEqual(group, last.group) {
 		return last.members
 	}
+
 	next := &requirement{group: group, members: last.members, at: time.Now()}
 	p.opts.guard("reading the constraints for the members needed", group.Assignor, func() error {
 		members, err := p.require(p.watches[group.Assignor].Pin(ctx), chain.First, group)
@@ -50,6 +51,7 @@ func (p *Planner) require(ctx context.Context, a strategy.Assignor, group *group
 	if strategy.ConstrainerOf(a) == nil {
 		return 0, nil
 	}
+
 	t, err := strategy.Tabulate(p.groupOf(group))
 	if err != nil {
 		return 0, err

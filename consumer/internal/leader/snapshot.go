@@ -93,16 +93,19 @@ func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (
 	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a dry run
 		return 0, false
 	}
+
 	c.setScopeLocked(scope)
 	c.assignor, c.watch = p.assignor, p.watch
 	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader
 		c.stopLocked()
 		return 0, false
 	}
+
 	c.startLocked()
 	if last := c.lastRoundLocked(); c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
 		return 0, false
 	}
+
 	if c.measuring != nil {
 		if c.measuring.Has(&scope) {
 			return c.begun, true
@@ -125,6 +128,7 @@ func (c *collector) await(ctx context.Context, number int) {
 		if done {
 			return
 		}
+
 		select {
 		case <-changed:
 		case <-ctx.Done():

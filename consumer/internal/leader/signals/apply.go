@@ -88,6 +88,7 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 	if len(readings) != int(t.Partitions) {
 		return nil, false
 	}
+
 	list = make([]float64, len(readings))
 	known, mean := 0, 0.0
 	for _, r := range readings {
@@ -96,9 +97,11 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 			mean += (r.value - mean) / float64(known)
 		}
 	}
+
 	if 2*known < len(readings) || known == 0 && len(readings) > 0 {
 		return nil, false
 	}
+
 	for p, r := range readings {
 		list[p] = r.value
 		if !s.fresh(now, r) {
@@ -123,6 +126,7 @@ func Worse(now, before []Missing) bool {
 			}
 		}
 	}
+
 	each(before, func(i item) { had[i] = true })
 	worse := false
 	each(now, func(i item) { worse = worse || !had[i] })

@@ -41,6 +41,7 @@ func (r *Rates) Narrow(topics []strategy.Topic) {
 			r.topics[name] = slices.Clone(list[:n])
 		}
 	}
+
 	for name, n := range counts {
 		if list := r.topics[name]; int(n) > len(list) {
 			r.topics[name] = append(slices.Clone(list), make([]ends, int(n)-len(list))...)
@@ -57,12 +58,14 @@ func (r *Rates) Add(now Time, p strategy.TopicPartition, offset int64) (rate flo
 	if p.Partition < 0 || int(p.Partition) >= len(list) {
 		return 0, false
 	}
+
 	e := &list[p.Partition]
 	this := end{offset, now, true}
 	if e.recent.known && offset < e.recent.offset {
 		*e = ends{recent: this}
 		return 0, false
 	}
+
 	base := e.old
 	if e.recent.known && now-e.recent.at >= r.span {
 		base = e.recent
@@ -72,6 +75,7 @@ func (r *Rates) Add(now Time, p strategy.TopicPartition, offset int64) (rate flo
 	} else if now-e.recent.at >= r.span {
 		e.old, e.recent = e.recent, this
 	}
+
 	if !base.known || now <= base.at {
 		return 0, false
 	}

@@ -26,12 +26,14 @@ func (s *Scope) Has(other *Scope) bool {
 			return false
 		}
 	}
+
 	counts := s.counts()
 	for i := range other.Topics {
 		if t := &other.Topics[i]; len(other.OfPartitions) > 0 && counts[t.Name] != t.Partitions {
 			return false
 		}
 	}
+
 	ids := s.ids()
 	for i := range other.Members {
 		if len(other.OfMembers) > 0 && !ids[other.Members[i].ID] {

@@ -31,7 +31,9 @@ type reading struct {
 
 // New returns a store with an empty scope. It ignores values older than maxAge.
 func New(maxAge time.Duration) *Store {
-	return &Store{maxAge: maxAge, partitions: map[string]map[string][]reading{}, members: map[string]map[string]reading{}}
+	return &Store{
+		maxAge: maxAge, partitions: map[string]map[string][]reading{}, members: map[string]map[string]reading{},
+	}
 }
 
 // Narrow sets the scope and drops the values outside it. If a topic has grown,
@@ -40,6 +42,7 @@ func (s *Store) Narrow(scope Scope) {
 	s.scope = scope
 	counts, ids := scope.counts(), scope.ids()
 	s.counts, s.ids = counts, ids
+
 	for name, topics := range s.partitions {
 		if !slices.Contains(scope.OfPartitions, name) {
 			delete(s.partitions, name)
@@ -53,6 +56,7 @@ func (s *Store) Narrow(scope Scope) {
 			}
 		}
 	}
+
 	for name, members := range s.members {
 		if !slices.Contains(scope.OfMembers, name) {
 			delete(s.members, name)
@@ -68,6 +72,7 @@ func (s *Store) Clone() *Store {
 	c.scope = s.scope
 	c.counts = s.counts
 	c.ids = s.ids
+
 	for name, topics := range s.partitions {
 		c.partitions[name] = make(map[string][]reading, len(topics))
 		for topic, list := range topics {
@@ -88,6 +93,7 @@ func (s *Store) Follow(scope Scope, other *Store) {
 	counts := s.counts
 	ids := s.ids
 	s.Narrow(scope)
+
 	for _, name := range scope.OfPartitions {
 		named := slices.Contains(was.OfPartitions, name)
 		for i := range scope.Topics {
@@ -101,6 +107,7 @@ func (s *Store) Follow(scope Scope, other *Store) {
 			}
 		}
 	}
+
 	for _, name := range scope.OfMembers {
 		named := slices.Contains(was.OfMembers, name)
 		for id, r := range other.members[name] {
@@ -159,6 +166,7 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 	if !slices.Contains(s.scope.OfPartitions, signal) {
 		return nil
 	}
+
 	var errs []error
 	for i := range s.scope.Topics {
 		t := &s.scope.Topics[i]
@@ -168,13 +176,15 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 			errs = append(errs, fmt.Errorf("no values for topic %s", t.Name))
 			continue
 		case len(list) != int(t.Partitions):
-			errs = append(errs, fmt.Errorf("%d numbers for the %d partitions of topic %s: %w", len(list), t.Partitions, t.Name, errLength))
+			errs = append(errs, fmt.Errorf("%d numbers for the %d partitions of topic %s: %w",
+				len(list), t.Partitions, t.Name, errLength))
 			continue
 		}
 		if p := slices.IndexFunc(list, func(x float64) bool { return check(x) != nil }); p >= 0 {
 			errs = append(errs, fmt.Errorf("partition %d of topic %s: %w", p, t.Name, check(list[p])))
 			continue
 		}
+
 		to := s.list(signal, t.Name)
 		for p, x := range list {
 			to[p] = reading{x, now, true}
@@ -192,6 +202,7 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	if s.members[signal] == nil {
 		s.members[signal] = map[string]reading{}
 	}
+
 	var errs []error
 	for i := range s.scope.Members {
 		id := s.scope.Members[i].ID
@@ -228,11 +239,13 @@ func (s *Store) Covers(now Time) bool {
 		for i := range s.scope.Topics {
 			t := &s.scope.Topics[i]
 			list := s.partitions[name][t.Name]
-			if len(list) != int(t.Partitions) || slices.ContainsFunc(list, func(r reading) bool { return !s.fresh(now, r) }) {
+			if len(list) != int(t.Partitions) ||
+				slices.ContainsFunc(list, func(r reading) bool { return !s.fresh(now, r) }) {
 				return false
 			}
 		}
 	}
+
 	for _, name := range s.scope.OfMembers {
 		for i := range s.scope.Members {
 			if !s.fresh(now, s.members[name][s.scope.Members[i].ID]) {

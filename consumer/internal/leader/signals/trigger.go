@@ -69,11 +69,13 @@ func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
 		t.slowed = false
 		t.double(needless)
 	}
+
 	if !dryRun.Moves {
 		t.showing = 0
 		t.relax(now, dryRun)
 		return false
 	}
+
 	if t.showing == 0 {
 		t.since = now
 	}
@@ -85,6 +87,7 @@ func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
 	if t.asked && !t.waited(now, dryRun) {
 		return false
 	}
+
 	t.asked = true
 	t.last = now
 	t.lastLag = dryRun.Lag
