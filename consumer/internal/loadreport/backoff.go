@@ -26,6 +26,7 @@ func (b *backoff) do(ctx context.Context, request func() error) error {
 	if err != nil {
 		return err
 	}
+
 	err = request()
 	b.mu.Lock()
 	defer b.mu.Unlock()

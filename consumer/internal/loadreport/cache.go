@@ -31,12 +31,14 @@ func (c *cache) toRead(topics []strategy.Topic) (list []strategy.TopicPartition)
 	if topics == nil || len(c.confirmed) == 0 || time.Since(c.readAllAt) >= workload.Refresh {
 		return nil
 	}
+
 	list = append(c.index.unreported(topics), c.index.busy...)
 	for w, idle := range c.index.idle {
 		if !c.confirmed[w] {
 			list = append(list, idle.partitions...)
 		}
 	}
+
 	if len(list) > len(c.seen)/2 {
 		return nil
 	}
@@ -54,16 +56,20 @@ func (c *cache) add(reports workload.Reports, all bool) (missed bool) {
 			c.index = nil
 		}
 	}
+
 	if c.index == nil || now.Sub(c.index.oldest) > workload.MaxAge {
 		c.index = newIndex(c.seen, now)
 	}
+
 	before := c.confirmed
 	c.confirm(reports)
+
 	if all {
 		c.readAllAt = now
 		c.dropDeleted(reports)
 		return false
 	}
+
 	for w := range before {
 		missed = missed || !c.confirmed[w]
 	}
@@ -85,6 +91,7 @@ func (c *cache) confirm(reports workload.Reports) {
 			differing = append(differing, r.Writer)
 		}
 	}
+
 	for _, w := range differing {
 		delete(c.confirmed, w)
 	}

@@ -27,6 +27,7 @@ func isIdle(r *workload.Report, partitions int) bool {
 func checksumOf(p strategy.TopicPartition) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(p.Topic)) // a hash never fails
+
 	// This is SplitMix64's finaliser. Without it, partitions 1 and 4 would have
 	// the same sum as 2 and 3.
 	x := h.Sum64() + uint64(p.Partition)

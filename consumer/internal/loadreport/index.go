@@ -28,11 +28,13 @@ func newIndex(seen map[strategy.TopicPartition]*seenReport, now time.Time) *inde
 		reports: make(workload.Reports, len(seen)), idle: map[workload.Writer]idleSet{},
 		whole: map[string]int32{}, oldest: now,
 	}
+
 	for p, r := range seen {
 		if !r.hasExpired(now) {
 			x.add(p, r)
 		}
 	}
+
 	for p := range x.reports {
 		if p.Partition != 0 {
 			continue
@@ -50,6 +52,7 @@ func (x *index) add(p strategy.TopicPartition, r *seenReport) {
 	if r.since.Before(x.oldest) {
 		x.oldest = r.since
 	}
+
 	if !r.Idle {
 		x.busy = append(x.busy, p)
 		return

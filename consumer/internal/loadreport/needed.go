@@ -27,6 +27,7 @@ func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error
 		r.census = census{}
 		return nil
 	}
+
 	c := &r.census
 	if c.first != first {
 		*c = census{first: first}
@@ -34,6 +35,7 @@ func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error
 	if time.Since(c.at) < workload.GaugeInterval {
 		return c.err
 	}
+
 	c.known = false
 	var need *workload.Need
 	need, c.err = r.need(ctx)
@@ -41,6 +43,7 @@ func (r *Reporter) count(ctx context.Context, workers []*partition.Worker) error
 	if need == nil {
 		return c.err
 	}
+
 	before := c.gauge.Reason
 	c.gauge.Update(time.Now(), *need)
 	c.known = true
@@ -58,9 +61,11 @@ func (r *Reporter) need(ctx context.Context) (*workload.Need, error) {
 	if len(reports) == 0 {
 		return nil, unreadable
 	}
+
 	if r.census.gauge.Needed == 0 {
 		r.census.gauge = workload.ResumeGauge(latestGauge(reports))
 	}
+
 	group, err := r.opts.Members(ctx)
 	if err != nil || len(group.Members) == 0 {
 		return nil, err
@@ -69,6 +74,7 @@ func (r *Reporter) need(ctx context.Context) (*workload.Need, error) {
 	for _, m := range group.Members {
 		members = append(members, strategy.Member{ID: m.ID, InstanceID: m.InstanceID})
 	}
+
 	partitions := r.partitions()
 	need := workload.NewSurvey(reports, members, time.Now()).Need(members, partitions)
 	need.Required = float64(r.opts.Required(ctx, group))

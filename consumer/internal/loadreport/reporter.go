@@ -101,6 +101,7 @@ func (r *Reporter) Run(ctx context.Context) {
 			asker.Close()
 		}
 	}()
+
 	for wait.Sleep(ctx, Interval) {
 		requests, cancel := context.WithTimeout(ctx, requestTimeout)
 		err := r.report(requests)
@@ -116,6 +117,7 @@ func (r *Reporter) report(ctx context.Context) error {
 	workers := r.opts.Table.Workers()
 	inheriting := r.inherit(ctx, workers)
 	r.read(ctx, workers, r.readings)
+
 	status := &Status{Results: r.opts.Meter.Update(r.readings)}
 	status.Partitions = make([]strategy.TopicPartition, len(workers))
 	for i, h := range r.owned {
@@ -131,6 +133,7 @@ func (r *Reporter) report(ctx context.Context) error {
 		status.Reason = r.census.gauge.Reason
 	}
 	r.status.Store(status)
+
 	writing := r.write(ctx, status.Results)
 	counting := r.count(ctx, workers)
 	return errors.Join(writing, inheriting, counting)
@@ -141,10 +144,12 @@ func (r *Reporter) track(workers []*partition.Worker) (added []strategy.TopicPar
 	if slices.EqualFunc(r.owned, workers, func(h *history, w *partition.Worker) bool { return h.worker == w }) {
 		return nil
 	}
+
 	before := make(map[*partition.Worker]*history, len(r.owned))
 	for _, h := range r.owned {
 		before[h.worker] = h
 	}
+
 	r.owned = make([]*history, len(workers))
 	for i, w := range workers {
 		r.owned[i] = before[w]
@@ -164,6 +169,7 @@ func (r *Reporter) inherit(ctx context.Context, workers []*partition.Worker) err
 	if len(parts) == 0 {
 		return nil
 	}
+
 	reports, err := r.opts.Store.Read(ctx, parts)
 	for _, w := range workers {
 		report, ok := reports[w.At]

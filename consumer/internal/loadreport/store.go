@@ -75,6 +75,7 @@ func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workl
 	s.mu.Lock()
 	parts := s.cache.toRead(topics)
 	s.mu.Unlock()
+
 	reports, err := s.Read(ctx, parts)
 	_, refused := errors.AsType[*groupclient.Refusal](err)
 	if refused && parts != nil { // a request for all leaves out the topics that are deleted or denied
@@ -83,6 +84,7 @@ func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workl
 	if reports == nil {
 		return nil, false, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	missed := s.cache.add(reports, parts == nil)
@@ -104,6 +106,7 @@ func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (work
 	if failure != nil {
 		return nil, fmt.Errorf("reading load reports failed: %w", failure)
 	}
+
 	reports := make(workload.Reports, len(stored))
 	var first strategy.TopicPartition
 	for p, o := range stored {
@@ -136,12 +139,14 @@ func (s *Store) commit(ctx context.Context, entries map[strategy.TopicPartition]
 		e := entries[p]
 		offsets = append(offsets, wire.Offset{TopicPartition: p, Offset: e.End, LeaderEpoch: -1, Metadata: e.Encode()})
 	}
+
 	codes, err := s.client.CommitOutside(ctx, offsets)
 	for _, code := range codes {
 		if code != wire.None && code != wire.UnknownTopicOrPartition { // the topic may just have been deleted
 			err = sarama.KError(code)
 		}
 	}
+
 	switch {
 	case err == nil:
 		return nil

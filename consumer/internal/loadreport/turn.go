@@ -35,6 +35,7 @@ func (r *Reporter) firstOf(ctx context.Context, workers []*partition.Worker) *pa
 		r.turn = turn{}
 		return nil
 	}
+
 	first := strategy.TopicPartition{Topic: topics[i]}
 	switch {
 	case workers[0].At == first:
@@ -45,6 +46,7 @@ func (r *Reporter) firstOf(ctx context.Context, workers []*partition.Worker) *pa
 	case time.Since(r.turn.checkedAt) >= turnInterval:
 		r.checkTurn(ctx, workers[0].At)
 	}
+
 	if r.turn.mine {
 		return workers[0]
 	}
@@ -59,12 +61,14 @@ func (r *Reporter) checkTurn(ctx context.Context, own strategy.TopicPartition) {
 	isAhead := func(p strategy.TopicPartition, report workload.Report) bool {
 		return p.Compare(own) < 0 && time.Since(report.At) < silence
 	}
+
 	if !t.mine {
 		reports, _ := r.opts.Store.Read(ctx, []strategy.TopicPartition{t.ahead})
 		if reports == nil || isAhead(t.ahead, reports[t.ahead]) {
 			return
 		}
 	}
+
 	reports, _ := r.opts.Store.Read(ctx, nil)
 	if reports == nil {
 		return

@@ -15,10 +15,12 @@ func (r *Reporter) write(ctx context.Context, results []meter.Result) error {
 	if id == "" {
 		return nil
 	}
+
 	due := r.due(workload.WriterOf(id, r.opts.InstanceID), results)
 	if len(due) == 0 {
 		return nil
 	}
+
 	err := r.opts.Store.Write(ctx, due)
 	if err != nil {
 		return err
