@@ -16,6 +16,7 @@ func (l *Loop) WatchNetwork(ctx context.Context, patience time.Duration, probe f
 	case <-l.opts.Shutdown.Begun:
 	case <-ctx.Done():
 	}
+
 	reachedAt := time.Now()
 	for wait.Sleep(ctx, time.Second) {
 		var err error

@@ -51,6 +51,7 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 			done <- nil
 		})
 	})
+
 	if err := l.await(ctx, done); err != nil {
 		return nil, err
 	}

@@ -310,6 +310,7 @@ func (l *Loop) GiveUp(patient bool) {
 		if l.end != nil || l.callback != nil || status.State != membership.Leaving || !unreachable {
 			return
 		}
+
 		l.doubts++
 		if !patient || l.doubts > mostDoubts {
 			l.end = &membership.End{LeaveCode: wire.RequestTimedOut}

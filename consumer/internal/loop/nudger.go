@@ -30,6 +30,7 @@ func (l *Loop) ListenForNudges(listen, advertise string) *Nudger {
 	if listen == "" {
 		return nil
 	}
+
 	n := &Nudger{}
 	listener, err := nudge.Listen(listen, func(key nudge.Key) {
 		if n.accepts(key) {
@@ -40,6 +41,7 @@ func (l *Loop) ListenForNudges(listen, advertise string) *Nudger {
 		l.opts.Log.Warn("listening for nudges failed", "error", err)
 		return nil
 	}
+
 	n.listener, n.addr = listener, listener.Addr()
 	if addr, err := netip.ParseAddrPort(advertise); err == nil {
 		if addr.Port() == 0 {
@@ -86,6 +88,7 @@ func (n *Nudger) learn(userData []byte) (nudged bool) {
 	if n == nil {
 		return false
 	}
+
 	n.stopTimers()
 	u, _, err := protocol.DecodeUserData(userData)
 	n.mu.Lock()
@@ -94,6 +97,7 @@ func (n *Nudger) learn(userData []byte) (nudged bool) {
 	if err != nil || u.Peers == nil {
 		return false // the old addresses were dropped as possibly stale, but the old key stays valid
 	}
+
 	n.keys[0], n.keys[1] = u.Peers.Key, n.keys[0]
 	for _, addr := range u.Peers.Addrs {
 		if addr != n.addr {

@@ -92,6 +92,7 @@ func (l *Loop) trackRebalance(assigned *membership.Assigned) {
 	if assigned != nil {
 		l.noteAssignment(assigned)
 	}
+
 	switch {
 	case r.current == nil || !r.current.received:
 	case l.callback == nil:
@@ -128,6 +129,7 @@ func (l *Loop) beginUnannounced(previous int32) {
 func (l *Loop) noteAssignment(a *membership.Assigned) {
 	all := &l.rebalances
 	r := all.latest()
+
 	r.received = true
 	r.Joined = time.Since(r.Began)
 	r.MemberID = l.Status().MemberID
@@ -138,10 +140,12 @@ func (l *Loop) noteAssignment(a *membership.Assigned) {
 	r.Topics = a.Topics
 	r.Succession = l.Status().Succession
 	r.HasUserData = len(a.UserData) > 0
+
 	if all.plan != nil && all.plan.Group.Generation == a.Generation {
 		r.Plan = all.plan
 	}
 	all.plan = nil
+
 	l.parts.Planner.Assigned(a.Protocol, r.Plan)
 }
 
@@ -164,6 +168,7 @@ func (l *Loop) endRebalance() {
 			r.Removed = append(r.Removed, cb.Partitions...)
 		}
 	}
+
 	r.Expecting = all.expecting
 	l.opts.RebalanceEnded(r)
 	all.current, all.callbacks = nil, nil

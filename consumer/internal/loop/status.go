@@ -101,6 +101,7 @@ func (l *Loop) trackCoordinator(in membership.Input) {
 		_, named := r.Body.(wire.FindCoordinatorReply)
 		o.responded = o.responded || !named
 	}
+
 	switch lost := state == membership.Rediscovering; {
 	case lost && o.since.IsZero():
 		*o = outage{since: time.Now()}
@@ -111,6 +112,7 @@ func (l *Loop) trackCoordinator(in membership.Input) {
 		l.opts.CoordinatorFound(time.Since(o.since))
 		o.since = time.Time{}
 	}
+
 	l.updateHealth(state)
 }
 
@@ -179,6 +181,7 @@ func (l *Loop) updateHealth(state membership.State) {
 		grace := 2 * l.opts.RebalanceTimeout
 		l.opts.Problems.Set(l, grace, fmt.Errorf("%w within %v", errEndlessRebalance, grace))
 	}
+
 	l.health.Store(&health{state: state, joined: was.joined || stable, unavailable: !l.outage.since.IsZero()})
 }
 
@@ -201,6 +204,7 @@ func (l *Loop) Problems() (errs []error) {
 	case l.Status().Problem != nil:
 		errs = append(errs, fmt.Errorf("consumer: %w", l.Status().Problem))
 	}
+
 	return append(errs, slices.DeleteFunc(l.opts.Problems.Errors(), func(err error) bool {
 		// A rebalance delays commits, and a coordinator outage delays a
 		// rebalance.

@@ -143,6 +143,7 @@ func (l *Loop) stopWorkers(out *membership.Output) {
 	if len(out.Stop) == 0 {
 		return
 	}
+
 	revoked := map[strategy.TopicPartition]bool{}
 	for _, cb := range []*membership.Callback{out.Callback, l.callback} {
 		if cb != nil && cb.Kind == membership.Revoke && cb.ID != out.Cancel {
@@ -151,6 +152,7 @@ func (l *Loop) stopWorkers(out *membership.Output) {
 			}
 		}
 	}
+
 	for _, w := range l.parts.Table.WorkersOf(out.Stop) {
 		if revoked[w.At] {
 			w.Stop()
@@ -241,10 +243,12 @@ func (l *Loop) compute(c *membership.Compute) {
 	planner := l.parts.Planner
 	planner.Lead()
 	l.rebalances.planning(c)
+
 	go func() {
 		r := planner.Plan(l.opts.Shutdown.Callbacks, leader.Request{
 			Generation: c.Generation, Protocol: c.Protocol, Leader: c.Leader, Members: c.Members,
 		})
+
 		computed := membership.Computed{
 			Generation: c.Generation, Reissue: c.Reissue, Assignments: r.Assignments, Err: r.Err,
 			Withheld: r.Plan != nil && r.Plan.Assignment.Withholds(),
@@ -252,6 +256,7 @@ func (l *Loop) compute(c *membership.Compute) {
 		for _, t := range r.Topics {
 			computed.Topics = append(computed.Topics, membership.TopicCount{Topic: t.Name, Partitions: t.Partitions})
 		}
+
 		l.Post(func() {
 			l.rebalances.planned(c, r.Plan)
 			l.step(computed)
@@ -280,6 +285,7 @@ func (l *Loop) send(requests []membership.Request, status *membership.Status) {
 	}
 	id.Peers, id.PeerKey = p.Nudger.peers()
 	l.opts.BeforeSend(id)
+
 	for _, r := range requests {
 		p.Client.Send(r)
 		if _, joins := r.Body.(wire.Join); joins {

@@ -24,16 +24,19 @@ func (l *Loop) TopicsChanged(wait bool) {
 func (l *Loop) updateTopics() {
 	view := l.parts.Topics.View()
 	complete := l.withhold(&view)
+
 	known := make([]membership.TopicCount, len(view.Known))
 	for i, t := range view.Known {
 		known[i] = membership.TopicCount{Topic: t.Name, Partitions: t.Partitions, ID: t.ID}
 	}
+
 	var unstarted []membership.Unstarted
 	if !l.started || l.Status().Deferring {
 		for _, u := range l.parts.Starts.Unstarted() {
 			unstarted = append(unstarted, membership.Unstarted(u))
 		}
 	}
+
 	changed := l.started && !slices.Equal(view.Subscribed, l.subscribed)
 	l.subscribed = view.Subscribed
 	l.step(membership.Subscribe{
@@ -41,6 +44,7 @@ func (l *Loop) updateTopics() {
 		Created: view.Created, Regex: view.Regex, Unstarted: unstarted, Known: known,
 		Baselines: l.parts.Starts.Baselines(view.Selector, view.Subscribed),
 	})
+
 	if changed {
 		l.requestUserData(false)
 	}
@@ -72,8 +76,10 @@ func (l *Loop) withhold(view *topics.View) (complete bool) {
 		l.opts.Problems.Clear(withheldKey{})
 		return true
 	}
+
 	l.opts.Problems.Set(withheldKey{}, 0,
 		fmt.Errorf("consumer: waiting for the group's committed offsets of topic %s", unchecked[0]))
+
 	isUnchecked := func(name string) bool {
 		_, found := slices.BinarySearch(unchecked, name)
 		return found
