@@ -166,6 +166,7 @@ func (c *Cache) ask(ctx context.Context, to *transport.Conn, names []string, kee
 	for _, name := range names {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
+
 	response, err := transport.Do[*kmsg.MetadataResponse](ctx, to, request, c.timeout.Get())
 	switch {
 	case err != nil:
@@ -192,6 +193,7 @@ func Decode(response *kmsg.MetadataResponse, keep Filter) *Response {
 			r.Racks[b.NodeID] = *b.Rack
 		}
 	}
+
 	for _, m := range response.Topics {
 		r.Size += len(m.Partitions)
 		if m.Topic == nil || keep != nil && !keep(*m.Topic, m.IsInternal) {
