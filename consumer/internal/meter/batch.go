@@ -35,10 +35,12 @@ func (f *batchFit) needed(maxBatch int, waiting float64) float64 {
 	if waiting > 3*size { // larger batches have not caught up, so they are no cheaper
 		return 1
 	}
+
 	variance := f.nn/f.calls - size*size
 	if variance < 0.1 {
 		return 1
 	}
+
 	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
 	variable := min(1, max(0, perRecord*f.n/f.t))
 	if variable > 0.75 { // the fixed cost per call is so small that it may be noise

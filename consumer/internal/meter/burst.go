@@ -29,10 +29,12 @@ func (b *burst) update(dt float64, accounts []*Account, slots float64) {
 		waiting += a.last.waiting * cost
 		spent += a.last.spent
 	}
+
 	b.cleared = max(0, b.cleared+fall/slots)
 	if b.helped {
 		b.cleared = 0
 	}
+
 	b.peak.add(dt, b.cleared)
 	if max(waiting, spent) < caughtUp*slots {
 		b.cleared = 0

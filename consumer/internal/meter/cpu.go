@@ -29,11 +29,13 @@ func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
 	if c.quota > 0 {
 		processors = min(processors, c.quota)
 	}
+
 	full := c.used > 0 && busy >= saturated*processors
 	computing := calls <= 2*busy/min(1, processors)+0.1
 	c.limits = full && c.saturated || c.limits && (full || c.saturated || computing)
 	c.used = used
 	c.saturated = full
+
 	if c.limits {
 		return int(math.Ceil(processors))
 	}

@@ -45,6 +45,7 @@ func (h *history) add(amount, units float64) {
 	} else {
 		h.runs = append(h.runs, next)
 	}
+
 	h.added++
 	if h.added <= memory {
 		return
@@ -93,6 +94,7 @@ func (h *history) average(window int, variance func(mean float64) float64) ratio
 		if window < steadyWindow {
 			longer = min(longer, steadyWindow)
 		}
+
 		older := h.sum(window, longer)
 		both := newer
 		both.add(1, older.amount, older.units)

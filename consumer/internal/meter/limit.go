@@ -225,6 +225,7 @@ func (l *limit) scores() (scores []float64, sharing []bool) {
 		}
 		scores[c] = handicap * errors[0]
 	}
+
 	// Time-shared calls may end in any order, so they get the same penalty as
 	// unlimited concurrency.
 	for c, errors := range l.errors {

@@ -52,12 +52,14 @@ func (m *Meter) begin(s *Span, a *Account, parts []Part) {
 		began: now, callTime: m.callTime, shareTime: m.shareTime,
 		tied: m.running > 0 && now-newest.began < tie, others: m.running, endedBefore: m.limit.ended,
 	}
+
 	newest.next = s
 	m.head.previous = s
 	m.running++
 	if m.waiting == &m.head {
 		m.waiting = s
 	}
+
 	m.serve(now)
 }
 
@@ -89,6 +91,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	holder := m.waiting.previous
 	if !s.hasSlot && holder.hasSlot && !m.sharing {
 		// The call ended while it still counted as queued. Assume that it ran
@@ -99,6 +102,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 		s.served = from
 		m.chargeSlot(s, now)
 	}
+
 	m.charge(s, now)
 	a := s.account
 	a.tick.seconds += s.charged.Seconds()
@@ -106,6 +110,7 @@ func (m *Meter) End(s *Span, records int) time.Duration {
 	if m.opts.MaxBatch > 0 {
 		a.batches.add(records, s.charged)
 	}
+
 	took := now - s.began
 	m.limit.end(s, now, records, took.Seconds()/max(1e-9, m.callTime-s.callTime))
 	m.remove(s, now)
@@ -118,8 +123,10 @@ func (m *Meter) EndPoll(s *Span, processed bool) {
 	now := m.now()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	m.charge(s, now)
 	s.divide(func(a *Account, seconds float64) { a.tick.seconds += seconds })
+
 	records := 0
 	for _, part := range s.parts {
 		if processed {
@@ -129,6 +136,7 @@ func (m *Meter) EndPoll(s *Span, processed bool) {
 			part.Account.tick.failures += float64(part.Records)
 		}
 	}
+
 	m.polls.add(records, s.charged)
 	m.remove(s, now)
 }
@@ -151,6 +159,7 @@ func (m *Meter) remove(s *Span, now time.Duration) {
 	} else if m.waiting == s {
 		m.waiting = s.next
 	}
+
 	s.previous.next = s.next
 	s.next.previous = s.previous
 	*s = Span{}
@@ -162,6 +171,7 @@ func (m *Meter) charge(s *Span, now time.Duration) {
 	if s.account != nil {
 		s.account.tick.inFlight += max(0, now-max(s.began, m.updated)).Seconds()
 	}
+
 	m.advance(now)
 	if m.sharing {
 		s.served = now - time.Duration((m.shareTime-s.shareTime)*float64(time.Second))
@@ -189,6 +199,7 @@ func (s *Span) divide(add func(a *Account, seconds float64)) {
 	if s.account != nil {
 		add(s.account, s.charged.Seconds())
 	}
+
 	total := 0.0
 	for _, part := range s.parts {
 		total += float64(part.Records) * part.Account.expected
@@ -207,6 +218,7 @@ func (m *Meter) setServes(slots int, now time.Duration) {
 		s.divide(func(a *Account, seconds float64) { a.tick.spent += seconds })
 		s.hasSlot = false
 	}
+
 	m.advance(now)
 	m.serves = slots
 	m.sharing = m.limit.sharing

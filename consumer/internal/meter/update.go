@@ -70,6 +70,7 @@ func (m *Meter) Update(readings []Reading) []Result {
 		r.Account.update(dt, r.End)
 		r.Account.updateWaiting(dt, r, r.Account.due > last, full)
 	}
+
 	m.updateCalls(dt, accounts)
 	m.updateCosts(accounts)
 	m.burst.update(dt, accounts, float64(m.slots))
@@ -111,6 +112,7 @@ func (m *Meter) updateCosts(accounts []*Account) {
 		mean.add(1, a.cost.amount, a.cost.units)
 		waiting += a.last.waiting
 	}
+
 	for _, a := range accounts {
 		a.needed = a.batches.needed(m.opts.MaxBatch, a.last.waiting)
 		if m.opts.MaxSlots > 0 {
@@ -133,12 +135,14 @@ func (m *Meter) results(dt float64, readings []Reading, delay float64) []Result 
 		member.Throughput = m.finished.value()
 	}
 	member.Failing = m.failures.amount > max(0.5, failing*m.finished.amount)
+
 	settling := false
 	for _, r := range readings {
 		cold := r.Account.settle()
 		settling = settling || cold
 		member.Failing = member.Failing || r.Unreadable || r.Account.isHeldUp()
 	}
+
 	results := make([]Result, len(readings))
 	for i, r := range readings {
 		results[i] = m.result(dt, r, member)
