@@ -83,6 +83,7 @@ func (s *Schedule) takeAll(now time.Time, c Commit) bool {
 		s.unanswered = c.Unanswered
 		s.repairsUntil = now.Add(repairTime)
 	}
+
 	interval := renewInterval
 	switch {
 	case now.Before(s.repairsUntil):
@@ -90,6 +91,7 @@ func (s *Schedule) takeAll(now time.Time, c Commit) bool {
 	case c.OnlyRepairs:
 		return false
 	}
+
 	if c.Last {
 		return true
 	}
