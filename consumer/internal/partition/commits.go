@@ -80,6 +80,7 @@ func (t *Table) Admit(
 ) (list []Commit, refused map[strategy.TopicPartition]error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	refused = map[strategy.TopicPartition]error{}
 	for p, asked := range offsets {
 		o, err := t.checkLocked(p, asked)
@@ -90,6 +91,7 @@ func (t *Table) Admit(
 			refused[p] = err
 			continue
 		}
+
 		c := Commit{Offset: o, Rewind: t.takeRewind(p)}
 		if w := t.unordered[p]; w != nil {
 			c.Metadata = t.withFinished(w, o)
@@ -103,6 +105,7 @@ func (t *Table) Admit(
 		}
 		list = append(list, c)
 	}
+
 	slices.SortFunc(list, func(a, b Commit) int { return a.Compare(b.TopicPartition) })
 	return list, refused
 }
@@ -130,6 +133,7 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 		if !ok {
 			continue
 		}
+
 		c := Commit{Offset: o, Rewind: t.takeRewind(w.At), Worker: w}
 		if e := t.entries[w.At]; w.parallel != nil && e != nil && e.owned {
 			var complete bool
@@ -144,6 +148,7 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 			changed := c.Metadata != w.autoMetadata || last && c.Metadata != w.autoStored
 			c.Amend = (changed || w.AutoCommitted == NoOffset) && o.Offset+1 == e.commits.requested
 		}
+
 		if c.Rewind || c.Amend || last || o.Offset != w.AutoCommitted {
 			w.AutoCommitted, w.autoMetadata = o.Offset, c.Metadata
 			list = append(list, c)
@@ -178,12 +183,14 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 	if ok && c.Offset.Offset >= 0 {
 		t.opts.Starts.Committed(c.Offset)
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[c.TopicPartition]
 	if e == nil {
 		return
 	}
+
 	if e.owned {
 		whileOwned()
 		if ok {
@@ -191,9 +198,11 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 			e.known.store(c)
 		}
 	}
+
 	if ok && c.Worker != nil {
 		c.Worker.autoStored = c.Metadata
 	}
+
 	if !ok {
 		e.rewind = e.rewind || c.Rewind // let the next commit lower the offset instead
 		if c.Worker != nil && c.Worker.AutoCommitted == c.Offset.Offset {

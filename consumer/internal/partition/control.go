@@ -58,6 +58,7 @@ func (p *Partition) Pause(paused bool) {
 	p.paused = paused
 	p.interrupted.Store(paused || p.target != nil)
 	p.mu.Unlock()
+
 	p.changed.Notify()
 	p.Dispatcher.Changed()
 }

@@ -21,6 +21,7 @@ func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	if b.Len() >= records {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(p.Reading, maxWait)
 	defer cancel()
 	for b.Len() < records && !p.Limit.endsBy(b.Next) && f.Extend(ctx, b) {

@@ -157,6 +157,7 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 	if c.Metadata == "" || c.Worker.parallel == nil {
 		return false
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if finished.Application(c.Metadata) != c.Metadata {
@@ -164,6 +165,7 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 	} else if e := t.entries[c.TopicPartition]; e != nil {
 		e.commits.metadata = "" // the broker's limit was lowered after this metadata was stored
 	}
+
 	t.opts.Log.Warn("commit metadata exceeds the broker's offset.metadata.max.bytes; retrying with less",
 		"partition", Name(c.TopicPartition), "bytes", len(c.Metadata))
 	return true

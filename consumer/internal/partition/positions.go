@@ -170,9 +170,11 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 			at.floor = NoOffset
 			at.stored.Offset = NoOffset
 		}
+
 		if b.Len() == 0 {
 			at.through = b.Next
 		}
+
 		list := slices.DeleteFunc(at.spans, func(e epochSpan) bool { return e.end >= b.Next })
 		if n := len(list); n > 0 && list[n-1].epoch == b.LeaderEpoch {
 			list = list[:n-1]
@@ -230,6 +232,7 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	o := wire.Offset{
 		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: s.topicID(p),
 	}
+
 	if offset < 0 && s.ExactCommits {
 		o.Offset = max(offset, sarama.OffsetOldest)
 		return o, nil
@@ -237,6 +240,7 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	if offset < 0 {
 		return o, fmt.Errorf("offset %d is negative", offset)
 	}
+
 	err := callbacks.ErrNotOwned
 	s.with(p, func(at *position) {
 		switch {
@@ -252,6 +256,7 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 			o.LeaderEpoch = at.epochBefore(o.Offset)
 		}
 	})
+
 	o.LeaderEpoch = s.epochToCommit(p, o.LeaderEpoch)
 	return o, err
 }

@@ -49,11 +49,13 @@ func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 			added = append(added, p)
 		}
 	}
+
 	for p := range before {
 		if _, keep := slices.BinarySearchFunc(assigning, p, strategy.TopicPartition.Compare); !keep {
 			f.dropLocked(p)
 		}
 	}
+
 	if len(added) > 0 {
 		f.opts.Shutdown.Workers.Go(func() { f.open(added) })
 	}
@@ -75,6 +77,7 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 		f.opts.Log.Debug("prefetching failed", "error", err)
 		return
 	}
+
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range parts {
@@ -103,6 +106,7 @@ func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, lead
 	if !ok {
 		return nil
 	}
+
 	delete(f.fetches, p)
 	fits := start == got.start && leaderEpoch == got.leaderEpoch ||
 		start.From == callbacks.FromOffset && got.Covers(fetch.Position{Offset: start.Offset, Epoch: leaderEpoch})

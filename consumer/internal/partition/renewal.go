@@ -69,6 +69,7 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 		if e == nil {
 			continue
 		}
+
 		o := t.knownLocked(w)
 		renewal := offsetrule.Renewal{
 			Offset:    o.Offset,

@@ -19,6 +19,7 @@ func (w *Worker) awaitStart() bool {
 	if why == nil {
 		return true
 	}
+
 	opts.Trouble(w.At, *why)
 	w.table.retries.add(w)
 	for waiting := true; waiting && !w.Repositioned(); {
@@ -40,6 +41,7 @@ func (w *Worker) awaitStart() bool {
 			return false
 		}
 	}
+
 	w.refusal.Store(nil)
 	opts.Trouble(w.At, nil)
 	return true
@@ -84,11 +86,13 @@ func (r *offsetRetries) run() {
 		if len(workers) == 0 {
 			return
 		}
+
 		pending, err := r.retry(ctx, workers)
 		if err != nil && ctx.Err() == nil {
 			r.opts.Fail(fmt.Errorf("consumer: fetching committed offsets: %w", err))
 			return
 		}
+
 		interval = r.opts.RetryInterval
 		if pending {
 			interval = soon
@@ -120,6 +124,7 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending b
 	if err != nil {
 		return false, err
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, w := range workers {

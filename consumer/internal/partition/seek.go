@@ -41,6 +41,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	case by != nil && by.Epoch != e.epoch:
 		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
 	}
+
 	w, epoch := e.worker, e.epoch
 	later := func() {
 		t.mu.Lock()
@@ -49,6 +50,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 			t.reposition(p, e, to)
 		}
 	}
+
 	absorbed := false
 	if w != nil && w.parallel != nil {
 		absorbed, finish = w.parallel.Absorb(to, by, later)
@@ -176,13 +178,16 @@ func (w *Worker) followSeek() error {
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
+
 	w.logStart.Store(w.knownLogStart())
 	w.drain()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	to := *w.target
 	w.target = nil
 	w.interrupted.Store(w.paused)
+
 	w.start = Start{Start: to}
 	w.position, w.skip = NoOffset, 0
 	w.reset(NoOffset)
@@ -190,6 +195,7 @@ func (w *Worker) followSeek() error {
 		w.Progress.Advance(to.Offset)
 	}
 	w.SeekEpoch.Store(w.targetEpoch)
+
 	// The old fetch may have detected a log truncation that the worker has not
 	// seen yet. Keep the seek target's leader epoch, so that the new fetch
 	// detects the truncation again.

@@ -30,6 +30,7 @@ func (w *Worker) latestSeekLocked() offsetrule.Seek {
 		s.To, s.Pending = *w.target, true
 		return s
 	}
+
 	s.Began, s.Processed = w.began(), w.processedLocked()
 	s.Unreadable = w.readFailed.Load()
 	if f := w.Fetch.Load(); f != nil {
@@ -182,6 +183,7 @@ func (t *Table) needsLookupLocked(w *Worker) bool {
 		_, _, due := w.due()
 		return e.rewind && !due
 	}
+
 	// A transaction takes such a seek only if it leads back.
 	s := w.latestSeek()
 	unknown := s.To.From != callbacks.FromOffset && w.soughtOffset() == NoOffset
@@ -198,16 +200,19 @@ func (w *Worker) resolveSeek(ctx context.Context, giveUp func(error) bool) error
 	if pending == nil && !w.Stopped() {
 		return nil
 	}
+
 	_, to := w.CurrentFetch()
 	f, err := w.table.opts.Fetcher.Open(w.At, to, NoOffset)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+
 	wait.Until(ctx, func() bool {
 		_, known := f.Start()
 		return known || w.Target() != pending || giveUp(f.State().Err)
 	})
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch first, known := f.Start(); {

@@ -71,6 +71,7 @@ func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start
 	if len(ranges) == 0 || ranges[len(ranges)-1].To != set.Offset {
 		return false
 	}
+
 	o.Log.Warn("OnAssign set a start past unfinished records; resuming at the committed offset",
 		"partition", Name(p), "start", set.Offset, "committed", committed.Offset,
 		"fix", "with Workers, save Revocation.Positions")

@@ -50,6 +50,7 @@ func (o *Options) fetchOffsets(
 		}
 		err = nil
 	}
+
 	pending := map[strategy.TopicPartition]error{}
 	for p, why := range refused {
 		if groupclient.IsPending(why) {
@@ -57,6 +58,7 @@ func (o *Options) fetchOffsets(
 			delete(refused, p)
 		}
 	}
+
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
 	offsets.hasEpoch = map[strategy.TopicPartition]bool{}

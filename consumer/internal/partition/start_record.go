@@ -119,6 +119,7 @@ func (w *Worker) commitStart() {
 	if !w.start.first || !tracker.StoresOverrides() {
 		return
 	}
+
 	f := w.Fetch.Load()
 	wait.Until(w.Reading, func() bool {
 		_, known := f.Start()
@@ -126,10 +127,12 @@ func (w *Worker) commitStart() {
 		_, failed := errors.AsType[*fetch.PartitionError](err)
 		return known || failed || isClosed(err) || w.Repositioned()
 	})
+
 	first, known := f.Start()
 	if !known {
 		return
 	}
+
 	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
 	if o.Offset == first.Offset {
 		o.LeaderEpoch = first.Epoch
@@ -142,6 +145,7 @@ func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
 	if w.reviewed {
 		return
 	}
+
 	opts := &w.table.opts
 	w.reviewed = b.Len() > 0 || !w.start.byDefault
 	switch {

@@ -152,6 +152,7 @@ func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicP
 		t.workers = nil
 		t.prune(p)
 	}
+
 	t.prefetcher.drop(parts)
 	return owned
 }
@@ -281,6 +282,7 @@ func (t *Table) Abandon(w *Worker, abandoned, returned func()) {
 	defer t.mu.Unlock()
 	t.entry(w.At).abandoned = w
 	abandoned()
+
 	go func() {
 		<-w.done
 		t.mu.Lock()
@@ -300,6 +302,7 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	if paused {
 		op = "pause"
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	var errs []error
@@ -311,6 +314,7 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	if len(errs) > 0 {
 		return errors.Join(errs...)
 	}
+
 	for _, p := range parts {
 		e := t.entries[p]
 		e.paused = paused
@@ -345,6 +349,7 @@ func (t *Table) KeepPositions(parts []strategy.TopicPartition) (drop func()) {
 			t.revoked[p] = e.position()
 		}
 	}
+
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()

@@ -59,6 +59,7 @@ func (d *Watchdog) Run(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
+
 		now := time.Now()
 		var suspended time.Duration
 		if gap := now.Sub(last); gap > 2*interval {
@@ -66,6 +67,7 @@ func (d *Watchdog) Run(ctx context.Context) {
 		}
 		d.check(now, suspended)
 		last = now
+
 		if d.AfterCheck != nil {
 			d.AfterCheck()
 		}
@@ -79,6 +81,7 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 	if suspended > 0 {
 		d.resumed = now
 	}
+
 	seen := make(map[*Partition]*observation, len(parts))
 	for _, p := range parts {
 		o := d.seen[p]
@@ -88,6 +91,7 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 			o.callSince, o.healthySince = o.callSince.Add(suspended), o.healthySince.Add(suspended)
 		}
 		seen[p] = o
+
 		call := p.Dispatcher.Oldest()
 		d.mu.Lock()
 		d.checkCall(now, p, o, call)
@@ -97,6 +101,7 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 			parallel.Check()
 		}
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.seen = seen
@@ -179,6 +184,7 @@ func (d *Watchdog) Problems() (stuck []strategy.TopicPartition, stalled []error)
 			silent = append(silent, p.At)
 		}
 	}
+
 	slices.SortFunc(stuck, strategy.TopicPartition.Compare)
 	slices.SortFunc(silent, strategy.TopicPartition.Compare)
 	for _, p := range silent {

@@ -75,6 +75,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 		table: t, start: start, position: NoOffset, AutoCommitted: NoOffset,
 		done: make(chan struct{}), resolved: make(chan resolvedStart, 1),
 	}
+
 	var handlers context.Context
 	handlers, w.cancel = context.WithCancelCause(t.opts.Shutdown.Handlers)
 	w.Init(handlers, t.opts.Shutdown.Handlers, at, t.opts.Positions)
@@ -82,6 +83,7 @@ func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	if start.Resumed {
 		w.Committed.Store(start.Offset)
 	}
+
 	w.Account = t.opts.Meter.NewAccount()
 	w.Dispatcher = t.opts.NewDispatcher(w)
 	w.parallel, _ = w.Dispatcher.(ParallelDispatcher)
@@ -205,6 +207,7 @@ func (w *Worker) begin() error {
 	if w.start.From == callbacks.FromCommitted { // Seek was called while the committed offset was unknown
 		return w.followSeek()
 	}
+
 	f := w.table.prefetcher.take(w.At, w.start.Start, w.leaderEpochAt(w.start.Start))
 	if f == nil {
 		return w.open(w.start.Start)
@@ -257,6 +260,7 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 			}
 			continue
 		}
+
 		if !b.Rewind {
 			w.Positions.Read(w.At, b)
 			w.reviewStart(f, b)
@@ -264,6 +268,7 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 			w.Stop()
 			break
 		}
+
 		if !w.onlyConfirmsStart(f, b) {
 			w.position = b.Next
 			return b, nil
@@ -323,6 +328,7 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 		o, ok = w.Positions.Gap(w.At)
 		return o, set, ok && w.target == nil
 	}
+
 	next := w.processedLocked()
 	if next == NoOffset && w.target == nil && !w.start.Resumed {
 		next = w.began()
