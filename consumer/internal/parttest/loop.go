@@ -50,6 +50,7 @@ func (l *Loop) SendCommit(offsets []wire.Offset, options wire.CommitOptions, don
 	for _, o := range offsets {
 		l.Journal.Notef("%s %d@%d", verb, o.Partition, o.Offset)
 	}
+
 	if l.Holds {
 		l.waiting = append(l.waiting, done)
 	} else {

@@ -67,11 +67,13 @@ func Run(t *testing.T, test func(*Rig)) {
 		r.Cluster.CreateTopic(Topic, 2)
 		r.Cluster.Produce(At(0), 10)
 		r.Cluster.Produce(At(1), 10)
+
 		r.connect()
 		defer r.Metadata.Close()
 		defer r.Client.Close()
 		defer r.Fetcher.Close()
 		defer r.Shutdown.Release()
+
 		test(r)
 	})
 }
@@ -85,6 +87,7 @@ func (r *Rig) connect() {
 		Sarama: r.Sarama, Brokers: brokers, Group: Group, Logger: r.Log, Request: r.Sarama.Net.ReadTimeout,
 		TopicID: r.Metadata.ID, UnknownID: r.Metadata.RefreshSoon,
 	}, func(groupclient.Delivery) {})
+
 	var err error
 	r.Fetcher, err = fetch.New(fetch.Config{
 		Sarama: r.Sarama, Brokers: brokers, Metadata: r.Metadata.Responses(), TopicID: r.Metadata.ID, Logger: r.Log,
@@ -114,6 +117,7 @@ func (r *Rig) TableOptions() partition.Options {
 		Refreshed: func(context.Context) {},
 	})
 	r.Is(watcher.Start(r.T.Context()), nil)
+
 	return partition.Options{
 		Group: Group, RetryInterval: time.Second, Fetcher: r.Fetcher, Client: r.Client, Topics: watcher,
 		Starts:    starts.New(starts.Options{Start: callbacks.Start{From: callbacks.FromEarliest}}),
@@ -139,6 +143,7 @@ func (d dispatcher) Dispatch(b *fetch.Batch) bool {
 	if d.p.Limit != nil && d.p.Limit.Passed(&record, b) {
 		return true
 	}
+
 	d.p.Delivering(b, record.Offset)
 	d.p.Progress.Begin(record.Offset)
 	defer d.p.Progress.Idle()
