@@ -54,6 +54,7 @@ func (c *Call) Acknowledge(err error) bool {
 	if c.task == nil || c.err != nil { // the call has ended, or the handler failed
 		return true
 	}
+
 	c.err = err
 	switch {
 	case !c.returned: // c.run will end the call when the handler returns
@@ -63,6 +64,7 @@ func (c *Call) Acknowledge(err error) bool {
 	default:
 		c.conclude(Finish, 0)
 	}
+
 	q.pool.wake()
 	return true
 }
@@ -81,6 +83,7 @@ func (c *Call) run() {
 			return
 		}
 	}
+
 	verdict, delay := Finish, time.Duration(0)
 	if err := c.err; err != nil {
 		repeated, skipped := c.repeat, c.task.skipped

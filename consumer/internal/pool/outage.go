@@ -45,6 +45,7 @@ func (q *Queue) noteFailure(t *task) {
 	if q.suspended || q.failures < ownFailures || max(q.failures, o.failures) < outageFailures {
 		return
 	}
+
 	q.suspended, o.suspended = true, append(o.suspended, q)
 	if len(o.suspended) == 1 {
 		q.reportProbing(true)
@@ -60,12 +61,14 @@ func (q *Queue) noteSuccess() {
 	if !q.suspended {
 		return
 	}
+
 	for _, other := range o.suspended {
 		other.suspended, other.failures = false, 0
 	}
 	if o.timer != nil {
 		o.timer.Stop()
 	}
+
 	*o = outage{}
 	q.reportProbing(false)
 }
@@ -119,6 +122,7 @@ func (q *Queue) takeProbe() *task {
 	if p.outage.probes == 0 {
 		p.scheduleProbes()
 	}
+
 	q.probeUntried = !q.probeUntried
 	if q.probeUntried {
 		untried := 0

@@ -54,6 +54,7 @@ func (p *Pool) NewQueue(opts Options) *Queue {
 	q.clear()
 	p.queues++
 	p.unserved++
+
 	context.AfterFunc(opts.Handlers, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -64,6 +65,7 @@ func (p *Pool) NewQueue(opts Options) *Queue {
 		if q.suspended {
 			q.noteSuccess()
 		}
+
 		p.queues--
 		if p.queues == 0 {
 			p.sleeping = 0
@@ -82,6 +84,7 @@ func (p *Pool) choose() (best *Queue) {
 	if p.running == p.size {
 		return nil
 	}
+
 	for e := p.turns.Front(); e != nil; {
 		q := e.Value.(*Queue)
 		e = e.Next()
@@ -96,6 +99,7 @@ func (p *Pool) choose() (best *Queue) {
 			best = q
 		}
 	}
+
 	if p.size-p.running <= min(p.reserve, p.unserved) {
 		return nil
 	}
@@ -129,9 +133,11 @@ func (p *Pool) work() {
 			p.turns.MoveToBack(q.turn)
 			p.runNext(q, self, &turn)
 		}
+
 		if p.queues == 0 {
 			return
 		}
+
 		turn.Reset()
 		p.sleeping++
 		p.idle.Wait()
@@ -147,6 +153,7 @@ func (p *Pool) runNext(q *Queue, goroutine string, turn *process.Turn) {
 	c.turn = turn
 	p.occupy(q, 1)
 	p.wake()
+
 	defer func() {
 		c.goroutine = ""
 		p.returned++
@@ -157,6 +164,7 @@ func (p *Pool) runNext(q *Queue, goroutine string, turn *process.Turn) {
 			p.wake()
 		}
 	}()
+
 	c.run()
 	returned = true
 }

@@ -133,6 +133,7 @@ func (q *Queue) clear() {
 	for e := q.tasks.Front(); e != nil; e = e.Next() {
 		taskOf(e).stopTimer()
 	}
+
 	delete(q.pool.starved, q)
 	q.pool.free(q.memory())
 	q.tasks.Init()
@@ -161,6 +162,7 @@ func (q *Queue) Add(r Record) {
 	t.element, q.end = q.tasks.PushBack(t), r.Offset+1
 	q.bytes += r.Bytes
 	q.pool.bytes += r.Bytes + recordOverhead
+
 	if r.Key != nil {
 		before := q.last[string(r.Key)]
 		q.last[string(r.Key)] = t
@@ -169,6 +171,7 @@ func (q *Queue) Add(r Record) {
 			return
 		}
 	}
+
 	q.makeReady(t)
 	q.pool.wake()
 }
@@ -207,6 +210,7 @@ func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 			}
 		})
 	}
+
 	unacknowledged = q.inFlight.Len() - len(q.rejected)
 	q.clear()
 	return unacknowledged
@@ -232,12 +236,14 @@ func (q *Queue) take() (c *Call) {
 		c, q.rejected = q.rejected[0], q.rejected[1:]
 		return c
 	}
+
 	c = &Call{queue: q, began: time.Now()}
 	if q.suspended {
 		c.task = q.takeProbe()
 	} else {
 		c.task = heap.Pop(&q.ready).(*task)
 	}
+
 	c.task.called = true
 	c.task.call, c.element = c, q.inFlight.PushBack(c)
 	q.highest = max(q.highest, c.task.Offset)
@@ -274,6 +280,7 @@ func (q *Queue) release(t *task) {
 			break
 		}
 	}
+
 	q.seekIfDue()
 	q.changed.Notify()
 }

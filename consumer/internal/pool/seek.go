@@ -139,6 +139,7 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 	if t == nil || t.overruled {
 		return SeekResult{Ignored: true}
 	}
+
 	own := t.Offset
 	// A skipped record has left the queue, and must be fetched again.
 	refetch := t.skipped && s.Offset == own || q.jumpedOver(own, s.Offset)
@@ -152,6 +153,7 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 		q.noteJump(jump{own, s.Offset})
 		return SeekResult{Skipped: q.skip(own, s.Offset)}
 	}
+
 	t.repeat() // keep the record unfinished, in case the partition moves before the seek is applied
 	q.barrier, q.later = own, nil
 	if q.firstUnfinished() >= own {
@@ -200,6 +202,7 @@ func (q *Queue) skip(from, to int64) (n int) {
 		q.barrier, q.later = noBarrier, nil
 		q.enlist()
 	}
+
 	var free []*task
 	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {
 		t := taskOf(e)
@@ -215,6 +218,7 @@ func (q *Queue) skip(from, to int64) (n int) {
 			free = append(free, t)
 		}
 	}
+
 	q.ready = slices.DeleteFunc(q.ready, func(t *task) bool { return t.skipped })
 	heap.Init(&q.ready)
 	for _, t := range free {
@@ -233,6 +237,7 @@ func (c *Call) expire(after time.Duration) {
 		return
 	}
 	c.expiresAt = at
+
 	c.expiry = time.AfterFunc(after, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
