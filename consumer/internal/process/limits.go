@@ -49,6 +49,7 @@ func (c Cgroup) memoryLimit() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit > 0 { // a negative argument only reads
 		lowest = limit
 	}
+
 	for _, name := range []string{"memory.max", "memory/memory.limit_in_bytes"} {
 		var limit int64
 		found := c.scan(name, &limit)

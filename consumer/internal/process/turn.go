@@ -66,16 +66,19 @@ func (t *Turn) readClock() {
 		t.grant(shortestTurn)
 		return
 	}
+
 	took := time.Since(t.readAt)
 	if t.stride == 1 && took >= timeSlice { // the call has blocked, or Go preempts it anyway
 		t.Resume()
 		return
 	}
+
 	t.left -= max(0, took-time.Duration(t.records)*freeTime)
 	if t.left <= 0 {
 		t.yield()
 		return
 	}
+
 	fitting := t.left * time.Duration(t.records) / max(1, took)
 	t.stride = int(max(1, min(fitting, time.Duration(4*t.stride), maxStride)))
 	t.readAt = t.readAt.Add(took)
