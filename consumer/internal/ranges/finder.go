@@ -228,6 +228,7 @@ func (f *finder) committed(
 	if len(parts) == 0 {
 		return nil, nil, nil
 	}
+
 	found, err = f.opts.Client.CommittedWithin(ctx, parts, 0)
 	held, _ = groupclient.SplitRefusal(err)
 	if len(held) > 0 && !slices.ContainsFunc(parts, func(p strategy.TopicPartition) bool {
@@ -235,6 +236,7 @@ func (f *finder) committed(
 	}) {
 		return found, held, nil
 	}
+
 	if err != nil && ctx.Err() == nil {
 		if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 			err = fmt.Errorf("%w (%w)", groupclient.ErrUnauthorized, err)
@@ -411,6 +413,7 @@ func (l *lookup) offsets(ctx context.Context, level sarama.IsolationLevel, q que
 	if len(asked) == 0 {
 		return nil
 	}
+
 	found := make(map[*incarnation]int64, len(asked))
 	responses, err := transport.ListOffsetsAt(ctx, l.asker, l.addr, queries, level == sarama.ReadCommitted, l.timeout())
 	for i, inc := range asked {

@@ -89,6 +89,7 @@ func (r *reader) reincarnate() *incarnation {
 	was := r.incarnation
 	r.incarnation = next
 	r.mu.Unlock()
+
 	was.replaced.Store(true)
 	was.wake()
 	return next
@@ -125,6 +126,7 @@ func (r *reader) run() {
 			f.Close()
 		}
 	}()
+
 	for r.Reading.Err() == nil {
 		inc := r.current()
 		ctx, _ := inc.waitContext()
@@ -133,10 +135,12 @@ func (r *reader) run() {
 		case <-ctx.Done():
 			continue
 		}
+
 		r.read(inc)
 		if !inc.replaced.Load() || r.set.opts.Reading.Err() != nil || !r.set.opts.Deleted(&r.Partition) {
 			return
 		}
+
 		f := r.Fetch.Swap(nil)
 		if f != nil {
 			f.Close()
@@ -216,6 +220,7 @@ func (r *reader) begin(inc *incarnation) {
 	if b.end == none && r.end.Kind == AtTime {
 		r.Limit.Time = max(0, r.end.Time.UnixMilli())
 	}
+
 	if inc.recreated && r.set.opts.ManualCommits && r.Committed.Load() != none {
 		// A late commit for the deleted topic may have been stored for the
 		// recreated topic.
@@ -240,6 +245,7 @@ func (r *reader) atEnd(inc *incarnation) bool {
 	if r.Limit.Offset == none {
 		r.Limit.Offset = inc.lateEnd.Load()
 	}
+
 	switch end := r.Limit.Offset; {
 	case r.Limit.Reached != none:
 		return true
@@ -328,6 +334,7 @@ func (r *reader) noteTruncation(wanted, from int64, err error) {
 	if r.end.Kind == Never || !inc.isResolved() || inc.bounds.leaderEpoch != none && wanted == inc.bounds.begin {
 		return
 	}
+
 	if end := r.progress().Last; end == none || from < end {
 		r.StopDelivery()
 		err = r.set.opts.ReadError(r.At, &fetch.PartitionError{Offset: wanted, Err: err})
@@ -377,10 +384,12 @@ func (r *reader) progress() Progress {
 	p := Progress{First: none, Last: none, Done: r.done.Load()}
 	p.Stats = partition.Stats{Partition: r.At, Position: r.Progress.Committable(), Committed: r.Committed.Load(),
 		End: none}
+
 	r.mu.Lock()
 	inc := r.incarnation
 	p.Err = r.trouble
 	r.mu.Unlock()
+
 	if inc.isResolved() {
 		p.First = inc.bounds.begin
 		p.Last = inc.bounds.end
@@ -389,6 +398,7 @@ func (r *reader) progress() Progress {
 			p.Last = late
 		}
 	}
+
 	if f := r.Fetch.Load(); f != nil {
 		s := f.State()
 		p.End = max(p.End, s.End)

@@ -120,6 +120,7 @@ func New(opts Options) *Set {
 		lacking: map[string]int{}, readers: map[strategy.TopicPartition]*reader{},
 	}
 	s.finder, s.resumer = newFinder(&s.opts), newFinder(&s.opts)
+
 	for i := range opts.Ranges {
 		r := &opts.Ranges[i]
 		if r.Partitions == nil {
@@ -296,10 +297,12 @@ func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
 	if s.readers[p] != nil {
 		return
 	}
+
 	from := of.From
 	if added || from.From == callbacks.FromCommitted && s.opts.Client == nil {
 		from = callbacks.Start{From: callbacks.FromEarliest}
 	}
+
 	r := newReader(s, p, from, of.End)
 	s.readers[p] = r
 	s.unfinished++
@@ -314,6 +317,7 @@ func (s *Set) launch(r *reader) {
 		if s.commits != nil {
 			s.commits.Forget(r.At)
 		}
+
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.unfinished--

@@ -31,15 +31,18 @@ func (s *Set) Exists(topic string, partitions int32, change topics.Change) (comp
 		s.opts.Found(topic, partitions)
 	case topics.Unchanged:
 	}
+
 	s.expand(topic, partitions)
 	lacking := s.wantedBeyond(topic, partitions)
 	if change != topics.Unchanged {
 		s.dropBeyond(topic, partitions, lacking)
 	}
+
 	if len(lacking) == 0 {
 		delete(s.lacking, topic)
 		return true
 	}
+
 	// Fail only on the second response, because a single broker's metadata may
 	// be stale.
 	s.lacking[topic]++
@@ -151,6 +154,7 @@ func (s *Set) lackingError(topic string, partitions int32, lacking []int32) erro
 		why := fmt.Errorf("%w; the topic has partitions 0 to %d", ErrNoPartition, partitions-1)
 		errs = append(errs, s.opts.RangeError(topic, p, why))
 	}
+
 	switch more := len(lacking) - len(errs); {
 	case more > 0:
 		errs = append(errs, fmt.Errorf("reading %s: %d more partitions do not exist", topic, more))
