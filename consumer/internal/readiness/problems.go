@@ -43,6 +43,7 @@ func (p *Problems) set(key any, grace time.Duration, err error) {
 	if !ok {
 		is.from = time.Now().Add(grace)
 	}
+
 	if p.all == nil {
 		p.all = map[any]problem{}
 	}
@@ -101,6 +102,7 @@ func (p *Problems) Pause(key any) {
 		delete(p.all, key)
 		return
 	}
+
 	is.paused = true
 	p.all[key] = is
 	if _, kept := p.all[pauseKey{}]; !kept {
@@ -149,12 +151,14 @@ func (p *Problems) Errors() (errs []error) {
 	p.dropPaused()
 	all := maps.Clone(p.all) // work on a copy without the lock, because Error methods may be application code
 	p.mu.Unlock()
+
 	byText := map[string]any{}
 	for key, is := range all {
 		if !time.Now().Before(is.from) {
 			byText[is.err.Error()] = key
 		}
 	}
+
 	listed := map[reflect.Type]int{}
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		key := byText[text]
@@ -164,6 +168,7 @@ func (p *Problems) Errors() (errs []error) {
 			errs = append(errs, shorten(text, all[key].err))
 		}
 	}
+
 	if omitted := len(byText) - len(errs); omitted > 0 {
 		errs = append(errs, fmt.Errorf("consumer: and %d more problems of these kinds", omitted))
 	}
