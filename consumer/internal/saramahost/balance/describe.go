@@ -25,6 +25,7 @@ func (s *Strategy) instanceIDs() map[string]string {
 	if s.Client == nil || s.Group == "" {
 		return nil
 	}
+
 	ids, done := map[string]string{}, make(chan error, 1)
 	go func() { done <- s.lookUpInstances(ids) }() // Sarama's calls cannot be cancelled
 	var err error

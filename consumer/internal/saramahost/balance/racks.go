@@ -20,6 +20,7 @@ func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) []strategy.T
 	if s.Client == nil || len(topics) == 0 {
 		return topics
 	}
+
 	const failed = "looking up the racks of partitions failed"
 	done := make(chan []strategy.Topic, 1)
 	go func() { // Sarama's calls cannot be cancelled
@@ -29,6 +30,7 @@ func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) []strategy.T
 		}
 		done <- found
 	}()
+
 	select {
 	case found := <-done:
 		return found

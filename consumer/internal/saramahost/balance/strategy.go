@@ -119,6 +119,7 @@ func (s *Strategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata)
 		if m.RackID != nil {
 			said.Rack = *m.RackID
 		}
+
 		member, err := adapter.JoinMember(id, instances[id], said)
 		if err != nil {
 			return nil, fmt.Errorf("consumer: %w", err)

@@ -98,6 +98,7 @@ func (b *buffer) takeBack(n int) {
 	if b.closed || len(b.messages) != n {
 		return
 	}
+
 	taken := b.drain()
 	if len(taken) == n {
 		b.removed.Add(int64(n))

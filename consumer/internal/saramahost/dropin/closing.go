@@ -60,6 +60,7 @@ func (c *claim) closeMessages(ctx context.Context) {
 		wait.Sleep(ctx, afterTakeBack)
 		return
 	}
+
 	marking, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
 	wait.Until(marking, func() bool { return c.buffer.covers(c.feed.Marked().Offset, c.buffer.received()) })
@@ -74,6 +75,7 @@ func (c *claim) takeBackIfSlow() {
 	if slowAfter == nil || time.Now().Before(*slowAfter) {
 		return
 	}
+
 	waiting := len(c.buffer.messages)
 	first := c.slowAfter.CompareAndSwap(slowAfter, nil)
 	if waiting == 0 || !first {

@@ -72,6 +72,7 @@ func (d *Sessions) commit(ctx context.Context, feeds []*feed, retriable func(err
 		}
 		failed = d.attempt(ctx, feeds)
 	}
+
 	d.commitsFailing.Store(len(failed) > 0)
 	if len(failed) > 0 {
 		d.commitFailed.Store(true)
@@ -94,10 +95,12 @@ func (d *Sessions) attempt(ctx context.Context, feeds []*feed) commit.Failures {
 			shared = append(shared, f.Feed)
 		}
 	}
+
 	failed := d.member.Commit(ctx, shared)
 	for slices.ContainsFunc(slices.Collect(maps.Values(failed)), isSeeked) {
 		failed = d.member.Commit(ctx, shared)
 	}
+
 	for _, f := range dirty {
 		d.noteCommit(f, failed[f.At] == nil && ctx.Err() == nil)
 	}

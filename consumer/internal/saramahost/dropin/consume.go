@@ -28,6 +28,7 @@ func (d *Sessions) Consume(ctx, open context.Context, topics []string, h sarama.
 	if s == nil {
 		return false, err
 	}
+
 	d.began.Store(true)
 	go s.run()
 	select {
@@ -41,11 +42,13 @@ func (d *Sessions) Consume(ctx, open context.Context, topics []string, h sarama.
 			return true, s.panicErr
 		}
 	}
+
 	cause := context.Cause(s.Context())
 	d.restarted.Store(errors.Is(cause, sarama.ErrRebalanceInProgress))
 	if s.setupErr != nil || errors.Is(cause, sarama.ErrSessionConsumeClaimExited) {
 		wait.Sleep(ctx, shortestFailure-time.Since(called))
 	}
+
 	if s.timedOut.Load() {
 		err = sarama.ErrRebalanceTimedOut
 	}
@@ -165,6 +168,7 @@ func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.Consu
 			return nil
 		}
 	}
+
 	s := d.newSessionLocked(ctx, topics, h)
 	d.session = s
 	s.claimLocked()

@@ -60,6 +60,7 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 		return false
 	}
 	messages := d.decode(b)
+
 	for {
 		n := d.send(f, messages, b.HighWatermark)
 		messages = messages[n:]
@@ -99,6 +100,7 @@ func (d *Dispatcher) decode(b *fetch.Batch) []sarama.ConsumerMessage {
 			m.Timestamp = time.UnixMilli(r.Timestamp)
 		}
 	}
+
 	w.Delivering(b, r.Offset)
 	w.Account.Read(len(messages), r.Offset, w.SeekEpoch.Load())
 	return messages
@@ -179,6 +181,7 @@ func (d *Dispatcher) checkFetch(c *claim) {
 	if current == nil || c.ctx.Err() != nil {
 		return
 	}
+
 	state := current.State()
 	c.noteHighWater(state.End)
 	if state.Rejected != none && state.Rejected != c.rejected {

@@ -77,10 +77,12 @@ func (f *feed) raise(s *groupSession, offset int64, metadata string) {
 		f.Unlock()
 		return
 	}
+
 	received := c.buffer.received()
 	caughtUp := c.buffer.covers(offset, received)
 	c.undo.note(before, received, caughtUp)
 	f.Unlock()
+
 	c.timer.marked(offset, received)
 	if caughtUp {
 		c.takeBackIfSlow()
@@ -96,6 +98,7 @@ func (f *feed) lower(s *groupSession, offset int64, metadata string) {
 	if !lowered {
 		return
 	}
+
 	f.replaced = true
 	if offset < 0 { // Sarama uses Offsets.Initial for a negative offset
 		f.startOverLocked()
@@ -122,6 +125,7 @@ func (f *feed) restore(earlier session.Mark) {
 	if f.Mark.Offset == earlier.Offset {
 		return
 	}
+
 	f.Mark = earlier
 	f.Mark.Dirty = earlier.Offset >= 0
 	f.member.Table.Rewind(f.At)

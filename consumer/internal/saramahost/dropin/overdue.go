@@ -83,6 +83,7 @@ func (d *Sessions) reportStuck(c *claim, after time.Duration) {
 	if !received {
 		offset = none
 	}
+
 	d.member.Stuck(c.feed.At, offset, after)
 	go func() {
 		<-c.finished
@@ -98,6 +99,7 @@ func (d *Sessions) hurryLocked(s *groupSession) {
 		return
 	}
 	s.hurried = true
+
 	go func() {
 		select {
 		case <-s.done:
@@ -113,6 +115,7 @@ func (d *Sessions) timeOut(s *groupSession) {
 	if wait.Closed(s.overdue) {
 		return
 	}
+
 	s.timedOut.Store(!s.Ended())
 	d.Report(sarama.ErrRebalanceTimedOut)
 	s.End(sarama.ErrRebalanceTimedOut)

@@ -64,9 +64,11 @@ func (d *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts s
 		added = append(added, f)
 		refused = refused || f.stale
 	}
+
 	d.ready = true
 	d.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
 	d.changed.Notify()
+
 	s := d.session
 	if s != nil && (d.opts.Restart || refused) {
 		s.End(sarama.ErrRebalanceInProgress)
@@ -81,6 +83,7 @@ func (d *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts s
 		}
 		s.claimLocked()
 	}
+
 	return a.OnReset(d.truncated)
 }
 
@@ -93,6 +96,7 @@ func (d *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 	f := d.newFeed(d.member.NewFeed(p, a, set), committed)
 	f.byDefault = committed == none && set.From == callbacks.FromCommitted
 	f.stale = f.byDefault && a.Refused[p] != nil
+
 	// In the very next generation, no other member has had the partition.
 	if c, ok := d.carried[p]; ok && a.Generation == c.generation+1 {
 		f.began, f.stopped = c.offset, c.offset
@@ -110,9 +114,11 @@ func (d *Sessions) revoked(ctx context.Context, r *callbacks.Revocation) error {
 	m := &d.member
 	s, leaving := d.releaseAll(r.Removed, false)
 	finishing := s != nil && s.Ended()
+
 	if s != nil {
 		d.await(ctx, s, leaving, false)
 	}
+
 	if m.AutoCommit {
 		committing, done := m.CommitContext(ctx)
 		defer done()
@@ -122,6 +128,7 @@ func (d *Sessions) revoked(ctx context.Context, r *callbacks.Revocation) error {
 			d.commitFinally(committing, leaving)
 		}
 	}
+
 	d.forget(leaving, m.Eager)
 	return nil
 }
@@ -155,6 +162,7 @@ func (d *Sessions) releaseAll(removed []strategy.TopicPartitions, lost bool) (s 
 			s = d.session
 		}
 	}
+
 	if d.member.Eager || lost && len(leaving) == len(d.feeds) {
 		d.ready = false
 	}
@@ -203,6 +211,7 @@ func (d *Sessions) forget(feeds []*feed, keep bool) {
 			d.carried[f.At] = carry{resume, d.id.Generation}
 		}
 	}
+
 	if s := d.session; s != nil && !s.Ended() { // an ending session keeps its claims for Cleanup
 		s.claimLocked()
 	}

@@ -36,6 +36,7 @@ func saramaPatience(config *sarama.Config, key kmsg.Key, err error, joining bool
 	lookup := metadataPatience(config)
 	heartbeats := patience{lookup.attempts, float64(metadata.Max) * metadata.Backoff.Seconds()}
 	joins := patience{float64(join.Max) + 1, float64(join.Max) * join.Backoff.Seconds()}
+
 	switch {
 	case key == kmsg.OffsetFetch: // the member may send it first, and then meets the trouble of Sarama's join
 		return patience{max(joins.attempts, lookup.attempts), joins.seconds + lookup.seconds}
@@ -46,6 +47,7 @@ func saramaPatience(config *sarama.Config, key kmsg.Key, err error, joining bool
 	case !joining:
 		return patience{heartbeats.attempts, heartbeats.seconds + heartbeats.attempts*lookup.seconds}
 	}
+
 	if errors.Is(err, sarama.ErrConsumerCoordinatorNotAvailable) {
 		lookup.seconds += lookup.attempts * (offsetsTopicWait + lookup.seconds)
 	}

@@ -32,6 +32,7 @@ func (r refusals) lasting(key kmsg.Key, err error, limit func() patience) bool {
 	code, _ := errors.AsType[sarama.KError](err)
 	s := r[key]
 	delete(r, key)
+
 	switch {
 	case err == nil, slices.Contains(routine, code), isFatal(key, err): // the member reports why it ends
 		return false
@@ -40,6 +41,7 @@ func (r refusals) lasting(key kmsg.Key, err error, limit func() patience) bool {
 	case s.attempts == 0:
 		s.since = time.Now()
 	}
+
 	s.attempts++
 	if p := limit(); s.attempts >= p.attempts && time.Since(s.since).Seconds() >= p.seconds {
 		return true
@@ -89,6 +91,7 @@ func (d *Sessions) Outcome(key kmsg.Key, err error) {
 	if isFatal(key, err) {
 		d.fatal.Store(&err)
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.refusals == nil {

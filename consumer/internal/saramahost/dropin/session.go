@@ -69,6 +69,7 @@ func (s *groupSession) claimLocked() {
 			added = append(added, f)
 		}
 	}
+
 	s.feeds.Store(&feeds)
 	s.SetClaims(slices.Collect(maps.Keys(feeds)))
 	for _, f := range added {
@@ -84,24 +85,29 @@ func (s *groupSession) claimed() []*feed { return slices.Collect(maps.Values(*s.
 func (s *groupSession) run() {
 	d := s.parent
 	defer s.finish()
+
 	s.setupErr = s.call("Setup", s.handler.Setup)
 	if s.setupErr == nil {
 		s.startClaims()
 		<-s.Context().Done()
 	}
+
 	s.End(nil)
 	d.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
 	d.mu.Unlock()
 	<-running
+
 	if s.skipCleanup.Load() {
 		return
 	}
+
 	s.cleanupErr = s.call("Cleanup", s.handler.Cleanup)
 	s.cleanedUp.Store(true)
 	if s.cleanupErr != nil {
 		d.Report(s.cleanupErr)
 	}
+
 	if d.member.AutoCommit {
 		ctx, cancel := context.WithTimeout(d.member.Shutdown.Callbacks, d.finalCommitTime())
 		defer cancel()
@@ -124,6 +130,7 @@ func (s *groupSession) call(name string, f func(sarama.ConsumerGroupSession) err
 	for _, f := range s.claimed() {
 		before[f] = f.Marked()
 	}
+
 	err := s.parent.member.Call(name, func() error { return f(s) })
 	if isPanic(err) {
 		for f, mark := range before {
@@ -144,6 +151,7 @@ func (s *groupSession) notePanic(err error) {
 	if p, ok := errors.AsType[*strategy.PanicError](err); ok {
 		s.parent.member.Log.Error("the handler panicked", "error", err, "stack", string(p.Stack))
 	}
+
 	s.parent.mu.Lock()
 	defer s.parent.mu.Unlock()
 	if s.panicErr == nil {

@@ -14,12 +14,14 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	defer f.sending.Unlock()
 	f.Lock()
 	defer f.Unlock()
+
 	if f.position.From == callbacks.FromCommitted && current != nil {
 		f.position = openedAt
 		if f.byDefault { // the worker knows whether the group has stored a start
 			f.Start = openedAt
 		}
 	}
+
 	to := f.Start
 	c.initial = f.initial
 	switch resume := f.resumeLocked(commits); {
@@ -29,6 +31,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	case resume != none:
 		to = partition.AtOffset(resume)
 	}
+
 	if to != f.position || to.From == callbacks.FromLatest || current == nil || hasFailed(current.State()) {
 		f.seekSending(to)
 		return to

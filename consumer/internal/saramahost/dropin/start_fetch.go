@@ -69,6 +69,7 @@ func (f *feed) adopt(offsets partition.Offsets) {
 	o, ok := offsets.Committed[f.At]
 	metadata := finished.Application(o.Metadata)
 	outdated := ok && f.predatesTruncationLocked(o.Offset)
+
 	if outdated {
 		f.Mark = session.Mark{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
 		return
@@ -77,6 +78,7 @@ func (f *feed) adopt(offsets partition.Offsets) {
 		f.Mark = session.Mark{Offset: o.Offset, Metadata: metadata, Moved: true}
 		return
 	}
+
 	if !ok && f.committed != none {
 		f.startOverLocked()
 	}

@@ -84,6 +84,7 @@ func (c *claim) checkRange() error {
 	if err != nil {
 		return err
 	}
+
 	c.noteHighWater(end)
 	if start <= c.began && c.began <= end {
 		return nil
@@ -91,11 +92,13 @@ func (c *claim) checkRange() error {
 	if !opts.Config.Consumer.Group.ResetInvalidOffsets {
 		return sarama.ErrOffsetOutOfRange
 	}
+
 	c.initial = opts.Config.Consumer.Offsets.Initial
 	c.began = start
 	if c.initial == sarama.OffsetNewest {
 		c.began = end
 	}
+
 	c.feed.sending.Lock()
 	defer c.feed.sending.Unlock()
 	c.feed.seekSending(partition.AtOffset(c.began))

@@ -17,6 +17,7 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 	if state.Rejected == c.began && c.began != none {
 		c.initial = c.session.parent.opts.Config.Consumer.Offsets.Initial
 	}
+
 	f.Lock()
 	atLatest := f.Start.From == callbacks.FromLatest && f.Mark.Offset < 0
 	if atLatest {
@@ -26,6 +27,7 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 	if !atLatest || c.began == none {
 		return
 	}
+
 	epoch := int32(none)
 	if first.Offset == c.began {
 		epoch = first.Epoch

@@ -43,6 +43,7 @@ func (t *timer) sending(watch *meter.Stopwatch) {
 	defer t.mu.Unlock()
 	t.watch = watch
 	t.on.Store(true)
+
 	t.observeLocked(t.buffer.received())
 	t.sent = t.buffer.sent.Load() + 1
 	if !t.busy {
@@ -60,6 +61,7 @@ func (t *timer) marked(offset, received int64) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	t.observeLocked(received)
 	t.mark = offset
 	switch sent := t.buffer.sent.Load(); {
@@ -72,6 +74,7 @@ func (t *timer) marked(offset, received int64) {
 		t.countLocked(received)
 	}
 	t.scheduleLocked()
+
 	if !t.buffer.covers(offset, received) {
 		return
 	}
@@ -123,6 +126,7 @@ func (t *timer) sample() {
 	if !t.busy {
 		return
 	}
+
 	received := t.buffer.received()
 	idle := received == t.sent
 	if idle && !t.backlog && received-1 > t.counted { // the records took an unknown part of one interval
@@ -133,6 +137,7 @@ func (t *timer) sample() {
 		t.dropLocked()
 		return
 	}
+
 	t.observeLocked(received)
 	t.backlog = true
 	switch {

@@ -50,6 +50,7 @@ func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) e
 		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
 		ClusterID: a.ClusterID, ListOffsetsFunc: a.ListOffsetsFunc,
 	}
+
 	app.failed = true // stays true if OnAssign panics
 	err := app.Callbacks.Assigned(ctx, own)
 	app.starts = own.End()

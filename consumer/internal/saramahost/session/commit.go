@@ -19,6 +19,7 @@ func (m *Member) Commit(ctx context.Context, feeds []*Feed) commit.Failures {
 	if len(offsets) == 0 {
 		return nil
 	}
+
 	err := m.Committer.CommitInEpochs(ctx, offsets, epochs)
 	var failed commit.Failures
 	if partial, ok := errors.AsType[*callbacks.CommitError](err); ok {
@@ -29,11 +30,13 @@ func (m *Member) Commit(ctx context.Context, feeds []*Feed) commit.Failures {
 		}
 		return nil
 	}
+
 	for _, f := range feeds {
 		if o, sent := offsets[f.At]; sent && failed[f.At] == nil {
 			f.committed(o)
 		}
 	}
+
 	reported := maps.Clone(failed)
 	for p, err := range failed {
 		if errors.Is(err, partition.ErrSeeked) {

@@ -32,10 +32,12 @@ func New(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispat
 	options.ManualCommits = true
 	options.NewDispatcher = newDispatcher
 	table := partition.NewTable(options)
+
 	reporter := &commit.Reporter{
 		Problems: &r.Problems, StalledAfter: time.Hour, Returned: func(commit.Result) {},
 		Failed: func(err *callbacks.CommitError) { r.Notef("reported %d", len(err.Failed)) },
 	}
+
 	m := &Member{Commits: &parttest.Loop{Journal: r.Journal}, Generation: 1, rig: r}
 	m.Member = session.Member{
 		Loop: m, Table: table, Committer: commit.New(m.Commits, table, reporter, r.Shutdown, false),
@@ -67,6 +69,7 @@ func (m *Member) Assign(c callbacks.Callbacks, p strategy.TopicPartition) {
 	parts := []strategy.TopicPartition{p}
 	m.Table.Track(parts, partition.Offsets{})
 	m.Table.Add(parts)
+
 	a := &callbacks.Assignment{Event: m.event(), Added: listed(p)}
 	m.rig.Is(c.Assigned(m.Shutdown.Callbacks, a), nil)
 	m.Table.SetStarts(parts, partition.Offsets{}, a.End(), a.Resets())

@@ -37,6 +37,7 @@ func (s *groupSession) startClaimsLocked() {
 		if f.session != s || f.leaving || f.claim != nil && f.claim.session == s {
 			continue
 		}
+
 		c := &claim{session: s, feed: f, returned: make(chan struct{})}
 		c.ctx, c.cancel = context.WithCancel(s.Context())
 		f.claim = c
@@ -58,6 +59,7 @@ func (c *claim) run(first *attempt, before *claim) {
 			return
 		}
 	}
+
 	c.supervise(first)
 }
 
@@ -65,10 +67,12 @@ func (c *claim) finish() {
 	s, r := c.session, c.session.parent
 	c.cancel()
 	r.member.Problems.Clear(c)
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	close(c.returned)
 	s.running--
+
 	if !c.abandoned {
 		return
 	}
@@ -168,11 +172,13 @@ func (c *claim) newAttemptLocked() *attempt {
 	a := &attempt{claim: c, initial: f.moveToMark(&c.session.parent.member)}
 	a.messages = make(chan *sarama.ConsumerMessage)
 	a.ctx, a.cancel = context.WithCancel(c.ctx)
+
 	context.AfterFunc(a.ctx, func() {
 		f.handing.Lock()
 		defer f.handing.Unlock()
 		close(a.messages)
 	})
+
 	f.attempt.Store(a)
 	f.attempted.Notify()
 	return a

@@ -53,6 +53,7 @@ func (d *Dispatcher) findFeed() bool {
 			d.feed.timer.begin(d.watch)
 		}
 	}
+
 	if epoch := d.worker.SeekEpoch.Load(); epoch != d.seekEpoch.Load() {
 		d.delivered.Store(d.worker.Progress.Committable())
 		d.seekEpoch.Store(epoch)
@@ -66,10 +67,12 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 	if !d.findFeed() {
 		return false
 	}
+
 	w, f := d.worker, d.feed
 	defer w.Progress.Idle()
 	d.dispatched = true
 	f.highWater.Store(max(0, b.HighWatermark))
+
 	for _, record := range d.read(b) {
 		for !d.offer(record) {
 			w.Progress.Idle()
@@ -151,11 +154,13 @@ func (d *Dispatcher) Idle() {
 	if !d.findFeed() {
 		return
 	}
+
 	r, f := d.run, d.feed
 	f.timer.idling()
 	if !d.stopped() {
 		return
 	}
+
 	f.timer.drop()
 	r.mu.Lock()
 	if r.feeds[f.At] == f {
@@ -163,6 +168,7 @@ func (d *Dispatcher) Idle() {
 	}
 	c := f.claim
 	r.mu.Unlock()
+
 	if c != nil && d.dispatched {
 		d.worker.Progress.Begin(f.taken.Load())
 		<-c.returned

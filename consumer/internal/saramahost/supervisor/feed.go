@@ -57,12 +57,14 @@ func (f *feed) moveToMark(m *Member) int64 {
 		f.first = none
 		f.Mark.Moved = false
 	}
+
 	to, initial := f.Start, session.InitialOffset(f.Start)
 	if f.Mark.Moved {
 		to, initial = partition.AtOffset(f.Mark.Offset), f.Mark.Offset
 	} else if f.first != none { // looking up the start position again could give a later offset
 		to = partition.AtOffset(f.first)
 	}
+
 	if to != f.position {
 		f.position = to
 		_ = m.Table.Seek(f.At, to) // Seek fails only for a stopped worker, which delivers nothing

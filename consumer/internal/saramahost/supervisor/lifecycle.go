@@ -14,10 +14,13 @@ const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
 // supervise runs the handler's sessions until shutdown.
 func (r *Supervisor) supervise() {
 	m := &r.member
+	// Only Renew sets began before this point. The handler has then had a
+	// session on the previous member, so Between precedes the first one too.
 	var between func()
 	if r.began {
 		between = r.opts.Between
 	}
+
 	for failures := 0; ; between = r.opts.Between {
 		s := r.begin()
 		if s == nil {
@@ -45,6 +48,7 @@ func (r *Supervisor) supervise() {
 func (r *Supervisor) runSession(s *groupSession, before func()) error {
 	m := &r.member
 	err := s.run(before)
+
 	if s.cleanupErr != nil {
 		s.cleanupErr = fmt.Errorf("consumer: Cleanup: %w", s.cleanupErr)
 	}
@@ -61,6 +65,7 @@ func (r *Supervisor) runSession(s *groupSession, before func()) error {
 			err = nil
 		}
 	}
+
 	awaited := r.finish(s)
 	if !awaited && s.cleanupErr != nil {
 		m.Log.Error("ending a session failed", "error", s.cleanupErr)
@@ -104,6 +109,7 @@ func (r *Supervisor) tryBegin() *groupSession {
 			return nil
 		}
 	}
+
 	s := r.newSessionLocked()
 	r.session = s
 	r.began = true
@@ -130,26 +136,31 @@ func (r *Supervisor) finish(s *groupSession) (awaited bool) {
 func (s *groupSession) run(before func()) error {
 	r := s.parent
 	go s.interruptSetup()
+
 	err := r.member.Call("Setup", func() error {
 		if before != nil {
 			before()
 		}
 		return r.opts.Handler.Setup(s)
 	})
+
 	r.mu.Lock()
 	s.interrupted = s.Ended()
 	s.open = err == nil
 	s.startClaimsLocked()
 	r.mu.Unlock()
+
 	if err == nil {
 		s.tellAssign(nil)
 		<-s.over.Done()
 	}
+
 	s.end(nil)
 	r.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
 	r.mu.Unlock()
 	<-running
+
 	s.cleanupErr = r.member.Call("Cleanup", func() error { return r.opts.Handler.Cleanup(s) })
 	return err
 }
@@ -177,6 +188,7 @@ func (s *groupSession) tellAssign(err error) bool {
 	if r.setup == nil || r.setup != s.setup {
 		return false
 	}
+
 	r.setup <- err
 	r.setup = nil
 	if err != nil {

@@ -30,6 +30,7 @@ func (r *Supervisor) mark(s *groupSession, p strategy.TopicPartition, offset int
 	if f == nil || offset > f.offered.Load()+1 && offset <= f.truncatedFrom {
 		return
 	}
+
 	f.Lock()
 	raised := f.Mark.Raise(offset, metadata)
 	f.Unlock()
@@ -51,12 +52,14 @@ func (r *Supervisor) reset(s *groupSession, p strategy.TopicPartition, offset in
 	if f == nil {
 		return
 	}
+
 	f.Lock()
 	defer f.Unlock()
 	lowered := f.Mark.Lower(offset, metadata)
 	if !lowered {
 		return
 	}
+
 	f.Mark.Dirty = offset >= 0
 	if offset < 0 && s.open {
 		f.Mark.Moved = false
@@ -75,6 +78,7 @@ func (r *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
 	if f == nil {
 		return nil
 	}
+
 	f.handing.Lock()
 	defer f.handing.Unlock()
 	if w := r.member.Table.Worker(f.At); w != nil && !w.Repositioned() {
@@ -85,11 +89,13 @@ func (r *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
 		f.position = partition.AtOffset(next)
 		_ = r.member.Table.Seek(f.At, f.position) // Seek fails only for a stopped worker
 	}
+
 	if f.first == none || f.first > next {
 		f.first = next
 	}
 	f.truncatedFrom = max(f.truncatedFrom, f.offered.Load()+1)
 	f.offered.Store(next - 1)
+
 	f.Lock()
 	defer f.Unlock()
 	f.Mark.Truncate(next)

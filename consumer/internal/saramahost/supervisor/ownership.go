@@ -73,6 +73,7 @@ func (r *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, star
 	if setup == nil {
 		return err
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, setupPatience)
 	defer cancel()
 	select {
@@ -81,6 +82,7 @@ func (r *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, star
 	case <-r.member.Shutdown.Begun:
 	case <-ctx.Done():
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.setup = nil
@@ -107,20 +109,24 @@ func (r *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) ch
 	if s != nil && s.over.Err() != nil {
 		s = nil
 	}
+
 	for p := range callbacks.Each(a.Added) {
 		f := newFeed(r.member.NewFeed(p, a, starts[p]))
 		f.session = s
 		r.feeds[p] = f
 	}
+
 	r.ready = true
 	r.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
 	if s == nil {
 		r.setup = make(chan error, 1)
 		return r.setup
 	}
+
 	s.ending = false
 	s.listClaimsLocked()
 	s.startClaimsLocked()
+
 	if r.opts.WarnLate {
 		r.warning.Do(func() {
 			r.member.Log.Warn("partitions arrived after Setup; their state may be missing or stale",
@@ -140,10 +146,12 @@ func (r *Supervisor) revoked(ctx context.Context, rev *callbacks.Revocation) err
 	if len(leaving) == 0 {
 		return nil
 	}
+
 	if s != nil && last && len(rev.Current) == 0 {
 		s.revocation.Store(&ctx)
 		defer s.revocation.Store(nil) // a stuck claim can keep the session going
 	}
+
 	began := time.Now()
 	waiting, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, m.RevokeTimeout))
 	defer cancel()
@@ -151,12 +159,14 @@ func (r *Supervisor) revoked(ctx context.Context, rev *callbacks.Revocation) err
 	for _, f := range late {
 		m.Stuck(f.At, f.taken.Load(), time.Since(began))
 	}
+
 	err := r.awaitSession(ctx, s, last)
 	if m.AutoCommit {
 		committing, done := m.CommitContext(ctx)
 		r.commit(committing, leaving)
 		done()
 	}
+
 	cause := callbacks.ErrNotOwned
 	if ctx.Err() != nil && !assignment.WasLost(ctx) {
 		cause = shutdown.ErrUnclean
@@ -172,6 +182,7 @@ func (r *Supervisor) lost(ctx context.Context, l *callbacks.Loss) error {
 	if len(leaving) == 0 {
 		return nil
 	}
+
 	grace := shutdown.Grace
 	if l.Reason == callbacks.LossUndrained {
 		grace = 0 // ConsumeClaim has already used up its time to finish
@@ -179,6 +190,7 @@ func (r *Supervisor) lost(ctx context.Context, l *callbacks.Loss) error {
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
 	r.awaitClaims(waiting, leaving, nil)
+
 	cause := assignment.LossError(l.Reason)
 	if l.Reason == callbacks.LossDeleted {
 		cause = nil // the offsets are no longer needed
@@ -223,6 +235,7 @@ func (r *Supervisor) awaitClaims(ctx context.Context, feeds []*feed, hurry <-cha
 		if c == nil {
 			continue
 		}
+
 		select {
 		case <-c.returned:
 		case <-ctx.Done():

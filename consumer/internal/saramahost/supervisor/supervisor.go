@@ -131,16 +131,19 @@ func (r *Supervisor) End() error {
 		r.noteUnsent(f, shutdown.ErrUnclean)
 	}
 	s := r.session
+
 	// Wait for Cleanup only if the session is idle. The member already reports
 	// any callback, ConsumeClaim or Setup that has not returned.
 	idle := s != nil && s.open && len(r.feeds) == 0 && s.running == 0
 	r.mu.Unlock()
+
 	if s != nil {
 		s.end(r.member.Loop.SessionCause())
 	}
 	if !idle {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(r.member.Shutdown.Callbacks, r.member.CloseTimeout)
 	defer cancel()
 	select {

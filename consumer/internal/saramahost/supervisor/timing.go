@@ -45,6 +45,7 @@ func (t *claimTimer) took(offset int64) {
 	if !t.on.Load() {
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mark < t.taken {
@@ -55,6 +56,7 @@ func (t *claimTimer) took(offset int64) {
 	} else if t.pending {
 		t.watch.Lap()
 	}
+
 	t.taken = offset + 1
 	t.received++
 	t.pending = true
@@ -67,12 +69,14 @@ func (t *claimTimer) marked(offset int64) {
 	if !t.on.Load() {
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mark = offset
 	if t.idle {
 		t.stopLocked()
 	}
+
 	if offset < t.taken {
 		return
 	}
