@@ -9,6 +9,7 @@ func On(ctx context.Context, release context.CancelFunc, stop func(), ended <-ch
 	if release == nil {
 		release = func() {}
 	}
+
 	await := func() {
 		select {
 		case <-ctx.Done():
@@ -18,6 +19,7 @@ func On(ctx context.Context, release context.CancelFunc, stop func(), ended <-ch
 			release()
 		}
 	}
+
 	if ctx.Err() != nil {
 		await() // stop synchronously, so that the member does not join the group just to leave it
 	} else {

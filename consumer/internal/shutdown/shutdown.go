@@ -88,6 +88,7 @@ func (s *State) Begin() {
 	}
 	s.deadline = time.Now().Add(s.timeout)
 	close(s.Begun)
+
 	s.hurry = time.AfterFunc(s.timeout/2, func() { close(s.Hurry) })
 	all := time.AfterFunc(s.timeout, func() { s.cancelCallbacks(ErrTimeout) })
 	context.AfterFunc(s.Callbacks, func() {
@@ -177,6 +178,7 @@ func (s *State) limit(ctx context.Context, end func() time.Time) (context.Contex
 	if s.HasBegun() {
 		return context.WithDeadlineCause(ctx, end(), ErrTimeout)
 	}
+
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		select {
