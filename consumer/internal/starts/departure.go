@@ -35,8 +35,10 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 		t.opts.Log.Warn("the last metadata refresh failed; the next member may skip records of new topics",
 			"error", err)
 	}
+
 	_, err = t.fetchInTime(ctx, t.unstoredAdded())
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout)
+
 	for n := 1; err == nil && len(t.unstoredAdded()) > 0; n++ {
 		reserved, again := reserve(ctx, t.unstoredAdded())
 		err = t.storeVacant(ctx, writer{t.opts.Commit, t.opts.Guard}, t.unstoredAdded(), reserved)
@@ -57,6 +59,7 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	if !t.Active() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
@@ -66,8 +69,10 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 		}
 		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that it is new
 	})
+
 	// The application has ended, and the member's earlier commits are void.
 	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
+
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
 		return s.offsets == noOffsets
 	})

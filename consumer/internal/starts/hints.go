@@ -14,6 +14,7 @@ func (t *Tracker) Baselines(selector uint64, names []string) *protocol.Baselines
 	if !t.Active() {
 		return nil
 	}
+
 	b := &protocol.Baselines{Selector: selector, FirstAdded: make([]int32, len(names))}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -36,6 +36,7 @@ func (t *Tracker) ListOffsets(
 		lookups[p] = &lookup{at: p, timestamp: fetch.Timestamp(at), err: sarama.ErrLeaderNotAvailable}
 	}
 	t.askRepeatedly(ctx, lookups, slices.Clone(parts))
+
 	found := map[strategy.TopicPartition]int64{}
 	var errs []error
 	for _, p := range parts {

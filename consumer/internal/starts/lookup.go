@@ -61,6 +61,7 @@ func (t *Tracker) lookUp(
 ) map[strategy.TopicPartition]error {
 	lookups, asked := t.prepare(parts)
 	t.askLeaders(ctx, lookups, asked, timeout)
+
 	failed := map[strategy.TopicPartition]error{}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,6 +93,7 @@ func (t *Tracker) prepare(
 		if _, ok := s.start(p.Partition); ok || t.leftToReader(s, p) {
 			continue
 		}
+
 		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest, leaderEpoch: -1}
 		lookups[p] = l
 		switch start := t.opts.Start; {

@@ -77,12 +77,14 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 		asked[tp.Topic] = t.topicLocked(tp.Topic)
 	}
 	t.mu.Unlock()
+
 	after := t.opts.Guard.Now()
 	offsets, err := t.opts.Group.Stored(ctx, parts)
 	refused, err := groupclient.SplitRefusal(err)
 	if err != nil {
 		return fetched{}, err
 	}
+
 	f := fetched{after: after, offsets: offsets, refused: refused, vacant: map[strategy.TopicPartition]bool{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -31,6 +31,7 @@ func (t *Tracker) storeOverdue(ctx context.Context) {
 	if !isMember || !t.Active() || t.opts.Waiting() { // running members know earlier starts
 		return
 	}
+
 	overdue := t.overdue(sender)
 	if len(overdue) == 0 {
 		return
@@ -40,6 +41,7 @@ func (t *Tracker) storeOverdue(ctx context.Context) {
 		defer cancel()
 		return t.opts.Group.CommitAs(ctx, sender, offsets)
 	}
+
 	t.lookUp(ctx, overdue, departureTimeout)
 	err := t.storeVacant(ctx, writer{commit, t.opts.Guard}, overdue, overdue)
 	if err != nil && ctx.Err() == nil {
@@ -54,6 +56,7 @@ func (t *Tracker) overdue(sender groupclient.Sender) []strategy.TopicPartition {
 	vacant := slices.DeleteFunc(t.unstoredAdded(), func(p strategy.TopicPartition) bool { return contains(owned, p) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	before := t.vacancy
 	continues := len(before.parts) > 0 && before.sender == sender
 	if continues && time.Since(before.since) < ownerPatience {

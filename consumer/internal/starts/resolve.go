@@ -41,17 +41,20 @@ func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, 
 	if err != nil {
 		return Result{}, err
 	}
+
 	vacant := f.vacantOf(parts)
 	t.forgetUnstorable(vacant)
 	failed := t.lookUpOwned(ctx, vacant, patience)
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
 	}
+
 	t.warnOfGuesses(vacant)
 	t.warnOfLateStarts(vacant)
 	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
 	defer cancel()
 	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
+
 	r := Result{map[strategy.TopicPartition]Start{}, map[strategy.TopicPartition]error{}}
 	for _, p := range parts {
 		start, err := t.startOf(p, f)
@@ -105,6 +108,7 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	if t.opts.Guard.Writing(p) {
 		return Start{}, errStoring
 	}
+
 	if o, ok := f.offsets[p]; ok {
 		if start, ok := Stored(o); ok {
 			return start, nil
@@ -143,11 +147,13 @@ func (t *Tracker) StoresOverrides() bool { return t.Active() || t.opts.Transacti
 func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	parts := []strategy.TopicPartition{o.TopicPartition}
 	t.opts.Guard.AwaitIdle(ctx, o.TopicPartition)
+
 	t.mu.Lock()
 	s := t.topicLocked(o.Topic)
 	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, chosen: true}
 	s.stored[o.Partition] = false
 	t.mu.Unlock()
+
 	if len(t.Due(parts)) == 0 {
 		return
 	}

@@ -37,10 +37,12 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) er
 	if !t.StoresOverrides() {
 		return nil
 	}
+
 	parts = t.filter(parts, func(s *topic, p strategy.TopicPartition) bool { return s.pending(p.Partition) })
 	for _, p := range parts {
 		t.opts.Guard.AwaitIdle(ctx, p)
 	}
+
 	f, err := t.fetch(ctx, topics.NamesOf(parts))
 	if err != nil {
 		return err
@@ -124,6 +126,7 @@ func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strat
 		if !begun {
 			continue
 		}
+
 		at := s.resolved[p.Partition]
 		o := wire.Offset{TopicPartition: p, TopicID: s.ID, Offset: at.offset, LeaderEpoch: at.epoch}
 		if t.opts.NoLeaderEpochs {
@@ -147,6 +150,7 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		if i >= len(codes) || codes[i] != wire.None {
 			continue
 		}
+
 		t.opts.Stored(o.TopicPartition)
 		s := o.topic
 		s.offsets = max(s.offsets, tags)
@@ -166,6 +170,7 @@ func (t *Tracker) storeOwned(ctx context.Context, f fetched, parts []strategy.To
 	for _, p := range f.vacantOf(parts) {
 		t.opts.Guard.AwaitIdle(ctx, p)
 	}
+
 	failed := map[strategy.TopicPartition]error{}
 	for p, why := range refused {
 		if !errors.Is(why, sarama.ErrUnknownMemberId) {

@@ -24,10 +24,12 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	if !t.StoresOverrides() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, RefreshTimeout)
 	defer cancel()
 	names := t.opts.Topics.Subscribed()
 	t.forgetOthers(names)
+
 	original := t.filter(t.Check(ctx, names), func(s *topic, p strategy.TopicPartition) bool {
 		return !s.isAdded(p.Partition) && t.storesLocked(s, p.Partition)
 	})
@@ -35,6 +37,7 @@ func (t *Tracker) Refresh(ctx context.Context) {
 	if len(t.Unchecked(names)) > 0 {
 		t.opts.Topics.RefreshSoon()
 	}
+
 	_ = t.Flush(ctx, slices.Collect(callbacks.Each(t.opts.Owned()))) // a revocation reports what stays unstored
 	t.storeOverdue(ctx)
 }
@@ -55,6 +58,7 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 	if !t.Active() {
 		return nil
 	}
+
 	var open []string
 	var asked []*topic
 	t.mu.Lock()
@@ -66,6 +70,7 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 		}
 	}
 	t.mu.Unlock()
+
 	f, err := t.fetch(ctx, open)
 	if errors.Is(err, groupclient.ErrUnanswered) {
 		if len(t.Unchecked(open)) > 0 && !errors.Is(err, context.Canceled) {
@@ -74,6 +79,7 @@ func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPar
 		}
 		return nil
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, s := range asked {
