@@ -21,6 +21,7 @@ func (w *Watcher) Subscribe(s *Subscription) {
 		}
 		w.listed = false
 	}
+
 	w.subscription = s
 	w.reported = nil
 	w.matchDenied = false
@@ -33,6 +34,7 @@ func (w *Watcher) Subscribe(s *Subscription) {
 			}
 		}
 	}
+
 	maps.DeleteFunc(w.created, func(name string, _ bool) bool { return !w.matched[name] })
 	maps.DeleteFunc(w.missing, func(name string, _ bool) bool { return !s.has(name) })
 	for name := range w.baselines {
@@ -78,12 +80,14 @@ func (w *Watcher) View() View {
 	v := View{Subscribed: w.subscribedLocked(), Deleted: slices.Sorted(maps.Keys(w.deleted))}
 	v.Matched = slices.Sorted(maps.Keys(w.matched))
 	v.Created = slices.Sorted(maps.Keys(w.created))
+
 	if p := w.subscription.pattern; p != nil && !w.matchDenied {
 		v.Regex = p.regex
 		if w.listed {
 			v.Selector = w.subscription.digest()
 		}
 	}
+
 	clear(w.deleted)
 	for _, name := range v.Subscribed {
 		if errors.Is(w.unavailable[name], ErrUnauthorized) {
@@ -228,6 +232,7 @@ func (w *Watcher) applyDenied(name string) (unsure bool) {
 	if w.isSubscribed(name) {
 		w.setUnavailable(name, ErrUnauthorized)
 	}
+
 	if w.matched[name] {
 		w.unsubscribe(name)
 		w.matchDenied = true
@@ -245,10 +250,12 @@ func (w *Watcher) applyAbsent(name string, s *snapshot) (unsure bool) {
 		delete(w.known, name)
 		delete(w.absent, name)
 	}
+
 	if w.matched[name] {
 		w.unsubscribe(name)
 		w.deleted[name] = true
 	}
+
 	if !w.subscription.has(name) {
 		return false
 	}

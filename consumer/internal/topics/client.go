@@ -125,11 +125,13 @@ func (c *client) fetchOnce(ctx context.Context, names []string, keep metadata.Fi
 	case <-ctx.Done():
 		return snapshot{}, context.Cause(ctx)
 	}
+
 	began := time.Now()
 	r, err := c.cache.Refresh(ctx, names, keep)
 	if err != nil {
 		return snapshot{}, err
 	}
+
 	c.connectTime.CompareAndSwap(0, max(1, int64(time.Since(began))))
 	s := decode(r, names)
 	if len(s.found) < len(names) {

@@ -52,6 +52,7 @@ func (w *Watcher) digestLocked() uint64 {
 	if !w.mayDelegateLocked() {
 		return 0
 	}
+
 	h := fnv.New64a()
 	_, _ = fmt.Fprintln(h, int64(w.opts.Interval), w.subscription.Names)
 	if p := w.subscription.pattern; p != nil {

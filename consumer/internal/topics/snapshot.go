@@ -54,6 +54,7 @@ func describe(m *metadata.Topic, racks map[int32]string) strategy.Topic {
 	for _, p := range m.Partitions {
 		topic.Partitions = max(topic.Partitions, p.Partition+1)
 	}
+
 	replicaRacks, leaderRacks := make([][]string, topic.Partitions), make([]string, topic.Partitions)
 	for _, p := range m.Partitions {
 		var list []string

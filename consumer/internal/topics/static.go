@@ -83,6 +83,7 @@ func (w *Static) Run(ctx context.Context) {
 				return
 			}
 		}
+
 		delay = min(w.interval, RetryInterval)
 		s, err := w.client.fetch(ctx, w.names, nil)
 		if err != nil {
@@ -93,6 +94,7 @@ func (w *Static) Run(ctx context.Context) {
 			delay = min(w.interval, wait.Backoff(RetryInterval, RequestTimeout, failures))
 			continue
 		}
+
 		failures = 0
 		settled := !w.apply(s)
 		if settled {
@@ -123,6 +125,7 @@ func (w *Static) apply(s snapshot) (unsure bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.nodes = s.nodes
+
 	for _, name := range w.names {
 		topic, found := s.found[name]
 		_, known := w.known[name]
@@ -145,6 +148,7 @@ func (w *Static) apply(s snapshot) (unsure bool) {
 			}
 		}
 	}
+
 	w.failed = s.failed
 	return unsure
 }
@@ -160,6 +164,7 @@ func (w *Static) applyFound(topic Topic) (settled bool) {
 	case w.missing[topic.Name]:
 		change = Found
 	}
+
 	delete(w.missing, topic.Name)
 	delete(w.absent, topic.Name)
 	w.known[topic.Name] = topic

@@ -28,6 +28,7 @@ func NewSubscription(names, match, exclude []string) (*Subscription, error) {
 	for _, name := range s.Names {
 		errs = append(errs, checkSubscribed(name))
 	}
+
 	var err error
 	s.pattern, err = compilePattern(match, exclude)
 	return s, errors.Join(append(errs, err)...)
@@ -89,11 +90,13 @@ func compilePattern(match, exclude []string) (*pattern, error) {
 	if len(match)+len(exclude) == 0 {
 		return nil, nil
 	}
+
 	var errs []error
 	if len(match) == 0 {
 		errs = append(errs,
 			errors.New("consumer: Pattern.Exclude without Pattern.Match selects nothing; match .* for all others"))
 	}
+
 	compileAll := func(field string, expressions []string) (compiled []*regexp.Regexp) {
 		for i, e := range expressions {
 			r, err := compileAnchored(e)
@@ -104,6 +107,7 @@ func compilePattern(match, exclude []string) (*pattern, error) {
 		}
 		return compiled
 	}
+
 	p := &pattern{match: compileAll("Match", match), exclude: compileAll("Exclude", exclude)}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err
@@ -159,6 +163,7 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 	if e == "" {
 		return nil, errors.New("is empty, which matches no topic")
 	}
+
 	_, err := regexp.Compile(e)
 	if err == nil {
 		var r *regexp.Regexp
@@ -170,6 +175,7 @@ func compileAnchored(e string) (*regexp.Regexp, error) {
 			}
 		}
 	}
+
 	s, ok := errors.AsType[*syntax.Error](err)
 	if !ok {
 		return nil, fmt.Errorf("is %q: %w", e, err)

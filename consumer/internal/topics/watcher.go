@@ -94,6 +94,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	if opts.Waiting == nil {
 		opts.Waiting = func() bool { return false }
 	}
+
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
 		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]*Baseline{},
@@ -109,6 +110,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 // topic.
 func (w *Watcher) Start(ctx context.Context) error {
 	close(w.started)
+
 	sub := w.current()
 	s, err := w.fetchAll(ctx)
 	if err != nil {
@@ -117,6 +119,7 @@ func (w *Watcher) Start(ctx context.Context) error {
 	if sub.pattern == nil && len(s.denied) == len(sub.Names) {
 		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
 	}
+
 	w.apply(s, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
 	w.noteRefreshOfAll(s.size)
 	w.opts.Refreshed(ctx)
@@ -201,9 +204,11 @@ func (w *Watcher) Refresh(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
 	if _, err := w.refresh(ctx, true); err != nil {
 		return fmt.Errorf("consumer: metadata refresh failed: %w", err)
 	}
+
 	w.followUps.Store(followUps)
 	w.RefreshSoon()
 	w.opts.Changed(true)
@@ -243,6 +248,7 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 	if err != nil {
 		return true, err
 	}
+
 	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
 	if all {
 		w.noteRefreshOfAll(s.size)
