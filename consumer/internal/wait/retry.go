@@ -17,6 +17,7 @@ func Backoff(first, most time.Duration, n int) time.Duration {
 		d *= 2
 	}
 	d = min(d, max(first, most))
+
 	if d == first {
 		return d + rand.N(d/5+1)
 	}
@@ -51,6 +52,7 @@ func (l *LogLimit) Allow() (attrs []any, ok bool) {
 	if now := time.Now(); now.Sub(l.since) >= logPeriod {
 		l.since, l.logged = now, 0
 	}
+
 	if l.logged == logBurst {
 		l.omitted++
 		return nil, false
