@@ -30,96 +30,96 @@ func New(t *testing.T, name string, cfg consumer.Config) *App {
 
 // StartHandler runs the consumer until the test ends, and records the messages
 // that h accepts. A nil handler accepts all.
-func (m *App) StartHandler(h consumer.Handler) {
-	m.Start(func(ctx context.Context) error { return m.Run(ctx, m.Recording(h)) })
+func (a *App) StartHandler(h consumer.Handler) {
+	a.Start(func(ctx context.Context) error { return a.Run(ctx, a.Recording(h)) })
 }
 
 // Polls checks condition repeatedly until it is true. Use it for changes that
 // cause no event.
-func (m *App) Polls(what string, condition func() bool) {
-	m.T.Helper()
+func (a *App) Polls(what string, condition func() bool) {
+	a.T.Helper()
 	if !poll.Within(embeddedtest.Patience, 5*time.Millisecond, condition) {
-		m.T.Fatalf("%s: waiting for %s in vain; callbacks %q, ready: %v", m.Name, what, m.Noted(), m.Ready())
+		a.T.Fatalf("%s: waiting for %s in vain; callbacks %q, ready: %v", a.Name, what, a.Noted(), a.Ready())
 	}
 }
 
 // CloseResult closes the member and returns what Run returned.
-func (m *App) CloseResult() error {
-	m.T.Helper()
-	closed := m.Close()
-	err := m.Result()
+func (a *App) CloseResult() error {
+	a.T.Helper()
+	closed := a.Close()
+	err := a.Result()
 	if fmt.Sprint(closed) != fmt.Sprint(err) {
-		m.T.Errorf("%s: Close returned %v and Run %v", m.Name, closed, err)
+		a.T.Errorf("%s: Close returned %v and Run %v", a.Name, closed, err)
 	}
 	return err
 }
 
 // Closes closes the member, and fails the test on an error.
-func (m *App) Closes() {
-	m.T.Helper()
-	if err := m.CloseResult(); err != nil {
-		m.T.Errorf("%s: Run returned %v", m.Name, err)
+func (a *App) Closes() {
+	a.T.Helper()
+	if err := a.CloseResult(); err != nil {
+		a.T.Errorf("%s: Run returned %v", a.Name, err)
 	}
 }
 
 // PollOnce waits for records, and notes them as handled.
-func (m *App) PollOnce(most int) []*consumer.Batch {
-	m.T.Helper()
-	ctx, cancel := context.WithTimeout(m.T.Context(), embeddedtest.Patience)
+func (a *App) PollOnce(most int) []*consumer.Batch {
+	a.T.Helper()
+	ctx, cancel := context.WithTimeout(a.T.Context(), embeddedtest.Patience)
 	defer cancel()
 
-	batches, err := m.Poll(ctx, most)
+	batches, err := a.Poll(ctx, most)
 	if err != nil {
-		m.T.Fatalf("%s: polling: %v; callbacks %q", m.Name, err, m.Noted())
+		a.T.Fatalf("%s: polling: %v; callbacks %q", a.Name, err, a.Noted())
 	}
 
-	m.NoteBatches(batches)
+	a.NoteBatches(batches)
 	return batches
 }
 
 // NoteBatches notes the records of batches as handled.
-func (m *App) NoteBatches(batches []*consumer.Batch) {
+func (a *App) NoteBatches(batches []*consumer.Batch) {
 	for _, b := range batches {
 		for i := range b.Messages {
-			m.NoteRecord(b.Topic, b.Partition, b.Messages[i].Offset)
+			a.NoteRecord(b.Topic, b.Partition, b.Messages[i].Offset)
 		}
 	}
 }
 
 // PollLoop polls in the background until the consumer stops.
-func (m *App) PollLoop(most int) {
-	m.Go(func(ctx context.Context) error {
+func (a *App) PollLoop(most int) {
+	a.Go(func(ctx context.Context) error {
 		for {
-			batches, err := m.Poll(ctx, most)
+			batches, err := a.Poll(ctx, most)
 			if err != nil {
 				return err
 			}
-			m.NoteBatches(batches)
+			a.NoteBatches(batches)
 		}
 	})
-	m.T.Cleanup(func() { _ = m.Close() })
+	a.T.Cleanup(func() { _ = a.Close() })
 }
 
 // ClosePolled closes a polling member without held records.
-func (m *App) ClosePolled() {
-	m.T.Helper()
-	if err := m.Close(); err != nil {
-		m.T.Errorf("%s: Close returned %v", m.Name, err)
+func (a *App) ClosePolled() {
+	a.T.Helper()
+	if err := a.Close(); err != nil {
+		a.T.Errorf("%s: Close returned %v", a.Name, err)
 	}
 }
 
 // BecomesReady waits until Ready returns nil.
-func (m *App) BecomesReady() {
-	m.T.Helper()
-	m.Polls("to be ready", func() bool { return m.Ready() == nil })
+func (a *App) BecomesReady() {
+	a.T.Helper()
+	a.Polls("to be ready", func() bool { return a.Ready() == nil })
 }
 
 // Asked counts the rebalances that the member has triggered because of signals.
-func (m *App) Asked() int {
-	m.Mu.Lock()
-	defer m.Mu.Unlock()
+func (a *App) Asked() int {
+	a.Mu.Lock()
+	defer a.Mu.Unlock()
 	n := 0
-	for _, e := range m.Events {
+	for _, e := range a.Events {
 		if b, ok := e.(consumer.RebalanceBegan); ok && b.Cause == "signals" {
 			n++
 		}
@@ -128,9 +128,9 @@ func (m *App) Asked() int {
 }
 
 // RebalancesEnded returns the member's RebalanceEnded events. The caller must
-// hold m.Mu.
-func (m *App) RebalancesEnded() (list []consumer.RebalanceEnded) {
-	for _, e := range m.Events {
+// hold a.Mu.
+func (a *App) RebalancesEnded() (list []consumer.RebalanceEnded) {
+	for _, e := range a.Events {
 		if r, ok := e.(consumer.RebalanceEnded); ok {
 			list = append(list, r)
 		}

@@ -21,35 +21,35 @@ type SaramaApp struct {
 }
 
 // Setup implements [sarama.ConsumerGroupHandler].
-func (m *SaramaApp) Setup(s sarama.ConsumerGroupSession) error {
-	m.Notef("setup %d", len(s.Claims()["orders"]))
-	if m.OnSetup != nil {
-		return m.OnSetup(s)
+func (a *SaramaApp) Setup(s sarama.ConsumerGroupSession) error {
+	a.Notef("setup %d", len(s.Claims()["orders"]))
+	if a.OnSetup != nil {
+		return a.OnSetup(s)
 	}
 	return nil
 }
 
 // Cleanup implements [sarama.ConsumerGroupHandler].
-func (m *SaramaApp) Cleanup(s sarama.ConsumerGroupSession) error {
-	if n := m.Claims.Load(); n != 0 {
-		m.T.Errorf("%d claims run during Cleanup, want none", n)
+func (a *SaramaApp) Cleanup(s sarama.ConsumerGroupSession) error {
+	if n := a.Claims.Load(); n != 0 {
+		a.T.Errorf("%d claims run during Cleanup, want none", n)
 	}
 	if s.Context().Err() == nil {
-		m.T.Error("the session's context is live during Cleanup, want it cancelled")
+		a.T.Error("the session's context is live during Cleanup, want it cancelled")
 	}
 
-	m.Notef("cleanup %d", len(s.Claims()["orders"]))
-	if m.OnCleanup != nil {
-		return m.OnCleanup(s)
+	a.Notef("cleanup %d", len(s.Claims()["orders"]))
+	if a.OnCleanup != nil {
+		return a.OnCleanup(s)
 	}
 	return nil
 }
 
 // ConsumeClaim implements [sarama.ConsumerGroupHandler].
-func (m *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	m.Claims.Add(1)
-	defer m.Claims.Add(-1)
-	m.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
+func (a *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	a.Claims.Add(1)
+	defer a.Claims.Add(-1)
+	a.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
 
 	for {
 		select {
@@ -57,12 +57,12 @@ func (m *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consume
 			if !ok {
 				return nil
 			}
-			if m.Accept == nil {
+			if a.Accept == nil {
 				s.MarkMessage(r, "")
-			} else if err := m.Accept(s, c, r); err != nil {
+			} else if err := a.Accept(s, c, r); err != nil {
 				return err
 			}
-			m.NoteRecord(r.Topic, r.Partition, r.Offset)
+			a.NoteRecord(r.Topic, r.Partition, r.Offset)
 		case <-s.Context().Done():
 			return nil
 		}
@@ -70,8 +70,8 @@ func (m *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consume
 }
 
 // StartSarama runs the consumer until the test ends.
-func (m *SaramaApp) StartSarama() {
-	m.Start(func(ctx context.Context) error { return consumer.SaramaHandler(m).Run(ctx, m.Consumer) })
+func (a *SaramaApp) StartSarama() {
+	a.Start(func(ctx context.Context) error { return consumer.SaramaHandler(a).Run(ctx, a.Consumer) })
 }
 
 // NewSarama is [NewMember] for a Sarama handler.
