@@ -23,10 +23,10 @@ type link struct {
 	expiry *time.Timer // closes the link if it stays idle
 }
 
-func (k *link) close() {
-	k.expiry.Stop()
-	k.cut(nil)
-	k.Close()
+func (l *link) close() {
+	l.expiry.Stop()
+	l.cut(nil)
+	l.Close()
 }
 
 // connect borrows an idle link to the broker's current address, or dials a new
@@ -76,23 +76,23 @@ func (l *requestLoop) connect() error {
 // release returns the loop's connection to the pool, or closes the connection
 // after a failure.
 func (l *requestLoop) release(failed bool) {
-	k := l.link
+	borrowed := l.link
 	l.link = nil
 	switch {
-	case k == nil:
-	case failed || k.ctx.Err() != nil:
-		k.close()
+	case borrowed == nil:
+	case failed || borrowed.ctx.Err() != nil:
+		borrowed.close()
 	default:
-		k.OnRecords = nil
-		k.expiry.Reset(idle)
-		l.broker.spare = append(l.broker.spare, k)
+		borrowed.OnRecords = nil
+		borrowed.expiry.Reset(idle)
+		l.broker.spare = append(l.broker.spare, borrowed)
 	}
 }
 
 // closeSpare closes the broker's idle connections.
 func (b *broker) closeSpare() {
-	for _, k := range b.spare {
-		k.close()
+	for _, spare := range b.spare {
+		spare.close()
 	}
 	b.spare = nil
 }

@@ -49,7 +49,7 @@ type queueEntry struct {
 	issued uint64
 }
 
-func (t queueEntry) valid() bool { return t.issued == t.turn }
+func (e queueEntry) valid() bool { return e.issued == e.turn }
 
 func newRequestLoop(b *broker, send func(*requestLoop)) *requestLoop {
 	cfg := &b.fetcher.cfg
@@ -88,7 +88,7 @@ func (l *requestLoop) hasWork() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
-	l.queue = slices.DeleteFunc(l.queue, func(t queueEntry) bool { return !t.valid() })
+	l.queue = slices.DeleteFunc(l.queue, func(e queueEntry) bool { return !e.valid() })
 	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	if !l.running {
 		f.loops--

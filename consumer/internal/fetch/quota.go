@@ -28,25 +28,25 @@ type quotaLimit struct {
 
 // observe adjusts the limit after a response. The parameter asked is the
 // request's MaxBytes.
-func (a *quotaLimit) observe(asked int32, size int64, throttled bool) {
+func (q *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	switch {
 	case size > 0:
-		a.last = size
-		a.throttled = false
-		a.limit = min(2*a.limit, math.MaxInt32)
+		q.last = size
+		q.throttled = false
+		q.limit = min(2*q.limit, math.MaxInt32)
 	case !throttled:
-	case !a.throttled: // keep the limit at first, because one throttle delay is usually enough
-		a.throttled = true
-	case a.last > 0:
-		a.limit = max(1, min(int64(asked), a.last)/2)
+	case !q.throttled: // keep the limit at first, because one throttle delay is usually enough
+		q.throttled = true
+	case q.last > 0:
+		q.limit = max(1, min(int64(asked), q.last)/2)
 	default:
-		a.limit = max(1, int64(asked)/2)
+		q.limit = max(1, int64(asked)/2)
 	}
 }
 
-func (a *quotaLimit) apply(maxBytes int32) int32 {
-	if a.limit == 0 {
+func (q *quotaLimit) apply(maxBytes int32) int32 {
+	if q.limit == 0 {
 		return maxBytes
 	}
-	return min(maxBytes, int32(a.limit))
+	return min(maxBytes, int32(q.limit))
 }

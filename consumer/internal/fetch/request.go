@@ -136,7 +136,7 @@ func (l *requestLoop) collect() *round {
 	return next
 }
 
-func lacksID(t queueEntry) bool { return t.topicID == topicID{} }
+func lacksID(e queueEntry) bool { return e.topicID == topicID{} }
 
 // newRequest returns a request without partitions and without a session.
 func (l *requestLoop) newRequest() *kmsg.FetchRequest {
