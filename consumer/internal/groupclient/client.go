@@ -112,72 +112,72 @@ func New(cfg Config, deliver func(Delivery)) *Client {
 		cfg.Outcome = func(kmsg.Key, error) {}
 	}
 
-	l := &Client{cfg: cfg, deliver: deliver}
-	l.ended, l.end = context.WithCancelCause(context.Background())
-	l.offsets = newOffsetConn(l, true)
-	l.lags = newOffsetConn(l, false)
-	l.outside = newOffsetConn(l, false)
+	c := &Client{cfg: cfg, deliver: deliver}
+	c.ended, c.end = context.WithCancelCause(context.Background())
+	c.offsets = newOffsetConn(c, true)
+	c.lags = newOffsetConn(c, false)
+	c.outside = newOffsetConn(c, false)
 
-	for i := range l.conns {
-		l.conns[i] = newConnection(l, membership.Lane(i))
-		l.running.Go(l.conns[i].run)
+	for i := range c.conns {
+		c.conns[i] = newConnection(c, membership.Lane(i))
+		c.running.Go(c.conns[i].run)
 	}
-	return l
+	return c
 }
 
 // CommitsByID reports whether the coordinator accepts commits by topic id, as
 // it does from Kafka 4.2 on. The result is valid once offsets have been
 // fetched.
-func (l *Client) CommitsByID() bool { return l.byID.Load() }
+func (c *Client) CommitsByID() bool { return c.byID.Load() }
 
 // Send queues a request on its connection. It does not block.
-func (l *Client) Send(r membership.Request) { l.conns[r.Lane].add(r) }
+func (c *Client) Send(r membership.Request) { c.conns[r.Lane].add(r) }
 
 // Warm opens the connection for commits early, so that the first commit need
 // not wait for it. It does not block, and produces no [Delivery].
-func (l *Client) Warm(node int32) {
-	l.conns[membership.Offsets].add(membership.Request{Lane: membership.Offsets, Node: node})
+func (c *Client) Warm(node int32) {
+	c.conns[membership.Offsets].add(membership.Request{Lane: membership.Offsets, Node: node})
 }
 
 // Break closes a connection and drops its requests, without waiting. It
 // invalidates every earlier [Delivery] from that connection.
-func (l *Client) Break(lane membership.Lane) { l.conns[lane].cut() }
+func (c *Client) Break(lane membership.Lane) { c.conns[lane].cut() }
 
 // Current reports whether d is still valid, which means that Break has not
 // closed d's connection. Call it just before passing d to the state machine.
-func (l *Client) Current(d Delivery) bool { return l.conns[d.lane].at() == d.epoch }
+func (c *Client) Current(d Delivery) bool { return c.conns[d.lane].at() == d.epoch }
 
 // LastError returns the most recent connection error, or nil if that connection
 // has recovered.
-func (l *Client) LastError() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.errs[l.latest]
+func (c *Client) LastError() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.errs[c.latest]
 }
 
 // Addr returns a coordinator's address, or "" if it is unknown.
-func (l *Client) Addr(node int32) string { return l.cfg.Brokers.Addr(node) }
+func (c *Client) Addr(node int32) string { return c.cfg.Brokers.Addr(node) }
 
 // Close closes all connections. It waits until all requests have ended and the
 // delivery callback has returned.
-func (l *Client) Close() {
-	l.end(errClosed)
-	for _, c := range l.conns {
-		c.cut()
+func (c *Client) Close() {
+	c.end(errClosed)
+	for _, connection := range c.conns {
+		connection.cut()
 	}
-	l.running.Wait()
+	c.running.Wait()
 
-	l.offsets.close()
-	l.lags.close()
-	l.outside.close()
+	c.offsets.close()
+	c.lags.close()
+	c.outside.close()
 }
 
 // noteResult records the result of a connection's latest request.
-func (l *Client) noteResult(lane membership.Lane, err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.errs[lane] = err
+func (c *Client) noteResult(lane membership.Lane, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.errs[lane] = err
 	if err != nil {
-		l.latest = lane
+		c.latest = lane
 	}
 }

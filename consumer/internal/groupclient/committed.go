@@ -51,19 +51,19 @@ type Offset struct {
 // It retries until ctx ends or the client is closed, except after a permanent error
 // such as [sarama.ErrGroupAuthorizationFailed]. If only some partitions are refused,
 // it returns the others together with a [*Refusal].
-func (l *Client) Committed(
+func (c *Client) Committed(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, l.offsets, parts, math.MaxInt64)
+	return c.committed(ctx, c.offsets, parts, math.MaxInt64)
 }
 
 // CommittedWithin is like Committed, but the patience parameter limits the wait
 // for open transactions. After that time, the [*Refusal] also lists the
 // partitions whose offsets are pending; see [IsPending].
-func (l *Client) CommittedWithin(
+func (c *Client) CommittedWithin(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, l.offsets, parts, patience)
+	return c.committed(ctx, c.offsets, parts, patience)
 }
 
 // IsPending reports whether err means that a committed offset is only
@@ -77,54 +77,54 @@ func IsPending(err error) bool {
 // CommittedSoFar is like Committed, but does not wait for open transactions. It
 // uses a separate connection, so that it never delays the offset fetch of a
 // newly assigned partition.
-func (l *Client) CommittedSoFar(
+func (c *Client) CommittedSoFar(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.committed(ctx, l.lags, parts, 0)
+	return c.committed(ctx, c.lags, parts, 0)
 }
 
 // Stored is like CommittedWithin with a zero timeout. It also returns
 // metadata-only commits, whose offset is -1.
-func (l *Client) Stored(
+func (c *Client) Stored(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.stored(ctx, l.offsets, parts, 0)
+	return c.stored(ctx, c.offsets, parts, 0)
 }
 
 // Annotations is like Stored, but shares the connection of CommittedSoFar. If
 // parts is nil, it returns all the group's commits. Config.TopicID must be nil.
-func (l *Client) Annotations(
+func (c *Client) Annotations(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
-	return l.fetchUntilAnswered(ctx, l.lags, parts, 0)
+	return c.fetchUntilAnswered(ctx, c.lags, parts, 0)
 }
 
-func (l *Client) committed(
-	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
+func (c *Client) committed(
+	ctx context.Context, connection *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
-	found, err := l.stored(ctx, f, parts, patience)
+	found, err := c.stored(ctx, connection, parts, patience)
 	maps.DeleteFunc(found, func(_ strategy.TopicPartition, o Offset) bool { return o.Offset < 0 })
 	return found, err
 }
 
-func (l *Client) stored(
-	ctx context.Context, f *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
+func (c *Client) stored(
+	ctx context.Context, connection *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
 	if len(parts) == 0 {
 		return map[strategy.TopicPartition]Offset{}, nil
 	}
-	return l.fetchUntilAnswered(ctx, f, parts, patience)
+	return c.fetchUntilAnswered(ctx, connection, parts, patience)
 }
 
 // fetchUntilAnswered repeats an offset fetch until it has a result or a
 // permanent error, or ctx ends. patience limits only the wait for pending
 // offsets; see [IsPending].
-func (l *Client) fetchUntilAnswered(
+func (c *Client) fetchUntilAnswered(
 	ctx context.Context, connection *offsetConn, parts []strategy.TopicPartition, patience time.Duration,
 ) (map[strategy.TopicPartition]Offset, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
+	defer context.AfterFunc(c.ended, func() { cancel(errClosed) })()
 
 	var last error            // the last error before ctx ended
 	var pendingFrom time.Time // when an offset was first seen pending
@@ -133,7 +133,7 @@ func (l *Client) fetchUntilAnswered(
 		delay := wait.Backoff(leastWait, mostWait, attempt)
 		_, refused := errors.AsType[*Refusal](err)
 		if !refused && ctx.Err() == nil {
-			l.cfg.Outcome(failedRequest(err), err)
+			c.cfg.Outcome(failedRequest(err), err)
 		}
 
 		// A refusal of some partitions is a result too, unless waiting may
@@ -150,13 +150,13 @@ func (l *Client) fetchUntilAnswered(
 				return found, err
 			}
 		} else if transport.KindOf(err) == transport.Final {
-			return nil, fmt.Errorf("the committed offsets of group %s: %w", l.cfg.Group, advise(err, l.cfg.Group))
+			return nil, fmt.Errorf("the committed offsets of group %s: %w", c.cfg.Group, advise(err, c.cfg.Group))
 		}
 
 		if ctx.Err() == nil {
 			last = err
 			if omitted, ok := connection.retries.Allow(); ok {
-				l.cfg.Logger.With(omitted...).Debug("fetching committed offsets failed; retrying",
+				c.cfg.Logger.With(omitted...).Debug("fetching committed offsets failed; retrying",
 					"error", err, "after", delay)
 			}
 		}
@@ -206,30 +206,30 @@ type offsetConn struct {
 	fetched   time.Time // when the last offset fetch ended
 }
 
-func newOffsetConn(l *Client, stable bool) *offsetConn {
-	return &offsetConn{client: l, stable: stable, turn: make(chan struct{}, 1), timeout: l.newTimeout()}
+func newOffsetConn(c *Client, stable bool) *offsetConn {
+	return &offsetConn{client: c, stable: stable, turn: make(chan struct{}, 1), timeout: c.newTimeout()}
 }
 
 // fetch sends one OffsetFetch request. It retries once on a new connection if
 // the idle connection turns out to be closed or unresponsive.
-func (f *offsetConn) fetch(
+func (o *offsetConn) fetch(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {
 	select {
-	case f.turn <- struct{}{}:
+	case o.turn <- struct{}{}:
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	defer func() { <-f.turn }()
-	if f.client.ended.Err() != nil {
+	defer func() { <-o.turn }()
+	if o.client.ended.Err() != nil {
 		return nil, errClosed
 	}
 
-	f.takeEarly(ctx)
-	used := f.conn.Conn != nil
-	resp, err := f.first(ctx, parts)
+	o.takeEarly(ctx)
+	used := o.conn.Conn != nil
+	resp, err := o.first(ctx, parts)
 	if err != nil && used && (hungUp(err) || errors.Is(err, errSilent)) && ctx.Err() == nil {
-		resp, err = f.request(ctx, parts)
+		resp, err = o.request(ctx, parts)
 	}
 	if err != nil {
 		return nil, err
@@ -239,16 +239,16 @@ func (f *offsetConn) fetch(
 	if parts == nil {
 		parts = slices.Collect(maps.Keys(resp.partitions))
 	}
-	found, err := decodeOffsets(resp, f.client.cfg.Group, parts)
-	if errors.Is(err, transport.ErrUnknownTopicID) && time.Since(f.refreshed) >= mostWait {
-		f.refreshed = time.Now() // limit the rate, as a refresh may itself fetch offsets
-		f.client.cfg.UnknownID()
+	found, err := decodeOffsets(resp, o.client.cfg.Group, parts)
+	if errors.Is(err, transport.ErrUnknownTopicID) && time.Since(o.refreshed) >= mostWait {
+		o.refreshed = time.Now() // limit the rate, as a refresh may itself fetch offsets
+		o.client.cfg.UnknownID()
 	}
 
 	if _, refused := errors.AsType[*Refusal](err); err != nil && !refused {
-		err = fmt.Errorf("broker %s: %w", f.conn.Addr(), err)
+		err = fmt.Errorf("broker %s: %w", o.conn.Addr(), err)
 		if !errors.Is(err, sarama.ErrUnstableOffsetCommit) && !errors.Is(err, sarama.ErrOffsetsLoadInProgress) {
-			f.drop() // another broker may be the coordinator by now
+			o.drop() // another broker may be the coordinator by now
 		}
 		return nil, err
 	}
@@ -268,42 +268,42 @@ var errSilent = errors.New("no response")
 
 // The method named first makes the first attempt at an OffsetFetch request. It
 // uses a short timeout if it reuses an idle connection.
-func (f *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
-	if f.conn.Conn != nil && time.Since(f.fetched) >= idleAfter {
+func (o *offsetConn) first(ctx context.Context, parts []strategy.TopicPartition) (*fetchedOffsets, error) {
+	if o.conn.Conn != nil && time.Since(o.fetched) >= idleAfter {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, idleTimeout, errSilent)
 		defer cancel()
 	}
-	return f.request(ctx, parts)
+	return o.request(ctx, parts)
 }
 
 // request sends an OffsetFetch request. If that fails, it closes the
 // connection.
-func (f *offsetConn) request(
+func (o *offsetConn) request(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (*fetchedOffsets, error) {
-	if err := f.connect(ctx); err != nil {
+	if err := o.connect(ctx); err != nil {
 		return nil, err
 	}
 
-	resp, err := conn.Timed(f.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
-		return f.conn.fetchOffsets(ctx, &f.client.cfg, parts, f.stable, timeout)
+	resp, err := conn.Timed(o.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
+		return o.conn.fetchOffsets(ctx, &o.client.cfg, parts, o.stable, timeout)
 	})
-	f.fetched = time.Now()
+	o.fetched = time.Now()
 	if err != nil {
-		f.drop()
+		o.drop()
 	}
 	return resp, conn.Explain(err)
 }
 
 // connect finds the coordinator and connects to it, if there is no connection.
-func (f *offsetConn) connect(ctx context.Context) error {
-	if f.conn.Conn != nil {
+func (o *offsetConn) connect(ctx context.Context) error {
+	if o.conn.Conn != nil {
 		return nil
 	}
 
-	first := !f.needed.Swap(true)
-	found, err := f.client.find(ctx, first)
+	first := !o.needed.Swap(true)
+	found, err := o.client.find(ctx, first)
 	if err != nil {
 		return lookupError{err}
 	}
@@ -311,22 +311,22 @@ func (f *offsetConn) connect(ctx context.Context) error {
 		return lookupError{fmt.Errorf("finding the coordinator: %w", sarama.KError(found.Code))}
 	}
 
-	f.conn, err = f.client.dial(ctx, found.Node, f.timeout)
+	o.conn, err = o.client.dial(ctx, found.Node, o.timeout)
 	return err
 }
 
-func (f *offsetConn) drop() {
-	f.conn.Close()
-	f.conn = socket{}
+func (o *offsetConn) drop() {
+	o.conn.Close()
+	o.conn = socket{}
 }
 
 // close waits for any running request and closes the connection. The client is
 // already closed, so no new request can start.
-func (f *offsetConn) close() {
-	f.turn <- struct{}{}
-	defer func() { <-f.turn }()
-	if f.conn.Conn != nil {
-		f.drop()
+func (o *offsetConn) close() {
+	o.turn <- struct{}{}
+	defer func() { <-o.turn }()
+	if o.conn.Conn != nil {
+		o.drop()
 	}
 }
 

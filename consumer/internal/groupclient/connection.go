@@ -32,126 +32,126 @@ type connection struct {
 	stop  context.CancelFunc
 }
 
-func newConnection(l *Client, id membership.Lane) *connection {
-	return &connection{client: l, id: id, wake: wait.NewSignal(), timeout: l.newTimeout(), stop: func() {}}
+func newConnection(c *Client, id membership.Lane) *connection {
+	return &connection{client: c, id: id, wake: wait.NewSignal(), timeout: c.newTimeout(), stop: func() {}}
 }
 
-func (a *connection) add(r membership.Request) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.queue = append(a.queue, r)
-	a.wake.Notify()
+func (c *connection) add(r membership.Request) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.queue = append(c.queue, r)
+	c.wake.Notify()
 }
 
 // cut closes the connection without waiting for its requests.
-func (a *connection) cut() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.epoch++
-	a.queue = nil
-	a.stop()
-	a.drop()
+func (c *connection) cut() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.epoch++
+	c.queue = nil
+	c.stop()
+	c.drop()
 }
 
-// drop closes the socket. The caller must hold a.mu.
-func (a *connection) drop() {
-	if a.conn.Conn == nil {
+// drop closes the socket. The caller must hold c.mu.
+func (c *connection) drop() {
+	if c.conn.Conn == nil {
 		return
 	}
-	a.conn.Close()
-	a.conn = socket{}
+	c.conn.Close()
+	c.conn = socket{}
 }
 
-func (a *connection) at() uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.epoch
+func (c *connection) at() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.epoch
 }
 
-func (a *connection) run() {
+func (c *connection) run() {
 	defer func() {
-		a.mu.Lock()
-		a.drop()
-		a.mu.Unlock()
+		c.mu.Lock()
+		c.drop()
+		c.mu.Unlock()
 	}()
 
 	for {
 		select {
-		case <-a.client.ended.Done():
+		case <-c.client.ended.Done():
 			return
-		case <-a.wake:
+		case <-c.wake:
 		}
-		for a.next() {
+		for c.next() {
 		}
 	}
 }
 
 // next sends one request and delivers its result. It returns false if no
 // request is queued.
-func (a *connection) next() bool {
-	a.mu.Lock()
-	if len(a.queue) == 0 || a.client.ended.Err() != nil {
-		a.mu.Unlock()
+func (c *connection) next() bool {
+	c.mu.Lock()
+	if len(c.queue) == 0 || c.client.ended.Err() != nil {
+		c.mu.Unlock()
 		return false
 	}
-	r, epoch := a.queue[0], a.epoch
-	a.queue = a.queue[1:]
-	ctx, cancel := context.WithCancel(a.client.ended)
-	a.stop = cancel
-	a.mu.Unlock()
+	r, epoch := c.queue[0], c.epoch
+	c.queue = c.queue[1:]
+	ctx, cancel := context.WithCancel(c.client.ended)
+	c.stop = cancel
+	c.mu.Unlock()
 	defer cancel()
 
-	body, err := a.send(ctx, &r, epoch)
+	body, err := c.send(ctx, &r, epoch)
 	if r.Body == nil { // Warm only opens the connection; the next request reports any failure
 		return true
 	}
 
-	d := Delivery{lane: a.id, epoch: epoch, Input: membership.Replied{ID: r.ID, Body: body}}
+	d := Delivery{lane: c.id, epoch: epoch, Input: membership.Replied{ID: r.ID, Body: body}}
 	if err != nil {
-		d.Input = membership.Disconnected{Lane: a.id}
+		d.Input = membership.Disconnected{Lane: c.id}
 	}
 
-	if !a.finish(epoch, err) {
+	if !c.finish(epoch, err) {
 		return true // the state machine no longer expects the result
 	}
 
 	if err != nil {
-		a.client.cfg.Logger.Debug("coordinator connection failed", "lane", a.id.String(), "error", err)
+		c.client.cfg.Logger.Debug("coordinator connection failed", "lane", c.id.String(), "error", err)
 	}
-	a.client.reportOutcome(r.Body, body, err)
-	a.client.deliver(d)
+	c.client.reportOutcome(r.Body, body, err)
+	c.client.deliver(d)
 	return true
 }
 
 // finish records how a request ended. It returns false if the connection was cut or
 // closed meanwhile.
-func (a *connection) finish(epoch uint64, err error) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.epoch != epoch || a.client.ended.Err() != nil {
+func (c *connection) finish(epoch uint64, err error) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.epoch != epoch || c.client.ended.Err() != nil {
 		return false
 	}
 	if err != nil {
-		a.drop()
-		a.queue = nil // the disconnection also fails the queued requests
+		c.drop()
+		c.queue = nil // the disconnection also fails the queued requests
 	}
-	a.client.noteResult(a.id, err)
+	c.client.noteResult(c.id, err)
 	return true
 }
 
 // send sends a request and returns the response. If the connection turns out to
 // be dead, a request that is safe to repeat is sent again on a new connection.
-func (a *connection) send(ctx context.Context, request *membership.Request, epoch uint64) (wire.Reply, error) {
-	if a.id == membership.Any {
+func (c *connection) send(ctx context.Context, request *membership.Request, epoch uint64) (wire.Reply, error) {
+	if c.id == membership.Any {
 		if _, ok := request.Body.(wire.FindCoordinator); !ok {
 			return nil, errors.New("group client: only FindCoordinator goes to any broker")
 		}
-		return a.find(ctx)
+		return c.find(ctx)
 	}
 
 	for again := false; ; again = true {
 		// A request without a body only opens the connection.
-		sock, used, err := a.socket(ctx, request.Node, epoch)
+		sock, used, err := c.socket(ctx, request.Node, epoch)
 		if err != nil || request.Body == nil {
 			return nil, err
 		}
@@ -160,16 +160,16 @@ func (a *connection) send(ctx context.Context, request *membership.Request, epoc
 		var resend bool
 		switch waits, repeatable := waitsForMembers(request.Body); {
 		case !waits:
-			reply, err = conn.Timed(a.timeout, func(d time.Duration) (wire.Reply, error) {
+			reply, err = conn.Timed(c.timeout, func(d time.Duration) (wire.Reply, error) {
 				return sock.exchange(ctx, request.Body, d)
 			})
 			// Brokers close idle connections, and the one for commits can be
 			// idle for long.
-			resend = !again && used && a.id == membership.Offsets && hungUp(err)
+			resend = !again && used && c.id == membership.Offsets && hungUp(err)
 		case !repeatable:
-			reply, err = a.exchangeHeld(ctx, sock, request.Body, epoch)
+			reply, err = c.exchangeHeld(ctx, sock, request.Body, epoch)
 		default:
-			reply, err = a.exchangeHedged(ctx, sock, request, epoch)
+			reply, err = c.exchangeHedged(ctx, sock, request, epoch)
 		}
 		if err == nil {
 			return reply, nil
@@ -178,54 +178,54 @@ func (a *connection) send(ctx context.Context, request *membership.Request, epoc
 		if !resend || ctx.Err() != nil {
 			return nil, conn.Explain(err)
 		}
-		a.mu.Lock()
-		a.drop()
-		a.mu.Unlock()
+		c.mu.Lock()
+		c.drop()
+		c.mu.Unlock()
 	}
 }
 
 // find looks up the coordinator for the state machine. A join follows the first
 // lookup. A later one means that the coordinator may have moved.
-func (a *connection) find(ctx context.Context) (wire.Reply, error) {
-	first := !a.lookedUp
-	a.lookedUp = true
-	a.client.rediscovering.Store(!first)
-	a.client.dropEarly()
+func (c *connection) find(ctx context.Context) (wire.Reply, error) {
+	first := !c.lookedUp
+	c.lookedUp = true
+	c.client.rediscovering.Store(!first)
+	c.client.dropEarly()
 
-	found, err := a.client.find(ctx, first)
+	found, err := c.client.find(ctx, first)
 	if first && err == nil && found.Code == wire.None {
-		a.client.dialEarly(found.Node)
+		c.client.dialEarly(found.Node)
 	}
 	return found, err
 }
 
 // socket returns the open socket to a node, and whether it was used before.
-func (a *connection) socket(ctx context.Context, node int32, epoch uint64) (c socket, used bool, err error) {
-	addr := a.client.Addr(node)
-	a.mu.Lock()
-	if a.conn.Conn != nil && a.conn.Addr() == addr && a.epoch == epoch {
-		defer a.mu.Unlock()
-		return a.conn, true, nil
+func (c *connection) socket(ctx context.Context, node int32, epoch uint64) (sock socket, used bool, err error) {
+	addr := c.client.Addr(node)
+	c.mu.Lock()
+	if c.conn.Conn != nil && c.conn.Addr() == addr && c.epoch == epoch {
+		defer c.mu.Unlock()
+		return c.conn, true, nil
 	}
-	a.drop()
-	a.mu.Unlock()
+	c.drop()
+	c.mu.Unlock()
 
-	c, err = a.client.dial(ctx, node, a.timeout)
+	sock, err = c.client.dial(ctx, node, c.timeout)
 	if err != nil {
-		return c, false, err
+		return sock, false, err
 	}
-	return c, false, a.keep(c, epoch)
+	return sock, false, c.keep(sock, epoch)
 }
 
-// keep makes c the socket for later requests, unless the connection was cut.
-func (a *connection) keep(c socket, epoch uint64) error {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.epoch != epoch {
-		c.Close()
+// keep makes sock the socket for later requests, unless the connection was cut.
+func (c *connection) keep(sock socket, epoch uint64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.epoch != epoch {
+		sock.Close()
 		return conn.ErrCut
 	}
-	a.conn = c
+	c.conn = sock
 	return nil
 }
 

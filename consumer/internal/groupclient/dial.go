@@ -17,46 +17,46 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-func (l *Client) newTimeout() *conn.Timeout {
-	return &conn.Timeout{Min: firstTimeout, Max: l.cfg.Request}
+func (c *Client) newTimeout() *conn.Timeout {
+	return &conn.Timeout{Min: firstTimeout, Max: c.cfg.Request}
 }
 
 // dial connects to a coordinator.
-func (l *Client) dial(ctx context.Context, node int32, timeout *conn.Timeout) (socket, error) {
-	addr := l.Addr(node)
+func (c *Client) dial(ctx context.Context, node int32, timeout *conn.Timeout) (socket, error) {
+	addr := c.Addr(node)
 	if addr == "" {
 		return socket{}, fmt.Errorf("group client: the address of broker %d is not known", node)
 	}
 
 	var accepted atomic.Bool
-	if l.rediscovering.Load() {
+	if c.rediscovering.Load() {
 		var stop func()
-		ctx, stop = l.untilFailover(ctx, addr, &accepted)
+		ctx, stop = c.untilFailover(ctx, addr, &accepted)
 		defer stop()
 	}
 
-	c, err := l.open(ctx, addr, timeout.Get(), func() { accepted.Store(true) })
+	opened, err := c.open(ctx, addr, timeout.Get(), func() { accepted.Store(true) })
 	if err != nil {
 		timeout.Observe(0, err)
 		return socket{}, err
 	}
 
-	l.rediscovering.Store(false)
-	l.tried.Store(addr)
-	l.reached.Store(addr)
-	l.byID.Store(c.Version(kmsg.OffsetCommit) >= firstByID)
-	return socket{c}, nil
+	c.rediscovering.Store(false)
+	c.tried.Store(addr)
+	c.reached.Store(addr)
+	c.byID.Store(opened.Version(kmsg.OffsetCommit) >= firstByID)
+	return socket{opened}, nil
 }
 
 // open connects to an address. It allows Config.Request for authentication, in
 // addition to the dial timeout.
-func (l *Client) open(
+func (c *Client) open(
 	ctx context.Context, addr string, firstByte time.Duration, accepted func(),
 ) (*transport.Conn, error) {
-	limit := l.cfg.Sarama.Net.DialTimeout + l.cfg.Request
+	limit := c.cfg.Sarama.Net.DialTimeout + c.cfg.Request
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, conn.Silence(limit))
 	defer cancel()
-	return transport.DialNotify(ctx, l.cfg.Sarama, addr, firstByte, accepted)
+	return transport.DialNotify(ctx, c.cfg.Sarama, addr, firstByte, accepted)
 }
 
 // errNoCoordinator is returned, joined with each broker's error, if no broker
@@ -65,21 +65,21 @@ var errNoCoordinator = fmt.Errorf("finding the coordinator failed: %w", sarama.E
 
 // asker returns the connection for a lookup. Only a caller's first lookup
 // borrows one, because the lender's broker may have named a former coordinator.
-func (l *Client) asker(first bool) (asker *transport.Asker, release func()) {
-	if first && l.cfg.Borrow != nil {
-		return l.cfg.Borrow()
+func (c *Client) asker(first bool) (asker *transport.Asker, release func()) {
+	if first && c.cfg.Borrow != nil {
+		return c.cfg.Borrow()
 	}
 	asker = &transport.Asker{Open: func(ctx context.Context, addr string) (*transport.Conn, error) {
-		return l.open(ctx, addr, l.cfg.Request, func() {})
+		return c.open(ctx, addr, c.cfg.Request, func() {})
 	}}
 	return asker, asker.Close
 }
 
 // find asks brokers for the coordinator, until one responds.
-func (l *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorReply, error) {
-	asker, release := l.asker(first)
+func (c *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorReply, error) {
+	asker, release := c.asker(first)
 	defer release()
-	resp, err := conn.Hedge(ctx, asker, l.cfg.Brokers.Addrs(), l.findAt)
+	resp, err := conn.Hedge(ctx, asker, c.cfg.Brokers.Addrs(), c.findAt)
 	switch {
 	case err != nil:
 		return wire.FindCoordinatorReply{}, errors.Join(errNoCoordinator, err)
@@ -87,7 +87,7 @@ func (l *Client) find(ctx context.Context, first bool) (wire.FindCoordinatorRepl
 		return wire.FindCoordinatorReply{Code: wire.Code(resp.ErrorCode), Node: -1}, nil
 	}
 
-	l.cfg.Brokers.Set(resp.NodeID, addrOf(resp))
+	c.cfg.Brokers.Set(resp.NodeID, addrOf(resp))
 	return wire.FindCoordinatorReply{Node: resp.NodeID}, nil
 }
 
@@ -95,6 +95,6 @@ func addrOf(found *kmsg.FindCoordinatorResponse) string {
 	return net.JoinHostPort(found.Host, strconv.Itoa(int(found.Port)))
 }
 
-func (l *Client) findAt(ctx context.Context, c *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
-	return transport.FindCoordinator(ctx, c, l.cfg.Group, l.cfg.Request)
+func (c *Client) findAt(ctx context.Context, broker *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
+	return transport.FindCoordinator(ctx, broker, c.cfg.Group, c.cfg.Request)
 }

@@ -15,51 +15,51 @@ type earlyConn struct {
 
 // dialEarly starts to open the connection of [Client.Committed], unless a fetch
 // has done that.
-func (l *Client) dialEarly(node int32) {
-	if l.offsets.needed.Load() {
+func (c *Client) dialEarly(node int32) {
+	if c.offsets.needed.Load() {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(l.ended, idleAfter)
+	ctx, cancel := context.WithTimeout(c.ended, idleAfter)
 	early := &earlyConn{offer: make(chan socket), cancel: cancel}
-	l.early.Store(early)
+	c.early.Store(early)
 
-	l.running.Go(func() {
+	c.running.Go(func() {
 		defer cancel()
 		defer close(early.offer)
-		c, err := l.dial(ctx, node, l.offsets.timeout)
+		sock, err := c.dial(ctx, node, c.offsets.timeout)
 		if err != nil {
 			return // the fetch dials again, and reports its failure
 		}
 
 		select {
-		case early.offer <- c:
+		case early.offer <- sock:
 		case <-ctx.Done():
-			c.Close()
+			sock.Close()
 		}
 	})
 }
 
 // dropEarly closes the early connection, unless a fetch has taken it.
-func (l *Client) dropEarly() {
-	if early := l.early.Load(); early != nil {
+func (c *Client) dropEarly() {
+	if early := c.early.Load(); early != nil {
 		early.cancel()
 	}
 }
 
-// takeEarly waits for the early connection, if f can use one. The caller holds
-// f.turn.
-func (f *offsetConn) takeEarly(ctx context.Context) {
-	early := f.client.early.Load()
-	if early == nil || f != f.client.offsets || f.needed.Load() {
+// takeEarly waits for the early connection, if o can use one. The caller holds
+// o.turn.
+func (o *offsetConn) takeEarly(ctx context.Context) {
+	early := o.client.early.Load()
+	if early == nil || o != o.client.offsets || o.needed.Load() {
 		return
 	}
 
 	select {
 	case c, ok := <-early.offer:
 		if ok {
-			f.conn, f.fetched = c, time.Now()
-			f.needed.Store(true)
+			o.conn, o.fetched = c, time.Now()
+			o.needed.Store(true)
 		}
 	case <-ctx.Done():
 	}

@@ -26,17 +26,17 @@ func waitsForMembers(r wire.Request) (waits, repeatable bool) {
 // exchangeHeld sends a JoinGroup or SyncGroup request, whose response waits for
 // other members. If the response is slow, exchangeHeld first sends a delivery
 // with [Delivery.Held] set.
-func (a *connection) exchangeHeld(ctx context.Context, c socket, r wire.Request, epoch uint64) (wire.Reply, error) {
+func (c *connection) exchangeHeld(ctx context.Context, sock socket, r wire.Request, epoch uint64) (wire.Reply, error) {
 	waiting, responded := context.WithCancel(ctx)
 	defer responded()
-	a.client.running.Go(func() {
+	c.client.running.Go(func() {
 		if wait.Sleep(waiting, heldAfter) {
-			a.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: a.id, epoch: epoch})
+			c.client.deliver(Delivery{Input: membership.Tick{}, Held: true, lane: c.id, epoch: epoch})
 		}
 	})
 
-	cfg := &a.client.cfg
-	return c.exchange(ctx, r, max(cfg.Request, cfg.Rebalance+joinSlack))
+	cfg := &c.client.cfg
+	return sock.exchange(ctx, r, max(cfg.Request, cfg.Rebalance+joinSlack))
 }
 
 // An attempt is the result of sending a request on one socket.
@@ -52,7 +52,7 @@ type attempt struct {
 // Earlier sockets stay open, and the first response counts. Kafka responds to
 // the latest request. Redpanda responds to the first JoinGroup, and closes the
 // connections of later ones.
-func (a *connection) exchangeHedged(
+func (c *connection) exchangeHedged(
 	ctx context.Context, first socket, request *membership.Request, epoch uint64,
 ) (wire.Reply, error) {
 	// On return, the remaining senders are first cancelled and then awaited.
@@ -62,7 +62,7 @@ func (a *connection) exchangeHedged(
 	defer cancel()
 
 	results := make(chan attempt)
-	senders.Go(func() { a.try(sending, first, request, epoch, results) })
+	senders.Go(func() { c.try(sending, first, request, epoch, results) })
 	began := time.Now()
 	delay := firstJoinTimeout
 	repeat := time.NewTimer(repeatAfter(request, delay))
@@ -75,16 +75,16 @@ func (a *connection) exchangeHedged(
 
 		case <-repeat.C:
 			if _, syncs := request.Body.(wire.Sync); syncs && time.Since(began) >= firstJoinTimeout {
-				a.client.cfg.Logger.Warn("the leader's assignment has not arrived; commits wait for it")
+				c.client.cfg.Logger.Warn("the leader's assignment has not arrived; commits wait for it")
 			}
-			senders.Go(func() { a.try(sending, socket{}, request, epoch, results) })
+			senders.Go(func() { c.try(sending, socket{}, request, epoch, results) })
 			pending++
 			delay = 2 * repeatAfter(request, delay)
 			repeat.Reset(repeatAfter(request, delay))
 
 		case result := <-results:
 			if result.err == nil {
-				err := a.keep(result.socket, epoch)
+				err := c.keep(result.socket, epoch)
 				return result.reply, err
 			}
 
@@ -109,24 +109,26 @@ func repeatAfter(r *membership.Request, delay time.Duration) time.Duration {
 }
 
 // dialAgain opens the socket for a repeat, in what is left of a short session.
-func (a *connection) dialAgain(ctx context.Context, r *membership.Request) (socket, error) {
+func (c *connection) dialAgain(ctx context.Context, r *membership.Request) (socket, error) {
 	if r.ShortSession > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, r.ShortSession-repeatAfter(r, r.ShortSession))
 		defer cancel()
 	}
-	return a.client.dial(ctx, r.Node, a.timeout)
+	return c.client.dial(ctx, r.Node, c.timeout)
 }
 
-// try sends a request on c, or on a new socket if c is zero. It closes the
+// try sends a request on sock, or on a new socket if sock is zero. It closes the
 // socket unless it passes on a response.
-func (a *connection) try(ctx context.Context, c socket, r *membership.Request, epoch uint64, results chan<- attempt) {
-	result := attempt{socket: c}
-	if c.Conn == nil {
-		result.socket, result.err = a.dialAgain(ctx, r)
+func (c *connection) try(
+	ctx context.Context, sock socket, r *membership.Request, epoch uint64, results chan<- attempt,
+) {
+	result := attempt{socket: sock}
+	if sock.Conn == nil {
+		result.socket, result.err = c.dialAgain(ctx, r)
 	}
 	if result.err == nil {
-		result.reply, result.err = a.exchangeHeld(ctx, result.socket, r.Body, epoch)
+		result.reply, result.err = c.exchangeHeld(ctx, result.socket, r.Body, epoch)
 	}
 
 	select {

@@ -23,17 +23,17 @@ const firstByID = 10
 type topicIDs map[string][16]byte
 
 // add notes a topic's id, unless another offset of the topic has none.
-func (ids topicIDs) add(topic string, id [16]byte) {
-	if before, ok := ids[topic]; !ok || before != [16]byte{} {
-		ids[topic] = id
+func (t topicIDs) add(topic string, id [16]byte) {
+	if before, ok := t[topic]; !ok || before != [16]byte{} {
+		t[topic] = id
 	}
 }
 
 // version returns the request version to use. If any topic id is unknown, it
 // picks a version that identifies topics by name.
-func (ids topicIDs) version(s socket, key kmsg.Key) int16 {
+func (t topicIDs) version(s socket, key kmsg.Key) int16 {
 	version := s.Version(key)
-	for _, id := range ids {
+	for _, id := range t {
 		if id == [16]byte{} {
 			return min(version, firstByID-1)
 		}

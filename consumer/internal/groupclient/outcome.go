@@ -10,7 +10,7 @@ import (
 )
 
 // reportOutcome calls Config.Outcome. The reply is nil if err is not.
-func (l *Client) reportOutcome(request wire.Request, reply wire.Reply, err error) {
+func (c *Client) reportOutcome(request wire.Request, reply wire.Reply, err error) {
 	var key kmsg.Key
 	var code wire.Code
 	switch request.(type) {
@@ -36,7 +36,7 @@ func (l *Client) reportOutcome(request wire.Request, reply wire.Reply, err error
 	if code != wire.None {
 		err = sarama.KError(code)
 	}
-	l.cfg.Outcome(key, err)
+	c.cfg.Outcome(key, err)
 }
 
 // A lookupError is a failure to find the coordinator for another request.

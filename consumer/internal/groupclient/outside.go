@@ -22,8 +22,8 @@ const noGeneration = -1
 // unavailable, loading or moved, until ctx ends or the client is closed. It
 // splits a large commit into several requests. Concurrent calls send their
 // requests one at a time.
-func (l *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
-	return l.CommitAs(ctx, Sender{Generation: noGeneration}, offsets)
+func (c *Client) CommitOutside(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
+	return c.CommitAs(ctx, Sender{Generation: noGeneration}, offsets)
 }
 
 // A Sender is a member in one generation.
@@ -34,7 +34,7 @@ type Sender struct {
 
 // CommitAs is like CommitOutside, for a member. It is for partitions that the
 // member does not own, as it keeps no order with the member's other commits.
-func (l *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offset) ([]wire.Code, error) {
+func (c *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offset) ([]wire.Code, error) {
 	codes := make([]wire.Code, len(offsets))
 	left := make([]int, len(offsets)) // indices of the offsets without a result
 	for i := range left {
@@ -43,14 +43,14 @@ func (l *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offse
 
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(l.ended, func() { cancel(errClosed) })()
+	defer context.AfterFunc(c.ended, func() { cancel(errClosed) })()
 
 	var last error
 	for attempt := 1; len(left) > 0; attempt++ {
 		// A large commit takes several requests, with no backoff between them.
 		var err error
 		for err == nil && len(left) > 0 {
-			left, err = l.outside.commit(ctx, from, offsets, left, codes)
+			left, err = c.outside.commit(ctx, from, offsets, left, codes)
 		}
 		if len(left) == 0 {
 			break
@@ -59,7 +59,7 @@ func (l *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offse
 		delay := wait.Backoff(leastWait, mostWait, attempt)
 		if ctx.Err() == nil {
 			last = err
-			l.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", delay)
+			c.cfg.Logger.Debug("commit failed; retrying", "error", err, "after", delay)
 		}
 		select {
 		case <-ctx.Done():
@@ -78,35 +78,35 @@ func (l *Client) CommitAs(ctx context.Context, from Sender, offsets []wire.Offse
 // commit sends one OffsetCommit request. The left parameter holds the indices
 // of the offsets to send. commit returns the indices that still need to be
 // sent, and an error if the caller should back off first.
-func (f *offsetConn) commit(
+func (o *offsetConn) commit(
 	ctx context.Context, from Sender, offsets []wire.Offset, left []int, codes []wire.Code,
 ) (again []int, err error) {
 	select {
-	case f.turn <- struct{}{}:
+	case o.turn <- struct{}{}:
 	case <-ctx.Done():
 		return left, context.Cause(ctx)
 	}
-	defer func() { <-f.turn }()
+	defer func() { <-o.turn }()
 
-	if f.client.ended.Err() != nil {
+	if o.client.ended.Err() != nil {
 		return left, errClosed
 	}
-	if err := f.connect(ctx); err != nil {
-		return f.findFailed(left, codes, err)
+	if err := o.connect(ctx); err != nil {
+		return o.findFailed(left, codes, err)
 	}
 
-	request := wire.Commit{Group: f.client.cfg.Group, MemberID: from.MemberID, Generation: from.Generation}
+	request := wire.Commit{Group: o.client.cfg.Group, MemberID: from.MemberID, Generation: from.Generation}
 	for _, i := range left {
 		request.Offsets = append(request.Offsets, offsets[i])
 	}
-	limit := &f.client.outsideLimit
+	limit := &o.client.outsideLimit
 	request.Offsets = request.Offsets[:limit.Fit(request.Group, request.Offsets)]
 
-	reply, err := conn.Timed(f.timeout, func(d time.Duration) (wire.Reply, error) {
-		return f.conn.commit(ctx, &request, d)
+	reply, err := conn.Timed(o.timeout, func(d time.Duration) (wire.Reply, error) {
+		return o.conn.commit(ctx, &request, d)
 	})
 	if err != nil {
-		f.drop()
+		o.drop()
 		return left, conn.Explain(err)
 	}
 
@@ -127,13 +127,13 @@ func (f *offsetConn) commit(
 			fallthrough
 		case wire.Transient:
 			again = append(again, i)
-			err = fmt.Errorf("broker %s: %w", f.conn.Addr(), sarama.KError(code))
+			err = fmt.Errorf("broker %s: %w", o.conn.Addr(), sarama.KError(code))
 		}
 	}
 
 	if moved {
 		// The next request then looks the coordinator up again.
-		f.drop()
+		o.drop()
 	}
 
 	unsent := left[len(results):]
@@ -143,7 +143,7 @@ func (f *offsetConn) commit(
 
 // findFailed handles a FindCoordinator error. If the error is permanent, it
 // becomes the result of every remaining offset.
-func (f *offsetConn) findFailed(left []int, codes []wire.Code, err error) ([]int, error) {
+func (o *offsetConn) findFailed(left []int, codes []wire.Code, err error) ([]int, error) {
 	code, ok := errors.AsType[sarama.KError](err)
 	if !ok || wire.Code(code).Kind() != wire.Final {
 		return left, err
