@@ -115,8 +115,8 @@ func New(ctx context.Context, opts Options) *Planner {
 	}
 
 	for _, a := range opts.Assignors {
-		f, ok := policy.FallbackOf(a)
-		if !ok {
+		f, hadFallbacks := policy.FallbackOf(a)
+		if !hadFallbacks {
 			f.Timeout = opts.AssignTimeout
 		}
 		own := *f

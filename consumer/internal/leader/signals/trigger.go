@@ -52,11 +52,11 @@ type DryRun struct {
 }
 
 // confirmations returns how many dry runs in a row must propose moves.
-func (t DryRun) confirmations() int {
+func (d DryRun) confirmations() int {
 	switch {
-	case t.Meant:
+	case d.Meant:
 		return 1
-	case t.Slowed: // a slowdown is more likely to pass than a change of traffic
+	case d.Slowed: // a slowdown is more likely to pass than a change of traffic
 		return 4
 	}
 	return 2
