@@ -47,32 +47,32 @@ func newIndex(seen map[strategy.TopicPartition]*seenReport, now time.Time) *inde
 	return x
 }
 
-func (x *index) add(p strategy.TopicPartition, r *seenReport) {
-	x.reports[p] = r.Report
-	if r.since.Before(x.oldest) {
-		x.oldest = r.since
+func (ix *index) add(p strategy.TopicPartition, r *seenReport) {
+	ix.reports[p] = r.Report
+	if r.since.Before(ix.oldest) {
+		ix.oldest = r.since
 	}
 
 	if !r.Idle {
-		x.busy = append(x.busy, p)
+		ix.busy = append(ix.busy, p)
 		return
 	}
-	set := x.idle[r.Writer]
-	x.idle[r.Writer] = idleSet{partitions: append(set.partitions, p), sum: set.sum + checksumOf(p)}
+	set := ix.idle[r.Writer]
+	ix.idle[r.Writer] = idleSet{partitions: append(set.partitions, p), sum: set.sum + checksumOf(p)}
 }
 
-func (x *index) has(p strategy.TopicPartition) bool {
-	_, ok := x.reports[p]
+func (ix *index) has(p strategy.TopicPartition) bool {
+	_, ok := ix.reports[p]
 	return ok
 }
 
 // unreported returns the topics' partitions that have no report.
-func (x *index) unreported(topics []strategy.Topic) (list []strategy.TopicPartition) {
+func (ix *index) unreported(topics []strategy.Topic) (list []strategy.TopicPartition) {
 	for i := range topics {
 		t := &topics[i]
-		for n := x.whole[t.Name]; n < t.Partitions; n++ {
+		for n := ix.whole[t.Name]; n < t.Partitions; n++ {
 			p := strategy.TopicPartition{Topic: t.Name, Partition: n}
-			if !x.has(p) {
+			if !ix.has(p) {
 				list = append(list, p)
 			}
 		}
