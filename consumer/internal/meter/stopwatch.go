@@ -33,60 +33,60 @@ func (a *Account) Stopwatch() *Stopwatch {
 }
 
 // Start starts the stopwatch, unless it is already running.
-func (w *Stopwatch) Start() {
-	if w != nil && w.span.account == nil {
-		w.droppedRecords = 0
-		w.account.Begin(&w.span)
+func (s *Stopwatch) Start() {
+	if s != nil && s.span.account == nil {
+		s.droppedRecords = 0
+		s.account.Begin(&s.span)
 	}
 }
 
 // Lap counts a finished record. The stopwatch may keep running, so the next
 // handler call or Stop must follow immediately.
-func (w *Stopwatch) Lap() {
-	if w == nil {
+func (s *Stopwatch) Lap() {
+	if s == nil {
 		return
 	}
-	w.records++
-	if w.records >= w.stride {
-		w.Stop(0)
+	s.records++
+	if s.records >= s.stride {
+		s.Stop(0)
 	}
 }
 
 // Stop stops the stopwatch. The parameter records is the number of finished
 // records that Lap has not counted.
-func (w *Stopwatch) Stop(records int) {
-	if w == nil || w.span.account == nil {
+func (s *Stopwatch) Stop(records int) {
+	if s == nil || s.span.account == nil {
 		return
 	}
-	records += w.records
-	w.records = 0
-	took := w.account.meter.End(&w.span, records)
+	records += s.records
+	s.records = 0
+	took := s.account.meter.End(&s.span, records)
 	fitting := int64(records) * int64(shortestSpan) / int64(max(1, took))
-	w.stride = int(max(1, min(maxStride, 2*int64(w.stride), fitting)))
+	s.stride = int(max(1, min(maxStride, 2*int64(s.stride), fitting)))
 }
 
 // Drop is like Stop, but the records' time is unknown.
-func (w *Stopwatch) Drop(records int) {
-	if w == nil || w.span.account == nil {
+func (s *Stopwatch) Drop(records int) {
+	if s == nil || s.span.account == nil {
 		return
 	}
-	w.droppedAt = w.span.began
-	w.droppedRecords = w.records + records
-	w.records = 0
-	w.account.meter.drop(&w.span, w.droppedRecords)
+	s.droppedAt = s.span.began
+	s.droppedRecords = s.records + records
+	s.records = 0
+	s.account.meter.drop(&s.span, s.droppedRecords)
 }
 
 // StopDropped times the records of the last Drop after all: they were finished
 // just now. It does nothing if the stopwatch was started in between.
-func (w *Stopwatch) StopDropped() {
-	if w == nil || w.droppedRecords == 0 {
+func (s *Stopwatch) StopDropped() {
+	if s == nil || s.droppedRecords == 0 {
 		return
 	}
-	a := w.account
+	a := s.account
 	a.meter.mu.Lock()
 	defer a.meter.mu.Unlock()
-	a.tick.seconds += (a.meter.now() - w.droppedAt).Seconds()
-	a.tick.records += float64(w.droppedRecords)
-	a.tick.untimed -= float64(w.droppedRecords)
-	w.droppedRecords = 0
+	a.tick.seconds += (a.meter.now() - s.droppedAt).Seconds()
+	a.tick.records += float64(s.droppedRecords)
+	a.tick.untimed -= float64(s.droppedRecords)
+	s.droppedRecords = 0
 }
