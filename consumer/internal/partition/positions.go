@@ -69,13 +69,13 @@ const maxSpans = 16
 
 // Begin resets a partition's state when reading starts at offset. epoch is the
 // leader epoch of the record before offset.
-func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.parts == nil {
-		s.parts = map[strategy.TopicPartition]*position{}
+func (ps *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.parts == nil {
+		ps.parts = map[strategy.TopicPartition]*position{}
 	}
-	s.parts[p] = &position{
+	ps.parts[p] = &position{
 		spans: []epochSpan{{offset, epoch}}, delivered: NoOffset, through: NoOffset,
 		floor: NoOffset, rewoundFrom: NoOffset, stored: wire.Offset{Offset: NoOffset},
 	}
@@ -83,87 +83,87 @@ func (s *Positions) Begin(p strategy.TopicPartition, offset int64, epoch int32) 
 
 // TrackTopic ties a partition's offsets to the first id that lookUp returns for
 // its topic, now or later. A recreated topic therefore never gets them.
-func (s *Positions) TrackTopic(p strategy.TopicPartition, lookUp func(topic string) [16]byte) {
+func (ps *Positions) TrackTopic(p strategy.TopicPartition, lookUp func(topic string) [16]byte) {
 	id := lookUp(p.Topic)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.topicIDs == nil {
-		s.topicIDs = map[strategy.TopicPartition][16]byte{}
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.topicIDs == nil {
+		ps.topicIDs = map[strategy.TopicPartition][16]byte{}
 	}
-	s.topicIDs[p] = id
-	s.lookUp = lookUp
+	ps.topicIDs[p] = id
+	ps.lookUp = lookUp
 }
 
-func (s *Positions) topicID(p strategy.TopicPartition) [16]byte {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	id, tracked := s.topicIDs[p]
+func (ps *Positions) topicID(p strategy.TopicPartition) [16]byte {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	id, tracked := ps.topicIDs[p]
 	if tracked && id == [16]byte{} {
-		id = s.lookUp(p.Topic)
-		s.topicIDs[p] = id
+		id = ps.lookUp(p.Topic)
+		ps.topicIDs[p] = id
 	}
 	return id
 }
 
 // with calls f with a partition's position. It does nothing if the partition is
 // not tracked.
-func (s *Positions) with(p strategy.TopicPartition, f func(*position)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if at := s.parts[p]; at != nil {
+func (ps *Positions) with(p strategy.TopicPartition, f func(*position)) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if at := ps.parts[p]; at != nil {
 		f(at)
 	}
 }
 
 // forget drops partitions that are no longer owned.
-func (s *Positions) forget(parts []strategy.TopicPartition) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (ps *Positions) forget(parts []strategy.TopicPartition) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
 	for _, p := range parts {
-		delete(s.parts, p)
-		delete(s.topicIDs, p)
-		delete(s.hasEpoch, p)
+		delete(ps.parts, p)
+		delete(ps.topicIDs, p)
+		delete(ps.hasEpoch, p)
 	}
 }
 
 // setHasEpoch records whether the offset that a partition's new owner has found
 // has a leader epoch.
-func (s *Positions) setHasEpoch(p strategy.TopicPartition, has bool) {
-	if !s.SaramaEpochs {
+func (ps *Positions) setHasEpoch(p strategy.TopicPartition, has bool) {
+	if !ps.SaramaEpochs {
 		return
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.hasEpoch == nil {
-		s.hasEpoch = map[strategy.TopicPartition]bool{}
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.hasEpoch == nil {
+		ps.hasEpoch = map[strategy.TopicPartition]bool{}
 	}
-	s.hasEpoch[p] = has
+	ps.hasEpoch[p] = has
 }
 
 // epochToCommit applies SaramaEpochs to the leader epoch of a commit.
-func (s *Positions) epochToCommit(p strategy.TopicPartition, epoch int32) int32 {
-	if !s.SaramaEpochs {
+func (ps *Positions) epochToCommit(p strategy.TopicPartition, epoch int32) int32 {
+	if !ps.SaramaEpochs {
 		return epoch
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if epoch == NoOffset || !s.hasEpoch[p] {
-		delete(s.hasEpoch, p) // a cleared epoch stays cleared
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if epoch == NoOffset || !ps.hasEpoch[p] {
+		delete(ps.hasEpoch, p) // a cleared epoch stays cleared
 		return NoOffset
 	}
 	return epoch
 }
 
 // setFloor makes Admit reject commits below offset. NoOffset removes the limit.
-func (s *Positions) setFloor(p strategy.TopicPartition, offset int64) {
-	s.with(p, func(at *position) { at.floor = offset })
+func (ps *Positions) setFloor(p strategy.TopicPartition, offset int64) {
+	ps.with(p, func(at *position) { at.floor = offset })
 }
 
 // Read records the end offset and leader epoch of a fetched batch.
-func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
-	s.with(p, func(at *position) {
+func (ps *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
+	ps.with(p, func(at *position) {
 		if b.Rewind {
 			at.rewoundFrom = max(at.rewoundFrom, at.spans[len(at.spans)-1].end)
 			at.delivered = NoOffset
@@ -186,54 +186,56 @@ func (s *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 
 // deliver stores the offset after the last delivered record. The range [next,
 // through) must have no records.
-func (s *Positions) deliver(p strategy.TopicPartition, next, through int64) {
-	s.with(p, func(at *position) { at.delivered, at.through = next, through })
+func (ps *Positions) deliver(p strategy.TopicPartition, next, through int64) {
+	ps.with(p, func(at *position) { at.delivered, at.through = next, through })
 }
 
 // delivered returns the offset after the last delivered record, or NoOffset.
-func (s *Positions) delivered(p strategy.TopicPartition) int64 {
+func (ps *Positions) delivered(p strategy.TopicPartition) int64 {
 	next := int64(NoOffset)
-	s.with(p, func(at *position) { next = at.delivered })
+	ps.with(p, func(at *position) { next = at.delivered })
 	return next
 }
 
 // EpochBefore returns the epoch of the record before an offset, or -1.
-func (s *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
+func (ps *Positions) EpochBefore(p strategy.TopicPartition, offset int64) int32 {
 	epoch := int32(NoOffset)
-	s.with(p, func(at *position) { epoch = at.epochBefore(offset) })
+	ps.with(p, func(at *position) { epoch = at.epochBefore(offset) })
 	return epoch
 }
 
 // Offset returns an offset to commit, with its leader epoch.
-func (s *Positions) Offset(p strategy.TopicPartition, offset int64) wire.Offset {
-	return wire.Offset{TopicPartition: p, Offset: offset, LeaderEpoch: s.EpochBefore(p, offset), TopicID: s.topicID(p)}
+func (ps *Positions) Offset(p strategy.TopicPartition, offset int64) wire.Offset {
+	return wire.Offset{
+		TopicPartition: p, Offset: offset, LeaderEpoch: ps.EpochBefore(p, offset), TopicID: ps.topicID(p),
+	}
 }
 
-func (at *position) epochBefore(offset int64) int32 {
-	if i := slices.IndexFunc(at.spans, func(e epochSpan) bool { return offset <= e.end }); i >= 0 {
-		return at.spans[i].epoch
+func (p *position) epochBefore(offset int64) int32 {
+	if i := slices.IndexFunc(p.spans, func(e epochSpan) bool { return offset <= e.end }); i >= 0 {
+		return p.spans[i].epoch
 	}
 	return NoOffset
 }
 
 // skipGap advances an offset past any following offsets that have no records.
 // As a result, a log that ends in a transaction marker shows no lag.
-func (at *position) skipGap(offset int64) int64 {
-	if at.delivered != NoOffset && at.delivered <= offset {
-		return max(offset, at.through)
+func (p *position) skipGap(offset int64) int64 {
+	if p.delivered != NoOffset && p.delivered <= offset {
+		return max(offset, p.through)
 	}
 	return offset
 }
 
 // Admit validates an offset that the application commits, and returns the
 // offset to send to the coordinator.
-func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wire.Offset, error) {
+func (ps *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wire.Offset, error) {
 	offset := asked.Offset
 	o := wire.Offset{
-		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: s.topicID(p),
+		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: ps.topicID(p),
 	}
 
-	if offset < 0 && s.ExactCommits {
+	if offset < 0 && ps.ExactCommits {
 		o.Offset = max(offset, sarama.OffsetOldest)
 		return o, nil
 	}
@@ -242,9 +244,9 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 	}
 
 	err := callbacks.ErrNotOwned
-	s.with(p, func(at *position) {
+	ps.with(p, func(at *position) {
 		switch {
-		case s.ExactCommits:
+		case ps.ExactCommits:
 			o.LeaderEpoch, err = at.epochBefore(offset), nil
 		case offset < at.floor:
 			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since",
@@ -257,14 +259,14 @@ func (s *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (wi
 		}
 	})
 
-	o.LeaderEpoch = s.epochToCommit(p, o.LeaderEpoch)
+	o.LeaderEpoch = ps.epochToCommit(p, o.LeaderEpoch)
 	return o, err
 }
 
 // Store records a successful commit. It also removes the lower bound on
 // commits, because from now on the group state machine ignores lower offsets.
-func (s *Positions) Store(o wire.Offset) {
-	s.with(o.TopicPartition, func(at *position) {
+func (ps *Positions) Store(o wire.Offset) {
+	ps.with(o.TopicPartition, func(at *position) {
 		if !at.truncated(o.Offset) { // ignore a late response to a commit from before a truncation
 			at.stored, at.floor = o, NoOffset
 		}
@@ -273,21 +275,21 @@ func (s *Positions) Store(o wire.Offset) {
 
 // truncated reports whether an offset lies in a truncated part of the log that
 // has not been read again.
-func (at *position) truncated(offset int64) bool {
-	return offset > at.through && offset <= at.rewoundFrom
+func (p *position) truncated(offset int64) bool {
+	return offset > p.through && offset <= p.rewoundFrom
 }
 
 // Gap returns the last committed offset, advanced past fetched offsets that
 // have no records, such as transaction markers. ok reports whether it advanced.
-func (s *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
-	if s.ExactCommits {
+func (ps *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
+	if ps.ExactCommits {
 		return o, false
 	}
-	s.with(p, func(at *position) {
+	ps.with(p, func(at *position) {
 		o = at.stored
 		o.Offset = at.skipGap(o.Offset)
 		o.LeaderEpoch, ok = at.epochBefore(o.Offset), o.Offset != at.stored.Offset
 	})
-	o.TopicID = s.topicID(p)
+	o.TopicID = ps.topicID(p)
 	return o, ok
 }

@@ -63,34 +63,34 @@ func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 
 // open starts to fetch each partition at its current start position, if that
 // position is known.
-func (f *prefetcher) open(parts []strategy.TopicPartition) {
-	ctx := f.opts.Shutdown.Handlers
-	offsets, err := f.opts.fetchOffsets(ctx, parts, 0)
+func (pf *prefetcher) open(parts []strategy.TopicPartition) {
+	ctx := pf.opts.Shutdown.Handlers
+	offsets, err := pf.opts.fetchOffsets(ctx, parts, 0)
 	if err == nil && len(offsets.Pending) > 0 {
 		// An open transaction is committing offsets, so use the offsets that
 		// were committed before it. A stale offset is safe, because
 		// [prefetcher.take] checks it against the worker's start offset.
-		offsets.Committed, err = f.opts.Client.CommittedSoFar(ctx, parts)
+		offsets.Committed, err = pf.opts.Client.CommittedSoFar(ctx, parts)
 		offsets.Refused, err = groupclient.SplitRefusal(err)
 	}
 	if err != nil {
-		f.opts.Log.Debug("prefetching failed", "error", err)
+		pf.opts.Log.Debug("prefetching failed", "error", err)
 		return
 	}
 
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	pf.mu.Lock()
+	defer pf.mu.Unlock()
 	for _, p := range parts {
-		r := f.opts.startOf(p, offsets)
+		r := pf.opts.startOf(p, offsets)
 		start := r.Start.Start
-		_, open := f.fetches[p]
-		if open || !f.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
+		_, open := pf.fetches[p]
+		if open || !pf.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue
 		}
-		next := prefetch{start: start, leaderEpoch: r.epochToCheck(), topicID: f.opts.Topics.ID(p.Topic)}
-		next.Partition, err = f.opts.Fetcher.Open(p, start, next.leaderEpoch)
+		next := prefetch{start: start, leaderEpoch: r.epochToCheck(), topicID: pf.opts.Topics.ID(p.Topic)}
+		next.Partition, err = pf.opts.Fetcher.Open(p, start, next.leaderEpoch)
 		if err == nil {
-			f.fetches[p] = next
+			pf.fetches[p] = next
 		}
 	}
 }
@@ -98,19 +98,19 @@ func (f *prefetcher) open(parts []strategy.TopicPartition) {
 // take hands a running prefetch to a new worker. It returns nil if no prefetch
 // covers the worker's start position. The prefetch may begin with records
 // before that position.
-func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, leaderEpoch int32) *fetch.Partition {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.wanted, p) // f.open may still be fetching offsets, and must not start a prefetch afterwards
-	got, ok := f.fetches[p]
+func (pf *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, leaderEpoch int32) *fetch.Partition {
+	pf.mu.Lock()
+	defer pf.mu.Unlock()
+	delete(pf.wanted, p) // pf.open may still be fetching offsets, and must not start a prefetch afterwards
+	got, ok := pf.fetches[p]
 	if !ok {
 		return nil
 	}
 
-	delete(f.fetches, p)
+	delete(pf.fetches, p)
 	fits := start == got.start && leaderEpoch == got.leaderEpoch ||
 		start.From == callbacks.FromOffset && got.Covers(fetch.Position{Offset: start.Offset, Epoch: leaderEpoch})
-	if !fits || got.State().Err != nil || got.topicID != f.opts.Topics.ID(p.Topic) {
+	if !fits || got.State().Err != nil || got.topicID != pf.opts.Topics.ID(p.Topic) {
 		got.Close()
 		return nil
 	}
@@ -119,17 +119,17 @@ func (f *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, lead
 
 // drop closes the given partitions' prefetches, except for partitions that are
 // still about to move to the member.
-func (f *prefetcher) drop(parts []strategy.TopicPartition) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (pf *prefetcher) drop(parts []strategy.TopicPartition) {
+	pf.mu.Lock()
+	defer pf.mu.Unlock()
 	for _, p := range parts {
-		f.dropLocked(p)
+		pf.dropLocked(p)
 	}
 }
 
-func (f *prefetcher) dropLocked(p strategy.TopicPartition) {
-	if got, ok := f.fetches[p]; ok && !f.wanted[p] {
+func (pf *prefetcher) dropLocked(p strategy.TopicPartition) {
+	if got, ok := pf.fetches[p]; ok && !pf.wanted[p] {
 		got.Close()
-		delete(f.fetches, p)
+		delete(pf.fetches, p)
 	}
 }

@@ -49,8 +49,8 @@ type observation struct {
 }
 
 // Run checks the partitions periodically until ctx ends.
-func (d *Watchdog) Run(ctx context.Context) {
-	interval := max(min(d.StuckAfter/4, d.StalledAfter/4, time.Second), time.Millisecond)
+func (w *Watchdog) Run(ctx context.Context) {
+	interval := max(min(w.StuckAfter/4, w.StalledAfter/4, time.Second), time.Millisecond)
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
 	for last := time.Now(); ; {
@@ -65,26 +65,26 @@ func (d *Watchdog) Run(ctx context.Context) {
 		if gap := now.Sub(last); gap > 2*interval {
 			suspended = gap - interval
 		}
-		d.check(now, suspended)
+		w.check(now, suspended)
 		last = now
 
-		if d.AfterCheck != nil {
-			d.AfterCheck()
+		if w.AfterCheck != nil {
+			w.AfterCheck()
 		}
 	}
 }
 
 // check checks every partition once. Time during which the whole process was
 // suspended does not count towards the timeouts.
-func (d *Watchdog) check(now time.Time, suspended time.Duration) {
-	parts := d.Partitions()
+func (w *Watchdog) check(now time.Time, suspended time.Duration) {
+	parts := w.Partitions()
 	if suspended > 0 {
-		d.resumed = now
+		w.resumed = now
 	}
 
 	seen := make(map[*Partition]*observation, len(parts))
 	for _, p := range parts {
-		o := d.seen[p]
+		o := w.seen[p]
 		if o == nil {
 			o = &observation{}
 		} else {
@@ -93,42 +93,42 @@ func (d *Watchdog) check(now time.Time, suspended time.Duration) {
 		seen[p] = o
 
 		call := p.Dispatcher.Oldest()
-		d.mu.Lock()
-		d.checkCall(now, p, o, call)
-		d.checkFetch(now, p, o)
-		d.mu.Unlock()
+		w.mu.Lock()
+		w.checkCall(now, p, o, call)
+		w.checkFetch(now, p, o)
+		w.mu.Unlock()
 		if parallel, ok := p.Dispatcher.(ParallelDispatcher); ok {
 			parallel.Check()
 		}
 	}
 
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.seen = seen
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seen = seen
 }
 
-func (d *Watchdog) checkCall(now time.Time, p *Partition, o *observation, call Call) {
+func (w *Watchdog) checkCall(now time.Time, p *Partition, o *observation, call Call) {
 	switch {
 	case o.callSince.IsZero() || call != o.call:
 		if o.stuck {
-			d.Returned(p.At)
+			w.Returned(p.At)
 		}
 		o.call = call
 		o.callSince = now
 		o.stuck = false
 		if !call.Began.IsZero() {
-			o.callSince = slices.MaxFunc([]time.Time{call.Began, d.resumed}, time.Time.Compare)
+			o.callSince = slices.MaxFunc([]time.Time{call.Began, w.resumed}, time.Time.Compare)
 		}
-	case call.Offset != NoOffset && !o.stuck && now.Sub(o.callSince) >= d.StuckAfter:
+	case call.Offset != NoOffset && !o.stuck && now.Sub(o.callSince) >= w.StuckAfter:
 		o.stuck = true
-		d.Stuck(p.At, call.Offset, now.Sub(o.callSince))
+		w.Stuck(p.At, call.Offset, now.Sub(o.callSince))
 	}
 }
 
 // checkFetch restarts a stalled fetch. An empty response counts as healthy,
 // because an open transaction causes empty responses. The fetcher itself
 // reports a broker that withholds records.
-func (d *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation) {
+func (w *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation) {
 	current := part.Fetch.Load()
 	if current == nil || part.Stopped() {
 		seen.fetch = nil
@@ -160,23 +160,23 @@ func (d *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation)
 		seen.healthySince = state.Progress
 	}
 
-	if silence := now.Sub(seen.healthySince); silence >= d.StalledAfter {
+	if silence := now.Sub(seen.healthySince); silence >= w.StalledAfter {
 		seen.stalled = true
 		// Set the flag first: a worker reopens a closed fetch only if it is
 		// set.
 		part.restarted.Store(true)
 		current.Abandon()
-		d.Restarted(part.At, silence, current.State().Next)
+		w.Restarted(part.At, silence, current.State().Next)
 	}
 }
 
 // Problems returns the partitions with a stuck handler, and an error for each
 // stalled fetch. Both are sorted.
-func (d *Watchdog) Problems() (stuck []strategy.TopicPartition, stalled []error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (w *Watchdog) Problems() (stuck []strategy.TopicPartition, stalled []error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	var silent []strategy.TopicPartition
-	for p, o := range d.seen {
+	for p, o := range w.seen {
 		if o.stuck {
 			stuck = append(stuck, p.At)
 		}

@@ -66,8 +66,8 @@ type probing struct {
 	probe func()
 }
 
-func (d probing) Oldest() Call {
-	d.probe()
+func (p probing) Oldest() Call {
+	p.probe()
 	return Call{Offset: NoOffset}
 }
 
