@@ -300,14 +300,14 @@ func (q *Queue) retry(t *task, delay time.Duration) {
 // byOffset is a [heap.Interface].
 type byOffset []*task
 
-func (h *byOffset) Len() int           { return len(*h) }
-func (h *byOffset) Less(i, j int) bool { return (*h)[i].Offset < (*h)[j].Offset }
-func (h *byOffset) Swap(i, j int)      { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
-func (h *byOffset) Push(t any)         { *h = append(*h, t.(*task)) }
+func (b *byOffset) Len() int           { return len(*b) }
+func (b *byOffset) Less(i, j int) bool { return (*b)[i].Offset < (*b)[j].Offset }
+func (b *byOffset) Swap(i, j int)      { (*b)[i], (*b)[j] = (*b)[j], (*b)[i] }
+func (b *byOffset) Push(t any)         { *b = append(*b, t.(*task)) }
 
-func (h *byOffset) Pop() any {
-	last := len(*h) - 1
-	t := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
+func (b *byOffset) Pop() any {
+	last := len(*b) - 1
+	t := (*b)[last]
+	(*b)[last], *b = nil, (*b)[:last]
 	return t
 }
