@@ -248,8 +248,8 @@ func (f *finder) committed(
 
 // needsCommitted reports whether reading cannot start until the group's
 // committed offset is fetched.
-func (inc *incarnation) needsCommitted() bool {
-	return inc.from.From == callbacks.FromCommitted && !inc.isResolved()
+func (in *incarnation) needsCommitted() bool {
+	return in.from.From == callbacks.FromCommitted && !in.isResolved()
 }
 
 // A lookup requests offsets from one leader.

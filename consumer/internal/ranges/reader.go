@@ -95,25 +95,25 @@ func (r *reader) reincarnate() *incarnation {
 	return next
 }
 
-func (inc *incarnation) isResolved() bool { return wait.Closed(inc.resolved) }
+func (in *incarnation) isResolved() bool { return wait.Closed(in.resolved) }
 
 // wake makes the reader's goroutine check its state.
-func (inc *incarnation) wake() {
-	inc.reader.mu.Lock()
-	defer inc.reader.mu.Unlock()
-	inc.interrupt()
+func (in *incarnation) wake() {
+	in.reader.mu.Lock()
+	defer in.reader.mu.Unlock()
+	in.interrupt()
 }
 
 // waitContext returns a context that the wake method cancels. It also reports
 // whether wake has been called since the previous waitContext call.
-func (inc *incarnation) waitContext() (ctx context.Context, woken bool) {
-	inc.reader.mu.Lock()
-	defer inc.reader.mu.Unlock()
-	woken = inc.waiting.Err() != nil
+func (in *incarnation) waitContext() (ctx context.Context, woken bool) {
+	in.reader.mu.Lock()
+	defer in.reader.mu.Unlock()
+	woken = in.waiting.Err() != nil
 	if woken {
-		inc.waiting, inc.interrupt = context.WithCancel(inc.reader.Reading)
+		in.waiting, in.interrupt = context.WithCancel(in.reader.Reading)
 	}
-	return inc.waiting, woken
+	return in.waiting, woken
 }
 
 // run reads the partition until the range ends or reading is stopped. It starts
