@@ -38,12 +38,12 @@ const (
 )
 
 // channelSizeLocked returns the capacity of a new claim's channel.
-func (d *Sessions) channelSizeLocked() int {
-	size := d.opts.Config.ChannelBufferSize
-	if d.member.ChannelRecords == 0 {
+func (s *Sessions) channelSizeLocked() int {
+	size := s.opts.Config.ChannelBufferSize
+	if s.member.ChannelRecords == 0 {
 		return size
 	}
-	return min(size, max(minChannelShare, d.member.ChannelRecords/len(d.feeds)-besideChannel))
+	return min(size, max(minChannelShare, s.member.ChannelRecords/len(s.feeds)-besideChannel))
 }
 
 func (s *groupSession) newClaim(f *feed) *claim {

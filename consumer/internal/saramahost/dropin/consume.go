@@ -22,37 +22,37 @@ const shortestFailure = 100 * time.Millisecond
 // Setup was not called. Calls must not overlap.
 //
 // The session ends with ctx. The wait for it ends with open; see [joining].
-func (d *Sessions) Consume(ctx, open context.Context, topics []string, h sarama.ConsumerGroupHandler) (bool, error) {
+func (s *Sessions) Consume(ctx, open context.Context, topics []string, h sarama.ConsumerGroupHandler) (bool, error) {
 	called := time.Now()
-	s, err := d.begin(ctx, open, topics, h)
-	if s == nil {
+	session, err := s.begin(ctx, open, topics, h)
+	if session == nil {
 		return false, err
 	}
 
-	d.began.Store(true)
-	go s.run()
+	s.began.Store(true)
+	go session.run()
 	select {
-	case <-s.done:
-	case <-s.broken:
+	case <-session.done:
+	case <-session.broken:
 		// Other calls may wait for a lock that the panic has left locked.
-		err = shutdown.AwaitWithin(s.done, shutdown.Grace)
+		err = shutdown.AwaitWithin(session.done, shutdown.Grace)
 		if err != nil {
-			d.opts.Group.abandoned = s
-			d.giveUpOn(s, "a handler does not return after a panic")
-			return true, s.panicErr
+			s.opts.Group.abandoned = session
+			s.giveUpOn(session, "a handler does not return after a panic")
+			return true, session.panicErr
 		}
 	}
 
-	cause := context.Cause(s.Context())
-	d.restarted.Store(errors.Is(cause, sarama.ErrRebalanceInProgress))
-	if s.setupErr != nil || errors.Is(cause, sarama.ErrSessionConsumeClaimExited) {
+	cause := context.Cause(session.Context())
+	s.restarted.Store(errors.Is(cause, sarama.ErrRebalanceInProgress))
+	if session.setupErr != nil || errors.Is(cause, sarama.ErrSessionConsumeClaimExited) {
 		wait.Sleep(ctx, shortestFailure-time.Since(called))
 	}
 
-	if s.timedOut.Load() {
+	if session.timedOut.Load() {
 		err = sarama.ErrRebalanceTimedOut
 	}
-	return true, cmp.Or(s.setupErr, err, s.cleanupErr, s.panicErr)
+	return true, cmp.Or(session.setupErr, err, session.cleanupErr, session.panicErr)
 }
 
 // AwaitAbandoned waits for a session that was still running when Consume
@@ -86,26 +86,26 @@ var errInterrupted = errors.New("the join was cancelled")
 // begin waits until the member has its assignment, and returns a session that
 // is ready for Setup. It returns nil if the wait is ended, or with the error of a
 // request that keeps failing.
-func (d *Sessions) begin(
+func (s *Sessions) begin(
 	ctx, open context.Context, topics []string, handler sarama.ConsumerGroupHandler,
 ) (*groupSession, error) {
 	waiting, refuse := context.WithCancelCause(open)
 	defer refuse(nil)
-	d.setJoining(&joining{caller: ctx, refuse: refuse})
-	defer d.setJoining(nil)
+	s.setJoining(&joining{caller: ctx, refuse: refuse})
+	defer s.setJoining(nil)
 
 	// As in Sarama, cancelling ctx does not end the join at once; see
 	// [joining].
 	defer context.AfterFunc(ctx, func() {
-		d.outwaitJoin(waiting)
+		s.outwaitJoin(waiting)
 		refuse(errInterrupted)
 	})()
 
 	for waiting.Err() == nil {
-		session := d.tryBegin(ctx, topics, handler)
+		session := s.tryBegin(ctx, topics, handler)
 		if session == nil {
 			select {
-			case <-d.changed:
+			case <-s.changed:
 			case <-waiting.Done():
 			}
 			continue
@@ -145,51 +145,51 @@ const firstContact = time.Second
 
 // outwaitJoin returns when a cancelled Consume should no longer wait for the
 // join: at once in an outage, and at the latest when Sarama's request would end.
-func (d *Sessions) outwaitJoin(ctx context.Context) {
-	if d.latest.Load() == nil {
+func (s *Sessions) outwaitJoin(ctx context.Context) {
+	if s.latest.Load() == nil {
 		wait.Sleep(ctx, firstContact)
 	}
-	if d.latest.Load() != nil && d.Outage() == nil {
-		wait.Sleep(ctx, d.opts.Config.Net.ReadTimeout)
+	if s.latest.Load() != nil && s.Outage() == nil {
+		wait.Sleep(ctx, s.opts.Config.Net.ReadTimeout)
 	}
 }
 
-func (d *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	arriving := !d.idle && len(d.feeds) == 0 // the offsets of its partitions are being fetched
-	superseded := d.id == d.replanned || !slices.Equal(d.assignedFor, topics)
-	outdated := (arriving || superseded) && time.Now().Before(d.resubscribeBy)
-	if !d.ready || outdated || d.member.Shutdown.HasBegun() || d.HasQuit() {
+func (s *Sessions) tryBegin(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	arriving := !s.idle && len(s.feeds) == 0 // the offsets of its partitions are being fetched
+	superseded := s.id == s.replanned || !slices.Equal(s.assignedFor, topics)
+	outdated := (arriving || superseded) && time.Now().Before(s.resubscribeBy)
+	if !s.ready || outdated || s.member.Shutdown.HasBegun() || s.HasQuit() {
 		return nil
 	}
-	for _, f := range d.feeds {
+	for _, f := range s.feeds {
 		if f.leaving {
 			return nil
 		}
 	}
 
-	s := d.newSessionLocked(ctx, topics, h)
-	d.session = s
-	s.claimLocked()
-	return s
+	session := s.newSessionLocked(ctx, topics, h)
+	s.session = session
+	session.claimLocked()
+	return session
 }
 
 // Resubscribed makes the next session wait for a rebalance with its topics, but
 // at most for the given time. Call it when the member's topics change.
-func (d *Sessions) Resubscribed(patience time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.resubscribeBy = time.Now().Add(patience)
-	time.AfterFunc(patience, d.changed.Notify)
+func (s *Sessions) Resubscribed(patience time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.resubscribeBy = time.Now().Add(patience)
+	time.AfterFunc(patience, s.changed.Notify)
 }
 
 // Replanning is like Resubscribed, but the session waits for any new assignment.
-func (d *Sessions) Replanning(patience time.Duration) {
-	d.mu.Lock()
-	d.replanned = d.id
-	d.mu.Unlock()
-	d.Resubscribed(patience)
+func (s *Sessions) Replanning(patience time.Duration) {
+	s.mu.Lock()
+	s.replanned = s.id
+	s.mu.Unlock()
+	s.Resubscribed(patience)
 }
 
 // wants reports whether Consume was called for a partition's topic. The member

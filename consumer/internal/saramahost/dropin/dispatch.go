@@ -38,10 +38,10 @@ type Dispatcher struct {
 }
 
 // Dispatcher returns a worker's dispatcher.
-func (d *Sessions) Dispatcher(
+func (s *Sessions) Dispatcher(
 	w *partition.Worker, watch *meter.Stopwatch, intercept func(*sarama.ConsumerMessage),
 ) *Dispatcher {
-	return &Dispatcher{sessions: d, worker: w, watch: watch, intercept: intercept}
+	return &Dispatcher{sessions: s, worker: w, watch: watch, intercept: intercept}
 }
 
 // findFeed returns nil if the member no longer owns the partition.
@@ -151,12 +151,12 @@ func (d *Dispatcher) send(feed *feed, messages []sarama.ConsumerMessage, highWat
 }
 
 // adopt makes a claim end when the worker stops, which interrupts a send.
-func (d *Dispatcher) adopt(c *claim) {
-	if d.claim == c {
+func (parent *Dispatcher) adopt(c *claim) {
+	if parent.claim == c {
 		return
 	}
-	d.claim = c
-	unwatch := context.AfterFunc(d.worker.Reading, func() { d.sessions.release(c.feed) })
+	parent.claim = c
+	unwatch := context.AfterFunc(parent.worker.Reading, func() { parent.sessions.release(c.feed) })
 	context.AfterFunc(c.ctx, func() { unwatch() })
 }
 

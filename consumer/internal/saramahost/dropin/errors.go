@@ -58,8 +58,8 @@ func isSilent(err error) bool {
 }
 
 // commitError returns the error that Sarama would report for a commit.
-func (d *Sessions) commitError(err error) error {
-	switch fatal := d.fatal.Load(); {
+func (s *Sessions) commitError(err error) error {
+	switch fatal := s.fatal.Load(); {
 	case errors.Is(err, callbacks.ErrNotOwned) && fatal != nil:
 		return *fatal
 	case errors.Is(err, callbacks.ErrNotOwned):

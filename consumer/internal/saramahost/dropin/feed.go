@@ -45,9 +45,9 @@ type feed struct {
 	position callbacks.Start // of the next record to send; zero until the first claim has opened
 }
 
-func (d *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
+func (s *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
 	return &feed{
-		Feed: shared, member: &d.member, committed: committed, initial: session.InitialOffset(shared.Start),
+		Feed: shared, member: &s.member, committed: committed, initial: session.InitialOffset(shared.Start),
 		truncatedAt: none, outdated: none, began: none, stopped: none,
 	}
 }

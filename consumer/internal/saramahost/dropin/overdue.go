@@ -23,10 +23,10 @@ const consumerProtocolShare = 0.98
 // await waits until the claims of some partitions have returned. If their
 // session has ended, it also waits for Cleanup. If that takes too long, the
 // member leaves the group, as a Sarama member would not rejoin either.
-func (d *Sessions) await(ctx context.Context, session *groupSession, feeds []*feed, lost bool) {
+func (s *Sessions) await(ctx context.Context, session *groupSession, feeds []*feed, lost bool) {
 	began := time.Now()
 	share := sessionShare
-	if d.member.BrokerAssigns && !d.member.Shutdown.HasBegun() {
+	if s.member.BrokerAssigns && !s.member.Shutdown.HasBegun() {
 		share = consumerProtocolShare
 	}
 	ctx, cancel := shutdown.Part(ctx, share)
@@ -43,11 +43,11 @@ func (d *Sessions) await(ctx context.Context, session *groupSession, feeds []*fe
 
 	// The loop goes on after a late claim, so that each stuck one is reported.
 	late := false
-	for _, c := range d.claimsOf(feeds) {
+	for _, c := range s.claimsOf(feeds) {
 		returned := inTime(c.finished)
 		if !returned {
 			late = true
-			d.reportStuck(c, time.Since(began))
+			s.reportStuck(c, time.Since(began))
 		}
 	}
 	if !late && session.Ended() {
@@ -60,16 +60,16 @@ func (d *Sessions) await(ctx context.Context, session *groupSession, feeds []*fe
 	// After a loss, the session ends with the cause of that loss, and no
 	// rebalance timeout is reported.
 	if lost || assignment.WasLost(ctx) {
-		session.End(d.cause())
-		d.giveUpOn(session, "a session is slow to end after a loss")
+		session.End(s.cause())
+		s.giveUpOn(session, "a session is slow to end after a loss")
 		return
 	}
-	d.timeOut(session)
+	s.timeOut(session)
 }
 
-func (d *Sessions) claimsOf(feeds []*feed) (claims []*claim) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (s *Sessions) claimsOf(feeds []*feed) (claims []*claim) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, f := range feeds {
 		if f.claim != nil {
 			claims = append(claims, f.claim)
@@ -78,56 +78,56 @@ func (d *Sessions) claimsOf(feeds []*feed) (claims []*claim) {
 	return claims
 }
 
-func (d *Sessions) reportStuck(c *claim, after time.Duration) {
+func (s *Sessions) reportStuck(c *claim, after time.Duration) {
 	offset, received := c.buffer.last()
 	if !received {
 		offset = none
 	}
 
-	d.member.Stuck(c.feed.At, offset, after)
+	s.member.Stuck(c.feed.At, offset, after)
 	go func() {
 		<-c.finished
-		d.member.Returned(c.feed.At)
+		s.member.Returned(c.feed.At)
 	}()
 }
 
 // hurryLocked gives an ended session the rebalance timeout to finish. It covers
 // the rebalances in which no revocation waits for the session. Closing the
 // claims' channels takes time too, so the session gets at least a second.
-func (d *Sessions) hurryLocked(s *groupSession) {
-	if s.hurried {
+func (s *Sessions) hurryLocked(session *groupSession) {
+	if session.hurried {
 		return
 	}
-	s.hurried = true
+	session.hurried = true
 
 	go func() {
 		select {
-		case <-s.done:
-		case <-d.member.Shutdown.Callbacks.Done():
-		case <-time.After(max(d.opts.Config.Consumer.Group.Rebalance.Timeout, shutdown.Grace)):
-			d.timeOut(s)
+		case <-session.done:
+		case <-s.member.Shutdown.Callbacks.Done():
+		case <-time.After(max(s.opts.Config.Consumer.Group.Rebalance.Timeout, shutdown.Grace)):
+			s.timeOut(session)
 		}
 	}()
 }
 
 // timeOut ends a session that has outlasted a rebalance.
-func (d *Sessions) timeOut(s *groupSession) {
-	if wait.Closed(s.overdue) {
+func (s *Sessions) timeOut(session *groupSession) {
+	if wait.Closed(session.overdue) {
 		return
 	}
 
-	s.timedOut.Store(!s.Ended())
-	d.Report(sarama.ErrRebalanceTimedOut)
-	s.End(sarama.ErrRebalanceTimedOut)
-	d.giveUpOn(s, "a session did not end within the rebalance timeout")
+	session.timedOut.Store(!session.Ended())
+	s.Report(sarama.ErrRebalanceTimedOut)
+	session.End(sarama.ErrRebalanceTimedOut)
+	s.giveUpOn(session, "a session did not end within the rebalance timeout")
 }
 
 // giveUpOn makes the member leave without waiting for a session.
-func (d *Sessions) giveUpOn(s *groupSession, reason string) {
-	d.mu.Lock()
-	if !wait.Closed(s.overdue) {
-		close(s.overdue)
+func (s *Sessions) giveUpOn(session *groupSession, reason string) {
+	s.mu.Lock()
+	if !wait.Closed(session.overdue) {
+		close(session.overdue)
 	}
-	d.mu.Unlock()
-	d.Quit(reason)
+	s.mu.Unlock()
+	s.Quit(reason)
 }

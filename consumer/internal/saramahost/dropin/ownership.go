@@ -14,174 +14,174 @@ import (
 
 // Callbacks chains the application's callbacks with the callbacks that manage
 // sessions.
-func (d *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
-	return d.member.Callbacks(app, session.Hooks{Assigned: d.assigned, Revoked: d.revoked, Lost: d.lost})
+func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
+	return s.member.Callbacks(app, session.Hooks{Assigned: s.assigned, Revoked: s.revoked, Lost: s.lost})
 }
 
 // Rebalancing is called when a rebalance begins, and does not block. It ends
 // the session of a member that gives up all partitions, even if it has none.
-func (d *Sessions) Rebalancing() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	s := d.session
-	if d.member.Eager || !d.member.InGroup() {
-		d.ready = false
-		if s != nil {
-			s.End(d.cause())
+func (s *Sessions) Rebalancing() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	session := s.session
+	if s.member.Eager || !s.member.InGroup() {
+		s.ready = false
+		if session != nil {
+			session.End(s.cause())
 		}
 	}
-	if s != nil && s.Ended() {
-		d.hurryLocked(s)
+	if session != nil && session.Ended() {
+		s.hurryLocked(session)
 	}
 }
 
 // Rebalanced is called when a rebalance has ended, and does not block. If
 // nothing is true, the member has no partitions and expects none.
-func (d *Sessions) Rebalanced(id session.Identity, topics []string, nothing bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.id = id
-	d.ready = d.ready || nothing
-	d.idle = nothing
-	d.assignedFor = topics
-	d.changed.Notify()
+func (s *Sessions) Rebalanced(id session.Identity, topics []string, nothing bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.id = id
+	s.ready = s.ready || nothing
+	s.idle = nothing
+	s.assignedFor = topics
+	s.changed.Notify()
 }
 
-func (d *Sessions) feedOf(p strategy.TopicPartition) *feed {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.feeds[p]
+func (s *Sessions) feedOf(p strategy.TopicPartition) *feed {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.feeds[p]
 }
 
 // assigned adds partitions to the current session, or keeps them for the next.
-func (d *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts session.Starts) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (s *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts session.Starts) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	var added []*feed
 	refused := false
 	for p := range callbacks.Each(a.Added) {
-		f := d.addFeedLocked(p, a, starts[p])
+		f := s.addFeedLocked(p, a, starts[p])
 		added = append(added, f)
 		refused = refused || f.stale
 	}
 
-	d.ready = true
-	d.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
-	d.changed.Notify()
+	s.ready = true
+	s.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
+	s.changed.Notify()
 
-	s := d.session
-	if s != nil && (d.opts.Restart || refused) {
-		s.End(sarama.ErrRebalanceInProgress)
+	current := s.session
+	if current != nil && (s.opts.Restart || refused) {
+		current.End(sarama.ErrRebalanceInProgress)
 	}
 	switch {
-	case s == nil:
-	case s.Ended():
-		d.hurryLocked(s)
+	case current == nil:
+	case current.Ended():
+		s.hurryLocked(current)
 	default:
 		for _, f := range added {
 			f.stale = true // for the next session
 		}
-		s.claimLocked()
+		current.claimLocked()
 	}
 
-	return a.OnReset(d.truncated)
+	return a.OnReset(s.truncated)
 }
 
-func (d *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignment, set callbacks.Start) *feed {
+func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignment, set callbacks.Start) *feed {
 	committed := int64(none)
 	if o, ok := a.Committed[p]; ok {
 		committed = o.Offset
-		d.committing[p.Topic] = true
+		s.committing[p.Topic] = true
 	}
-	f := d.newFeed(d.member.NewFeed(p, a, set), committed)
+	f := s.newFeed(s.member.NewFeed(p, a, set), committed)
 	f.byDefault = committed == none && set.From == callbacks.FromCommitted
 	f.stale = f.byDefault && a.Refused[p] != nil
 
 	// In the very next generation, no other member has had the partition.
-	if c, ok := d.carried[p]; ok && a.Generation == c.generation+1 {
+	if c, ok := s.carried[p]; ok && a.Generation == c.generation+1 {
 		f.began, f.stopped = c.offset, c.offset
 	}
-	delete(d.carried, p)
-	d.feeds[p] = f
-	d.applyPauseLocked(f)
+	delete(s.carried, p)
+	s.feeds[p] = f
+	s.applyPauseLocked(f)
 	return f
 }
 
 // revoked ends the claims of revoked partitions. It also ends the session,
 // unless the session continues through the rebalance. It then commits the
 // partitions' marked offsets.
-func (d *Sessions) revoked(ctx context.Context, r *callbacks.Revocation) error {
-	m := &d.member
-	s, leaving := d.releaseAll(r.Removed, false)
-	finishing := s != nil && s.Ended()
+func (s *Sessions) revoked(ctx context.Context, r *callbacks.Revocation) error {
+	m := &s.member
+	session, leaving := s.releaseAll(r.Removed, false)
+	finishing := session != nil && session.Ended()
 
-	if s != nil {
-		d.await(ctx, s, leaving, false)
+	if session != nil {
+		s.await(ctx, session, leaving, false)
 	}
 
 	if m.AutoCommit {
 		committing, done := m.CommitContext(ctx)
 		defer done()
-		if s == nil || finishing { // the session's end has had its retries, or has no time left
-			d.commit(committing, leaving, never)
+		if session == nil || finishing { // the session's end has had its retries, or has no time left
+			s.commit(committing, leaving, never)
 		} else {
-			d.commitFinally(committing, leaving)
+			s.commitFinally(committing, leaving)
 		}
 	}
 
-	d.forget(leaving, m.Eager)
+	s.forget(leaving, m.Eager)
 	return nil
 }
 
 // lost ends the session, and discards the partitions' marked offsets.
-func (d *Sessions) lost(ctx context.Context, l *callbacks.Loss) error {
-	s, leaving := d.releaseAll(l.Removed, true)
-	if s != nil {
+func (s *Sessions) lost(ctx context.Context, l *callbacks.Loss) error {
+	session, leaving := s.releaseAll(l.Removed, true)
+	if session != nil {
 		// The member must not get partitions that nobody would read.
-		slow := time.AfterFunc(shutdown.Grace, func() { d.Quit("a session is slow to end after a loss") })
+		slow := time.AfterFunc(shutdown.Grace, func() { s.Quit("a session is slow to end after a loss") })
 		defer slow.Stop()
-		d.await(ctx, s, leaving, true)
+		s.await(ctx, session, leaving, true)
 	}
-	d.forget(leaving, false)
+	s.forget(leaving, false)
 	return nil
 }
 
 // releaseAll ends the claims of partitions. It returns the current session if it
 // has any of them.
-func (d *Sessions) releaseAll(removed []strategy.TopicPartitions, lost bool) (s *groupSession, leaving []*feed) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (s *Sessions) releaseAll(removed []strategy.TopicPartitions, lost bool) (session *groupSession, leaving []*feed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for p := range callbacks.Each(removed) {
-		f := d.feeds[p]
+		f := s.feeds[p]
 		if f == nil {
 			continue
 		}
 		leaving = append(leaving, f)
-		d.releaseLocked(f, lost)
-		if f.session == d.session {
-			s = d.session
+		s.releaseLocked(f, lost)
+		if f.session == s.session {
+			session = s.session
 		}
 	}
 
-	if d.member.Eager || lost && len(leaving) == len(d.feeds) {
-		d.ready = false
+	if s.member.Eager || lost && len(leaving) == len(s.feeds) {
+		s.ready = false
 	}
-	return s, leaving
+	return session, leaving
 }
 
 // release ends the claim of a partition whose worker has stopped.
-func (d *Sessions) release(f *feed) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.releaseLocked(f, false)
+func (s *Sessions) release(f *feed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releaseLocked(f, false)
 }
 
 // releaseLocked cancels a partition's claim. If the session must end too, it
 // ends first, so that the handler finds its context ended.
-func (d *Sessions) releaseLocked(f *feed, lost bool) {
+func (s *Sessions) releaseLocked(f *feed, lost bool) {
 	f.leaving = true
-	if f.session != nil && (lost || d.opts.Restart || d.member.RevokesAll()) && d.feeds[f.At] == f {
-		f.session.End(d.cause())
+	if f.session != nil && (lost || s.opts.Restart || s.member.RevokesAll()) && s.feeds[f.At] == f {
+		f.session.End(s.cause())
 	}
 	if f.claim != nil {
 		f.claim.cancel()
@@ -197,23 +197,23 @@ type carry struct {
 
 // forget drops the partitions' state. If keep is true, it remembers where those
 // without a commit have stopped.
-func (d *Sessions) forget(feeds []*feed, keep bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (s *Sessions) forget(feeds []*feed, keep bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, f := range feeds {
-		delete(d.feeds, f.At)
+		delete(s.feeds, f.At)
 		f.Lock()
 		f.marker = nil
 		f.Mark.Dirty = false
-		resume := f.resumeLocked(d.committing[f.At.Topic])
+		resume := f.resumeLocked(s.committing[f.At.Topic])
 		f.Unlock()
 		if keep && resume != none {
-			d.carried[f.At] = carry{resume, d.id.Generation}
+			s.carried[f.At] = carry{resume, s.id.Generation}
 		}
 	}
 
-	if s := d.session; s != nil && !s.Ended() { // an ending session keeps its claims for Cleanup
-		s.claimLocked()
+	if session := s.session; session != nil && !session.Ended() { // an ending session keeps its claims for Cleanup
+		session.claimLocked()
 	}
-	d.changed.Notify()
+	s.changed.Notify()
 }

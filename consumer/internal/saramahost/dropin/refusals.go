@@ -65,40 +65,40 @@ func isFatal(key kmsg.Key, err error) bool {
 }
 
 // cause returns the error with which Sarama would end a session now.
-func (d *Sessions) cause() error {
-	if fatal := d.fatal.Load(); fatal != nil {
+func (s *Sessions) cause() error {
+	if fatal := s.fatal.Load(); fatal != nil {
 		return *fatal
 	}
-	return d.member.Loop.SessionCause()
+	return s.member.Loop.SessionCause()
 }
 
 // Outage returns why the latest request has not reached a coordinator, or nil.
-func (d *Sessions) Outage() error {
-	if err := d.latest.Load(); err != nil && isRetriable(*err) {
+func (s *Sessions) Outage() error {
+	if err := s.latest.Load(); err != nil && isRetriable(*err) {
 		return *err
 	}
 	return nil
 }
 
 // OnlyCommitsFail reports whether a commit has ever failed, and there is no outage.
-func (d *Sessions) OnlyCommitsFail() bool { return d.commitFailed.Load() && d.Outage() == nil }
+func (s *Sessions) OnlyCommitsFail() bool { return s.commitFailed.Load() && s.Outage() == nil }
 
 // Outcome receives the result of a request to the coordinator. The member
 // retries without limit, so Outcome reports a failure where Sarama would: from
 // Consume before a session, and on the Errors channel during one.
-func (d *Sessions) Outcome(key kmsg.Key, err error) {
-	d.latest.Store(&err)
+func (s *Sessions) Outcome(key kmsg.Key, err error) {
+	s.latest.Store(&err)
 	if isFatal(key, err) {
-		d.fatal.Store(&err)
+		s.fatal.Store(&err)
 	}
 
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.refusals == nil {
-		d.early = append(d.early, outcome{key, err})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refusals == nil {
+		s.early = append(s.early, outcome{key, err})
 		return
 	}
-	d.judgeLocked(key, err)
+	s.judgeLocked(key, err)
 }
 
 // An outcome is the result of a request.
@@ -107,38 +107,38 @@ type outcome struct {
 	err error
 }
 
-func (d *Sessions) judgeLocked(key kmsg.Key, err error) {
-	joining := d.joining
-	limit := func() patience { return patienceFor(d.opts.Config, key, err, joining != nil) }
+func (s *Sessions) judgeLocked(key kmsg.Key, err error) {
+	joining := s.joining
+	limit := func() patience { return patienceFor(s.opts.Config, key, err, joining != nil) }
 	switch {
 	case joining != nil && key != kmsg.Heartbeat:
-		lasting := d.refusals.lasting(key, err, limit)
+		lasting := s.refusals.lasting(key, err, limit)
 		if lasting {
 			joining.refuse(err)
 		} else if err != nil && key != kmsg.OffsetFetch && joining.caller.Err() != nil {
 			joining.refuse(errInterrupted)
 		}
-	case d.session != nil && key != kmsg.OffsetFetch:
-		lasting := d.refusals.lasting(key, err, limit)
+	case s.session != nil && key != kmsg.OffsetFetch:
+		lasting := s.refusals.lasting(key, err, limit)
 		if !lasting {
 			return
 		}
 		if !isRetriable(err) {
-			d.session.End(err)
+			s.session.End(err)
 		}
-		d.Report(err)
+		s.Report(err)
 	}
 }
 
 // setJoining begins or ends the time in which a refusal ends Consume. Both get
 // the full number of retries.
-func (d *Sessions) setJoining(j *joining) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.joining = j
-	d.refusals = refusals{}
-	for _, o := range d.early {
-		d.judgeLocked(o.key, o.err)
+func (s *Sessions) setJoining(j *joining) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.joining = j
+	s.refusals = refusals{}
+	for _, o := range s.early {
+		s.judgeLocked(o.key, o.err)
 	}
-	d.early = nil
+	s.early = nil
 }

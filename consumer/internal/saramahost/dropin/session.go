@@ -43,9 +43,9 @@ type groupSession struct {
 	setupErr, cleanupErr, panicErr error
 }
 
-func (d *Sessions) newSessionLocked(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
+func (s *Sessions) newSessionLocked(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
 	return &groupSession{
-		View: session.NewView(ctx, &d.member.Member, d.id), parent: d, handler: h, topics: topics,
+		View: session.NewView(ctx, &s.member.Member, s.id), parent: s, handler: h, topics: topics,
 		broken: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{}),
 	}
 }
@@ -83,7 +83,7 @@ func (s *groupSession) claimed() []*feed { return slices.Collect(maps.Values(*s.
 // run calls Setup, ConsumeClaim for each partition, and Cleanup. It then
 // commits the marked offsets.
 func (s *groupSession) run() {
-	d := s.parent
+	parent := s.parent
 	defer s.finish()
 
 	s.setupErr = s.call("Setup", s.handler.Setup)
@@ -93,9 +93,9 @@ func (s *groupSession) run() {
 	}
 
 	s.End(nil)
-	d.mu.Lock() // no claim starts after this
+	parent.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
-	d.mu.Unlock()
+	parent.mu.Unlock()
 	<-running
 
 	if s.skipCleanup.Load() {
@@ -105,13 +105,13 @@ func (s *groupSession) run() {
 	s.cleanupErr = s.call("Cleanup", s.handler.Cleanup)
 	s.cleanedUp.Store(true)
 	if s.cleanupErr != nil {
-		d.Report(s.cleanupErr)
+		parent.Report(s.cleanupErr)
 	}
 
-	if d.member.AutoCommit {
-		ctx, cancel := context.WithTimeout(d.member.Shutdown.Callbacks, d.finalCommitTime())
+	if parent.member.AutoCommit {
+		ctx, cancel := context.WithTimeout(parent.member.Shutdown.Callbacks, parent.finalCommitTime())
 		defer cancel()
-		d.commitFinally(ctx, s.claimed())
+		parent.commitFinally(ctx, s.claimed())
 	}
 }
 
@@ -162,14 +162,14 @@ func (s *groupSession) notePanic(err error) {
 
 // finish removes the session.
 func (s *groupSession) finish() {
-	d := s.parent
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	parent := s.parent
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
 	s.End(nil)
 	for _, f := range s.claimed() {
 		f.dropMarks()
 	}
-	d.session = nil
+	parent.session = nil
 	close(s.done)
 }
 

@@ -112,75 +112,75 @@ func New(opts Options) *Sessions {
 	}
 }
 
-// Bind attaches d to a member. Call it once, before the member runs.
-func (d *Sessions) Bind(m Member) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.member = m
-	d.bound = true
+// Bind attaches s to a member. Call it once, before the member runs.
+func (s *Sessions) Bind(m Member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.member = m
+	s.bound = true
 	if m.AutoCommit {
-		m.Shutdown.Workers.Go(d.commitAtIntervals)
+		m.Shutdown.Workers.Go(s.commitAtIntervals)
 	}
 }
 
 // Member returns the member, or nil before Bind.
-func (d *Sessions) Member() *Member {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if !d.bound {
+func (s *Sessions) Member() *Member {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.bound {
 		return nil
 	}
-	return &d.member
+	return &s.member
 }
 
 // Quit makes the member leave its group. It does not wait.
-func (d *Sessions) Quit(reason string) {
-	d.quit.Store(true)
-	if m := d.Member(); m != nil {
+func (s *Sessions) Quit(reason string) {
+	s.quit.Store(true)
+	if m := s.Member(); m != nil {
 		m.Quit(reason)
 	}
 }
 
 // HasQuit reports whether the member was told to leave its group.
-func (d *Sessions) HasQuit() bool { return d.quit.Load() }
+func (s *Sessions) HasQuit() bool { return s.quit.Load() }
 
 // HasBegun reports whether the member has had a session.
-func (d *Sessions) HasBegun() bool { return d.began.Load() }
+func (s *Sessions) HasBegun() bool { return s.began.Load() }
 
 // Restarted reports whether a rebalance has ended the last session.
-func (d *Sessions) Restarted() bool { return d.restarted.Load() }
+func (s *Sessions) Restarted() bool { return s.restarted.Load() }
 
 // MemberID returns the id with which the member got its last assignment.
-func (d *Sessions) MemberID() string {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.id.MemberID
+func (s *Sessions) MemberID() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.id.MemberID
 }
 
 // InSession reports whether a session has passed its Setup and has not ended.
-func (d *Sessions) InSession() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.session != nil && d.session.open && !d.session.Ended()
+func (s *Sessions) InSession() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.session != nil && s.session.open && !s.session.Ended()
 }
 
 // End ends the last session, once the member has left its group.
-func (d *Sessions) End() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.session != nil {
-		d.session.End(d.cause())
+func (s *Sessions) End() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.session != nil {
+		s.session.End(s.cause())
 	}
 }
 
 // Report sends an error to the Errors channel, or else logs it.
-func (d *Sessions) Report(err error) {
-	sent := d.opts.Send(err)
+func (s *Sessions) Report(err error) {
+	sent := s.opts.Send(err)
 	if sent {
 		return
 	}
-	omitted, ok := d.logLimit.Allow()
+	omitted, ok := s.logLimit.Allow()
 	if ok {
-		d.member.Log.Warn("a session had an error", append([]any{"error", err}, omitted...)...)
+		s.member.Log.Warn("a session had an error", append([]any{"error", err}, omitted...)...)
 	}
 }

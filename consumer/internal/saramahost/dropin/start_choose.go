@@ -62,8 +62,8 @@ func (f *feed) resumeLocked(commits bool) int64 {
 	return f.stopped
 }
 
-func (d *Sessions) commits(topic string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.committing[topic]
+func (s *Sessions) commits(topic string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.committing[topic]
 }

@@ -45,15 +45,15 @@ func (s *groupSession) staleFeeds() (stale []strategy.TopicPartition) {
 }
 
 func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.Offsets) error {
-	d := s.parent
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	parent := s.parent
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
 	for _, p := range parts {
 		if err := offsets.Refused[p]; err != nil {
 			return err
 		}
 		if _, ok := offsets.Committed[p]; ok {
-			d.committing[p.Topic] = true
+			parent.committing[p.Topic] = true
 		}
 		if f := s.feed(p.Topic, p.Partition); f != nil {
 			f.adopt(offsets)

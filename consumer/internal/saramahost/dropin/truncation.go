@@ -12,8 +12,8 @@ import (
 // truncated lowers the marked offset to the point where the log was truncated.
 // If records were sent, it ends the session and ignores their further marks,
 // because those records no longer exist. It runs on the worker's goroutine.
-func (d *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
-	feed := d.feedOf(reset.Partition)
+func (s *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
+	feed := s.feedOf(reset.Partition)
 	if feed == nil {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (d *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
 	defer feed.sending.Unlock()
 	feed.Lock()
 	defer feed.Unlock()
-	if w := d.member.Table.Worker(feed.At); w == nil || w.Repositioned() {
+	if w := s.member.Table.Worker(feed.At); w == nil || w.Repositioned() {
 		return nil // the new fetch detects the truncation again, if it matters there
 	}
 

@@ -45,28 +45,28 @@ type application struct {
 	failed bool
 }
 
-func (app *application) Assigned(ctx context.Context, a *callbacks.Assignment) error {
+func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignment) error {
 	own := &callbacks.Assignment{
-		Event: a.Event, Added: a.Added, Committed: a.Committed, Refused: a.Refused, TopicIDs: a.TopicIDs,
-		ClusterID: a.ClusterID, ListOffsetsFunc: a.ListOffsetsFunc,
+		Event: assigned.Event, Added: assigned.Added, Committed: assigned.Committed, Refused: assigned.Refused,
+		TopicIDs: assigned.TopicIDs, ClusterID: assigned.ClusterID, ListOffsetsFunc: assigned.ListOffsetsFunc,
 	}
 
-	app.failed = true // stays true if OnAssign panics
-	err := app.Callbacks.Assigned(ctx, own)
-	app.starts = own.End()
-	err = errors.Join(err, a.OnReset(own.Resets()))
-	for p, s := range app.starts {
-		err = errors.Join(err, a.SetStart(p, s))
+	a.failed = true // stays true if OnAssign panics
+	err := a.Callbacks.Assigned(ctx, own)
+	a.starts = own.End()
+	err = errors.Join(err, assigned.OnReset(own.Resets()))
+	for p, s := range a.starts {
+		err = errors.Join(err, assigned.SetStart(p, s))
 	}
-	app.failed = err != nil
+	a.failed = err != nil
 	return err
 }
 
 // Revoked runs after the final commit of marked offsets. If the partitions were
 // lost during that commit, it reports a loss instead.
-func (app *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
+func (a *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	if assignment.WasLost(ctx) {
-		return assignment.LoseInstead(ctx, app.Callbacks, r, app.member.Loop.LossReason())
+		return assignment.LoseInstead(ctx, a.Callbacks, r, a.member.Loop.LossReason())
 	}
-	return app.Callbacks.Revoked(ctx, r)
+	return a.Callbacks.Revoked(ctx, r)
 }

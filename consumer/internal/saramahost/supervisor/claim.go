@@ -64,24 +64,24 @@ func (c *claim) run(first *attempt, before *claim) {
 }
 
 func (c *claim) finish() {
-	s, r := c.session, c.session.parent
+	session, parent := c.session, c.session.parent
 	c.cancel()
-	r.member.Problems.Clear(c)
+	parent.member.Problems.Clear(c)
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
 	close(c.returned)
-	s.running--
+	session.running--
 
 	if !c.abandoned {
 		return
 	}
-	if r.abandoned[c.feed.At] == c {
-		delete(r.abandoned, c.feed.At)
+	if parent.abandoned[c.feed.At] == c {
+		delete(parent.abandoned, c.feed.At)
 	}
-	r.member.Returned(c.feed.At)
-	if s.ending {
-		s.windDownLocked()
+	parent.member.Returned(c.feed.At)
+	if session.ending {
+		session.windDownLocked()
 	}
 }
 

@@ -34,10 +34,10 @@ type Dispatcher struct {
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
 // records from a batch and return them.
-func (r *Supervisor) Dispatcher(
+func (s *Supervisor) Dispatcher(
 	w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record,
 ) *Dispatcher {
-	d := &Dispatcher{worker: w, run: r, read: read, watch: watch}
+	d := &Dispatcher{worker: w, run: s, read: read, watch: watch}
 	d.delivered.Store(none)
 	return d
 }
@@ -155,19 +155,19 @@ func (d *Dispatcher) Idle() {
 		return
 	}
 
-	r, f := d.run, d.feed
+	supervisor, f := d.run, d.feed
 	f.timer.idling()
 	if !d.stopped() {
 		return
 	}
 
 	f.timer.drop()
-	r.mu.Lock()
-	if r.feeds[f.At] == f {
+	supervisor.mu.Lock()
+	if supervisor.feeds[f.At] == f {
 		f.releaseLocked()
 	}
 	c := f.claim
-	r.mu.Unlock()
+	supervisor.mu.Unlock()
 
 	if c != nil && d.dispatched {
 		d.worker.Progress.Begin(f.taken.Load())

@@ -12,21 +12,21 @@ import (
 const retryFirst, retryMost = 100 * time.Millisecond, 10 * time.Second
 
 // supervise runs the handler's sessions until shutdown.
-func (r *Supervisor) supervise() {
-	m := &r.member
+func (s *Supervisor) supervise() {
+	m := &s.member
 	// Only Renew sets began before this point. The handler has then had a
 	// session on the previous member, so Between precedes the first one too.
 	var between func()
-	if r.began {
-		between = r.opts.Between
+	if s.began {
+		between = s.opts.Between
 	}
 
-	for failures := 0; ; between = r.opts.Between {
-		s := r.begin()
-		if s == nil {
+	for failures := 0; ; between = s.opts.Between {
+		session := s.begin()
+		if session == nil {
 			return
 		}
-		err := r.runSession(s, between)
+		err := s.runSession(session, between)
 		switch {
 		case err == nil:
 			failures = 0
@@ -36,55 +36,55 @@ func (r *Supervisor) supervise() {
 		default:
 			failures++
 			m.Log.Error("Setup failed; retrying", "error", err)
-			over := m.Problems.During(0, err)
+			clearProblem := m.Problems.During(0, err)
 			wait.Sleep(m.Shutdown.Handlers, wait.Backoff(retryFirst, retryMost, failures))
-			over()
+			clearProblem()
 		}
 	}
 }
 
 // runSession runs and removes a session. It returns Setup's error, unless the
 // session had ended before, or OnAssign has received the error.
-func (r *Supervisor) runSession(s *groupSession, before func()) error {
-	m := &r.member
-	err := s.run(before)
+func (s *Supervisor) runSession(session *groupSession, before func()) error {
+	m := &s.member
+	err := session.run(before)
 
-	if s.cleanupErr != nil {
-		s.cleanupErr = fmt.Errorf("consumer: Cleanup: %w", s.cleanupErr)
+	if session.cleanupErr != nil {
+		session.cleanupErr = fmt.Errorf("consumer: Cleanup: %w", session.cleanupErr)
 	}
 	switch {
 	case err == nil:
-	case s.interrupted:
+	case session.interrupted:
 		m.Log.Warn("Setup failed after its session had ended", "error", err)
 		err = nil
 	default:
-		err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), s.cleanupErr)
-		s.cleanupErr = nil
-		told := s.tellAssign(err)
+		err = errors.Join(fmt.Errorf("consumer: Setup: %w", err), session.cleanupErr)
+		session.cleanupErr = nil
+		told := session.tellAssign(err)
 		if told {
 			err = nil
 		}
 	}
 
-	awaited := r.finish(s)
-	if !awaited && s.cleanupErr != nil {
-		m.Log.Error("ending a session failed", "error", s.cleanupErr)
-		m.Shutdown.Report(s.cleanupErr)
+	awaited := s.finish(session)
+	if !awaited && session.cleanupErr != nil {
+		m.Log.Error("ending a session failed", "error", session.cleanupErr)
+		m.Shutdown.Report(session.cleanupErr)
 	}
 	return err
 }
 
 // begin waits until the member has its assignment, and creates a session for
 // those partitions. It returns nil if the member stops first.
-func (r *Supervisor) begin() *groupSession {
-	ctx := r.member.Shutdown.Handlers
+func (s *Supervisor) begin() *groupSession {
+	ctx := s.member.Shutdown.Handlers
 	for ctx.Err() == nil {
-		s := r.tryBegin()
-		if s != nil {
-			return s
+		session := s.tryBegin()
+		if session != nil {
+			return session
 		}
 		select {
-		case <-r.changed:
+		case <-s.changed:
 		case <-ctx.Done():
 		}
 	}
@@ -92,63 +92,63 @@ func (r *Supervisor) begin() *groupSession {
 }
 
 // InSession reports whether a session is past Setup, and has not ended.
-func (r *Supervisor) InSession() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.session != nil && r.session.open && !r.session.Ended()
+func (s *Supervisor) InSession() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.session != nil && s.session.open && !s.session.Ended()
 }
 
-func (r *Supervisor) tryBegin() *groupSession {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.ready || r.member.Shutdown.HasBegun() {
+func (s *Supervisor) tryBegin() *groupSession {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.ready || s.member.Shutdown.HasBegun() {
 		return nil
 	}
-	for _, f := range r.feeds {
+	for _, f := range s.feeds {
 		if f.leaving {
 			return nil
 		}
 	}
 
-	s := r.newSessionLocked()
-	r.session = s
-	r.began = true
-	for _, f := range r.feeds {
-		f.session = s
+	session := s.newSessionLocked()
+	s.session = session
+	s.began = true
+	for _, f := range s.feeds {
+		f.session = session
 	}
-	s.listClaimsLocked()
-	return s
+	session.listClaimsLocked()
+	return session
 }
 
 // finish removes a session. It reports whether a rebalance callback is waiting
 // for the session's result.
-func (r *Supervisor) finish(s *groupSession) (awaited bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.session = nil
-	s.end(nil)
-	close(s.done)
-	return s.awaited
+func (s *Supervisor) finish(session *groupSession) (awaited bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.session = nil
+	session.end(nil)
+	close(session.done)
+	return session.awaited
 }
 
 // run first calls the given function. It then calls Setup, ConsumeClaim for
 // each partition, and Cleanup. It returns Setup's error.
 func (s *groupSession) run(before func()) error {
-	r := s.parent
+	parent := s.parent
 	go s.interruptSetup()
 
-	err := r.member.Call("Setup", func() error {
+	err := parent.member.Call("Setup", func() error {
 		if before != nil {
 			before()
 		}
-		return r.opts.Handler.Setup(s)
+		return parent.opts.Handler.Setup(s)
 	})
 
-	r.mu.Lock()
+	parent.mu.Lock()
 	s.interrupted = s.Ended()
 	s.open = err == nil
 	s.startClaimsLocked()
-	r.mu.Unlock()
+	parent.mu.Unlock()
 
 	if err == nil {
 		s.tellAssign(nil)
@@ -156,12 +156,12 @@ func (s *groupSession) run(before func()) error {
 	}
 
 	s.end(nil)
-	r.mu.Lock() // no claim starts after this
+	parent.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
-	r.mu.Unlock()
+	parent.mu.Unlock()
 	<-running
 
-	s.cleanupErr = r.member.Call("Cleanup", func() error { return r.opts.Handler.Cleanup(s) })
+	s.cleanupErr = parent.member.Call("Cleanup", func() error { return parent.opts.Handler.Cleanup(s) })
 	return err
 }
 
@@ -182,17 +182,17 @@ func (s *groupSession) interruptSetup() {
 // tellAssign passes Setup's result to the OnAssign call that caused the
 // session. It returns false if that call is no longer waiting.
 func (s *groupSession) tellAssign(err error) bool {
-	r := s.parent
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.setup == nil || r.setup != s.setup {
+	parent := s.parent
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
+	if parent.setup == nil || parent.setup != s.setup {
 		return false
 	}
 
-	r.setup <- err
-	r.setup = nil
+	parent.setup <- err
+	parent.setup = nil
 	if err != nil {
-		r.ready = false
+		parent.ready = false
 	}
 	return true
 }

@@ -14,17 +14,17 @@ import (
 
 // claimedLocked returns a partition's state, or nil if the session may not mark
 // offsets for that partition.
-func (r *Supervisor) claimedLocked(s *groupSession, p strategy.TopicPartition) *feed {
-	if f := r.feeds[p]; f != nil && f.session == s && r.session == s {
+func (s *Supervisor) claimedLocked(session *groupSession, p strategy.TopicPartition) *feed {
+	if f := s.feeds[p]; f != nil && f.session == session && s.session == session {
 		return f
 	}
 	return nil
 }
 
-func (r *Supervisor) mark(s *groupSession, p strategy.TopicPartition, offset int64, metadata string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f := r.claimedLocked(s, p)
+func (s *Supervisor) mark(session *groupSession, p strategy.TopicPartition, offset int64, metadata string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.claimedLocked(session, p)
 	// After a log truncation, ignore the offset of a removed record, until that
 	// offset has been delivered again.
 	if f == nil || offset > f.offered.Load()+1 && offset <= f.truncatedFrom {
@@ -35,20 +35,20 @@ func (r *Supervisor) mark(s *groupSession, p strategy.TopicPartition, offset int
 	raised := f.Mark.Raise(offset, metadata)
 	f.Unlock()
 	if raised {
-		r.member.Problems.Clear(f.claim) // a newly marked offset shows that a failed ConsumeClaim has recovered
+		s.member.Problems.Clear(f.claim) // a newly marked offset shows that a failed ConsumeClaim has recovered
 		f.timer.marked(offset)
 	}
 	if raised && f.offers.Load() > 0 { // a mark in Setup only sets the start
-		r.member.Handled()
+		s.member.Handled()
 	}
 }
 
 // reset lowers a partition's marked offset. As after a seek, the next commit
 // may lower the committed offset, and any queued commit is rejected.
-func (r *Supervisor) reset(s *groupSession, p strategy.TopicPartition, offset int64, metadata string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f := r.claimedLocked(s, p)
+func (s *Supervisor) reset(session *groupSession, p strategy.TopicPartition, offset int64, metadata string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f := s.claimedLocked(session, p)
 	if f == nil {
 		return
 	}
@@ -61,33 +61,33 @@ func (r *Supervisor) reset(s *groupSession, p strategy.TopicPartition, offset in
 	}
 
 	f.Mark.Dirty = offset >= 0
-	if offset < 0 && s.open {
+	if offset < 0 && session.open {
 		f.Mark.Moved = false
-		r.member.Log.Warn("ResetOffset to a negative offset is not committed; call it in Setup",
+		s.member.Log.Warn("ResetOffset to a negative offset is not committed; call it in Setup",
 			"partition", partition.Name(p))
 	}
-	r.member.Table.Rewind(p)
+	s.member.Table.Rewind(p)
 }
 
 // truncated lowers the marked offset to the point where the log was truncated.
 // It runs on the worker's goroutine.
-func (r *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f, next := r.feeds[reset.Partition], reset.Next
+func (s *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f, next := s.feeds[reset.Partition], reset.Next
 	if f == nil {
 		return nil
 	}
 
 	f.handing.Lock()
 	defer f.handing.Unlock()
-	if w := r.member.Table.Worker(f.At); w != nil && !w.Repositioned() {
+	if w := s.member.Table.Worker(f.At); w != nil && !w.Repositioned() {
 		f.position = partition.AtOffset(next)
 	} else if f.position.From == callbacks.FromOffset && f.position.Offset > next {
 		// A new ConsumeClaim call has just requested a seek to an offset that
 		// the truncation removed.
 		f.position = partition.AtOffset(next)
-		_ = r.member.Table.Seek(f.At, f.position) // Seek fails only for a stopped worker
+		_ = s.member.Table.Seek(f.At, f.position) // Seek fails only for a stopped worker
 	}
 
 	if f.first == none || f.first > next {
@@ -104,43 +104,43 @@ func (r *Supervisor) truncated(_ context.Context, reset callbacks.Reset) error {
 
 // forget drops the partitions' state. If cause is not nil, it is reported as
 // the reason why any marked offsets were not committed.
-func (r *Supervisor) forget(feeds []*feed, cause error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (s *Supervisor) forget(feeds []*feed, cause error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for _, f := range feeds {
 		f.gone.Store(true)
-		r.noteUnsent(f, cause)
-		delete(r.feeds, f.At)
+		s.noteUnsent(f, cause)
+		delete(s.feeds, f.At)
 	}
-	r.changed.Notify()
+	s.changed.Notify()
 }
 
 // noteUnsent makes shutdown return an error if the partition's marked offset
 // was not committed.
-func (r *Supervisor) noteUnsent(f *feed, cause error) {
-	if mark := f.Marked(); r.member.AutoCommit && cause != nil && mark.Dirty {
-		r.member.Committer.Unsent(f.At, mark.Commit(), cause)
+func (s *Supervisor) noteUnsent(f *feed, cause error) {
+	if mark := f.Marked(); s.member.AutoCommit && cause != nil && mark.Dirty {
+		s.member.Committer.Unsent(f.At, mark.Commit(), cause)
 	}
 }
 
-func (r *Supervisor) commit(ctx context.Context, feeds []*feed) {
+func (s *Supervisor) commit(ctx context.Context, feeds []*feed) {
 	var shared []*session.Feed
 	for _, f := range feeds {
 		shared = append(shared, f.Feed)
 	}
-	r.member.Commit(ctx, shared)
+	s.member.Commit(ctx, shared)
 }
 
-func (r *Supervisor) commitAll(ctx context.Context) {
-	r.mu.Lock()
-	feeds := slices.Collect(maps.Values(r.feeds))
-	r.mu.Unlock()
-	r.commit(ctx, feeds)
+func (s *Supervisor) commitAll(ctx context.Context) {
+	s.mu.Lock()
+	feeds := slices.Collect(maps.Values(s.feeds))
+	s.mu.Unlock()
+	s.commit(ctx, feeds)
 }
 
-func (r *Supervisor) commitAtIntervals() {
-	ctx := r.member.Shutdown.Handlers
-	for wait.Sleep(ctx, r.member.CommitInterval) {
-		r.commitAll(ctx)
+func (s *Supervisor) commitAtIntervals() {
+	ctx := s.member.Shutdown.Handlers
+	for wait.Sleep(ctx, s.member.CommitInterval) {
+		s.commitAll(ctx)
 	}
 }

@@ -20,46 +20,46 @@ const setupPatience = time.Second
 
 // Callbacks chains the application's callbacks with the callbacks that manage
 // sessions.
-func (r *Supervisor) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
-	return r.member.Callbacks(app, session.Hooks{Assigned: r.assigned, Revoked: r.revoked, Lost: r.lost})
+func (s *Supervisor) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
+	return s.member.Callbacks(app, session.Hooks{Assigned: s.assigned, Revoked: s.revoked, Lost: s.lost})
 }
 
 // Rebalancing is called when a rebalance begins, and does not block. A member
 // without partitions gets no OnRevoke, so this method ends its session instead.
-func (r *Supervisor) Rebalancing() {
-	if !r.member.Eager && r.member.InGroup() {
+func (s *Supervisor) Rebalancing() {
+	if !s.member.Eager && s.member.InGroup() {
 		return
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.ready = false
-	if r.session != nil && len(r.feeds) == 0 {
-		r.session.windDownLocked()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ready = false
+	if s.session != nil && len(s.feeds) == 0 {
+		s.session.windDownLocked()
 	}
 }
 
 // AssignedNothing lets a session start although the member's assignment is
 // empty. It does not block.
-func (r *Supervisor) AssignedNothing(memberID string, generation int32) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.ready = true
-	r.id = session.Identity{MemberID: memberID, Generation: generation}
-	r.changed.Notify()
+func (s *Supervisor) AssignedNothing(memberID string, generation int32) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ready = true
+	s.id = session.Identity{MemberID: memberID, Generation: generation}
+	s.changed.Notify()
 }
 
 // windDownLocked ends the session once it has no claims. Until then the session
 // goes on, so that a stuck claim does not block partitions assigned later.
 func (s *groupSession) windDownLocked() {
-	r := s.parent
+	parent := s.parent
 	s.ending = true
-	if s.running == 0 && !r.keepsFeedsLocked() {
-		s.end(r.member.Loop.SessionCause())
+	if s.running == 0 && !parent.keepsFeedsLocked() {
+		s.end(parent.member.Loop.SessionCause())
 	}
 }
 
-func (r *Supervisor) keepsFeedsLocked() bool {
-	for _, f := range r.feeds {
+func (s *Supervisor) keepsFeedsLocked() bool {
+	for _, f := range s.feeds {
 		if !f.leaving {
 			return true
 		}
@@ -67,9 +67,9 @@ func (r *Supervisor) keepsFeedsLocked() bool {
 	return false
 }
 
-func (r *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, starts session.Starts) error {
-	err := a.OnReset(r.truncated)
-	setup := r.addFeeds(a, starts)
+func (s *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, starts session.Starts) error {
+	err := a.OnReset(s.truncated)
+	setup := s.addFeeds(a, starts)
 	if setup == nil {
 		return err
 	}
@@ -79,20 +79,20 @@ func (r *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, star
 	select {
 	case setupErr := <-setup:
 		setup <- setupErr
-	case <-r.member.Shutdown.Begun:
+	case <-s.member.Shutdown.Begun:
 	case <-ctx.Done():
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.setup = nil
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.setup = nil
 	if len(setup) == 0 {
 		return err
 	}
 	err = errors.Join(err, <-setup)
 	if err != nil {
 		for p := range callbacks.Each(a.Added) {
-			delete(r.feeds, p)
+			delete(s.feeds, p)
 		}
 	}
 	return err
@@ -101,35 +101,35 @@ func (r *Supervisor) assigned(ctx context.Context, a *callbacks.Assignment, star
 // addFeeds adds partitions to the current session, or keeps them for the next
 // session. If OnAssign must wait for Setup, it returns the channel for Setup's
 // result.
-func (r *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) chan error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	defer r.changed.Notify()
-	s := r.session
-	if s != nil && s.over.Err() != nil {
-		s = nil
+func (s *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) chan error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.changed.Notify()
+	current := s.session
+	if current != nil && current.over.Err() != nil {
+		current = nil
 	}
 
 	for p := range callbacks.Each(a.Added) {
-		f := newFeed(r.member.NewFeed(p, a, starts[p]))
-		f.session = s
-		r.feeds[p] = f
+		f := newFeed(s.member.NewFeed(p, a, starts[p]))
+		f.session = current
+		s.feeds[p] = f
 	}
 
-	r.ready = true
-	r.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
-	if s == nil {
-		r.setup = make(chan error, 1)
-		return r.setup
+	s.ready = true
+	s.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
+	if current == nil {
+		s.setup = make(chan error, 1)
+		return s.setup
 	}
 
-	s.ending = false
-	s.listClaimsLocked()
-	s.startClaimsLocked()
+	current.ending = false
+	current.listClaimsLocked()
+	current.startClaimsLocked()
 
-	if r.opts.WarnLate {
-		r.warning.Do(func() {
-			r.member.Log.Warn("partitions arrived after Setup; their state may be missing or stale",
+	if s.opts.WarnLate {
+		s.warning.Do(func() {
+			s.member.Log.Warn("partitions arrived after Setup; their state may be missing or stale",
 				"partitions", partition.Ranges(a.Added),
 				"fix", "use package saramagroup, load the state in OnAssign, or call AllowLateClaims")
 		})
@@ -140,30 +140,30 @@ func (r *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) ch
 // revoked ends the claims of revoked partitions. It also ends the session,
 // unless the session continues through the rebalance. It then commits the
 // partitions' marked offsets.
-func (r *Supervisor) revoked(ctx context.Context, rev *callbacks.Revocation) error {
-	m, last := &r.member, r.member.RevokesAll()
-	s, leaving := r.release(rev.Removed, m.Eager)
+func (s *Supervisor) revoked(ctx context.Context, rev *callbacks.Revocation) error {
+	m, last := &s.member, s.member.RevokesAll()
+	session, leaving := s.release(rev.Removed, m.Eager)
 	if len(leaving) == 0 {
 		return nil
 	}
 
-	if s != nil && last && len(rev.Current) == 0 {
-		s.revocation.Store(&ctx)
-		defer s.revocation.Store(nil) // a stuck claim can keep the session going
+	if session != nil && last && len(rev.Current) == 0 {
+		session.revocation.Store(&ctx)
+		defer session.revocation.Store(nil) // a stuck claim can keep the session going
 	}
 
 	began := time.Now()
 	waiting, cancel := context.WithTimeout(ctx, assignment.DrainTimeout(ctx, m.RevokeTimeout))
 	defer cancel()
-	late := r.awaitClaims(waiting, leaving, m.Shutdown.Hurry)
+	late := s.awaitClaims(waiting, leaving, m.Shutdown.Hurry)
 	for _, f := range late {
 		m.Stuck(f.At, f.taken.Load(), time.Since(began))
 	}
 
-	err := r.awaitSession(ctx, s, last)
+	err := s.awaitSession(ctx, session, last)
 	if m.AutoCommit {
 		committing, done := m.CommitContext(ctx)
-		r.commit(committing, leaving)
+		s.commit(committing, leaving)
 		done()
 	}
 
@@ -171,14 +171,14 @@ func (r *Supervisor) revoked(ctx context.Context, rev *callbacks.Revocation) err
 	if ctx.Err() != nil && !assignment.WasLost(ctx) {
 		cause = shutdown.ErrUnclean
 	}
-	r.forget(leaving, cause)
+	s.forget(leaving, cause)
 	return err
 }
 
 // lost ends the session and the lost partitions' claims. It discards those
 // partitions' marked offsets.
-func (r *Supervisor) lost(ctx context.Context, l *callbacks.Loss) error {
-	s, leaving := r.release(l.Removed, len(l.Current) == 0)
+func (s *Supervisor) lost(ctx context.Context, l *callbacks.Loss) error {
+	session, leaving := s.release(l.Removed, len(l.Current) == 0)
 	if len(leaving) == 0 {
 		return nil
 	}
@@ -189,30 +189,32 @@ func (r *Supervisor) lost(ctx context.Context, l *callbacks.Loss) error {
 	}
 	waiting, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()
-	r.awaitClaims(waiting, leaving, nil)
+	s.awaitClaims(waiting, leaving, nil)
 
 	cause := assignment.LossError(l.Reason)
 	if l.Reason == callbacks.LossDeleted {
 		cause = nil // the offsets are no longer needed
 	}
-	r.forget(leaving, cause)
-	return r.awaitSession(ctx, s, true)
+	s.forget(leaving, cause)
+	return s.awaitSession(ctx, session, true)
 }
 
 // release ends the claims of partitions. If unsettled is true, the next session
 // waits for an assignment. The result omits partitions whose Setup or OnAssign
 // has failed.
-func (r *Supervisor) release(removed []strategy.TopicPartitions, unsettled bool) (s *groupSession, leaving []*feed) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.ready = r.ready && !unsettled
+func (s *Supervisor) release(
+	removed []strategy.TopicPartitions, unsettled bool,
+) (session *groupSession, leaving []*feed) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ready = s.ready && !unsettled
 	for p := range callbacks.Each(removed) {
-		if f := r.feeds[p]; f != nil {
+		if f := s.feeds[p]; f != nil {
 			leaving = append(leaving, f)
 			f.releaseLocked()
 		}
 	}
-	return r.session, leaving
+	return s.session, leaving
 }
 
 // releaseLocked cancels the partition's claim. The caller must hold
@@ -227,11 +229,11 @@ func (f *feed) releaseLocked() {
 // awaitClaims waits for the partitions' ConsumeClaim calls, until ctx ends or
 // the hurry channel is closed. It abandons the calls that are still running,
 // and returns their partitions.
-func (r *Supervisor) awaitClaims(ctx context.Context, feeds []*feed, hurry <-chan struct{}) (late []*feed) {
+func (s *Supervisor) awaitClaims(ctx context.Context, feeds []*feed, hurry <-chan struct{}) (late []*feed) {
 	for _, f := range feeds {
-		r.mu.Lock()
+		s.mu.Lock()
 		c := f.claim
-		r.mu.Unlock()
+		s.mu.Unlock()
 		if c == nil {
 			continue
 		}
@@ -241,23 +243,23 @@ func (r *Supervisor) awaitClaims(ctx context.Context, feeds []*feed, hurry <-cha
 		case <-ctx.Done():
 		case <-hurry:
 		}
-		r.mu.Lock()
+		s.mu.Lock()
 		if !wait.Closed(c.returned) {
 			c.abandoned = true
-			r.abandoned[f.At] = c
+			s.abandoned[f.At] = c
 			late = append(late, f)
 		}
-		r.mu.Unlock()
+		s.mu.Unlock()
 	}
 	return late
 }
 
 // awaitSession updates a session after some of its claims have ended. If the
 // session ends too, awaitSession waits for Cleanup and returns its error.
-func (r *Supervisor) awaitSession(ctx context.Context, current *groupSession, last bool) error {
-	r.mu.Lock()
-	if current == nil || current != r.session {
-		r.mu.Unlock()
+func (s *Supervisor) awaitSession(ctx context.Context, current *groupSession, last bool) error {
+	s.mu.Lock()
+	if current == nil || current != s.session {
+		s.mu.Unlock()
 		return nil
 	}
 
@@ -265,7 +267,7 @@ func (r *Supervisor) awaitSession(ctx context.Context, current *groupSession, la
 	if last {
 		current.windDownLocked()
 	}
-	if !last || r.keepsFeedsLocked() {
+	if !last || s.keepsFeedsLocked() {
 		// Update the result of Claims. An ending session normally keeps the old
 		// result for Cleanup.
 		current.listClaimsLocked()
@@ -274,7 +276,7 @@ func (r *Supervisor) awaitSession(ctx context.Context, current *groupSession, la
 	current.awaited = current.over.Err() != nil
 	awaited := current.awaited
 	inSetup := !current.open
-	r.mu.Unlock()
+	s.mu.Unlock()
 	if !awaited {
 		return nil
 	}
@@ -289,8 +291,8 @@ func (r *Supervisor) awaitSession(ctx context.Context, current *groupSession, la
 	case <-ctx.Done():
 	}
 
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	current.awaited = false
 	// Only the session's goroutine may use cleanupErr until done is closed.
 	if wait.Closed(current.done) {

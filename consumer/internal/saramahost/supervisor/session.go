@@ -39,14 +39,14 @@ type groupSession struct {
 	cleanupErr  error
 }
 
-func (r *Supervisor) newSessionLocked() *groupSession {
-	m := &r.member
-	s := &groupSession{
-		View: session.NewView(m.Shutdown.Handlers, &m.Member, r.id), parent: r, setup: r.setup,
+func (s *Supervisor) newSessionLocked() *groupSession {
+	m := &s.member
+	created := &groupSession{
+		View: session.NewView(m.Shutdown.Handlers, &m.Member, s.id), parent: s, setup: s.setup,
 		done: make(chan struct{}),
 	}
-	s.over, s.setOver = context.WithCancel(m.Shutdown.Callbacks)
-	return s
+	created.over, created.setOver = context.WithCancel(m.Shutdown.Callbacks)
+	return created
 }
 
 func (s *groupSession) end(cause error) {

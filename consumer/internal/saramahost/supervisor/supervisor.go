@@ -104,50 +104,50 @@ func New(opts Options) *Supervisor {
 	}
 }
 
-// Bind attaches r to a member and starts r's goroutines. Call it once, before
+// Bind attaches s to a member and starts its goroutines. Call it once, before
 // the member runs. The goroutines end when the member has shut down.
-func (r *Supervisor) Bind(m Member) {
-	r.member = m
+func (s *Supervisor) Bind(m Member) {
+	s.member = m
 	if m.AutoCommit {
-		m.Shutdown.Workers.Go(r.commitAtIntervals)
+		m.Shutdown.Workers.Go(s.commitAtIntervals)
 	}
-	m.Shutdown.Workers.Go(r.supervise)
+	m.Shutdown.Workers.Go(s.supervise)
 }
 
 // Renew returns a Supervisor that continues the handler's sessions on another
 // member.
-func (r *Supervisor) Renew() *Supervisor {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	next := New(r.opts)
-	next.began = r.began
+func (s *Supervisor) Renew() *Supervisor {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := New(s.opts)
+	next.began = s.began
 	return next
 }
 
 // End ends the last session, once the member has left its group.
-func (r *Supervisor) End() error {
-	r.mu.Lock()
-	for _, f := range r.feeds {
-		r.noteUnsent(f, shutdown.ErrUnclean)
+func (s *Supervisor) End() error {
+	s.mu.Lock()
+	for _, f := range s.feeds {
+		s.noteUnsent(f, shutdown.ErrUnclean)
 	}
-	s := r.session
+	session := s.session
 
 	// Wait for Cleanup only if the session is idle. The member already reports
 	// any callback, ConsumeClaim or Setup that has not returned.
-	idle := s != nil && s.open && len(r.feeds) == 0 && s.running == 0
-	r.mu.Unlock()
+	idle := session != nil && session.open && len(s.feeds) == 0 && session.running == 0
+	s.mu.Unlock()
 
-	if s != nil {
-		s.end(r.member.Loop.SessionCause())
+	if session != nil {
+		session.end(s.member.Loop.SessionCause())
 	}
 	if !idle {
 		return nil
 	}
 
-	ctx, cancel := context.WithTimeout(r.member.Shutdown.Callbacks, r.member.CloseTimeout)
+	ctx, cancel := context.WithTimeout(s.member.Shutdown.Callbacks, s.member.CloseTimeout)
 	defer cancel()
 	select {
-	case <-s.done:
+	case <-session.done:
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("consumer: Cleanup has not returned (%w)", shutdown.ErrUnclean)
