@@ -38,9 +38,9 @@ func startAt(offset int64, leaderEpoch int32) Start {
 
 // start returns a partition's resolved start. It ignores one from before the
 // member learned whether the partition was added.
-func (s *topic) start(partition int32) (position, bool) {
-	at, ok := s.resolved[partition]
-	return at, ok && (at.chosen || at.added == s.isAdded(partition))
+func (t *topic) start(partition int32) (position, bool) {
+	at, ok := t.resolved[partition]
+	return at, ok && (at.chosen || at.added == t.isAdded(partition))
 }
 
 // A lookup is one partition's query, and its result.

@@ -105,7 +105,7 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 // note updates a topic's state from the group's offsets, and marks the vacant
 // partitions in result. It calls stored for each stored start that is new to
 // the member. It returns false if the coordinator has refused all partitions.
-func (s *topic) note(
+func (t *topic) note(
 	tp strategy.TopicPartitions, result fetched, stored func(strategy.TopicPartition),
 ) (answered bool) {
 	for _, number := range tp.Partitions {
@@ -113,7 +113,7 @@ func (s *topic) note(
 		if why := result.refused[part]; why != nil {
 			// An offset in an open transaction shows that the group commits.
 			if errors.Is(why, sarama.ErrUnstableOffsetCommit) {
-				s.offsets = commits
+				t.offsets = commits
 			}
 			continue
 		}
@@ -123,39 +123,39 @@ func (s *topic) note(
 		offset, found := result.offsets[part]
 		firstAdded, tagged := parseTag(offset.Metadata)
 		if tagged {
-			s.offsets = max(s.offsets, tags)
-			s.firstKnown = min(s.firstKnown, firstAdded)
+			t.offsets = max(t.offsets, tags)
+			t.firstKnown = min(t.firstKnown, firstAdded)
 		}
 
 		// A start that the application has chosen replaces a stored one.
-		outdated := tagged && s.resolved[number].chosen
+		outdated := tagged && t.resolved[number].chosen
 		switch {
 		case !found || offset.Offset < 0 || outdated:
-			delete(s.stored, number)
+			delete(t.stored, number)
 			delete(result.offsets, part)
 			result.vacant[part] = true
-			if s.unstartedAt.IsZero() {
-				s.unstartedAt = time.Now()
+			if t.unstartedAt.IsZero() {
+				t.unstartedAt = time.Now()
 			}
 		case tagged:
-			if !s.stored[number] {
+			if !t.stored[number] {
 				stored(part)
 			}
-			s.stored[number] = true
-			s.written[number] = wire.Offset{
+			t.stored[number] = true
+			t.written[number] = wire.Offset{
 				Offset: offset.Offset, LeaderEpoch: offset.LeaderEpoch, Metadata: offset.Metadata,
 			}
 		default:
-			s.noteCommit(number)
+			t.noteCommit(number)
 		}
 	}
 	return answered
 }
 
-func (s *topic) noteCommit(partition int32) {
-	s.offsets = commits
-	s.stored[partition] = true
-	delete(s.resolved, partition)
+func (t *topic) noteCommit(partition int32) {
+	t.offsets = commits
+	t.stored[partition] = true
+	delete(t.resolved, partition)
 }
 
 // Committed records an ordinary commit of the member.

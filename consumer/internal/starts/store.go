@@ -26,9 +26,9 @@ func (t *Tracker) Due(parts []strategy.TopicPartition) []strategy.TopicPartition
 }
 
 // pending reports whether a partition has a resolved start, but no offset.
-func (s *topic) pending(partition int32) bool {
-	_, resolved := s.start(partition)
-	return resolved && !s.stored[partition]
+func (t *topic) pending(partition int32) bool {
+	_, resolved := t.start(partition)
+	return resolved && !t.stored[partition]
 }
 
 // Flush stores the starts of owned partitions that Resolve could not store, or

@@ -49,33 +49,33 @@ const (
 	commits
 )
 
-func (s *topic) checked() bool { return s.state == knowing || s.state == guessing }
+func (t *topic) checked() bool { return t.state == knowing || t.state == guessing }
 
 // firstAdded returns the first partition that starts at its first offset.
-func (s *topic) firstAdded() int32 {
-	if s.state == guessing {
+func (t *topic) firstAdded() int32 {
+	if t.state == guessing {
 		return 0
 	}
-	return s.firstKnown
+	return t.firstKnown
 }
 
-func (s *topic) isAdded(partition int32) bool { return partition >= s.firstAdded() }
+func (t *topic) isAdded(partition int32) bool { return partition >= t.firstAdded() }
 
 // skipsNothing reports whether a partition's start is its first offset. Only
 // such a start may be stored for another member, which may be reading a backlog.
-func (s *topic) skipsNothing(partition int32) bool {
-	return s.isAdded(partition) && !s.resolved[partition].chosen
+func (t *topic) skipsNothing(partition int32) bool {
+	return t.isAdded(partition) && !t.resolved[partition].chosen
 }
 
 // isGuess reports whether only the group's other offsets suggest that a
 // partition was added.
-func (s *topic) isGuess(partition int32) bool { return s.state == guessing && partition < s.firstSeen }
+func (t *topic) isGuess(partition int32) bool { return t.state == guessing && partition < t.firstSeen }
 
 // unstored returns the partitions that have no offset.
-func (s *topic) unstored() (parts []strategy.TopicPartition) {
-	for n := range s.Partitions {
-		if !s.stored[n] {
-			parts = append(parts, strategy.TopicPartition{Topic: s.Name, Partition: n})
+func (t *topic) unstored() (parts []strategy.TopicPartition) {
+	for n := range t.Partitions {
+		if !t.stored[n] {
+			parts = append(parts, strategy.TopicPartition{Topic: t.Name, Partition: n})
 		}
 	}
 	return parts
