@@ -5,4 +5,4 @@ var Is = is
 
 // Apply applies a metadata response with the given topics. It reports whether
 // the watcher would refresh again soon.
-func (w *Static) Apply(found ...Topic) bool { return w.apply(snapshot{found: there(found...)}) }
+func (s *Static) Apply(found ...Topic) bool { return s.apply(snapshot{found: there(found...)}) }

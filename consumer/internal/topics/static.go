@@ -53,66 +53,66 @@ type Static struct {
 
 // NewStatic returns a watcher for c. A cache must have only one watcher.
 func NewStatic(c *Cache, names []string, interval time.Duration, log *slog.Logger, l Listener) *Static {
-	w := &Static{Cache: c, names: sortedSet(names), interval: interval, log: log, listener: l}
+	s := &Static{Cache: c, names: sortedSet(names), interval: interval, log: log, listener: l}
 	c.client.expected = func() map[string]Topic {
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		return c.expectedLocked(w.names)
+		return c.expectedLocked(s.names)
 	}
-	return w
+	return s
 }
 
 // Start fetches the first metadata.
-func (w *Static) Start(ctx context.Context) error {
-	s, err := w.client.fetch(ctx, w.names, nil)
-	if err == nil && w.apply(s) {
-		w.RefreshSoon()
+func (s *Static) Start(ctx context.Context) error {
+	latest, err := s.client.fetch(ctx, s.names, nil)
+	if err == nil && s.apply(latest) {
+		s.RefreshSoon()
 	}
 	return err
 }
 
 // Run refreshes the metadata periodically until ctx ends.
-func (w *Static) Run(ctx context.Context) {
-	for delay, failures := w.interval, 0; ; {
+func (s *Static) Run(ctx context.Context) {
+	for delay, failures := s.interval, 0; ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(delay):
-		case <-w.soon:
+		case <-s.soon:
 			if !wait.Sleep(ctx, minInterval) { // wait, so that several requests share one refresh
 				return
 			}
 		}
 
-		delay = min(w.interval, RetryInterval)
-		s, err := w.client.fetch(ctx, w.names, nil)
+		delay = min(s.interval, RetryInterval)
+		latest, err := s.client.fetch(ctx, s.names, nil)
 		if err != nil {
 			if ctx.Err() == nil {
-				w.failures.Warn(w.log, "metadata refresh failed", "error", err)
+				s.failures.Warn(s.log, "metadata refresh failed", "error", err)
 			}
 			failures++
-			delay = min(w.interval, wait.Backoff(RetryInterval, RequestTimeout, failures))
+			delay = min(s.interval, wait.Backoff(RetryInterval, RequestTimeout, failures))
 			continue
 		}
 
 		failures = 0
-		settled := !w.apply(s)
+		settled := !s.apply(latest)
 		if settled {
-			delay = w.interval
+			delay = s.interval
 		}
-		w.listener.Refreshed(settled)
+		s.listener.Refreshed(settled)
 	}
 }
 
 // Problems returns an error for each topic that was not found.
-func (w *Static) Problems() (errs []error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, name := range w.names {
-		switch _, known := w.known[name]; {
+func (s *Static) Problems() (errs []error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range s.names {
+		switch _, known := s.known[name]; {
 		case known:
-		case w.failed[name] != nil:
-			errs = append(errs, unavailableError(name, w.failed[name]))
+		case s.failed[name] != nil:
+			errs = append(errs, unavailableError(name, s.failed[name]))
 		default:
 			errs = append(errs, missingError(name))
 		}
@@ -121,52 +121,52 @@ func (w *Static) Problems() (errs []error) {
 }
 
 // apply updates the cache, and reports whether to refresh again soon.
-func (w *Static) apply(s snapshot) (unsure bool) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.nodes = s.nodes
+func (s *Static) apply(latest snapshot) (unsure bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.nodes = latest.nodes
 
-	for _, name := range w.names {
-		topic, found := s.found[name]
-		_, known := w.known[name]
+	for _, name := range s.names {
+		topic, found := latest.found[name]
+		_, known := s.known[name]
 		switch {
-		case slices.Contains(s.denied, name):
-			w.listener.Denied(name)
+		case slices.Contains(latest.denied, name):
+			s.listener.Denied(name)
 		case found:
-			unsure = !w.applyFound(topic) || unsure
-		case s.failed[name] != nil:
+			unsure = !s.applyFound(topic) || unsure
+		case latest.failed[name] != nil:
 			unsure = true
-			if !known && w.failed[name] == nil {
-				w.listener.Unavailable(name, s.failed[name])
+			if !known && s.failed[name] == nil {
+				s.listener.Unavailable(name, latest.failed[name])
 			}
 		default:
 			unsure = true
-			if w.noteAbsentLocked(name, &s, w.interval) && !w.missing[name] {
-				delete(w.known, name)
-				w.missing[name] = true
-				w.listener.Missing(name, known)
+			if s.noteAbsentLocked(name, &latest, s.interval) && !s.missing[name] {
+				delete(s.known, name)
+				s.missing[name] = true
+				s.listener.Missing(name, known)
 			}
 		}
 	}
 
-	w.failed = s.failed
+	s.failed = latest.failed
 	return unsure
 }
 
-func (w *Static) applyFound(topic Topic) (settled bool) {
-	was, change := w.known[topic.Name], Unchanged
-	w.keepIDLocked(&topic)
+func (s *Static) applyFound(topic Topic) (settled bool) {
+	was, change := s.known[topic.Name], Unchanged
+	s.keepIDLocked(&topic)
 	switch {
 	case topic.replaces(&was):
 		change = Recreated
 	case topic.Partitions < was.Partitions:
 		return false // the broker's metadata is stale
-	case w.missing[topic.Name]:
+	case s.missing[topic.Name]:
 		change = Found
 	}
 
-	delete(w.missing, topic.Name)
-	delete(w.absent, topic.Name)
-	w.known[topic.Name] = topic
-	return w.listener.Exists(topic.Name, topic.Partitions, change)
+	delete(s.missing, topic.Name)
+	delete(s.absent, topic.Name)
+	s.known[topic.Name] = topic
+	return s.listener.Exists(topic.Name, topic.Partitions, change)
 }

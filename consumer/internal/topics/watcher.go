@@ -112,16 +112,16 @@ func (w *Watcher) Start(ctx context.Context) error {
 	close(w.started)
 
 	sub := w.current()
-	s, err := w.fetchAll(ctx)
+	latest, err := w.fetchAll(ctx)
 	if err != nil {
 		return err
 	}
-	if sub.pattern == nil && len(s.denied) == len(sub.Names) {
-		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
+	if sub.pattern == nil && len(latest.denied) == len(sub.Names) {
+		return fmt.Errorf("topic %s: %w", latest.denied[0], ErrUnauthorized)
 	}
 
-	w.apply(s, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
-	w.noteRefreshOfAll(s.size)
+	w.apply(latest, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
+	w.noteRefreshOfAll(latest.size)
 	w.opts.Refreshed(ctx)
 	return nil
 }
