@@ -96,8 +96,8 @@ func Stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	return b.Offset, b.LeaderEpoch
 }
 
-// ExpectNextMemberBegins starts another member of group g, and checks its first record of
-// orders-0.
+// ExpectNextMemberBegins starts another member of group g, and checks its first
+// record of orders-0.
 func ExpectNextMemberBegins(t *testing.T, cluster *embedded.Cluster, record string) {
 	t.Helper()
 	next := Start(t, "next", membertest.Config(cluster.Addrs(), "g", "orders"), nil)

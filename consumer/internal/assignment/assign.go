@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// pendingPatience is how long an assignment waits for offsets that are pending
-	// in a transaction. That is enough for a transaction that is being committed.
+	// pendingPatience is how long an assignment waits for offsets that are
+	// pending in a transaction. That is enough for a transaction that is being
+	// committed.
 	pendingPatience = time.Second
 	// startPatience is how long a change of ownership waits for a request that
 	// resolves or stores starts.
@@ -88,8 +89,8 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
 	if err == nil {
-		// A leader with stale metadata may assign a deleted topic. Its offsets, in
-		// Kafka or in the application, would then apply to a recreated one.
+		// A leader with stale metadata may assign a deleted topic. Its offsets,
+		// in Kafka or in the application, would then apply to a recreated one.
 		for _, p := range unknown {
 			if offsets.Refused[p] == nil { // without its ACLs, a topic is unknown too
 				offsets.Postpone(p, errNoPartition)

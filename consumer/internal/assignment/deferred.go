@@ -202,8 +202,8 @@ func (m *Manager) resume(waiting context.Context, t task, d *deferral, offsets p
 }
 
 // reassign revokes the owned partitions, and assigns them again together with
-// those of t. In an eager group, applications expect OnAssign and Sarama's Setup
-// to name all partitions.
+// those of t. In an eager group, applications expect OnAssign and Sarama's
+// Setup to name all partitions.
 func (m *Manager) reassign(ctx context.Context, t task, owned []strategy.TopicPartition) {
 	m.Revoke(ctx, Change{
 		Generation: t.Generation, Partitions: owned, Deadline: time.Now().Add(m.opts.RebalanceTimeout),

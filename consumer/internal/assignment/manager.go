@@ -68,7 +68,8 @@ type Events struct {
 	CallbackBlocked  func(Blocked)
 	CallbackReturned func(Returned)
 	PreparerReturned func(Returned) // reports OnPrepare and OnDiscard calls, which run outside rebalances
-	// HandlerLate reports a handler whose context is cancelled for a revocation.
+	// HandlerLate reports a handler whose context is cancelled for a
+	// revocation.
 	HandlerLate      func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerAbandoned func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerReturned  func(p strategy.TopicPartition)

@@ -42,8 +42,8 @@ func (m *Manager) Prepare(generation int32, parts []strategy.TopicPartition, rea
 		if prep.wanted && !stays {
 			prep.wanted = false
 			prep.cancel(callbacks.ErrCalledOff)
-			// Makes the goroutine of prepare run OnDiscard, if it has run
-			// OnPrepare. The channel has room for this one value.
+			// The preparation then runs OnDiscard, if it has called OnPrepare.
+			// The channel has room for this one value, so the loop goes on.
 			prep.assigned <- false
 		} else if wait.Closed(prep.ended) {
 			delete(m.preparations, part)

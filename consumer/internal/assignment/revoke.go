@@ -145,8 +145,8 @@ func (m *Manager) confirmDeletions(
 	return deleted
 }
 
-// drain waits for the handlers of partitions, and cancels them when their time is
-// up. It returns the partitions whose handlers still run.
+// drain waits for the handlers of partitions, and cancels them when their time
+// is up. It returns the partitions whose handlers still run.
 func (m *Manager) drain(ctx context.Context, parts []strategy.TopicPartition) []strategy.TopicPartition {
 	workers, began := m.opts.Table.WorkersOf(parts), time.Now()
 	for _, w := range workers {

@@ -8,13 +8,13 @@
 //  2. The application's commit is refused if it chose the offset before a seek.
 //  3. Only the first commit after a seek or a reset may lower an offset. It is
 //     called a rewind. If it fails, the next commit takes its place.
-//  4. Rewinds go in a request of their own, with commits that amend metadata. The
-//     other request renews none of their partitions, as it could arrive late and
-//     undo them.
+//  4. Rewinds go in a request of their own, with commits that amend metadata.
+//     The other request renews none of their partitions, as it could arrive
+//     late and undo them.
 //
-// A member also commits unchanged offsets again; see [Renewer]. Package offsetrule
-// has the rules for those renewals, and docs/consume/manage-offsets.md lists
-// the cases.
+// A member also commits unchanged offsets again; see [Renewer]. Package
+// offsetrule has the rules for those renewals, and
+// docs/consume/manage-offsets.md lists the cases.
 package commit
 
 import (

@@ -27,24 +27,28 @@ type Loop interface {
 	// Post queues f for the loop, which may end without running it. It returns
 	// false if the loop is closed.
 	Post(f func()) bool
-	// Call runs f on the loop. It returns an error if ctx or the loop ends first.
+	// Call runs f on the loop. It returns an error if ctx or the loop ends
+	// first.
 	Call(ctx context.Context, f func() error) error
 	// SendCommit commits offsets in the member's generation, and calls done
 	// with an error code for each offset. SendCommit and done both run on the
 	// event loop.
 	SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code))
-	// Owns reports whether the member may commit a partition. It runs on the loop.
+	// Owns reports whether the member may commit a partition. It runs on the
+	// loop.
 	Owns(strategy.TopicPartition) bool
 	// Unanswered returns the number of commits that have had no response.
 	Unanswered() int
 }
 
-// Transactions commits offsets in the member's place. Its methods must not block.
+// Transactions commits offsets in the member's place. Its methods must not
+// block.
 type Transactions interface {
 	// Renew commits unchanged offsets again. They are those that the member has
 	// seen, or -1.
 	Renew([]wire.Offset)
-	// CommitSeeks commits the positions that Seek has set for stopped partitions.
+	// CommitSeeks commits the positions that Seek has set for stopped
+	// partitions.
 	CommitSeeks([]wire.Offset)
 }
 
@@ -164,8 +168,9 @@ func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
 }
 
-// StartsLost reports starts that the member could not store before it gave their
-// partitions up. A failed commit keeps its error, which no stored start mends.
+// StartsLost reports starts that the member could not store before it gave
+// their partitions up. A failed commit keeps its error, which no stored start
+// mends.
 func (c *Committer) StartsLost(failed Failures) {
 	c.ReportFailures(failed)
 	for p, err := range failed {

@@ -84,8 +84,8 @@ func (l *lastCommits) needless(c partition.Commit) bool {
 		(l.manual || c.Offset.Offset == c.Worker.Committed.Load() && finished.Application(c.Metadata) == c.Metadata)
 }
 
-// Unsent records that shutdown gives up a partition without committing an offset.
-// Before shutdown it does nothing.
+// Unsent records that shutdown gives up a partition without committing an
+// offset. Before shutdown it does nothing.
 func (c *Committer) Unsent(p strategy.TopicPartition, o callbacks.Offset, cause error) {
 	c.last.unsent(wire.Offset{TopicPartition: p, Offset: o.Offset, Metadata: o.Metadata}, cause)
 }

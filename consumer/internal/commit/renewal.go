@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Renewer adds unchanged offsets to automatic commits. Kafka expires an offset
-// by the time of its commit, as soon as no member subscribes to its topic. Only
-// an empty classic group counts from the time it emptied. A Renewer runs on the
-// event loop.
+// A Renewer adds unchanged offsets to automatic commits. Kafka expires an
+// offset by the time of its commit, as soon as no member subscribes to its
+// topic. Only an empty classic group counts from the time it emptied. A Renewer
+// runs on the event loop.
 type Renewer struct {
 	OnlyRepairs bool // see [offsetrule.Commit]
 	Log         *slog.Logger

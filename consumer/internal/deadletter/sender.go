@@ -23,8 +23,8 @@ const (
 	// missingTime is how long brokers may deny that the topic exists. One that
 	// has just started knows no topics.
 	missingTime = 20 * time.Second
-	// slowTime is when a pending write is reported. Sarama may retry for minutes
-	// before it returns an error.
+	// slowTime is when a pending write is reported. Sarama may retry for
+	// minutes before it returns an error.
 	slowTime = 10 * time.Second
 )
 

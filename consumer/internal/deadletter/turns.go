@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// The weights of a send that may share its record batch, and of one that may not.
+// The weights of a send that may share its record batch, and of one that may
+// not.
 const shared, alone = 1, math.MaxInt32
 
 // A destination identifies the sends that can end up in one record batch.

@@ -1,5 +1,5 @@
-// Package extension is how packages saramagroup and transact get what the public
-// API of package consumer does not offer.
+// Package extension is how packages saramagroup and transact get what the
+// public API of package consumer does not offer.
 package extension
 
 import (
@@ -13,14 +13,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Extension is passed to consumer.New as Config.Callbacks, so that it needs no
-// public name. New takes it apart. Each one serves one consumer.
+// An Extension is passed to consumer.New as Config.Callbacks, so that it needs
+// no public name. New takes it apart. Each one serves one consumer.
 type Extension struct {
 	callbacks.Callbacks // the consumer's callbacks; may be nil
 	Options
 
-	// RunSessions is set by consumer.New. It takes the place of Consumer.Run for a
-	// consumer with DropIn.
+	// RunSessions is set by consumer.New. It takes the place of Consumer.Run
+	// for a consumer with DropIn.
 	RunSessions func(context.Context, *dropin.Sessions) error
 }
 
@@ -45,8 +45,8 @@ type ResultWriter interface {
 	// FirstUncommitted returns the offset of p's first record whose handler
 	// results are not committed yet.
 	FirstUncommitted(p strategy.TopicPartition) (offset int64, ok bool)
-	// UsePartitions receives the member's partitions, and the leader epochs of the
-	// records that are read.
+	// UsePartitions receives the member's partitions, and the leader epochs of
+	// the records that are read.
 	UsePartitions(*partition.Table, *partition.Positions)
 	// UseShutdown receives the state of the member's shutdown.
 	UseShutdown(*shutdown.State)

@@ -29,8 +29,8 @@ type Batch struct {
 	lender  *Partition
 }
 
-// A Record is a decoded Kafka record. Callers must not modify it. They may keep it,
-// unless [Config.Reuse] is set.
+// A Record is a decoded Kafka record. Callers must not modify it. They may keep
+// it, unless [Config.Reuse] is set.
 type Record = records.Record
 
 // Len returns how many records are left in the batch.
@@ -45,8 +45,8 @@ func (b *Batch) Read(r *Record) {
 	}
 }
 
-// BlockTimestamp returns the timestamp of the next record's outer message, or -1
-// if its format has none. The batch must not be empty.
+// BlockTimestamp returns the timestamp of the next record's outer message, or
+// -1 if its format has none. The batch must not be empty.
 func (b *Batch) BlockTimestamp() int64 { return b.part.BlockTimestamp() }
 
 // add appends the records of a part.

@@ -124,8 +124,8 @@ func (p *Partition) decodeNext() (*Batch, error) {
 	return b, nil
 }
 
-// dropFirst removes a queue's first element. A queue that empties keeps that place,
-// so one that never holds more allocates only once.
+// dropFirst removes a queue's first element. A queue that empties keeps that
+// place, so one that never holds more allocates only once.
 func dropFirst(queue []*chunk) []*chunk {
 	queue[0] = nil
 	if len(queue) == 1 {

@@ -34,10 +34,10 @@
 // that handlers get. Its tests compare it with Sarama's decoder.
 //
 // Fetch buffers are reused only with [Config.Reuse], as an application may keep
-// a message, and with it the buffer. Profiles blame the clearing of new buffers,
-// but that time goes to touching the memory first: uncleared buffers are no
-// faster. Reusing the buffers and giving the application a copy helps only a
-// program with a small heap, which can raise GOGC instead.
+// a message, and with it the buffer. Profiles blame the clearing of new
+// buffers, but that time goes to touching the memory first: uncleared buffers
+// are no faster. Reusing the buffers and giving the application a copy helps
+// only a program with a small heap, which can raise GOGC instead.
 //
 // A waiting batch stays in the fetch buffer. [Partition.Extend] grows it there,
 // so lag, commits and memory limits need no second account.

@@ -37,8 +37,8 @@ type requestLoop struct {
 	// early counts consecutive empty responses that arrived well before
 	// MaxWait. Only the loop's goroutine uses this field.
 	early int
-	// sets has the records of each partition in the response, in order. Only the
-	// loop's goroutine uses this field.
+	// sets has the records of each partition in the response, in order. Only
+	// the loop's goroutine uses this field.
 	sets []recordSet
 }
 

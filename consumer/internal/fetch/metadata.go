@@ -92,9 +92,9 @@ func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
 }
 
 // outdated returns the topics for the periodic refresh. Above [metadata.Many]
-// partitions it takes a sample. If a broker is cut off, all its partitions get new
-// leaders, so one of them shows that. The other topics are refreshed when the cache
-// drops them. The caller must hold f.mu.
+// partitions it takes a sample. If a broker is cut off, all its partitions get
+// new leaders, so one of them shows that. The other topics are refreshed when
+// the cache drops them. The caller must hold f.mu.
 func (f *Fetcher) outdated() []string {
 	due := map[string]bool{}
 	sample := map[int32]*metadata.Topic{} // by leader, its topic with the newest metadata
@@ -129,8 +129,8 @@ func (f *Fetcher) outdated() []string {
 	return slices.Collect(maps.Keys(due))
 }
 
-// isOld allows a tenth more than the interval, so that the consumer's own periodic
-// refresh usually makes the fetcher's unnecessary.
+// isOld allows a tenth more than the interval, so that the consumer's own
+// periodic refresh usually makes the fetcher's unnecessary.
 func isOld(t *metadata.Topic, interval time.Duration) bool {
 	return time.Since(t.Received) > interval+interval/10
 }

@@ -216,9 +216,9 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 	return err
 }
 
-// askOffsets sends one ListOffsets request. The duration of a search says nothing
-// about the connection, so it does not adjust the loop's timeout. askOffsets is
-// called without the mutex.
+// askOffsets sends one ListOffsets request. The duration of a search says
+// nothing about the connection, so it does not adjust the loop's timeout.
+// askOffsets is called without the mutex.
 func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) ([]transport.ListedOffset, error) {
 	send := func(timeout time.Duration) ([]transport.ListedOffset, error) {
 		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)

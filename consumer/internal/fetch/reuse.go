@@ -2,9 +2,9 @@ package fetch
 
 import "slices"
 
-// With Config.Reuse, a buffer goes back to the pool only on the goroutine that reads
-// its partition, when that asks for further records. A reader that is stuck in a
-// handler asks for none, and closing a partition gives nothing back.
+// With Config.Reuse, a buffer goes back to the pool only on the goroutine that
+// reads its partition, when that asks for further records. A reader that is
+// stuck in a handler asks for none, and closing a partition gives nothing back.
 
 // A loan lists the pooled buffers that a partition's reader may still use.
 type loan struct {
@@ -25,8 +25,8 @@ func (p *Partition) recycle(n int) {
 	p.loan = loan{buffers: slices.Delete(p.loan.buffers, 0, n)}
 }
 
-// Keep leaves the memory of the batch's records to the garbage collector, so that
-// they stay valid. Only the partition's reader may call it.
+// Keep leaves the memory of the batch's records to the garbage collector, so
+// that they stay valid. Only the partition's reader may call it.
 func (b *Batch) Keep() {
 	p := b.lender
 	if p == nil {

@@ -83,8 +83,8 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	return all
 }
 
-// add returns a partition's entry, and first makes one unless the session has the
-// partition under that key.
+// add returns a partition's entry, and first makes one unless the session has
+// the partition under that key.
 func (s *session) add(p *Partition, k key) *partitionRequest {
 	if p.session == s && p.inSession.key != k {
 		s.remove(p)

@@ -9,12 +9,13 @@ import (
 // headers of record batches, so it costs nothing for each record.
 type timeline []mark
 
-// A mark gives the timestamps of the records from an offset up to the next mark.
-// They lie between millis and millis+span.
+// A mark gives the timestamps of the records from an offset up to the next
+// mark. They lie between millis and millis+span.
 type mark struct{ offset, millis, span int64 }
 
 const (
-	// markMillis is how much a batch's timestamp must differ to get its own mark.
+	// markMillis is how much a batch's timestamp must differ to get its own
+	// mark.
 	markMillis = 1000
 	// The reader may have taken records that still wait, so their marks are
 	// merged and not dropped. A merged mark spans at most its age divided by
@@ -74,10 +75,10 @@ func (t timeline) merge(now, leastSpan int64) timeline {
 	return kept
 }
 
-// TimeAt returns the timestamp of the first record at or after an offset. It may be
-// early by a second, and a twelfth of the record's age. It is zero if that record
-// is not fetched yet, or has no timestamp. TimeAt forgets the times of earlier
-// records.
+// TimeAt returns the timestamp of the first record at or after an offset. It
+// may be early by a second, and a twelfth of the record's age. It is zero if
+// that record is not fetched yet, or has no timestamp. TimeAt forgets the times
+// of earlier records.
 func (p *Partition) TimeAt(offset int64) time.Time {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

@@ -91,8 +91,8 @@ type Client struct {
 // while [Client.Current] returns true.
 type Delivery struct {
 	Input membership.Input // a Replied or Disconnected input, or a Tick input if Held is true
-	// Held says that a connected coordinator is holding a JoinGroup or SyncGroup
-	// request, as it does while it waits for other members.
+	// Held says that a connected coordinator is holding a JoinGroup or
+	// SyncGroup request, as it does while it waits for other members.
 	Held  bool
 	lane  membership.Lane
 	epoch uint64

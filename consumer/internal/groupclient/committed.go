@@ -25,8 +25,8 @@ const (
 	mostWait  = time.Second
 )
 
-// ErrUnanswered is part of the error when the context ends before an offset fetch
-// has succeeded.
+// ErrUnanswered is part of the error when the context ends before an offset
+// fetch has succeeded.
 var ErrUnanswered = errors.New("the coordinator did not say which offsets are committed")
 
 var errPending = fmt.Errorf("an open transaction has not ended: %w", sarama.ErrUnstableOffsetCommit)
@@ -48,9 +48,9 @@ type Offset struct {
 // it does not delay heartbeats and commits. Concurrent calls send their
 // requests one at a time.
 //
-// It retries until ctx ends or the client is closed, except after a permanent error
-// such as [sarama.ErrGroupAuthorizationFailed]. If only some partitions are refused,
-// it returns the others together with a [*Refusal].
+// It retries until ctx ends or the client is closed, except after a permanent
+// error such as [sarama.ErrGroupAuthorizationFailed]. If only some partitions
+// are refused, it returns the others together with a [*Refusal].
 func (c *Client) Committed(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]Offset, error) {

@@ -123,8 +123,8 @@ func (c *connection) next() bool {
 	return true
 }
 
-// finish records how a request ended. It returns false if the connection was cut or
-// closed meanwhile.
+// finish records how a request ended. It returns false if the connection was
+// cut or closed meanwhile.
 func (c *connection) finish(epoch uint64, err error) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

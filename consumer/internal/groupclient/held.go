@@ -99,8 +99,9 @@ func (c *connection) exchangeHedged(
 	}
 }
 
-// repeatAfter shortens a delay to fit a short session. It stays as long as it can,
-// because a late original that follows its repeat costs the member a generation.
+// repeatAfter shortens a delay to fit a short session. It stays as long as it
+// can, because a late original that follows its repeat costs the member a
+// generation.
 func repeatAfter(r *membership.Request, delay time.Duration) time.Duration {
 	if r.ShortSession == 0 {
 		return delay
@@ -118,8 +119,8 @@ func (c *connection) dialAgain(ctx context.Context, r *membership.Request) (sock
 	return c.client.dial(ctx, r.Node, c.timeout)
 }
 
-// try sends a request on sock, or on a new socket if sock is zero. It closes the
-// socket unless it passes on a response.
+// try sends a request on sock, or on a new socket if sock is zero. It closes
+// the socket unless it passes on a response.
 func (c *connection) try(
 	ctx context.Context, sock socket, r *membership.Request, epoch uint64, results chan<- attempt,
 ) {

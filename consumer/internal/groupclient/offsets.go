@@ -15,8 +15,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// firstByID is the first version of OffsetCommit and OffsetFetch that names topics
-// by id. A name may belong to a recreated topic by the time a request arrives.
+// firstByID is the first version of OffsetCommit and OffsetFetch that names
+// topics by id. A name may belong to a recreated topic by the time a request
+// arrives.
 const firstByID = 10
 
 // topicIDs maps a request's topic names to ids. An unknown id is zero.

@@ -18,12 +18,12 @@ type UserData struct {
 	Uptime   []string          // the assignors that use [strategy.SignalUptime]
 }
 
-// UserData collects each assignor's user data for the next JoinGroup, and passes
-// it to done on another goroutine. It skips the hooks if wanted returns false when
-// their turn comes.
+// UserData collects each assignor's user data for the next JoinGroup, and
+// passes it to done on another goroutine. It skips the hooks if wanted returns
+// false when their turn comes.
 //
-// A refresh leaves out a plugin that was upgraded since the last other call. The
-// new version has heard no assignment, and its data has passed no dry run.
+// A refresh leaves out a plugin that was upgraded since the last other call.
+// The new version has heard no assignment, and its data has passed no dry run.
 func (p *Planner) UserData(refresh bool, wanted func() bool, done func(UserData)) {
 	suppliers := make([]supplier, len(p.names))
 	collect := func() {
@@ -97,7 +97,8 @@ func hasChangingData(a strategy.Assignor) bool {
 	return changing
 }
 
-// A saramaAssignor adapts a Sarama strategy, and has hooks even if that has none.
+// A saramaAssignor adapts a Sarama strategy, and has hooks even if that has
+// none.
 type saramaAssignor interface {
 	protocol.Foreign
 	optional.TransparentWrapper

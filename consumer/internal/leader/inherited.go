@@ -14,9 +14,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// CheckInherited returns nil if a restarted leader can keep the group's assignment,
-// and otherwise the reason to rebalance. It describes the group once. The named
-// assignor must be plain; see [IsPlain].
+// CheckInherited returns nil if a restarted leader can keep the group's
+// assignment, and otherwise the reason to rebalance. It describes the group
+// once. The named assignor must be plain; see [IsPlain].
 func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) error {
 	ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
 	defer cancel()
@@ -37,8 +37,8 @@ func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) err
 	})
 }
 
-// checkAssignment returns nil if the members' assignments are as good as new ones.
-// Who has which share does not count, as that can depend on member ids.
+// checkAssignment returns nil if the members' assignments are as good as new
+// ones. Who has which share does not count, as that can depend on member ids.
 func checkAssignment(
 	ctx context.Context, assignor strategy.Assignor, group *strategy.Group, members []protocol.JoinMember,
 ) error {
@@ -101,9 +101,10 @@ func (s *shares) sort() {
 	})
 }
 
-// IsPlain reports whether a is an eager range, roundrobin or sticky assignor, ours
-// or Sarama's. Those have no policy and no signals for a leader to watch. A wrapper
-// may add either, so it counts only if it is an [optional.TransparentWrapper].
+// IsPlain reports whether a is an eager range, roundrobin or sticky assignor,
+// ours or Sarama's. Those have no policy and no signals for a leader to watch.
+// A wrapper may add either, so it counts only if it is an
+// [optional.TransparentWrapper].
 func IsPlain(a strategy.Assignor) bool {
 	var inner any = a
 	if w, ok := a.(optional.TransparentWrapper); ok {

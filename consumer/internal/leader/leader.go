@@ -52,8 +52,8 @@ type Options struct {
 	Client *groupclient.Client
 	Log    *slog.Logger
 
-	// LoadReports reads all members' load reports. It is nil if this member does not
-	// measure load.
+	// LoadReports reads all members' load reports. It is nil if this member
+	// does not measure load.
 	LoadReports func(context.Context) (workload.Reports, error)
 
 	// Call runs the application's code, and returns a panic as an error.

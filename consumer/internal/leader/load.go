@@ -68,8 +68,8 @@ func (c *collector) readLoad(ctx context.Context) <-chan struct{} {
 	return c.reading
 }
 
-// measureLoad reads the members' reports. It stores the signals for the scope as
-// that is afterwards, because a rebalance may have changed it.
+// measureLoad reads the members' reports. It stores the signals for the scope
+// as that is afterwards, because a rebalance may have changed it.
 func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
 	ctx, cancel := withTimeout(ctx, max(c.opts.Signals.Timeout, longestMeasurement))
 	defer cancel()

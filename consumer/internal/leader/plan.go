@@ -171,8 +171,8 @@ func (p *Planner) arrange(
 	return sent, hints
 }
 
-// addWatched offers to watch the topics for the other members. The offer is user
-// data, so it is only for a group that the broker cannot convert anyway.
+// addWatched offers to watch the topics for the other members. The offer is
+// user data, so it is only for a group that the broker cannot convert anyway.
 func (p *Planner) addWatched(
 	join *protocol.Join, leader string, a *strategy.Assignment, hints map[string]protocol.UserData,
 ) {

@@ -18,12 +18,13 @@ const pluginCheckInterval = time.Second
 // A pluginProblem is the readiness key of the assignor with this name.
 type pluginProblem string
 
-// StartPlugins starts the assignors' plugins on goroutines of the wait group, so
-// that a broken one shows before the member leads. The member is not ready during
-// the first attempt, nor while it would leave partitions unread as leader.
+// StartPlugins starts the assignors' plugins on goroutines of the wait group,
+// so that a broken one shows before the member leads. The member is not ready
+// during the first attempt, nor while it would leave partitions unread as
+// leader.
 //
-// It calls started when [Planner.AwaitsPlugins] may have changed. Call it before
-// [Planner.UserData].
+// It calls started when [Planner.AwaitsPlugins] may have changed. Call it
+// before [Planner.UserData].
 func (p *Planner) StartPlugins(
 	ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems, started func(),
 ) {

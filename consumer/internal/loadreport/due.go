@@ -10,8 +10,8 @@ import (
 // it has aged.
 const tolerance = 0.15
 
-// far reports whether two values differ by more than the tolerance. Values below
-// least are compared as if they were that large.
+// far reports whether two values differ by more than the tolerance. Values
+// below least are compared as if they were that large.
 func far(a, b, least float64) bool { return math.Abs(a-b) > tolerance*max(a, b, least) }
 
 // twice reports whether one value is more than twice the other.
@@ -35,8 +35,8 @@ func loadDiffers(now, stored *workload.Report, partitions int) bool {
 		now.Gauge.Members != stored.Gauge.Members
 }
 
-// memberDiffers reports whether what a report says about its member has changed.
-// Readers take that from the member's newest report.
+// memberDiffers reports whether what a report says about its member has
+// changed. Readers take that from the member's newest report.
 func memberDiffers(now, newest *workload.Report) bool {
 	return far(now.Member().Speed, newest.Member().Speed, 0) ||
 		twice(now.Delay, newest.Delay) ||

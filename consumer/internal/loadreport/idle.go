@@ -11,8 +11,8 @@ const (
 	// manyPartitions is the number of partitions from which a member flags its
 	// idle reports. With fewer, readers would save little.
 	manyPartitions = 10
-	// idleArrivals is the records per second from which a partition is not idle,
-	// however cheap they are.
+	// idleArrivals is the records per second from which a partition is not
+	// idle, however cheap they are.
 	idleArrivals = 1
 )
 

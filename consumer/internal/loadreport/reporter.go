@@ -24,8 +24,8 @@ import (
 const (
 	// Interval is the time between two measurements.
 	Interval = time.Second
-	// requestTimeout covers the requests of one measurement. On the leader, they
-	// may wait for its own read of the reports.
+	// requestTimeout covers the requests of one measurement. On the leader,
+	// they may wait for its own read of the reports.
 	requestTimeout = 10 * time.Second
 )
 
@@ -56,7 +56,8 @@ type Status struct {
 	Reason        string                    // why MembersNeeded is not what the work needs, or ""
 }
 
-// A Reporter measures a member's partitions at intervals, and stores the reports.
+// A Reporter measures a member's partitions at intervals, and stores the
+// reports.
 type Reporter struct {
 	opts   Options
 	status atomic.Pointer[Status]

@@ -28,7 +28,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Store reads and writes a group's load reports. It is safe for concurrent use.
+// A Store reads and writes a group's load reports. It is safe for concurrent
+// use.
 type Store struct {
 	group  string
 	client *groupclient.Client
@@ -91,8 +92,8 @@ func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workl
 	return s.cache.index.reports, missed, err
 }
 
-// Read returns the reports of partitions. If some are unreadable, it returns the
-// others and an error.
+// Read returns the reports of partitions. If some are unreadable, it returns
+// the others and an error.
 func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (workload.Reports, error) {
 	var stored map[strategy.TopicPartition]groupclient.Offset
 	var err error

@@ -53,8 +53,8 @@ func (r *Reporter) firstOf(ctx context.Context, workers []*partition.Worker) *pa
 	return nil
 }
 
-// checkTurn usually reads one report. If reading fails, the turn stays as it is,
-// and the member's next write reports the cause.
+// checkTurn usually reads one report. If reading fails, the turn stays as it
+// is, and the member's next write reports the cause.
 func (r *Reporter) checkTurn(ctx context.Context, own strategy.TopicPartition) {
 	t := &r.turn
 	t.checkedAt = time.Now()

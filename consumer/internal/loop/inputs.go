@@ -61,8 +61,8 @@ func (l *Loop) CommitStarts(ctx context.Context, offsets []wire.Offset) ([]wire.
 // Owns reports whether the member may commit a partition. It runs on the loop.
 func (l *Loop) Owns(p strategy.TopicPartition) bool { return l.parts.Machine.Owns(p) }
 
-// ConfirmedAfter reports whether the coordinator has accepted a heartbeat that was
-// sent after t.
+// ConfirmedAfter reports whether the coordinator has accepted a heartbeat that
+// was sent after t.
 func (l *Loop) ConfirmedAfter(t time.Time) bool { return l.Status().Confirmed > t.Sub(l.opts.Started) }
 
 // TopicsRefreshed reports that metadata has been refreshed. A JoinGroup request
@@ -72,7 +72,8 @@ func (l *Loop) TopicsRefreshed() { l.postStep(membership.PatternRefreshed{}) }
 // Rejoin asks for a rebalance.
 func (l *Loop) Rejoin(reason string) { l.postStep(membership.Rejoin{Reason: reason}) }
 
-// StopWaiting makes a stopping member hand over without waiting for a successor.
+// StopWaiting makes a stopping member hand over without waiting for a
+// successor.
 func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
 
 // SetHealth says whether the member's handler and OnAssign work.

@@ -1,8 +1,9 @@
 // Package loop is a member's event loop. It feeds a group protocol's [Machine]
-// with responses, timers and requests, and carries out what the machine decides.
+// with responses, timers and requests, and carries out what the machine
+// decides.
 //
-// The machine belongs to the loop's goroutine. Other goroutines reach it through
-// [Loop.Post], and read its state through [Loop.Status].
+// The machine belongs to the loop's goroutine. Other goroutines reach it
+// through [Loop.Post], and read its state through [Loop.Status].
 package loop
 
 import (
@@ -301,8 +302,9 @@ func (l *Loop) Quit(reason string) {
 const mostDoubts = 2
 
 // GiveUp ends shutdown early if the member is only waiting for an unreachable
-// coordinator. It does nothing while a callback runs. If patient is true, it takes
-// repeated calls, as a member must reconnect after a commit that timed out.
+// coordinator. It does nothing while a callback runs. If patient is true, it
+// takes repeated calls, as a member must reconnect after a commit that timed
+// out.
 func (l *Loop) GiveUp(patient bool) {
 	l.Post(func() {
 		status := l.Status()

@@ -19,8 +19,8 @@ const (
 // refusals is a series of errors that has kept the member from joining.
 type refusals struct{ since, warnAt time.Time }
 
-// trackRefusals warns now and then while the member retries errors on its way into
-// the group.
+// trackRefusals warns now and then while the member retries errors on its way
+// into the group.
 func (l *Loop) trackRefusals(in membership.Input) {
 	r := &l.refusals
 	reply, _ := in.(membership.Replied)

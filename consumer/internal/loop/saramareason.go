@@ -2,8 +2,8 @@ package loop
 
 import "github.com/assignkit/assignkit/internal/group/membership"
 
-// SaramaReason returns the reason that Sarama gives the coordinator, which brokers
-// log. Reasons that Sarama does not have keep their text.
+// SaramaReason returns the reason that Sarama gives the coordinator, which
+// brokers log. Reasons that Sarama does not have keep their text.
 func SaramaReason(r membership.Reason) string {
 	switch {
 	case r.Cause == membership.FirstJoin:

@@ -264,8 +264,8 @@ func (l *Loop) compute(c *membership.Compute) {
 	}()
 }
 
-// checkInherited has a restarted leader rebalance, unless that can change nothing.
-// It runs outside the event loop.
+// checkInherited has a restarted leader rebalance, unless that can change
+// nothing. It runs outside the event loop.
 func (l *Loop) checkInherited(assignor, memberID string) {
 	err := l.parts.Planner.CheckInherited(l.opts.Shutdown.Callbacks, assignor, memberID)
 	switch {
@@ -295,8 +295,8 @@ func (l *Loop) send(requests []membership.Request, status *membership.Status) {
 	}
 }
 
-// AwaitNotify waits until the assignor's latest OnAssignment hook has returned or
-// timed out. Any goroutine may call it.
+// AwaitNotify waits until the assignor's latest OnAssignment hook has returned
+// or timed out. Any goroutine may call it.
 func (l *Loop) AwaitNotify() {
 	if await := l.awaitNotify.Load(); await != nil {
 		(*await)()

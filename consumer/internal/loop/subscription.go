@@ -20,7 +20,8 @@ func (l *Loop) TopicsChanged(wait bool) {
 }
 
 // updateTopics passes the subscription to the state machine, and makes it join
-// the group once it may subscribe to all topics, and plugins can supply user data.
+// the group once it may subscribe to all topics, and plugins can supply user
+// data.
 func (l *Loop) updateTopics() {
 	view := l.parts.Topics.View()
 	complete := l.withhold(&view)

@@ -88,8 +88,8 @@ func New(conf *sarama.Config, brokers *conn.Directory, timeout time.Duration) *C
 	}
 }
 
-// Watch sets the function that gets each response, on the requester's goroutine.
-// Call it before the first Refresh.
+// Watch sets the function that gets each response, on the requester's
+// goroutine. Call it before the first Refresh.
 func (c *Cache) Watch(updated func(*Response)) { c.updated = updated }
 
 // Topic returns the latest metadata of a topic, or nil.

@@ -9,13 +9,14 @@ import (
 )
 
 const (
-	// settleTime is how long a partition that has moved may be costly because its
-	// caches are cold, in seconds.
+	// settleTime is how long a partition that has moved may be costly because
+	// its caches are cold, in seconds.
 	settleTime = 60
-	// blockedAfter is how many seconds a partition's records may wait for an idle
-	// member. It allows for a batch that fills.
+	// blockedAfter is how many seconds a partition's records may wait for an
+	// idle member. It allows for a batch that fills.
 	blockedAfter = 15
-	// stuckAfter is how many seconds a call may take, however cheap it should be.
+	// stuckAfter is how many seconds a call may take, however cheap it should
+	// be.
 	stuckAfter = 5
 )
 
@@ -73,7 +74,8 @@ func (m *Meter) NewAccount() *Account {
 	return &Account{meter: m, next: -1, end: -1, expected: 1, needed: 1}
 }
 
-// Inherit sets the cost per record that the partition's previous owner reported.
+// Inherit sets the cost per record that the partition's previous owner
+// reported.
 func (a *Account) Inherit(cost float64) {
 	a.meter.mu.Lock()
 	defer a.meter.mu.Unlock()

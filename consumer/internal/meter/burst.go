@@ -3,8 +3,8 @@ package meter
 const (
 	// shortestWindow is the window for smooth traffic, in seconds.
 	shortestWindow = 8
-	// windowPerBurst is the window for each second of the burst. A member at 93 %
-	// still clears its burst in that time.
+	// windowPerBurst is the window for each second of the burst. A member at 93
+	// % still clears its burst in that time.
 	windowPerBurst = 15
 	// caughtUp is the backlog, in seconds, that counts as none.
 	caughtUp = 0.25
@@ -19,8 +19,8 @@ type burst struct {
 }
 
 // update follows the member's backlog. A call in flight shrinks the backlog as
-// it runs. So a batch is no sudden fall, and a stall counts as a burst before it
-// has ended.
+// it runs. So a batch is no sudden fall, and a stall counts as a burst before
+// it has ended.
 func (b *burst) update(dt float64, accounts []*Account, slots float64) {
 	var fall, waiting, spent float64
 	for _, a := range accounts {

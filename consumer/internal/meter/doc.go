@@ -4,17 +4,19 @@
 //
 // # The model
 //
-// A member is a queue with some slots. A slot serves one handler call at a time.
-// Records arrive in a partition at some rate, and each costs some seconds of a
-// slot. Arrivals times cost is the partition's work. The work of all partitions
-// over the slots is the member's utilisation. Above 1, a backlog grows.
+// A member is a queue with some slots. A slot serves one handler call at a
+// time. Records arrive in a partition at some rate, and each costs some seconds
+// of a slot. Arrivals times cost is the partition's work. The work of all
+// partitions over the slots is the member's utilisation. Above 1, a backlog
+// grows.
 //
 // # Slots (limit.go, cpu.go, span.go)
 //
 // The slots are often hidden in the handler, as a connection pool or the CPU. A
-// call's duration then includes its wait for a slot, and rises with the load. So
-// the meter estimates the slots. With n of them, it charges time only to the n
-// oldest calls. If the calls share the slots instead, each pays an equal part.
+// call's duration then includes its wait for a slot, and rises with the load.
+// So the meter estimates the slots. With n of them, it charges time only to the
+// n oldest calls. If the calls share the slots instead, each pays an equal
+// part.
 //
 // # Bursts (burst.go)
 //
@@ -23,7 +25,8 @@
 // these causes apart. It only notes the burst: the largest backlog that the
 // member has recently cleared without help, in seconds. The burst sets the
 // window: the time over which the meter judges arrivals, costs and backlogs.
-// Smooth traffic thus gets a response in seconds, and bursty traffic in minutes.
+// Smooth traffic thus gets a response in seconds, and bursty traffic in
+// minutes.
 //
 // # Averages (history.go)
 //
@@ -33,9 +36,10 @@
 //
 // # Backlog (account.go)
 //
-// A partition's backlog is the fewest records that waited throughout the window.
-// Records do not count while they are paused or not yet due, or while the member
-// has room and still does not handle them. Moving them would not help.
+// A partition's backlog is the fewest records that waited throughout the
+// window. Records do not count while they are paused or not yet due, or while
+// the member has room and still does not handle them. Moving them would not
+// help.
 //
 // A partition that has just moved may be costly until its caches are warm. Its
 // new owner reports no backlog until that cost has settled.
@@ -43,10 +47,10 @@
 // # Slowdown (slowdown.go)
 //
 // A partition's normal cost follows its measured cost slowly, and moves with it
-// to the next owner. If most of a member's partitions cost more than normal, the
-// member has slowed down. Reports then give the normal costs and a lower speed,
-// so that the leader knows what a partition would cost elsewhere. Once the
-// member keeps up, its slowdown becomes the new normal.
+// to the next owner. If most of a member's partitions cost more than normal,
+// the member has slowed down. Reports then give the normal costs and a lower
+// speed, so that the leader knows what a partition would cost elsewhere. Once
+// the member keeps up, its slowdown becomes the new normal.
 //
 // # Forgetting
 //

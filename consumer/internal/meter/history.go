@@ -5,7 +5,8 @@ import "math"
 const (
 	// memory is how many samples a history keeps. Each is about a second.
 	memory = 120
-	// fadeTime is the time constant, in seconds, of estimates without a history.
+	// fadeTime is the time constant, in seconds, of estimates without a
+	// history.
 	fadeTime = 80
 	// steadyWindow is how many samples an average covers if they agree.
 	steadyWindow = 60

@@ -22,8 +22,8 @@ const (
 	// failing is the number of failed calls per record at which a member counts
 	// as failing.
 	failing = 0.1
-	// mostlyTimed is the largest fraction of untimed records at which a cost still
-	// counts as measured.
+	// mostlyTimed is the largest fraction of untimed records at which a cost
+	// still counts as measured.
 	mostlyTimed = 0.2
 )
 

@@ -6,14 +6,14 @@ type Position struct {
 	Next  int64  // the offset after the records, or NoOffset
 }
 
-// A Renewal is what a member knows of an offset that is due. The application's own
-// producer may commit a later one in a transaction. The member cannot see that
-// offset, and a renewal would undo it. So:
+// A Renewal is what a member knows of an offset that is due. The application's
+// own producer may commit a later one in a transaction. The member cannot see
+// that offset, and a renewal would undo it. So:
 //
 //  1. Only a known offset is renewed, and none once the application has begun a
 //     transaction.
-//  2. While handlers run, a transaction could begin at any time. The application
-//     must then have committed through the member before.
+//  2. While handlers run, a transaction could begin at any time. The
+//     application must then have committed through the member before.
 //  3. If the application chooses the offsets, its last commit must cover all
 //     delivered records. A later seek must have led to the same offset.
 type Renewal struct {

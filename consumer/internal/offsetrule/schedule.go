@@ -10,8 +10,8 @@ const (
 	// renewInterval is the time between renewals. Kafka keeps offsets for seven
 	// days by default.
 	renewInterval = time.Hour
-	// repairTime is how long a late commit may still arrive and lower an offset:
-	// one without a response, or a second write of a stored start.
+	// repairTime is how long a late commit may still arrive and lower an
+	// offset: one without a response, or a second write of a stored start.
 	repairTime     = 2 * time.Minute
 	repairInterval = 5 * time.Second
 )

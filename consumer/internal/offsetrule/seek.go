@@ -2,8 +2,8 @@ package offsetrule
 
 import "github.com/assignkit/assignkit/callbacks"
 
-// A Seek is the state of a partition after its latest seek. It says which offset a
-// transaction may store.
+// A Seek is the state of a partition after its latest seek. It says which
+// offset a transaction may store.
 //
 //  1. The offset of records from before the seek falls to its target, so that a
 //     crash skips none that it delivers again. It never rises.
@@ -11,10 +11,11 @@ import "github.com/assignkit/assignkit/callbacks"
 //     lower offset, or jump to the log's end.
 //  3. Records in flight wait for the lookup of a target that may lead back.
 //     Finished records do not wait.
-//  4. Finished records ignore a target that cannot be read, or that a truncation
-//     has replaced.
-//  5. A stopped partition stores its position if it has followed the seek, and can
-//     be read. A pending seek could skip the results of a batch that has failed.
+//  4. Finished records ignore a target that cannot be read, or that a
+//     truncation has replaced.
+//  5. A stopped partition stores its position if it has followed the seek, and
+//     can be read. A pending seek could skip the results of a batch that has
+//     failed.
 type Seek struct {
 	To        callbacks.Start
 	Pending   bool // the partition's goroutine has not followed the seek yet

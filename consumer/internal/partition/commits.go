@@ -144,7 +144,8 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 			}
 			e.commits.request(c)
 
-			// The last commit cannot rely on one in flight, which may yet be refused.
+			// The last commit cannot rely on one in flight, which may yet be
+			// refused.
 			changed := c.Metadata != w.autoMetadata || last && c.Metadata != w.autoStored
 			c.Amend = (changed || w.AutoCommitted == NoOffset) && o.Offset+1 == e.commits.requested
 		}

@@ -11,8 +11,8 @@ import (
 
 // control is a partition's pause and seek state.
 //
-// To deliver a record, call Progress.Begin first and check Interrupted after it.
-// Then Pause and Seek either stop the record or see it as in flight.
+// To deliver a record, call Progress.Begin first and check Interrupted after
+// it. Then Pause and Seek either stop the record or see it as in flight.
 type control struct {
 	interrupted atomic.Bool // the partition is paused, or a seek is pending
 	changed     wait.Signal

@@ -22,8 +22,8 @@ type ParallelDispatcher interface {
 	// Absorb reports whether the dispatcher handles a seek itself. If so, the
 	// caller must not reposition the partition. The dispatcher may call the
 	// given function to reposition the partition afterwards. Absorb runs on the
-	// seeking goroutine, with the table's lock held. The caller then calls finish
-	// without the lock, and returns its error. by may be nil.
+	// seeking goroutine, with the table's lock held. The caller then calls
+	// finish without the lock, and returns its error. by may be nil.
 	Absorb(to callbacks.Start, by *Seeker, later func()) (absorbed bool, finish func() error)
 }
 

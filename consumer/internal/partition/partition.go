@@ -138,7 +138,8 @@ func (p *Partition) Delivering(b *fetch.Batch, last int64) {
 	p.Positions.deliver(p.At, last+1, through)
 }
 
-// NoteTimestamp notes the highest timestamp of records that are being delivered.
+// NoteTimestamp notes the highest timestamp of records that are being
+// delivered.
 func (p *Partition) NoteTimestamp(newest int64) {
 	if newest > p.newest.Load() {
 		p.newest.Store(newest)
@@ -177,7 +178,8 @@ type Stats struct {
 	Paused    bool
 }
 
-// TimeAt is [fetch.Partition.TimeAt]. Pass it the lowest offset that still waits.
+// TimeAt is [fetch.Partition.TimeAt]. Pass it the lowest offset that still
+// waits.
 func (p *Partition) TimeAt(offset int64) time.Time {
 	f := p.Fetch.Load()
 	if f == nil {

@@ -26,10 +26,10 @@ type Positions struct {
 	// negative offset, which stands for no offset. Set it before the first use.
 	ExactCommits bool
 	// SaramaEpochs suits a group in which Sarama commits too, now or after a
-	// rollback. Sarama repeats the leader epoch that it found in all its commits,
-	// which later looks like a truncation. So committed epochs are not checked,
-	// and a commit has one only while the group's offset has one. Set it before
-	// the first use.
+	// rollback. Sarama repeats the leader epoch that it found in all its
+	// commits, which later looks like a truncation. So committed epochs are not
+	// checked, and a commit has one only while the group's offset has one. Set
+	// it before the first use.
 	SaramaEpochs bool
 
 	mu       sync.Mutex

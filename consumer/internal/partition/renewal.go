@@ -5,8 +5,8 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// A knownOffset is the group's offset of an owned partition, as far as the member
-// has seen its commits.
+// A knownOffset is the group's offset of an owned partition, as far as the
+// member has seen its commits.
 type knownOffset struct {
 	wire.Offset
 	exists  bool
@@ -59,8 +59,8 @@ func (t *Table) knownLocked(w *Worker) wire.Offset {
 	return o
 }
 
-// Renewable returns the known offsets that can be committed again without undoing
-// a transaction. last says that the workers have stopped.
+// Renewable returns the known offsets that can be committed again without
+// undoing a transaction. last says that the workers have stopped.
 func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -88,7 +88,8 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 	return list
 }
 
-// soughtOffset returns the offset at which the latest seek has ended, or NoOffset.
+// soughtOffset returns the offset at which the latest seek has ended, or
+// NoOffset.
 func (w *Worker) soughtOffset() int64 {
 	f, _ := w.CurrentFetch()
 	if f == nil {

@@ -61,16 +61,16 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	return finish, nil
 }
 
-// takesSeeks reports whether the final commit would still see a seek. That commit
-// waits for the records in flight, even if their handler is cancelled. A refused
-// handler that returned nil would have its unfinished records committed. Sarama's
-// handlers commit only what they mark.
+// takesSeeks reports whether the final commit would still see a seek. That
+// commit waits for the records in flight, even if their handler is cancelled. A
+// refused handler that returned nil would have its unfinished records
+// committed. Sarama's handlers commit only what they mark.
 func (w *Worker) takesSeeks() bool {
 	return !w.Stopped() || w.Progress.InFlight() != NoOffset && !w.table.opts.Marks
 }
 
-// limitLateSeek returns the offset to commit for a seek to target. After Stop, a
-// seek passes no unfinished record, as shutdown may yet break its handler.
+// limitLateSeek returns the offset to commit for a seek to target. After Stop,
+// a seek passes no unfinished record, as shutdown may yet break its handler.
 func (w *Worker) limitLateSeek(target int64) int64 {
 	switch first := w.lateSeekAt.Load(); {
 	case first == NoOffset:
@@ -82,7 +82,8 @@ func (w *Worker) limitLateSeek(target int64) int64 {
 	return target
 }
 
-// warnOfLimitedSeek reports a seek that succeeded, but whose target is not committed.
+// warnOfLimitedSeek reports a seek that succeeded, but whose target is not
+// committed.
 func (w *Worker) warnOfLimitedSeek() {
 	to := w.Target()
 	if to != nil && to.From == callbacks.FromOffset && w.Processed() < to.Offset {

@@ -1,4 +1,5 @@
-// This file turns seeks into offsets to commit, by the rules of [offsetrule.Seek].
+// This file turns seeks into offsets to commit, by the rules of
+// [offsetrule.Seek].
 
 package partition
 
@@ -48,9 +49,9 @@ func (w *Worker) knownLogStart() int64 {
 	return start
 }
 
-// LimitInFlight lowers next, the offset after the records in flight, to the target
-// of a seek since their delivery. It waits for the lookup of a target that is no
-// offset. After an error, the records' results must not be stored.
+// LimitInFlight lowers next, the offset after the records in flight, to the
+// target of a seek since their delivery. It waits for the lookup of a target
+// that is no offset. After an error, the records' results must not be stored.
 func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	// A broker that fails must not hold up a revocation.
 	giveUp := func(err error) bool { return isFinal(err) || err != nil && w.Stopped() }
@@ -67,8 +68,8 @@ func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	return next, nil
 }
 
-// abandonSeek stops the worker, as its seek would skip records whose results are
-// not stored. It returns an error that leaves them to the next owner.
+// abandonSeek stops the worker, as its seek would skip records whose results
+// are not stored. It returns an error that leaves them to the next owner.
 func (w *Worker) abandonSeek(cause error) error {
 	if w.Handlers.Err() == nil {
 		w.Fail(cause)
@@ -77,10 +78,10 @@ func (w *Worker) abandonSeek(cause error) error {
 	return fmt.Errorf("%w (%w)", cause, callbacks.ErrNotOwned)
 }
 
-// CheckInFlight returns an error if a seek delivers any of the records from first
-// to next again. If that is only some of them, it also ends Run: their results may
-// or may not cover the rest, so any stored offset could skip or repeat records.
-// The offset is that of the next record to process.
+// CheckInFlight returns an error if a seek delivers any of the records from
+// first to next again. If that is only some of them, it also ends Run: their
+// results may or may not cover the rest, so any stored offset could skip or
+// repeat records. The offset is that of the next record to process.
 func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) (int64, error) {
 	w := t.Worker(p)
 	if w == nil {
@@ -104,8 +105,8 @@ func isFinal(err error) bool {
 	return final
 }
 
-// LimitFinished lowers next, the offset after records that were delivered in a seek
-// epoch, to the target of a later seek.
+// LimitFinished lowers next, the offset after records that were delivered in a
+// seek epoch, to the target of a later seek.
 func (w *Worker) LimitFinished(epoch uint64, next int64) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -175,8 +176,8 @@ func (t *Table) ResolveSeeks(
 	return workers
 }
 
-// needsLookupLocked reports whether the last commit needs the offset of a stopped
-// worker's seek, which is not known yet.
+// needsLookupLocked reports whether the last commit needs the offset of a
+// stopped worker's seek, which is not known yet.
 func (t *Table) needsLookupLocked(w *Worker) bool {
 	e := t.entry(w.At)
 	if !t.opts.Transactional {
@@ -191,8 +192,8 @@ func (t *Table) needsLookupLocked(w *Worker) bool {
 }
 
 // resolveSeek looks up the offset of the latest seek, and makes it the seek's
-// target. It does nothing if the worker has a fetch that does so. giveUp gets the
-// lookup's current error, or nil.
+// target. It does nothing if the worker has a fetch that does so. giveUp gets
+// the lookup's current error, or nil.
 func (w *Worker) resolveSeek(ctx context.Context, giveUp func(error) bool) error {
 	w.lookup.Lock()
 	defer w.lookup.Unlock()

@@ -157,9 +157,9 @@ func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
 	}
 }
 
-// AwaitsEnds reports whether a record that is written now could still precede the
-// start of an assigned partition. A member that reads some partitions answers
-// only for those, so that a rebalance does not make it unready.
+// AwaitsEnds reports whether a record that is written now could still precede
+// the start of an assigned partition. A member that reads some partitions
+// answers only for those, so that a rebalance does not make it unready.
 func (t *Table) AwaitsEnds(assigned []strategy.TopicPartition) bool {
 	workers := t.Workers()
 	if len(workers) == 0 {

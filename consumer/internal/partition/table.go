@@ -24,8 +24,8 @@ import (
 type Options struct {
 	Group         string
 	ManualCommits bool
-	// Marks means that a Sarama handler decides what is committed. Its ResetOffset
-	// may commit below the offset at which a partition resumed.
+	// Marks means that a Sarama handler decides what is committed. Its
+	// ResetOffset may commit below the offset at which a partition resumed.
 	Marks bool
 	// Transactional means that package transact commits the offsets.
 	Transactional bool

@@ -14,9 +14,9 @@ import (
 // DefaultStalledAfter is the default of consumer.Config.StalledAfter.
 const DefaultStalledAfter = 30 * time.Second
 
-// A Watchdog reports handlers that do not return, and restarts fetches that have
-// stalled without an error. Set its fields before Run. Its methods are safe for
-// concurrent use.
+// A Watchdog reports handlers that do not return, and restarts fetches that
+// have stalled without an error. Set its fields before Run. Its methods are
+// safe for concurrent use.
 type Watchdog struct {
 	StuckAfter, StalledAfter time.Duration
 
@@ -30,8 +30,8 @@ type Watchdog struct {
 	Returned  func(p strategy.TopicPartition)
 	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
 
-	// Only Run writes these fields. It holds mu to change what Problems reads, but
-	// not to ask a dispatcher: a probe would then wait behind busy workers.
+	// Only Run writes these fields. It holds mu to change what Problems reads,
+	// but not to ask a dispatcher: a probe would then wait behind busy workers.
 	mu      sync.Mutex
 	seen    map[*Partition]*observation
 	resumed time.Time // when the process last resumed after being suspended

@@ -45,7 +45,8 @@ type Worker struct {
 	logStart   atomic.Int64 // as the fetches before the last seek saw it
 	readFailed atomic.Bool  // the last fetch has failed for good; set when the worker ends
 
-	// lateSeekAt is the first offset in flight at a seek after Stop, or NoOffset.
+	// lateSeekAt is the first offset in flight at a seek after Stop, or
+	// NoOffset.
 	lateSeekAt atomic.Int64
 
 	// lookup is held to open a seek's fetch, as a partition can have only one.

@@ -27,7 +27,8 @@ func (j *Journal) Notef(format string, args ...any) {
 // Fail notes an error that would end Run.
 func (j *Journal) Fail(err error) { j.Notef("failed: %v", err) }
 
-// Take waits until all goroutines are idle, and removes and returns the entries.
+// Take waits until all goroutines are idle, and removes and returns the
+// entries.
 func (j *Journal) Take() []string {
 	synctest.Wait()
 	j.mu.Lock()

@@ -1,5 +1,5 @@
-// Package parttest gives the tests of one part of a consumer the parts below it,
-// on a fake cluster and virtual time. No group protocol runs.
+// Package parttest gives the tests of one part of a consumer the parts below
+// it, on a fake cluster and virtual time. No group protocol runs.
 package parttest
 
 import (

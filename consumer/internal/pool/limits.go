@@ -16,8 +16,8 @@ const (
 	Workers
 )
 
-// HasRoom reports whether another record may be added. An empty queue always has
-// room.
+// HasRoom reports whether another record may be added. An empty queue always
+// has room.
 func (q *Queue) HasRoom() bool {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()

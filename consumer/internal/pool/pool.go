@@ -13,7 +13,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A Pool shares workers and memory between queues. It is safe for concurrent use.
+// A Pool shares workers and memory between queues. It is safe for concurrent
+// use.
 type Pool struct {
 	size     int
 	reserve  int // number of workers reserved for queues without a running call

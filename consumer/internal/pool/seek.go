@@ -17,8 +17,8 @@ const noBarrier = math.MaxInt64
 // A Seek asks for a new position.
 type Seek struct {
 	Offset int64 // the target offset; negative for other targets, such as a timestamp
-	// ByRecord says that the seek comes from the handler of the record at offset
-	// Record. Otherwise the queue infers the caller.
+	// ByRecord says that the seek comes from the handler of the record at
+	// offset Record. Otherwise the queue infers the caller.
 	ByRecord bool
 	Record   int64
 	// Pending reports that an earlier seek, to PendingOffset, has not been
@@ -163,8 +163,8 @@ func (q *Queue) seekFrom(t *task, s Seek) SeekResult {
 	return SeekResult{Kept: true}
 }
 
-// jumpedOver reports whether a handler of a record in [from, to) has skipped the
-// record at to. A seek from the one to the other overrides that skip.
+// jumpedOver reports whether a handler of a record in [from, to) has skipped
+// the record at to. A seek from the one to the other overrides that skip.
 func (q *Queue) jumpedOver(from, to int64) bool {
 	return slices.ContainsFunc(q.jumps, func(j jump) bool { return from <= j.from && j.from < to && to < j.to })
 }

@@ -9,8 +9,9 @@ import (
 const (
 	timeSlice    = 10 * time.Millisecond // after which Go preempts a goroutine
 	shortestTurn = 100 * time.Microsecond
-	// This much of a record's time does not count. A handler that is faster would
-	// pay a fifth more CPU time for taking turns, and soon waits for records anyway.
+	// This much of a record's time does not count. A handler that is faster
+	// would pay a fifth more CPU time for taking turns, and soon waits for
+	// records anyway.
 	freeTime  = 500 * time.Nanosecond
 	maxStride = 128 // most records between two readings of the clock
 )
@@ -53,7 +54,8 @@ func (t *Turn) grant(length time.Duration) {
 }
 
 // YieldIfOver counts a handler call's records, and yields the processor if the
-// turn is over. Call it while the load meter runs: the wait is part of the load.
+// turn is over. Call it while the load meter runs: the wait is part of the
+// load.
 func (t *Turn) YieldIfOver(records int) {
 	t.records += records
 	if t.records >= t.stride {

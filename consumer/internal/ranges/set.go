@@ -92,7 +92,8 @@ type Events struct {
 	Ended           func(p strategy.TopicPartition, next int64)
 }
 
-// A Set reads the partitions of a reader's ranges. It is safe for concurrent use.
+// A Set reads the partitions of a reader's ranges. It is safe for concurrent
+// use.
 type Set struct {
 	opts     Options
 	commits  *commit.Standalone // set by Start; nil if no consumer group is configured
@@ -195,8 +196,8 @@ func (s *Set) Incomplete() bool {
 		slices.ContainsFunc(s.opts.Ranges, func(r Range) bool { return r.Partitions == nil && r.End.Kind != Never })
 }
 
-// CaughtUp reports whether every record that existed when its partition's reading
-// began has been handled.
+// CaughtUp reports whether every record that existed when its partition's
+// reading began has been handled.
 func (s *Set) CaughtUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,8 +14,8 @@ import (
 // Problems holds the current reasons for not being ready, under keys that
 // callers choose. The zero value is empty. It is safe for concurrent use.
 type Problems struct {
-	// KeepsPaused reports whether the failures of paused partitions count. It must
-	// take no lock, and may be nil. Set it before use.
+	// KeepsPaused reports whether the failures of paused partitions count. It
+	// must take no lock, and may be nil. Set it before use.
 	KeepsPaused func() bool
 
 	mu  sync.Mutex
@@ -52,7 +52,8 @@ func (p *Problems) set(key any, grace time.Duration, err error) {
 	p.all[key] = is
 }
 
-// SetFailure is Set, for each failed attempt of application code that is retried.
+// SetFailure is Set, for each failed attempt of application code that is
+// retried.
 func (p *Problems) SetFailure(key any, grace time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -71,8 +72,8 @@ type Failure struct {
 	First, Last time.Time
 }
 
-// Failures returns the problems of SetFailure in no particular order, even those
-// that are still in their grace period.
+// Failures returns the problems of SetFailure in no particular order, even
+// those that are still in their grace period.
 func (p *Problems) Failures() (list []Failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,8 +93,9 @@ func (p *Problems) Clear(key any) {
 	delete(p.all, key)
 }
 
-// Pause is Clear, for a failure that a pause keeps from being retried. The failure
-// stays for as long as KeepsPaused says so, or a pause would hide a bad image.
+// Pause is Clear, for a failure that a pause keeps from being retried. The
+// failure stays for as long as KeepsPaused says so, or a pause would hide a bad
+// image.
 func (p *Problems) Pause(key any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

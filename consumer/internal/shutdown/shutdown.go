@@ -105,8 +105,8 @@ func (s *State) ExtendHandOver() {
 	}
 }
 
-// EndHandOver ends an extension. Handlers get at least a third of the time until
-// the member must leave, as they do after the longest ordinary hand-over.
+// EndHandOver ends an extension. Handlers get at least a third of the time
+// until the member must leave, as they do after the longest ordinary hand-over.
 func (s *State) EndHandOver() {
 	if s.extended {
 		s.extended = false

@@ -51,10 +51,10 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// StoreAfterLeaving stores the starts of added partitions, and of the sorted ones
-// that the member has owned until its shutdown. The coordinator accepts this commit
-// only if the group is empty. A failure is logged if the next member may skip
-// records.
+// StoreAfterLeaving stores the starts of added partitions, and of the sorted
+// ones that the member has owned until its shutdown. The coordinator accepts
+// this commit only if the group is empty. A failure is logged if the next
+// member may skip records.
 func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicPartition) {
 	if !t.Active() {
 		return
@@ -82,8 +82,8 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	}
 }
 
-// storeVacant finds out which of the wanted partitions have got an offset by now.
-// It stores the starts of the reserved ones that have none.
+// storeVacant finds out which of the wanted partitions have got an offset by
+// now. It stores the starts of the reserved ones that have none.
 func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []strategy.TopicPartition) error {
 	f, err := t.fetchInTime(ctx, wanted)
 	if err != nil {

@@ -1,32 +1,32 @@
 // Package starts decides where a partition without a committed offset starts.
 //
-// The configured start applies to the partitions that a topic had when the group
-// subscribed. An added partition starts at its first offset. Kafka records
-// neither, so the package keeps these invariants:
+// The configured start applies to the partitions that a topic had when the
+// group subscribed. An added partition starts at its first offset. Kafka
+// records neither, so the package keeps these invariants:
 //
-//  1. A member fetches the group's offsets of a topic before it subscribes to it
-//     ([Tracker.Unchecked]). Commits that it finds are thus not those of members
-//     that started with it, while it owned the other partitions.
+//  1. A member fetches the group's offsets of a topic before it subscribes to
+//     it ([Tracker.Unchecked]). Commits that it finds are thus not those of
+//     members that started with it, while it owned the other partitions.
 //  2. Knowledge beats a guess. A member knows of added partitions from its own
-//     metadata, from other members or from stored starts. Only if it found commits
-//     at first, and no running member knows better, does it guess that the other
-//     partitions were added. It logs that guess.
+//     metadata, from other members or from stored starts. Only if it found
+//     commits at first, and no running member knows better, does it guess that
+//     the other partitions were added. It logs that guess.
 //  3. What any running member knows reaches the owner. Each classic member
-//     reports it when it joins ([Tracker.Baselines]), and the leader only relays
-//     it ([Tracker.Share]). The consumer protocol carries no reports, so a new
-//     member lets running ones go first ([Tracker.Unstarted]). A member that stops
-//     stores what it knows ([Tracker.StoreAfterLeaving]).
+//     reports it when it joins ([Tracker.Baselines]), and the leader only
+//     relays it ([Tracker.Share]). The consumer protocol carries no reports, so
+//     a new member lets running ones go first ([Tracker.Unstarted]). A member
+//     that stops stores what it knows ([Tracker.StoreAfterLeaving]).
 //  4. A start never replaces a commit. Every write follows a fetch that found
-//     none, under the protection of package commitguard. Only the owner stores a
-//     start that can skip records. Others store at most a first offset.
+//     none, under the protection of package commitguard. Only the owner stores
+//     a start that can skip records. Others store at most a first offset.
 //  5. A start is resolved once, and stored before a record is delivered. One
 //     that is due and not stored is a failed commit ([Tracker.Due]).
 //  6. A stored start is an ordinary offset. Its tag only hides it from the
 //     application, and names the first added partition.
 //
 // An application that commits by itself may never commit, and then expects the
-// configured start after each restart. That start is therefore due only once the
-// application has committed an offset of the topic.
+// configured start after each restart. That start is therefore due only once
+// the application has committed an offset of the topic.
 //
 // A member that stands in for Sarama's consumer group differs in two ways; see
 // [Options.NoGuessing] and [Options.ReaderFindsEnd].

@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Baselines returns what the member tells the leader of its topics, or nil if the
-// start makes that needless. It leaves guesses out.
+// Baselines returns what the member tells the leader of its topics, or nil if
+// the start makes that needless. It leaves guesses out.
 func (t *Tracker) Baselines(selector uint64, names []string) *protocol.Baselines {
 	if !t.Active() {
 		return nil
@@ -29,8 +29,8 @@ func (t *Tracker) Baselines(selector uint64, names []string) *protocol.Baselines
 }
 
 // Share adds what all members know of the assigned topics to the user data that
-// the leader sends. It returns the members that would choose a wrong start without
-// it.
+// the leader sends. It returns the members that would choose a wrong start
+// without it.
 func (t *Tracker) Share(
 	join *protocol.Join, a *strategy.Assignment, hints map[string]protocol.UserData,
 ) (needed map[string]bool) {
@@ -54,8 +54,8 @@ func (t *Tracker) Share(
 	return needed
 }
 
-// misjudges reports whether an owner is wrong about a partition that has no offset.
-// own is the first added partition as the owner knows it.
+// misjudges reports whether an owner is wrong about a partition that has no
+// offset. own is the first added partition as the owner knows it.
 func (t *Tracker) misjudges(assigned strategy.TopicPartitions, own, firstAdded int32) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -69,8 +69,8 @@ func (t *Tracker) misjudges(assigned strategy.TopicPartitions, own, firstAdded i
 	})
 }
 
-// Adopt reads what Share has written. A member that names original partitions has
-// known the topic since before its first commit, which ends any guessing.
+// Adopt reads what Share has written. A member that names original partitions
+// has known the topic since before its first commit, which ends any guessing.
 func (t *Tracker) Adopt(u *protocol.UserData) {
 	if !t.Active() {
 		return

@@ -17,8 +17,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ListOffsets retries, because leaders move routinely and a failed OnAssign ends
-// Run. It stops soon, because the other added partitions wait meanwhile.
+// ListOffsets retries, because leaders move routinely and a failed OnAssign
+// ends Run. It stops soon, because the other added partitions wait meanwhile.
 const (
 	listAttempts = 5
 	listBackoff  = 150 * time.Millisecond // doubles, up to a second
@@ -27,7 +27,8 @@ const (
 	listLimit = listTimeout + transport.SearchTimeout
 )
 
-// ListOffsets implements [callbacks.Assignment.ListOffsets]. It changes no start.
+// ListOffsets implements [callbacks.Assignment.ListOffsets]. It changes no
+// start.
 func (t *Tracker) ListOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
 ) (map[strategy.TopicPartition]int64, error) {
@@ -98,9 +99,10 @@ func (t *Tracker) askRepeatedly(
 	}
 }
 
-// expectedEpoch returns the leader epoch for a lookup's next request, or -1. The
-// epoch keeps a broker that has missed an election from reporting an old offset.
-// A broker that has fenced it knows more than the metadata, and needs no check.
+// expectedEpoch returns the leader epoch for a lookup's next request, or -1.
+// The epoch keeps a broker that has missed an election from reporting an old
+// offset. A broker that has fenced it knows more than the metadata, and needs
+// no check.
 func (t *Tracker) expectedEpoch(l *lookup) int32 {
 	metadata := t.opts.Topics.Responses().Topic(l.at.Topic)
 	if metadata == nil {

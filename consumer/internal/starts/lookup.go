@@ -54,8 +54,8 @@ type lookup struct {
 }
 
 // lookUp resolves the partitions' starts, unless they are resolved already. It
-// returns the errors of those that stay unresolved. A search by time may outlast
-// the timeout, but not ctx.
+// returns the errors of those that stay unresolved. A search by time may
+// outlast the timeout, but not ctx.
 func (t *Tracker) lookUp(
 	ctx context.Context, parts []strategy.TopicPartition, timeout time.Duration,
 ) map[strategy.TopicPartition]error {

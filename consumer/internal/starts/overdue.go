@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// ownerPatience is how long a start is left to its owner, which stores it within
-// a few round trips unless it has died.
+// ownerPatience is how long a start is left to its owner, which stores it
+// within a few round trips unless it has died.
 const ownerPatience = 5 * time.Second
 
 // A vacancy holds other members' partitions that had no offset at one time.
@@ -22,10 +22,10 @@ type vacancy struct {
 	sender groupclient.Sender
 }
 
-// storeOverdue stores the first offsets of added partitions that their owners have
-// left unstored within one generation. The member may be the only one that knows
-// them to be added. If the commit is late, it may lower an owner's offset, which
-// the owner's renewal repairs.
+// storeOverdue stores the first offsets of added partitions that their owners
+// have left unstored within one generation. The member may be the only one that
+// knows them to be added. If the commit is late, it may lower an owner's
+// offset, which the owner's renewal repairs.
 func (t *Tracker) storeOverdue(ctx context.Context) {
 	sender, isMember := t.opts.Sender()
 	if !isMember || !t.Active() || t.opts.Waiting() { // running members know earlier starts

@@ -28,7 +28,8 @@ type Result struct {
 // Patience limits the waits of [Tracker.Resolve].
 type Patience struct {
 	Timeout time.Duration // for the leaders, and again for the commit
-	// Background says that no rebalance waits, so a search by time may take longer.
+	// Background says that no rebalance waits, so a search by time may take
+	// longer.
 	Background bool
 }
 
@@ -79,7 +80,8 @@ func (t *Tracker) lookUpOwned(
 	return t.lookUp(ctx, parts, patience.Timeout)
 }
 
-// forgetChosen drops the starts that the application set in earlier assignments.
+// forgetChosen drops the starts that the application set in earlier
+// assignments.
 func (t *Tracker) forgetChosen(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,8 +126,8 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	return Start{}, cmp.Or(f.refused[p], errUnknown)
 }
 
-// AwaitsEnd reports whether a partition is to start at the end of its log, which
-// has not been looked up yet.
+// AwaitsEnd reports whether a partition is to start at the end of its log,
+// which has not been looked up yet.
 func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 	if t.opts.Start.From != callbacks.FromLatest {
 		return false
@@ -140,10 +142,10 @@ func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 // StoresOverrides reports whether [Tracker.Override] does anything.
 func (t *Tracker) StoresOverrides() bool { return t.Active() || t.opts.Transactional }
 
-// Override replaces the start of an owned partition that had no committed offset
-// by the one that the application has set. Other clients would otherwise resume
-// at a start that was never used. An offset that the application has committed
-// meanwhile stays.
+// Override replaces the start of an owned partition that had no committed
+// offset by the one that the application has set. Other clients would otherwise
+// resume at a start that was never used. An offset that the application has
+// committed meanwhile stays.
 func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	parts := []strategy.TopicPartition{o.TopicPartition}
 	t.opts.Guard.AwaitIdle(ctx, o.TopicPartition)

@@ -162,9 +162,10 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 	}
 }
 
-// storeOwned is like store, for owned partitions. It reports refusals, unless the
-// member has lost the partitions. It also waits for the commits of concurrent
-// calls, which would fail once the caller has given the partitions up.
+// storeOwned is like store, for owned partitions. It reports refusals, unless
+// the member has lost the partitions. It also waits for the commits of
+// concurrent calls, which would fail once the caller has given the partitions
+// up.
 func (t *Tracker) storeOwned(ctx context.Context, f fetched, parts []strategy.TopicPartition) error {
 	refused, err := t.store(ctx, writer{t.opts.Commit, t.opts.Guard}, f, parts)
 	for _, p := range f.vacantOf(parts) {

@@ -52,8 +52,9 @@ func (t *Tracker) forgetOthers(names []string) {
 	})
 }
 
-// Check fetches the group's offsets of the topics that may have partitions without
-// one, and returns those partitions. After a failure, the next call tries again.
+// Check fetches the group's offsets of the topics that may have partitions
+// without one, and returns those partitions. After a failure, the next call
+// tries again.
 func (t *Tracker) Check(ctx context.Context, names []string) []strategy.TopicPartition {
 	if !t.Active() {
 		return nil

@@ -34,8 +34,9 @@ const (
 	unasked state = iota // no fetch of the group's offsets has had a response
 	denied               // the coordinator has refused every fetch so far
 	knowing              // by firstKnown
-	// guessing follows if the group had commits before this member subscribed. A
-	// partition without one was then probably added while no member was running.
+	// guessing follows if the group had commits before this member subscribed.
+	// A partition without one was then probably added while no member was
+	// running.
 	guessing
 )
 
@@ -62,7 +63,8 @@ func (t *topic) firstAdded() int32 {
 func (t *topic) isAdded(partition int32) bool { return partition >= t.firstAdded() }
 
 // skipsNothing reports whether a partition's start is its first offset. Only
-// such a start may be stored for another member, which may be reading a backlog.
+// such a start may be stored for another member, which may be reading a
+// backlog.
 func (t *topic) skipsNothing(partition int32) bool {
 	return t.isAdded(partition) && !t.resolved[partition].chosen
 }

@@ -24,8 +24,8 @@ type CommitFunc func(context.Context, []wire.Offset) ([]wire.Code, error)
 type Options struct {
 	Start  callbacks.Start
 	Manual bool // the application decides whether offsets are committed
-	// Transactional means that transactions take the place of automatic commits.
-	// A start that the application sets is then stored as a commit.
+	// Transactional means that transactions take the place of automatic
+	// commits. A start that the application sets is then stored as a commit.
 	Transactional bool
 	// NoGuessing counts a partition as added only if a member saw it appear.
 	NoGuessing bool
@@ -48,10 +48,11 @@ type Options struct {
 	Commit CommitFunc
 	// Failed reports the starts that the coordinator has refused.
 	Failed func(map[strategy.TopicPartition]error)
-	// Stored reports a start that the member has stored, or has found stored. It
-	// must not call the tracker.
+	// Stored reports a start that the member has stored, or has found stored.
+	// It must not call the tracker.
 	Stored func(strategy.TopicPartition)
-	// Waiting reports whether the member waits for other members to store starts.
+	// Waiting reports whether the member waits for other members to store
+	// starts.
 	Waiting func() bool
 	// Sender returns the member's identity, and whether it may commit now.
 	Sender func() (groupclient.Sender, bool)

@@ -26,8 +26,8 @@ func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
 	}
 }
 
-// warnOfLateStarts logs the partitions whose start may lie after the group's own.
-// It names each partition once.
+// warnOfLateStarts logs the partitions whose start may lie after the group's
+// own. It names each partition once.
 func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
 	late := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
 		at, ok := s.start(p.Partition)
@@ -47,8 +47,8 @@ func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
 // oldAge is how much older than its topic a record must seem for a warning.
 const oldAge = time.Hour
 
-// WarnOfAge logs if a topic counts as new, but the record at a partition's start
-// is much older. It does so once for each topic.
+// WarnOfAge logs if a topic counts as new, but the record at a partition's
+// start is much older. It does so once for each topic.
 func (t *Tracker) WarnOfAge(p strategy.TopicPartition, written time.Time) {
 	if !t.Active() || written.IsZero() {
 		return

@@ -67,8 +67,8 @@ type View struct {
 	// the pattern to send to the broker; "" if the broker could match different
 	// topics than the client
 	Regex string
-	// Selector identifies the subscription, if it has a pattern and Matched has every
-	// topic that matched at the last listing. Otherwise it is 0.
+	// Selector identifies the subscription, if it has a pattern and Matched has
+	// every topic that matched at the last listing. Otherwise it is 0.
 	Selector uint64
 	Known    []Topic
 }

@@ -36,7 +36,8 @@ const (
 	verifyTimeout = time.Second / 2
 )
 
-// A client retries and verifies metadata requests. It is safe for concurrent use.
+// A client retries and verifies metadata requests. It is safe for concurrent
+// use.
 type client struct {
 	conf     *sarama.Config
 	cache    *metadata.Cache

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
 )
 
-// delegatedInterval is the least time between the refreshes of a member that has
-// delegated the watch. It is below the age at which cached metadata is dropped.
+// delegatedInterval is the least time between the refreshes of a member that
+// has delegated the watch. It is below the age at which cached metadata is
+// dropped.
 const delegatedInterval = 50 * time.Second
 
 // A delegation is what a watcher needs to decide whether to skip a refresh.
@@ -65,14 +66,15 @@ func (w *Watcher) digestLocked() uint64 {
 	return h.Sum64()
 }
 
-// mayDelegateLocked reports whether a refresh is large, and no topic is in doubt.
+// mayDelegateLocked reports whether a refresh is large, and no topic is in
+// doubt.
 func (w *Watcher) mayDelegateLocked() bool {
 	return w.delegation.size > metadata.Many && len(w.unsure) == 0
 }
 
 // Delegate takes the [Watcher.Digest] that came with an assignment. Pass 0 if
-// none did. If it differs from the member's own, the member refreshes, as it may
-// have missed the change that the leader has seen.
+// none did. If it differs from the member's own, the member refreshes, as it
+// may have missed the change that the leader has seen.
 func (w *Watcher) Delegate(leaders uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

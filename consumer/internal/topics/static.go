@@ -40,7 +40,8 @@ const (
 	Recreated        // the topic has a new id
 )
 
-// A Static watcher follows a fixed list of topics. It is safe for concurrent use.
+// A Static watcher follows a fixed list of topics. It is safe for concurrent
+// use.
 type Static struct {
 	*Cache
 	names    []string

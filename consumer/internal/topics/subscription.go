@@ -57,8 +57,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// checkSubscribed is [CheckName], with advice for a name that stands for several
-// topics.
+// checkSubscribed is [CheckName], with advice for a name that stands for
+// several topics.
 func checkSubscribed(name string) error {
 	err := CheckName(name)
 	switch {

@@ -33,14 +33,15 @@ type Options struct {
 	Changed func(wait bool)
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
-	// Refreshed is called after each refresh, before the member learns of it. It is
-	// also called in place of a refresh that is left out.
+	// Refreshed is called after each refresh, before the member learns of it.
+	// It is also called in place of a refresh that is left out.
 	Refreshed func(context.Context)
 	// BrokerWatches reports whether the coordinator reassigns by itself when a
-	// named topic changes, and when a new topic matches the pattern. It may be nil.
+	// named topic changes, and when a new topic matches the pattern. It may be
+	// nil.
 	BrokerWatches func() (names, pattern bool)
-	// Waiting reports whether the member waits for others to store starts. It then
-	// asks for refreshes only so that Refreshed runs. It may be nil.
+	// Waiting reports whether the member waits for others to store starts. It
+	// then asks for refreshes only so that Refreshed runs. It may be nil.
 	Waiting func() bool
 
 	Events
@@ -215,8 +216,8 @@ func (w *Watcher) Refresh(ctx context.Context) error {
 	return nil
 }
 
-// RefreshOnce refreshes all topics now, without follow-ups. Before Start it does
-// nothing.
+// RefreshOnce refreshes all topics now, without follow-ups. Before Start it
+// does nothing.
 func (w *Watcher) RefreshOnce(ctx context.Context) error {
 	if !wait.Closed(w.started) {
 		return nil

@@ -111,8 +111,9 @@ func (b Batch) LeaderEpoch() int32 {
 	return int32At(b, epochAt)
 }
 
-// FirstTimestamp returns the timestamp of the batch's first record, or -1. After
-// compaction, and for a compressed message set, it may be that of a later one.
+// FirstTimestamp returns the timestamp of the batch's first record, or -1.
+// After compaction, and for a compressed message set, it may be that of a later
+// one.
 func (b Batch) FirstTimestamp() int64 {
 	switch {
 	case b[magicAt] == 0:

@@ -14,8 +14,8 @@ import (
 // the decoder does not use its assembly code.
 const zstdRoom = 128<<10 + 1<<10
 
-// zstdSpare is the free space that the decoder's fast path needs after a frame of
-// known size.
+// zstdSpare is the free space that the decoder's fast path needs after a frame
+// of known size.
 const zstdSpare = 16
 
 // These are created at startup, because channels must not belong to a

@@ -10,8 +10,8 @@ const (
 	// wait is about five hours.
 	maxDoublings = 6
 	// worsening is a threshold for lag growth. If the highest lag of any member
-	// has grown by this factor since the last rebalance, the next rebalance waits
-	// only for the initial HoldDown.
+	// has grown by this factor since the last rebalance, the next rebalance
+	// waits only for the initial HoldDown.
 	worsening = 1.5
 	// calmTime is how long no dry run by load must propose moves, to undo one
 	// doubling.
@@ -121,8 +121,8 @@ func (t *Trigger) waited(now Time, dryRun DryRun) bool {
 	return now-t.last >= t.wait()
 }
 
-// Settled discards the results of earlier dry runs. Call it when the group has a
-// new assignment.
+// Settled discards the results of earlier dry runs. Call it when the group has
+// a new assignment.
 func (t *Trigger) Settled() { t.showing = 0 }
 
 // wait returns the current minimum time between rebalances, which grows

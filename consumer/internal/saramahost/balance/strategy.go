@@ -1,4 +1,5 @@
-// Package balance runs an assignor as a strategy of Sarama's own consumer group.
+// Package balance runs an assignor as a strategy of Sarama's own consumer
+// group.
 package balance
 
 import (
@@ -25,9 +26,9 @@ type Strategy struct {
 	Client  sarama.Client // looks up racks and instance ids; may be nil
 	Group   string
 	Timeout time.Duration // of a lookup; 0 for the default
-	// GroupsClient says that Sarama's group uses Client too. It has then refreshed
-	// the coordinator and the topics before Plan. If a second refresh failed,
-	// Sarama would close the connection that it needs for SyncGroup.
+	// GroupsClient says that Sarama's group uses Client too. It has then
+	// refreshed the coordinator and the topics before Plan. If a second refresh
+	// failed, Sarama would close the connection that it needs for SyncGroup.
 	GroupsClient bool
 
 	mu   sync.Mutex
@@ -153,7 +154,8 @@ func listTopics(topics map[string][]int32) (list []strategy.Topic, sparse map[st
 // error would end the leader's session, so data that cannot be sent is logged
 // and omitted.
 func (s *Strategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
-	// Some Kafka clients send this user data back in their next JoinGroup request.
+	// Some Kafka clients send this user data back in their next JoinGroup
+	// request.
 	if s.Name() == protocol.StickyName {
 		data, err := protocol.AppendSticky(nil, partitionlist.FromMap(topics), generation)
 		s.Host.Skipped("assignment", err)

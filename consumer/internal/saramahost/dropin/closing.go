@@ -9,10 +9,10 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
-// A claim's channel must suit two kinds of handlers when the claim ends. A range
-// loop returns only once the channel is empty and closed, so a slow loop must
-// not get the whole buffer. A select without ok reads nil from a closed channel,
-// so it must find the session's context ended first.
+// A claim's channel must suit two kinds of handlers when the claim ends. A
+// range loop returns only once the channel is empty and closed, so a slow loop
+// must not get the whole buffer. A select without ok reads nil from a closed
+// channel, so it must find the session's context ended first.
 const (
 	// drainTime is how long a handler may read on before the remaining records
 	// are taken back. It also limits the wait for the last record's mark.
@@ -68,8 +68,9 @@ func (c *claim) closeMessages(ctx context.Context) {
 }
 
 // takeBackIfSlow empties the buffer of a claim that ended a while ago. Call it
-// only from MarkOffset, when the handler has marked all that it has received. At
-// any other time the handler could receive during the removal, and skip records.
+// only from MarkOffset, when the handler has marked all that it has received.
+// At any other time the handler could receive during the removal, and skip
+// records.
 func (c *claim) takeBackIfSlow() {
 	slowAfter := c.slowAfter.Load()
 	if slowAfter == nil || time.Now().Before(*slowAfter) {

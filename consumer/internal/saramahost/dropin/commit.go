@@ -43,8 +43,8 @@ func (s *Sessions) commitOnRequest(ctx context.Context, feeds []*feed) {
 	})
 }
 
-// commitFinally commits before partitions are released. As in Sarama, it repeats
-// a failed attempt.
+// commitFinally commits before partitions are released. As in Sarama, it
+// repeats a failed attempt.
 func (s *Sessions) commitFinally(ctx context.Context, feeds []*feed) {
 	s.commit(ctx, feeds, func(err error) bool { return !errors.Is(err, callbacks.ErrNotOwned) })
 }
@@ -84,8 +84,8 @@ func (s *Sessions) commit(ctx context.Context, feeds []*feed, retriable func(err
 	}
 }
 
-// attempt commits dirty marks once. If a seek has invalidated the request before
-// it was sent, attempt makes a new one.
+// attempt commits dirty marks once. If a seek has invalidated the request
+// before it was sent, attempt makes a new one.
 func (s *Sessions) attempt(ctx context.Context, feeds []*feed) commit.Failures {
 	var dirty []*feed
 	var shared []*session.Feed

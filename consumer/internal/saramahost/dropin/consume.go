@@ -84,8 +84,8 @@ type joining struct {
 var errInterrupted = errors.New("the join was cancelled")
 
 // begin waits until the member has its assignment, and returns a session that
-// is ready for Setup. It returns nil if the wait is ended, or with the error of a
-// request that keeps failing.
+// is ready for Setup. It returns nil if the wait is ended, or with the error of
+// a request that keeps failing.
 func (s *Sessions) begin(
 	ctx, open context.Context, topics []string, handler sarama.ConsumerGroupHandler,
 ) (*groupSession, error) {
@@ -144,7 +144,8 @@ func (s *Sessions) begin(
 const firstContact = time.Second
 
 // outwaitJoin returns when a cancelled Consume should no longer wait for the
-// join: at once in an outage, and at the latest when Sarama's request would end.
+// join: at once in an outage, and at the latest when Sarama's request would
+// end.
 func (s *Sessions) outwaitJoin(ctx context.Context) {
 	if s.latest.Load() == nil {
 		wait.Sleep(ctx, firstContact)
@@ -184,7 +185,8 @@ func (s *Sessions) Resubscribed(patience time.Duration) {
 	time.AfterFunc(patience, s.changed.Notify)
 }
 
-// Replanning is like Resubscribed, but the session waits for any new assignment.
+// Replanning is like Resubscribed, but the session waits for any new
+// assignment.
 func (s *Sessions) Replanning(patience time.Duration) {
 	s.mu.Lock()
 	s.replanned = s.id

@@ -230,8 +230,8 @@ func (d *Dispatcher) Position() (next int64, buffered bool) {
 	return next, buffered
 }
 
-// Oldest implements [partition.Dispatcher]. It returns the record that waits for
-// the handler.
+// Oldest implements [partition.Dispatcher]. It returns the record that waits
+// for the handler.
 func (d *Dispatcher) Oldest() partition.Call {
 	if d.worker.Paused() {
 		return partition.Call{Offset: none}

@@ -22,7 +22,8 @@ func partitionError(p strategy.TopicPartition, err error) error {
 }
 
 // ReadError returns the error that Sarama would report for a failure to read.
-// Programs compare such codes with ==, and the member has logged the full error.
+// Programs compare such codes with ==, and the member has logged the full
+// error.
 func ReadError(err error) error {
 	code, refused := errors.AsType[sarama.KError](err)
 	switch {

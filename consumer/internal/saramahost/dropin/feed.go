@@ -58,8 +58,8 @@ func (f *feed) allowMarks(s *groupSession) {
 	f.marker = s
 }
 
-// dropMarks ends a session's marks. As in Sarama, an offset that the session has
-// failed to commit is not committed later.
+// dropMarks ends a session's marks. As in Sarama, an offset that the session
+// has failed to commit is not committed later.
 func (f *feed) dropMarks() {
 	f.Lock()
 	defer f.Unlock()

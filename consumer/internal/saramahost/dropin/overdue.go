@@ -16,8 +16,8 @@ import (
 // session the whole rebalance timeout; see membership.Config.FullRevokeTime.
 const sessionShare = 8.0 / 9
 
-// consumerProtocolShare replaces it in a rebalance of KIP-848, which has no extra
-// time. A session that is cut off costs more than a short OnRevoke.
+// consumerProtocolShare replaces it in a rebalance of KIP-848, which has no
+// extra time. A session that is cut off costs more than a short OnRevoke.
 const consumerProtocolShare = 0.98
 
 // await waits until the claims of some partitions have returned. If their

@@ -146,8 +146,8 @@ func (s *Sessions) lost(ctx context.Context, l *callbacks.Loss) error {
 	return nil
 }
 
-// releaseAll ends the claims of partitions. It returns the current session if it
-// has any of them.
+// releaseAll ends the claims of partitions. It returns the current session if
+// it has any of them.
 func (s *Sessions) releaseAll(removed []strategy.TopicPartitions, lost bool) (session *groupSession, leaving []*feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,9 +19,9 @@ const offsetsTopicWait = 2
 // longestBackoff is the most seconds between two of the member's attempts.
 const longestBackoff = 1.2
 
-// patienceFor returns when to report a failing request. The parameter joining is
-// true before a session. An error that may pass comes no sooner than with Sarama,
-// and a denial no later.
+// patienceFor returns when to report a failing request. The parameter joining
+// is true before a session. An error that may pass comes no sooner than with
+// Sarama, and a denial no later.
 func patienceFor(config *sarama.Config, key kmsg.Key, err error, joining bool) patience {
 	p := saramaPatience(config, key, err, joining)
 	if errors.Is(err, sarama.ErrGroupAuthorizationFailed) {

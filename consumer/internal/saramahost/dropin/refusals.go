@@ -80,7 +80,8 @@ func (s *Sessions) Outage() error {
 	return nil
 }
 
-// OnlyCommitsFail reports whether a commit has ever failed, and there is no outage.
+// OnlyCommitsFail reports whether a commit has ever failed, and there is no
+// outage.
 func (s *Sessions) OnlyCommitsFail() bool { return s.commitFailed.Load() && s.Outage() == nil }
 
 // Outcome receives the result of a request to the coordinator. The member

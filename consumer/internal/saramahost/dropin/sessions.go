@@ -7,7 +7,8 @@
 //
 // These invariants hold:
 //
-//   - There is at most one session. Its Cleanup runs after its claims have ended.
+//   - There is at most one session. Its Cleanup runs after its claims have
+//     ended.
 //   - Only the session that claims a partition can change its marked offset,
 //     except that a log truncation lowers it.
 //   - A claim's start is resolved after Setup and before ConsumeClaim.

@@ -13,11 +13,11 @@ const sampleInterval = 2 * time.Millisecond
 
 // A timer estimates the time per record in ConsumeClaim, which has no
 // per-record calls. The handler counts as busy from a send until it has marked
-// all that was sent. A record is finished when it is marked, or when the handler
-// has received the next one.
+// all that was sent. A record is finished when it is marked, or when the
+// handler has received the next one.
 //
-// If the handler does not mark each record before it receives the next, the time
-// of its last record may be unknown. The timer does nothing if load is not
+// If the handler does not mark each record before it receives the next, the
+// time of its last record may be unknown. The timer does nothing if load is not
 // measured.
 type timer struct {
 	buffer *buffer

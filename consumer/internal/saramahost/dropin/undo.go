@@ -6,8 +6,8 @@ import "github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 // last record. If the handler then panics, the later marks may come from
 // deferred calls, and cover records that were not processed.
 //
-// A receive from a channel cannot be observed, and the count of received records
-// may be one too low. When in doubt, an undo keeps the older mark.
+// A receive from a channel cannot be observed, and the count of received
+// records may be one too low. When in doubt, an undo keeps the older mark.
 type undo struct {
 	mark     session.Mark
 	received int64 // the count of received records when mark was taken

@@ -24,7 +24,8 @@ type groupSession struct {
 	setOver context.CancelFunc
 	done    chan struct{} // closed after Cleanup
 
-	// revocation is the context of the revocation that ends the session, or nil.
+	// revocation is the context of the revocation that ends the session, or
+	// nil.
 	revocation atomic.Pointer[context.Context]
 	claiming   sync.WaitGroup
 

@@ -10,8 +10,8 @@ import (
 // A claimTimer estimates the time per record in ConsumeClaim, which has no
 // per-record calls. A record counts as finished when the handler receives the
 // next record. The last available record counts as finished when its offset is
-// marked. If it may never be marked, its time is unknown. The timer does nothing
-// if load is not measured.
+// marked. If it may never be marked, its time is unknown. The timer does
+// nothing if load is not measured.
 type claimTimer struct {
 	on          atomic.Bool // true if the timer has a stopwatch
 	mu          sync.Mutex
