@@ -21,8 +21,9 @@ import (
 )
 
 const (
-	// pendingPatience is how long an assignment waits for offsets that are pending
-	// in a transaction. That is enough for a transaction that is being committed.
+	// pendingPatience is how long an assignment waits for offsets that are
+	// pending in a transaction. That is enough for a transaction that is being
+	// committed.
 	pendingPatience = time.Second
 	// startPatience is how long a change of ownership waits for a request that
 	// resolves or stores starts.
@@ -38,6 +39,7 @@ const (
 func (m *Manager) Assign(ctx context.Context, c Change) error {
 	m.keepPrepared(c.Prepared)
 	t := task{Change: c, deleted: m.takeDeleted(c.Generation), patience: min(pendingPatience, m.startTimeout()/2)}
+
 	bounded, cancel := context.WithTimeout(ctx, m.startTimeout())
 	defer cancel()
 	offsets, err := m.findStarts(bounded, t)
@@ -52,6 +54,7 @@ func (m *Manager) Assign(ctx context.Context, c Change) error {
 		m.postpone(t, 0)
 		return nil
 	}
+
 	c.Prepared.await(ctx)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -83,15 +86,17 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 		m.opts.Topics.Confirm(ctx, unknown, false)
 		unknown = slices.DeleteFunc(unknown, m.opts.Topics.Exists)
 	}
+
 	offsets, err := m.opts.Table.FetchOffsets(ctx, t.Partitions, t.patience)
 	if err == nil {
-		// A leader with stale metadata may assign a deleted topic. Its offsets, in
-		// Kafka or in the application, would then apply to a recreated one.
+		// A leader with stale metadata may assign a deleted topic. Its offsets,
+		// in Kafka or in the application, would then apply to a recreated one.
 		for _, p := range unknown {
 			if offsets.Refused[p] == nil { // without its ACLs, a topic is unknown too
 				offsets.Postpone(p, errNoPartition)
 			}
 		}
+
 		patience := starts.Patience{Timeout: min(startPatience, m.startTimeout()/3)}
 		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, patience)
 	}
@@ -107,9 +112,11 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	if len(t.Partitions) == 0 {
 		return nil
 	}
+
 	outdated := m.dropOutdated(ctx, t, offsets)
 	m.settle(t.Partitions, true)
 	m.opts.Table.Track(t.Partitions, offsets)
+
 	// Overwrite offsets committed before the topic was recreated, so that the
 	// next owner does not resume from them.
 	m.opts.Committer.Overwrite(outdated, func(err error) {
@@ -117,11 +124,13 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 			m.opts.Log.Warn("resetting the offsets of a recreated topic failed", "error", err)
 		}
 	})
+
 	err := m.callAssign(ctx, t.Change, offsets)
 	if err == nil {
 		m.endWaits(t.Partitions)
 		return nil
 	}
+
 	if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
 		return fmt.Errorf("consumer: OnAssign: %w", err)
 	}
@@ -129,6 +138,7 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	for _, p := range t.Partitions {
 		m.opts.Problems.SetFailure(waitKey(p), 0, err)
 	}
+
 	m.undoAssign(ctx, t)
 	t.failures++
 	m.postpone(t, wait.Backoff(retryFirst, retryMost, t.failures))
@@ -145,6 +155,7 @@ func (m *Manager) undoAssign(assigning context.Context, t task) {
 			interrupt(cause)
 		}
 	})()
+
 	ctx, cancel := m.withCallbackDeadline(ctx, t.Deadline)
 	defer cancel()
 	m.callRevoke(ctx, t.Generation, t.Partitions, nil)
@@ -152,6 +163,7 @@ func (m *Manager) undoAssign(assigning context.Context, t task) {
 
 func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Offsets) error {
 	m.opts.Table.Add(c.Partitions)
+
 	a := &callbacks.Assignment{
 		Event: m.event(c.Generation), Added: strategy.ByTopic(c.Partitions), SeekFunc: m.opts.Seek,
 		Committed: make(commit.Offsets, len(offsets.Committed)), TopicIDs: map[string][16]byte{},
@@ -168,10 +180,12 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	for _, added := range a.Added {
 		a.TopicIDs[added.Topic] = m.opts.Topics.ID(added.Topic)
 	}
+
 	m.logChange(slog.LevelInfo, "partitions assigned", &a.Event, a.Added)
 	ctx, cancel := m.withCallbackDeadline(ctx, c.Deadline)
 	err := m.call("assign", a.Added, func() error { return m.opts.Callbacks.Assigned(ctx, a) })
 	cancel()
+
 	if starts := a.End(); err == nil {
 		m.opts.Table.SetStarts(c.Partitions, offsets, starts, a.Resets())
 	}
@@ -191,6 +205,7 @@ func (m *Manager) takeDeleted(generation int32) map[strategy.TopicPartition]topi
 	defer m.mu.Unlock()
 	deleted := m.deleted
 	m.deleted = nil
+
 	// Deleting and recreating the topic each bump the group epoch. If more
 	// epochs have passed, another member may have committed in between.
 	if m.opts.SkipsEpochs && generation > m.deletedIn+2 {
@@ -207,6 +222,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	if m.opts.CommitsByID() {
 		return nil
 	}
+
 	deleted := map[strategy.TopicPartition]topics.ID{}
 	for _, p := range t.Partitions {
 		id, was := t.deleted[p]
@@ -218,6 +234,7 @@ func (m *Manager) dropOutdated(ctx context.Context, t task, offsets partition.Of
 	if len(deleted) == 0 {
 		return nil
 	}
+
 	m.opts.Topics.Confirm(ctx, slices.SortedFunc(maps.Keys(deleted), strategy.TopicPartition.Compare), false)
 	dropped := commit.Offsets{}
 	for p, id := range deleted {
@@ -236,6 +253,7 @@ func (m *Manager) noteDeleted(generation int32, parts []strategy.TopicPartition,
 	if m.deleted == nil {
 		m.deleted = map[strategy.TopicPartition]topics.ID{}
 	}
+
 	m.deletedIn = generation
 	for _, p := range parts {
 		m.deleted[p] = topics.ID{}
@@ -255,6 +273,7 @@ func (m *Manager) Received(assigned []strategy.TopicPartition, previous, generat
 	if generation == previous {
 		return // under KIP-848, one epoch revokes a deleted topic and then assigns its replacement
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	// A recreated topic's offsets are valid again once other members own its

@@ -68,7 +68,8 @@ type Events struct {
 	CallbackBlocked  func(Blocked)
 	CallbackReturned func(Returned)
 	PreparerReturned func(Returned) // reports OnPrepare and OnDiscard calls, which run outside rebalances
-	// HandlerLate reports a handler whose context is cancelled for a revocation.
+	// HandlerLate reports a handler whose context is cancelled for a
+	// revocation.
 	HandlerLate      func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerAbandoned func(p strategy.TopicPartition, offset int64, after time.Duration)
 	HandlerReturned  func(p strategy.TopicPartition)
@@ -131,6 +132,7 @@ func watched(opts *Options) callbacks.Callbacks {
 	watch := func(callback string, parts []strategy.TopicPartitions, f func() error) error {
 		return opts.Problems.Call(callback+" of "+partition.Names(parts), opts.SlowCallback, f)
 	}
+
 	return callbacks.Funcs{
 		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			return watch("OnAssign", a.Added, func() error { return inner.Assigned(ctx, a) })
@@ -196,10 +198,12 @@ func (m *Manager) callRemoval(
 ) {
 	ctx, cancel := m.opts.Shutdown.Step(ctx, len(e.Current) == 0)
 	defer cancel()
+
 	err := m.call(kind, parts, func() error { return f(ctx) })
 	if err == nil {
 		return
 	}
+
 	if errors.Is(err, callbacks.ErrTimeout) || ctx.Err() != nil && !WasLost(ctx) {
 		err = fmt.Errorf("%w (%w)", err, shutdown.ErrUnclean)
 	}
@@ -213,9 +217,11 @@ func (m *Manager) call(kind string, parts []strategy.TopicPartitions, f func() e
 	blocked := func(took time.Duration) { o.CallbackBlocked(Blocked{kind, parts, took, o.RebalanceTimeout - took}) }
 	half := time.AfterFunc(o.RebalanceTimeout/2, func() { blocked(time.Since(began)) })
 	all := time.AfterFunc(o.RebalanceTimeout, func() { blocked(time.Since(began)) })
+
 	err := f()
 	half.Stop()
 	all.Stop()
+
 	took := time.Since(began)
 	if errors.Is(err, callbacks.ErrTimeout) {
 		blocked(took)

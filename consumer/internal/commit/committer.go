@@ -27,24 +27,28 @@ type Loop interface {
 	// Post queues f for the loop, which may end without running it. It returns
 	// false if the loop is closed.
 	Post(f func()) bool
-	// Call runs f on the loop. It returns an error if ctx or the loop ends first.
+	// Call runs f on the loop. It returns an error if ctx or the loop ends
+	// first.
 	Call(ctx context.Context, f func() error) error
 	// SendCommit commits offsets in the member's generation, and calls done
 	// with an error code for each offset. SendCommit and done both run on the
 	// event loop.
 	SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func([]wire.Code))
-	// Owns reports whether the member may commit a partition. It runs on the loop.
+	// Owns reports whether the member may commit a partition. It runs on the
+	// loop.
 	Owns(strategy.TopicPartition) bool
 	// Unanswered returns the number of commits that have had no response.
 	Unanswered() int
 }
 
-// Transactions commits offsets in the member's place. Its methods must not block.
+// Transactions commits offsets in the member's place. Its methods must not
+// block.
 type Transactions interface {
 	// Renew commits unchanged offsets again. They are those that the member has
 	// seen, or -1.
 	Renew([]wire.Offset)
-	// CommitSeeks commits the positions that Seek has set for stopped partitions.
+	// CommitSeeks commits the positions that Seek has set for stopped
+	// partitions.
 	CommitSeeks([]wire.Offset)
 }
 
@@ -82,9 +86,11 @@ func (c *Committer) CommitInEpochs(ctx context.Context, offsets Offsets, epochs 
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	result := make(chan error, 1)
 	c.table.TrustCommits()
 	c.request(offsets, epochs, c.timed(ctx, offsets), func(err error) { result <- err })
+
 	select {
 	case err := <-result:
 		return err
@@ -111,11 +117,13 @@ func (c *Committer) request(offsets Offsets, epochs partition.Epochs, report, do
 		done(nil)
 		return
 	}
+
 	offsets = maps.Clone(offsets) // the caller may reuse its map
 	reply := c.replies.add(func(err error) {
 		report(err)
 		done(err)
 	})
+
 	c.loop.Post(func() {
 		list, refused := c.table.Admit(offsets, epochs)
 		c.send(list, nil, func(failed Failures) {
@@ -142,6 +150,7 @@ func (c *Committer) Flush(ctx context.Context, workers []*partition.Worker) {
 	if c.Transactions != nil {
 		c.Transactions.CommitSeeks(c.table.Seeks(workers))
 	}
+
 	result := make(chan bool, 1)
 	send := func() { c.sendAuto(workers, true, func(again bool) { result <- again }) }
 	for again := true; again && c.loop.Post(send); {
@@ -159,8 +168,9 @@ func (c *Committer) SeekLost(p strategy.TopicPartition, err error) {
 	c.last.failed(partition.Commit{Offset: wire.Offset{TopicPartition: p, Offset: math.MaxInt64}, Rewind: true}, err)
 }
 
-// StartsLost reports starts that the member could not store before it gave their
-// partitions up. A failed commit keeps its error, which no stored start mends.
+// StartsLost reports starts that the member could not store before it gave
+// their partitions up. A failed commit keeps its error, which no stored start
+// mends.
 func (c *Committer) StartsLost(failed Failures) {
 	c.ReportFailures(failed)
 	for p, err := range failed {
@@ -198,6 +208,7 @@ func (c *Committer) ReportFailures(failed Failures) {
 func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(again bool)) {
 	list := c.table.Due(workers, last)
 	report := c.timedAuto(offsetsOf(list))
+
 	c.send(list, c.renewals(workers, last), func(failed Failures) {
 		report(maps.Clone(failed).Err())
 		again := false
@@ -210,6 +221,7 @@ func (c *Committer) sendAuto(workers []*partition.Worker, last bool, done func(a
 				delete(failed, o.TopicPartition)
 			}
 		}
+
 		c.ReportFailures(failed)
 		done(again)
 	})
@@ -329,9 +341,11 @@ func (r *pendingReplies) add(reply func(error)) func(error) {
 		r.open[&reply] = true
 	}
 	r.mu.Unlock()
+
 	if closed {
 		reply(shutdown.ErrNotRunning)
 	}
+
 	return func(err error) {
 		r.mu.Lock()
 		open := r.open[&reply]

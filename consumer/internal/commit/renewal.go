@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Renewer adds unchanged offsets to automatic commits. Kafka expires an offset
-// by the time of its commit, as soon as no member subscribes to its topic. Only
-// an empty classic group counts from the time it emptied. A Renewer runs on the
-// event loop.
+// A Renewer adds unchanged offsets to automatic commits. Kafka expires an
+// offset by the time of its commit, as soon as no member subscribes to its
+// topic. Only an empty classic group counts from the time it emptied. A Renewer
+// runs on the event loop.
 type Renewer struct {
 	OnlyRepairs bool // see [offsetrule.Commit]
 	Log         *slog.Logger
@@ -48,9 +48,11 @@ func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offs
 	if due.IsEmpty() {
 		return nil
 	}
+
 	workers = slices.DeleteFunc(slices.Clone(workers), func(w *partition.Worker) bool {
 		return !due.Has(w.At) || w.IsMissing() // a commit that names its topic would be stored for a recreated one
 	})
+
 	if c.Transactions != nil {
 		c.Transactions.Renew(c.table.Known(workers))
 		return nil

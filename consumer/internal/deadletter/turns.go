@@ -8,7 +8,8 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// The weights of a send that may share its record batch, and of one that may not.
+// The weights of a send that may share its record batch, and of one that may
+// not.
 const shared, alone = 1, math.MaxInt32
 
 // A destination identifies the sends that can end up in one record batch.
@@ -37,6 +38,7 @@ func (t *turnTable) acquire(ctx context.Context, to destination, weight int64) (
 		t.addUsers(to, -1)
 		return nil, err
 	}
+
 	return func() {
 		entry.Release(weight)
 		t.addUsers(to, -1)
@@ -51,6 +53,7 @@ func (t *turnTable) addUsers(to destination, n int) *turn {
 		entry = &turn{Weighted: semaphore.NewWeighted(alone)}
 		t.entries[to] = entry
 	}
+
 	entry.users += n
 	if entry.users == 0 {
 		delete(t.entries, to)

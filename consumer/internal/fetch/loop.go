@@ -37,8 +37,8 @@ type requestLoop struct {
 	// early counts consecutive empty responses that arrived well before
 	// MaxWait. Only the loop's goroutine uses this field.
 	early int
-	// sets has the records of each partition in the response, in order. Only the
-	// loop's goroutine uses this field.
+	// sets has the records of each partition in the response, in order. Only
+	// the loop's goroutine uses this field.
 	sets []recordSet
 }
 
@@ -49,7 +49,7 @@ type queueEntry struct {
 	issued uint64
 }
 
-func (t queueEntry) valid() bool { return t.issued == t.turn }
+func (e queueEntry) valid() bool { return e.issued == e.turn }
 
 func newRequestLoop(b *broker, send func(*requestLoop)) *requestLoop {
 	cfg := &b.fetcher.cfg
@@ -66,6 +66,7 @@ func (l *requestLoop) add(p *Partition) {
 		f.loops++
 		f.running.Go(l.run)
 	}
+
 	// The long poll in flight does not include p, so fetch p with short polls
 	// until the long poll returns.
 	if l == b.poll && l.inFlight {
@@ -86,7 +87,8 @@ func (l *requestLoop) hasWork() bool {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	l.queue = slices.DeleteFunc(l.queue, func(t queueEntry) bool { return !t.valid() })
+
+	l.queue = slices.DeleteFunc(l.queue, func(e queueEntry) bool { return !e.valid() })
 	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	if !l.running {
 		f.loops--

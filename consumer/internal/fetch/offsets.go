@@ -201,12 +201,14 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 	if len(queries) == 0 {
 		return nil
 	}
+
 	asked := make([]transport.OffsetQuery, len(queries))
 	for i, q := range queries {
 		asked[i] = transport.OffsetQuery{
 			TopicPartition: q.at, Timestamp: cmp.Or(timestamp, q.timestamp), LeaderEpoch: q.leaderEpoch,
 		}
 	}
+
 	results, err := l.askOffsets(asked, committed)
 	for i, r := range results {
 		queries[i].record(Position{r.Offset, r.LeaderEpoch}, r.Err)
@@ -214,9 +216,9 @@ func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed b
 	return err
 }
 
-// askOffsets sends one ListOffsets request. The duration of a search says nothing
-// about the connection, so it does not adjust the loop's timeout. askOffsets is
-// called without the mutex.
+// askOffsets sends one ListOffsets request. The duration of a search says
+// nothing about the connection, so it does not adjust the loop's timeout.
+// askOffsets is called without the mutex.
 func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) ([]transport.ListedOffset, error) {
 	send := func(timeout time.Duration) ([]transport.ListedOffset, error) {
 		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)
@@ -224,6 +226,7 @@ func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) 
 	if !transport.HasSearch(asked) {
 		return conn.Timed(&l.timeout, send)
 	}
+
 	l.searching.Store(true)
 	defer l.searching.Store(false)
 	return send(l.timeout.Get())

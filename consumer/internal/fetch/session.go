@@ -73,6 +73,7 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	if s.epoch != 0 {
 		return changed
 	}
+
 	all := append(s.entries(), changed...)
 	// Sorting by topic keeps the request small. The fixed order causes no
 	// starvation, because a lagging partition that gets no records leaves the
@@ -82,8 +83,8 @@ func (s *session) prepare(changed []queueEntry, version int16) []queueEntry {
 	return all
 }
 
-// add returns a partition's entry, and first makes one unless the session has the
-// partition under that key.
+// add returns a partition's entry, and first makes one unless the session has
+// the partition under that key.
 func (s *session) add(p *Partition, k key) *partitionRequest {
 	if p.session == s && p.inSession.key != k {
 		s.remove(p)

@@ -9,12 +9,13 @@ import (
 // headers of record batches, so it costs nothing for each record.
 type timeline []mark
 
-// A mark gives the timestamps of the records from an offset up to the next mark.
-// They lie between millis and millis+span.
+// A mark gives the timestamps of the records from an offset up to the next
+// mark. They lie between millis and millis+span.
 type mark struct{ offset, millis, span int64 }
 
 const (
-	// markMillis is how much a batch's timestamp must differ to get its own mark.
+	// markMillis is how much a batch's timestamp must differ to get its own
+	// mark.
 	markMillis = 1000
 	// The reader may have taken records that still wait, so their marks are
 	// merged and not dropped. A merged mark spans at most its age divided by
@@ -46,11 +47,13 @@ func (p *Partition) thinTimeline(offset int64) {
 	if n-p.timeline.before(p.thinned) <= thinEvery {
 		return
 	}
+
 	now := time.Now().UnixMilli()
 	past := p.timeline[:n-1].merge(now, 0) // add may still extend the last one
 	for span := int64(markMillis); len(past) > mostPastMarks && span > 0; span *= 2 {
 		past = past.merge(now, span)
 	}
+
 	p.timeline = append(past, p.timeline[n-1:]...)
 	p.thinned = offset
 }
@@ -72,10 +75,10 @@ func (t timeline) merge(now, leastSpan int64) timeline {
 	return kept
 }
 
-// TimeAt returns the timestamp of the first record at or after an offset. It may be
-// early by a second, and a twelfth of the record's age. It is zero if that record
-// is not fetched yet, or has no timestamp. TimeAt forgets the times of earlier
-// records.
+// TimeAt returns the timestamp of the first record at or after an offset. It
+// may be early by a second, and a twelfth of the record's age. It is zero if
+// that record is not fetched yet, or has no timestamp. TimeAt forgets the times
+// of earlier records.
 func (p *Partition) TimeAt(offset int64) time.Time {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()

@@ -14,9 +14,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// CheckInherited returns nil if a restarted leader can keep the group's assignment,
-// and otherwise the reason to rebalance. It describes the group once. The named
-// assignor must be plain; see [IsPlain].
+// CheckInherited returns nil if a restarted leader can keep the group's
+// assignment, and otherwise the reason to rebalance. It describes the group
+// once. The named assignor must be plain; see [IsPlain].
 func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) error {
 	ctx, cancel := context.WithTimeout(ctx, topics.RequestTimeout)
 	defer cancel()
@@ -24,19 +24,21 @@ func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) err
 	if err != nil {
 		return fmt.Errorf("describing the group failed: %w", err)
 	}
+
 	if !slices.ContainsFunc(described.Members, func(m protocol.JoinMember) bool { return m.ID == memberID }) {
 		return errors.New("the group's description lacks this member")
 	}
 	if described.Assignor != name {
 		return errRebalancing
 	}
+
 	return p.opts.Call(func() error {
 		return checkAssignment(ctx, p.assignors[name].First, p.groupOf(described), described.Members)
 	})
 }
 
-// checkAssignment returns nil if the members' assignments are as good as new ones.
-// Who has which share does not count, as that can depend on member ids.
+// checkAssignment returns nil if the members' assignments are as good as new
+// ones. Who has which share does not count, as that can depend on member ids.
 func checkAssignment(
 	ctx context.Context, assignor strategy.Assignor, group *strategy.Group, members []protocol.JoinMember,
 ) error {
@@ -99,18 +101,21 @@ func (s *shares) sort() {
 	})
 }
 
-// IsPlain reports whether a is an eager range, roundrobin or sticky assignor, ours
-// or Sarama's. Those have no policy and no signals for a leader to watch. A wrapper
-// may add either, so it counts only if it is an [optional.TransparentWrapper].
+// IsPlain reports whether a is an eager range, roundrobin or sticky assignor,
+// ours or Sarama's. Those have no policy and no signals for a leader to watch.
+// A wrapper may add either, so it counts only if it is an
+// [optional.TransparentWrapper].
 func IsPlain(a strategy.Assignor) bool {
 	var inner any = a
 	if w, ok := a.(optional.TransparentWrapper); ok {
 		inner = w.AssignsExactlyAs()
 	}
+
 	v := reflect.Indirect(reflect.ValueOf(inner))
 	if !v.IsValid() || strategy.ProtocolOf(a) != strategy.ProtocolEager {
 		return false
 	}
+
 	// To import these packages would register their names in every program.
 	const ours = "github.com/assignkit/assignkit/strategies/"
 	switch v.Type().PkgPath() {

@@ -52,8 +52,8 @@ type Options struct {
 	Client *groupclient.Client
 	Log    *slog.Logger
 
-	// LoadReports reads all members' load reports. It is nil if this member does not
-	// measure load.
+	// LoadReports reads all members' load reports. It is nil if this member
+	// does not measure load.
 	LoadReports func(context.Context) (workload.Reports, error)
 
 	// Call runs the application's code, and returns a panic as an error.
@@ -108,13 +108,15 @@ func New(ctx context.Context, opts Options) *Planner {
 		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, formats: map[string]policy.Format{},
 		hooks: &hookqueue.Queue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
 	}
+
 	p.hooks.OnHang = func(hook string) {
 		opts.Log.Error("an assignor's hook has not returned; its other hooks wait until it does",
 			"hook", hook, "after", HookTimeout)
 	}
+
 	for _, a := range opts.Assignors {
-		f, ok := policy.FallbackOf(a)
-		if !ok {
+		f, hadFallbacks := policy.FallbackOf(a)
+		if !hadFallbacks {
 			f.Timeout = opts.AssignTimeout
 		}
 		own := *f
@@ -125,6 +127,7 @@ func New(ctx context.Context, opts Options) *Planner {
 		p.names = append(p.names, a.Name())
 		p.formats[a.Name()] = policy.FormatOf(a)
 	}
+
 	p.watchPolicies()
 	return p
 }
@@ -274,6 +277,7 @@ func (o *Options) signalsOf(a strategy.Assignor, watch *policy.Watch) (names []s
 	}); err != nil {
 		o.report("listing an assignor's signals", name, err)
 	}
+
 	for _, signal := range watch.Signals() {
 		if !slices.Contains(names, signal) {
 			names = append(names, signal)

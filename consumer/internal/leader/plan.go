@@ -94,6 +94,7 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 		p.Spec = p.Failures[len(p.Failures)-1].Next
 		return
 	}
+
 	p.DecidedBy = p.By
 	if p.assignor.Protocol() == strategy.ProtocolCooperative {
 		p.DecidedBy = strategy.Cooperative(p.By)
@@ -170,8 +171,8 @@ func (p *Planner) arrange(
 	return sent, hints
 }
 
-// addWatched offers to watch the topics for the other members. The offer is user
-// data, so it is only for a group that the broker cannot convert anyway.
+// addWatched offers to watch the topics for the other members. The offer is
+// user data, so it is only for a group that the broker cannot convert anyway.
 func (p *Planner) addWatched(
 	join *protocol.Join, leader string, a *strategy.Assignment, hints map[string]protocol.UserData,
 ) {
@@ -199,6 +200,7 @@ func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]prot
 	if len(peers.Addrs) < 2 || len(peers.Addrs) > protocol.MaxPeers {
 		return
 	}
+
 	_, _ = rand.Read(peers.Key[:]) // never fails
 	for i, addr := range join.Nudge {
 		id := join.Members[i].ID

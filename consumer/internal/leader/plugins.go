@@ -18,12 +18,13 @@ const pluginCheckInterval = time.Second
 // A pluginProblem is the readiness key of the assignor with this name.
 type pluginProblem string
 
-// StartPlugins starts the assignors' plugins on goroutines of the wait group, so
-// that a broken one shows before the member leads. The member is not ready during
-// the first attempt, nor while it would leave partitions unread as leader.
+// StartPlugins starts the assignors' plugins on goroutines of the wait group,
+// so that a broken one shows before the member leads. The member is not ready
+// during the first attempt, nor while it would leave partitions unread as
+// leader.
 //
-// It calls started when [Planner.AwaitsPlugins] may have changed. Call it before
-// [Planner.UserData].
+// It calls started when [Planner.AwaitsPlugins] may have changed. Call it
+// before [Planner.UserData].
 func (p *Planner) StartPlugins(
 	ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems, started func(),
 ) {
@@ -34,6 +35,7 @@ func (p *Planner) StartPlugins(
 		key := pluginProblem(p.names[i])
 		problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", key))
 		group.Go(func() { p.startPlugins(ctx, a, key, problems) })
+
 		p.pluginContext = ctx
 		if userData, _ := policy.HasHooks(a); userData {
 			p.awaited.Add(1)
@@ -57,6 +59,7 @@ func (p *Planner) startPlugins(
 	if err == nil || ctx.Err() != nil {
 		return
 	}
+
 	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: %w", err)
 	for stalls := policy.ReportStartFailure(ctx, p.opts.Log, a, err); stalls; {
 		problems.Set(key, 0, failure)

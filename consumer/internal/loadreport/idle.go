@@ -11,8 +11,8 @@ const (
 	// manyPartitions is the number of partitions from which a member flags its
 	// idle reports. With fewer, readers would save little.
 	manyPartitions = 10
-	// idleArrivals is the records per second from which a partition is not idle,
-	// however cheap they are.
+	// idleArrivals is the records per second from which a partition is not
+	// idle, however cheap they are.
 	idleArrivals = 1
 )
 
@@ -27,6 +27,7 @@ func isIdle(r *workload.Report, partitions int) bool {
 func checksumOf(p strategy.TopicPartition) uint64 {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(p.Topic)) // a hash never fails
+
 	// This is SplitMix64's finaliser. Without it, partitions 1 and 4 would have
 	// the same sum as 2 and 3.
 	x := h.Sum64() + uint64(p.Partition)

@@ -28,7 +28,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Store reads and writes a group's load reports. It is safe for concurrent use.
+// A Store reads and writes a group's load reports. It is safe for concurrent
+// use.
 type Store struct {
 	group  string
 	client *groupclient.Client
@@ -75,6 +76,7 @@ func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workl
 	s.mu.Lock()
 	parts := s.cache.toRead(topics)
 	s.mu.Unlock()
+
 	reports, err := s.Read(ctx, parts)
 	_, refused := errors.AsType[*groupclient.Refusal](err)
 	if refused && parts != nil { // a request for all leaves out the topics that are deleted or denied
@@ -83,14 +85,15 @@ func (s *Store) readChanged(ctx context.Context, topics []strategy.Topic) (workl
 	if reports == nil {
 		return nil, false, err
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	missed := s.cache.add(reports, parts == nil)
 	return s.cache.index.reports, missed, err
 }
 
-// Read returns the reports of partitions. If some are unreadable, it returns the
-// others and an error.
+// Read returns the reports of partitions. If some are unreadable, it returns
+// the others and an error.
 func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (workload.Reports, error) {
 	var stored map[strategy.TopicPartition]groupclient.Offset
 	var err error
@@ -104,6 +107,7 @@ func (s *Store) Read(ctx context.Context, parts []strategy.TopicPartition) (work
 	if failure != nil {
 		return nil, fmt.Errorf("reading load reports failed: %w", failure)
 	}
+
 	reports := make(workload.Reports, len(stored))
 	var first strategy.TopicPartition
 	for p, o := range stored {
@@ -136,12 +140,14 @@ func (s *Store) commit(ctx context.Context, entries map[strategy.TopicPartition]
 		e := entries[p]
 		offsets = append(offsets, wire.Offset{TopicPartition: p, Offset: e.End, LeaderEpoch: -1, Metadata: e.Encode()})
 	}
+
 	codes, err := s.client.CommitOutside(ctx, offsets)
 	for _, code := range codes {
 		if code != wire.None && code != wire.UnknownTopicOrPartition { // the topic may just have been deleted
 			err = sarama.KError(code)
 		}
 	}
+
 	switch {
 	case err == nil:
 		return nil

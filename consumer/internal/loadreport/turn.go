@@ -35,6 +35,7 @@ func (r *Reporter) firstOf(ctx context.Context, workers []*partition.Worker) *pa
 		r.turn = turn{}
 		return nil
 	}
+
 	first := strategy.TopicPartition{Topic: topics[i]}
 	switch {
 	case workers[0].At == first:
@@ -45,26 +46,29 @@ func (r *Reporter) firstOf(ctx context.Context, workers []*partition.Worker) *pa
 	case time.Since(r.turn.checkedAt) >= turnInterval:
 		r.checkTurn(ctx, workers[0].At)
 	}
+
 	if r.turn.mine {
 		return workers[0]
 	}
 	return nil
 }
 
-// checkTurn usually reads one report. If reading fails, the turn stays as it is,
-// and the member's next write reports the cause.
+// checkTurn usually reads one report. If reading fails, the turn stays as it
+// is, and the member's next write reports the cause.
 func (r *Reporter) checkTurn(ctx context.Context, own strategy.TopicPartition) {
 	t := &r.turn
 	t.checkedAt = time.Now()
 	isAhead := func(p strategy.TopicPartition, report workload.Report) bool {
 		return p.Compare(own) < 0 && time.Since(report.At) < silence
 	}
+
 	if !t.mine {
 		reports, _ := r.opts.Store.Read(ctx, []strategy.TopicPartition{t.ahead})
 		if reports == nil || isAhead(t.ahead, reports[t.ahead]) {
 			return
 		}
 	}
+
 	reports, _ := r.opts.Store.Read(ctx, nil)
 	if reports == nil {
 		return

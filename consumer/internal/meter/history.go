@@ -5,7 +5,8 @@ import "math"
 const (
 	// memory is how many samples a history keeps. Each is about a second.
 	memory = 120
-	// fadeTime is the time constant, in seconds, of estimates without a history.
+	// fadeTime is the time constant, in seconds, of estimates without a
+	// history.
 	fadeTime = 80
 	// steadyWindow is how many samples an average covers if they agree.
 	steadyWindow = 60
@@ -45,6 +46,7 @@ func (h *history) add(amount, units float64) {
 	} else {
 		h.runs = append(h.runs, next)
 	}
+
 	h.added++
 	if h.added <= memory {
 		return
@@ -93,6 +95,7 @@ func (h *history) average(window int, variance func(mean float64) float64) ratio
 		if window < steadyWindow {
 			longer = min(longer, steadyWindow)
 		}
+
 		older := h.sum(window, longer)
 		both := newer
 		both.add(1, older.amount, older.units)

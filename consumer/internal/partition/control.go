@@ -11,8 +11,8 @@ import (
 
 // control is a partition's pause and seek state.
 //
-// To deliver a record, call Progress.Begin first and check Interrupted after it.
-// Then Pause and Seek either stop the record or see it as in flight.
+// To deliver a record, call Progress.Begin first and check Interrupted after
+// it. Then Pause and Seek either stop the record or see it as in flight.
 type control struct {
 	interrupted atomic.Bool // the partition is paused, or a seek is pending
 	changed     wait.Signal
@@ -58,6 +58,7 @@ func (p *Partition) Pause(paused bool) {
 	p.paused = paused
 	p.interrupted.Store(paused || p.target != nil)
 	p.mu.Unlock()
+
 	p.changed.Notify()
 	p.Dispatcher.Changed()
 }

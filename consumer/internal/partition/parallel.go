@@ -22,8 +22,8 @@ type ParallelDispatcher interface {
 	// Absorb reports whether the dispatcher handles a seek itself. If so, the
 	// caller must not reposition the partition. The dispatcher may call the
 	// given function to reposition the partition afterwards. Absorb runs on the
-	// seeking goroutine, with the table's lock held. The caller then calls finish
-	// without the lock, and returns its error. by may be nil.
+	// seeking goroutine, with the table's lock held. The caller then calls
+	// finish without the lock, and returns its error. by may be nil.
 	Absorb(to callbacks.Start, by *Seeker, later func()) (absorbed bool, finish func() error)
 }
 
@@ -157,6 +157,7 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 	if c.Metadata == "" || c.Worker.parallel == nil {
 		return false
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if finished.Application(c.Metadata) != c.Metadata {
@@ -164,6 +165,7 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 	} else if e := t.entries[c.TopicPartition]; e != nil {
 		e.commits.metadata = "" // the broker's limit was lowered after this metadata was stored
 	}
+
 	t.opts.Log.Warn("commit metadata exceeds the broker's offset.metadata.max.bytes; retrying with less",
 		"partition", Name(c.TopicPartition), "bytes", len(c.Metadata))
 	return true

@@ -41,6 +41,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	case by != nil && by.Epoch != e.epoch:
 		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
 	}
+
 	w, epoch := e.worker, e.epoch
 	later := func() {
 		t.mu.Lock()
@@ -49,6 +50,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 			t.reposition(p, e, to)
 		}
 	}
+
 	absorbed := false
 	if w != nil && w.parallel != nil {
 		absorbed, finish = w.parallel.Absorb(to, by, later)
@@ -59,16 +61,16 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	return finish, nil
 }
 
-// takesSeeks reports whether the final commit would still see a seek. That commit
-// waits for the records in flight, even if their handler is cancelled. A refused
-// handler that returned nil would have its unfinished records committed. Sarama's
-// handlers commit only what they mark.
+// takesSeeks reports whether the final commit would still see a seek. That
+// commit waits for the records in flight, even if their handler is cancelled. A
+// refused handler that returned nil would have its unfinished records
+// committed. Sarama's handlers commit only what they mark.
 func (w *Worker) takesSeeks() bool {
 	return !w.Stopped() || w.Progress.InFlight() != NoOffset && !w.table.opts.Marks
 }
 
-// limitLateSeek returns the offset to commit for a seek to target. After Stop, a
-// seek passes no unfinished record, as shutdown may yet break its handler.
+// limitLateSeek returns the offset to commit for a seek to target. After Stop,
+// a seek passes no unfinished record, as shutdown may yet break its handler.
 func (w *Worker) limitLateSeek(target int64) int64 {
 	switch first := w.lateSeekAt.Load(); {
 	case first == NoOffset:
@@ -80,7 +82,8 @@ func (w *Worker) limitLateSeek(target int64) int64 {
 	return target
 }
 
-// warnOfLimitedSeek reports a seek that succeeded, but whose target is not committed.
+// warnOfLimitedSeek reports a seek that succeeded, but whose target is not
+// committed.
 func (w *Worker) warnOfLimitedSeek() {
 	to := w.Target()
 	if to != nil && to.From == callbacks.FromOffset && w.Processed() < to.Offset {
@@ -176,13 +179,16 @@ func (w *Worker) followSeek() error {
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
+
 	w.logStart.Store(w.knownLogStart())
 	w.drain()
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	to := *w.target
 	w.target = nil
 	w.interrupted.Store(w.paused)
+
 	w.start = Start{Start: to}
 	w.position, w.skip = NoOffset, 0
 	w.reset(NoOffset)
@@ -190,6 +196,7 @@ func (w *Worker) followSeek() error {
 		w.Progress.Advance(to.Offset)
 	}
 	w.SeekEpoch.Store(w.targetEpoch)
+
 	// The old fetch may have detected a log truncation that the worker has not
 	// seen yet. Keep the seek target's leader epoch, so that the new fetch
 	// detects the truncation again.

@@ -133,6 +133,7 @@ func (q *Queue) clear() {
 	for e := q.tasks.Front(); e != nil; e = e.Next() {
 		taskOf(e).stopTimer()
 	}
+
 	delete(q.pool.starved, q)
 	q.pool.free(q.memory())
 	q.tasks.Init()
@@ -161,6 +162,7 @@ func (q *Queue) Add(r Record) {
 	t.element, q.end = q.tasks.PushBack(t), r.Offset+1
 	q.bytes += r.Bytes
 	q.pool.bytes += r.Bytes + recordOverhead
+
 	if r.Key != nil {
 		before := q.last[string(r.Key)]
 		q.last[string(r.Key)] = t
@@ -169,6 +171,7 @@ func (q *Queue) Add(r Record) {
 			return
 		}
 	}
+
 	q.makeReady(t)
 	q.pool.wake()
 }
@@ -207,6 +210,7 @@ func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 			}
 		})
 	}
+
 	unacknowledged = q.inFlight.Len() - len(q.rejected)
 	q.clear()
 	return unacknowledged
@@ -232,12 +236,14 @@ func (q *Queue) take() (c *Call) {
 		c, q.rejected = q.rejected[0], q.rejected[1:]
 		return c
 	}
+
 	c = &Call{queue: q, began: time.Now()}
 	if q.suspended {
 		c.task = q.takeProbe()
 	} else {
 		c.task = heap.Pop(&q.ready).(*task)
 	}
+
 	c.task.called = true
 	c.task.call, c.element = c, q.inFlight.PushBack(c)
 	q.highest = max(q.highest, c.task.Offset)
@@ -274,6 +280,7 @@ func (q *Queue) release(t *task) {
 			break
 		}
 	}
+
 	q.seekIfDue()
 	q.changed.Notify()
 }
@@ -293,14 +300,14 @@ func (q *Queue) retry(t *task, delay time.Duration) {
 // byOffset is a [heap.Interface].
 type byOffset []*task
 
-func (h *byOffset) Len() int           { return len(*h) }
-func (h *byOffset) Less(i, j int) bool { return (*h)[i].Offset < (*h)[j].Offset }
-func (h *byOffset) Swap(i, j int)      { (*h)[i], (*h)[j] = (*h)[j], (*h)[i] }
-func (h *byOffset) Push(t any)         { *h = append(*h, t.(*task)) }
+func (b *byOffset) Len() int           { return len(*b) }
+func (b *byOffset) Less(i, j int) bool { return (*b)[i].Offset < (*b)[j].Offset }
+func (b *byOffset) Swap(i, j int)      { (*b)[i], (*b)[j] = (*b)[j], (*b)[i] }
+func (b *byOffset) Push(t any)         { *b = append(*b, t.(*task)) }
 
-func (h *byOffset) Pop() any {
-	last := len(*h) - 1
-	t := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
+func (b *byOffset) Pop() any {
+	last := len(*b) - 1
+	t := (*b)[last]
+	(*b)[last], *b = nil, (*b)[:last]
 	return t
 }

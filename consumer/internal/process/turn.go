@@ -9,8 +9,9 @@ import (
 const (
 	timeSlice    = 10 * time.Millisecond // after which Go preempts a goroutine
 	shortestTurn = 100 * time.Microsecond
-	// This much of a record's time does not count. A handler that is faster would
-	// pay a fifth more CPU time for taking turns, and soon waits for records anyway.
+	// This much of a record's time does not count. A handler that is faster
+	// would pay a fifth more CPU time for taking turns, and soon waits for
+	// records anyway.
 	freeTime  = 500 * time.Nanosecond
 	maxStride = 128 // most records between two readings of the clock
 )
@@ -53,7 +54,8 @@ func (t *Turn) grant(length time.Duration) {
 }
 
 // YieldIfOver counts a handler call's records, and yields the processor if the
-// turn is over. Call it while the load meter runs: the wait is part of the load.
+// turn is over. Call it while the load meter runs: the wait is part of the
+// load.
 func (t *Turn) YieldIfOver(records int) {
 	t.records += records
 	if t.records >= t.stride {
@@ -66,16 +68,19 @@ func (t *Turn) readClock() {
 		t.grant(shortestTurn)
 		return
 	}
+
 	took := time.Since(t.readAt)
 	if t.stride == 1 && took >= timeSlice { // the call has blocked, or Go preempts it anyway
 		t.Resume()
 		return
 	}
+
 	t.left -= max(0, took-time.Duration(t.records)*freeTime)
 	if t.left <= 0 {
 		t.yield()
 		return
 	}
+
 	fitting := t.left * time.Duration(t.records) / max(1, took)
 	t.stride = int(max(1, min(fitting, time.Duration(4*t.stride), maxStride)))
 	t.readAt = t.readAt.Add(took)

@@ -92,7 +92,8 @@ type Events struct {
 	Ended           func(p strategy.TopicPartition, next int64)
 }
 
-// A Set reads the partitions of a reader's ranges. It is safe for concurrent use.
+// A Set reads the partitions of a reader's ranges. It is safe for concurrent
+// use.
 type Set struct {
 	opts     Options
 	commits  *commit.Standalone // set by Start; nil if no consumer group is configured
@@ -120,6 +121,7 @@ func New(opts Options) *Set {
 		lacking: map[string]int{}, readers: map[strategy.TopicPartition]*reader{},
 	}
 	s.finder, s.resumer = newFinder(&s.opts), newFinder(&s.opts)
+
 	for i := range opts.Ranges {
 		r := &opts.Ranges[i]
 		if r.Partitions == nil {
@@ -194,8 +196,8 @@ func (s *Set) Incomplete() bool {
 		slices.ContainsFunc(s.opts.Ranges, func(r Range) bool { return r.Partitions == nil && r.End.Kind != Never })
 }
 
-// CaughtUp reports whether every record that existed when its partition's reading
-// began has been handled.
+// CaughtUp reports whether every record that existed when its partition's
+// reading began has been handled.
 func (s *Set) CaughtUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -296,10 +298,12 @@ func (s *Set) add(p strategy.TopicPartition, of *Range, added bool) {
 	if s.readers[p] != nil {
 		return
 	}
+
 	from := of.From
 	if added || from.From == callbacks.FromCommitted && s.opts.Client == nil {
 		from = callbacks.Start{From: callbacks.FromEarliest}
 	}
+
 	r := newReader(s, p, from, of.End)
 	s.readers[p] = r
 	s.unfinished++
@@ -314,6 +318,7 @@ func (s *Set) launch(r *reader) {
 		if s.commits != nil {
 			s.commits.Forget(r.At)
 		}
+
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.unfinished--

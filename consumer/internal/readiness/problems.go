@@ -14,8 +14,8 @@ import (
 // Problems holds the current reasons for not being ready, under keys that
 // callers choose. The zero value is empty. It is safe for concurrent use.
 type Problems struct {
-	// KeepsPaused reports whether the failures of paused partitions count. It must
-	// take no lock, and may be nil. Set it before use.
+	// KeepsPaused reports whether the failures of paused partitions count. It
+	// must take no lock, and may be nil. Set it before use.
 	KeepsPaused func() bool
 
 	mu  sync.Mutex
@@ -43,6 +43,7 @@ func (p *Problems) set(key any, grace time.Duration, err error) {
 	if !ok {
 		is.from = time.Now().Add(grace)
 	}
+
 	if p.all == nil {
 		p.all = map[any]problem{}
 	}
@@ -51,7 +52,8 @@ func (p *Problems) set(key any, grace time.Duration, err error) {
 	p.all[key] = is
 }
 
-// SetFailure is Set, for each failed attempt of application code that is retried.
+// SetFailure is Set, for each failed attempt of application code that is
+// retried.
 func (p *Problems) SetFailure(key any, grace time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -70,8 +72,8 @@ type Failure struct {
 	First, Last time.Time
 }
 
-// Failures returns the problems of SetFailure in no particular order, even those
-// that are still in their grace period.
+// Failures returns the problems of SetFailure in no particular order, even
+// those that are still in their grace period.
 func (p *Problems) Failures() (list []Failure) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -91,8 +93,9 @@ func (p *Problems) Clear(key any) {
 	delete(p.all, key)
 }
 
-// Pause is Clear, for a failure that a pause keeps from being retried. The failure
-// stays for as long as KeepsPaused says so, or a pause would hide a bad image.
+// Pause is Clear, for a failure that a pause keeps from being retried. The
+// failure stays for as long as KeepsPaused says so, or a pause would hide a bad
+// image.
 func (p *Problems) Pause(key any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,6 +104,7 @@ func (p *Problems) Pause(key any) {
 		delete(p.all, key)
 		return
 	}
+
 	is.paused = true
 	p.all[key] = is
 	if _, kept := p.all[pauseKey{}]; !kept {
@@ -149,12 +153,14 @@ func (p *Problems) Errors() (errs []error) {
 	p.dropPaused()
 	all := maps.Clone(p.all) // work on a copy without the lock, because Error methods may be application code
 	p.mu.Unlock()
+
 	byText := map[string]any{}
 	for key, is := range all {
 		if !time.Now().Before(is.from) {
 			byText[is.err.Error()] = key
 		}
 	}
+
 	listed := map[reflect.Type]int{}
 	for _, text := range slices.Sorted(maps.Keys(byText)) {
 		key := byText[text]
@@ -164,6 +170,7 @@ func (p *Problems) Errors() (errs []error) {
 			errs = append(errs, shorten(text, all[key].err))
 		}
 	}
+
 	if omitted := len(byText) - len(errs); omitted > 0 {
 		errs = append(errs, fmt.Errorf("consumer: and %d more problems of these kinds", omitted))
 	}

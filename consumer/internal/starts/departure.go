@@ -35,8 +35,10 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 		t.opts.Log.Warn("the last metadata refresh failed; the next member may skip records of new topics",
 			"error", err)
 	}
+
 	_, err = t.fetchInTime(ctx, t.unstoredAdded())
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout)
+
 	for n := 1; err == nil && len(t.unstoredAdded()) > 0; n++ {
 		reserved, again := reserve(ctx, t.unstoredAdded())
 		err = t.storeVacant(ctx, writer{t.opts.Commit, t.opts.Guard}, t.unstoredAdded(), reserved)
@@ -49,14 +51,15 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 	}
 }
 
-// StoreAfterLeaving stores the starts of added partitions, and of the sorted ones
-// that the member has owned until its shutdown. The coordinator accepts this commit
-// only if the group is empty. A failure is logged if the next member may skip
-// records.
+// StoreAfterLeaving stores the starts of added partitions, and of the sorted
+// ones that the member has owned until its shutdown. The coordinator accepts
+// this commit only if the group is empty. A failure is logged if the next
+// member may skip records.
 func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicPartition) {
 	if !t.Active() {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
 	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
@@ -66,8 +69,10 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 		}
 		return s.isAdded(p.Partition) || s.offsets != noOffsets // otherwise another member may know that it is new
 	})
+
 	// The application has ended, and the member's earlier commits are void.
 	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
+
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
 		return s.offsets == noOffsets
 	})
@@ -77,8 +82,8 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	}
 }
 
-// storeVacant finds out which of the wanted partitions have got an offset by now.
-// It stores the starts of the reserved ones that have none.
+// storeVacant finds out which of the wanted partitions have got an offset by
+// now. It stores the starts of the reserved ones that have none.
 func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []strategy.TopicPartition) error {
 	f, err := t.fetchInTime(ctx, wanted)
 	if err != nil {

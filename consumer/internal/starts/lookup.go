@@ -38,9 +38,9 @@ func startAt(offset int64, leaderEpoch int32) Start {
 
 // start returns a partition's resolved start. It ignores one from before the
 // member learned whether the partition was added.
-func (s *topic) start(partition int32) (position, bool) {
-	at, ok := s.resolved[partition]
-	return at, ok && (at.chosen || at.added == s.isAdded(partition))
+func (t *topic) start(partition int32) (position, bool) {
+	at, ok := t.resolved[partition]
+	return at, ok && (at.chosen || at.added == t.isAdded(partition))
 }
 
 // A lookup is one partition's query, and its result.
@@ -54,13 +54,14 @@ type lookup struct {
 }
 
 // lookUp resolves the partitions' starts, unless they are resolved already. It
-// returns the errors of those that stay unresolved. A search by time may outlast
-// the timeout, but not ctx.
+// returns the errors of those that stay unresolved. A search by time may
+// outlast the timeout, but not ctx.
 func (t *Tracker) lookUp(
 	ctx context.Context, parts []strategy.TopicPartition, timeout time.Duration,
 ) map[strategy.TopicPartition]error {
 	lookups, asked := t.prepare(parts)
 	t.askLeaders(ctx, lookups, asked, timeout)
+
 	failed := map[strategy.TopicPartition]error{}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -92,6 +93,7 @@ func (t *Tracker) prepare(
 		if _, ok := s.start(p.Partition); ok || t.leftToReader(s, p) {
 			continue
 		}
+
 		l := &lookup{at: p, topic: s, timestamp: sarama.OffsetNewest, leaderEpoch: -1}
 		lookups[p] = l
 		switch start := t.opts.Start; {

@@ -28,7 +28,8 @@ type Result struct {
 // Patience limits the waits of [Tracker.Resolve].
 type Patience struct {
 	Timeout time.Duration // for the leaders, and again for the commit
-	// Background says that no rebalance waits, so a search by time may take longer.
+	// Background says that no rebalance waits, so a search by time may take
+	// longer.
 	Background bool
 }
 
@@ -41,17 +42,20 @@ func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, 
 	if err != nil {
 		return Result{}, err
 	}
+
 	vacant := f.vacantOf(parts)
 	t.forgetUnstorable(vacant)
 	failed := t.lookUpOwned(ctx, vacant, patience)
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
 	}
+
 	t.warnOfGuesses(vacant)
 	t.warnOfLateStarts(vacant)
 	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
 	defer cancel()
 	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
+
 	r := Result{map[strategy.TopicPartition]Start{}, map[strategy.TopicPartition]error{}}
 	for _, p := range parts {
 		start, err := t.startOf(p, f)
@@ -76,7 +80,8 @@ func (t *Tracker) lookUpOwned(
 	return t.lookUp(ctx, parts, patience.Timeout)
 }
 
-// forgetChosen drops the starts that the application set in earlier assignments.
+// forgetChosen drops the starts that the application set in earlier
+// assignments.
 func (t *Tracker) forgetChosen(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,6 +110,7 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	if t.opts.Guard.Writing(p) {
 		return Start{}, errStoring
 	}
+
 	if o, ok := f.offsets[p]; ok {
 		if start, ok := Stored(o); ok {
 			return start, nil
@@ -120,8 +126,8 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	return Start{}, cmp.Or(f.refused[p], errUnknown)
 }
 
-// AwaitsEnd reports whether a partition is to start at the end of its log, which
-// has not been looked up yet.
+// AwaitsEnd reports whether a partition is to start at the end of its log,
+// which has not been looked up yet.
 func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 	if t.opts.Start.From != callbacks.FromLatest {
 		return false
@@ -136,18 +142,20 @@ func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 // StoresOverrides reports whether [Tracker.Override] does anything.
 func (t *Tracker) StoresOverrides() bool { return t.Active() || t.opts.Transactional }
 
-// Override replaces the start of an owned partition that had no committed offset
-// by the one that the application has set. Other clients would otherwise resume
-// at a start that was never used. An offset that the application has committed
-// meanwhile stays.
+// Override replaces the start of an owned partition that had no committed
+// offset by the one that the application has set. Other clients would otherwise
+// resume at a start that was never used. An offset that the application has
+// committed meanwhile stays.
 func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	parts := []strategy.TopicPartition{o.TopicPartition}
 	t.opts.Guard.AwaitIdle(ctx, o.TopicPartition)
+
 	t.mu.Lock()
 	s := t.topicLocked(o.Topic)
 	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, chosen: true}
 	s.stored[o.Partition] = false
 	t.mu.Unlock()
+
 	if len(t.Due(parts)) == 0 {
 		return
 	}

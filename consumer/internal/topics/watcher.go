@@ -33,14 +33,15 @@ type Options struct {
 	Changed func(wait bool)
 	// RefreshedForJoin is called when a [Watcher.RefreshForJoin] completes.
 	RefreshedForJoin func()
-	// Refreshed is called after each refresh, before the member learns of it. It is
-	// also called in place of a refresh that is left out.
+	// Refreshed is called after each refresh, before the member learns of it.
+	// It is also called in place of a refresh that is left out.
 	Refreshed func(context.Context)
 	// BrokerWatches reports whether the coordinator reassigns by itself when a
-	// named topic changes, and when a new topic matches the pattern. It may be nil.
+	// named topic changes, and when a new topic matches the pattern. It may be
+	// nil.
 	BrokerWatches func() (names, pattern bool)
-	// Waiting reports whether the member waits for others to store starts. It then
-	// asks for refreshes only so that Refreshed runs. It may be nil.
+	// Waiting reports whether the member waits for others to store starts. It
+	// then asks for refreshes only so that Refreshed runs. It may be nil.
 	Waiting func() bool
 
 	Events
@@ -94,6 +95,7 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 	if opts.Waiting == nil {
 		opts.Waiting = func() bool { return false }
 	}
+
 	w := &Watcher{
 		Cache: c, opts: opts, started: make(chan struct{}), joining: wait.NewSignal(), subscription: opts.Subscription,
 		matched: map[string]bool{}, deleted: map[string]bool{}, baselines: map[string]*Baseline{},
@@ -109,16 +111,18 @@ func NewWatcher(c *Cache, opts Options) *Watcher {
 // topic.
 func (w *Watcher) Start(ctx context.Context) error {
 	close(w.started)
+
 	sub := w.current()
-	s, err := w.fetchAll(ctx)
+	latest, err := w.fetchAll(ctx)
 	if err != nil {
 		return err
 	}
-	if sub.pattern == nil && len(s.denied) == len(sub.Names) {
-		return fmt.Errorf("topic %s: %w", s.denied[0], ErrUnauthorized)
+	if sub.pattern == nil && len(latest.denied) == len(sub.Names) {
+		return fmt.Errorf("topic %s: %w", latest.denied[0], ErrUnauthorized)
 	}
-	w.apply(s, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
-	w.noteRefreshOfAll(s.size)
+
+	w.apply(latest, sub.pattern != nil && sub.pattern.equals(w.current().pattern))
+	w.noteRefreshOfAll(latest.size)
 	w.opts.Refreshed(ctx)
 	return nil
 }
@@ -201,17 +205,19 @@ func (w *Watcher) Refresh(ctx context.Context) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
 	if _, err := w.refresh(ctx, true); err != nil {
 		return fmt.Errorf("consumer: metadata refresh failed: %w", err)
 	}
+
 	w.followUps.Store(followUps)
 	w.RefreshSoon()
 	w.opts.Changed(true)
 	return nil
 }
 
-// RefreshOnce refreshes all topics now, without follow-ups. Before Start it does
-// nothing.
+// RefreshOnce refreshes all topics now, without follow-ups. Before Start it
+// does nothing.
 func (w *Watcher) RefreshOnce(ctx context.Context) error {
 	if !wait.Closed(w.started) {
 		return nil
@@ -243,6 +249,7 @@ func (w *Watcher) refresh(ctx context.Context, all bool) (again bool, err error)
 	if err != nil {
 		return true, err
 	}
+
 	again = w.apply(s, all && sub.pattern != nil && sub == w.current())
 	if all {
 		w.noteRefreshOfAll(s.size)

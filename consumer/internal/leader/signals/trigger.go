@@ -10,8 +10,8 @@ const (
 	// wait is about five hours.
 	maxDoublings = 6
 	// worsening is a threshold for lag growth. If the highest lag of any member
-	// has grown by this factor since the last rebalance, the next rebalance waits
-	// only for the initial HoldDown.
+	// has grown by this factor since the last rebalance, the next rebalance
+	// waits only for the initial HoldDown.
 	worsening = 1.5
 	// calmTime is how long no dry run by load must propose moves, to undo one
 	// doubling.
@@ -52,11 +52,11 @@ type DryRun struct {
 }
 
 // confirmations returns how many dry runs in a row must propose moves.
-func (t DryRun) confirmations() int {
+func (d DryRun) confirmations() int {
 	switch {
-	case t.Meant:
+	case d.Meant:
 		return 1
-	case t.Slowed: // a slowdown is more likely to pass than a change of traffic
+	case d.Slowed: // a slowdown is more likely to pass than a change of traffic
 		return 4
 	}
 	return 2
@@ -69,11 +69,13 @@ func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
 		t.slowed = false
 		t.double(needless)
 	}
+
 	if !dryRun.Moves {
 		t.showing = 0
 		t.relax(now, dryRun)
 		return false
 	}
+
 	if t.showing == 0 {
 		t.since = now
 	}
@@ -85,6 +87,7 @@ func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
 	if t.asked && !t.waited(now, dryRun) {
 		return false
 	}
+
 	t.asked = true
 	t.last = now
 	t.lastLag = dryRun.Lag
@@ -118,8 +121,8 @@ func (t *Trigger) waited(now Time, dryRun DryRun) bool {
 	return now-t.last >= t.wait()
 }
 
-// Settled discards the results of earlier dry runs. Call it when the group has a
-// new assignment.
+// Settled discards the results of earlier dry runs. Call it when the group has
+// a new assignment.
 func (t *Trigger) Settled() { t.showing = 0 }
 
 // wait returns the current minimum time between rebalances, which grows

@@ -38,10 +38,10 @@ type Dispatcher struct {
 }
 
 // Dispatcher returns a worker's dispatcher.
-func (d *Sessions) Dispatcher(
+func (s *Sessions) Dispatcher(
 	w *partition.Worker, watch *meter.Stopwatch, intercept func(*sarama.ConsumerMessage),
 ) *Dispatcher {
-	return &Dispatcher{sessions: d, worker: w, watch: watch, intercept: intercept}
+	return &Dispatcher{sessions: s, worker: w, watch: watch, intercept: intercept}
 }
 
 // findFeed returns nil if the member no longer owns the partition.
@@ -60,6 +60,7 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 		return false
 	}
 	messages := d.decode(b)
+
 	for {
 		n := d.send(f, messages, b.HighWatermark)
 		messages = messages[n:]
@@ -99,6 +100,7 @@ func (d *Dispatcher) decode(b *fetch.Batch) []sarama.ConsumerMessage {
 			m.Timestamp = time.UnixMilli(r.Timestamp)
 		}
 	}
+
 	w.Delivering(b, r.Offset)
 	w.Account.Read(len(messages), r.Offset, w.SeekEpoch.Load())
 	return messages
@@ -149,12 +151,12 @@ func (d *Dispatcher) send(feed *feed, messages []sarama.ConsumerMessage, highWat
 }
 
 // adopt makes a claim end when the worker stops, which interrupts a send.
-func (d *Dispatcher) adopt(c *claim) {
-	if d.claim == c {
+func (parent *Dispatcher) adopt(c *claim) {
+	if parent.claim == c {
 		return
 	}
-	d.claim = c
-	unwatch := context.AfterFunc(d.worker.Reading, func() { d.sessions.release(c.feed) })
+	parent.claim = c
+	unwatch := context.AfterFunc(parent.worker.Reading, func() { parent.sessions.release(c.feed) })
 	context.AfterFunc(c.ctx, func() { unwatch() })
 }
 
@@ -179,6 +181,7 @@ func (d *Dispatcher) checkFetch(c *claim) {
 	if current == nil || c.ctx.Err() != nil {
 		return
 	}
+
 	state := current.State()
 	c.noteHighWater(state.End)
 	if state.Rejected != none && state.Rejected != c.rejected {
@@ -227,8 +230,8 @@ func (d *Dispatcher) Position() (next int64, buffered bool) {
 	return next, buffered
 }
 
-// Oldest implements [partition.Dispatcher]. It returns the record that waits for
-// the handler.
+// Oldest implements [partition.Dispatcher]. It returns the record that waits
+// for the handler.
 func (d *Dispatcher) Oldest() partition.Call {
 	if d.worker.Paused() {
 		return partition.Call{Offset: none}

@@ -22,7 +22,8 @@ func partitionError(p strategy.TopicPartition, err error) error {
 }
 
 // ReadError returns the error that Sarama would report for a failure to read.
-// Programs compare such codes with ==, and the member has logged the full error.
+// Programs compare such codes with ==, and the member has logged the full
+// error.
 func ReadError(err error) error {
 	code, refused := errors.AsType[sarama.KError](err)
 	switch {
@@ -58,8 +59,8 @@ func isSilent(err error) bool {
 }
 
 // commitError returns the error that Sarama would report for a commit.
-func (d *Sessions) commitError(err error) error {
-	switch fatal := d.fatal.Load(); {
+func (s *Sessions) commitError(err error) error {
+	switch fatal := s.fatal.Load(); {
 	case errors.Is(err, callbacks.ErrNotOwned) && fatal != nil:
 		return *fatal
 	case errors.Is(err, callbacks.ErrNotOwned):

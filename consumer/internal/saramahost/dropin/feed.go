@@ -45,9 +45,9 @@ type feed struct {
 	position callbacks.Start // of the next record to send; zero until the first claim has opened
 }
 
-func (d *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
+func (s *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
 	return &feed{
-		Feed: shared, member: &d.member, committed: committed, initial: session.InitialOffset(shared.Start),
+		Feed: shared, member: &s.member, committed: committed, initial: session.InitialOffset(shared.Start),
 		truncatedAt: none, outdated: none, began: none, stopped: none,
 	}
 }
@@ -58,8 +58,8 @@ func (f *feed) allowMarks(s *groupSession) {
 	f.marker = s
 }
 
-// dropMarks ends a session's marks. As in Sarama, an offset that the session has
-// failed to commit is not committed later.
+// dropMarks ends a session's marks. As in Sarama, an offset that the session
+// has failed to commit is not committed later.
 func (f *feed) dropMarks() {
 	f.Lock()
 	defer f.Unlock()
@@ -77,10 +77,12 @@ func (f *feed) raise(s *groupSession, offset int64, metadata string) {
 		f.Unlock()
 		return
 	}
+
 	received := c.buffer.received()
 	caughtUp := c.buffer.covers(offset, received)
 	c.undo.note(before, received, caughtUp)
 	f.Unlock()
+
 	c.timer.marked(offset, received)
 	if caughtUp {
 		c.takeBackIfSlow()
@@ -96,6 +98,7 @@ func (f *feed) lower(s *groupSession, offset int64, metadata string) {
 	if !lowered {
 		return
 	}
+
 	f.replaced = true
 	if offset < 0 { // Sarama uses Offsets.Initial for a negative offset
 		f.startOverLocked()
@@ -122,6 +125,7 @@ func (f *feed) restore(earlier session.Mark) {
 	if f.Mark.Offset == earlier.Offset {
 		return
 	}
+
 	f.Mark = earlier
 	f.Mark.Dirty = earlier.Offset >= 0
 	f.member.Table.Rewind(f.At)

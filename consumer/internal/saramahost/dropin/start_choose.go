@@ -14,12 +14,14 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	defer f.sending.Unlock()
 	f.Lock()
 	defer f.Unlock()
+
 	if f.position.From == callbacks.FromCommitted && current != nil {
 		f.position = openedAt
 		if f.byDefault { // the worker knows whether the group has stored a start
 			f.Start = openedAt
 		}
 	}
+
 	to := f.Start
 	c.initial = f.initial
 	switch resume := f.resumeLocked(commits); {
@@ -29,6 +31,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	case resume != none:
 		to = partition.AtOffset(resume)
 	}
+
 	if to != f.position || to.From == callbacks.FromLatest || current == nil || hasFailed(current.State()) {
 		f.seekSending(to)
 		return to
@@ -47,8 +50,9 @@ func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
 
 // resumeLocked returns where a partition without a commit goes on, or -1 if its
 // Start says so. Sarama would look up the log's end again, and skip what was
-// written between two sessions. An application that commits offsets of the topic
-// gets its unmarked records again. One that never commits gets no record twice.
+// written between two sessions. An application that commits offsets of the
+// topic gets its unmarked records again. One that never commits gets no record
+// twice.
 func (f *feed) resumeLocked(commits bool) int64 {
 	switch {
 	case f.Start.From != callbacks.FromLatest:
@@ -59,8 +63,8 @@ func (f *feed) resumeLocked(commits bool) int64 {
 	return f.stopped
 }
 
-func (d *Sessions) commits(topic string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.committing[topic]
+func (s *Sessions) commits(topic string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.committing[topic]
 }

@@ -45,15 +45,15 @@ func (s *groupSession) staleFeeds() (stale []strategy.TopicPartition) {
 }
 
 func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.Offsets) error {
-	d := s.parent
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	parent := s.parent
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
 	for _, p := range parts {
 		if err := offsets.Refused[p]; err != nil {
 			return err
 		}
 		if _, ok := offsets.Committed[p]; ok {
-			d.committing[p.Topic] = true
+			parent.committing[p.Topic] = true
 		}
 		if f := s.feed(p.Topic, p.Partition); f != nil {
 			f.adopt(offsets)
@@ -69,6 +69,7 @@ func (f *feed) adopt(offsets partition.Offsets) {
 	o, ok := offsets.Committed[f.At]
 	metadata := finished.Application(o.Metadata)
 	outdated := ok && f.predatesTruncationLocked(o.Offset)
+
 	if outdated {
 		f.Mark = session.Mark{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
 		return
@@ -77,6 +78,7 @@ func (f *feed) adopt(offsets partition.Offsets) {
 		f.Mark = session.Mark{Offset: o.Offset, Metadata: metadata, Moved: true}
 		return
 	}
+
 	if !ok && f.committed != none {
 		f.startOverLocked()
 	}

@@ -37,6 +37,7 @@ func (s *groupSession) startClaimsLocked() {
 		if f.session != s || f.leaving || f.claim != nil && f.claim.session == s {
 			continue
 		}
+
 		c := &claim{session: s, feed: f, returned: make(chan struct{})}
 		c.ctx, c.cancel = context.WithCancel(s.Context())
 		f.claim = c
@@ -58,26 +59,29 @@ func (c *claim) run(first *attempt, before *claim) {
 			return
 		}
 	}
+
 	c.supervise(first)
 }
 
 func (c *claim) finish() {
-	s, r := c.session, c.session.parent
+	session, parent := c.session, c.session.parent
 	c.cancel()
-	r.member.Problems.Clear(c)
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	parent.member.Problems.Clear(c)
+
+	parent.mu.Lock()
+	defer parent.mu.Unlock()
 	close(c.returned)
-	s.running--
+	session.running--
+
 	if !c.abandoned {
 		return
 	}
-	if r.abandoned[c.feed.At] == c {
-		delete(r.abandoned, c.feed.At)
+	if parent.abandoned[c.feed.At] == c {
+		delete(parent.abandoned, c.feed.At)
 	}
-	r.member.Returned(c.feed.At)
-	if s.ending {
-		s.windDownLocked()
+	parent.member.Returned(c.feed.At)
+	if session.ending {
+		session.windDownLocked()
 	}
 }
 
@@ -168,11 +172,13 @@ func (c *claim) newAttemptLocked() *attempt {
 	a := &attempt{claim: c, initial: f.moveToMark(&c.session.parent.member)}
 	a.messages = make(chan *sarama.ConsumerMessage)
 	a.ctx, a.cancel = context.WithCancel(c.ctx)
+
 	context.AfterFunc(a.ctx, func() {
 		f.handing.Lock()
 		defer f.handing.Unlock()
 		close(a.messages)
 	})
+
 	f.attempt.Store(a)
 	f.attempted.Notify()
 	return a

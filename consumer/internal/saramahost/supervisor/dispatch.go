@@ -34,10 +34,10 @@ type Dispatcher struct {
 
 // Dispatcher returns a worker's dispatcher. The read callback must remove some
 // records from a batch and return them.
-func (r *Supervisor) Dispatcher(
+func (s *Supervisor) Dispatcher(
 	w *partition.Worker, watch *meter.Stopwatch, read func(*fetch.Batch) []Record,
 ) *Dispatcher {
-	d := &Dispatcher{worker: w, run: r, read: read, watch: watch}
+	d := &Dispatcher{worker: w, run: s, read: read, watch: watch}
 	d.delivered.Store(none)
 	return d
 }
@@ -53,6 +53,7 @@ func (d *Dispatcher) findFeed() bool {
 			d.feed.timer.begin(d.watch)
 		}
 	}
+
 	if epoch := d.worker.SeekEpoch.Load(); epoch != d.seekEpoch.Load() {
 		d.delivered.Store(d.worker.Progress.Committable())
 		d.seekEpoch.Store(epoch)
@@ -66,10 +67,12 @@ func (d *Dispatcher) Dispatch(b *fetch.Batch) bool {
 	if !d.findFeed() {
 		return false
 	}
+
 	w, f := d.worker, d.feed
 	defer w.Progress.Idle()
 	d.dispatched = true
 	f.highWater.Store(max(0, b.HighWatermark))
+
 	for _, record := range d.read(b) {
 		for !d.offer(record) {
 			w.Progress.Idle()
@@ -151,18 +154,21 @@ func (d *Dispatcher) Idle() {
 	if !d.findFeed() {
 		return
 	}
-	r, f := d.run, d.feed
+
+	supervisor, f := d.run, d.feed
 	f.timer.idling()
 	if !d.stopped() {
 		return
 	}
+
 	f.timer.drop()
-	r.mu.Lock()
-	if r.feeds[f.At] == f {
+	supervisor.mu.Lock()
+	if supervisor.feeds[f.At] == f {
 		f.releaseLocked()
 	}
 	c := f.claim
-	r.mu.Unlock()
+	supervisor.mu.Unlock()
+
 	if c != nil && d.dispatched {
 		d.worker.Progress.Begin(f.taken.Load())
 		<-c.returned

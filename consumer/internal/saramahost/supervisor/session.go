@@ -24,7 +24,8 @@ type groupSession struct {
 	setOver context.CancelFunc
 	done    chan struct{} // closed after Cleanup
 
-	// revocation is the context of the revocation that ends the session, or nil.
+	// revocation is the context of the revocation that ends the session, or
+	// nil.
 	revocation atomic.Pointer[context.Context]
 	claiming   sync.WaitGroup
 
@@ -39,14 +40,14 @@ type groupSession struct {
 	cleanupErr  error
 }
 
-func (r *Supervisor) newSessionLocked() *groupSession {
-	m := &r.member
-	s := &groupSession{
-		View: session.NewView(m.Shutdown.Handlers, &m.Member, r.id), parent: r, setup: r.setup,
+func (s *Supervisor) newSessionLocked() *groupSession {
+	m := &s.member
+	created := &groupSession{
+		View: session.NewView(m.Shutdown.Handlers, &m.Member, s.id), parent: s, setup: s.setup,
 		done: make(chan struct{}),
 	}
-	s.over, s.setOver = context.WithCancel(m.Shutdown.Callbacks)
-	return s
+	created.over, created.setOver = context.WithCancel(m.Shutdown.Callbacks)
+	return created
 }
 
 func (s *groupSession) end(cause error) {

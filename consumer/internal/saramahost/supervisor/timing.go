@@ -10,8 +10,8 @@ import (
 // A claimTimer estimates the time per record in ConsumeClaim, which has no
 // per-record calls. A record counts as finished when the handler receives the
 // next record. The last available record counts as finished when its offset is
-// marked. If it may never be marked, its time is unknown. The timer does nothing
-// if load is not measured.
+// marked. If it may never be marked, its time is unknown. The timer does
+// nothing if load is not measured.
 type claimTimer struct {
 	on          atomic.Bool // true if the timer has a stopwatch
 	mu          sync.Mutex
@@ -45,6 +45,7 @@ func (t *claimTimer) took(offset int64) {
 	if !t.on.Load() {
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.mark < t.taken {
@@ -55,6 +56,7 @@ func (t *claimTimer) took(offset int64) {
 	} else if t.pending {
 		t.watch.Lap()
 	}
+
 	t.taken = offset + 1
 	t.received++
 	t.pending = true
@@ -67,12 +69,14 @@ func (t *claimTimer) marked(offset int64) {
 	if !t.on.Load() {
 		return
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mark = offset
 	if t.idle {
 		t.stopLocked()
 	}
+
 	if offset < t.taken {
 		return
 	}
