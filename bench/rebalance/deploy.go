@@ -41,15 +41,15 @@ func (d deploy) play(g *stage, run int) error {
 
 // restartAll starts the members and restarts each in turn. The group settles
 // between restarts.
-func (g *stage) restartAll(names []string, run int, restart func(name string) error) error {
-	if err := g.start(names...); err != nil {
+func (s *stage) restartAll(names []string, run int, restart func(name string) error) error {
+	if err := s.start(names...); err != nil {
 		return err
 	}
-	if err := g.ready(run); err != nil {
+	if err := s.ready(run); err != nil {
 		return err
 	}
 	for _, name := range names {
-		if err := g.watch(func() error { return restart(name) }); err != nil {
+		if err := s.watch(func() error { return restart(name) }); err != nil {
 			return fmt.Errorf("restarting %s: %w", name, err)
 		}
 	}
@@ -57,45 +57,45 @@ func (g *stage) restartAll(names []string, run int, restart func(name string) er
 }
 
 // restart stops a member and starts it again after a pause.
-func (g *stage) restart(name string) error {
-	if g.static {
-		if err := g.drain(name); err != nil {
+func (s *stage) restart(name string) error {
+	if s.static {
+		if err := s.drain(name); err != nil {
 			return err
 		}
 	}
-	if err := g.stop(name); err != nil {
+	if err := s.stop(name); err != nil {
 		return err
 	}
-	if err := g.sleep(g.settings.rest()); err != nil {
+	if err := s.sleep(s.settings.rest()); err != nil {
 		return err
 	}
-	return g.start(name + again)
+	return s.start(name + again)
 }
 
 // replace starts a replacement, and later stops the old member.
-func (g *stage) replace(name string) error {
+func (s *stage) replace(name string) error {
 	next := name + again
-	if err := g.start(next); err != nil {
+	if err := s.start(next); err != nil {
 		return err
 	}
-	if err := g.until(next+" reads", func() bool { return g.journal.reads(next) }); err != nil {
+	if err := s.until(next+" reads", func() bool { return s.journal.reads(next) }); err != nil {
 		return err
 	}
-	if err := g.sleep(g.settings.rest()); err != nil {
+	if err := s.sleep(s.settings.rest()); err != nil {
 		return err
 	}
-	return g.stop(name)
+	return s.stop(name)
 }
 
 // drain hands over a member's partitions, if its client supports draining.
 // Without draining, nobody reads a static member's partitions during its
 // restart.
-func (g *stage) drain(name string) error {
-	a, err := g.member(name)
+func (s *stage) drain(name string) error {
+	a, err := s.member(name)
 	if err != nil || a.drain == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(g.ctx, drainPatience)
+	ctx, cancel := context.WithTimeout(s.ctx, drainPatience)
 	defer cancel()
 	if err := a.drain(ctx); err != nil {
 		return fmt.Errorf("member %s, draining: %w", name, err)
@@ -104,8 +104,8 @@ func (g *stage) drain(name string) error {
 }
 
 // instance returns a member's instance id, or "" if members are not static.
-func (g *stage) instance(name string) string {
-	if !g.static {
+func (s *stage) instance(name string) string {
+	if !s.static {
 		return ""
 	}
 	return strings.TrimSuffix(name, again)

@@ -46,13 +46,13 @@ func (t *trio) revive(ctx context.Context, s settings) error {
 }
 
 // replicated reports whether the replicas of __consumer_offsets are in sync.
-func (g *stage) replicated() bool {
-	topics, err := g.admin.DescribeTopics([]string{"__consumer_offsets"})
+func (s *stage) replicated() bool {
+	topics, err := s.admin.DescribeTopics([]string{"__consumer_offsets"})
 	if err != nil || len(topics) != 1 {
 		return false
 	}
 	for _, p := range topics[0].Partitions {
-		if len(p.Isr) != len(g.brokers) {
+		if len(p.Isr) != len(s.brokers) {
 			return false
 		}
 	}
@@ -86,28 +86,28 @@ func failover(ctx context.Context, t *trio, c *client, how commits, s settings, 
 }
 
 // killCoordinator kills a broker and returns the effect on the members.
-func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
+func (s *stage) killCoordinator(t *trio, victim int) (Run, error) {
 	seen := &Failover{}
-	before := g.journal.counters()
-	err := g.watch(func() error {
+	before := s.journal.counters()
+	err := s.watch(func() error {
 		t.kill(victim)
 		killed := time.Now()
-		err := g.commitsAgain()
+		err := s.commitsAgain()
 		seen.Away = time.Since(killed)
 		return err
 	})
 	if err != nil {
 		return Run{}, err
 	}
-	after := g.journal.counters()
-	r, err := g.finish()
+	after := s.journal.counters()
+	r, err := s.finish()
 	if err != nil {
 		return Run{}, err
 	}
 	seen.Callbacks = after.callbacks - before.callbacks
 	seen.Before = before.generation
 	seen.After = after.generation
-	failures := g.journal.counters().failures[len(before.failures):]
+	failures := s.journal.counters().failures[len(before.failures):]
 	seen.Failed, seen.Failures = len(failures), texts(failures)
 	r.Coordinator = seen
 	return r, nil
@@ -115,29 +115,29 @@ func (g *stage) killCoordinator(t *trio, victim int) (Run, error) {
 
 // createApart creates the topic on the two brokers that do not coordinate the
 // group, and returns the coordinator's id.
-func (g *stage) createApart() (coordinator int32, err error) {
-	err = g.until("the group has a coordinator", func() bool {
-		coordinator, err = g.coordinator()
+func (s *stage) createApart() (coordinator int32, err error) {
+	err = s.until("the group has a coordinator", func() bool {
+		coordinator, err = s.coordinator()
 		return err == nil
 	})
 	if err != nil {
 		return 0, err
 	}
 	others := slices.DeleteFunc([]int32{0, 1, 2}, func(id int32) bool { return id == coordinator })
-	replicas := make(map[int32][]int32, g.settings.Partitions)
-	for p := range g.settings.Partitions {
+	replicas := make(map[int32][]int32, s.settings.Partitions)
+	for p := range s.settings.Partitions {
 		replicas[p] = []int32{others[p%2], others[(p+1)%2]}
 	}
-	return coordinator, g.create(replicas)
+	return coordinator, s.create(replicas)
 }
 
 // coordinator returns the coordinator's broker id. The first lookup creates
 // __consumer_offsets.
-func (g *stage) coordinator() (int32, error) {
-	if err := g.kafka.RefreshCoordinator(g.topic); err != nil {
+func (s *stage) coordinator() (int32, error) {
+	if err := s.kafka.RefreshCoordinator(s.topic); err != nil {
 		return 0, err
 	}
-	broker, err := g.kafka.Coordinator(g.topic)
+	broker, err := s.kafka.Coordinator(s.topic)
 	if err != nil {
 		return 0, err
 	}
@@ -146,13 +146,13 @@ func (g *stage) coordinator() (int32, error) {
 
 // commitsAgain sleeps for a second, and then waits until the new coordinator
 // has commits for all records delivered so far.
-func (g *stage) commitsAgain() error {
-	if err := g.sleep(time.Second); err != nil {
+func (s *stage) commitsAgain() error {
+	if err := s.sleep(time.Second); err != nil {
 		return err
 	}
-	want := g.journal.positions()
-	return g.until("commits reach a new coordinator", func() bool {
-		got, err := g.committed()
+	want := s.journal.positions()
+	return s.until("commits reach a new coordinator", func() bool {
+		got, err := s.committed()
 		return err == nil && slices.Equal(want, lower(want, got))
 	})
 }

@@ -102,21 +102,21 @@ func (m *runner) runOverLink(
 
 // restartOver starts a lone member of a group with committed offsets, and
 // returns the time to its first record. It and all later members use the link.
-func (g *stage) restartOver(l *link) (time.Duration, error) {
-	committed, err := g.commitAndLeave()
+func (s *stage) restartOver(l *link) (time.Duration, error) {
+	committed, err := s.commitAndLeave()
 	if err != nil {
 		return 0, err
 	}
-	g.link = l
-	before := g.journal.delivered()
+	s.link = l
+	before := s.journal.delivered()
 	started := time.Now()
-	if err := g.start("a"); err != nil {
+	if err := s.start("a"); err != nil {
 		return 0, err
 	}
-	if err := g.until("the restarted member reads", func() bool { return g.journal.reads("a") }); err != nil {
+	if err := s.until("the restarted member reads", func() bool { return s.journal.reads("a") }); err != nil {
 		return 0, err
 	}
-	first := g.journal.deliveredSince(before)[0]
+	first := s.journal.deliveredSince(before)[0]
 	if want := committed[first.partition]; first.offset != want {
 		return 0, fmt.Errorf("partition %d resumed at offset %d, want %d", first.partition, first.offset, want)
 	}
@@ -125,25 +125,25 @@ func (g *stage) restartOver(l *link) (time.Duration, error) {
 
 // commitAndLeave runs a member that reads every partition and leaves. It
 // returns the committed offsets once each partition has a later record.
-func (g *stage) commitAndLeave() ([]int64, error) {
+func (s *stage) commitAndLeave() ([]int64, error) {
 	const name = "predecessor"
-	if err := g.start(name); err != nil {
+	if err := s.start(name); err != nil {
 		return nil, err
 	}
-	if err := g.settle(); err != nil {
+	if err := s.settle(); err != nil {
 		return nil, err
 	}
-	if err := g.stop(name); err != nil {
+	if err := s.stop(name); err != nil {
 		return nil, err
 	}
-	committed, err := g.committed()
+	committed, err := s.committed()
 	if err != nil {
 		return nil, err
 	}
 	if p := slices.Index(committed, 0); p >= 0 {
 		return nil, fmt.Errorf("partition %d has no committed offset before the restart", p)
 	}
-	return committed, g.until("new records exist", func() bool { return g.producer.fewest() > slices.Max(committed) })
+	return committed, s.until("new records exist", func() bool { return s.producer.fewest() > slices.Max(committed) })
 }
 
 // networkTable returns a row for each measure and round trip time, and a column

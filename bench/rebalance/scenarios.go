@@ -164,11 +164,11 @@ func beside(g *stage, run int) error {
 
 // ready waits until the group is stable, then sleeps for part of a heartbeat
 // interval.
-func (g *stage) ready(run int) error {
-	if err := g.settle(); err != nil {
+func (s *stage) ready(run int) error {
+	if err := s.settle(); err != nil {
 		return fmt.Errorf("before anything has happened: %w", err)
 	}
-	return g.phase(run)
+	return s.phase(run)
 }
 
 // runOnce runs a scenario once. The second client may be nil, unless the
