@@ -190,8 +190,8 @@ func (s Shape) sizes() []int32 {
 		return sizes
 	}
 
-	// The large topics share one half of the partitions, and the rest the
-	// other.
+	// The halves are rounded in opposite directions, so that an odd total loses
+	// no partition.
 	all := s.Topics * s.Partitions
 	divide(sizes[:large], all-all/2)
 	divide(sizes[large:], all/2)
