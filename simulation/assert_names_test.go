@@ -7,15 +7,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestAbsentNames(t *testing.T) {
+// A name that no step has may be a typing mistake. It causes a doubt, or makes
+// the assertion vacuous if it selects what to check. One that only makes an
+// exception hides no failure, so it is accepted.
+func TestAssertReportsNamesThatNoStepHas(t *testing.T) {
 	member := strategy.Member{ID: "a", Rack: "x", Labels: map[string]string{"tier": "gold", "memory": "512Mi"}}
 	member.Topics = []string{"t"}
 	group := strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 2}}, Members: []strategy.Member{member}}
-	r, err := Run(t.Context(), &Scenario{Group: group}, "sticky", sticky.Assignor{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for want, sources := range map[string][]string{
+	result := mustRun(t, &Scenario{Group: group}, sticky.Assignor{})
+
+	sourcesByOutcome := map[string][]string{
 		"quiet": {
 			`all(partitions, .topic == "dlq" || .owner != "")`,
 			`all(partitions, .topic == "dlq" or .topic == "retry" or .owner != "")`,
@@ -54,15 +55,13 @@ func TestAbsentNames(t *testing.T) {
 			`all(partitions, .lag < 3)`,
 		},
 		"failure": {`all(partitions, .lag > 3)`, `all(partitions, .topic == "u")`},
-	} {
+	}
+	for want, sources := range sourcesByOutcome {
 		for _, source := range sources {
-			a, err := ParseAssertion(source)
-			if err != nil {
-				t.Fatal(err)
-			}
-			failures, doubts, err := AssertWithDoubts(t.Context(), r, []*Assertion{a})
+			failures, doubts, err := AssertWithDoubts(t.Context(), result, mustParse(t, source))
+
 			if got := outcomeOf(failures, doubts); got != want || err != nil {
-				t.Errorf("%s: %s (%v, %q, %v), want %s", source, got, failures, doubts, err, want)
+				t.Errorf("AssertWithDoubts(%s) = %s (%v, %q, %v), want %s", source, got, failures, doubts, err, want)
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,87 +28,93 @@ events:
   - delete: payments
 `
 
-// runAsserted runs the test scenario with fixed assignments, which leave
-// partition 0 of orders unassigned.
+// runAsserted runs the test scenario with fixed assignments.
 func runAsserted(t *testing.T) *Result {
 	t.Helper()
-	s, err := Read("x", strings.NewReader(asserted))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := Run(t.Context(), s, "table", tableAssignor{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return r
+	return mustRun(t, mustRead(t, asserted), tableAssignor{})
 }
 
+// tableAssignor returns fixed assignments for the scenario [asserted]. They
+// leave partition 0 of orders unassigned.
 type tableAssignor struct{}
 
 func (tableAssignor) Name() string { return "table" }
 
 func (tableAssignor) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	a := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{
-		"a-9": {{Topic: "orders", Partitions: []int32{2}}}, "a-10": {{Topic: "orders", Partitions: []int32{1}}},
-		"b": {{Topic: "orders", Partitions: []int32{3}}},
-	}}
-	for i := range g.Topics {
-		if g.Topics[i].Name == "payments" {
-			a.Members["b"] = append(a.Members["b"], strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1}})
-		}
+	orders := func(partitions ...int32) []strategy.TopicPartitions {
+		return []strategy.TopicPartitions{{Topic: "orders", Partitions: partitions}}
 	}
-	for i := range g.Members {
-		if g.Members[i].Draining {
-			a.Members["a-9"], a.Members["b"][0].Partitions = nil, []int32{2, 3}
-		}
+	members := map[string][]strategy.TopicPartitions{"a-10": orders(1), "a-9": orders(2), "b": orders(3)}
+
+	if slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Draining }) {
+		members["a-9"] = nil
+		members["b"] = orders(2, 3)
 	}
-	a.Unassigned = []strategy.Unassigned{{Topic: "orders", Reason: strategy.ReasonIneligible}}
-	return a, nil
+	if slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == "payments" }) {
+		members["b"] = append(members["b"], strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1}})
+	}
+
+	unassigned := []strategy.Unassigned{{Topic: "orders", Partition: 0, Reason: strategy.ReasonIneligible}}
+	return strategy.Assignment{Members: members, Unassigned: unassigned}, nil
 }
 
-func parseAll(t *testing.T, sources ...string) (list []*Assertion) {
-	t.Helper()
-	for _, s := range sources {
-		a, err := ParseAssertion(s)
-		if err != nil {
-			t.Fatal(err)
-		}
-		list = append(list, a)
-	}
-	return list
-}
-
-// The variables in an assertion have the correct values at each step.
-func TestAssertionsHold(t *testing.T) {
-	r := runAsserted(t)
-	always := []string{
-		`strategy == "table"`, `len(members) == 3`, `map(members, .id) == ["a-9", "a-10", "b"]`, `members[2].labels.tier == "gold"`,
-		`members[2].capacity == 2 && members[2].instance == "b1" && members[2].rack == "r"`, `"orders" in members[0].topics`,
-		`owner("orders", 0) == ""`, `owner("orders", 1) == "a-10"`, `owner("orders", 99) == ""`, `owner("orders", -1) == ""`,
-		`owner("unread", 0) == ""`, `count(partitions, .owner == "") == unassigned`, `unassigned == 1`,
+func TestAssertionVariablesDescribeEachStep(t *testing.T) {
+	sources := []string{
+		`strategy == "table"`,
+		`len(members) == 3`,
+		`map(members, .id) == ["a-9", "a-10", "b"]`,
+		`members[2].labels.tier == "gold"`,
+		`members[2].capacity == 2 && members[2].instance == "b1" && members[2].rack == "r"`,
+		`"orders" in members[0].topics`,
+		`owner("orders", 0) == ""`,
+		`owner("orders", 1) == "a-10"`,
+		`owner("orders", 99) == ""`,
+		`owner("orders", -1) == ""`,
+		`owner("unread", 0) == ""`,
+		`count(partitions, .owner == "") == unassigned`,
+		`unassigned == 1`,
 		`none(partitions, .topic == "unread")`,
 	}
-	steps := []string{
-		`step.number == 0 ? step.event == "start" && members[2].load == 6 && members[2].partitions == 3 && owner("payments", 1) == "b" && placed == 5 : true`,
-		`step.number == 0 ? len(partitions) == 6 && partitions[4].weight == 10 && partitions[0].weight == 1 && partitions[5].number == 1 : true`,
-		`step.number == 1 ? members[0].capacity == 0 && members[0].load == 0 && moved.voluntary == 1 && moved.total == 1 && voluntary == 1 : true`,
-		`step.number == 2 ? len(partitions) == 4 && owner("payments", 1) == "" && max == 1 && rounds == 1 : true`,
+	byStep := [][]string{
+		0: {
+			`step.event == "start" && owner("payments", 1) == "b" && placed == 5`,
+			`members[2].load == 6 && members[2].partitions == 3`,
+			`len(partitions) == 6 && partitions[5].number == 1`,
+			`partitions[4].weight == 10 && partitions[0].weight == 1`,
+		},
+		1: {
+			`members[0].capacity == 0 && members[0].load == 0`,
+			`moved.voluntary == 1 && moved.total == 1 && voluntary == 1`,
+		},
+		2: {`len(partitions) == 4 && owner("payments", 1) == "" && max == 1 && rounds == 1`},
 	}
-	failures, err := Assert(t.Context(), r, parseAll(t, append(always, steps...)...))
-	if err != nil || len(failures) > 0 {
-		t.Errorf("%v, %v", err, failures)
+	for step, conditions := range byStep {
+		for _, condition := range conditions {
+			sources = append(sources, fmt.Sprintf("step.number == %d ? %s : true", step, condition))
+		}
+	}
+
+	failures := failuresOf(t, runAsserted(t), sources...)
+
+	for _, failure := range failures {
+		t.Errorf("%s; want it to hold", &failure)
 	}
 }
 
-func TestAssertionsFail(t *testing.T) {
-	r := runAsserted(t)
-	failures, err := Assert(t.Context(), r, parseAll(t,
-		`skew <= 4 && max < 100`, `moved.voluntary < 1`, `all(members, .load < 6)`, `owner("payments", 0) == "b"`, `owner("paymnets", 0) == ""`, `members[7].load > 1`,
-		`owner("orders", 0) != ""`, `len(partitions) > 4`, "skew < 100 &&\n bound", `step.number < 2 || step.event == ""`,
-	))
-	if err != nil {
-		t.Fatal(err)
-	}
+func TestFailuresShowTheValuesThatTheAssertionRead(t *testing.T) {
+	failures := failuresOf(t, runAsserted(t),
+		`skew <= 4 && max < 100`,
+		`moved.voluntary < 1`,
+		`all(members, .load < 6)`,
+		`owner("payments", 0) == "b"`,
+		`owner("paymnets", 0) == ""`,
+		`members[7].load > 1`,
+		`owner("orders", 0) != ""`,
+		`len(partitions) > 4`,
+		"skew < 100 &&\n bound",
+		`step.number < 2 || step.event == ""`,
+	)
+
 	var got []string
 	for i := range failures {
 		got = append(got, failures[i].String())
@@ -116,34 +123,42 @@ func TestAssertionsFail(t *testing.T) {
 		`step 0 (start): skew <= 4 && max < 100 does not hold: max is 6, skew is 5`,
 		`step 0 (start): all(members, .load < 6) does not hold: it fails first for member "b"; ` +
 			`members has 3 entries (b has load 6 with 3 partitions, a-9 has load 1, a-10 has load 1)`,
-		`step 0 (start): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
+		`step 0 (start): owner("paymnets", 0) == "" cannot be evaluated: ` +
+			`no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 0 (start): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 0 (start): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
 		`step 1 (set a-9: capacity 0): skew <= 4 && max < 100 does not hold: max is 6.5, skew is 5.5`,
 		`step 1 (set a-9: capacity 0): moved.voluntary < 1 does not hold: moved.voluntary is 1`,
 		`step 1 (set a-9: capacity 0): all(members, .load < 6) does not hold: it fails first for member "b"; ` +
 			`members has 3 entries (b has load 6.5 with 4 partitions, a-10 has load 1, a-9 has load 0)`,
-		`step 1 (set a-9: capacity 0): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
-		`step 1 (set a-9: capacity 0): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
+		`step 1 (set a-9: capacity 0): owner("paymnets", 0) == "" cannot be evaluated: ` +
+			`no topic "paymnets" at any step; did you mean "payments"?`,
+		`step 1 (set a-9: capacity 0): members[7].load > 1 cannot be evaluated: ` +
+			`index out of range: 7 (array length is 3)`,
 		`step 1 (set a-9: capacity 0): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
 		`step 2 (delete payments): owner("payments", 0) == "b" does not hold: owner("payments", 0) is nobody, ` +
 			`because the topic does not exist`,
-		`step 2 (delete payments): owner("paymnets", 0) == "" cannot be evaluated: no topic "paymnets" at any step; did you mean "payments"?`,
+		`step 2 (delete payments): owner("paymnets", 0) == "" cannot be evaluated: ` +
+			`no topic "paymnets" at any step; did you mean "payments"?`,
 		`step 2 (delete payments): members[7].load > 1 cannot be evaluated: index out of range: 7 (array length is 3)`,
 		`step 2 (delete payments): owner("orders", 0) != "" does not hold: owner("orders", 0) is nobody`,
 		`step 2 (delete payments): len(partitions) > 4 does not hold: partitions has 4 entries, 1 of them unassigned`,
 		`step 2 (delete payments): skew < 100 && bound does not hold: skew is 0, bound is false`,
-		`step 2 (delete payments): step.number < 2 || step.event == "" does not hold: step.number is 2, step.event is "delete payments"`,
+		`step 2 (delete payments): step.number < 2 || step.event == "" does not hold: ` +
+			`step.number is 2, step.event is "delete payments"`,
 	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got\n%s", strings.Join(got, "\n"))
+	if !slices.Equal(got, want) {
+		t.Errorf("failures:\n%s\nwant:\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
 func TestAssertionNamesTheFirstPartitionThatFails(t *testing.T) {
-	r := runAsserted(t)
-	const unassigned, none = "it fails first for orders:0, which is unassigned", "partitions has"
-	for source, want := range map[string]string{
+	result := runAsserted(t)
+	const (
+		unassigned = "it fails first for orders:0, which is unassigned"
+		none       = "partitions has"
+	)
+	problems := map[string]string{
 		`all(partitions, .owner != "")`:                                    unassigned,
 		`none(partitions, .owner == "")`:                                   unassigned,
 		`all(partitions, .number >= 0) && all(partitions, .owner != "")`:   unassigned,
@@ -153,151 +168,185 @@ func TestAssertionNamesTheFirstPartitionThatFails(t *testing.T) {
 		// These fail for another cause than their loops.
 		`(all(partitions, .owner != "") || true) && false`: none,
 		`!all(partitions, .owner != "") && false`:          none,
-	} {
-		failures, err := Assert(t.Context(), r, parseAll(t, source))
-		if err != nil || len(failures) == 0 || !strings.Contains(failures[0].Problem, want) {
-			t.Errorf("%s: failures, error = %v, %v, want %q in the first", source, failures, err, want)
+	}
+
+	for source, want := range problems {
+		failures := failuresOf(t, result, source)
+		if len(failures) == 0 || !strings.Contains(failures[0].Problem, want) {
+			t.Errorf("Assert(%s) = %+v, want %q in the first failure", source, failures, want)
 		}
 	}
 }
 
-// Assertions can read every metric, and each metric's name refers to the
-// correct field.
-func TestAssertionMeasures(t *testing.T) {
-	m := strategy.Metrics{}
-	all := reflect.ValueOf(&m).Elem()
-	for i := range all.NumField() {
-		all.SetZero() // with unassigned partitions or a bound, other metrics would be unknown
-		switch f := all.Field(i); f.Kind() {
+func TestAssertionsReadEachMetricByItsJSONName(t *testing.T) {
+	moved := reflect.ValueOf(variables{}).FieldByName("Moved")
+	for i, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		if name == "policy" || name == "members" || name == "partitions" {
+			continue // these are an object and two lists, which other tests cover
+		}
+
+		// Only one metric is set at a time. With unassigned partitions or a
+		// bound, others would be unknown.
+		var metrics strategy.Metrics
+		value := reflect.ValueOf(&metrics).Elem().Field(i)
+		switch value.Kind() {
 		case reflect.Int:
-			f.SetInt(int64(100 + i))
+			value.SetInt(int64(100 + i))
 		case reflect.Float64:
-			f.SetFloat(float64(100+i) + 0.5)
+			value.SetFloat(float64(100+i) + 0.5)
 		case reflect.Bool:
-			f.SetBool(true)
+			value.SetBool(true)
 		}
-		r := &Result{Steps: []Step{{Metrics: m, Group: &strategy.Group{}}}}
-		name, _, _ := strings.Cut(all.Type().Field(i).Tag.Get("json"), ",")
-		source := fmt.Sprintf("%s == %v", name, all.Field(i).Interface())
-		if name == "policy" { // see TestPolicyVariables
-			continue
-		}
-		if name == "members" || name == "partitions" { // these are lists, see TestAssertionsHold
-			continue
-		}
-		if reflect.ValueOf(variables{}).FieldByName("Moved").FieldByName(all.Type().Field(i).Name).IsValid() {
+		result := &Result{Steps: []Step{{Metrics: metrics, Group: &strategy.Group{}}}}
+
+		source := fmt.Sprintf("%s == %v", name, value.Interface())
+		if moved.FieldByName(field.Name).IsValid() {
 			source += " && moved." + source
 		}
-		a, err := ParseAssertion(source)
-		if err != nil {
-			t.Error(err)
-			continue
-		}
-		if failures, err := Assert(t.Context(), r, []*Assertion{a}); err != nil || len(failures) > 0 {
-			t.Errorf("%s: %v, %v", source, err, failures)
+		if failures := failuresOf(t, result, source); len(failures) > 0 {
+			t.Errorf("Assert(%s) = %+v, want no failures", source, failures)
 		}
 	}
 }
 
-// An assertion may refer to a topic at every step, as long as the topic exists
-// in at least one step.
-func TestAssertTopicsOfOtherSteps(t *testing.T) {
-	with := func(name string) Step {
-		return Step{Group: &strategy.Group{Topics: []strategy.Topic{{Name: name, Partitions: 1}}}}
+func TestAssertionMayNameATopicThatOnlyOtherStepsHave(t *testing.T) {
+	stepWith := func(topic string) Step {
+		return Step{Group: &strategy.Group{Topics: []strategy.Topic{{Name: topic, Partitions: 1}}}}
 	}
-	r := &Result{Steps: []Step{with("a"), with("b")}}
-	r.Steps = append(r.Steps, r.Steps[1])
-	failures, err := Assert(t.Context(), r, parseAll(t, `owner("a", 0) == "" && owner("b", 0) == ""`))
-	if err != nil || len(failures) > 0 {
-		t.Errorf("%v, %v", err, failures)
+	repeated := stepWith("b")
+	result := &Result{Steps: []Step{stepWith("a"), repeated, repeated}}
+
+	failures := failuresOf(t, result, `owner("a", 0) == "" && owner("b", 0) == ""`)
+
+	if len(failures) > 0 {
+		t.Errorf("Assert = %+v, want no failures", failures)
 	}
 }
 
-func TestAssertOfNothing(t *testing.T) {
-	failures, err := Assert(t.Context(), runAsserted(t), parseAll(t, `find(members, .id == "x").load > 1`))
-	if err != nil || len(failures) != 3 || !failures[0].Broken || failures[0].Problem != "cannot get load from nothing" {
-		t.Errorf("%v, %+v", err, failures)
+func TestFieldOfNothingCannotBeEvaluated(t *testing.T) {
+	failures := failuresOf(t, runAsserted(t), `find(members, .id == "x").load > 1`)
+
+	if len(failures) != 3 {
+		t.Fatalf("Assert = %+v, want a failure in each of 3 steps", failures)
+	}
+	const want = "cannot get load from nothing"
+	if got := failures[0]; !got.Broken || got.Problem != want {
+		t.Errorf("Broken, Problem = %v, %q, want true, %q", got.Broken, got.Problem, want)
 	}
 }
 
-// A failure message truncates a long expression.
-func TestAssertLongExpression(t *testing.T) {
-	failures, err := Assert(t.Context(), runAsserted(t), parseAll(t, `strategy == "`+strings.Repeat("ä", 1000)+`"`))
-	if err != nil || len(failures) != 3 || len(failures[0].Source) != 2014 {
-		t.Fatalf("%v, %+v", err, failures)
+func TestFailureStringTruncatesALongExpression(t *testing.T) {
+	source := `strategy == "` + strings.Repeat("ä", 1000) + `"`
+
+	failures := failuresOf(t, runAsserted(t), source)
+
+	if len(failures) != 3 {
+		t.Fatalf("Assert = %+v, want a failure in each of 3 steps", failures)
 	}
-	if want := `step 0 (start): strategy == "` + strings.Repeat("ä", 187) + `... does not hold: strategy is "table"`; failures[0].String() != want {
-		t.Errorf("got  %s\nwant %s", &failures[0], want)
+	if got := failures[0].Source; got != source {
+		t.Errorf("Source = %s, want the whole expression", got)
+	}
+
+	// The limit is 200 characters, not bytes.
+	want := `step 0 (start): strategy == "` + strings.Repeat("ä", 187) + `... does not hold: strategy is "table"`
+	if got := failures[0].String(); got != want {
+		t.Errorf("String = %s\nwant     %s", got, want)
 	}
 }
 
-func TestAssertLimits(t *testing.T) {
-	one := parseAll(t, "skew < 0")
-	many := make([]*Assertion, MaxAssertions)
-	for i := range many {
-		many[i] = one[0]
+// emptySteps returns a result whose steps have no members and no topics.
+func emptySteps(count int) *Result {
+	result := &Result{Strategy: "s", Steps: make([]Step, count)}
+	for i := range result.Steps {
+		result.Steps[i].Group = &strategy.Group{}
 	}
-	r := &Result{Strategy: "s", Steps: make([]Step, 2000)}
-	for i := range r.Steps {
-		r.Steps[i].Group = &strategy.Group{}
+	return result
+}
+
+func TestAssertRefusesTooManyChecks(t *testing.T) {
+	result := emptySteps(2000)
+	for count, want := range map[int]string{
+		MaxAssertions + 1: "1001, and the maximum is 1000",
+		MaxAssertions:     "the maximum is 1000000 checks",
+	} {
+		_, err := Assert(t.Context(), result, slices.Repeat(mustParse(t, "skew < 0"), count))
+
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Assert of %d assertions = %v, want an error with %q", count, err, want)
+		}
 	}
-	if _, err := Assert(t.Context(), r, append(many, one[0])); err == nil || !strings.Contains(err.Error(),
-		"1001, and the maximum is 1000") {
-		t.Error(err)
+}
+
+func TestOnlyTheFirstFailuresHaveDetails(t *testing.T) {
+	failures := failuresOf(t, emptySteps(2000), "skew < 0")
+
+	if len(failures) != 2000 {
+		t.Fatalf("failures = %d, want 2000", len(failures))
 	}
-	if _, err := Assert(t.Context(), r, many); err == nil || !strings.Contains(err.Error(),
-		"the maximum is 1000000 checks") {
-		t.Error(err)
+	if failures[maxDetailed-1].Problem == "" {
+		t.Errorf("failure %d has no Problem, want one", maxDetailed-1)
 	}
-	failures, err := Assert(t.Context(), r, one)
-	if err != nil || len(failures) != 2000 || failures[maxDetailed-1].Problem == "" ||
-		failures[maxDetailed].Problem != "" {
-		t.Errorf("%d failures, %v", len(failures), err)
+	if got := failures[maxDetailed].Problem; got != "" {
+		t.Errorf("Problem of failure %d = %q, want none", maxDetailed, got)
 	}
+}
+
+func TestAssertStopsWhenCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := Assert(ctx, r, one); !errors.Is(err, context.Canceled) {
-		t.Error(err)
+
+	_, err := Assert(ctx, emptySteps(2000), mustParse(t, "skew < 0"))
+
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("Assert = %v, want context.Canceled", err)
 	}
 }
 
-// An assertion with nested loops fails when it exceeds the limit on evaluation
-// work.
-func TestAssertTakesTooLong(t *testing.T) {
-	r, loops := runAsserted(t), parseAll(t, "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))")
-	_, _, err := assert(t.Context(), r, loops, 20)
-	if err == nil || err.Error() != "table: step 0 (start): "+loops[0].String()+" takes too long: reduce its "+
-		"nested loops" {
-		t.Error(err)
+func TestAssertStopsNestedLoopsThatExceedTheBudget(t *testing.T) {
+	const (
+		loops  = "all(partitions, any(partitions, .number < 0) || all(partitions, .number >= 0))"
+		budget = 20
+	)
+
+	_, _, err := assert(t.Context(), runAsserted(t), mustParse(t, loops), budget)
+
+	const want = "table: step 0 (start): " + loops + " takes too long: reduce its nested loops"
+	if err == nil || err.Error() != want {
+		t.Errorf("assert = %v, want %q", err, want)
 	}
 }
 
-// The docs list every variable. Package cli checks the table of metrics.
-func TestVariablesInDocs(t *testing.T) {
+// Package cli checks the table of metrics, so this test leaves those out.
+func TestDocsListEveryVariable(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join("..", "docs", "assignctl", "simulate.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, text, _ := strings.Cut(string(page), "\n## Assertions\n")
-	text, _, _ = strings.Cut(text, "\n## ")
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[variables]()) {
-		of := f.Type
-		if of.Kind() == reflect.Slice {
-			of = of.Elem()
+	_, section, _ := strings.Cut(string(page), "\n## Assertions\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+
+	for _, variable := range reflect.VisibleFields(reflect.TypeFor[variables]()) {
+		name := variable.Tag.Get("expr")
+		element := variable.Type
+		if element.Kind() == reflect.Slice {
+			element = element.Elem()
 		}
-		name := f.Tag.Get("expr")
-		if name == "" || of.Kind() != reflect.Struct && name != "strategy" {
+		hasFields := element.Kind() == reflect.Struct
+		if name == "" || !hasFields && name != "strategy" {
 			continue
 		}
-		_, row, ok := strings.Cut(text, "\n| `"+name+"` |")
+
+		_, row, ok := strings.Cut(section, "\n| `"+name+"` |")
 		if !ok {
-			t.Errorf("there is no row about %s", name)
+			t.Errorf("the section Assertions has no row about %s, want one", name)
 			continue
 		}
 		row, _, _ = strings.Cut(row, "\n")
-		for i := 0; of.Kind() == reflect.Struct && i < of.NumField(); i++ {
-			if field := of.Field(i).Tag.Get("expr"); field != "" && !strings.Contains(row, "`"+field+"`") {
-				t.Errorf("the row about %s has no %s", name, field)
+
+		for i := 0; hasFields && i < element.NumField(); i++ {
+			if field := element.Field(i).Tag.Get("expr"); field != "" && !strings.Contains(row, "`"+field+"`") {
+				t.Errorf("the row about %s is %q, want the field %s in it", name, row, field)
 			}
 		}
 	}

@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -27,57 +26,63 @@ func (keep) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, e
 	return deal(g, true)
 }
 
+// deal gives each partition to the next subscriber that is not draining. If
+// sticky is set, owners first keep up to their share, and the least loaded
+// subscribers get the rest.
 func deal(g *strategy.Group, sticky bool) (strategy.Assignment, error) {
-	t, err := strategy.Tabulate(g)
+	table, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	members := len(t.Group.Members)
-	owner := make([]int32, t.Len())
-	load := make([]int, members)
-	most := (t.Len() + members - 1) / members
+	members := table.Group.Members
+
+	owner := make([]int32, table.Len())
+	load := make([]int, len(members))
+	share := (table.Len() + len(members) - 1) / len(members)
 	var open []int
 	for i := range owner {
 		owner[i] = strategy.NoOwner
-		k := t.Keeper(i)
-		if sticky && k >= 0 && load[k] < most && !t.Group.Members[k].Draining {
-			owner[i] = int32(k)
-			load[k]++
+		keeper := table.Keeper(i)
+		if sticky && keeper >= 0 && load[keeper] < share && !members[keeper].Draining {
+			owner[i] = int32(keeper)
+			load[keeper]++
 			continue
 		}
 		open = append(open, i)
 	}
-	var left []strategy.Unassigned
+
+	var unassigned []strategy.Unassigned
 	next := 0
 	for _, i := range open {
-		topic, p := t.Locate(i)
-		best, drains := -1, false
+		topic, partition := table.Locate(i)
+		best := -1
+		subscriberDrains := false
 		for k := range members {
-			m := (next + k) % members
-			if !t.Subscribed(m, topic) {
-				continue
-			}
-			if t.Group.Members[m].Draining {
-				drains = true
-				continue
-			}
-			if best < 0 || sticky && load[m] < load[best] {
+			m := (next + k) % len(members)
+			switch {
+			case !table.Subscribed(m, topic):
+			case members[m].Draining:
+				subscriberDrains = true
+			case best < 0 || sticky && load[m] < load[best]:
 				best = m
 			}
 		}
-		if best < 0 {
-			if drains {
-				left = append(left, strategy.Unassigned{Topic: t.Group.Topics[topic].Name, Partition: p, Reason: strategy.ReasonDraining})
-			}
-			continue
+
+		switch {
+		case best >= 0:
+			owner[i] = int32(best)
+			load[best]++
+			next = best + 1
+		case subscriberDrains:
+			unassigned = append(unassigned, strategy.Unassigned{
+				Topic: table.Group.Topics[topic].Name, Partition: partition, Reason: strategy.ReasonDraining,
+			})
 		}
-		owner[i] = int32(best)
-		load[best]++
-		next = best + 1
 	}
-	a := t.Assignment(owner)
-	a.Unassigned = left
-	return a, nil
+
+	assignment := table.Assignment(owner)
+	assignment.Unassigned = unassigned
+	return assignment, nil
 }
 
 // unsharing assigns like the [keep] assignor, but its result shares no memory
@@ -88,10 +93,10 @@ func (unsharing) Assign(_ context.Context, g *strategy.Group) (strategy.Assignme
 	return deal(g.Clone(), true)
 }
 
-// broken violates the Assignor contract.
+// broken assigns with a function, which may violate the Assignor contract.
 type broken struct {
-	assign func(g *strategy.Group) (strategy.Assignment, error)
-	coop   bool
+	assign      func(g *strategy.Group) (strategy.Assignment, error)
+	cooperative bool
 }
 
 func (broken) Name() string { return "broken" }
@@ -101,7 +106,7 @@ func (b broken) Assign(_ context.Context, g *strategy.Group) (strategy.Assignmen
 }
 
 func (b broken) Protocol() strategy.Protocol {
-	if b.coop {
+	if b.cooperative {
 		return strategy.ProtocolCooperative
 	}
 	return strategy.ProtocolEager
@@ -112,13 +117,4 @@ var testStrategies = map[string]strategy.Assignor{
 	"spread":           spread{},
 	"keep":             keep{},
 	"keep?cooperative": strategy.Cooperative(keep{}),
-}
-
-func specs(m map[string]strategy.Assignor) []string {
-	var list []string
-	for name := range m {
-		list = append(list, name)
-	}
-	slices.Sort(list)
-	return list
 }

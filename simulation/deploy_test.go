@@ -22,42 +22,50 @@ func fourMembers(events ...simulation.Event) *simulation.Scenario {
 	return &simulation.Scenario{Group: g, Events: events}
 }
 
+// deploysOf runs a scenario, and sums up its deploys.
 func deploysOf(
-	t *testing.T, s *simulation.Scenario, a strategy.Assignor, o simulation.DeployOptions,
+	t *testing.T, scenario *simulation.Scenario, assignor strategy.Assignor, options simulation.DeployOptions,
 ) []simulation.DeployMoves {
 	t.Helper()
-	r, err := simulation.Run(t.Context(), s, a.Name(), a)
+	result, err := simulation.Run(t.Context(), scenario, assignor.Name(), assignor)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("Run = %v, want no error", err)
 	}
-	list, err := simulation.Deploys(t.Context(), s, r, a, o)
+
+	deploys, err := simulation.Deploys(t.Context(), scenario, result, assignor, options)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("Deploys = %v, want no error", err)
 	}
-	return list
+	return deploys
 }
 
 func TestDeploysCountsEachDeploy(t *testing.T) {
-	s := fourMembers(
+	scenario := fourMembers(
 		simulation.Deploy{Members: everyMember},
 		simulation.Join{Count: 1},
 		simulation.Deploy{Members: []string{"member-1*"}, Surge: 1},
 	)
+
+	deploys := deploysOf(t, scenario, strategy.Cooperative(sticky.Assignor{}), simulation.DeployOptions{})
+
+	// The second deploy replaces only one member, so revisions save nothing.
 	var got []string
-	for _, d := range deploysOf(t, s, strategy.Cooperative(sticky.Assignor{}), simulation.DeployOptions{}) {
+	for _, d := range deploys {
 		got = append(got, fmt.Sprint(d.FirstStep, d.LastStep, d.Partitions, d.Moves, *d.WithRevisions))
 	}
-	want := []string{"1 8 60 120 {60 1 false}", "10 11 12 20 {20 1.6666666666666667 false}"} // a trial saves nothing
+	want := []string{"1 8 60 120 {60 1 false}", "10 11 12 20 {20 1.6666666666666667 false}"}
 	if !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+		t.Errorf("steps, partitions, moves and moves with revisions = %q, want %q", got, want)
 	}
 }
 
 func TestRevisionsNeedAStickyAssignor(t *testing.T) {
-	s := fourMembers(simulation.Change{Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "new"}}})
-	got := *deploysOf(t, s, roundrobin.Assignor{}, simulation.DeployOptions{Whole: true})[0].WithRevisions
+	scenario := fourMembers(simulation.Change{Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "new"}}})
+
+	got := *deploysOf(t, scenario, roundrobin.Assignor{}, simulation.DeployOptions{Whole: true})[0].WithRevisions
+
 	if got.PerPartition != 4 || !got.CooperativeForm {
-		t.Errorf("got %+v, want all partitions to move, in the cooperative form", got)
+		t.Errorf("WithRevisions = %+v, want all partitions to move, in the cooperative form", got)
 	}
 }
 
@@ -65,8 +73,10 @@ func TestWaitingForASuccessorIsBounded(t *testing.T) {
 	leave := simulation.Leave{Members: []string{"member-1"}}
 	join := simulation.Join{Members: []strategy.Member{{ID: "new"}}}
 	for gap, want := range map[time.Duration]int{9 * time.Second: 15, 11 * time.Second: 30} {
-		o := simulation.DeployOptions{Whole: true, At: []time.Duration{0, gap}}
-		got := deploysOf(t, fourMembers(leave, join), sticky.Assignor{}, o)[0].WithRevisions.Moves
+		options := simulation.DeployOptions{Whole: true, At: []time.Duration{0, gap}}
+
+		got := deploysOf(t, fourMembers(leave, join), sticky.Assignor{}, options)[0].WithRevisions.Moves
+
 		if got != want {
 			t.Errorf("a successor after %v: %d moves, want %d", gap, got, want)
 		}
@@ -74,14 +84,16 @@ func TestWaitingForASuccessorIsBounded(t *testing.T) {
 }
 
 func TestWaitingForAPredecessorIsBounded(t *testing.T) {
-	s := fourMembers(
+	scenario := fourMembers(
 		simulation.Change{Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "first"}}},
 		simulation.Join{Members: []strategy.Member{{ID: "second"}}},
 		simulation.Leave{Members: []string{"member-2"}},
 	)
 	for gap, want := range map[time.Duration]int{29 * time.Second: 30, 31 * time.Second: 39} {
-		o := simulation.DeployOptions{Whole: true, At: []time.Duration{0, 0, gap}}
-		got := deploysOf(t, s, sticky.Assignor{}, o)[0].WithRevisions.Moves
+		options := simulation.DeployOptions{Whole: true, At: []time.Duration{0, 0, gap}}
+
+		got := deploysOf(t, scenario, sticky.Assignor{}, options)[0].WithRevisions.Moves
+
 		if got != want {
 			t.Errorf("a predecessor after %v: %d moves, want %d", gap, got, want)
 		}
@@ -89,13 +101,15 @@ func TestWaitingForAPredecessorIsBounded(t *testing.T) {
 }
 
 func TestStaticDeployHasNoFigure(t *testing.T) {
-	s := fourMembers(simulation.Deploy{Members: everyMember})
-	for i := range s.Group.Members {
-		s.Group.Members[i].InstanceID = s.Group.Members[i].ID
+	scenario := fourMembers(simulation.Deploy{Members: everyMember})
+	for i := range scenario.Group.Members {
+		scenario.Group.Members[i].InstanceID = scenario.Group.Members[i].ID
 	}
-	got := deploysOf(t, s, sticky.Assignor{}, simulation.DeployOptions{})
+
+	got := deploysOf(t, scenario, sticky.Assignor{}, simulation.DeployOptions{})
+
 	if got != nil {
-		t.Errorf("got %+v", got)
+		t.Errorf("Deploys = %+v, want nil", got)
 	}
 }
 
@@ -109,12 +123,21 @@ func (a refusesDraining) Assign(ctx context.Context, g *strategy.Group) (strateg
 }
 
 func TestDeploySaysWhyRevisionsAreMissing(t *testing.T) {
-	s := fourMembers(simulation.Deploy{Members: everyMember})
-	s.Group.Topics[0].Partitions = 132_000
-	for want, o := range map[string]simulation.DeployOptions{"a member drains": {AnySize: true}, "too large": {}} {
-		d := deploysOf(t, s, refusesDraining{}, o)[0]
-		if d.PerPartition != 2 || d.WithRevisions != nil || !strings.Contains(d.Problem, want) {
-			t.Errorf("got %+v, want the problem %q", d, want)
+	scenario := fourMembers(simulation.Deploy{Members: everyMember})
+	scenario.Group.Topics[0].Partitions = 132_000
+
+	for want, options := range map[string]simulation.DeployOptions{
+		"a member drains": {AnySize: true},
+		"too large":       {},
+	} {
+		got := deploysOf(t, scenario, refusesDraining{}, options)[0]
+
+		if got.PerPartition != 2 {
+			t.Errorf("%+v: PerPartition = %v, want 2", options, got.PerPartition)
+		}
+		if got.WithRevisions != nil || !strings.Contains(got.Problem, want) {
+			t.Errorf("%+v: WithRevisions, Problem = %+v, %q, want nil, %q",
+				options, got.WithRevisions, got.Problem, want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // This example simulates a rolling deploy, in which replacements join before
 // the old members leave.
 func Example() {
-	s, err := simulation.Read("deploy.yaml", strings.NewReader(`
+	scenario, err := simulation.Read("deploy.yaml", strings.NewReader(`
 topics: {orders: 6}
 members: [billing-1, billing-2]
 strategy: sticky?cooperative
@@ -24,13 +24,15 @@ events:
 		fmt.Println(err)
 		return
 	}
-	for _, spec := range s.Strategies {
-		a, err := strategy.Parse(spec)
+
+	for _, spec := range scenario.Strategies {
+		assignor, err := strategy.Parse(spec)
 		if err != nil {
 			fmt.Println(err)
 			return
 		}
-		result, err := simulation.Run(context.Background(), s, spec, a)
+
+		result, err := simulation.Run(context.Background(), scenario, spec, assignor)
 		if err != nil {
 			fmt.Println(err)
 			return

@@ -2,7 +2,7 @@ package simulation
 
 import (
 	"bytes"
-	"context"
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,70 +18,67 @@ import (
 func TestScenarios(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.yaml")
 	if err != nil || len(files) == 0 {
-		t.Fatal("no scenarios", err)
+		t.Fatalf("Glob = %q, %v, want some scenarios", files, err)
 	}
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".yaml"), func(t *testing.T) {
-			f, err := os.Open(file)
+			text, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer f.Close()
-			s, err := Read(filepath.Base(file), f)
-			if err != nil {
-				t.Fatal(err)
-			}
+			scenario := mustRead(t, string(text))
+
 			var out bytes.Buffer
-			for _, spec := range s.Strategies {
-				result, err := Run(context.Background(), s, spec, testStrategies[spec])
+			for _, spec := range scenario.Strategies {
+				result, err := Run(t.Context(), scenario, spec, testStrategies[spec])
 				if err != nil {
 					fmt.Fprintf(&out, "%s: %v\n", spec, err)
 					continue
 				}
-				printResult(&out, result)
+				fmt.Fprintf(&out, "== %s\n", result.Strategy)
+				for i := range result.Steps {
+					printStep(&out, &result.Steps[i])
+				}
 			}
+
 			golden.Check(t, strings.TrimSuffix(file, ".yaml")+".golden", out.Bytes())
 		})
 	}
 }
 
-// printResult writes a result in human-readable form.
-func printResult(out *bytes.Buffer, r *Result) {
-	fmt.Fprintf(out, "== %s\n", r.Strategy)
-	for i := range r.Steps {
-		s := &r.Steps[i]
-		fmt.Fprintf(out, "-- %s: generation %d, %d rounds", s.Event, s.Group.Generation, s.Rounds)
-		if s.WithheldFirst > 0 {
-			fmt.Fprintf(out, ", %d withheld first", s.WithheldFirst)
-		}
-		out.WriteString("\n")
-		for k := range s.Group.Members {
-			m := &s.Group.Members[k]
-			fmt.Fprintf(out, "   %-12s %s\n", m.ID, listed(s.Assignment.Members[m.ID]))
-		}
-		for _, u := range s.Assignment.Unassigned {
-			fmt.Fprintf(out, "   %s-%d unassigned: %s\n", u.Topic, u.Partition, u.Reason)
-		}
-		for _, m := range s.Moved {
-			to := m.To
-			if to == "" {
-				to = "nobody"
-			}
-			fmt.Fprintf(out, "   %s-%d: %s -> %s, %s\n", m.Topic, m.Partition, m.From, to, m.Kind)
-		}
-		x := s.Metrics
-		fmt.Fprintf(out, "   loads %v..%v, regret %v, voluntary %d (least %d), forced %d, placed %d, unassigned %d of %d\n",
-			x.Min, x.Max, x.Regret, x.Voluntary, x.VoluntaryMinimum, x.Forced, x.Placed, x.Unassigned, x.Partitions)
+// printStep writes a step's assignment, moves and metrics.
+func printStep(out *bytes.Buffer, step *Step) {
+	fmt.Fprintf(out, "-- %s: generation %d, %d rounds", step.Event, step.Group.Generation, step.Rounds)
+	if step.WithheldFirst > 0 {
+		fmt.Fprintf(out, ", %d withheld first", step.WithheldFirst)
 	}
+	out.WriteString("\n")
+
+	for _, member := range step.Group.Members {
+		fmt.Fprintf(out, "   %-12s %s\n", member.ID, formatPartitions(step.Assignment.Members[member.ID]))
+	}
+	for _, u := range step.Assignment.Unassigned {
+		fmt.Fprintf(out, "   %s-%d unassigned: %s\n", u.Topic, u.Partition, u.Reason)
+	}
+
+	for _, move := range step.Moved {
+		to := cmp.Or(move.To, "nobody")
+		fmt.Fprintf(out, "   %s-%d: %s -> %s, %s\n", move.Topic, move.Partition, move.From, to, move.Kind)
+	}
+
+	m := step.Metrics
+	fmt.Fprintf(out, "   loads %v..%v, regret %v, ", m.Min, m.Max, m.Regret)
+	fmt.Fprintf(out, "voluntary %d (least %d), forced %d, ", m.Voluntary, m.VoluntaryMinimum, m.Forced)
+	fmt.Fprintf(out, "placed %d, unassigned %d of %d\n", m.Placed, m.Unassigned, m.Partitions)
 }
 
-func listed(l []strategy.TopicPartitions) string {
-	var b strings.Builder
-	for _, tp := range l {
-		fmt.Fprintf(&b, " %s:%s", tp.Topic, strings.Trim(strings.ReplaceAll(fmt.Sprint(tp.Partitions), " ", ","), "[]"))
+// formatPartitions returns text such as "a:0,1 b:2", or "-" for an empty list.
+func formatPartitions(list []strategy.TopicPartitions) string {
+	var topics []string
+	for _, entry := range list {
+		numbers := strings.Trim(fmt.Sprint(entry.Partitions), "[]")
+		topics = append(topics, entry.Topic+":"+strings.ReplaceAll(numbers, " ", ","))
 	}
-	if b.Len() == 0 {
-		return "-"
-	}
-	return b.String()[1:]
+	return cmp.Or(strings.Join(topics, " "), "-")
 }

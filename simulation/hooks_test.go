@@ -44,24 +44,32 @@ func (h *hooked) Close() error {
 	return nil
 }
 
+// hookScenario starts with a static member a, and a member b with given user
+// data. Then c joins, and then a and c restart.
 func hookScenario() *Scenario {
-	s := &Scenario{Group: strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 6}}}}
-	s.Group.Members = []strategy.Member{{ID: "a", InstanceID: "a"}, {ID: "b", UserData: []byte("given")}}
-	s.Events = []Event{Join{Members: []strategy.Member{{ID: "c"}}}, Restart{Members: []string{"a", "c"}}}
-	return s
+	return &Scenario{
+		Group: strategy.Group{
+			Topics:  []strategy.Topic{{Name: "t", Partitions: 6}},
+			Members: []strategy.Member{{ID: "a", InstanceID: "a"}, {ID: "b", UserData: []byte("given")}},
+		},
+		Events: []Event{Join{Members: []strategy.Member{{ID: "c"}}}, Restart{Members: []string{"a", "c"}}},
+	}
 }
 
-func checkUserData(t *testing.T, a strategy.Assignor, want string) {
+// checkUserData runs [hookScenario] and checks what the members send. In want,
+// a semicolon ends each step. It may be called from any goroutine.
+func checkUserData(t *testing.T, assignor strategy.Assignor, want string) {
 	t.Helper()
-	r, err := Run(t.Context(), hookScenario(), "spec", a)
+	result, err := Run(t.Context(), hookScenario(), "spec", assignor)
 	if err != nil {
-		t.Error(err)
+		t.Errorf("Run = %v, want no error", err)
 		return
 	}
+
 	var got strings.Builder
-	for _, step := range r.Steps {
-		for _, m := range step.Group.Members {
-			got.Write(m.UserData)
+	for _, step := range result.Steps {
+		for _, member := range step.Group.Members {
+			got.Write(member.UserData)
 		}
 		got.WriteString(";")
 	}
@@ -70,66 +78,81 @@ func checkUserData(t *testing.T, a strategy.Assignor, want string) {
 	}
 }
 
-func TestPerMember(t *testing.T) {
+func TestPerMemberGivesEachMemberAnInstanceAndClosesIt(t *testing.T) {
 	var instances []*hooked
-	a := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
+	assignor := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
 		h := &hooked{}
 		instances = append(instances, h)
 		return h, nil
 	})
-	checkUserData(t, a, "[]given;[1][1][];[2][1 2][];")
+
+	checkUserData(t, assignor, "[]given;[1][1][];[2][1 2][];")
+
 	for i, h := range instances {
 		if !h.closed {
-			t.Errorf("instance %d is not closed", i)
+			t.Errorf("instance %d is open after Run, want it closed", i)
 		}
 	}
 }
 
 func TestLeadersInstanceAssigns(t *testing.T) {
-	a := PerMember(keep{}, func(m *strategy.Member) (strategy.Assignor, error) {
+	assignor := PerMember(keep{}, func(m *strategy.Member) (strategy.Assignor, error) {
 		err := errors.New("instance of " + m.ID)
 		fail := func(*strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, err }
 		return broken{assign: fail}, nil
 	})
-	s := hookScenario()
-	s.Group.Leader = "b"
-	_, err := Run(t.Context(), s, "spec", strategy.Cooperative(a))
+	scenario := hookScenario()
+	scenario.Group.Leader = "b"
+
+	_, err := Run(t.Context(), scenario, "spec", strategy.Cooperative(assignor))
+
 	if err == nil || !strings.HasSuffix(err.Error(), "instance of b") {
-		t.Errorf("got %v", err)
+		t.Errorf("Run = %v, want the error of the instance of b", err)
 	}
 }
 
 func TestConcurrentRunsShareAnInstance(t *testing.T) {
-	a := &hooked{onlyLast: true}
+	assignor := &hooked{onlyLast: true}
+
 	var runs sync.WaitGroup
 	for range 8 {
-		runs.Go(func() { checkUserData(t, a, "[-1]given;[1][1][-1];[2][2][-1];") })
+		runs.Go(func() { checkUserData(t, assignor, "[-1]given;[1][1][-1];[2][2][-1];") })
 	}
 	runs.Wait()
 }
 
 func TestFailingHookIsLoggedOnce(t *testing.T) {
-	for _, fail := range []func() error{func() error { return errors.New("cause") }, func() error { panic("cause") }} {
-		var log bytes.Buffer
-		a := &preview.PerMember{Assignor: &hooked{fail: fail}}
-		a.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
-		checkUserData(t, a, "given;given;given;")
-		if strings.Count(log.String(), "cause") != 1 {
-			t.Errorf("logged %q", &log)
-		}
+	for name, fail := range map[string]func() error{
+		"error": func() error { return errors.New("cause") },
+		"panic": func() error { panic("cause") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			var log bytes.Buffer
+			assignor := &preview.PerMember{Assignor: &hooked{fail: fail}}
+			assignor.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
+
+			checkUserData(t, assignor, "given;given;given;")
+
+			if strings.Count(log.String(), "cause") != 1 {
+				t.Errorf("log = %q, want the cause once", &log)
+			}
+		})
 	}
 }
 
 func TestHangingHookIsAbandoned(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	_, err := Run(ctx, hookScenario(), "spec", &hooked{fail: func() error {
+	hang := func() error {
 		cancel()
 		<-t.Context().Done()
 		return nil
-	}})
+	}
+
+	_, err := Run(ctx, hookScenario(), "spec", &hooked{fail: hang})
+
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("Run = %v, want context.Canceled", err)
 	}
 }
 
@@ -163,14 +186,14 @@ func TestRunReturnsWhileAnInstanceIsStuck(t *testing.T) {
 					cancel()
 					<-t.Context().Done()
 				}
-				a := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
+				assignor := PerMember(&hooked{}, func(*strategy.Member) (strategy.Assignor, error) {
 					if method == "New" {
 						hang()
 					}
 					return &locking{lock: make(chan struct{}, 1), assign: hang}, nil
 				})
 
-				_, err := Run(ctx, hookScenario(), "spec", a)
+				_, err := Run(ctx, hookScenario(), "spec", assignor)
 				if !errors.Is(err, context.Canceled) {
 					t.Errorf("Run = %v, want context.Canceled", err)
 				}
@@ -180,7 +203,7 @@ func TestRunReturnsWhileAnInstanceIsStuck(t *testing.T) {
 }
 
 func TestProbeOfIDsGivesTheFactoryItsOwnMembers(t *testing.T) {
-	a := PerMember(&hooked{}, func(m *strategy.Member) (strategy.Assignor, error) {
+	assignor := PerMember(&hooked{}, func(m *strategy.Member) (strategy.Assignor, error) {
 		if m.InstanceID == "a" && m.ID != "a" {
 			return nil, errors.New("no configuration for " + m.ID)
 		}
@@ -188,7 +211,7 @@ func TestProbeOfIDsGivesTheFactoryItsOwnMembers(t *testing.T) {
 	})
 
 	ctx := optional.CollectDoubts(t.Context())
-	_, err := Run(ctx, hookScenario(), "spec", a)
+	_, err := Run(ctx, hookScenario(), "spec", assignor)
 	if doubts := optional.Doubts(ctx, "spec"); err != nil || doubts != nil {
 		t.Errorf("Run = %v with the doubts %q, want neither", err, doubts)
 	}

@@ -3,10 +3,79 @@ package simulation
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// recording returns a scenario with one event, and assignments for it that Run
+// would reject. In the last, t-0 moves without being withheld, and t-5 is
+// missing.
+func recording() (*Scenario, [][]strategy.Assignment) {
+	scenario := small()
+	scenario.Events = []Event{Change{Label: "later", Set: []strategy.Member{{ID: "member-1", Rack: "r"}}}}
+
+	type members = map[string][]strategy.TopicPartitions
+	owns := func(partitions ...int32) []strategy.TopicPartitions {
+		return []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
+	}
+	start := strategy.Assignment{
+		Members: members{"member-1": owns(0, 1), "member-2": owns(2, 3), "member-3": owns(4, 5)},
+	}
+	firstRound := strategy.Assignment{
+		Members:    members{"member-1": owns(0), "member-2": owns(2, 3), "member-3": owns(4, 5)},
+		Unassigned: []strategy.Unassigned{{Topic: "t", Partition: 1, Reason: strategy.ReasonWithheld}},
+	}
+	secondRound := strategy.Assignment{
+		Members: members{"member-1": nil, "member-2": owns(0, 1, 2, 3), "member-3": owns(4)},
+	}
+	return scenario, [][]strategy.Assignment{{start}, {firstRound, secondRound}}
+}
+
+func TestPlayBackToleratesWhatRealGroupsDo(t *testing.T) {
+	scenario, rounds := recording()
+
+	result, err := PlayBack(t.Context(), scenario, "recorded", rounds)
+	if err != nil {
+		t.Fatalf("PlayBack = %v, want no error", err)
+	}
+
+	step := &result.Steps[1]
+	if step.Rounds != 2 || step.WithheldFirst != 1 {
+		t.Errorf("Rounds, WithheldFirst = %d, %d, want 2, 1", step.Rounds, step.WithheldFirst)
+	}
+	if len(step.Moved) != 3 || step.Metrics.Voluntary != 3 {
+		t.Errorf("Moved, Voluntary = %v, %d, want 3 voluntary moves", step.Moved, step.Metrics.Voluntary)
+	}
+	if step.Metrics.Unassigned != 1 {
+		t.Errorf("Unassigned = %d, want 1", step.Metrics.Unassigned)
+	}
+}
+
+func TestPlayBackRefusesAStepWithoutAnAssignment(t *testing.T) {
+	scenario, rounds := recording()
+
+	_, err := PlayBack(t.Context(), scenario, "recorded", rounds[:1])
+
+	const want = "no assignment is recorded"
+	failed, ok := errors.AsType[*RunError](err)
+	if !ok || failed.Step != 1 || !strings.Contains(err.Error(), want) {
+		t.Errorf("PlayBack = %v, want a *RunError for step 1 with %q", err, want)
+	}
+}
+
+func TestPlayBackRefusesAnUnknownMember(t *testing.T) {
+	scenario, rounds := recording()
+	rounds[1][1].Members["stranger"] = nil
+
+	_, err := PlayBack(t.Context(), scenario, "recorded", rounds)
+
+	const want = `round 2: invalid assignment (1 violation); member: member "stranger": is not in the group`
+	if _, ok := errors.AsType[*RunError](err); !ok || !strings.Contains(err.Error(), want) {
+		t.Errorf("PlayBack = %v, want a *RunError with %q", err, want)
+	}
+}
 
 // All partitions move without being withheld. That is tolerated, but makes more
 // violations than an error lists.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -15,27 +14,41 @@ func TestPolicyVariables(t *testing.T) {
 	firstOnly := func(*strategy.Table) strategy.Constraints {
 		return strategy.Constraints{Eligible: func(member, _ int) bool { return member == 0 }}
 	}
-	constrained := sticky.Assignor{Within: strategy.ConstraintsFunc(firstOnly)}
 	failing := strategy.Fallback(sticky.Assignor{Within: unknownConstraints{}})
 	failing.Logger = slog.New(slog.DiscardHandler)
-	for condition, a := range map[string]strategy.Assignor{
-		"regret > 0 && policy.constrained && policy.known && policy.regret == 0": constrained,
-		"policy.balances == 'partitions' && policy.known && policy.max == 3":     sticky.Assignor{},
-		"policy.balances == 'unknown' && !policy.known":                          keep{},
-		"policy.constrained && policy.violations == 0 && unassigned == 6":        failing,
-	} {
-		s, err := Read("s.yaml", strings.NewReader("topics: {t: 6}\nmembers: 2\nassert:\n- "+condition))
-		if err != nil {
-			t.Fatal(err)
-		}
-		r, err := Run(t.Context(), s, "spec", a)
-		if err != nil {
-			t.Fatal(err)
-		}
-		failures, err := Assert(t.Context(), r, s.Assertions)
-		if err != nil || len(failures) > 0 {
-			t.Errorf("%s: %v, %v", condition, failures, err)
-		}
+
+	tests := map[string]struct {
+		assignor strategy.Assignor
+		holds    string
+	}{
+		"only one member is eligible": {
+			assignor: sticky.Assignor{Within: strategy.ConstraintsFunc(firstOnly)},
+			holds:    "regret > 0 && policy.constrained && policy.known && policy.regret == 0",
+		},
+		"no constraints": {
+			assignor: sticky.Assignor{},
+			holds:    "policy.balances == 'partitions' && policy.known && policy.max == 3",
+		},
+		"the assignor does not say what it balances": {
+			assignor: keep{},
+			holds:    "policy.balances == 'unknown' && !policy.known",
+		},
+		"the constraints fail": {
+			assignor: failing,
+			holds:    "policy.constrained && policy.violations == 0 && unassigned == 6",
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			scenario := mustRead(t, "topics: {t: 6}\nmembers: 2\nassert:\n- "+test.holds)
+			result := mustRun(t, scenario, test.assignor)
+
+			failures, err := Assert(t.Context(), result, scenario.Assertions)
+
+			if err != nil || len(failures) > 0 {
+				t.Errorf("Assert(%s) = %+v, %v, want no failures", test.holds, failures, err)
+			}
+		})
 	}
 }
 

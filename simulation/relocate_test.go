@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestRelocate(t *testing.T) {
-	s, err := Read("x", strings.NewReader(`
+func TestRelocateMovesReplicasAndLeaders(t *testing.T) {
+	scenario := mustRead(t, `
 topics:
   t: {partitions: 3, racks: [[a, b]], leader_racks: [a]}
   u: 2
@@ -15,31 +15,31 @@ members: [{id: m, rack: a}]
 events:
   - relocate: {t: {0: [b, a]}}
   - relocate: {t: {2: [c, b, c]}, u: {1: [b]}}
-`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r, err := Run(t.Context(), s, "spec", keep{})
-	if err != nil {
-		t.Fatal(err)
-	}
+`)
+
+	result := mustRun(t, scenario, keep{})
+
+	// A line has the racks of replicas and of leaders, for t and then for u.
 	for i, want := range []string{
 		"start: [[a b] [a b] [a b]] [a a a], [] [], 0 misses",
 		"relocate partitions of t: [[a b] [a b] [a b]] [b a a], [] [], 0 misses",
 		"relocate partitions of t, u: [[a b] [a b] [b c]] [b a c], [[] [b]] [ b], 2 misses",
 	} {
-		step := &r.Steps[i]
+		step := &result.Steps[i]
 		a, b := step.Group.Topics[0], step.Group.Topics[1]
 		got := fmt.Sprintf("%s: %v %v, %v %v, %d misses",
 			step.Event, a.Racks, a.LeaderRacks, b.Racks, b.LeaderRacks, step.Metrics.RackMisses)
-		if got != want || step.Rounds != 1 {
-			t.Errorf("got %s in %d rounds, want %s", got, step.Rounds, want)
+		if got != want {
+			t.Errorf("step %d = %s, want %s", i, got, want)
+		}
+		if step.Rounds != 1 {
+			t.Errorf("step %d: Rounds = %d, want 1", i, step.Rounds)
 		}
 	}
 }
 
-func TestRelocateErrors(t *testing.T) {
-	for event, want := range map[string]string{
+func TestReadRefusesInvalidRelocations(t *testing.T) {
+	problems := map[string]string{
 		"t":                     "relocate must be a mapping of topics to partitions, not t",
 		"{t: [a]}":              `relocate: topic "t" must be a mapping of partitions to racks`,
 		"{t: {}}":               `topic "t": no partitions to relocate`,
@@ -49,10 +49,12 @@ func TestRelocateErrors(t *testing.T) {
 		"{t: {0: a}}":           "the racks of a partition must be a list, not a",
 		"{t: {0: []}}":          "partition 0 needs the racks of its replicas",
 		"{t: {1: [a], 1: [b]}}": `duplicate key "1"`,
-	} {
+	}
+	for event, want := range problems {
 		_, err := Read("x", strings.NewReader("topics: {t: 3}\nmembers: [m]\nevents: [{relocate: "+event+"}]"))
+
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "x:3:") {
-			t.Errorf("%s: got %v, want %s", event, err, want)
+			t.Errorf("Read(relocate: %s) = %v, want an error in line 3 with %q", event, err, want)
 		}
 	}
 }

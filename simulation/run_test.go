@@ -13,285 +13,394 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// small returns a scenario with three members. A fourth member joins, and then
-// the first leaves.
-func small() *Scenario {
-	return &Scenario{
-		Group: strategy.Group{
-			Topics:  []strategy.Topic{{Name: "t", Partitions: 6}},
-			Members: NewMembers(nil, 3),
-		},
-		Events: []Event{Join{Count: 1}, Leave{Members: []string{"member-1"}}},
-	}
-}
-
-// Every assignor failure becomes a RunError that names the step.
-func TestFaults(t *testing.T) {
-	const noOwner = `: has no owner, but "member-1" subscribes ` +
-		`(assign it, or list it in Unassigned with a Reason); `
-	const withhold = " (withhold it, as strategy.Cooperative does)"
-	fourth := func(g *strategy.Group) bool { return len(g.Members) == 4 }
-	for _, c := range []struct {
-		name   string
-		broken broken
-		want   string
+func TestRunErrorNamesTheStepInWhichTheAssignorFailed(t *testing.T) {
+	const (
+		noOwner  = `: has no owner, but "member-1" subscribes (assign it, or list it in Unassigned with a Reason); `
+		withhold = " (withhold it, as strategy.Cooperative does)"
+	)
+	tests := map[string]struct {
+		assign      func(*strategy.Group) (strategy.Assignment, error)
+		cooperative bool
+		want        string
 	}{
-		{"error", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
-			return strategy.Assignment{}, errors.New("no idea")
-		}}, "spec: step 0 (start): no idea"},
-		{"panic", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
-			if fourth(g) {
-				panic("too many\nmembers")
+		"error": {
+			assign: func(*strategy.Group) (strategy.Assignment, error) {
+				return strategy.Assignment{}, errors.New("no idea")
+			},
+			want: "spec: step 0 (start): no idea",
+		},
+		"panic": {
+			assign: func(g *strategy.Group) (strategy.Assignment, error) {
+				if len(g.Members) == 4 {
+					panic("too many\nmembers")
+				}
+				return deal(g, false)
+			},
+			want: "spec: step 1 (join member-4): panic: too many\nmembers",
+		},
+		"empty assignment": {
+			assign: func(*strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, nil },
+			want: `spec: step 0 (start): invalid assignment (9 violations); ` +
+				`complete: t-0` + noOwner + `complete: t-1` + noOwner + `complete: t-2` + noOwner +
+				`complete: t-3` + noOwner + `complete: t-4` + noOwner + `and 4 more`,
+		},
+		"owned partitions move without being withheld": {
+			assign:      func(g *strategy.Group) (strategy.Assignment, error) { return deal(g, false) },
+			cooperative: true,
+			want: `spec: step 1 (join member-4): invalid assignment (3 violations); ` +
+				`owned: t-3, member "member-4": is still owned by "member-1"` + withhold + `; ` +
+				`owned: t-4, member "member-1": is still owned by "member-2"` + withhold + `; ` +
+				`owned: t-5, member "member-2": is still owned by "member-3"` + withhold,
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			_, err := Run(t.Context(), small(), "spec", broken{assign: test.assign, cooperative: test.cooperative})
+
+			if _, ok := errors.AsType[*RunError](err); !ok {
+				t.Fatalf("Run = %v, want a *RunError", err)
 			}
-			return deal(g, false)
-		}}, "spec: step 1 (join member-4): panic: too many\nmembers"},
-		{"nothing", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
-			return strategy.Assignment{}, nil
-		}}, `spec: step 0 (start): invalid assignment (9 violations); ` +
-			`complete: t-0` + noOwner + `complete: t-1` + noOwner + `complete: t-2` + noOwner +
-			`complete: t-3` + noOwner + `complete: t-4` + noOwner + `and 4 more`},
-		{"takes what is owned", broken{coop: true, assign: func(g *strategy.Group) (strategy.Assignment, error) {
-			return deal(g, false)
-		}}, `spec: step 1 (join member-4): invalid assignment (3 violations); ` +
-			`owned: t-3, member "member-4": is still owned by "member-1"` + withhold + `; ` +
-			`owned: t-4, member "member-1": is still owned by "member-2"` + withhold + `; ` +
-			`owned: t-5, member "member-2": is still owned by "member-3"` + withhold},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			_, err := Run(context.Background(), small(), "spec", c.broken)
-			var e *RunError
-			if !errors.As(err, &e) {
-				t.Fatalf("got %v", err)
-			}
-			if got := err.Error(); !strings.HasPrefix(got, c.want) {
-				t.Errorf("got  %s\nwant %s", got, c.want)
+			if !strings.HasPrefix(err.Error(), test.want) {
+				t.Errorf("Run = %v\nwant  %s", err, test.want)
 			}
 		})
 	}
 }
 
-// TestUnsettled runs an assignor that withholds half of the partitions in every
-// round.
-func TestUnsettled(t *testing.T) {
-	s := small()
-	a := broken{coop: true, assign: func(g *strategy.Group) (strategy.Assignment, error) {
-		a := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
-		for i := range g.Members {
-			a.Members[g.Members[i].ID] = nil
+// withholdHalf gives three of six partitions to member-1, and withholds the
+// other three. The halves swap in each generation.
+func withholdHalf(g *strategy.Group) (strategy.Assignment, error) {
+	given, withheld := []int32{0, 1, 2}, []int32{3, 4, 5}
+	if g.Generation%2 == 0 {
+		given, withheld = withheld, given
+	}
+
+	assignment := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	for _, member := range g.Members {
+		assignment.Members[member.ID] = nil
+	}
+	assignment.Members["member-1"] = []strategy.TopicPartitions{{Topic: "t", Partitions: given}}
+
+	for _, partition := range withheld {
+		entry := strategy.Unassigned{Topic: "t", Partition: partition, Reason: strategy.ReasonWithheld}
+		if g.Generation > 2 {
+			// The partition has no owner by now, so withholding it needs With.
+			entry.With = &strategy.TopicPartition{Topic: "t", Partition: partition}
 		}
-		half, other := []int32{0, 1, 2}, []int32{3, 4, 5}
-		if g.Generation%2 == 0 {
-			half, other = other, half
-		}
-		a.Members["member-1"] = []strategy.TopicPartitions{{Topic: "t", Partitions: half}}
-		for _, p := range other {
-			u := strategy.Unassigned{Topic: "t", Partition: p, Reason: strategy.ReasonWithheld}
-			if g.Generation > 2 { // the partition has no owner by now, so withholding it requires Unassigned.With
-				u.With = &strategy.TopicPartition{Topic: "t", Partition: p}
-			}
-			a.Unassigned = append(a.Unassigned, u)
-		}
-		return a, nil
-	}}
-	s.Events = s.Events[:0]
-	s.Group.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3, 4, 5}}}
-	s.Group.Members[0].Generation = 1
-	_, err := Run(context.Background(), s, "spec", a)
-	var e *UnsettledError
+		assignment.Unassigned = append(assignment.Unassigned, entry)
+	}
+	return assignment, nil
+}
+
+func TestRunGivesUpIfPartitionsAreWithheldInEveryRound(t *testing.T) {
+	scenario := small()
+	scenario.Events = nil
+	scenario.Group.Members[0].Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3, 4, 5}}}
+	scenario.Group.Members[0].Generation = 1
+
+	_, err := Run(t.Context(), scenario, "spec", broken{assign: withholdHalf, cooperative: true})
+
 	const want = "spec: step 0 (start): not settled after 7 rounds: t-0, t-1, t-2 still withheld"
-	if !errors.As(err, &e) || err.Error() != want {
-		t.Errorf("got %v", err)
+	if _, ok := errors.AsType[*UnsettledError](err); !ok || err.Error() != want {
+		t.Errorf("Run = %v, want the *UnsettledError %q", err, want)
 	}
 }
 
-func TestPanicKeepsTheStack(t *testing.T) {
+func TestPanicKeepsTheStackAndTheCause(t *testing.T) {
 	cause := errors.New("cause")
-	_, err := Run(context.Background(), small(), "spec", broken{assign: func(*strategy.Group) (strategy.Assignment, error) { panic(cause) }})
-	var e *strategy.PanicError
-	if !errors.As(err, &e) || !strings.Contains(string(e.Stack), "run_test.go") || !errors.Is(err, cause) {
-		t.Errorf("got %v", err)
+	assignor := broken{assign: func(*strategy.Group) (strategy.Assignment, error) { panic(cause) }}
+
+	_, err := Run(t.Context(), small(), "spec", assignor)
+
+	panicked, ok := errors.AsType[*strategy.PanicError](err)
+	if !ok || !errors.Is(err, cause) {
+		t.Fatalf("Run = %v, want a *strategy.PanicError that wraps the cause", err)
 	}
-	if _, err := Run(context.Background(), small(), "spec", nil); !errors.As(err, &e) {
-		t.Errorf("no assignor: got %v", err)
+	if !strings.Contains(string(panicked.Stack), "run_test.go") {
+		t.Errorf("Stack = %s, want run_test.go in it", panicked.Stack)
 	}
 }
 
-func TestContext(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	steps := 0
-	_, err := Run(ctx, small(), "spec", broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
-		steps++
-		if steps == 2 {
+func TestNilAssignorCausesAPanicError(t *testing.T) {
+	_, err := Run(t.Context(), small(), "spec", nil)
+
+	if _, ok := errors.AsType[*strategy.PanicError](err); !ok {
+		t.Errorf("Run = %v, want a *strategy.PanicError", err)
+	}
+}
+
+func TestRunStopsCallingTheAssignorWhenCancelled(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	calls := 0
+	cancelInSecondCall := func(g *strategy.Group) (strategy.Assignment, error) {
+		calls++
+		if calls == 2 {
 			cancel()
 		}
 		return deal(g, true)
-	}})
-	var e *RunError
-	if !errors.Is(err, context.Canceled) || !errors.As(err, &e) || e.Step < 1 || e.Step > 2 || steps != 2 {
-		t.Errorf("got %v after %d steps", err, steps)
+	}
+
+	_, err := Run(ctx, small(), "spec", broken{assign: cancelInSecondCall})
+
+	failed, ok := errors.AsType[*RunError](err)
+	if !ok || !errors.Is(err, context.Canceled) {
+		t.Fatalf("Run = %v, want a *RunError that wraps context.Canceled", err)
+	}
+
+	// Step 1 may finish before Run notices the cancellation.
+	if failed.Step < 1 || failed.Step > 2 {
+		t.Errorf("Step = %d, want 1 or 2", failed.Step)
+	}
+	if calls != 2 {
+		t.Errorf("calls of Assign = %d, want 2", calls)
 	}
 }
 
-// Run returns even if the assignor never does.
-func TestHang(t *testing.T) {
-	ctx, cancel := context.WithCancel(context.Background())
-	released := make(chan struct{})
-	defer close(released)
-	_, err := Run(ctx, small(), "spec", broken{assign: func(*strategy.Group) (strategy.Assignment, error) {
+func TestRunAbandonsAnAssignorThatNeverReturns(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	hang := func(*strategy.Group) (strategy.Assignment, error) {
 		cancel()
-		<-released
+		<-t.Context().Done()
 		return strategy.Assignment{}, nil
-	}})
+	}
+
+	_, err := Run(ctx, small(), "spec", broken{assign: hang})
+
 	if !errors.Is(err, context.Canceled) {
-		t.Errorf("got %v", err)
+		t.Errorf("Run = %v, want context.Canceled", err)
 	}
 }
 
 // Scenarios built in code get the same validation as scenario files.
-func TestEventErrors(t *testing.T) {
-	for _, c := range []struct {
+func TestRunRefusesImpossibleScenarios(t *testing.T) {
+	tests := map[string]struct {
 		change func(s *Scenario)
 		want   string
 	}{
-		{func(s *Scenario) { s.Group.Topics = nil }, "start: there are no topics"},
-		{func(s *Scenario) { s.Group.Topics[0].Partitions = -1 },
-			`start: topic "t" has -1 partitions; the valid range is 0 to 33554432`},
-		{func(s *Scenario) { s.Group.Topics[0].Weights = []float64{1} }, `start: topic "t" has weights for 1 of 6 partitions`},
-		{func(s *Scenario) { s.Group.Topics[0].Racks = make([][]string, 7) }, `start: topic "t" has racks for 7 of 6 partitions`},
-		{func(s *Scenario) { s.Group.Topics[0].LeaderRacks = make([]string, 7) },
-			`start: topic "t" has leader racks for 7 of 6 partitions`},
-		{func(s *Scenario) { s.Group.Topics[0].Signals = map[string][]float64{"lag": nil} }, `start: topic "t" has signal "lag" for 0 of 6 partitions`},
-		{func(s *Scenario) {
-			s.Group.Topics[0].Signals = map[string][]float64{"lag": {0, math.NaN(), 0, 0, 0, 0}}
-		}, `start: topic "t": partition 1 has signal "lag" of NaN, which is not within ±1e+100`},
-		{func(s *Scenario) { s.Group.Members[1].Uptime = -1 }, `start: member "member-2": uptime -1ns is negative`},
-		{func(s *Scenario) { s.Group.Members[1].Signals = map[string]float64{"cpu": math.Inf(1)} }, `start: member "member-2": signal "cpu" is +Inf, which is not within ±1e+100`},
-		{func(s *Scenario) { s.Events[1] = Measure{} }, "event 2 (measure ): names no topics"},
-		{func(s *Scenario) {
-			s.Events[1] = Measure{map[string]Measured{"t": {Weights: Numbers{Some: map[int32]float64{-1: 1}}}}}
-		}, `event 2 (measure weights of t): topic "t": cannot set weights of partition -1: the topic has 6 partitions`},
-		{func(s *Scenario) { s.Group.Topics[0].Name = "" }, "start: a topic has no name"},
-		{func(s *Scenario) { s.Group.Members[1].ID = "" }, "start: a member has no id"},
-		{func(s *Scenario) { s.Group.Members[1].ID = "member-1" }, `start: member "member-1" is in the group already`},
-		{func(s *Scenario) { s.Group.Members[1].Capacity = -1 }, `start: member "member-2": capacity -1 is not within 0..1048575`},
-		{func(s *Scenario) { s.Group.Members[1].Generation = 1<<31 - 1 },
-			"start: generation 2147483647 exceeds the maximum, 1073741824"},
-		{func(s *Scenario) { s.Events[0] = nil }, "event 1 (nil): the event is nil"},
-		{func(s *Scenario) { s.Events[0] = Join{Count: -1} },
-			"event 1 (join -1): cannot join -1 members; the valid range is 0 to 100000"},
-		{func(s *Scenario) { s.Events[0] = Leave{} }, "event 1 (leave ): names no members"},
-		{func(s *Scenario) { s.Events[1] = Deploy{Members: []string{"*"}, Surge: -1} }, "event 2 (deploy *): surge -1 and max_unavailable 0: neither can be negative"},
-		{func(s *Scenario) { s.Events[1] = Grow{} }, "event 2 (grow ): names no topics"},
-		{func(s *Scenario) { s.Events[1] = Create{[]strategy.Topic{{Name: "u", Partitions: 1 << 30}}} },
-			`event 2 (create u with 1073741824): topic "u" has 1073741824 partitions; the valid range is 0 to ` +
-				`33554432`},
-		{func(s *Scenario) { s.Events[1] = Delete{[]string{"u"}} }, `event 2 (delete u): no topic "u"; did you mean "t"?`},
-		{func(s *Scenario) { s.Events[1] = Set{Members: []string{"*"}} },
-			"event 2 (set *: ): sets nothing; choose from capacity, labels, rack, signals, topics, uptime"},
-	} {
-		s := small()
-		c.change(s)
-		_, err := Run(context.Background(), s, "spec", keep{})
-		var e *EventError
-		if !errors.As(err, &e) || err.Error() != c.want {
-			t.Errorf("got %v, want %s", err, c.want)
-		}
+		"no topics": {
+			change: func(s *Scenario) { s.Group.Topics = nil },
+			want:   "start: there are no topics",
+		},
+		"negative partition count": {
+			change: func(s *Scenario) { s.Group.Topics[0].Partitions = -1 },
+			want:   `start: topic "t" has -1 partitions; the valid range is 0 to 33554432`,
+		},
+		"too few weights": {
+			change: func(s *Scenario) { s.Group.Topics[0].Weights = []float64{1} },
+			want:   `start: topic "t" has weights for 1 of 6 partitions`,
+		},
+		"too many racks": {
+			change: func(s *Scenario) { s.Group.Topics[0].Racks = make([][]string, 7) },
+			want:   `start: topic "t" has racks for 7 of 6 partitions`,
+		},
+		"too many leader racks": {
+			change: func(s *Scenario) { s.Group.Topics[0].LeaderRacks = make([]string, 7) },
+			want:   `start: topic "t" has leader racks for 7 of 6 partitions`,
+		},
+		"signal without values": {
+			change: func(s *Scenario) { s.Group.Topics[0].Signals = map[string][]float64{"lag": nil} },
+			want:   `start: topic "t" has signal "lag" for 0 of 6 partitions`,
+		},
+		"signal that is not a number": {
+			change: func(s *Scenario) {
+				s.Group.Topics[0].Signals = map[string][]float64{"lag": {0, math.NaN(), 0, 0, 0, 0}}
+			},
+			want: `start: topic "t": partition 1 has signal "lag" of NaN, which is not within ±1e+100`,
+		},
+		"negative uptime": {
+			change: func(s *Scenario) { s.Group.Members[1].Uptime = -1 },
+			want:   `start: member "member-2": uptime -1ns is negative`,
+		},
+		"infinite signal of a member": {
+			change: func(s *Scenario) { s.Group.Members[1].Signals = map[string]float64{"cpu": math.Inf(1)} },
+			want:   `start: member "member-2": signal "cpu" is +Inf, which is not within ±1e+100`,
+		},
+		"measure without topics": {
+			change: func(s *Scenario) { s.Events[1] = Measure{} },
+			want:   "event 2 (measure ): names no topics",
+		},
+		"measure of a negative partition": {
+			change: func(s *Scenario) {
+				weights := Numbers{Some: map[int32]float64{-1: 1}}
+				s.Events[1] = Measure{Topics: map[string]Measured{"t": {Weights: weights}}}
+			},
+			want: `event 2 (measure weights of t): topic "t": cannot set weights of partition -1: ` +
+				`the topic has 6 partitions`,
+		},
+		"topic without a name": {
+			change: func(s *Scenario) { s.Group.Topics[0].Name = "" },
+			want:   "start: a topic has no name",
+		},
+		"member without an id": {
+			change: func(s *Scenario) { s.Group.Members[1].ID = "" },
+			want:   "start: a member has no id",
+		},
+		"duplicate member": {
+			change: func(s *Scenario) { s.Group.Members[1].ID = "member-1" },
+			want:   `start: member "member-1" is in the group already`,
+		},
+		"negative capacity": {
+			change: func(s *Scenario) { s.Group.Members[1].Capacity = -1 },
+			want:   `start: member "member-2": capacity -1 is not within 0..1048575`,
+		},
+		"generation too high": {
+			change: func(s *Scenario) { s.Group.Members[1].Generation = 1<<31 - 1 },
+			want:   "start: generation 2147483647 exceeds the maximum, 1073741824",
+		},
+		"nil event": {
+			change: func(s *Scenario) { s.Events[0] = nil },
+			want:   "event 1 (nil): the event is nil",
+		},
+		"join of a negative count": {
+			change: func(s *Scenario) { s.Events[0] = Join{Count: -1} },
+			want:   "event 1 (join -1): cannot join -1 members; the valid range is 0 to 100000",
+		},
+		"leave without members": {
+			change: func(s *Scenario) { s.Events[0] = Leave{} },
+			want:   "event 1 (leave ): names no members",
+		},
+		"negative surge": {
+			change: func(s *Scenario) { s.Events[1] = Deploy{Members: []string{"*"}, Surge: -1} },
+			want:   "event 2 (deploy *): surge -1 and max_unavailable 0: neither can be negative",
+		},
+		"grow without topics": {
+			change: func(s *Scenario) { s.Events[1] = Grow{} },
+			want:   "event 2 (grow ): names no topics",
+		},
+		"new topic too large": {
+			change: func(s *Scenario) {
+				s.Events[1] = Create{Topics: []strategy.Topic{{Name: "u", Partitions: 1 << 30}}}
+			},
+			want: `event 2 (create u with 1073741824): topic "u" has 1073741824 partitions; ` +
+				`the valid range is 0 to 33554432`,
+		},
+		"delete of an unknown topic": {
+			change: func(s *Scenario) { s.Events[1] = Delete{Topics: []string{"u"}} },
+			want:   `event 2 (delete u): no topic "u"; did you mean "t"?`,
+		},
+		"set without values": {
+			change: func(s *Scenario) { s.Events[1] = Set{Members: []string{"*"}} },
+			want:   "event 2 (set *: ): sets nothing; choose from capacity, labels, rack, signals, topics, uptime",
+		},
 	}
-}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			scenario := small()
+			test.change(scenario)
 
-// TestRunLeavesTheScenarioAlone runs one scenario several times concurrently,
-// so that the race detector reports any write to the scenario.
-func TestRunLeavesTheScenarioAlone(t *testing.T) {
-	text := "topics: {t: {partitions: 7, racks: [[a], [b]], weights: [1, 2], signals: {lag: [4]}}}\nmembers: [{id: m-2, labels: {a: b}}, m-1, {id: m-3, instance: i, topics: [u, t]}]\n" +
-		"events: [{create: {u: 2}}, {grow: {t: 9}}, {set: {member: m-2, capacity: 3, labels: {c: d}, signals: {cpu: 1}}}, {measure: {t: {weights: {0: 9}, signals: {lag: {1: 2}}}}}, {deploy: '*'}, {join: 2}, {delete: u}]\n"
-	read := func() *Scenario {
-		s, err := Read("x", strings.NewReader(text))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return s
-	}
-	s := read()
-	var wait sync.WaitGroup
-	results := make([]*Result, 4)
-	for i := range results {
-		wait.Go(func() {
-			var err error
-			results[i], err = Run(context.Background(), s, "spec", strategy.Cooperative(keep{}))
-			if err != nil {
-				t.Error(err)
+			_, err := Run(t.Context(), scenario, "spec", keep{})
+
+			if _, ok := errors.AsType[*EventError](err); !ok || err.Error() != test.want {
+				t.Errorf("Run = %v, want the *EventError %q", err, test.want)
 			}
 		})
 	}
-	wait.Wait()
-	if !reflect.DeepEqual(s, read()) {
-		t.Error("the scenario has changed")
+}
+
+// The runs are concurrent, so that the race detector reports any write to the
+// scenario.
+func TestRunLeavesTheScenarioAlone(t *testing.T) {
+	const text = `
+topics: {t: {partitions: 7, racks: [[a], [b]], weights: [1, 2], signals: {lag: [4]}}}
+members: [{id: m-2, labels: {a: b}}, m-1, {id: m-3, instance: i, topics: [u, t]}]
+events:
+  - create: {u: 2}
+  - grow: {t: 9}
+  - set: {member: m-2, capacity: 3, labels: {c: d}, signals: {cpu: 1}}
+  - measure: {t: {weights: {0: 9}, signals: {lag: {1: 2}}}}
+  - deploy: '*'
+  - join: 2
+  - delete: u
+`
+	scenario := mustRead(t, text)
+
+	var runs sync.WaitGroup
+	results := make([]*Result, 4)
+	for i := range results {
+		runs.Go(func() {
+			var err error
+			results[i], err = Run(t.Context(), scenario, "spec", strategy.Cooperative(keep{}))
+			if err != nil {
+				t.Errorf("Run = %v, want no error", err)
+			}
+		})
 	}
-	for _, r := range results[1:] {
-		if !reflect.DeepEqual(r, results[0]) {
-			t.Error("results differ")
+	runs.Wait()
+
+	if want := mustRead(t, text); !reflect.DeepEqual(scenario, want) {
+		t.Errorf("scenario after the runs = %+v, want %+v", scenario, want)
+	}
+	for _, result := range results[1:] {
+		if !reflect.DeepEqual(result, results[0]) {
+			t.Errorf("Run = %+v, want the same as in the first run: %+v", result, results[0])
 		}
 	}
 }
 
 func TestMoveJSON(t *testing.T) {
-	got, err := json.Marshal([]Move{{Topic: "t", Partition: 3, From: "a", To: "b"}, {Topic: "t", From: "a", Kind: MoveForced}})
-	want := `[{"topic":"t","partition":3,"from":"a","to":"b","kind":"voluntary"},{"topic":"t","partition":0,"from":"a","to":null,"kind":"forced"}]`
+	moves := []Move{{Topic: "t", Partition: 3, From: "a", To: "b"}, {Topic: "t", From: "a", Kind: MoveForced}}
+
+	got, err := json.Marshal(moves)
+
+	const want = `[{"topic":"t","partition":3,"from":"a","to":"b","kind":"voluntary"},` +
+		`{"topic":"t","partition":0,"from":"a","to":null,"kind":"forced"}]`
 	if err != nil || string(got) != want {
-		t.Errorf("got %s, %v", got, err)
+		t.Errorf("Marshal = %s, %v, want %s", got, err, want)
 	}
 }
 
-func TestNewMembers(t *testing.T) {
-	for _, c := range []struct{ have, want string }{
-		{"", "member-1 member-2"},
-		{"billing-1 billing-2", "billing-3 billing-4"},
-		{"billing-1 billing-9", "billing-10 billing-11"},
-		{"billing-1~2 billing-2~7", "billing-3 billing-4"},
-		{"pod-07 pod-08", "pod-09 pod-10"},
-		{"a b", "member-1 member-2"},
-		{"a-1 b-1 b-2", "b-3 b-4"},
-		{"b-1 a-1", "a-2 a-3"},
-		{"member-2 x", "member-3 member-4"},
-		{"-1 -2", "member-1 member-2"},
-		{"x-1234567890 x-12345678901234567890", "member-1 member-2"},
-		{"x-9~2 x-10", "x-11 x-12"},
-	} {
-		var have []strategy.Member
-		for id := range strings.FieldsSeq(c.have) {
-			have = append(have, strategy.Member{ID: id})
-		}
-		if got := strings.Join(ids(NewMembers(have, 2)), " "); got != c.want {
-			t.Errorf("after %q: got %q, want %q", c.have, got, c.want)
-		}
+func TestNewMembersContinuesTheNumbering(t *testing.T) {
+	tests := map[string]struct{ have, want string }{
+		"no members":                 {want: "member-1 member-2"},
+		"consecutive numbers":        {have: "billing-1 billing-2", want: "billing-3 billing-4"},
+		"a gap is not filled":        {have: "billing-1 billing-9", want: "billing-10 billing-11"},
+		"restarted members":          {have: "billing-1~2 billing-2~7", want: "billing-3 billing-4"},
+		"leading zeros":              {have: "pod-07 pod-08", want: "pod-09 pod-10"},
+		"no numbers":                 {have: "a b", want: "member-1 member-2"},
+		"the commonest prefix wins":  {have: "a-1 b-1 b-2", want: "b-3 b-4"},
+		"a tie goes by the alphabet": {have: "b-1 a-1", want: "a-2 a-3"},
+		"only one is numbered":       {have: "member-2 x", want: "member-3 member-4"},
+		"numbers without a prefix":   {have: "-1 -2", want: "member-1 member-2"},
+		"numbers too long to count":  {have: "x-1234567890 x-12345678901234567890", want: "member-1 member-2"},
+		"numbers of unequal length":  {have: "x-9~2 x-10", want: "x-11 x-12"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var have []strategy.Member
+			for id := range strings.FieldsSeq(test.have) {
+				have = append(have, strategy.Member{ID: id})
+			}
+
+			if got := strings.Join(ids(NewMembers(have, 2)), " "); got != test.want {
+				t.Errorf("NewMembers(%q, 2) = %q, want %q", test.have, got, test.want)
+			}
+		})
 	}
 }
 
 func TestRunSortsACopyOfTheSubscription(t *testing.T) {
-	s := small()
-	s.Group.Members[0].Topics = []string{"u", "t", "u"}
-	r, err := Run(t.Context(), s, "spec", keep{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got := strings.Join(r.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
+	scenario := small()
+	scenario.Group.Members[0].Topics = []string{"u", "t", "u"}
+
+	result := mustRun(t, scenario, keep{})
+
+	if got := strings.Join(result.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
 		t.Errorf("the step's subscription = %s, want t u", got)
 	}
-	if got := strings.Join(s.Group.Members[0].Topics, " "); got != "u t u" {
+	if got := strings.Join(scenario.Group.Members[0].Topics, " "); got != "u t u" {
 		t.Errorf("the scenario's subscription = %s, want u t u", got)
 	}
 }
 
 func TestGrowRepeatsTheSignalsOfOnePartition(t *testing.T) {
-	s := small()
-	s.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 1, Signals: map[string][]float64{"depth": {5}}}}
-	s.Events = []Event{Grow{Topics: map[string]int32{"t": 2}}}
-	r, err := Run(t.Context(), s, "spec", keep{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	scenario := small()
+	scenario.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 1, Signals: map[string][]float64{"depth": {5}}}}
+	scenario.Events = []Event{Grow{Topics: map[string]int32{"t": 2}}}
+
+	result := mustRun(t, scenario, keep{})
+
 	want := map[string][]float64{"depth": {5, 5}}
-	if got := r.Steps[1].Group.Topics[0].Signals; !reflect.DeepEqual(got, want) {
+	if got := result.Steps[1].Group.Topics[0].Signals; !reflect.DeepEqual(got, want) {
 		t.Errorf("Signals = %v, want %v", got, want)
 	}
 }

@@ -31,70 +31,73 @@ func large(topics, events int) *Scenario {
 	return s
 }
 
-// TestSize checks that a result stays within a memory limit. It logs the
-// simulation's run time but does not check it; see BenchmarkRun.
-func TestSize(t *testing.T) {
+// The test logs the simulation's run time but does not check it; see
+// BenchmarkRun.
+func TestResultOfALargeScenarioStaysSmall(t *testing.T) {
 	tune.Slow(t)
 	tune.NoRace(t, "it computes much, on one goroutine")
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	a := &timed{Assignor: newSticky(t)}
-	s := large(100, 20)
-	var before, after runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&before)
+	assignor := &timed{Assignor: newSticky(t)}
+	scenario := large(100, 20)
+	before := liveMegabytes()
+
 	start := time.Now()
-	r, err := Run(context.Background(), s, "sticky", a)
-	all := time.Since(start)
-	if err != nil {
-		t.Fatal(err)
-	}
-	runtime.GC()
-	runtime.ReadMemStats(&after)
-	kept := float64(after.HeapAlloc-before.HeapAlloc) / (1 << 20)
-	var others time.Duration // time for validating and measuring
-	for i := range r.Steps {
-		start := time.Now()
-		if err := strategy.Validate(r.Steps[i].Group, &r.Steps[i].Assignment, strategy.ProtocolEager); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := strategy.Measure(r.Steps[i].Group, &r.Steps[i].Assignment); err != nil {
-			t.Fatal(err)
-		}
-		others += time.Since(start)
-	}
-	n := time.Duration(len(r.Steps))
-	own := (all - a.spent - others) / n
-	t.Logf("%d steps: %v a step, of which the assignor %v, checking and measuring %v, the rest %v; %.1f MB kept", n, all/n, a.spent/n, others/n, own, kept)
+	result := mustRun(t, scenario, assignor)
+	total := time.Since(start)
+
+	kept := liveMegabytes() - before
 	if kept > 60 {
-		t.Errorf("%.1f MB for %d steps", kept, n)
+		t.Errorf("%d steps keep %.1f MB, want at most 60", len(result.Steps), kept)
 	}
-	runtime.KeepAlive(r)
+
+	// Run validates and measures each step. Doing so again shows the cost.
+	start = time.Now()
+	for i := range result.Steps {
+		step := &result.Steps[i]
+		if err := strategy.Validate(step.Group, &step.Assignment, strategy.ProtocolEager); err != nil {
+			t.Fatalf("step %d: Validate = %v, want no error", i, err)
+		}
+		if _, err := strategy.Measure(step.Group, &step.Assignment); err != nil {
+			t.Fatalf("step %d: Measure = %v, want no error", i, err)
+		}
+	}
+	checking := time.Since(start)
+
+	steps := time.Duration(len(result.Steps))
+	t.Logf("%d steps: %v a step, of which the assignor %v, checking and measuring %v, the rest %v; %.1f MB kept",
+		steps, total/steps, assignor.spent/steps, checking/steps, (total-assignor.spent-checking)/steps, kept)
 }
 
-// Consecutive steps share unchanged partition lists, even if the assignor
-// returns copies.
-func TestShared(t *testing.T) {
-	s := small()
-	r, err := Run(context.Background(), s, "spec", unsharing{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	shared := 0
-	for i := range r.Steps {
-		for _, m := range r.Steps[i].Group.Members {
-			list := r.Steps[i].Assignment.Members[m.ID]
-			if len(list) > 0 && len(m.Owned) > 0 && partitionlist.Equal(list, m.Owned) {
-				if &list[0] != &m.Owned[0] {
-					t.Errorf("step %d: %s has a copy", i, m.ID)
-				}
-				shared++
+// liveMegabytes collects garbage, and returns the size of the heap.
+func liveMegabytes() float64 {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc) / (1 << 20)
+}
+
+func TestStepsShareUnchangedPartitionLists(t *testing.T) {
+	// The assignor returns copies, so any sharing is the work of Run.
+	result := mustRun(t, small(), unsharing{})
+
+	unchanged := 0
+	for i, step := range result.Steps {
+		for _, member := range step.Group.Members {
+			assigned := step.Assignment.Members[member.ID]
+			if len(assigned) == 0 || len(member.Owned) == 0 || !partitionlist.Equal(assigned, member.Owned) {
+				continue
+			}
+
+			unchanged++
+			if &assigned[0] != &member.Owned[0] {
+				t.Errorf("step %d: the assignment of %s is a copy of Owned, want the same slice", i, member.ID)
 			}
 		}
 	}
-	if shared == 0 {
-		t.Error("nobody kept what it had")
+	if unchanged == 0 {
+		t.Error("every assignment changed, want a member that keeps its partitions")
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 func TestParseIsBounded(t *testing.T) {
 	tune.NoRace(t, "it computes much, on one goroutine")
 	const n = 100_000
-	for name, text := range map[string]string{
+	documents := map[string]string{
 		"brackets":      strings.Repeat("[", n),
 		"braces":        strings.Repeat("{a: ", n),
 		"dashes":        strings.Repeat("- ", n),
@@ -41,14 +41,17 @@ func TestParseIsBounded(t *testing.T) {
 		"backslashes":   `"` + strings.Repeat(`\`, n) + `"`,
 		"directives":    strings.Repeat("%a\n", n),
 		"mixed nesting": strings.Repeat("- {a: [", n),
-	} {
+	}
+
+	for name, text := range documents {
 		src, err := load("x", strings.NewReader(text))
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		root, err := src.parse()
 		if err == nil && root != nil && depth(root) > maxNesting {
-			t.Errorf("%s: nested %d deep", name, depth(root))
+			t.Errorf("%s: depth = %d, want at most %d", name, depth(root), maxNesting)
 		}
 	}
 }
@@ -80,12 +83,24 @@ func manyKeys(n int) string {
 	return b.String()
 }
 
-func TestEveryKindOfScalar(t *testing.T) {
-	for _, text := range []string{"a", "'a'", `"a"`, "1", "-1", "0b11", "0o17", "017", "0x1F", "1.5", ".inf", "-.Inf", ".nan", "true", "~", "null", "2001-01-01", "1e3", "|\n  a"} {
-		src := &source{text: "k: " + text}
+func TestParseAcceptsEveryKindOfScalar(t *testing.T) {
+	scalars := []string{
+		"a", "'a'", `"a"`, "|\n  a",
+		"1", "-1", "0b11", "0o17", "017", "0x1F",
+		"1.5", "1e3", ".inf", "-.Inf", ".nan",
+		"true", "~", "null", "2001-01-01",
+	}
+	for _, scalar := range scalars {
+		src := &source{text: "k: " + scalar}
+
 		root, err := src.parse()
-		if err != nil || len(root.pairs) != 1 || root.pairs[0].value.kind > null {
-			t.Errorf("%s: %v", text, err)
+
+		if err != nil || len(root.pairs) != 1 {
+			t.Errorf("parse(%q) = %+v, %v, want a mapping with one key", src.text, root, err)
+			continue
+		}
+		if kind := root.pairs[0].value.kind; kind > null {
+			t.Errorf("parse(%q): kind of the value = %v, want a scalar or null", src.text, kind)
 		}
 	}
 }
