@@ -17,23 +17,28 @@ func ExampleSuite() {
 	weekend := bench.Workload{
 		Name: "weekend", Summary: "half of the members leave, one by one",
 		New: func(seed uint64) (*bench.Sequence, error) {
-			s := &simulation.Scenario{Group: strategy.Group{
+			scenario := &simulation.Scenario{Group: strategy.Group{
 				Topics: []strategy.Topic{{Name: "orders", Partitions: 60}}, Members: simulation.NewMembers(nil, 12),
 			}}
 			for _, i := range rand.New(rand.NewPCG(seed, 0)).Perm(12)[:6] {
-				s.Events = append(s.Events, simulation.Leave{Members: []string{s.Group.Members[i].ID}})
+				id := scenario.Group.Members[i].ID
+				scenario.Events = append(scenario.Events, simulation.Leave{Members: []string{id}})
 			}
-			return &bench.Sequence{Scenario: s}, nil
+			return &bench.Sequence{Scenario: scenario}, nil
 		},
 	}
+
 	suite := bench.Suite{
-		Workloads:  []bench.Workload{weekend},
-		Strategies: []bench.Strategy{{Spec: "sticky", Assignor: sticky.Assignor{}}, {Spec: "roundrobin", Assignor: roundrobin.Assignor{}}},
-		First:      1, Seeds: 2,
+		Workloads: []bench.Workload{weekend},
+		Strategies: []bench.Strategy{
+			{Spec: "sticky", Assignor: sticky.Assignor{}},
+			{Spec: "roundrobin", Assignor: roundrobin.Assignor{}},
+		},
+		First: 1, Seeds: 2,
 	}
 	err := suite.Run(context.Background(), func(r *bench.Result) error {
-		t := &r.Total
-		fmt.Printf("%s, seed %d: %d moves were forced, %d were not, %d of these needless\n", r.Strategy, r.Seed, t.Forced, t.Voluntary, t.Excess)
+		fmt.Printf("%s, seed %d: %d moves were forced, %d were not, %d of these needless\n",
+			r.Strategy, r.Seed, r.Total.Forced, r.Total.Voluntary, r.Total.Excess)
 		return nil
 	})
 	if err != nil {

@@ -54,26 +54,28 @@ func drawGroup(t *rapid.T) *strategy.Group {
 	return groupOf(members)
 }
 
-func profilesFor(t rapid.TB, g *strategy.Group) map[string]Workload {
+func profilesFor(t rapid.TB, group *strategy.Group) map[string]Workload {
 	t.Helper()
-	list, err := ProfilesFor(g)
+	list, err := ProfilesFor(group)
 	if err != nil {
 		t.Fatalf("ProfilesFor = %v, want no error", err)
 	}
+
 	byName := map[string]Workload{}
-	for _, w := range list {
-		byName[w.Name] = w
+	for _, workload := range list {
+		byName[workload.Name] = workload
 	}
 	return byName
 }
 
-func play(t rapid.TB, w Workload, seed uint64, a strategy.Assignor) *Result {
+func play(t rapid.TB, workload Workload, seed uint64, assignor strategy.Assignor) *Result {
 	t.Helper()
-	r, err := Run(context.Background(), w, seed, a.Name(), a, Options{Keep: true, Deploys: true})
+	options := Options{Keep: true, Deploys: true}
+	result, err := Run(context.Background(), workload, seed, assignor.Name(), assignor, options)
 	if err != nil {
 		t.Fatalf("Run = %v, want no error", err)
 	}
-	return r
+	return result
 }
 
 // propertiesOf formats what a replacement must keep.
@@ -87,16 +89,17 @@ func propertiesOf(m *strategy.Member) string {
 
 func TestProfilesForKeepsProperties(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g := drawGroup(t)
-		workloads := profilesFor(t, g)
+		group := drawGroup(t)
+		workloads := profilesFor(t, group)
 		name := rapid.SampledFrom(slices.Sorted(maps.Keys(workloads))).Draw(t, "workload")
-		r := play(t, workloads[name], rapid.Uint64().Draw(t, "seed"), sticky.Assignor{})
+		result := play(t, workloads[name], rapid.Uint64().Draw(t, "seed"), sticky.Assignor{})
 
-		size, scales := len(g.Members), name == "autoscale/any"
-		for _, step := range r.Simulation.Steps {
+		size := len(group.Members)
+		scales := name == "autoscale/any"
+		for _, step := range result.Simulation.Steps {
 			for _, m := range step.Group.Members {
 				pod, _ := strconv.Atoi(m.Labels["pod"])
-				first := &g.Members[pod]
+				first := &group.Members[pod]
 				if got, want := propertiesOf(&m), propertiesOf(first); got != want {
 					t.Fatalf("%s: %s has %s, want %s", step.Event, m.ID, got, want)
 				}
@@ -109,15 +112,15 @@ func TestProfilesForKeepsProperties(t *testing.T) {
 			if scales && (2*n < size || n > 2*size) {
 				t.Fatalf("%s: %d members, want half to twice %d", step.Event, n, size)
 			}
-			if got, want := step.Metrics.Partitions, r.Steps[0].Metrics.Partitions; scales && got != want {
+			if got, want := step.Metrics.Partitions, result.Steps[0].Metrics.Partitions; scales && got != want {
 				t.Fatalf("%s: %d partitions have a subscriber, want %d", step.Event, got, want)
 			}
 		}
 
-		if got := r.Steps[len(r.Steps)-1].Metrics.Members; !scales && got != size {
+		if got := result.Steps[len(result.Steps)-1].Metrics.Members; !scales && got != size {
 			t.Fatalf("the group ends with %d members, want %d", got, size)
 		}
-		for _, d := range r.Deploys {
+		for _, d := range result.Deploys {
 			if d.Problem != "" {
 				t.Fatalf("the deploy with revisions failed: %s, want no problem", d.Problem)
 			}
@@ -127,11 +130,12 @@ func TestProfilesForKeepsProperties(t *testing.T) {
 
 func TestProfilesForDependsOnlyOnGroupAndSeed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		g, seed := drawGroup(t), rapid.Uint64().Draw(t, "seed")
-		before := g.Clone()
+		group := drawGroup(t)
+		seed := rapid.Uint64().Draw(t, "seed")
+		before := group.Clone()
 
 		// The same group on another day has another order, owners and UUIDs.
-		later := g.Clone()
+		later := group.Clone()
 		later.Members = rapid.Permutation(later.Members).Draw(t, "order")
 		later.Members[0].Owned = []strategy.TopicPartitions{{Topic: "topic-1", Partitions: []int32{0}}}
 		for i := range later.Members {
@@ -140,15 +144,15 @@ func TestProfilesForDependsOnlyOnGroupAndSeed(t *testing.T) {
 		}
 
 		others := profilesFor(t, later)
-		for name, w := range profilesFor(t, g) {
-			want, _ := w.New(seed)
+		for name, workload := range profilesFor(t, group) {
+			want, _ := workload.New(seed)
 			got, _ := others[name].New(seed)
 			if !reflect.DeepEqual(got, want) {
 				t.Fatalf("%s = %+v, want %+v", name, got.Scenario, want.Scenario)
 			}
 		}
-		if !reflect.DeepEqual(g.Members, before.Members) {
-			t.Fatalf("members = %+v, want them unchanged: %+v", g.Members, before.Members)
+		if !reflect.DeepEqual(group.Members, before.Members) {
+			t.Fatalf("members = %+v, want them unchanged: %+v", group.Members, before.Members)
 		}
 	})
 }
@@ -168,11 +172,13 @@ func TestProfilesForChoosesWorkloads(t *testing.T) {
 }
 
 func TestProfilesForScalesToHalfAndTwice(t *testing.T) {
-	w := profilesFor(t, groupOf(simulation.NewMembers(nil, 6)))["autoscale/any"]
+	workload := profilesFor(t, groupOf(simulation.NewMembers(nil, 6)))["autoscale/any"]
+
 	var sizes []int
-	for _, step := range play(t, w, 1, sticky.Assignor{}).Steps {
+	for _, step := range play(t, workload, 1, sticky.Assignor{}).Steps {
 		sizes = append(sizes, step.Metrics.Members)
 	}
+
 	if sizes[0] != 6 || slices.Min(sizes) != 3 || slices.Max(sizes) != 12 {
 		t.Errorf("sizes = %v, want 6 at first, then 3 to 12", sizes)
 	}
@@ -180,25 +186,27 @@ func TestProfilesForScalesToHalfAndTwice(t *testing.T) {
 
 func TestProfilesForOrdersMembersAsBrokersDo(t *testing.T) {
 	uuid := func(prefix string, i int) string { return fmt.Sprintf("%s%s%02d", prefix, someUUID, i) }
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		ids  []string
-		kept bool
+		kept bool // every deploy keeps the members' order
 	}{
-		"chosen names":     {[]string{"a", "b", "c"}, true},
-		"own client ids":   {[]string{uuid("a-", 3), uuid("b-", 2), uuid("c-", 1)}, true},
-		"a count":          {[]string{"member-1", "member-2", "member-3"}, false},
-		"shared client id": {[]string{uuid("app-", 1), uuid("app-", 2), uuid("app-", 3)}, false},
-		"no client id":     {[]string{uuid("", 1), uuid("", 2), uuid("", 3)}, false},
-	} {
+		"chosen names":     {ids: []string{"a", "b", "c"}, kept: true},
+		"own client ids":   {ids: []string{uuid("a-", 3), uuid("b-", 2), uuid("c-", 1)}, kept: true},
+		"a count":          {ids: []string{"member-1", "member-2", "member-3"}},
+		"shared client id": {ids: []string{uuid("app-", 1), uuid("app-", 2), uuid("app-", 3)}},
+		"no client id":     {ids: []string{uuid("", 1), uuid("", 2), uuid("", 3)}},
+	}
+	for name, test := range tests {
+		// The racks identify the members after their ids have changed.
 		members := named(test.ids...)
 		for i := range members {
 			members[i].Rack = strconv.Itoa(i)
 		}
-		w := profilesFor(t, groupOf(members))["rolling/one"]
+		workload := profilesFor(t, groupOf(members))["rolling/one"]
 
 		kept := true
 		for seed := range uint64(10) {
-			steps := play(t, w, seed, roundrobin.Assignor{}).Simulation.Steps
+			steps := play(t, workload, seed, roundrobin.Assignor{}).Simulation.Steps
 			first, last := steps[0].Group.Members, steps[len(steps)-1].Group.Members
 			kept = kept && slices.EqualFunc(first, last, func(a, b strategy.Member) bool { return a.Rack == b.Rack })
 		}
@@ -209,13 +217,13 @@ func TestProfilesForOrdersMembersAsBrokersDo(t *testing.T) {
 }
 
 func TestProfilesForWithTraits(t *testing.T) {
-	w := profilesFor(t, groupOf(simulation.NewMembers(nil, 3)))["rolling/one"]
-	w, err := w.With(Traits{Labels: map[string][]string{"tier": {"gold", "trial"}}})
+	workload := profilesFor(t, groupOf(simulation.NewMembers(nil, 3)))["rolling/one"]
+	workload, err := workload.With(Traits{Labels: map[string][]string{"tier": {"gold", "trial"}}})
 	if err != nil {
 		t.Fatalf("With = %v, want no error", err)
 	}
 
-	steps := play(t, w, 1, sticky.Assignor{}).Simulation.Steps
+	steps := play(t, workload, 1, sticky.Assignor{}).Simulation.Steps
 	tiers := map[string]int{}
 	for _, m := range steps[len(steps)-1].Group.Members {
 		tiers[m.Labels["tier"]]++
@@ -225,8 +233,8 @@ func TestProfilesForWithTraits(t *testing.T) {
 	}
 }
 
-func TestProfilesForRefuses(t *testing.T) {
-	for want, g := range map[string]*strategy.Group{
+func TestProfilesForRefusesInvalidAndOversizedGroups(t *testing.T) {
+	for want, group := range map[string]*strategy.Group{
 		"no members":           groupOf(nil),
 		"no topics":            {Members: named("a")},
 		"in the group already": groupOf(named("a", "a")),
@@ -234,7 +242,8 @@ func TestProfilesForRefuses(t *testing.T) {
 		"at most 20000 part":   {Topics: topics(1, 20_001), Members: named("a")},
 		"at most 4000 part":    {Topics: topics(1, 4001), Members: simulation.NewMembers(nil, 500)},
 	} {
-		_, err := ProfilesFor(g)
+		_, err := ProfilesFor(group)
+
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("ProfilesFor = %v, want an error with %q", err, want)
 		}

@@ -3,7 +3,6 @@ package bench
 import (
 	"crypto/sha256"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -16,136 +15,178 @@ import (
 
 // Workloads must not change, so that old results stay comparable. The test pins
 // each workload's first events and a checksum of all of them.
-func TestHistories(t *testing.T) {
+func TestWorkloadsKeepTheirEvents(t *testing.T) {
 	const shown = 12
-	var b strings.Builder
-	for _, w := range All() {
-		q, err := w.New(1)
+	var out strings.Builder
+	for _, workload := range All() {
+		sequence, err := workload.New(1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		var lines []string
-		for i, e := range q.Scenario.Events {
-			at := time.Duration(0)
-			if q.At != nil {
-				at = q.At[i]
-			}
-			lines = append(lines, fmt.Sprintf("%v %v", at, everything(e)))
-		}
-		group := facts(q.Scenario.Group.Members, q.Scenario.Group.Topics)
-		fmt.Fprintf(&b, "%s: %d members, %d events, %.6x\n", w.Name, len(q.Scenario.Group.Members), len(lines),
-			sha256.Sum256([]byte(group+strings.Join(lines, "\n"))))
-		if q.At == nil {
-			continue
-		}
-		for i, e := range q.Scenario.Events[:min(len(lines), shown)] {
-			fmt.Fprintf(&b, "  %v %v\n", q.At[i], e)
+		events := sequence.Scenario.Events
+
+		fmt.Fprintf(&out, "%s: %d members, %d events, %.6x\n",
+			workload.Name, len(sequence.Scenario.Group.Members), len(events), checksum(sequence))
+		for i, at := range sequence.At[:min(len(sequence.At), shown)] {
+			fmt.Fprintf(&out, "  %v %v\n", at, events[i])
 		}
 	}
-	golden.Check(t, "testdata/histories.txt", b.String())
+
+	golden.Check(t, "testdata/histories.txt", out.String())
 }
 
-// everything formats an event with all of its details.
-func everything(e simulation.Event) string {
-	if r, ok := e.(simulation.Relocate); ok {
-		return fmt.Sprint(r.Topics)
+// checksum covers a sequence's initial group, its events and their times.
+func checksum(sequence *Sequence) [sha256.Size]byte {
+	var lines []string
+	for i, event := range sequence.Scenario.Events {
+		var at time.Duration
+		if sequence.At != nil {
+			at = sequence.At[i]
+		}
+		lines = append(lines, fmt.Sprintf("%v %v", at, formatEvent(event)))
 	}
-	c, ok := e.(simulation.Change)
-	if !ok {
-		return fmt.Sprintf("%+v", e)
-	}
-	return fmt.Sprintf("%s %v %s %s", c.Label, c.Leave, facts(c.Set, nil), facts(c.Join, c.Topics))
+
+	group := formatFields(sequence.Scenario.Group.Members, sequence.Scenario.Group.Topics)
+	return sha256.Sum256([]byte(group + strings.Join(lines, "\n")))
 }
 
-// facts formats the fields of members and topics that workloads set.
-func facts(members []strategy.Member, topics []strategy.Topic) string {
-	var b strings.Builder
+// formatEvent formats an event with all of its details.
+func formatEvent(event simulation.Event) string {
+	switch e := event.(type) {
+	case simulation.Relocate:
+		return fmt.Sprint(e.Topics)
+	case simulation.Change:
+		return fmt.Sprintf("%s %v %s %s", e.Label, e.Leave, formatFields(e.Set, nil), formatFields(e.Join, e.Topics))
+	}
+	return fmt.Sprintf("%+v", event)
+}
+
+// formatFields formats the fields of members and topics that workloads set.
+func formatFields(members []strategy.Member, topics []strategy.Topic) string {
+	var out strings.Builder
 	for _, m := range members {
-		fmt.Fprintf(&b, "%s %q %q %q %d %v %v\n", m.ID, m.InstanceID, m.Rack, m.Topics, m.Capacity, m.Draining, m.Labels)
+		fmt.Fprintf(&out, "%s %q %q %q %d %v %v\n",
+			m.ID, m.InstanceID, m.Rack, m.Topics, m.Capacity, m.Draining, m.Labels)
 	}
 	for _, t := range topics {
-		fmt.Fprintf(&b, "%s %d %q\n", t.Name, t.Partitions, t.Racks)
+		fmt.Fprintf(&out, "%s %d %q\n", t.Name, t.Partitions, t.Racks)
 	}
-	return b.String()
+	return out.String()
 }
 
-// All joins and leaves within 3 s of the first become one event.
-func TestWindow(t *testing.T) {
-	tests := []struct {
-		name  string
-		turns []string // each has a time in seconds and an action
-		want  []string
+func TestChangesWithinThreeSecondsShareARebalance(t *testing.T) {
+	tests := map[string]struct {
+		script []string // each line has a time, an action and a pod's number
+		want   []string
 	}{
-		{"a window is counted from its beginning", []string{"0 -1", "2 -2", "4 -3", "6 -4"}, []string{"0s leave pod-1, pod-2", "4s leave pod-3, pod-4"}},
-		{"its end is part of it", []string{"1 -1", "4 -2", "5 -3"}, []string{"1s leave pod-1, pod-2", "5s leave pod-3"}},
-		{"who is back at once is another", []string{"0 -1", "1 +1"}, []string{"0s leave pod-1; join pod-1~2"}},
-		{"who is gone at once has never been there", []string{"0 -1", "5 +1", "6 -1", "9 -2"}, []string{"0s leave pod-1", "9s leave pod-2"}},
-		{"static members return for themselves", []string{"0 -1", "1 =2", "2 =3"}, []string{"0s restart pod-2, pod-3", "0s leave pod-1"}},
+		"the window starts at its first change": {
+			script: []string{"0s leave 1", "2s leave 2", "4s leave 3", "6s leave 4"},
+			want:   []string{"0s leave pod-1, pod-2", "4s leave pod-3, pod-4"},
+		},
+		"the window includes its end": {
+			script: []string{"1s leave 1", "4s leave 2", "5s leave 3"},
+			want:   []string{"1s leave pod-1, pod-2", "5s leave pod-3"},
+		},
+		"a pod that rejoins at once has a new id": {
+			script: []string{"0s leave 1", "1s join 1"},
+			want:   []string{"0s leave pod-1; join pod-1~2"},
+		},
+		"a pod that joins and leaves at once is not recorded": {
+			script: []string{"0s leave 1", "5s join 1", "6s leave 1", "9s leave 2"},
+			want:   []string{"0s leave pod-1", "9s leave pod-2"},
+		},
+		"static restarts are an event of their own": {
+			script: []string{"0s leave 1", "1s restart 2", "2s restart 3"},
+			want:   []string{"0s restart pod-2, pod-3", "0s leave pod-1"},
+		},
 	}
-	for _, test := range tests {
-		p := newPods(1, 1, 4)
-		for _, turn := range test.turns {
-			var at, i int
-			var what rune
-			if _, err := fmt.Sscanf(turn, "%d %c%d", &at, &what, &i); err != nil {
-				t.Fatal(err)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			deployment := newPods(1, 1, 4)
+			for _, line := range test.script {
+				scheduleLine(t, deployment, line)
 			}
-			p.after(time.Duration(at)*time.Second, func() {
-				switch what {
-				case '-':
-					p.leave(p.list[i-1])
-				case '+':
-					p.start(i-1, true)
-				case '=':
-					p.returned(p.list[i-1])
-				}
-			})
-		}
-		q := p.sequence(deployedTopics())
-		var got []string
-		for i, e := range q.Scenario.Events {
-			got = append(got, fmt.Sprintf("%v %v", q.At[i], e))
-		}
-		if !reflect.DeepEqual(got, test.want) {
-			t.Errorf("%s: %q, want %q", test.name, got, test.want)
-		}
+
+			sequence := deployment.sequence(deployedTopics())
+
+			var got []string
+			for i, event := range sequence.Scenario.Events {
+				got = append(got, fmt.Sprintf("%v %v", sequence.At[i], event))
+			}
+			if !slices.Equal(got, test.want) {
+				t.Errorf("events = %q, want %q", got, test.want)
+			}
+		})
 	}
+}
+
+// scheduleLine schedules an action such as "2s leave 1".
+func scheduleLine(t *testing.T, deployment *pods, line string) {
+	t.Helper()
+	var seconds, number int
+	var action string
+	if _, err := fmt.Sscanf(line, "%ds %s %d", &seconds, &action, &number); err != nil {
+		t.Fatal(err)
+	}
+
+	deployment.after(time.Duration(seconds)*time.Second, func() {
+		switch action {
+		case "leave":
+			deployment.leave(deployment.list[number-1])
+		case "join":
+			deployment.start(number-1, true)
+		case "restart":
+			deployment.returned(deployment.list[number-1])
+		}
+	})
 }
 
 // A static member leaves the group only if it is down for longer than its
 // session timeout.
-func TestStatic(t *testing.T) {
-	missed, kept := 0, 0
-	for seed := range uint64(40) {
-		q := rolling(seed, true, deployed)
-		for _, e := range q.Scenario.Events {
-			switch e := e.(type) {
+func TestFewStaticMembersOutlastTheirSession(t *testing.T) {
+	const (
+		seeds = 40
+		stops = seeds * deployed
+	)
+
+	var expired, restarted int
+	for seed := range uint64(seeds) {
+		for _, event := range rolling(seed, true, deployed).Scenario.Events {
+			switch event := event.(type) {
 			case simulation.Restart:
-				kept += len(e.Members)
+				restarted += len(event.Members)
 			case simulation.Change:
-				missed += len(e.Leave)
-				for _, m := range e.Join {
-					if m.InstanceID != m.ID {
-						t.Errorf("seed %d: %s has the instance id %q", seed, m.ID, m.InstanceID)
+				expired += len(event.Leave)
+				for _, member := range event.Join {
+					if member.InstanceID != member.ID {
+						t.Errorf("seed %d: InstanceID = %q, want %q", seed, member.InstanceID, member.ID)
 					}
 				}
 			}
 		}
 	}
-	if all := 40 * deployed; missed == 0 || missed > all/50 || missed+kept != all {
-		t.Errorf("of %d, %d were missed and %d were not", all, missed, kept)
+
+	if expired == 0 || expired > stops/50 {
+		t.Errorf("expired sessions = %d, want 1 to %d", expired, stops/50)
+	}
+	if expired+restarted != stops {
+		t.Errorf("%d sessions expired and %d members restarted in time, want %d in all", expired, restarted, stops)
 	}
 }
 
-// Pod downtime has the documented median and 95th percentile.
-func TestDown(t *testing.T) {
-	p := newPods(1, 1, 1)
-	list := make([]time.Duration, 20_001)
-	for i := range list {
-		list[i] = p.downtime()
+func TestDowntimeHasTheDocumentedDistribution(t *testing.T) {
+	deployment := newPods(1, 1, 1)
+
+	seconds := make([]float64, 20_001)
+	for i := range seconds {
+		seconds[i] = deployment.downtime().Seconds()
 	}
-	slices.Sort(list)
-	if m, h := list[len(list)/2].Seconds(), list[len(list)*95/100].Seconds(); m < 14.7 || m > 15.3 || h < 34 || h > 36 {
-		t.Errorf("the median is %v s, the 95th percentile %v s", m, h)
+	slices.Sort(seconds)
+
+	if median := seconds[len(seconds)/2]; median < 14.7 || median > 15.3 {
+		t.Errorf("median = %v s, want 14.7 to 15.3", median)
+	}
+	if high := seconds[len(seconds)*95/100]; high < 34 || high > 36 {
+		t.Errorf("95th percentile = %v s, want 34 to 36", high)
 	}
 }

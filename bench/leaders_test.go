@@ -10,17 +10,18 @@ import (
 )
 
 func TestLeadersMoveATenthEachRound(t *testing.T) {
-	q, err := bench.Leaders().New(1)
+	sequence, err := bench.Leaders().New(1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, e := range q.Scenario.Events {
-		n := 0
-		for _, partitions := range e.(simulation.Relocate).Topics {
-			n += len(partitions)
+
+	for i, event := range sequence.Scenario.Events {
+		moved := 0
+		for _, partitions := range event.(simulation.Relocate).Topics {
+			moved += len(partitions)
 		}
-		if n != 36 {
-			t.Errorf("round %d moves %d leaders, want 36", i+1, n)
+		if moved != 36 {
+			t.Errorf("round %d moves %d leaders, want 36", i+1, moved)
 		}
 	}
 }
@@ -28,21 +29,38 @@ func TestLeadersMoveATenthEachRound(t *testing.T) {
 // By default, the sticky assignor moves no partitions to improve rack locality.
 // So only about a third end up in their owner's rack.
 func TestLeadersLocalityDecays(t *testing.T) {
-	r := run(t, "leaders", sticky.Assignor{}, bench.Options{})
-	first, last := r.Steps[0].Metrics, r.Steps[len(r.Steps)-1].Metrics
-	if len(r.Steps) != 26 || first.RackMisses != 0 || last.RackMisses < 200 || r.Total.Voluntary != 0 {
-		t.Errorf("rack misses go from %d to %d; total %+v", first.RackMisses, last.RackMisses, r.Total)
+	result := run(t, "leaders", sticky.Assignor{}, bench.Options{})
+
+	if len(result.Steps) != 26 {
+		t.Fatalf("steps = %d, want 26", len(result.Steps))
+	}
+	if got := result.Steps[0].Metrics.RackMisses; got != 0 {
+		t.Errorf("RackMisses at the start = %d, want 0", got)
+	}
+	if got := result.Steps[25].Metrics.RackMisses; got < 200 {
+		t.Errorf("RackMisses at the end = %d, want at least 200 of 360", got)
+	}
+	if got := result.Total.Voluntary; got != 0 {
+		t.Errorf("Voluntary = %d, want 0", got)
 	}
 }
 
-// The LocalityMoves limit applies to a whole rebalance, including the second
-// round of a cooperative rebalance.
-func TestLeadersCapHolds(t *testing.T) {
+// The limit covers the second round of a cooperative rebalance too.
+func TestLocalityMovesLimitsAWholeRebalance(t *testing.T) {
 	const limit = 4
-	r := run(t, "leaders", strategy.Cooperative(sticky.Assignor{Locality: true, LocalityMoves: limit}), bench.Options{})
-	for i, s := range r.Steps[1:] {
-		if s.Moved == 0 || s.Moved > limit || s.Rounds > 2 || s.Metrics.Skew > 0 {
-			t.Errorf("step %d: %+v", i+1, s)
+	assignor := strategy.Cooperative(sticky.Assignor{Locality: true, LocalityMoves: limit})
+
+	result := run(t, "leaders", assignor, bench.Options{})
+
+	for i, step := range result.Steps[1:] {
+		if step.Moved == 0 || step.Moved > limit {
+			t.Errorf("step %d: Moved = %d, want 1 to %d", i+1, step.Moved, limit)
+		}
+		if step.Rounds > 2 {
+			t.Errorf("step %d: Rounds = %d, want at most 2", i+1, step.Rounds)
+		}
+		if step.Metrics.Skew > 0 {
+			t.Errorf("step %d: Skew = %v, want 0", i+1, step.Metrics.Skew)
 		}
 	}
 }

@@ -59,25 +59,28 @@ func TestRunRetainsOnlyTheStepsThatItNeeds(t *testing.T) {
 	withLag := groupOf(calls/2, 40_000)
 	withLag.Topics[0].Signals = map[string][]float64{strategy.SignalLag: make([]float64, 40_000)}
 
-	for name, c := range map[string]struct {
+	tests := map[string]struct {
 		group       strategy.Group
 		options     bench.Options
-		least, most int
+		least, most int // reachable assignments
 	}{
-		"default":           {plain, bench.Options{}, 1, 4},
-		"deploys":           {plain, bench.Options{Deploys: true}, 1, 4},
-		"undeclared signal": {withLag, bench.Options{}, 1, 8},
-		"keep":              {plain, bench.Options{Keep: true}, calls, calls},
-	} {
-		scenario := &simulation.Scenario{Group: c.group, Events: []simulation.Event{deployAll}}
+		"default":           {group: plain, least: 1, most: 4},
+		"deploys":           {group: plain, options: bench.Options{Deploys: true}, least: 1, most: 4},
+		"undeclared signal": {group: withLag, least: 1, most: 8},
+		"keep":              {group: plain, options: bench.Options{Keep: true}, least: calls, most: calls},
+	}
+	for name, test := range tests {
+		scenario := &simulation.Scenario{Group: test.group, Events: []simulation.Event{deployAll}}
 		assignor := &retention{Assignor: roundrobin.Assignor{}, countAt: calls}
-		_, err := bench.Run(t.Context(), bench.Of("deploy", "", scenario), 1, "roundrobin", assignor, c.options)
+
+		_, err := bench.Run(t.Context(), bench.Of("deploy", "", scenario), 1, "roundrobin", assignor, test.options)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if assignor.reachable < c.least || assignor.reachable > c.most {
+
+		if assignor.reachable < test.least || assignor.reachable > test.most {
 			t.Errorf("%s: reachable assignments = %d of %d, want %d to %d",
-				name, assignor.reachable, calls, c.least, c.most)
+				name, assignor.reachable, calls, test.least, test.most)
 		}
 	}
 }
@@ -88,6 +91,7 @@ func TestDeploysNeedNoKeptSteps(t *testing.T) {
 		Events: []simulation.Event{simulation.Join{Count: 1}, deployAll, &deployAll},
 	}
 	assignor := roundrobin.Assignor{}
+
 	played, err := simulation.Run(t.Context(), scenario, "roundrobin", assignor)
 	if err != nil {
 		t.Fatal(err)
@@ -102,6 +106,7 @@ func TestDeploysNeedNoKeptSteps(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	if !reflect.DeepEqual(got.Deploys, want) {
 		t.Errorf("Deploys = %+v, want %+v", got.Deploys, want)
 	}
@@ -135,25 +140,32 @@ func TestLargeRunsTakeFewerWorkers(t *testing.T) {
 	const processors = 16
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(processors))
 
-	for name, c := range map[string]struct {
-		group                 strategy.Group
-		parallel, least, most int
+	tests := map[string]struct {
+		group       strategy.Group
+		parallel    int
+		least, most int // runs at once
 	}{
-		"small":          {groupOf(10, 20), 0, processors, processors},
-		"large":          {groupOf(1000, 2000), 0, 2, 8},
-		"large, as told": {groupOf(1000, 2000), processors, processors, processors},
-	} {
+		"small":          {group: groupOf(10, 20), least: processors, most: processors},
+		"large":          {group: groupOf(1000, 2000), least: 2, most: 8},
+		"large, as told": {group: groupOf(1000, 2000), parallel: processors, least: processors, most: processors},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
 				assignor := &overlap{Assignor: roundrobin.Assignor{}}
 				suite := bench.Suite{
-					Workloads:  []bench.Workload{bench.Of("start", "", &simulation.Scenario{Group: c.group})},
+					Workloads:  []bench.Workload{bench.Of("start", "", &simulation.Scenario{Group: test.group})},
 					Strategies: []bench.Strategy{{Spec: "overlap", Assignor: assignor}},
-					Seeds:      2 * processors, Parallel: c.parallel,
+					Seeds:      2 * processors, Parallel: test.parallel,
 				}
+
 				err := suite.Run(t.Context(), func(*bench.Result) error { return nil })
-				if err != nil || assignor.most < c.least || assignor.most > c.most {
-					t.Errorf("runs at once = %d, %v, want %d to %d", assignor.most, err, c.least, c.most)
+				if err != nil {
+					t.Fatalf("Run = %v, want no error", err)
+				}
+
+				if assignor.most < test.least || assignor.most > test.most {
+					t.Errorf("runs at once = %d, want %d to %d", assignor.most, test.least, test.most)
 				}
 			})
 		})
@@ -166,7 +178,11 @@ func TestSuiteKeepsOnlyFirstSeedOnRequest(t *testing.T) {
 		Strategies: strategies()[:1],
 		First:      3, Seeds: 2, Options: bench.Options{Keep: true},
 	}
-	for ctx, want := range map[context.Context][]uint64{t.Context(): {3, 4}, optional.KeepFirstSeed(t.Context()): {3}} {
+
+	for ctx, want := range map[context.Context][]uint64{
+		t.Context():                         {3, 4},
+		optional.KeepFirstSeed(t.Context()): {3},
+	} {
 		var got []uint64
 		err := suite.Run(ctx, func(r *bench.Result) error {
 			if r.Simulation != nil {
@@ -174,6 +190,7 @@ func TestSuiteKeepsOnlyFirstSeedOnRequest(t *testing.T) {
 			}
 			return nil
 		})
+
 		if err != nil || !slices.Equal(got, want) {
 			t.Errorf("kept seeds = %v, %v, want %v", got, err, want)
 		}

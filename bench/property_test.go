@@ -14,68 +14,91 @@ import (
 
 func drawShape(t *rapid.T) Shape {
 	return Shape{
-		Topics: rapid.IntRange(1, 8).Draw(t, "topics"), Partitions: rapid.IntRange(1, 6).Draw(t, "partitions"),
+		Topics:        rapid.IntRange(1, 8).Draw(t, "topics"),
+		Partitions:    rapid.IntRange(1, 6).Draw(t, "partitions"),
 		Members:       rapid.IntRange(1, 9).Draw(t, "members"),
 		Subscriptions: rapid.SampledFrom([]Subscriptions{Equal, Half, Disjoint, Nested}).Draw(t, "subscriptions"),
-		Skewed:        rapid.Bool().Draw(t, "skewed"), Racks: rapid.IntRange(0, 3).Draw(t, "racks"),
-		Capacities: rapid.Int32Range(0, 3).Draw(t, "capacities"), Seed: rapid.Uint64Max(1000).Draw(t, "seed"),
+		Skewed:        rapid.Bool().Draw(t, "skewed"),
+		Racks:         rapid.IntRange(0, 3).Draw(t, "racks"),
+		Capacities:    rapid.Int32Range(0, 3).Draw(t, "capacities"),
+		Seed:          rapid.Uint64Max(1000).Draw(t, "seed"),
 	}
+}
+
+// runShape runs a shape's workload with the sticky assignor, and keeps the
+// steps.
+func runShape(t *rapid.T, shape Shape) *Result {
+	t.Helper()
+	result, err := Run(t.Context(), shape.Workload(), shape.Seed, "sticky", sticky.Assignor{}, Options{Keep: true})
+	if err != nil {
+		t.Fatalf("Run = %v, want no error", err)
+	}
+	return result
 }
 
 // For any generated group and change, the sticky assignor reaches the best
 // balance with the fewest moves. The reported move counts are consistent.
-func TestShapesAreExact(t *testing.T) {
+func TestStickyIsExactForEveryShape(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := drawShape(t)
-		r, err := Run(t.Context(), s.Workload(), s.Seed, "sticky", sticky.Assignor{}, Options{Keep: true})
-		if err != nil {
-			t.Fatal(err)
+		shape := drawShape(t)
+
+		result := runShape(t, shape)
+
+		if got, want := len(result.Steps), len(Phases)-1; got != want {
+			t.Fatalf(`steps = %d, want %d: one for each phase but "arbitrary"`, got, want)
 		}
-		if len(r.Steps) != len(Phases)-1 {
-			t.Fatalf("%d steps", len(r.Steps))
+		partitions := 0
+		for _, topic := range result.Simulation.Steps[0].Group.Topics {
+			partitions += int(topic.Partitions)
 		}
-		total := 0
-		for _, topic := range r.Simulation.Steps[0].Group.Topics {
-			total += int(topic.Partitions)
+		if want := shape.Topics * shape.Partitions; partitions != want {
+			t.Errorf("partitions = %d, want %d", partitions, want)
 		}
-		if total != s.Topics*s.Partitions {
-			t.Errorf("%d partitions, want %d", total, s.Topics*s.Partitions)
-		}
-		for i, at := range r.Steps {
-			m := at.Metrics
-			if m.Excess > 0 || m.Regret > 0 || m.Bound || at.Stopped != "" {
-				t.Errorf("step %d (%s): %+v", i, at.Event, m)
+
+		for _, step := range result.Steps {
+			metrics := step.Metrics
+			if metrics.Excess > 0 || metrics.Regret > 0 || metrics.Bound || step.Stopped != "" {
+				t.Errorf("step = %+v, want no Excess, Regret, Bound or Stopped", step)
 			}
-			if at.Moved != m.Voluntary+m.Forced || at.Disturbed > m.Members || at.Moved == 0 && m.Placed == 0 && at.Disturbed > 0 {
-				t.Errorf("step %d (%s): %+v", i, at.Event, at)
+			if want := metrics.Voluntary + metrics.Forced; step.Moved != want {
+				t.Errorf("%s: Moved = %d, want %d", step.Event, step.Moved, want)
+			}
+			if step.Disturbed > metrics.Members {
+				t.Errorf("%s: Disturbed = %d, want at most %d", step.Event, step.Disturbed, metrics.Members)
+			}
+			if step.Moved == 0 && metrics.Placed == 0 && step.Disturbed > 0 {
+				t.Errorf("%s: Disturbed = %d, want 0, as no owner changed", step.Event, step.Disturbed)
 			}
 		}
 	})
 }
 
-// Shape.Group and Shape.Workload produce the same group for a phase.
-func TestPhasesAgree(t *testing.T) {
+func TestShapeGroupAndWorkloadAgreeOnTheFirstPhases(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := drawShape(t)
-		r, err := Run(t.Context(), s.Workload(), s.Seed, "sticky", sticky.Assignor{}, Options{Keep: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		shape := drawShape(t)
+
+		result := runShape(t, shape)
+
 		for i, phase := range []string{"fresh", "stable", "join"} {
-			want, err := s.Group(t.Context(), phase, sticky.Assignor{})
+			want, err := shape.Group(t.Context(), phase, sticky.Assignor{})
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := r.Simulation.Steps[i].Group
-			if !reflect.DeepEqual(plain(got.Members), plain(want.Members)) || !reflect.DeepEqual(got.Topics, want.Topics) {
-				t.Errorf("%s: %+v, want %+v", phase, got.Members, want.Members)
+
+			got := result.Simulation.Steps[i].Group
+			if !reflect.DeepEqual(normalised(got.Members), normalised(want.Members)) {
+				t.Errorf("%s: members in the workload = %+v, want %+v", phase, got.Members, want.Members)
+			}
+			if !reflect.DeepEqual(got.Topics, want.Topics) {
+				t.Errorf("%s: topics in the workload = %+v, want %+v", phase, got.Topics, want.Topics)
 			}
 		}
 	})
 }
 
-// plain clears the members' generations and normalises empty lists.
-func plain(members []strategy.Member) []strategy.Member {
+// normalised returns members without generations, and with nil for empty lists
+// of partitions.
+func normalised(members []strategy.Member) []strategy.Member {
 	list := make([]strategy.Member, len(members))
 	for i, m := range members {
 		m.Generation = 0
@@ -89,58 +112,64 @@ func plain(members []strategy.Member) []strategy.Member {
 
 // Any sequence of joins and leaves gives valid events that end with the right
 // members. The events are more than one rebalance window apart.
-func TestClock(t *testing.T) {
+func TestClockTurnsAnyJoinsAndLeavesIntoValidEvents(t *testing.T) {
+	const members = 4
+
+	// A toggle stops a pod that is running, or starts one that is not.
+	type toggle struct {
+		at  time.Duration
+		pod int
+	}
+	anyToggle := rapid.Custom(func(t *rapid.T) toggle {
+		return toggle{
+			at:  time.Duration(rapid.IntRange(0, 200).Draw(t, "at")) * 100 * time.Millisecond,
+			pod: rapid.IntRange(0, members-1).Draw(t, "pod"),
+		}
+	})
+
 	rapid.Check(t, func(t *rapid.T) {
-		type turn struct {
-			at     time.Duration
-			member int
-		}
-		const members = 4
-		turns := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) turn {
-			return turn{time.Duration(rapid.IntRange(0, 200).Draw(t, "at")) * 100 * time.Millisecond, rapid.IntRange(0, members-1).Draw(t, "member")}
-		}), 0, 30).Draw(t, "turns")
-		p := newPods(1, 1, members)
-		there := make([]bool, members)
-		for i := range there {
-			there[i] = true
-		}
-		last := time.Duration(0)
-		for _, x := range turns {
-			p.after(x.at, func() {
-				if p.now < last {
-					t.Errorf("time goes back from %v to %v", last, p.now)
+		deployment := newPods(1, 1, members)
+		var stopped [members]bool
+		var last time.Duration
+		for _, next := range rapid.SliceOfN(anyToggle, 0, 30).Draw(t, "toggles") {
+			deployment.after(next.at, func() {
+				if deployment.now < last {
+					t.Errorf("now = %v, want at least %v", deployment.now, last)
 				}
-				last = p.now
-				if there[x.member] {
-					p.leave(p.list[x.member])
+				last = deployment.now
+
+				if stopped[next.pod] {
+					deployment.start(next.pod, true)
 				} else {
-					p.start(x.member, true)
+					deployment.leave(deployment.list[next.pod])
 				}
-				there[x.member] = !there[x.member]
+				stopped[next.pod] = !stopped[next.pod]
 			})
 		}
-		q := p.sequence(deployedTopics())
-		r, err := simulation.Run(t.Context(), q.Scenario, "sticky", sticky.Assignor{})
+
+		sequence := deployment.sequence(deployedTopics())
+		result, err := simulation.Run(t.Context(), sequence.Scenario, "sticky", sticky.Assignor{})
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("simulation.Run = %v, want no error", err)
 		}
-		for i := 1; i < len(q.At); i++ {
-			if q.At[i]-q.At[i-1] <= window {
-				t.Errorf("events at %v", q.At)
+
+		for i := 1; i < len(sequence.At); i++ {
+			if sequence.At[i]-sequence.At[i-1] <= window {
+				t.Errorf("At = %v, want times more than %v apart", sequence.At, window)
 			}
 		}
-		got := map[string]bool{}
-		for _, m := range r.Steps[len(r.Steps)-1].Group.Members {
-			got[m.ID] = true
+
+		got, want := map[string]bool{}, map[string]bool{}
+		for _, member := range result.Steps[len(result.Steps)-1].Group.Members {
+			got[member.ID] = true
 		}
-		want := map[string]bool{}
-		for i, m := range p.members() {
-			if there[i] {
-				want[m.ID] = true
+		for i, member := range deployment.members() {
+			if !stopped[i] {
+				want[member.ID] = true
 			}
 		}
 		if !reflect.DeepEqual(got, want) {
-			t.Errorf("in the end there are %v, want %v", got, want)
+			t.Errorf("members at the end = %v, want %v", got, want)
 		}
 	})
 }

@@ -8,6 +8,7 @@ func TestTotalStaysABoundAfterAnExactStep(t *testing.T) {
 		steps[i].Metrics.Members = 1
 	}
 	steps[0].Metrics.Bound = true
+
 	if !total(steps).Bound {
 		t.Error("Bound = false, want true")
 	}

@@ -40,7 +40,7 @@ func TestStuckAssignorIsAbandoned(t *testing.T) {
 
 				err := call(ctx, stuck{released: t.Context().Done()})
 				if !errors.Is(err, context.DeadlineExceeded) {
-					t.Errorf("got %v, want context.DeadlineExceeded", err)
+					t.Errorf("%s = %v, want context.DeadlineExceeded", name, err)
 				}
 			})
 		})

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,41 +17,62 @@ func TestTraitsReachEveryStepAndSurviveRestarts(t *testing.T) {
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 6}, {Name: "payments", Partitions: 2}},
 	}
 	shape := Shape{Topics: 4, Partitions: 3, Members: 6, Subscriptions: Nested, Racks: 3}
+
 	for _, plain := range append(Profiles(), Leaders(), shape.Workload()) {
 		t.Run(plain.Name, func(t *testing.T) {
-			w, err := plain.With(traits)
+			workload, err := plain.With(traits)
 			if err != nil {
-				t.Fatal(err)
+				t.Fatalf("With = %v, want no error", err)
 			}
-			r, err := Run(t.Context(), w, 2, "roundrobin", roundrobin.Assignor{}, Options{Keep: true})
+
+			result, err := Run(t.Context(), workload, 2, "roundrobin", roundrobin.Assignor{}, Options{Keep: true})
 			if err != nil {
-				t.Fatal(err)
+				t.Fatalf("Run = %v, want no error", err)
 			}
-			start := r.Simulation.Steps[0].Group
-			if !slices.ContainsFunc(start.Members, func(m strategy.Member) bool {
-				return slices.Contains(m.Topics, "payments")
-			}) {
-				t.Error("nobody subscribes to payments")
+
+			steps := result.Simulation.Steps
+			readsPayments := func(m strategy.Member) bool { return slices.Contains(m.Topics, "payments") }
+			if !slices.ContainsFunc(steps[0].Group.Members, readsPayments) {
+				t.Error("no member subscribes to payments, want at least one")
 			}
-			pods := map[string]string{}
-			for _, step := range r.Simulation.Steps {
-				for _, m := range step.Group.Members {
-					pod, _, _ := strings.Cut(m.ID, "~")
-					has := m.Labels["tier"] + "/" + m.Rack
-					had, seen := pods[pod]
-					if m.Labels["tier"] == "" || !slices.Contains(traits.Racks, m.Rack) || seen && had != has {
-						t.Fatalf("%s: %s has %q, and had %q", step.Event, m.ID, has, had)
-					}
-					pods[pod] = has
-				}
-				for _, topic := range step.Group.Topics {
-					for p := range topic.Partitions {
-						if !slices.Contains(traits.Racks, topic.Racks[p][0]) {
-							t.Fatalf("%s: %s-%d is in %v", step.Event, topic.Name, p, topic.Racks[p])
-						}
-					}
-				}
-			}
+			checkMemberTraits(t, steps, traits.Racks)
+			checkReplicaRacks(t, steps, traits.Racks)
 		})
+	}
+}
+
+// checkMemberTraits checks that each member has a tier and one of the racks,
+// and that its successors keep both.
+func checkMemberTraits(t *testing.T, steps []simulation.Step, racks []string) {
+	t.Helper()
+	byPod := map[string]string{}
+	for _, step := range steps {
+		for _, member := range step.Group.Members {
+			got := member.Labels["tier"] + "/" + member.Rack
+			if member.Labels["tier"] == "" || !slices.Contains(racks, member.Rack) {
+				t.Fatalf("%s: %s has %q, want a tier and a rack of %q", step.Event, member.ID, got, racks)
+			}
+
+			pod, _, _ := strings.Cut(member.ID, "~")
+			if want, seen := byPod[pod]; seen && got != want {
+				t.Fatalf("%s: %s has %q, want %q as before", step.Event, member.ID, got, want)
+			}
+			byPod[pod] = got
+		}
+	}
+}
+
+// checkReplicaRacks checks that each partition's first replica is in one of the
+// racks.
+func checkReplicaRacks(t *testing.T, steps []simulation.Step, racks []string) {
+	t.Helper()
+	for _, step := range steps {
+		for _, topic := range step.Group.Topics {
+			for p := range topic.Partitions {
+				if got := topic.Racks[p][0]; !slices.Contains(racks, got) {
+					t.Fatalf("%s: rack of %s-%d = %q, want one of %q", step.Event, topic.Name, p, got, racks)
+				}
+			}
+		}
 	}
 }
