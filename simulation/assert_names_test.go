@@ -67,6 +67,16 @@ func TestAssertReportsNamesThatNoStepHas(t *testing.T) {
 	}
 }
 
+func TestLabelNamedTopicIsNoTopic(t *testing.T) {
+	result := mustRun(t, mustRead(t, "topics: {t: 2}\nmembers: [{id: a, labels: {topic: u}}]"), keep{})
+
+	failures := failuresOf(t, result, `none(partitions, .topic == "u")`)
+
+	if got := outcomeOf(failures, nil); got != "vacuous" {
+		t.Errorf("Assert = %s (%+v), want vacuous", got, failures)
+	}
+}
+
 func outcomeOf(failures []Failure, doubts []string) string {
 	switch {
 	case len(failures) > 0 && failures[0].Vacuous:

@@ -68,6 +68,7 @@ func TestAssertionVariablesDescribeEachStep(t *testing.T) {
 		`"orders" in members[0].topics`,
 		`owner("orders", 0) == ""`,
 		`owner("orders", 1) == "a-10"`,
+		`owner("orders", 4) == ""`,
 		`owner("orders", 99) == ""`,
 		`owner("orders", -1) == ""`,
 		`owner("unread", 0) == ""`,
@@ -215,7 +216,8 @@ func TestAssertionMayNameATopicThatOnlyOtherStepsHave(t *testing.T) {
 		return Step{Group: &strategy.Group{Topics: []strategy.Topic{{Name: topic, Partitions: 1}}}}
 	}
 	repeated := stepWith("b")
-	result := &Result{Steps: []Step{stepWith("a"), repeated, repeated}}
+	empty := Step{Group: &strategy.Group{}}
+	result := &Result{Steps: []Step{empty, empty, stepWith("a"), repeated, repeated}}
 
 	failures := failuresOf(t, result, `owner("a", 0) == "" && owner("b", 0) == ""`)
 
@@ -252,6 +254,14 @@ func TestFailureStringTruncatesALongExpression(t *testing.T) {
 	want := `step 0 (start): strategy == "` + strings.Repeat("ä", 187) + `... does not hold: strategy is "table"`
 	if got := failures[0].String(); got != want {
 		t.Errorf("String = %s\nwant     %s", got, want)
+	}
+}
+
+func TestFailureStringIsSafeToPrint(t *testing.T) {
+	failure := Failure{Step: 1, Event: "join a\x1b[0m,\nb\u2028c\u2029d", Source: "false"}
+
+	if got, want := failure.String(), "step 1 (join a?[0m, b c d): false does not hold"; got != want {
+		t.Errorf("String = %q, want %q", got, want)
 	}
 }
 

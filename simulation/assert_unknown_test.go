@@ -1,12 +1,20 @@
 package simulation
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// followsLoad says that it balances measured load.
+type followsLoad struct{ keep }
+
+func (f followsLoad) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {
+	return strategy.Balance{Assignor: f.Name(), Of: strategy.BalancesLoad}, nil
+}
 
 func TestAssertionsFailOnlyIfTheyReadAnUnknownFigure(t *testing.T) {
 	nobody := func(*strategy.Table) strategy.Constraints {
@@ -44,6 +52,10 @@ func TestAssertionsFailOnlyIfTheyReadAnUnknownFigure(t *testing.T) {
 				"all(partitions, .lag < 3)":           "partitions.lag has no value: no topic has lag",
 			},
 		},
+		"the assignor follows measured load": {
+			assignor: followsLoad{},
+			problems: map[string]string{"regret == 0": "regret has no value: the strategy follows measured load"},
+		},
 		"the optimum is known": {
 			assignor: sticky.Assignor{},
 			problems: map[string]string{"regret + excess + moved.voluntary_minimum + policy.regret == 0": ""},
@@ -68,5 +80,70 @@ func TestAssertionsFailOnlyIfTheyReadAnUnknownFigure(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAssertDoubtsInputsThatOnlySomeHave(t *testing.T) {
+	const (
+		withLag   = "{partitions: 2, signals: {lag: [1]}}"
+		withRacks = "{partitions: 2, racks: [[a]], leader_racks: [a]}"
+	)
+	tests := map[string]struct {
+		topics, members, condition string
+		want                       string // in the only doubt, or "" for none
+	}{
+		"every topic has lag": {topics: "t: " + withLag, members: "a", condition: "all(partitions, .lag < 3)"},
+		"a topic lacks lag": {
+			topics: "u: 1, t: " + withLag, members: "a", condition: "all(partitions, .lag < 3)",
+			want: `the lag of topic "u" is unknown`,
+		},
+		"unknown lag has a default": {
+			topics: "u: 1, t: " + withLag, members: "a", condition: "all(partitions, (.lag ?? 0) < 3)",
+		},
+		"all racks are known": {
+			topics: "t: " + withRacks, members: "{id: a, rack: a}", condition: "rack_misses + leader_rack_misses == 0",
+		},
+		"a member lacks a rack": {
+			topics: "t: " + withRacks, members: "{id: a, rack: a}, b", condition: "rack_misses == 0",
+			want: `member "b" has no rack`,
+		},
+		"a topic lacks racks": {
+			topics: "u: 1, t: " + withRacks, members: "{id: a, rack: a}", condition: "rack_misses == 0",
+			want: `the racks of topic "u" are unknown`,
+		},
+		"a topic lacks leader racks": {
+			topics: "u: 1, t: " + withRacks, members: "{id: a, rack: a}", condition: "leader_rack_misses == 0",
+			want: `the racks of topic "u" are unknown`,
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			// Both steps lack the input, but that is only one doubt.
+			scenario := mustRead(t, "topics: {"+test.topics+"}\nmembers: ["+test.members+"]\nevents: [grow: {t: 3}]")
+			result := mustRun(t, scenario, keep{})
+
+			failures, doubts, err := AssertWithDoubts(t.Context(), result, mustParse(t, test.condition))
+			if err != nil || len(failures) > 0 {
+				t.Fatalf("AssertWithDoubts = %+v, %v, want no failures", failures, err)
+			}
+
+			switch {
+			case test.want == "" && len(doubts) > 0:
+				t.Errorf("doubts = %q, want none", doubts)
+			case test.want != "" && (len(doubts) != 1 || !strings.Contains(doubts[0], test.want)):
+				t.Errorf("doubts = %q, want one with %q", doubts, test.want)
+			}
+		})
+	}
+}
+
+func TestEmptyListOfAssertionsIsADoubtButNilIsNot(t *testing.T) {
+	for want, assertions := range [][]*Assertion{0: nil, 1: {}} {
+		failures, doubts, err := AssertWithDoubts(t.Context(), emptySteps(1), assertions)
+
+		if err != nil || len(failures) > 0 || len(doubts) != want {
+			t.Errorf("AssertWithDoubts(%#v) = %v, %q, %v, want only %d doubts",
+				assertions, failures, doubts, err, want)
+		}
 	}
 }

@@ -2,8 +2,10 @@ package simulation
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -57,6 +59,49 @@ func TestChangeAppliesEverythingInOneStep(t *testing.T) {
 	if empty := &result.Steps[2]; empty.Event != "nothing changes" || empty.Rounds != 1 || len(empty.Moved) != 0 {
 		t.Errorf(`Event, Rounds, Moved = %q, %d, %v, want "nothing changes", 1, []`,
 			empty.Event, empty.Rounds, empty.Moved)
+	}
+}
+
+func TestStepDescribesHowAChangeAltersATopic(t *testing.T) {
+	for want, topic := range map[string]strategy.Topic{
+		"nothing changes":                {Name: "t", Partitions: 6},
+		"grow t to 7":                    {Name: "t", Partitions: 7},
+		"racks, weights or signals of t": {Name: "t", Partitions: 6, Weights: make([]float64, 6)},
+	} {
+		scenario := small()
+		scenario.Events = []Event{Change{Topics: []strategy.Topic{topic}}}
+
+		if got := mustRun(t, scenario, keep{}).Steps[1].Event; got != want {
+			t.Errorf("Event = %q, want %q", got, want)
+		}
+	}
+}
+
+func TestChangeSetsUptimesWithoutDescribingThem(t *testing.T) {
+	scenario := small()
+	scenario.Events = []Event{Change{Uptimes: map[string]time.Duration{"member-2": time.Hour}}}
+
+	step := mustRun(t, scenario, keep{}).Steps[1]
+
+	if got := step.Group.Members[1].Uptime; got != time.Hour {
+		t.Errorf("Uptime of member-2 = %v, want 1h", got)
+	}
+	if want := "nothing changes"; step.Event != want {
+		t.Errorf("Event = %q, want %q", step.Event, want)
+	}
+}
+
+func TestPartitionsThatNoLongerExistDoNotMove(t *testing.T) {
+	// member-2 owns t-1 and t-4, and leaves as t shrinks to four partitions.
+	scenario := small()
+	shrunk := []strategy.Topic{{Name: "t", Partitions: 4}}
+	scenario.Events = []Event{Change{Leave: []string{"member-2"}, Topics: shrunk}}
+
+	step := mustRun(t, scenario, keep{}).Steps[1]
+
+	want := []Move{{Topic: "t", Partition: 1, Kind: MoveForced, From: "member-2", To: "member-3"}}
+	if !slices.Equal(step.Moved, want) {
+		t.Errorf("Moved = %+v, want %+v", step.Moved, want)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -139,5 +140,79 @@ func TestDeploySaysWhyRevisionsAreMissing(t *testing.T) {
 			t.Errorf("%+v: WithRevisions, Problem = %+v, %q, want nil, %q",
 				options, got.WithRevisions, got.Problem, want)
 		}
+	}
+}
+
+// The limit is a million for steps × (partitions + 10 × members).
+func TestMembersCountTowardTheSizeOfADeploy(t *testing.T) {
+	for members, want := range map[int]string{
+		220: "a member drains",         // 440 × 2260 = 994,400
+		221: simulation.DeployTooLarge, // 442 × 2270 = 1,003,340
+	} {
+		scenario := fourMembers(simulation.Deploy{Members: everyMember})
+		scenario.Group.Members = simulation.NewMembers(nil, members)
+
+		got := deploysOf(t, scenario, refusesDraining{}, simulation.DeployOptions{})[0]
+
+		if !strings.Contains(got.Problem, want) {
+			t.Errorf("%d members: Problem = %q, want %q", members, got.Problem, want)
+		}
+	}
+}
+
+func TestDeploysRefusesArgumentsThatDoNotMatch(t *testing.T) {
+	scenario := fourMembers(simulation.Deploy{Members: []string{"member-1"}})
+	result, err := simulation.Run(t.Context(), scenario, "sticky", sticky.Assignor{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	tests := map[string]struct {
+		scenario *simulation.Scenario
+		at       []time.Duration
+	}{
+		"another scenario": {scenario: fourMembers(simulation.Deploy{Members: everyMember})},
+		"a time too many":  {scenario: scenario, at: []time.Duration{0, 0, 0}},
+	}
+	for name, test := range tests {
+		options := simulation.DeployOptions{At: test.at}
+
+		_, err := simulation.Deploys(t.Context(), test.scenario, result, sticky.Assignor{}, options)
+
+		const want = "differ in the number of steps"
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: Deploys = %v, want an error with %q", name, err, want)
+		}
+	}
+}
+
+// watchesRevocations notes whether its latest assignment revokes a partition.
+type watchesRevocations struct {
+	sticky.Assignor
+	revoked bool
+}
+
+func (w *watchesRevocations) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	assignment, err := w.Assignor.Assign(ctx, g)
+	w.revoked = slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
+		return !partitionlist.ContainsAll(assignment.Members[m.ID], m.Owned)
+	})
+	return assignment, err
+}
+
+func TestDeployWithRevisionsRunsFollowUpRounds(t *testing.T) {
+	scenario := fourMembers(
+		simulation.Change{Leave: []string{"member-1"}, Join: []strategy.Member{{ID: "successor"}}},
+		simulation.Join{Members: []strategy.Member{{ID: "extra"}}},
+	)
+	assignor := &watchesRevocations{}
+
+	deploy := deploysOf(t, scenario, assignor, simulation.DeployOptions{Whole: true})[0]
+
+	if deploy.WithRevisions == nil {
+		t.Fatalf("Problem = %q, want a run with revisions", deploy.Problem)
+	}
+	if assignor.revoked {
+		t.Error("the last round revokes partitions, want another round after it")
 	}
 }

@@ -51,6 +51,9 @@ func TestPlayBackToleratesWhatRealGroupsDo(t *testing.T) {
 	if step.Metrics.Unassigned != 1 {
 		t.Errorf("Unassigned = %d, want 1", step.Metrics.Unassigned)
 	}
+	if step.Metrics.Policy != (strategy.PolicyMetrics{}) {
+		t.Errorf("Policy = %+v, want zero, as there is no assignor", step.Metrics.Policy)
+	}
 }
 
 func TestPlayBackRefusesAStepWithoutAnAssignment(t *testing.T) {

@@ -54,6 +54,11 @@ func TestReadRefusesWhatIsNoScenario(t *testing.T) {
 				`host_label, members, pods, strategy, topics`,
 		},
 		{text: "topics: {a: 1}\ntopics: {b: 1}", want: "x:2:1: duplicate key \"topics\", first defined in line 1"},
+		{
+			text: "name: tiers",
+			want: `x:1:1: a scenario has no field "name"; choose from assert, events, group, host_label, ` +
+				`members, pods, strategy, topics; if this is a rules file, give it as the strategy rules:x`,
+		},
 	})
 }
 
@@ -202,6 +207,10 @@ func TestReadRefusesInvalidTopics(t *testing.T) {
 		{
 			text: "topics: {a: {partitions: 1, leader_racks: [[a]]}}",
 			want: "x:1:44: a rack must be a string, not a list",
+		},
+		{
+			text: "topics:\n  ? " + strings.Repeat("a", 1025) + "\n  : 1",
+			want: "x:2:5: a topic's name is longer than 1024 bytes",
 		},
 	})
 }
@@ -384,6 +393,17 @@ func TestReadRefusesInvalidEvents(t *testing.T) {
 			text: twoMembers + "events: [{set: {member: m-1, uptime: soon}}]",
 			want: "x:3:38: uptime must be a duration such as 10m, or a number of seconds, not soon",
 		},
+		{text: twoMembers + "events: [{join: 99999}]", want: "x:3:10: more than 100000 members"},
+		{
+			text: twoMembers + "events: [{grow: {}}]",
+			want: "x:3:17: grow must be a mapping of topics to their new partition counts, not an empty mapping",
+		},
+		{
+			text: "topics: {a: 3, b: 3}\nmembers: 2\nevents: [{grow: {a: 33554430}}]",
+			want: `x:3:21: topic "a": more than 33554432 partitions in all`,
+		},
+		{text: twoMembers + "events: [{grow: {b: +1}}]", want: `x:3:21: no topic "b"; did you mean "a"?`},
+		{text: twoMembers + "events: [{delete: []}]", want: "x:3:19: delete names no topics"},
 	})
 }
 
@@ -534,5 +554,17 @@ func TestReadRefusesInvalidAssertions(t *testing.T) {
 			text: twoMembers + "assert: [" + strings.Repeat("true, ", 1001) + "]",
 			want: "x:3:9: more than 1000 assertions",
 		},
+	})
+}
+
+func TestErrorsShowAtMostSixtyBytesOfAValue(t *testing.T) {
+	const problem = "x:1:13: a number of partitions must be an integer, not "
+	letters := strings.Repeat("v", 59)
+
+	checkRefused(t, []invalidFile{
+		{text: "topics: {a: " + letters + "w}", want: problem + letters + "w"},
+		{text: "topics: {a: " + letters + "wx}", want: problem + letters + "w..."},
+		// The limit falls between the two bytes of ä.
+		{text: "topics: {a: " + letters + "ä}", want: problem + letters + "..."},
 	})
 }

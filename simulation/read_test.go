@@ -4,10 +4,51 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
+
+	"github.com/assignkit/assignkit/strategy"
 )
+
+func TestReadAcceptsTheLimitsOfPerPartitionLists(t *testing.T) {
+	tests := map[string]struct {
+		fields string
+		want   strategy.Topic
+	}{
+		"least and greatest weight": {
+			fields: "partitions: 2, weights: [0, 1e100]",
+			want:   strategy.Topic{Name: "t", Partitions: 2, Weights: []float64{0, 1e100}},
+		},
+		"least and greatest signal": {
+			fields: "partitions: 2, signals: {s: [-1e100, 1e100]}",
+			want:   strategy.Topic{Name: "t", Partitions: 2, Signals: map[string][]float64{"s": {-1e100, 1e100}}},
+		},
+		"empty list":    {fields: "partitions: 2, weights: []", want: strategy.Topic{Name: "t", Partitions: 2}},
+		"no partitions": {fields: "partitions: 0, weights: [1]", want: strategy.Topic{Name: "t"}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			scenario := mustRead(t, "members: 1\ntopics: {t: {"+test.fields+"}}")
+
+			if got := scenario.Group.Topics[0]; !reflect.DeepEqual(got, test.want) {
+				t.Errorf("topic = %+v, want %+v", got, test.want)
+			}
+		})
+	}
+}
+
+func TestReadUptime(t *testing.T) {
+	for text, want := range map[string]time.Duration{"0.0": 0, "0s": 0, "1.5": 1500 * time.Millisecond} {
+		scenario := mustRead(t, "topics: {t: 1}\nmembers: [{id: m, uptime: "+text+"}]")
+
+		if got := scenario.Group.Members[0].Uptime; got != want {
+			t.Errorf("uptime %s: Uptime = %v, want %v", text, got, want)
+		}
+	}
+}
 
 func TestStrategyErrorAddsThePositionInTheFile(t *testing.T) {
 	cause := errors.New("unknown")

@@ -41,6 +41,7 @@ events:
 func TestReadRefusesInvalidRelocations(t *testing.T) {
 	problems := map[string]string{
 		"t":                     "relocate must be a mapping of topics to partitions, not t",
+		"{}":                    "relocate must be a mapping of topics to partitions, not an empty mapping",
 		"{t: [a]}":              `relocate: topic "t" must be a mapping of partitions to racks`,
 		"{t: {}}":               `topic "t": no partitions to relocate`,
 		"{x: {0: [a]}}":         `no topic "x"`,

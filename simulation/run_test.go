@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -189,6 +190,14 @@ func TestRunRefusesImpossibleScenarios(t *testing.T) {
 			change: func(s *Scenario) { s.Group.Topics[0].Weights = []float64{1} },
 			want:   `start: topic "t" has weights for 1 of 6 partitions`,
 		},
+		"weight that is not a number": {
+			change: func(s *Scenario) { s.Group.Topics[0].Weights = []float64{0, math.NaN(), 0, 0, 0, 0} },
+			want:   `start: topic "t": partition 1 has invalid weight NaN`,
+		},
+		"infinite weight": {
+			change: func(s *Scenario) { s.Group.Topics[0].Weights = []float64{0, math.Inf(1), 0, 0, 0, 0} },
+			want:   `start: topic "t": partition 1 has invalid weight +Inf`,
+		},
 		"too many racks": {
 			change: func(s *Scenario) { s.Group.Topics[0].Racks = make([][]string, 7) },
 			want:   `start: topic "t" has racks for 7 of 6 partitions`,
@@ -266,6 +275,20 @@ func TestRunRefusesImpossibleScenarios(t *testing.T) {
 		"grow without topics": {
 			change: func(s *Scenario) { s.Events[1] = Grow{} },
 			want:   "event 2 (grow ): names no topics",
+		},
+		"grow both to and by a number": {
+			change: func(s *Scenario) {
+				s.Events[1] = Grow{Topics: map[string]int32{"t": 7}, By: map[string]int32{"t": 1}}
+			},
+			want: `event 2 (grow t to 7, t by 1): topic "t" is named twice`,
+		},
+		"grow by a number that would overflow": {
+			change: func(s *Scenario) { s.Events[1] = Grow{By: map[string]int32{"t": math.MaxInt32}} },
+			want:   `event 2 (grow t by 2147483647): topic "t": more than 33554432 partitions in all`,
+		},
+		"one step too many": {
+			change: func(s *Scenario) { s.Events = slices.Repeat([]Event{Change{}}, MaxSteps) },
+			want:   "event 100000 (nothing changes): more than 100000 steps in all",
 		},
 		"new topic too large": {
 			change: func(s *Scenario) {
@@ -349,6 +372,53 @@ func TestMoveJSON(t *testing.T) {
 	}
 }
 
+func TestMoveKindUnmarshalText(t *testing.T) {
+	for text, want := range map[string]MoveKind{"voluntary": MoveVoluntary, "forced": MoveForced} {
+		got := MoveKind(99)
+		if err := got.UnmarshalText([]byte(text)); err != nil || got != want {
+			t.Errorf("UnmarshalText(%q) = %d, %v, want %d", text, got, err, want)
+		}
+	}
+
+	if err := new(MoveKind).UnmarshalText([]byte("other")); err == nil {
+		t.Error(`UnmarshalText("other") = nil, want an error`)
+	}
+}
+
+func TestSizeSumsThePartitionsOfAllSteps(t *testing.T) {
+	scenario := small()
+	scenario.Events = []Event{Join{Count: 1}, Grow{Topics: map[string]int32{"t": 10}}}
+
+	got, err := scenario.Size()
+
+	if want := int64(6 + 6 + 10); err != nil || got != want {
+		t.Errorf("Size = %d, %v, want %d", got, err, want)
+	}
+}
+
+// forgetful is a step watcher that needs no whole steps in the result.
+type forgetful struct{ keep }
+
+func (forgetful) WatchStep(*Step)  {}
+func (forgetful) KeepsSteps() bool { return false }
+
+func TestRunDropsTheStepsThatAWatcherDoesNotNeed(t *testing.T) {
+	scenario := small()
+	scenario.Events = []Event{Join{Count: 1}, Join{Count: 1}, Deploy{Members: []string{"member-1"}}, Join{Count: 1}}
+
+	result := mustRun(t, scenario, forgetful{})
+
+	var whole []int
+	for i, step := range result.Steps {
+		if step.Group != nil {
+			whole = append(whole, i)
+		}
+	}
+	if want := []int{0, 2, 5}; !slices.Equal(whole, want) {
+		t.Errorf("whole steps = %v, want %v: the first, the one before the deploy, and the last", whole, want)
+	}
+}
+
 func TestNewMembersContinuesTheNumbering(t *testing.T) {
 	tests := map[string]struct{ have, want string }{
 		"no members":                 {want: "member-1 member-2"},
@@ -379,16 +449,18 @@ func TestNewMembersContinuesTheNumbering(t *testing.T) {
 }
 
 func TestRunSortsACopyOfTheSubscription(t *testing.T) {
-	scenario := small()
-	scenario.Group.Members[0].Topics = []string{"u", "t", "u"}
+	for _, given := range []string{"u t u", "t t u"} {
+		scenario := small()
+		scenario.Group.Members[0].Topics = strings.Fields(given)
 
-	result := mustRun(t, scenario, keep{})
+		result := mustRun(t, scenario, keep{})
 
-	if got := strings.Join(result.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
-		t.Errorf("the step's subscription = %s, want t u", got)
-	}
-	if got := strings.Join(scenario.Group.Members[0].Topics, " "); got != "u t u" {
-		t.Errorf("the scenario's subscription = %s, want u t u", got)
+		if got := strings.Join(result.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
+			t.Errorf("%s: the step's subscription = %s, want t u", given, got)
+		}
+		if got := strings.Join(scenario.Group.Members[0].Topics, " "); got != given {
+			t.Errorf("the scenario's subscription = %s, want %s", got, given)
+		}
 	}
 }
 
