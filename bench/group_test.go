@@ -184,6 +184,33 @@ func TestProfilesForScalesToHalfAndTwice(t *testing.T) {
 	}
 }
 
+func TestProfilesForKeepsAMemberOfEachSubscription(t *testing.T) {
+	// Half of the group would be two members, but it has three subscriptions.
+	members := named("a", "b", "c", "d")
+	for i, topic := range []string{"topic-1", "topic-1", "topic-2", "topic-3"} {
+		members[i].Topics = []string{topic}
+	}
+	workload := profilesFor(t, &strategy.Group{Topics: topics(3, 6), Members: members})["autoscale/any"]
+
+	result := play(t, workload, 1, sticky.Assignor{})
+
+	for _, step := range result.Steps {
+		if step.Metrics.Partitions != 18 {
+			t.Fatalf("%s: %d partitions have a subscriber, want all 18", step.Event, step.Metrics.Partitions)
+		}
+	}
+}
+
+func TestProfilesForCitesTheSourcesOfTheBuiltInProfiles(t *testing.T) {
+	workloads := profilesFor(t, groupOf(simulation.NewMembers(nil, 8)))
+
+	for _, builtIn := range Profiles() {
+		if got, ok := workloads[builtIn.Name]; ok && got.Source != builtIn.Source {
+			t.Errorf("%s: Source = %q, want %q", got.Name, got.Source, builtIn.Source)
+		}
+	}
+}
+
 func TestProfilesForOrdersMembersAsBrokersDo(t *testing.T) {
 	uuid := func(prefix string, i int) string { return fmt.Sprintf("%s%s%02d", prefix, someUUID, i) }
 	tests := map[string]struct {

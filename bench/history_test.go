@@ -17,8 +17,12 @@ import (
 // each workload's first events and a checksum of all of them.
 func TestWorkloadsKeepTheirEvents(t *testing.T) {
 	const shown = 12
+
+	// No built-in workload has random subscriptions or capacities.
+	random := Shape{Topics: 10, Partitions: 10, Members: 20, Subscriptions: Half, Capacities: 3}
+
 	var out strings.Builder
-	for _, workload := range All() {
+	for _, workload := range append(All(), random.Workload()) {
 		sequence, err := workload.New(1)
 		if err != nil {
 			t.Fatal(err)

@@ -140,21 +140,29 @@ func TestLargeRunsTakeFewerWorkers(t *testing.T) {
 	const processors = 16
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(processors))
 
+	deploy := []simulation.Event{deployAll}
 	tests := map[string]struct {
 		group       strategy.Group
+		events      []simulation.Event
+		assertions  []*simulation.Assertion
 		parallel    int
 		least, most int // runs at once
 	}{
 		"small":          {group: groupOf(10, 20), least: processors, most: processors},
 		"large":          {group: groupOf(1000, 2000), least: 2, most: 8},
 		"large, as told": {group: groupOf(1000, 2000), parallel: processors, least: processors, most: processors},
+		"many steps":     {group: groupOf(10, 3000), events: deploy, least: processors, most: processors},
+		"many steps, which assertions keep": {
+			group: groupOf(10, 3000), events: deploy, assertions: assertions(t, "true"), least: 2, most: processors - 1,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
 				assignor := &overlap{Assignor: roundrobin.Assignor{}}
+				scenario := &simulation.Scenario{Group: test.group, Events: test.events, Assertions: test.assertions}
 				suite := bench.Suite{
-					Workloads:  []bench.Workload{bench.Of("start", "", &simulation.Scenario{Group: test.group})},
+					Workloads:  []bench.Workload{bench.Of("own", "", scenario)},
 					Strategies: []bench.Strategy{{Spec: "overlap", Assignor: assignor}},
 					Seeds:      2 * processors, Parallel: test.parallel,
 				}

@@ -13,3 +13,11 @@ func TestTotalStaysABoundAfterAnExactStep(t *testing.T) {
 		t.Error("Bound = false, want true")
 	}
 }
+
+func TestTotalCountsStoppedStepsAndFallbacks(t *testing.T) {
+	got := total([]Step{{}, {Stopped: "work limit"}, {Fallback: "sticky"}, {Fallback: "sticky"}})
+
+	if got.Stopped != 1 || got.Fallbacks != 2 {
+		t.Errorf("Stopped, Fallbacks = %d, %d, want 1, 2", got.Stopped, got.Fallbacks)
+	}
+}

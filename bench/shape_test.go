@@ -1,7 +1,9 @@
 package bench_test
 
 import (
+	"maps"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
@@ -72,5 +74,22 @@ func TestShapeGivesAValidGroupInEveryPhase(t *testing.T) {
 func TestShapeRefusesAnUnknownPhase(t *testing.T) {
 	if _, err := (bench.Shape{}).Group(t.Context(), "jion", sticky.Assignor{}); err == nil {
 		t.Error(`Group("jion") = nil, want an error`)
+	}
+}
+
+func TestShapeDrawsCapacitiesFromZeroToItsLimit(t *testing.T) {
+	shape := bench.Shape{Topics: 1, Partitions: 1, Members: 100, Subscriptions: bench.Equal, Capacities: 3}
+
+	group := groupIn(t, shape, "fresh")
+
+	drawn := map[int32]bool{}
+	for _, member := range group.Members {
+		drawn[member.Capacity] = true
+		if want := member.Capacity == 0; member.Draining != want {
+			t.Errorf("capacity %d: Draining = %v, want %v", member.Capacity, member.Draining, want)
+		}
+	}
+	if got, want := slices.Sorted(maps.Keys(drawn)), []int32{0, 1, 2, 3}; !slices.Equal(got, want) {
+		t.Errorf("capacities = %v, want %v", got, want)
 	}
 }

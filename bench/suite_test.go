@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/simulation"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -71,6 +72,30 @@ func TestSuiteIsDeterministic(t *testing.T) {
 
 	if len(distinct) != 1 {
 		t.Errorf("distinct lists of results = %d, want 1", len(distinct))
+	}
+}
+
+func TestSuiteSumsUpDeploysOnRequestForFiveSeeds(t *testing.T) {
+	scenario := &simulation.Scenario{Group: groupOf(2, 4), Events: []simulation.Event{deployAll}}
+	for requested, want := range map[bool][]uint64{false: nil, true: {3, 4, 5, 6, 7}} {
+		suite := bench.Suite{
+			Workloads:  []bench.Workload{bench.Of("deploy", "", scenario)},
+			Strategies: strategies()[:1],
+			First:      3,
+			Seeds:      7,
+			Options:    bench.Options{Deploys: requested},
+		}
+
+		var got []uint64
+		for _, result := range resultsOf(t, &suite) {
+			if result.Deploys != nil {
+				got = append(got, result.Seed)
+			}
+		}
+
+		if !slices.Equal(got, want) {
+			t.Errorf("Deploys %v: seeds with deploys = %v, want %v", requested, got, want)
+		}
 	}
 }
 

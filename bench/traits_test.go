@@ -76,3 +76,49 @@ func checkReplicaRacks(t *testing.T, steps []simulation.Step, racks []string) {
 		}
 	}
 }
+
+func TestSummarySaysHowTraitsChangeTheTopics(t *testing.T) {
+	orders := Traits{Topics: []strategy.Topic{{Name: "orders", Partitions: 6}}}
+	subscriber := []strategy.Member{{ID: "a", Topics: []string{"topic-1"}}}
+	tests := map[string]struct {
+		members []strategy.Member
+		traits  Traits
+		want    string
+	}{
+		"no topics": {members: named("a"), traits: Traits{Racks: []string{"a"}}, want: "own"},
+		"replaced":  {members: named("a"), traits: orders, want: "own; with the given topics instead (6 partitions)"},
+		"renamed, as a member subscribes by name": {
+			members: subscriber,
+			traits:  orders,
+			want:    "own; its first topics have the given names, but their own sizes",
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			plain := Of("name", "own", &simulation.Scenario{Group: *groupOf(test.members)})
+
+			got, err := plain.With(test.traits)
+
+			if err != nil || got.Summary != test.want {
+				t.Errorf("With = %q, %v, want %q", got.Summary, err, test.want)
+			}
+		})
+	}
+}
+
+func TestWithRefusesTraitsThatDoNotFit(t *testing.T) {
+	subscriber := []strategy.Member{{ID: "a", Topics: []string{"topic-1"}}}
+	for want, scenario := range map[string]*simulation.Scenario{
+		"only 2 topics for 3 names": {Group: *groupOf(subscriber)},
+		`cannot be applied to the event "join 1"`: {
+			Group:  *groupOf(named("a")),
+			Events: []simulation.Event{simulation.Join{Count: 1}},
+		},
+	} {
+		_, err := Of("name", "", scenario).With(Traits{Topics: topics(3, 1)})
+
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("With = %v, want an error with %q", err, want)
+		}
+	}
+}
