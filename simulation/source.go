@@ -126,7 +126,7 @@ func (s *source) line(number int) string {
 func oneLine(s string) string {
 	collapsed := strings.Join(strings.Fields(s), " ")
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) || r == '\u2028' || r == '\u2029' {
+		if unicode.IsControl(r) {
 			return '?'
 		}
 		return r
