@@ -70,7 +70,7 @@ func (d *decoder) subject(name string, n *node) {
 // locate converts an EventError to a SyntaxError with a file position.
 func (d *decoder) locate(err error) error {
 	var eventErr *EventError
-	if !errors.As(err, &eventErr) || eventErr.Event >= len(d.places) {
+	if !errors.As(err, &eventErr) {
 		return err
 	}
 
