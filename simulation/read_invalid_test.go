@@ -403,6 +403,7 @@ func TestReadRefusesInvalidEvents(t *testing.T) {
 			want: `x:3:21: topic "a": more than 33554432 partitions in all`,
 		},
 		{text: twoMembers + "events: [{grow: {b: +1}}]", want: `x:3:21: no topic "b"; did you mean "a"?`},
+		{text: twoMembers + "events: [{delete: a}, {delete: a}]", want: `x:3:32: no topic "a"; the group has none`},
 		{text: twoMembers + "events: [{delete: []}]", want: "x:3:19: delete names no topics"},
 	})
 }

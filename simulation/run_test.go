@@ -450,13 +450,16 @@ func TestNewMembersContinuesTheNumbering(t *testing.T) {
 
 func TestRunSortsACopyOfTheSubscription(t *testing.T) {
 	for _, given := range []string{"u t u", "t t u"} {
-		scenario := small()
+		// The static restart is a step without a rebalance.
+		scenario := twoStaticMembers(Restart{Members: []string{"a"}})
 		scenario.Group.Members[0].Topics = strings.Fields(given)
 
 		result := mustRun(t, scenario, keep{})
 
-		if got := strings.Join(result.Steps[0].Group.Members[0].Topics, " "); got != "t u" {
-			t.Errorf("%s: the step's subscription = %s, want t u", given, got)
+		for _, step := range result.Steps {
+			if got := strings.Join(step.Group.Members[0].Topics, " "); got != "t u" {
+				t.Errorf("%s: the subscription %s became %s, want t u", step.Event, given, got)
+			}
 		}
 		if got := strings.Join(scenario.Group.Members[0].Topics, " "); got != given {
 			t.Errorf("the scenario's subscription = %s, want %s", got, given)
