@@ -178,3 +178,17 @@ func TestSuiteStopsWhenCancelled(t *testing.T) {
 		t.Errorf("results = %d, want at least 3, but not all %d", results, suite.Runs())
 	}
 }
+
+func TestSuiteDeliversNothingIfCancelledBeforehand(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+
+	err := failingSuite(t).Run(ctx, func(r *bench.Result) error {
+		t.Errorf("Run delivers a result of %s, want none", r.Workload)
+		return nil
+	})
+
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("Run = %v, want context.Canceled", err)
+	}
+}

@@ -404,6 +404,10 @@ func TestReadRefusesInvalidEvents(t *testing.T) {
 		},
 		{text: twoMembers + "events: [{grow: {b: +1}}]", want: `x:3:21: no topic "b"; did you mean "a"?`},
 		{text: twoMembers + "events: [{delete: a}, {delete: a}]", want: `x:3:32: no topic "a"; the group has none`},
+		{
+			text: "topics: {a: 3}\nmembers: [a, b, c, d, e, f]\nevents: [{leave: 'unknown*'}]",
+			want: `x:3:18: no member "unknown*"; the group has a, b, c, d, e and 1 more`,
+		},
 		{text: twoMembers + "events: [{delete: []}]", want: "x:3:19: delete names no topics"},
 	})
 }
