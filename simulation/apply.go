@@ -23,12 +23,12 @@ type change struct {
 }
 
 // changes lists the steps of an event. Errors name the event by its number.
-func (t *state) changes(number int, event Event) ([]change, error) {
+func (s *state) changes(number int, event Event) ([]change, error) {
 	if event == nil {
 		return nil, &EventError{Event: number, Text: "nil", Problem: "the event is nil"}
 	}
 
-	list, err := event.changes(t)
+	list, err := event.changes(s)
 	if err != nil {
 		return nil, inEvent(number, event.String(), err)
 	}
@@ -36,12 +36,12 @@ func (t *state) changes(number int, event Event) ([]change, error) {
 }
 
 // apply applies a change and returns the members that left.
-func (t *state) apply(number int, event Event, step *change) (gone []strategy.Member, err error) {
-	gone, err = t.update(step)
+func (s *state) apply(number int, event Event, step *change) (gone []strategy.Member, err error) {
+	gone, err = s.update(step)
 	if err != nil {
 		return nil, inEvent(number, event.String(), err)
 	}
-	if err := t.countStep(); err != nil {
+	if err := s.countStep(); err != nil {
 		return nil, inEvent(number, event.String(), err)
 	}
 	return gone, nil
@@ -49,46 +49,46 @@ func (t *state) apply(number int, event Event, step *change) (gone []strategy.Me
 
 // update changes the topics and members, and returns the members that left.
 // Unlike apply, it does not count the step toward MaxSize.
-func (t *state) update(step *change) (gone []strategy.Member, err error) {
-	if err := t.spend(len(t.members) + len(step.join)); err != nil {
+func (s *state) update(step *change) (gone []strategy.Member, err error) {
+	if err := s.spend(len(s.members) + len(step.join)); err != nil {
 		return nil, err
 	}
 
 	if step.topics != nil {
-		if err := step.topics(t); err != nil {
+		if err := step.topics(s); err != nil {
 			return nil, err
 		}
-		t.resubscribe()
+		s.resubscribe()
 	}
 	if len(step.leave)+len(step.replace)+len(step.join) == 0 {
 		return nil, nil
 	}
 
 	// Build a new slice, because earlier steps share the current one.
-	members := make([]strategy.Member, 0, len(t.members)+len(step.join))
+	members := make([]strategy.Member, 0, len(s.members)+len(step.join))
 	if len(step.leave) > 0 {
 		for _, id := range step.leave {
-			delete(t.instances, t.known[id].instance)
-			delete(t.known, id)
+			delete(s.instances, s.known[id].instance)
+			delete(s.known, id)
 		}
-		for i := range t.members {
-			if _, stays := t.known[t.members[i].ID]; stays {
-				members = append(members, t.members[i])
+		for i := range s.members {
+			if _, stays := s.known[s.members[i].ID]; stays {
+				members = append(members, s.members[i])
 			} else {
-				gone = append(gone, t.members[i])
+				gone = append(gone, s.members[i])
 			}
 		}
 	} else {
-		members = append(members, t.members...)
+		members = append(members, s.members...)
 	}
 
-	if err := t.replace(members, step.replace); err != nil {
+	if err := s.replace(members, step.replace); err != nil {
 		return nil, err
 	}
 
 	for i := range step.join {
-		joiner := t.place(step.join[i], step.hosts[step.join[i].ID])
-		m, err := t.admit(joiner)
+		joiner := s.place(step.join[i], step.hosts[step.join[i].ID])
+		m, err := s.admit(joiner)
 		if err != nil {
 			return nil, err
 		}
@@ -100,13 +100,13 @@ func (t *state) update(step *change) (gone []strategy.Member, err error) {
 		slices.SortFunc(members, func(a, b strategy.Member) int { return a.Compare(&b) })
 	}
 
-	t.members = members
+	s.members = members
 	return gone, nil
 }
 
 // replace overwrites each member with the update that has the same id, if there
 // is one.
-func (t *state) replace(members []strategy.Member, updates []strategy.Member) error {
+func (s *state) replace(members []strategy.Member, updates []strategy.Member) error {
 	if len(updates) == 0 {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (t *state) replace(members []strategy.Member, updates []strategy.Member) er
 		if !ok {
 			continue
 		}
-		completed, err := t.complete(*update)
+		completed, err := s.complete(*update)
 		if err != nil {
 			return err
 		}
@@ -130,19 +130,19 @@ func (t *state) replace(members []strategy.Member, updates []strategy.Member) er
 	return nil
 }
 
-// admit checks a joining member and adds it to t.known.
-func (t *state) admit(joiner strategy.Member) (strategy.Member, error) {
+// admit checks a joining member and adds it to s.known.
+func (s *state) admit(joiner strategy.Member) (strategy.Member, error) {
 	if joiner.ID == "" {
 		return joiner, fail("", "a member has no id")
 	}
-	if _, ok := t.known[joiner.ID]; ok {
+	if _, ok := s.known[joiner.ID]; ok {
 		return joiner, fail(joiner.ID, "member %q is in the group already", joiner.ID)
 	}
-	if other, ok := t.instances[joiner.InstanceID]; ok && joiner.InstanceID != "" {
+	if other, ok := s.instances[joiner.InstanceID]; ok && joiner.InstanceID != "" {
 		return joiner, fail(joiner.ID, "member %q has the instance id %q of member %q",
 			joiner.ID, joiner.InstanceID, other)
 	}
-	if len(t.known) >= MaxMembers {
+	if len(s.known) >= MaxMembers {
 		return joiner, fail(joiner.ID, "more than %d members", MaxMembers)
 	}
 
@@ -152,16 +152,16 @@ func (t *state) admit(joiner strategy.Member) (strategy.Member, error) {
 		joiner.Generation = strategy.NoGeneration
 	}
 
-	t.known[joiner.ID] = member{allTopics: joiner.Topics == nil, instance: joiner.InstanceID}
+	s.known[joiner.ID] = member{allTopics: joiner.Topics == nil, instance: joiner.InstanceID}
 	if joiner.InstanceID != "" {
-		t.instances[joiner.InstanceID] = joiner.ID
+		s.instances[joiner.InstanceID] = joiner.ID
 	}
-	return t.complete(joiner)
+	return s.complete(joiner)
 }
 
 // complete checks a member's metadata and sorts its subscription. It replaces a
 // nil subscription with all topics.
-func (t *state) complete(member strategy.Member) (strategy.Member, error) {
+func (s *state) complete(member strategy.Member) (strategy.Member, error) {
 	if member.Capacity < 0 || member.Capacity > strategy.MaxCapacity {
 		return member, fail(member.ID, "member %q: capacity %d is not within 0..%d",
 			member.ID, member.Capacity, strategy.MaxCapacity)
@@ -178,12 +178,12 @@ func (t *state) complete(member strategy.Member) (strategy.Member, error) {
 
 	// Remember a nil subscription before replacing it, so that the member also
 	// gets the topics that are created later.
-	if known := t.known[member.ID]; known.allTopics != (member.Topics == nil) {
+	if known := s.known[member.ID]; known.allTopics != (member.Topics == nil) {
 		known.allTopics = member.Topics == nil
-		t.known[member.ID] = known
+		s.known[member.ID] = known
 	}
 	if member.Topics == nil {
-		member.Topics = t.topicNames
+		member.Topics = s.topicNames
 		return member, nil
 	}
 
@@ -202,28 +202,28 @@ func (t *state) complete(member strategy.Member) (strategy.Member, error) {
 
 // resubscribe updates subscriptions after the set of topics has changed. It
 // affects only the members that subscribe to all topics.
-func (t *state) resubscribe() {
-	members := slices.Clone(t.members)
+func (s *state) resubscribe() {
+	members := slices.Clone(s.members)
 	for i := range members {
-		if t.known[members[i].ID].allTopics {
-			members[i].Topics = t.topicNames
+		if s.known[members[i].ID].allTopics {
+			members[i].Topics = s.topicNames
 		}
 	}
-	t.members = members
+	s.members = members
 }
 
 // editable returns a copy of m for use in a [change]. The copy's Topics is nil
 // if the member subscribes to all topics, so that it goes on doing so.
-func (t *state) editable(m *strategy.Member) strategy.Member {
+func (s *state) editable(m *strategy.Member) strategy.Member {
 	c := *m
-	if t.known[m.ID].allTopics {
+	if s.known[m.ID].allTopics {
 		c.Topics = nil
 	}
 	return c
 }
 
 // setTopics replaces the topics. It sorts the slice in place and keeps it.
-func (t *state) setTopics(topics []strategy.Topic) error {
+func (s *state) setTopics(topics []strategy.Topic) error {
 	slices.SortFunc(topics, func(a, b strategy.Topic) int { return cmp.Compare(a.Name, b.Name) })
 
 	names := make([]string, len(topics))
@@ -233,15 +233,15 @@ func (t *state) setTopics(topics []strategy.Topic) error {
 		total += int64(topics[i].Partitions)
 	}
 
-	t.topics = topics
-	t.topicNames = names
-	t.partitions = total
+	s.topics = topics
+	s.topicNames = names
+	s.partitions = total
 	return nil
 }
 
 // create adds topics.
-func (t *state) create(added []strategy.Topic) error {
-	total := t.partitions
+func (s *state) create(added []strategy.Topic) error {
+	total := s.partitions
 	seen := make(map[string]bool, len(added))
 	for i := range added {
 		topic := &added[i]
@@ -249,7 +249,7 @@ func (t *state) create(added []strategy.Topic) error {
 			return err
 		}
 
-		if _, ok := slices.BinarySearch(t.topicNames, topic.Name); ok || seen[topic.Name] {
+		if _, ok := slices.BinarySearch(s.topicNames, topic.Name); ok || seen[topic.Name] {
 			return fail(topic.Name, "topic %q already exists", topic.Name)
 		}
 		seen[topic.Name] = true
@@ -259,21 +259,21 @@ func (t *state) create(added []strategy.Topic) error {
 		}
 	}
 
-	if err := t.spend(len(t.topics) + len(added)); err != nil {
+	if err := s.spend(len(s.topics) + len(added)); err != nil {
 		return err
 	}
-	return t.setTopics(slices.Concat(t.topics, added))
+	return s.setTopics(slices.Concat(s.topics, added))
 }
 
 // remove deletes topics.
-func (t *state) remove(names []string) error {
-	if err := t.spend(len(t.topics)); err != nil {
+func (s *state) remove(names []string) error {
+	if err := s.spend(len(s.topics)); err != nil {
 		return err
 	}
 
 	deleted := make(map[string]bool, len(names))
 	for _, name := range names {
-		if _, err := t.topic(name); err != nil {
+		if _, err := s.topic(name); err != nil {
 			return err
 		}
 		if deleted[name] {
@@ -282,25 +282,25 @@ func (t *state) remove(names []string) error {
 		deleted[name] = true
 	}
 
-	topics := make([]strategy.Topic, 0, len(t.topics))
-	for i := range t.topics {
-		if !deleted[t.topics[i].Name] {
-			topics = append(topics, t.topics[i])
+	topics := make([]strategy.Topic, 0, len(s.topics))
+	for i := range s.topics {
+		if !deleted[s.topics[i].Name] {
+			topics = append(topics, s.topics[i])
 		}
 	}
-	return t.setTopics(topics)
+	return s.setTopics(topics)
 }
 
 // grow gives topics more partitions. counts holds their new partition counts.
-func (t *state) grow(counts map[string]int32) error {
-	if err := t.spend(len(t.topics)); err != nil {
+func (s *state) grow(counts map[string]int32) error {
+	if err := s.spend(len(s.topics)); err != nil {
 		return err
 	}
 
-	topics := slices.Clone(t.topics)
-	total := t.partitions
+	topics := slices.Clone(s.topics)
+	total := s.partitions
 	for _, name := range slices.Sorted(maps.Keys(counts)) {
-		i, err := t.topic(name)
+		i, err := s.topic(name)
 		if err != nil {
 			return err
 		}
@@ -316,21 +316,21 @@ func (t *state) grow(counts map[string]int32) error {
 			return fail(name, "topic %q: more than %d partitions in all", name, strategy.MaxPartitions)
 		}
 
-		if err := t.spend(int(count) * listsOf(topic)); err != nil {
+		if err := s.spend(int(count) * listsOf(topic)); err != nil {
 			return err
 		}
 		extend(topic, count)
 	}
 
-	return t.setTopics(topics)
+	return s.setTopics(topics)
 }
 
 // succeed adds the successor of a dynamic member to a change, on the same host.
-func (t *state) succeed(step *change, old *strategy.Member, taken map[string]bool) {
-	successor := t.replacement(old, taken)
+func (s *state) succeed(step *change, old *strategy.Member, taken map[string]bool) {
+	successor := s.replacement(old, taken)
 	step.join = append(step.join, successor)
 
-	host := t.hosts[old.ID]
+	host := s.hosts[old.ID]
 	if host == "" {
 		return
 	}
@@ -342,17 +342,17 @@ func (t *state) succeed(step *change, old *strategy.Member, taken map[string]boo
 
 // replacement returns a restarted dynamic member, which has a new id and no
 // partitions. The new id is not yet in use, and is added to the taken set.
-func (t *state) replacement(old *strategy.Member, taken map[string]bool) strategy.Member {
+func (s *state) replacement(old *strategy.Member, taken map[string]bool) strategy.Member {
 	base, number := incarnation(old.ID)
 	for {
 		number++
 		id := fmt.Sprintf("%s~%d", base, number)
-		if _, ok := t.known[id]; ok || taken[id] {
+		if _, ok := s.known[id]; ok || taken[id] {
 			continue
 		}
 		taken[id] = true
 
-		restarted := t.editable(old)
+		restarted := s.editable(old)
 		restarted.ID = id
 		restarted.Owned = nil
 		restarted.Generation = strategy.NoGeneration

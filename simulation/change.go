@@ -134,19 +134,19 @@ func (e Change) changes(current *state) ([]change, error) {
 }
 
 // replaceTopics replaces all topics. If it fails, the topics are unchanged.
-func (t *state) replaceTopics(list []strategy.Topic) error {
-	oldTopics := t.topics
-	oldNames := t.topicNames
-	oldPartitions := t.partitions
+func (s *state) replaceTopics(list []strategy.Topic) error {
+	oldTopics := s.topics
+	oldNames := s.topicNames
+	oldPartitions := s.partitions
 
 	// Start from no topics, because create rejects a name that exists.
-	t.topics = nil
-	t.topicNames = nil
-	t.partitions = 0
-	if err := t.create(list); err != nil {
-		t.topics = oldTopics
-		t.topicNames = oldNames
-		t.partitions = oldPartitions
+	s.topics = nil
+	s.topicNames = nil
+	s.partitions = 0
+	if err := s.create(list); err != nil {
+		s.topics = oldTopics
+		s.topicNames = oldNames
+		s.partitions = oldPartitions
 		return err
 	}
 	return nil

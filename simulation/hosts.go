@@ -24,9 +24,9 @@ func NewHosts(members []strategy.Member, n int) map[string]string {
 }
 
 // checkHosts refuses a host for a member that the initial group lacks.
-func (t *state) checkHosts(hosts map[string]string) error {
+func (s *state) checkHosts(hosts map[string]string) error {
 	for _, id := range slices.Sorted(maps.Keys(hosts)) {
-		if _, ok := t.known[id]; !ok {
+		if _, ok := s.known[id]; !ok {
 			return fail(id, "host %q is given to %q, which is no initial member", hosts[id], id)
 		}
 	}
@@ -35,40 +35,40 @@ func (t *state) checkHosts(hosts map[string]string) error {
 
 // place records a joining member's host, which may be "". It returns the member
 // with the host in its label, if the scenario has one for that.
-func (t *state) place(joiner strategy.Member, host string) strategy.Member {
+func (s *state) place(joiner strategy.Member, host string) strategy.Member {
 	if host == "" {
-		delete(t.hosts, joiner.ID) // an earlier member may have had this id
+		delete(s.hosts, joiner.ID) // an earlier member may have had this id
 		return joiner
 	}
 
-	if t.hosts == nil {
-		t.hosts = map[string]string{}
+	if s.hosts == nil {
+		s.hosts = map[string]string{}
 	}
-	t.hosts[joiner.ID] = host
+	s.hosts[joiner.ID] = host
 
-	if t.hostLabel != "" {
-		joiner.Labels = overlaid(joiner.Labels, map[string]string{t.hostLabel: host})
+	if s.hostLabel != "" {
+		joiner.Labels = overlaid(joiner.Labels, map[string]string{s.hostLabel: host})
 	}
 	return joiner
 }
 
 // onHosts returns the members whose host has this name or matches it.
-func (t *state) onHosts(pattern string) (found []*strategy.Member) {
-	for i := range t.members {
-		host := t.hosts[t.members[i].ID]
+func (s *state) onHosts(pattern string) (found []*strategy.Member) {
+	for i := range s.members {
+		host := s.hosts[s.members[i].ID]
 		matched, _ := matches(pattern, host) // a malformed pattern may still be the exact name
 		if host != "" && (matched || host == pattern) {
-			found = append(found, &t.members[i])
+			found = append(found, &s.members[i])
 		}
 	}
 	return found
 }
 
 // hostNames returns the hosts of the present members, in natural order.
-func (t *state) hostNames() []string {
+func (s *state) hostNames() []string {
 	var names []string
-	for i := range t.members {
-		if host := t.hosts[t.members[i].ID]; host != "" {
+	for i := range s.members {
+		if host := s.hosts[s.members[i].ID]; host != "" {
 			names = append(names, host)
 		}
 	}
@@ -85,11 +85,11 @@ type pod struct {
 
 // pods groups members by host, in the order of each pod's first member. A
 // member without a host is a pod of its own.
-func (t *state) pods(members []*strategy.Member) []pod {
+func (s *state) pods(members []*strategy.Member) []pod {
 	var list []pod
 	indexOf := map[string]int{}
 	for _, member := range members {
-		host := t.hosts[member.ID]
+		host := s.hosts[member.ID]
 		index, seen := indexOf[host]
 		if !seen || host == "" {
 			index = len(list)

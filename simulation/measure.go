@@ -60,18 +60,18 @@ func (e Measure) changes(*state) ([]change, error) {
 }
 
 // measure updates the weights and signals of topics.
-func (t *state) measure(byTopic map[string]Measured) error {
-	if err := t.spend(len(t.topics)); err != nil {
+func (s *state) measure(byTopic map[string]Measured) error {
+	if err := s.spend(len(s.topics)); err != nil {
 		return err
 	}
 
-	topics := slices.Clone(t.topics)
+	topics := slices.Clone(s.topics)
 	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
-		i, err := t.topic(name)
+		i, err := s.topic(name)
 		if err != nil {
 			return err
 		}
-		if err := t.applyMeasured(&topics[i], byTopic[name]); err != nil {
+		if err := s.applyMeasured(&topics[i], byTopic[name]); err != nil {
 			return err
 		}
 		if err := checkTopic(&topics[i]); err != nil {
@@ -79,19 +79,19 @@ func (t *state) measure(byTopic map[string]Measured) error {
 		}
 	}
 
-	return t.setTopics(topics)
+	return s.setTopics(topics)
 }
 
 // applyMeasured stores new weights and signals in a topic. It replaces the
 // topic's slices and map, because earlier steps share them.
-func (t *state) applyMeasured(topic *strategy.Topic, measured Measured) (err error) {
+func (s *state) applyMeasured(topic *strategy.Topic, measured Measured) (err error) {
 	if !measured.Weights.isZero() {
 		before := topic.Weights
 		if len(before) == 0 && measured.Weights.All == nil {
 			// Partitions that the event omits keep the default weight of 1.
 			before = slices.Repeat([]float64{1}, int(topic.Partitions))
 		}
-		topic.Weights, err = t.numbers(topic, "weights", measured.Weights, before)
+		topic.Weights, err = s.numbers(topic, "weights", measured.Weights, before)
 		if err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (t *state) applyMeasured(topic *strategy.Topic, measured Measured) (err err
 				topic.Name, name)
 		}
 
-		values, err := t.numbers(topic, fmt.Sprintf("signal %q", name), measured.Signals[name], signals[name])
+		values, err := s.numbers(topic, fmt.Sprintf("signal %q", name), measured.Signals[name], signals[name])
 		if err != nil {
 			return err
 		}
@@ -125,9 +125,9 @@ func (t *state) applyMeasured(topic *strategy.Topic, measured Measured) (err err
 
 // numbers returns a copy of the previous values with the update applied. It
 // returns nil if the update marks the values as unknown.
-func (t *state) numbers(topic *strategy.Topic, what string, update Numbers, before []float64) ([]float64, error) {
+func (s *state) numbers(topic *strategy.Topic, what string, update Numbers, before []float64) ([]float64, error) {
 	size := int(topic.Partitions)
-	if err := t.spend(size); err != nil {
+	if err := s.spend(size); err != nil {
 		return nil, err
 	}
 

@@ -106,12 +106,12 @@ func newState(scenario *Scenario) (*state, error) {
 	return start, nil
 }
 
-// clone returns a copy that later changes of t do not affect.
-func (t *state) clone() *state {
-	c := *t
-	c.known = maps.Clone(t.known)
-	c.instances = maps.Clone(t.instances)
-	c.hosts = maps.Clone(t.hosts)
+// clone returns a copy that later changes of s do not affect.
+func (s *state) clone() *state {
+	c := *s
+	c.known = maps.Clone(s.known)
+	c.instances = maps.Clone(s.instances)
+	c.hosts = maps.Clone(s.hosts)
 	return &c
 }
 
@@ -130,22 +130,22 @@ func inEvent(number int, text string, err error) error {
 }
 
 // group returns the assignor's input for the current generation.
-func (t *state) group() *strategy.Group {
+func (s *state) group() *strategy.Group {
 	group := &strategy.Group{
-		Name:       t.name,
-		Generation: t.generation,
-		Leader:     t.leader,
-		Topics:     t.topics,
-		Members:    t.members,
+		Name:       s.name,
+		Generation: s.generation,
+		Leader:     s.leader,
+		Topics:     s.topics,
+		Members:    s.members,
 	}
-	if _, ok := t.known[group.Leader]; !ok && len(t.members) > 0 {
-		group.Leader = t.members[0].ID
+	if _, ok := s.known[group.Leader]; !ok && len(s.members) > 0 {
+		group.Leader = s.members[0].ID
 	}
 
-	if t.describe != nil {
-		group.Members = slices.Clone(t.members)
+	if s.describe != nil {
+		group.Members = slices.Clone(s.members)
 		for i := range group.Members {
-			t.describe(&group.Members[i])
+			s.describe(&group.Members[i])
 		}
 	}
 
@@ -156,23 +156,23 @@ func (t *state) group() *strategy.Group {
 
 // settle records each member's assigned partitions as owned in the current
 // generation, and those that the hints announce as expected.
-func (t *state) settle(assignment *strategy.Assignment, hints map[string]protocol.UserData) {
-	members := slices.Clone(t.members)
+func (s *state) settle(assignment *strategy.Assignment, hints map[string]protocol.UserData) {
+	members := slices.Clone(s.members)
 	for i := range members {
 		members[i].Owned = assignment.Members[members[i].ID]
-		members[i].Generation = t.generation
+		members[i].Generation = s.generation
 		members[i].Releasing = nil
 		members[i].Expecting = hints[members[i].ID].Coming
 	}
-	t.members = members
+	s.members = members
 }
 
 // spend adds n items to the work done so far, and fails if the total exceeds
 // maxEffort. The limit is needed because a short scenario can request thousands
 // of steps with 100,000 members each.
-func (t *state) spend(n int) error {
-	t.effort += int64(n) + 1
-	if t.effort > maxEffort {
+func (s *state) spend(n int) error {
+	s.effort += int64(n) + 1
+	if s.effort > maxEffort {
 		return tooManyMembers()
 	}
 	return nil
@@ -180,8 +180,8 @@ func (t *state) spend(n int) error {
 
 // afford checks that processing n more items would not exceed maxEffort. It
 // does not add them to the total.
-func (t *state) afford(n int64) error {
-	if t.effort+n > maxEffort {
+func (s *state) afford(n int64) error {
+	if s.effort+n > maxEffort {
 		return tooManyMembers()
 	}
 	return nil
@@ -194,9 +194,9 @@ func tooManyMembers() error {
 
 // countStep adds one step's partitions to the scenario's size, and fails if the
 // size exceeds MaxSize.
-func (t *state) countStep() error {
-	t.size += t.partitions
-	if t.size > MaxSize {
+func (s *state) countStep() error {
+	s.size += s.partitions
+	if s.size > MaxSize {
 		return fail("",
 			"scenario too large: steps times partitions exceed %d at this point; use fewer steps or partitions",
 			MaxSize)
@@ -205,7 +205,7 @@ func (t *state) countStep() error {
 }
 
 // match returns the distinct members that match a pattern, in natural id order.
-func (t *state) match(patterns []string) ([]*strategy.Member, error) {
+func (s *state) match(patterns []string) ([]*strategy.Member, error) {
 	if len(patterns) == 0 {
 		return nil, fail("", "names no members")
 	}
@@ -213,42 +213,42 @@ func (t *state) match(patterns []string) ([]*strategy.Member, error) {
 	var found []*strategy.Member
 	for _, pattern := range patterns {
 		// An exact id wins, even if it contains wildcard characters.
-		if known, ok := t.known[pattern]; ok {
-			found = append(found, t.find(pattern, known.instance))
+		if known, ok := s.known[pattern]; ok {
+			found = append(found, s.find(pattern, known.instance))
 			continue
 		}
 
 		before := len(found)
 		if strings.ContainsAny(pattern, `*?[\`) {
-			if err := t.spend(len(t.members)); err != nil {
+			if err := s.spend(len(s.members)); err != nil {
 				return nil, err
 			}
-			for i := range t.members {
-				ok, err := matches(pattern, t.members[i].ID)
+			for i := range s.members {
+				ok, err := matches(pattern, s.members[i].ID)
 				if err != nil {
 					return nil, fail(pattern, "pattern %q is malformed", pattern)
 				}
 				if ok {
-					found = append(found, &t.members[i])
+					found = append(found, &s.members[i])
 				}
 			}
 		}
 
 		// Ids take precedence over hosts.
-		if len(found) == before && len(t.hosts) > 0 {
-			if err := t.spend(len(t.members)); err != nil {
+		if len(found) == before && len(s.hosts) > 0 {
+			if err := s.spend(len(s.members)); err != nil {
 				return nil, err
 			}
-			found = append(found, t.onHosts(pattern)...)
+			found = append(found, s.onHosts(pattern)...)
 		}
 
 		if len(found) == before {
-			return nil, t.unknownMember(pattern)
+			return nil, s.unknownMember(pattern)
 		}
 	}
 
 	// Each member that is found costs several more operations.
-	if err := t.spend(4 * len(found)); err != nil {
+	if err := s.spend(4 * len(found)); err != nil {
 		return nil, err
 	}
 
@@ -266,39 +266,39 @@ func matches(pattern, id string) (bool, error) {
 
 // find returns the member with this id, which must be in the group. It needs
 // the instance id, because the canonical order depends on it.
-func (t *state) find(id, instance string) *strategy.Member {
+func (s *state) find(id, instance string) *strategy.Member {
 	wanted := strategy.Member{ID: id, InstanceID: instance}
 	compare := func(a strategy.Member, b *strategy.Member) int { return a.Compare(b) }
-	i, ok := slices.BinarySearchFunc(t.members, &wanted, compare)
+	i, ok := slices.BinarySearchFunc(s.members, &wanted, compare)
 	if !ok {
 		panic(fmt.Sprintf("simulation: member %q is known and not in the group", id))
 	}
-	return &t.members[i]
+	return &s.members[i]
 }
 
-func (t *state) unknownMember(pattern string) error {
-	if len(t.members) == 0 {
+func (s *state) unknownMember(pattern string) error {
+	if len(s.members) == 0 {
 		return fail(pattern, "no member %q: the group is empty", pattern)
 	}
 
 	// The pattern may be a client id or an instance id. A broker builds the
 	// member id by appending a dash and a UUID, so suggest a wildcard.
-	if slices.ContainsFunc(t.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
+	if slices.ContainsFunc(s.members, func(m strategy.Member) bool { return strings.HasPrefix(m.ID, pattern+"-") }) {
 		return fail(pattern, "no member %q; did you mean %q?", pattern, pattern+"-*")
 	}
 
-	problem := fmt.Sprintf("no member %q%s", pattern, alternatives(pattern, ids(t.members)))
-	if hosts := t.hostNames(); len(hosts) > 0 {
+	problem := fmt.Sprintf("no member %q%s", pattern, alternatives(pattern, ids(s.members)))
+	if hosts := s.hostNames(); len(hosts) > 0 {
 		problem += "; its hosts are " + enumerate(hosts)
 	}
 	return fail(pattern, "%s", problem)
 }
 
-// topic returns the index of a topic in t.topics.
-func (t *state) topic(name string) (int, error) {
-	i, ok := slices.BinarySearch(t.topicNames, name)
+// topic returns the index of a topic in s.topics.
+func (s *state) topic(name string) (int, error) {
+	i, ok := slices.BinarySearch(s.topicNames, name)
 	if !ok {
-		return 0, fail(name, "no topic %q%s", name, alternatives(name, t.topicNames))
+		return 0, fail(name, "no topic %q%s", name, alternatives(name, s.topicNames))
 	}
 	return i, nil
 }
