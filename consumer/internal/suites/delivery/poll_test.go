@@ -3,14 +3,12 @@ package delivery
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -21,390 +19,301 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// readAhead makes a polling member with all records prefetched, so that polls
-// do not depend on timing.
-func readAhead(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config, total int64) *member {
-	t.Helper()
-	var m *member
-	inner := cfg.Callbacks
-	if inner == nil {
-		inner = callbacks.Funcs{}
+func countByPartition(batches []*consumer.Batch) map[int32]int {
+	counts := map[int32]int{}
+	for _, b := range batches {
+		counts[b.Partition] += len(b.Messages)
 	}
-	var all []strategy.TopicPartition
-	cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
-		all = slices.Collect(callbacks.Each(a.Added))
-		return errors.Join(m.Pause(all...), inner.Assigned(ctx, a))
-	}, OnRevoke: inner.Revoked, OnLost: inner.Lost}
-	m = newMember(t, "a", cfg)
-	t.Cleanup(func() {
-		m.GiveBack() // otherwise Close waits for the held records
-		_ = m.Close()
-	})
-	if _, err := m.Poll(apitest.Cancelled(), 1); !errors.Is(err, context.Canceled) {
-		t.Fatalf("the first poll returned %v", err)
-	}
-	m.Polls("everything to be read ahead", func() bool {
-		have := int64(0)
-		for _, s := range m.Stats().Partitions {
-			have += s.End
-			if s.Buffered == 0 && s.End > 0 || s.End < 0 {
-				return false
-			}
-		}
-		return have == total
-	})
-	if batches, err := m.Poll(apitest.Cancelled(), 100); err == nil || len(batches) > 0 {
-		t.Fatalf("a poll of what is paused returned %d batches and %v", len(batches), err)
-	}
-	if err := m.Resume(all...); err != nil {
-		t.Fatal(err)
-	}
-	synctest.Wait() // until the workers have offered what was read
-	return m
+	return counts
 }
 
-func TestPoll(t *testing.T) {
+func offsetsOf(b *consumer.Batch) (offsets []int64) {
+	for i := range b.Messages {
+		offsets = append(offsets, b.Messages[i].Offset)
+	}
+	return offsets
+}
+
+func TestPollDeliversAndCommitsAllRecords(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{100}})
 		a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
+
 		for len(a.Handled()) < 300 {
 			n := 0
 			for _, b := range a.PollOnce(70) {
 				n += len(b.Messages)
 			}
 			if n > 70 {
-				t.Errorf("a poll of 70 records returned %d", n)
+				t.Errorf("Poll(70) returned %d records, want at most 70", n)
 			}
 		}
 		apitest.InOrder(t, a.Handled())
 		if err := a.Ready(); err != nil {
-			t.Error(err)
+			t.Errorf("Ready() = %v, want nil", err)
 		}
+
+		// These calls fail, but do not stop the consumer.
 		if _, err := a.Poll(apitest.Cancelled(), 1); !errors.Is(err, context.Canceled) {
-			t.Errorf("a poll when nothing is there: %v", err)
+			t.Errorf("Poll() with no records left = %v, want context.Canceled", err)
 		}
-		if err := a.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
-			t.Errorf("a run after polls: %v", err)
+		if err := a.Run(t.Context(), acceptAll); !errors.Is(err, consumer.ErrRan) {
+			t.Errorf("Run() after Poll = %v, want ErrRan", err)
 		}
 		if _, err := a.Poll(t.Context(), 0); err == nil {
-			t.Error("a poll of no records")
+			t.Error("Poll(0) succeeded, want an error")
 		}
+
 		a.ClosePolled()
 		if _, err := a.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("a poll after the end: %v", err)
+			t.Errorf("Poll() after Close = %v, want ErrNotRunning", err)
 		}
 		want := []string{"assign orders-0 orders-1 orders-2", "revoke orders-0 orders-1 orders-2"}
 		if got := a.Noted(); !slices.Equal(got, want) {
-			t.Errorf("callbacks %q, want %q", got, want)
+			t.Errorf("callbacks = %q, want %q", got, want)
 		}
 
 		// Everything was committed, so the next member gets only new records.
 		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 		b.WaitOwned(3)
 		if _, err := b.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrRan) {
-			t.Errorf("a poll beside Run: %v", err)
+			t.Errorf("Poll() during Run = %v, want ErrRan", err)
 		}
 		embeddedtest.Produce(t, cluster, "orders", 1, 1)
 		b.WaitRecords(1)
-		if got := b.Handled(); !slices.Equal(got, []string{"orders-1@100"}) {
-			t.Errorf("handled %q", got)
-		}
-		never := newMember(t, "never", config(cluster.Addrs(), "g", "orders"))
-		_ = never.Close()
-		if _, err := never.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("a poll after Close: %v", err)
+		apitest.ExpectRecords(t, b, "orders-1@100")
+
+		// Poll does not start a consumer that was closed unused.
+		unused := newMember(t, "unused", config(cluster.Addrs(), "g", "orders"))
+		_ = unused.Close()
+		if _, err := unused.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
+			t.Errorf("first Poll() after Close = %v, want ErrNotRunning", err)
 		}
 	})
 }
 
-// With a cancelled context, every Poll still returns prefetched records, even
-// if each arrived in its own batch.
-func TestPollWithoutWaiting(t *testing.T) {
+// Every Poll returns prefetched records, even if each arrived in its own batch.
+func TestPollWithACancelledContextReturnsPrefetchedRecords(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
+		const records = 50
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-		for range 50 {
+		for range records {
 			embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		}
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Sarama = embeddedtest.NewConfig()
 		cfg.Sarama.Consumer.Fetch.Default = 1
-		var all atomic.Bool // set by a fetch at the log's end, which shows that all records have arrived
+
+		// A fetch at the log's end shows that all records have arrived.
+		var fetchedAll atomic.Bool
 		cluster.Fake().ControlKey(int16(kmsg.Fetch), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			cluster.Fake().KeepControl()
 			for _, topic := range r.(*kmsg.FetchRequest).Topics {
 				for _, p := range topic.Partitions {
-					if p.FetchOffset == 50 {
-						all.Store(true)
+					if p.FetchOffset == records {
+						fetchedAll.Store(true)
 					}
 				}
 			}
 			return nil, nil, false
 		})
-		m := readAhead(t, cluster, cfg, 50)
-		m.Polls("all of it", all.Load)
+		m := newPrefetchedMember(t, cfg, records)
+		m.Polls("a fetch at the log's end", fetchedAll.Load)
+
 		ctx := t.Context() // the first poll after a pause may have to wait
-		for i := range 50 {
+		for want := range int64(records) {
 			batches, err := m.Poll(ctx, 1)
-			ctx = apitest.Cancelled()
-			if err != nil || len(batches) != 1 || batches[0].Messages[0].Offset != int64(i) {
-				t.Fatalf("poll %d returned %d batches and %v", i, len(batches), err)
+			if err != nil || len(batches) != 1 {
+				t.Fatalf("Poll() at offset %d = %d batches, %v, want 1, nil", want, len(batches), err)
 			}
+			if got := batches[0].Messages[0].Offset; got != want {
+				t.Fatalf("Poll() returned offset %d, want %d", got, want)
+			}
+			ctx = apitest.Cancelled()
 		}
+
 		m.GiveBack()
 		m.ClosePolled()
 		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@49")
 	})
 }
 
-// Large and small partitions share the limit of one Poll.
-func TestPollIsFair(t *testing.T) {
+func TestPollSharesItsLimitAmongPartitions(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{100, 0, 3, 100}})
-		counts := func(batches []*consumer.Batch) map[int32]int {
-			got := map[int32]int{}
-			for _, b := range batches {
-				got[b.Partition] += len(b.Messages)
-			}
-			return got
-		}
-		m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 203)
-		got := counts(m.PollOnce(30))
+		m := newPrefetchedMember(t, config(cluster.Addrs(), "g", "orders"), 203)
+
+		// The large partitions split what the small one leaves.
+		got := countByPartition(m.PollOnce(30))
 		if got[2] != 3 || got[0]+got[3] != 27 || max(got[0], got[3]) > 14 {
-			t.Errorf("a poll of 30 records returned, by partition, %v", got)
+			t.Errorf("Poll(30) by partition = %v, want 3 of partition 2, and 13 and 14 of the large ones", got)
 		}
-		one, two := m.PollOnce(1)[0], m.PollOnce(1)[0]
-		if one.Partition == two.Partition {
-			t.Errorf("two polls of a record are both of partition %d", one.Partition)
+
+		// They take turns if there is room for only one.
+		first := m.PollOnce(1)[0]
+		second := m.PollOnce(1)[0]
+		if first.Partition == second.Partition {
+			t.Errorf("Poll(1) returned partition %d twice, want two different ones", first.Partition)
 		}
-		if got := counts(m.PollOnce(1000)); got[0]+got[3] != 200-29 {
-			t.Errorf("a poll of 1000 records returned, by partition, %v", got)
+
+		const remaining = 200 - 27 - 2
+		if got := countByPartition(m.PollOnce(1000)); got[0]+got[3] != remaining {
+			t.Errorf("Poll(1000) by partition = %v, want %d of partitions 0 and 3 together", got, remaining)
 		}
 		apitest.InOrder(t, m.Handled())
 	})
 }
 
-// GiveBack makes Poll return unprocessed records again.
-func TestGiveBack(t *testing.T) {
+func TestGiveBackMakesPollReturnTheRecordsAgain(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-		m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 10)
-		offsets := func(most int) (list []int64) {
-			for _, r := range m.PollOnce(most)[0].Messages {
-				list = append(list, r.Offset)
-			}
-			return list
-		}
-		for _, step := range []struct {
-			max  int
-			want []int64
-			back bool
+		m := newPrefetchedMember(t, config(cluster.Addrs(), "g", "orders"), 10)
+		steps := []struct {
+			name     string
+			limit    int
+			want     []int64
+			giveBack bool
+			wantLag  int64
 		}{
-			// Poll returns the records from GiveBack in a separate batch.
-			{4, []int64{0, 1, 2, 3}, true}, {2, []int64{0, 1}, true}, {3, []int64{0, 1, 2}, false}, {9, []int64{3}, false},
-			{9, []int64{4, 5, 6, 7, 8, 9}, true}, {5, []int64{4, 5, 6, 7, 8}, false}, {1, []int64{9}, true},
-		} {
-			if got := offsets(step.max); !slices.Equal(got, step.want) {
-				t.Errorf("a poll returned %v; want %v", got, step.want)
+			{name: "new records", limit: 4, want: []int64{0, 1, 2, 3}, giveBack: true, wantLag: 10},
+			{name: "some of them again", limit: 2, want: []int64{0, 1}, giveBack: true, wantLag: 10},
+			{name: "more of them again", limit: 3, want: []int64{0, 1, 2}, wantLag: 7},
+			{name: "the last of them, in its own batch", limit: 9, want: []int64{3}, wantLag: 6},
+			{name: "all other records", limit: 9, want: []int64{4, 5, 6, 7, 8, 9}, giveBack: true, wantLag: 6},
+			{name: "all but one again", limit: 5, want: []int64{4, 5, 6, 7, 8}, wantLag: 1},
+			{name: "the last record", limit: 1, want: []int64{9}, giveBack: true, wantLag: 1},
+		}
+
+		for _, step := range steps {
+			if got := offsetsOf(m.PollOnce(step.limit)[0]); !slices.Equal(got, step.want) {
+				t.Errorf("%s: Poll(%d) = offsets %v, want %v", step.name, step.limit, got, step.want)
 			}
-			if p, err := m.Position(at(0)); err != nil || p != step.want[len(step.want)-1]+1 {
-				t.Errorf("the position is %d (%v) with %v in hand", p, err, step.want)
-			}
-			if step.back {
+			wantPosition(m, step.want[len(step.want)-1]+1)
+
+			if step.giveBack {
 				m.GiveBack()
 			} else {
 				m.Processed()
 			}
-			if lag, known := m.Lag(at(0)); !known || !step.back && lag != 10-(step.want[len(step.want)-1]+1) || step.back && lag != 10-step.want[0] {
-				t.Errorf("the lag is %d (%v) after %v", lag, known, step)
+			if lag, known := m.Lag(at(0)); !known || lag != step.wantLag {
+				t.Errorf("%s: Lag() = %d, %t, want %d, true", step.name, lag, known, step.wantLag)
 			}
 		}
+
 		m.ClosePolled()
 		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@9")
 	})
 }
 
-// A partition moves while its records are held. OnRevoke waits for the next
-// Poll, and no record is lost or repeated.
-func TestRevokeWaitsForPoll(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
-		m := readAhead(t, cluster, config(cluster.Addrs(), "g", "orders"), 20)
-		m.PollOnce(4)
-		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-		b.Sees("a rebalance", func(e consumer.Event) bool { _, ok := e.(consumer.RebalanceEnded); return ok })
-		time.Sleep(100 * time.Millisecond) // time for OnRevoke to run too early
-		if got := m.Noted(); len(got) != 1 {
-			t.Errorf("callbacks while records are in hand: %q", got)
-		}
-		m.Processed()
-		b.WaitOwned(1)
-		b.WaitRecords(8)
-		for len(m.Handled()) < 12 {
-			m.PollOnce(100)
-		}
-		apitest.OnceEach(t, 20, m, b)
-		m.Processed()
-		m.ClosePolled()
-	})
-}
+// An offsetCounter is a Sarama interceptor that counts its calls by offset.
+type offsetCounter [100]atomic.Int32
 
-// A member that does not poll during a revocation reports PollerSlow and loses
-// the partition. It becomes ready again once it polls.
-func TestSlowPoll(t *testing.T) {
+func (c *offsetCounter) OnConsume(m *sarama.ConsumerMessage) { c[m.Offset].Add(1) }
+
+func TestInterceptorsSeeARecordOnceDespiteGiveBack(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+		var intercepted offsetCounter
 		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.RevokeTimeout, cfg.RebalanceTimeout = 50*time.Millisecond, 10*time.Second
-		m := readAhead(t, cluster, cfg, 10)
-		batch := m.PollOnce(4)[0]
-		go func() { _ = m.Drain(context.WithoutCancel(t.Context())) }()
-		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-		b.WaitRecords(10) // the new owner gets all records, including the four already polled
-		m.Sees("that the poll is slow", func(e consumer.Event) bool {
-			s, ok := e.(consumer.PollerSlow)
-			return ok && s.Partition == at(0) && s.Offset == 0 && s.After >= cfg.RevokeTimeout && s.Held >= s.After
-		})
-		m.Wait("the loss", func() bool { return slices.Contains(m.Log, "lost(undrained) orders-0") })
-		if err := batch.Commit(t.Context()); !errors.Is(err, consumer.ErrNotOwned) {
-			t.Errorf("a commit of what is lost: %v", err)
-		}
-		if err := m.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 wait for the next Poll") {
-			t.Errorf("ready: %v", err)
-		}
-		if _, err := m.Poll(apitest.Cancelled(), 10); !errors.Is(err, context.Canceled) {
-			t.Errorf("a poll returned %v", err)
-		}
-		m.Sees("the return", func(e consumer.Event) bool { _, ok := e.(consumer.HandlerReturned); return ok })
-		m.BecomesReady()
-		m.ClosePolled()
-	})
-}
+		cfg.Sarama = embeddedtest.NewConfig()
+		cfg.Sarama.Consumer.Interceptors = []sarama.ConsumerInterceptor{&intercepted}
+		m := newPrefetchedMember(t, cfg, 10)
 
-// The application stops polling twice: first while records wait to be polled,
-// and then while it holds polled records.
-func TestNobodyPolls(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.StuckAfter = 100 * time.Millisecond
-		m := readAhead(t, cluster, cfg, 20)
-		stuck := func(n int, offset int64) {
-			t.Helper()
-			m.Wait(fmt.Sprintf("%d reports from offset %d on", n, offset), func() bool {
-				count := 0
-				for _, e := range m.Events {
-					if s, ok := e.(consumer.HandlerStuck); ok && !s.Lost && s.Err.Offset == offset && s.Err.For >= cfg.StuckAfter && strings.Contains(s.Err.Error(), "Poll") {
-						count++
-					}
-				}
-				return count >= n
-			})
-			if err := m.Ready(); err == nil || !strings.Contains(err.Error(), "wait for the next Poll") {
-				t.Errorf("ready: %v", err)
+		for range 3 {
+			m.PollOnce(4)
+			m.GiveBack()
+		}
+		for polled := 0; polled < 10; {
+			polled += countByPartition(m.PollOnce(3))[0]
+		}
+		m.Processed()
+
+		for offset := range 10 {
+			if n := intercepted[offset].Load(); n != 1 {
+				t.Errorf("OnConsume was called %d times for offset %d, want 1", n, offset)
 			}
 		}
-		stuck(2, 0) // records are waiting
-		m.PollOnce(2)
-		m.PollOnce(2)
-		stuck(2, 1) // records are held
-		m.PollOnce(100)
-		m.Processed()
-		m.BecomesReady() // no records are waiting, so the member is ready without a Poll
 		m.ClosePolled()
 	})
 }
 
-// LeaveWhenStuck stops a consumer that is not polled.
-func TestLeaveWhenNobodyPolls(t *testing.T) {
+func TestRevocationWaitsForHeldRecords(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.StuckAfter = 50 * time.Millisecond
-		cfg.RevokeTimeout = 50 * time.Millisecond
-		cfg.LeaveWhenStuck = true
-		m := readAhead(t, cluster, cfg, 10)
-		m.PollOnce(2)
-		m.Polls("the end", func() bool { return errors.Is(m.Ready(), consumer.ErrNotRunning) })
-		var stuck *consumer.StuckError
-		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) || !errors.As(err, &stuck) {
-			t.Errorf("a poll returned %v", err)
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{10}})
+		a := newPrefetchedMember(t, config(cluster.Addrs(), "g", "orders"), 20)
+		a.PollOnce(4) // two records of each partition
+
+		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		waitEvent[consumer.RebalanceEnded](b)
+		time.Sleep(100 * time.Millisecond) // time for OnRevoke to run too early
+		if got := a.Noted(); len(got) != 1 {
+			t.Errorf("callbacks while records are held = %q, want only the assignment", got)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@0")
+
+		// Once the records are released, the partition moves. No record is lost
+		// or repeated.
+		a.Processed()
+		b.WaitOwned(1)
+		b.WaitRecords(8)
+		for len(a.Handled()) < 12 {
+			a.PollOnce(100)
+		}
+		apitest.OnceEach(t, 20, a, b)
+
+		a.Processed()
+		a.ClosePolled()
 	})
 }
 
-func TestTwoPolls(t *testing.T) {
+func TestConcurrentPollIsRefused(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 		m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 		m.PollLoop(1)
 		m.WaitOwned(1)
+
 		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrPolling) {
-			t.Errorf("a second poll returned %v", err)
+			t.Errorf("second Poll() = %v, want ErrPolling", err)
 		}
 		m.Processed() // has no effect while a Poll is running
+
+		// The first caller continues until Stop.
 		embeddedtest.Produce(t, cluster, "orders", 0, 3)
 		m.WaitRecords(3)
 		m.Stop()
 		if err := m.Result(); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("the poll ended with %v", err)
+			t.Errorf("Poll() after Stop = %v, want ErrNotRunning", err)
 		}
-		nextIsNone(t, cluster)
+		wantAllCommitted(t, cluster)
 	})
 }
 
-// nextIsNone checks that the next member of group g gets no old record.
-func nextIsNone(t *testing.T, cluster *embedded.Cluster) {
-	t.Helper()
-	embeddedtest.Produce(t, cluster, "orders", 0, 1)
-	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
-	next.WaitRecords(1)
-	if s := next.Stats().Partitions; next.Handled()[0] != fmt.Sprintf("orders-0@%d", s[0].End-1) {
-		t.Errorf("the next member begins with %s", next.Handled()[0])
-	}
-}
-
-// The application never releases its records. Close still returns without
-// leaks, and the next owner gets the records.
-func TestCloseWithRecordsInHand(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.CloseTimeout = 4 * time.Second // the application gets half of this time to release its records
-		m := readAhead(t, cluster, cfg, 10)
-		m.PollOnce(4)
-		if err := m.Close(); !errors.Is(err, consumer.ErrUnclean) || !strings.Contains(err.Error(), "GiveBack") {
-			t.Errorf("Close returned %v", err)
-		}
-		m.Sees("that the poll is slow", func(e consumer.Event) bool { _, ok := e.(consumer.PollerSlow); return ok })
-		m.Processed() // has no effect after Close
-		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("a poll returned %v", err)
-		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@0")
-	})
-}
-
-// Poll returns the error that stopped the consumer, such as a callback's panic
-// or unreachable brokers.
-func TestPollOfWhatFails(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
+func TestPollReturnsTheErrorThatStoppedTheConsumer(t *testing.T) {
+	embeddedtest.RunVirtual(t, "a callback panics", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error { panic("no") }}
 		m := newMember(t, "a", cfg)
+
 		var panicked *strategy.PanicError
 		for range 2 {
-			if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) || !errors.As(err, &panicked) {
-				t.Errorf("a poll returned %v", err)
+			_, err := m.Poll(t.Context(), 1)
+			if !errors.Is(err, consumer.ErrNotRunning) || !errors.As(err, &panicked) {
+				t.Errorf("Poll() = %v, want ErrNotRunning with a PanicError", err)
 			}
 		}
 		if err := m.Close(); !errors.As(err, &panicked) {
-			t.Errorf("Close returned %v", err)
+			t.Errorf("Close() = %v, want a PanicError", err)
 		}
-		away := newMember(t, "away", config([]string{embeddedtest.Nobody(t)}, "g", "orders"))
-		if _, err := away.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) || !strings.Contains(err.Error(), "brokers") {
-			t.Errorf("a poll returned %v", err)
+	})
+
+	embeddedtest.RunVirtual(t, "no broker is reachable", func(t *testing.T) {
+		m := newMember(t, "a", config([]string{embeddedtest.Nobody(t)}, "g", "orders"))
+
+		_, err := m.Poll(t.Context(), 1)
+
+		if !errors.Is(err, consumer.ErrNotRunning) || !errorContains(err, "brokers") {
+			t.Errorf("Poll() = %v, want ErrNotRunning with a cause about the brokers", err)
 		}
 	})
 }

@@ -3,10 +3,10 @@ package delivery
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,183 +17,156 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/strategy"
 )
 
-var (
-	earliest = apitest.Earliest
-	latest   = callbacks.Start{From: callbacks.FromLatest}
-	now      = apitest.Now
-)
-
-// told reports whether the reader has emitted an event of type E that matches
-// the predicate.
-func told[E consumer.Event](r *apitest.Reading, is func(E) bool) bool {
-	r.Mu.Lock()
-	defer r.Mu.Unlock()
-	return slices.ContainsFunc(r.Events, func(e consumer.Event) bool {
-		of, ok := e.(E)
-		return ok && is(of)
-	})
-}
-
-// timed appends one record to a partition for each of the timestamps.
-func timed(t *testing.T, c *embedded.Cluster, topic string, partition int32, times ...time.Time) {
+// read runs a reader for some ranges until the test ends.
+func read(t *testing.T, cluster *embedded.Cluster, ranges ...consumer.Range) *apitest.Reading {
 	t.Helper()
-	for _, at := range times {
-		embeddedtest.Send(t, c.Addrs(), c.Config("shop"), &sarama.ProducerMessage{
-			Topic: topic, Partition: partition, Value: sarama.StringEncoder("value"), Timestamp: at,
+	return apitest.Read(t, apitest.ReaderConfig(cluster.Addrs(), ranges...), nil)
+}
+
+// waitRead waits until a reader has handled exactly n records of a partition,
+// such as "orders-0".
+func waitRead(r *apitest.Reading, partition string, n int) {
+	r.T.Helper()
+	r.Awaits(fmt.Sprintf("%d records of %s are read", n, partition), func() bool { return len(r.Of(partition)) == n })
+}
+
+// produceAt appends one record to a partition of orders for each timestamp.
+func produceAt(t *testing.T, cluster *embedded.Cluster, partition int32, timestamps ...time.Time) {
+	t.Helper()
+	for _, timestamp := range timestamps {
+		embeddedtest.Send(t, cluster.Addrs(), cluster.Config("shop"), &sarama.ProducerMessage{
+			Topic: "orders", Partition: partition, Value: sarama.StringEncoder("value"), Timestamp: timestamp,
 		})
 	}
 }
 
-func TestReaderBounds(t *testing.T) {
+func TestReaderReadsExactlyItsRange(t *testing.T) {
+	// The log has ten records. The one at offset n has the timestamp minute(n).
 	minute := func(n int) time.Time { return time.Date(2026, 1, 31, 12, n, 0, 0, time.UTC) }
-	for _, test := range []struct {
-		name        string
-		from        callbacks.Start
-		to          consumer.End
-		first, last int64
+	tests := map[string]struct {
+		from       callbacks.Start
+		to         consumer.End
+		first, end int64 // the offsets [first, end) are read
 	}{
-		{"all", callbacks.Start{}, now, 0, 10},
-		{"earliest", earliest, now, 0, 10},
-		{"offsets", apitest.FromOffset(3), apitest.ToOffset(7), 3, 7},
-		{"one offset", apitest.FromOffset(3), apitest.ToOffset(4), 3, 4},
-		{"no offset", apitest.FromOffset(3), apitest.ToOffset(3), 3, 3},
-		{"to the end", apitest.FromOffset(3), apitest.ToOffset(10), 3, 10},
-		{"from the end", apitest.FromOffset(10), now, 10, 10},
-		{"times", apitest.FromTime(minute(2)), apitest.ToTime(minute(5)), 2, 5},
-		{"between times", apitest.FromTime(minute(2).Add(time.Second)), apitest.ToTime(minute(4).Add(time.Second)), 3, 5},
-		{"after all", apitest.FromTime(minute(30)), now, 10, 10},
-		{"before all", earliest, apitest.ToTime(time.Unix(1, 0)), 0, 0},
-		{"to a time after all", apitest.FromOffset(8), apitest.ToTime(minute(30)), 8, 10},
-		{"offset to time", apitest.FromOffset(8), apitest.ToTime(minute(2)), 8, 8},
-		{"before 1970", apitest.FromTime(time.Unix(-5, 0)), now, 0, 10},
-	} {
-		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
-			c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+		"default start": {to: now, end: 10},
+		"earliest":      {from: earliest, to: now, end: 10},
+		"offsets":       {from: apitest.FromOffset(3), to: apitest.ToOffset(7), first: 3, end: 7},
+		"one offset":    {from: apitest.FromOffset(3), to: apitest.ToOffset(4), first: 3, end: 4},
+		"no offset":     {from: apitest.FromOffset(3), to: apitest.ToOffset(3), first: 3, end: 3},
+		"to the end":    {from: apitest.FromOffset(3), to: apitest.ToOffset(10), first: 3, end: 10},
+		"from the end":  {from: apitest.FromOffset(10), to: now, first: 10, end: 10},
+
+		"times":               {from: apitest.FromTime(minute(2)), to: apitest.ToTime(minute(5)), first: 2, end: 5},
+		"from after all":      {from: apitest.FromTime(minute(30)), to: now, first: 10, end: 10},
+		"from before 1970":    {from: apitest.FromTime(time.Unix(-5, 0)), to: now, end: 10},
+		"to before all":       {from: earliest, to: apitest.ToTime(time.Unix(1, 0))},
+		"to after all":        {from: apitest.FromOffset(8), to: apitest.ToTime(minute(30)), first: 8, end: 10},
+		"to before the start": {from: apitest.FromOffset(8), to: apitest.ToTime(minute(2)), first: 8, end: 8},
+		"times between records": {
+			from:  apitest.FromTime(minute(2).Add(time.Second)),
+			to:    apitest.ToTime(minute(4).Add(time.Second)),
+			first: 3, end: 5,
+		},
+	}
+
+	for name, test := range tests {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			for n := range 10 {
-				timed(t, c, "orders", 0, minute(n))
+				produceAt(t, cluster, 0, minute(n))
 			}
-			r := apitest.Read(t, apitest.ReaderConfig(c.Addrs(), consumer.Range{Topic: "orders", Partitions: []int32{0}, From: test.from, To: test.to}), nil)
+
+			r := read(t, cluster, consumer.Range{Topic: "orders", Partitions: []int32{0}, From: test.from, To: test.to})
 			r.Completes()
-			r.Wants("orders-0", test.first, test.last)
-			if p := r.Progress()[0]; p.First != test.first || p.Position != max(test.first, test.last) {
-				t.Errorf("it tells %+v", p)
+
+			r.Wants("orders-0", test.first, test.end)
+			if p := r.Progress()[0]; p.First != test.first || p.Position != test.end {
+				t.Errorf("Progress() = %+v, want First %d and Position %d", p, test.first, test.end)
 			}
 		})
 	}
 }
 
-// A range may end at a future offset or time.
-func TestReaderEndsInTheFuture(t *testing.T) {
+func TestReaderWaitsForAnEndInTheFuture(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{5}})
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{5}})
 		soon := time.Now().Add(1500 * time.Millisecond)
-		cfg := apitest.ReaderConfig(c.Addrs(),
+		r := read(t, cluster,
 			consumer.Range{Topic: "orders", Partitions: []int32{0}, To: apitest.ToOffset(8)},
 			consumer.Range{Topic: "orders", Partitions: []int32{1}, To: apitest.ToTime(time.Now().Add(time.Hour))},
 			consumer.Range{Topic: "orders", Partitions: []int32{2}, To: apitest.ToTime(soon)})
-		r := apitest.Read(t, cfg, nil)
-		r.Awaits("all is read that there is", func() bool {
+		r.Awaits("the existing records are read", func() bool {
 			return len(r.Of("orders-0"))+len(r.Of("orders-1"))+len(r.Of("orders-2")) == 15
 		})
-		embeddedtest.Produce(t, c, "orders", 0, 5)
-		timed(t, c, "orders", 1, time.Now(), time.Now().Add(2*time.Hour), time.Now())
+
+		// Partition 0 ends at its offset, partition 1 at its first record with
+		// a later timestamp, and partition 2 by the clock.
+		embeddedtest.Produce(t, cluster, "orders", 0, 5)
+		produceAt(t, cluster, 1, time.Now(), time.Now().Add(2*time.Hour), time.Now())
 		r.Completes()
+
 		r.Wants("orders-0", 0, 8)
 		r.Wants("orders-1", 0, 6)
 		r.Wants("orders-2", 0, 5)
 		if time.Now().Before(soon) {
-			t.Error("it has ended before the time")
+			t.Errorf("Run returned at %v, want no earlier than %v", time.Now(), soon)
 		}
-		if !told(r, func(e consumer.RangeEnded) bool { return e.Partition.Partition == 1 && e.Next == 6 }) {
-			t.Errorf("it was not told that partition 1 has ended: %v", r.Events)
+		if !hasEvent(r, func(e consumer.RangeEnded) bool { return e.Partition.Partition == 1 && e.Next == 6 }) {
+			t.Errorf("events = %v, want RangeEnded for partition 1 at offset 6", r.Events)
 		}
 	})
 }
 
-// If a range has no end, the reader keeps reading new records, and reports when
-// it has caught up.
-func TestReaderFollows(t *testing.T) {
+func TestReaderWithoutAnEndCatchesUpOnceAndKeepsReading(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
-		var logged apitest.Log
-		cfg := apitest.ReaderConfig(c.Addrs(), consumer.Range{Topic: "orders"})
-		cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5, 0}})
+		var log apitest.Log
+		cfg := apitest.ReaderConfig(cluster.Addrs(), consumer.Range{Topic: "orders"})
+		cfg.Logger = slog.New(slog.NewTextHandler(&log, nil))
+
 		r := apitest.Read(t, cfg, nil)
-		r.Awaits("it has caught up", func() bool { return len(r.Noted()) == 2 })
-		if got := r.Noted(); !slices.Contains(got, "caught up orders-0@5") ||
-			!slices.Contains(got, "caught up orders-1@0") {
-			t.Errorf("noted: %v", got)
+		r.Awaits("both partitions have caught up", func() bool { return len(r.Noted()) == 2 })
+		want := []string{"caught up orders-0@5", "caught up orders-1@0"}
+		if got := slices.Sorted(slices.Values(r.Noted())); !slices.Equal(got, want) {
+			t.Errorf("hook calls = %q, want %q", got, want)
 		}
-		embeddedtest.Produce(t, c, "orders", 1, 3)
-		r.Awaits("what comes is read", func() bool { return len(r.Of("orders-1")) == 3 })
+
+		embeddedtest.Produce(t, cluster, "orders", 1, 3)
+		waitRead(r, "orders-1", 3)
 		if err := r.Close(); err != nil {
-			t.Error(err)
+			t.Errorf("Close() = %v, want nil", err)
 		}
-		if len(r.Noted()) != 2 {
-			t.Errorf("noted: %v", r.Noted())
+
+		if got := r.Noted(); len(got) != 2 {
+			t.Errorf("hook calls = %q, want only the first two", got)
 		}
-		if strings.Contains(logged.String(), "WARN") { // closing its own connections must not cause a warning
-			t.Errorf("logged:\n%s", &logged)
+		if strings.Contains(log.String(), "WARN") {
+			t.Errorf("log:\n%s\nwant no warning when the reader closes its own connections", &log)
 		}
 	})
 }
 
-func TestReaderBatches(t *testing.T) {
+func TestReaderDeliversItsRangeInBatches(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
-		r := apitest.NewReading(t, apitest.ReaderConfig(c.Addrs(), consumer.Range{Topic: "orders", From: apitest.FromOffset(10), To: apitest.ToOffset(950)}))
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1000}})
+		middle := consumer.Range{Topic: "orders", From: apitest.FromOffset(10), To: apitest.ToOffset(950)}
+		r := apitest.NewReading(t, apitest.ReaderConfig(cluster.Addrs(), middle))
+
 		err := r.RunBatches(t.Context(), func(_ context.Context, b *consumer.Batch) error {
 			for i := range b.Messages {
 				r.Note(&b.Messages[i])
 			}
 			return nil
 		})
+
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("RunBatches() = %v, want nil", err)
 		}
 		r.Wants("orders-0", 10, 950)
-		if err := r.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); !errors.Is(err, consumer.ErrRan) {
-			t.Errorf("it runs again: %v", err)
+		if err := r.Run(t.Context(), acceptAll); !errors.Is(err, consumer.ErrRan) {
+			t.Errorf("Run() after RunBatches = %v, want ErrRan", err)
 		}
 	})
-}
-
-// The test calls Progress, CaughtUp and Commit while a reader starts, runs and
-// stops. There must be no data race, and each commit must return even without a
-// deadline.
-func TestReaderAskedMeanwhile(t *testing.T) {
-	c := startCluster(t, embedded.Topic{Name: "orders", Partitions: 3, Records: []int{200}})
-	offsets := map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: 3}, at(9): {Offset: 1}}
-	for range 20 {
-		cfg := apitest.ReaderConfig(c.Addrs(), consumer.Range{Topic: "orders", To: now})
-		cfg.Group = "r"
-		r := apitest.NewReading(t, cfg)
-		over := make(chan struct{})
-		var asking sync.WaitGroup
-		for range 3 {
-			asking.Go(func() {
-				for {
-					_ = r.Progress()
-					_ = r.CaughtUp()
-					_ = r.Commit(context.Background(), offsets)
-					select {
-					case <-over:
-						return
-					default:
-					}
-				}
-			})
-		}
-		if err := r.Run(t.Context(), func(context.Context, *consumer.Message) error { return nil }); err != nil {
-			t.Error(err)
-		}
-		if !r.CaughtUp() {
-			t.Error("it has not caught up")
-		}
-		close(over)
-		asking.Wait()
-	}
 }

@@ -19,44 +19,41 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// These tests run the same handlers on Sarama's own group and on ours. The
-// topic has one partition with 10 records, and the group has committed offset 4.
+// These tests run the same handlers on Sarama's ConsumerGroup and on a
+// Consumer. The topic has one partition with 10 records, and the group has
+// committed offset 4.
 
-type (
-	session = sarama.ConsumerGroupSession
-	claim   = sarama.ConsumerGroupClaim
-)
-
-// scripted is a Sarama handler that records its calls. If its consume field is
-// nil, ConsumeClaim only waits for the claim to end.
-type scripted struct {
-	setup, cleanup func(session)
-	consume        func(session, claim)
-	between        func()
-	claimEnded     func()
+// A scriptedHandler is a Sarama handler that records its calls. If its consume
+// field is nil, ConsumeClaim only waits for the claim to end.
+type scriptedHandler struct {
+	setup, cleanup  func(session)
+	consume         func(session, claim)
+	betweenSessions func()
+	claimEnded      func()
 
 	mu    sync.Mutex
 	notes []string
 }
 
-func (h *scripted) note(format string, args ...any) {
+func (h *scriptedHandler) note(format string, args ...any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.notes = append(h.notes, fmt.Sprintf(format, args...))
 }
 
-func (h *scripted) transcript() string {
+func (h *scriptedHandler) transcript() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return strings.Join(h.notes, "; ")
 }
 
-func (h *scripted) call(name string, f func(session), s session) error {
+func (h *scriptedHandler) call(name string, f func(session), s session) error {
 	// Check the session before recording the call, because a test may stop the
 	// member as soon as it sees the call.
 	if s.MemberID() == "" || s.GenerationID() < 1 || (s.Context().Err() != nil) != (name == "cleanup") {
 		h.note("member %q, generation %d, context %v", s.MemberID(), s.GenerationID(), s.Context().Err())
 	}
+
 	h.note("%s %v", name, s.Claims()["orders"])
 	if f != nil {
 		f(s)
@@ -64,15 +61,16 @@ func (h *scripted) call(name string, f func(session), s session) error {
 	return nil
 }
 
-func (h *scripted) Setup(s session) error   { return h.call("setup", h.setup, s) }
-func (h *scripted) Cleanup(s session) error { return h.call("cleanup", h.cleanup, s) }
+func (h *scriptedHandler) Setup(s session) error   { return h.call("setup", h.setup, s) }
+func (h *scriptedHandler) Cleanup(s session) error { return h.call("cleanup", h.cleanup, s) }
 
-func (h *scripted) ConsumeClaim(s session, c claim) error {
+func (h *scriptedHandler) ConsumeClaim(s session, c claim) error {
 	from := c.InitialOffset()
 	if h.consume != nil {
 		h.consume(s, c)
 	}
 	h.note("claim %s-%d from %d", c.Topic(), c.Partition(), from)
+
 	for range c.Messages() { // discard records until the channel is closed
 	}
 	if h.claimEnded != nil {
@@ -81,276 +79,348 @@ func (h *scripted) ConsumeClaim(s session, c claim) error {
 	return nil
 }
 
-// A bench runs a test group, with either Sarama's ConsumerGroup or this
-// package's Consumer.
-type bench struct {
-	t                         *testing.T
-	cluster                   *embedded.Cluster
-	ours, cooperative, manual bool
+// A comparedGroup is a group whose members all use one implementation.
+type comparedGroup struct {
+	t             *testing.T
+	cluster       *embedded.Cluster
+	usesSarama    bool // Sarama's ConsumerGroup instead of a Consumer
+	cooperative   bool
+	manualCommits bool
 }
 
-func (b *bench) config(id string) *sarama.Config {
-	conf := b.cluster.Config(id)
+func (g *comparedGroup) saramaConfig(id string) *sarama.Config {
+	conf := g.cluster.Config(id)
 	conf.Consumer.Offsets.Initial = sarama.OffsetOldest
-	conf.Consumer.Offsets.AutoCommit.Enable, conf.Consumer.Offsets.AutoCommit.Interval = !b.manual, time.Hour
-	conf.Consumer.Group.Heartbeat.Interval, conf.Consumer.MaxWaitTime = 20*time.Millisecond, 20*time.Millisecond
+	conf.Consumer.Offsets.AutoCommit.Enable = !g.manualCommits
+	conf.Consumer.Offsets.AutoCommit.Interval = time.Hour
+	conf.Consumer.Group.Heartbeat.Interval = 20 * time.Millisecond
+	conf.Consumer.MaxWaitTime = 20 * time.Millisecond
 	return conf
 }
 
-// join starts a member. The range assignor orders the members by the given id.
-func (b *bench) join(id string, h *scripted) (leave func()) {
-	conf := b.config(id)
-	var run func() error
-	var stop func() error
-	if b.ours {
-		cfg := config(b.cluster.Addrs(), "g", "orders")
-		cfg.Sarama = conf
-		cfg.CommitInterval = time.Hour
-		cfg.Assignors = []strategy.Assignor{b.assignor()}
-		c, err := consumer.New(cfg)
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		run, stop = func() error {
-			return consumer.SaramaHandler(h).BetweenSessions(h.between).Run(context.WithoutCancel(b.t.Context()), c)
-		}, c.Close
-	} else {
-		conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{consumer.BalanceStrategy(b.assignor())}
-		g, err := sarama.NewConsumerGroup(b.cluster.Addrs(), "g", conf)
-		if err != nil {
-			b.t.Fatal(err)
-		}
-		ctx, cancel := context.WithCancel(context.WithoutCancel(b.t.Context()))
-		stop = func() error { cancel(); return nil }
-		run = func() error { // the loop of Sarama's example
-			defer g.Close()
-			for {
-				err := g.Consume(ctx, []string{"orders"}, h)
-				if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-					return nil // Sarama returns this if it is stopped during a join
-				}
-				if err != nil || ctx.Err() != nil {
-					return err
-				}
-				if h.between != nil {
-					h.between()
-				}
-			}
-		}
-	}
-	result := make(chan error, 1)
-	go func() { result <- run() }()
-	leave = sync.OnceFunc(func() {
-		_ = stop() // run returns the same error
-		if err := <-result; err != nil {
-			b.t.Error(err)
-		}
-	})
-	b.t.Cleanup(leave)
-	return leave
-}
-
-func (b *bench) assignor() strategy.Assignor {
-	if b.cooperative {
+func (g *comparedGroup) assignor() strategy.Assignor {
+	if g.cooperative {
 		return strategy.Cooperative(rangeassign.Assignor{})
 	}
 	return rangeassign.Assignor{}
 }
 
-// await waits until the handler's transcript contains text at least the given
-// number of times.
-func (b *bench) await(h *scripted, text string, times int) {
-	b.t.Helper()
-	defer func() {
-		if b.t.Failed() {
-			b.t.Log(h.transcript())
+// join starts a member. The range assignor orders the members by the given id.
+func (g *comparedGroup) join(id string, h *scriptedHandler) (leave func()) {
+	build := g.newConsumer
+	if g.usesSarama {
+		build = g.newSaramaGroup
+	}
+	run, stop := build(g.saramaConfig(id), h)
+
+	result := make(chan error, 1)
+	go func() { result <- run() }()
+
+	leave = sync.OnceFunc(func() {
+		stop()
+		if err := <-result; err != nil {
+			g.t.Errorf("member %s ended with %v, want nil", id, err)
 		}
-	}()
-	embeddedtest.Eventually(b.t, text, func() bool { return strings.Count(h.transcript(), text) >= times })
+	})
+	g.t.Cleanup(leave)
+	return leave
 }
 
-func (b *bench) admin() sarama.ClusterAdmin {
-	admin, err := sarama.NewClusterAdmin(b.cluster.Addrs(), b.config("admin"))
+func (g *comparedGroup) newConsumer(conf *sarama.Config, h *scriptedHandler) (run func() error, stop func()) {
+	cfg := config(g.cluster.Addrs(), "g", "orders")
+	cfg.Sarama = conf
+	cfg.CommitInterval = time.Hour
+	cfg.Assignors = []strategy.Assignor{g.assignor()}
+	c, err := consumer.New(cfg)
 	if err != nil {
-		b.t.Fatal(err)
+		g.t.Fatal(err)
 	}
-	b.t.Cleanup(func() { _ = admin.Close() })
+
+	run = func() error {
+		return consumer.SaramaHandler(h).BetweenSessions(h.betweenSessions).Run(context.WithoutCancel(g.t.Context()), c)
+	}
+	return run, func() { _ = c.Close() } // run returns the same error
+}
+
+func (g *comparedGroup) newSaramaGroup(conf *sarama.Config, h *scriptedHandler) (run func() error, stop func()) {
+	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{consumer.BalanceStrategy(g.assignor())}
+	group, err := sarama.NewConsumerGroup(g.cluster.Addrs(), "g", conf)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+
+	ctx, cancel := context.WithCancel(context.WithoutCancel(g.t.Context()))
+	run = func() error { // the loop of Sarama's example
+		defer group.Close()
+		for {
+			err := group.Consume(ctx, []string{"orders"}, h)
+			if ctx.Err() != nil && errors.Is(err, context.Canceled) {
+				return nil // Sarama returns this if it is stopped during a join
+			}
+			if err != nil || ctx.Err() != nil {
+				return err
+			}
+			if h.betweenSessions != nil {
+				h.betweenSessions()
+			}
+		}
+	}
+	return run, cancel
+}
+
+// await waits until the handler's transcript contains text at least the given
+// number of times.
+func (g *comparedGroup) await(h *scriptedHandler, text string, times int) {
+	g.t.Helper()
+	defer func() {
+		if g.t.Failed() {
+			g.t.Log(h.transcript())
+		}
+	}()
+	embeddedtest.Eventually(g.t, text, func() bool { return strings.Count(h.transcript(), text) >= times })
+}
+
+func (g *comparedGroup) admin() sarama.ClusterAdmin {
+	admin, err := sarama.NewClusterAdmin(g.cluster.Addrs(), g.saramaConfig("admin"))
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(func() { _ = admin.Close() })
 	return admin
 }
 
-func (b *bench) committed() string {
-	resp, err := b.admin().ListConsumerGroupOffsets("g", map[string][]int32{"orders": {0}})
+// committed returns the group's offset, followed by its metadata if it has any.
+func (g *comparedGroup) committed() string {
+	resp, err := g.admin().ListConsumerGroupOffsets("g", map[string][]int32{"orders": {0}})
 	if err != nil {
-		b.t.Fatal(err)
+		g.t.Fatal(err)
 	}
 	block := resp.GetBlock("orders", 0)
-	return strings.TrimSpace(fmt.Sprint("committed ", block.Offset, " ", block.Metadata))
+	return strings.TrimSpace(fmt.Sprintf("%d %s", block.Offset, block.Metadata))
 }
 
-// onBoth runs a test on both implementations, eager and cooperative.
-func onBoth(t *testing.T, test func(t *testing.T, b *bench)) {
-	for _, kind := range []string{"sarama eager", "sarama cooperative", "ours eager", "ours cooperative"} {
-		play := func(t *testing.T) {
-			b := &bench{t: t, ours: strings.HasPrefix(kind, "ours"),
-				cooperative: strings.HasSuffix(kind, "cooperative")}
-			b.cluster = startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+// forEachImplementation runs a test on both implementations, eager and
+// cooperative.
+func forEachImplementation(t *testing.T, test func(*testing.T, *comparedGroup)) {
+	groups := map[string]*comparedGroup{
+		"Sarama eager":         {usesSarama: true},
+		"Sarama cooperative":   {usesSarama: true, cooperative: true},
+		"Consumer eager":       {},
+		"Consumer cooperative": {cooperative: true},
+	}
+
+	for name, g := range groups {
+		run := func(t *testing.T) {
+			g.t = t
+			g.cluster = startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
 			offsets := map[string]map[int32]sarama.OffsetAndMetadata{"orders": {0: {Offset: 4, LeaderEpoch: -1}}}
-			if _, err := b.admin().AlterConsumerGroupOffsets("g", offsets, nil); err != nil {
+			if _, err := g.admin().AlterConsumerGroupOffsets("g", offsets, nil); err != nil {
 				t.Fatal(err)
 			}
-			test(t, b)
+			test(t, g)
 		}
-		if strings.HasPrefix(kind, "ours") {
-			embeddedtest.RunVirtual(t, kind, play)
+
+		if !g.usesSarama {
+			embeddedtest.RunVirtual(t, name, run)
 			continue
 		}
-		t.Run(kind, func(t *testing.T) { // Sarama's own group needs real time
+		t.Run(name, func(t *testing.T) { // Sarama's own group needs real time
 			t.Parallel()
-			play(t)
+			run(t)
 		})
 	}
 }
 
-func TestSaramaMarksAgree(t *testing.T) {
+func mark(offset int64) func(session) {
+	return func(s session) { s.MarkOffset("orders", 0, offset, "") }
+}
+
+func reset(offset int64) func(session) {
+	return func(s session) { s.ResetOffset("orders", 0, offset, "") }
+}
+
+func inTurn(steps ...func(session)) func(session) {
+	return func(s session) {
+		for _, step := range steps {
+			step(s)
+		}
+	}
+}
+
+func onAnotherGoroutine(step func(session)) func(session) {
+	return func(s session) {
+		var other sync.WaitGroup
+		other.Go(func() { step(s) })
+		other.Wait()
+	}
+}
+
+func TestSaramaHandlerCommitsAsSaramaDoes(t *testing.T) {
 	t.Parallel()
-	mark := func(offset int64) func(session) { return func(s session) { s.MarkOffset("orders", 0, offset, "") } }
-	reset := func(offset int64) func(session) { return func(s session) { s.ResetOffset("orders", 0, offset, "") } }
 	commit := session.Commit
-	all := func(steps ...func(session)) func(session) {
-		return func(s session) {
-			for _, step := range steps {
-				step(s)
-			}
-		}
-	}
-	elsewhere := func(step func(session)) func(session) {
-		return func(s session) {
-			var other sync.WaitGroup
-			other.Go(func() { step(s) })
-			other.Wait()
-		}
-	}
-	for name, c := range map[string]struct {
+	tests := map[string]struct {
 		setup, claim, cleanup func(session)
-		manual                bool
-		from, first           int64 // InitialOffset and the first record
+		manualCommits         bool
+		initial, first        int64 // InitialOffset and the first record
 		committed             string
 	}{
-		"nothing":                 {from: 4, first: 4, committed: "4"},
-		"mark in Setup":           {setup: mark(7), from: 7, first: 7, committed: "7"},
-		"lower mark in Setup":     {setup: mark(2), from: 4, first: 4, committed: "4"},
-		"reset in Setup":          {setup: reset(2), from: 2, first: 2, committed: "2"},
-		"higher reset in Setup":   {setup: reset(7), from: 4, first: 4, committed: "4"},
-		"mark and reset in Setup": {setup: all(mark(8), reset(6)), from: 6, first: 6, committed: "6"},
-		"reset to the oldest":     {setup: reset(sarama.OffsetOldest), claim: mark(1), from: -2, committed: "1"},
-		"commits in Setup": {setup: all(mark(8), commit, reset(3), commit), manual: true, from: 3, first: 3,
-			committed: "3"},
-		"reset, not committed": {setup: reset(2), manual: true, from: 2, first: 2, committed: "4"},
-		"Setup's goroutine":    {setup: elsewhere(reset(1)), from: 1, first: 1, committed: "1"},
-		"mark beyond the log":  {claim: mark(99), from: 4, first: 4, committed: "99"},
-		"reset below a commit": {claim: all(mark(9), commit, reset(5)), from: 4, first: 4, committed: "5"},
-		"mark after a reset": {claim: all(mark(9), commit, reset(1), mark(2), commit), from: 4, first: 4,
-			committed: "2"},
-		"claim's goroutine": {claim: elsewhere(all(mark(6), commit)), manual: true, from: 4, first: 4,
-			committed: "6"},
-		"mark in Cleanup":  {cleanup: mark(8), from: 4, first: 4, committed: "8"},
-		"reset in Cleanup": {claim: all(mark(9), commit), cleanup: reset(0), from: 4, first: 4, committed: "0"},
-		"commit in Cleanup": {cleanup: elsewhere(all(mark(8), commit)), manual: true, from: 4, first: 4,
-			committed: "8"},
-		"no commit in Cleanup": {cleanup: mark(8), manual: true, from: 4, first: 4, committed: "4"},
+		"nothing": {initial: 4, first: 4, committed: "4"},
+
+		"mark in Setup":           {setup: mark(7), initial: 7, first: 7, committed: "7"},
+		"lower mark in Setup":     {setup: mark(2), initial: 4, first: 4, committed: "4"},
+		"reset in Setup":          {setup: reset(2), initial: 2, first: 2, committed: "2"},
+		"higher reset in Setup":   {setup: reset(7), initial: 4, first: 4, committed: "4"},
+		"mark and reset in Setup": {setup: inTurn(mark(8), reset(6)), initial: 6, first: 6, committed: "6"},
+		"Setup's goroutine":       {setup: onAnotherGoroutine(reset(1)), initial: 1, first: 1, committed: "1"},
+		"reset, not committed":    {setup: reset(2), manualCommits: true, initial: 2, first: 2, committed: "4"},
+		"reset to the oldest": {
+			setup: reset(sarama.OffsetOldest), claim: mark(1),
+			initial: sarama.OffsetOldest, first: 0, committed: "1",
+		},
+		"commits in Setup": {
+			setup: inTurn(mark(8), commit, reset(3), commit), manualCommits: true,
+			initial: 3, first: 3, committed: "3",
+		},
 		"other partitions": {
-			setup: func(s session) { s.MarkOffset("orders", 1, 9, ""); s.ResetOffset("other", 0, 0, "") },
-			from:  4, first: 4, committed: "4",
+			setup: func(s session) {
+				s.MarkOffset("orders", 1, 9, "")
+				s.ResetOffset("other", 0, 0, "")
+			},
+			initial: 4, first: 4, committed: "4",
+		},
+
+		"mark beyond the log":  {claim: mark(99), initial: 4, first: 4, committed: "99"},
+		"reset below a commit": {claim: inTurn(mark(9), commit, reset(5)), initial: 4, first: 4, committed: "5"},
+		"mark after a reset": {
+			claim:   inTurn(mark(9), commit, reset(1), mark(2), commit),
+			initial: 4, first: 4, committed: "2",
+		},
+		"claim's goroutine": {
+			claim: onAnotherGoroutine(inTurn(mark(6), commit)), manualCommits: true,
+			initial: 4, first: 4, committed: "6",
 		},
 		"message with metadata": {
-			claim: func(s session) { s.MarkMessage(&sarama.ConsumerMessage{Topic: "orders", Offset: 5}, "note") },
-			from:  4, first: 4, committed: "6 note",
+			claim:   func(s session) { s.MarkMessage(&sarama.ConsumerMessage{Topic: "orders", Offset: 5}, "note") },
+			initial: 4, first: 4, committed: "6 note",
 		},
-	} {
+
+		"mark in Cleanup":      {cleanup: mark(8), initial: 4, first: 4, committed: "8"},
+		"no commit in Cleanup": {cleanup: mark(8), manualCommits: true, initial: 4, first: 4, committed: "4"},
+		"reset in Cleanup": {
+			claim: inTurn(mark(9), commit), cleanup: reset(0),
+			initial: 4, first: 4, committed: "0",
+		},
+		"commit in Cleanup": {
+			cleanup: onAnotherGoroutine(inTurn(mark(8), commit)), manualCommits: true,
+			initial: 4, first: 4, committed: "8",
+		},
+	}
+
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			onBoth(t, func(t *testing.T, b *bench) {
-				b.manual = c.manual
-				h := &scripted{setup: c.setup, cleanup: c.cleanup}
-				h.consume = func(s session, of claim) {
-					h.note("end %d", of.HighWaterMarkOffset())
-					h.note("first %d", (<-of.Messages()).Offset)
-					if c.claim != nil {
-						c.claim(s)
+			forEachImplementation(t, func(t *testing.T, g *comparedGroup) {
+				g.manualCommits = test.manualCommits
+				h := &scriptedHandler{setup: test.setup, cleanup: test.cleanup}
+				h.consume = func(s session, c claim) {
+					h.note("end %d", c.HighWaterMarkOffset())
+					h.note("first %d", (<-c.Messages()).Offset)
+					if test.claim != nil {
+						test.claim(s)
 					}
 				}
-				leave := b.join("a", h)
-				b.await(h, "claim", 1)
+
+				leave := g.join("a", h)
+				g.await(h, "claim", 1)
 				leave()
-				want := fmt.Sprintf("setup [0]; end 10; first %d; claim orders-0 from %d; cleanup [0]; committed %s",
-					c.first, c.from, c.committed)
-				if got := h.transcript() + "; " + b.committed(); got != want {
-					t.Errorf("got  %s\nwant %s", got, want)
+
+				want := fmt.Sprintf("setup [0]; end 10; first %d; claim orders-0 from %d; cleanup [0]",
+					test.first, test.initial)
+				if got := h.transcript(); got != want {
+					t.Errorf("calls = %q, want %q", got, want)
+				}
+				if got := g.committed(); got != test.committed {
+					t.Errorf("committed offset = %q, want %q", got, test.committed)
 				}
 			})
 		})
 	}
 }
 
-// Member "b" owns the partition, gives it up to member "a", and gets it back.
-func TestSaramaSessionsAgree(t *testing.T) {
+func TestSaramaHandlerRebalancesAsSaramaDoes(t *testing.T) {
 	t.Parallel()
-	onBoth(t, func(t *testing.T, b *bench) {
-		ready := make(chan bool) // as in Sarama's example
+	forEachImplementation(t, func(t *testing.T, g *comparedGroup) {
+		// As in Sarama's example, each Setup closes a channel that is replaced
+		// between sessions. It also marks an offset in the old sessions, which
+		// must have no effect.
+		ready := make(chan bool)
 		var sessions []session
-		h := &scripted{between: func() { ready = make(chan bool) }}
-		h.setup = func(s session) {
+		owner := &scriptedHandler{betweenSessions: func() { ready = make(chan bool) }}
+		owner.setup = func(s session) {
 			close(ready)
 			for _, old := range sessions {
 				old.MarkOffset("orders", 0, 9, "")
 				if old.GenerationID() >= s.GenerationID() {
-					h.note("an old session has generation %d", old.GenerationID())
+					owner.note("an old session has generation %d", old.GenerationID())
 				}
 			}
 			sessions = append(sessions, s)
 		}
-		other := &scripted{}
-		if b.cooperative && !b.ours {
-			// Keep member "b" from starting the second rebalance round before
-			// member "a" has finished the first. Without this wait, "a" would
-			// miss its empty assignment.
-			joined, done := context.WithCancel(t.Context())
-			other.setup, h.claimEnded = func(session) { done() }, func() { <-joined.Done() }
-		}
-		leave := b.join("b", h)
-		b.await(h, "claim", 1)
-		otherLeaves := b.join("a", other)
-		b.await(other, "claim", 1)
+
 		// In a cooperative group, Sarama calls Setup before the partition is
 		// assigned. SaramaHandler delays Setup until the partition arrives.
-		if got := other.transcript(); strings.HasPrefix(got, "setup []") != (b.cooperative && !b.ours) {
-			t.Errorf("the member that joins: %s", got)
+		wantEmptySetup := g.cooperative && g.usesSarama
+		newcomer := &scriptedHandler{}
+		if wantEmptySetup {
+			// Keep the owner from starting the second rebalance round before
+			// the newcomer has finished the first. Without this wait, the
+			// newcomer would miss its empty assignment.
+			joined, done := context.WithCancel(t.Context())
+			newcomer.setup = func(session) { done() }
+			owner.claimEnded = func() { <-joined.Done() }
 		}
-		want := []string{"setup [0]", "claim orders-0 from 4", "claim orders-0 from 4", "cleanup [0]"}
-		if !b.cooperative {
-			b.await(h, "setup []", 1)
-			want = slices.Insert(want, 2, "cleanup [0]", "setup []", "cleanup []", "setup [0]")
+
+		// The newcomer sorts first, so it takes the partition.
+		ownerLeaves := g.join("b", owner)
+		g.await(owner, "claim", 1)
+		newcomerLeaves := g.join("a", newcomer)
+		g.await(newcomer, "claim", 1)
+		if got := newcomer.transcript(); strings.HasPrefix(got, "setup []") != wantEmptySetup {
+			t.Errorf("the newcomer's calls = %q, want an empty Setup first: %t", got, wantEmptySetup)
 		}
-		otherLeaves()
-		b.await(h, "claim", 2)
-		leave()
-		if got, want := h.transcript()+"; "+b.committed(), strings.Join(want, "; ")+"; committed 4"; got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
+
+		// An eager owner has an empty session before the partition returns.
+		calls := []string{"setup [0]", "claim orders-0 from 4", "claim orders-0 from 4", "cleanup [0]"}
+		if !g.cooperative {
+			g.await(owner, "setup []", 1)
+			calls = slices.Insert(calls, 2, "cleanup [0]", "setup []", "cleanup []", "setup [0]")
+		}
+		newcomerLeaves()
+		g.await(owner, "claim", 2)
+		ownerLeaves()
+
+		if got, want := owner.transcript(), strings.Join(calls, "; "); got != want {
+			t.Errorf("the owner's calls = %q, want %q", got, want)
+		}
+		if got := g.committed(); got != "4" {
+			t.Errorf("committed offset = %q, want %q", got, "4")
 		}
 	})
 }
 
-func TestSaramaIdleMembersAgree(t *testing.T) {
+func TestSaramaHandlerOfAnIdleMemberGetsASessionAsInSarama(t *testing.T) {
 	t.Parallel()
-	onBoth(t, func(t *testing.T, b *bench) {
-		busy, idle := &scripted{}, &scripted{}
-		b.join("a", busy)
-		b.await(busy, "claim", 1)
-		leave := b.join("b", idle)
-		b.await(idle, "setup", 1)
+	forEachImplementation(t, func(t *testing.T, g *comparedGroup) {
+		busy, idle := &scriptedHandler{}, &scriptedHandler{}
+		g.join("a", busy)
+		g.await(busy, "claim", 1)
+
+		leave := g.join("b", idle)
+		g.await(idle, "setup", 1)
 		leave()
+
 		if got, want := idle.transcript(), "setup []; cleanup []"; got != want {
-			t.Errorf("got %s, want %s", got, want)
+			t.Errorf("the idle member's calls = %q, want %q", got, want)
 		}
 	})
 }

@@ -31,6 +31,7 @@ func (h *busyHandler) record(context.Context, *consumer.Message) error {
 		close(h.begun)
 	}
 	<-h.begun
+
 	for began := time.Now(); time.Since(began) < busyTime; {
 		continue
 	}
@@ -58,8 +59,8 @@ type consumerOrReader interface {
 	RunBatches(context.Context, consumer.BatchHandler) error
 }
 
-// Virtual time stands still while handlers compute, so this test uses real time.
-// A slow machine only adds interruptions.
+// Virtual time stands still while handlers compute, so this test uses real
+// time. A slow machine only adds interruptions.
 func TestBusyHandlersLetOthersRun(t *testing.T) {
 	topic := embedded.Topic{Name: "orders", Partitions: busyPartitions}
 	for range busyPartitions {
@@ -67,28 +68,37 @@ func TestBusyHandlersLetOthersRun(t *testing.T) {
 	}
 	cluster := startCluster(t, topic)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	for name, test := range map[string]struct {
-		workers, batch int
-		reader         bool
+	tests := map[string]struct {
+		workers, batchSize int
+		reader             bool
 	}{
-		"Run": {}, "RunBatches": {batch: 1}, "Workers": {workers: busyPartitions},
-		"Reader.Run": {reader: true}, "Reader.RunBatches": {reader: true, batch: 1},
-	} {
+		"Run":               {},
+		"RunBatches":        {batchSize: 1},
+		"Workers":           {workers: busyPartitions},
+		"Reader.Run":        {reader: true},
+		"Reader.RunBatches": {reader: true, batchSize: 1},
+	}
+
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			var c consumerOrReader
 			var err error
 			if test.reader {
 				cfg := apitest.ReaderConfig(cluster.Addrs(), consumer.Range{Topic: "orders"})
-				cfg.Batch.MaxRecords = test.batch
+				cfg.Batch.MaxRecords = test.batchSize
 				c, err = consumer.NewReader(cfg)
 			} else {
 				cfg := config(cluster.Addrs(), name, "orders")
-				cfg.Workers, cfg.Batch.MaxRecords = test.workers, test.batch
+				cfg.Workers = test.workers
+				cfg.Batch.MaxRecords = test.batchSize
 				c, err = consumer.New(cfg)
 			}
 			if err != nil {
 				t.Fatal(err)
 			}
+
+			// Another goroutine competes for the only processor, and ends the
+			// run after the last record.
 			h := &busyHandler{begun: make(chan struct{})}
 			ctx, stop := context.WithCancel(t.Context())
 			var interruptions atomic.Int64
@@ -97,13 +107,17 @@ func TestBusyHandlersLetOthersRun(t *testing.T) {
 				<-h.begun
 				interruptions.Store(int64(h.interruptions()))
 			}()
-			if test.batch > 0 {
+			if test.batchSize > 0 {
 				err = c.RunBatches(ctx, h.batch)
 			} else {
 				err = c.Run(ctx, h.record)
 			}
-			if got, want := interruptions.Load(), int64(busyRecords/3); err != nil || got < want {
-				t.Errorf("another goroutine ran %d times between records, want at least %d; error: %v", got, want, err)
+
+			if err != nil {
+				t.Errorf("the run ended with %v, want nil", err)
+			}
+			if got, want := interruptions.Load(), int64(busyRecords/3); got < want {
+				t.Errorf("another goroutine ran %d times between records, want at least %d", got, want)
 			}
 		})
 	}
