@@ -39,7 +39,7 @@ func (a *App) StartHandler(h consumer.Handler) {
 func (a *App) Polls(what string, condition func() bool) {
 	a.T.Helper()
 	if !poll.Within(embeddedtest.Patience, 5*time.Millisecond, condition) {
-		a.T.Fatalf("%s: waiting for %s in vain; callbacks %q, ready: %v", a.Name, what, a.Noted(), a.Ready())
+		a.T.Fatalf("%s: timed out, want %s; callbacks %q, ready: %v", a.Name, what, a.Noted(), a.Ready())
 	}
 }
 
@@ -49,7 +49,7 @@ func (a *App) CloseResult() error {
 	closed := a.Close()
 	err := a.Result()
 	if fmt.Sprint(closed) != fmt.Sprint(err) {
-		a.T.Errorf("%s: Close returned %v and Run %v", a.Name, closed, err)
+		a.T.Errorf("%s: Close() = %v and Run() = %v, want the same", a.Name, closed, err)
 	}
 	return err
 }
@@ -58,7 +58,7 @@ func (a *App) CloseResult() error {
 func (a *App) Closes() {
 	a.T.Helper()
 	if err := a.CloseResult(); err != nil {
-		a.T.Errorf("%s: Run returned %v", a.Name, err)
+		a.T.Errorf("%s: Run() = %v, want nil", a.Name, err)
 	}
 }
 
@@ -70,7 +70,7 @@ func (a *App) PollOnce(most int) []*consumer.Batch {
 
 	batches, err := a.Poll(ctx, most)
 	if err != nil {
-		a.T.Fatalf("%s: polling: %v; callbacks %q", a.Name, err, a.Noted())
+		a.T.Fatalf("%s: Poll() = %v, want records; callbacks %q", a.Name, err, a.Noted())
 	}
 
 	a.NoteBatches(batches)
@@ -104,7 +104,7 @@ func (a *App) PollLoop(most int) {
 func (a *App) ClosePolled() {
 	a.T.Helper()
 	if err := a.Close(); err != nil {
-		a.T.Errorf("%s: Close returned %v", a.Name, err)
+		a.T.Errorf("%s: Close() = %v, want nil", a.Name, err)
 	}
 }
 

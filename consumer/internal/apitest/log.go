@@ -42,7 +42,7 @@ func (l *Log) HasInOrder(t *testing.T, lines ...string) {
 	for _, line := range lines {
 		at := regexp.MustCompile(line).FindStringIndex(rest)
 		if at == nil {
-			t.Fatalf("no further line matches %s:\n%s", line, l)
+			t.Fatalf("want a further line that matches %s, got:\n%s", line, l)
 		}
 		rest = rest[at[1]:]
 	}

@@ -87,11 +87,11 @@ func Read(t *testing.T, cfg consumer.ReaderConfig, h consumer.Handler) *Reading 
 func (r *Reading) Completes() {
 	r.T.Helper()
 	if err := r.Result(); err != nil {
-		r.T.Fatalf("the reader ends with %v", err)
+		r.T.Fatalf("Run() = %v, want nil", err)
 	}
 	for _, p := range r.Progress() {
 		if left, known := p.Left(); !p.Done || left != 0 || !known {
-			r.T.Errorf("%+v", p)
+			r.T.Errorf("Progress() has %+v, want it done, with nothing left", p)
 		}
 	}
 }
