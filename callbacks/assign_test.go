@@ -14,80 +14,101 @@ import (
 
 func TestSetStart(t *testing.T) {
 	noon := time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
-	for _, test := range []struct {
-		name  string
-		p     strategy.TopicPartition
-		start callbacks.Start
-		want  string // the expected error message
+	tests := map[string]struct {
+		partition int32
+		start     callbacks.Start
+		wantErr   string
 	}{
-		{"zero", order(1), callbacks.Start{}, ""},
-		{"earliest", order(1), callbacks.Start{From: callbacks.FromEarliest}, ""},
-		{"latest", order(2), callbacks.Start{From: callbacks.FromLatest}, ""},
-		{"offset", order(2), callbacks.Start{From: callbacks.FromOffset, Offset: 9}, ""},
-		{"offset 0", order(2), callbacks.Start{From: callbacks.FromOffset}, ""},
-		{"timestamp", order(2), callbacks.Start{From: callbacks.FromTimestamp, Time: noon}, ""},
-		{"not added", order(3), callbacks.Start{}, "set the start of orders-3: not the member's partition"},
-		{"negative", order(1), callbacks.Start{From: callbacks.FromOffset, Offset: -1},
-			"set the start of orders-1: offset -1 is negative; " +
-				"for an end of the log, use FromLatest or FromEarliest"},
-		{"kind forgotten", order(1), callbacks.Start{Offset: 9},
-			"set the start of orders-1: offset 9 is set, but the start is from committed; " +
-				"set From to callbacks.FromOffset"},
-		{"kind forgotten, time", order(1), callbacks.Start{From: callbacks.FromOffset, Time: noon},
-			"set the start of orders-1: a time is set, but the start is from offset; " +
-				"set From to callbacks.FromTimestamp"},
-		{"no time", order(1), callbacks.Start{From: callbacks.FromTimestamp}, "set the start of orders-1: the start is from a timestamp, but no time is set"},
-		{"no kind", order(1), callbacks.Start{From: 9}, "set the start of orders-1: invalid Start.From value From(9)"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
+		"zero":      {partition: 1},
+		"earliest":  {partition: 1, start: callbacks.Start{From: callbacks.FromEarliest}},
+		"latest":    {partition: 2, start: callbacks.Start{From: callbacks.FromLatest}},
+		"offset":    {partition: 2, start: callbacks.Start{From: callbacks.FromOffset, Offset: 9}},
+		"offset 0":  {partition: 2, start: callbacks.Start{From: callbacks.FromOffset}},
+		"timestamp": {partition: 2, start: callbacks.Start{From: callbacks.FromTimestamp, Time: noon}},
+		"not added": {partition: 3, wantErr: "set the start of orders-3: not the member's partition"},
+		"negative offset": {
+			partition: 1,
+			start:     callbacks.Start{From: callbacks.FromOffset, Offset: -1},
+			wantErr: "set the start of orders-1: offset -1 is negative; " +
+				"for an end of the log, use FromLatest or FromEarliest",
+		},
+		"offset without FromOffset": {
+			partition: 1,
+			start:     callbacks.Start{Offset: 9},
+			wantErr: "set the start of orders-1: offset 9 is set, but the start is from committed; " +
+				"set From to callbacks.FromOffset",
+		},
+		"time without FromTimestamp": {
+			partition: 1,
+			start:     callbacks.Start{From: callbacks.FromOffset, Time: noon},
+			wantErr: "set the start of orders-1: a time is set, but the start is from offset; " +
+				"set From to callbacks.FromTimestamp",
+		},
+		"FromTimestamp without a time": {
+			partition: 1,
+			start:     callbacks.Start{From: callbacks.FromTimestamp},
+			wantErr:   "set the start of orders-1: the start is from a timestamp, but no time is set",
+		},
+		"unknown From": {
+			partition: 1,
+			start:     callbacks.Start{From: 9},
+			wantErr:   "set the start of orders-1: invalid Start.From value From(9)",
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			// Partition 1 has a start already, which only a valid one replaces.
 			a := assignment(1, 2)
 			want := map[strategy.TopicPartition]callbacks.Start{order(1): {From: callbacks.FromLatest}}
 			if err := a.SetStart(order(1), want[order(1)]); err != nil {
 				t.Fatal(err)
 			}
-			err := a.SetStart(test.p, test.start)
-			if test.want == "" {
-				want[test.p] = test.start
-				if err != nil {
-					t.Errorf("got error %v", err)
-				}
-			} else if err == nil || err.Error() != test.want {
-				t.Errorf("got error %v, want %s", err, test.want)
+			if test.wantErr == "" {
+				want[order(test.partition)] = test.start
 			}
+
+			err := a.SetStart(order(test.partition), test.start)
+
+			wantErrorText(t, "SetStart", err, test.wantErr)
 			if got := a.End(); !maps.Equal(got, want) {
-				t.Errorf("starts: got %v, want %v", got, want)
+				t.Errorf("End() = %v, want %v", got, want)
 			}
 		})
 	}
 }
 
-func TestSetStartAfterEnd(t *testing.T) {
+func TestSetStartFailsAfterEnd(t *testing.T) {
 	a := assignment(1)
 	if got := a.End(); len(got) != 0 {
-		t.Errorf("starts that nobody set: %v", got)
+		t.Errorf("End() = %v, want no starts", got)
 	}
+
 	err := a.SetStart(order(1), callbacks.Start{})
+
 	if !errors.Is(err, callbacks.ErrEnded) {
-		t.Errorf("got %v, want ErrEnded", err)
+		t.Errorf("SetStart = %v, want ErrEnded", err)
 	}
-	if pe, ok := errors.AsType[*callbacks.PartitionError](err); !ok || pe.Partition != order(1) {
-		t.Errorf("got %v, want a PartitionError of orders-1", err)
+	if failed, ok := errors.AsType[*callbacks.PartitionError](err); !ok || failed.Partition != order(1) {
+		t.Errorf("SetStart = %v, want a PartitionError of orders-1", err)
 	}
 }
 
-func TestSetStartConcurrently(t *testing.T) {
+func TestSetStartIsSafeForConcurrentUse(t *testing.T) {
 	a := assignment(0, 1, 2, 3, 4, 5, 6, 7)
+
 	var running sync.WaitGroup
 	for p := range callbacks.Each(a.Added) {
 		running.Go(func() {
-			if err := a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: int64(p.Partition)}); err != nil {
-				t.Error(err)
+			start := callbacks.Start{From: callbacks.FromOffset, Offset: int64(p.Partition)}
+			if err := a.SetStart(p, start); err != nil {
+				t.Errorf("SetStart(%v) = %v, want no error", p, err)
 			}
 		})
 	}
 	running.Wait()
+
 	if starts := a.End(); len(starts) != 8 || starts[order(5)].Offset != 5 {
-		t.Errorf("got %v", starts)
+		t.Errorf("End() = %v, want 8 starts, with orders-5 at offset 5", starts)
 	}
 }
 
@@ -95,11 +116,13 @@ func TestEach(t *testing.T) {
 	list := append(orders(4, 2), strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0}})
 	want := []strategy.TopicPartition{order(4), order(2), {Topic: "payments"}}
 	if got := slices.Collect(callbacks.Each(list)); !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+		t.Errorf("Each(%v) = %v, want %v", list, got, want)
 	}
+
+	// The runtime panics if an iterator goes on after a break.
 	for p := range callbacks.Each(list) {
 		if p != order(4) {
-			t.Errorf("went on to %v", p)
+			t.Errorf("Each began with %v, want orders-4", p)
 		}
 		break
 	}
@@ -107,10 +130,13 @@ func TestEach(t *testing.T) {
 
 func TestFromString(t *testing.T) {
 	for from, want := range map[callbacks.From]string{
-		callbacks.FromCommitted: "committed", callbacks.FromTimestamp: "timestamp", callbacks.FromOffset: "offset", -1: "From(-1)",
+		callbacks.FromCommitted: "committed",
+		callbacks.FromTimestamp: "timestamp",
+		callbacks.FromOffset:    "offset",
+		-1:                      "From(-1)",
 	} {
 		if got := from.String(); got != want {
-			t.Errorf("%d: got %s, want %s", int(from), got, want)
+			t.Errorf("From(%d).String() = %q, want %q", int(from), got, want)
 		}
 	}
 }

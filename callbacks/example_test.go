@@ -83,21 +83,24 @@ func ExampleChain() {
 			},
 		}, 5*time.Second),
 	)
+
 	ctx := context.Background()
-	event := callbacks.Event{Group: "billing", Member: "billing-1", Generation: 4}
+	event := callbacks.Event{Group: "billing", Member: "a", Generation: 4}
 	if err := cb.Revoked(ctx, &callbacks.Revocation{Event: event, Removed: orders(0)}); err != nil {
 		fmt.Println(err)
 	}
-	event.Generation, event.Current = 5, orders(1, 2, 3, 7)
+
+	event.Generation = 5
+	event.Current = orders(1, 2, 3, 7)
 	if err := cb.Assigned(ctx, &callbacks.Assignment{Event: event, Added: orders(7)}); err != nil {
 		fmt.Println(err)
 	}
 	// Output:
 	// flush
 	// close [{orders [0]}]
-	// level=INFO msg="partitions revoked" group=billing member=billing-1 generation=4 current=0 removed=orders[0] count=1
+	// level=INFO msg="partitions revoked" group=billing member=a generation=4 current=0 removed=orders[0] count=1
 	// callback 2 of 3: disk full
-	// level=INFO msg="partitions assigned" group=billing member=billing-1 generation=5 current=4 added=orders[7] count=1
+	// level=INFO msg="partitions assigned" group=billing member=a generation=5 current=4 added=orders[7] count=1
 	// open [{orders [7]}]
 }
 
@@ -110,7 +113,8 @@ func ExampleAssignment_SetStart() {
 			if _, ok := a.Committed[p]; ok {
 				continue
 			}
-			if err := a.SetStart(p, callbacks.Start{From: callbacks.FromTimestamp, Time: now.Add(-time.Hour)}); err != nil {
+			start := callbacks.Start{From: callbacks.FromTimestamp, Time: now.Add(-time.Hour)}
+			if err := a.SetStart(p, start); err != nil {
 				return err
 			}
 		}
@@ -145,11 +149,12 @@ func order(p int32) strategy.TopicPartition {
 
 // plain returns a logger with deterministic output.
 func plain(w io.Writer, level slog.Level) *slog.Logger {
-	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+	omitVarying := func(_ []string, a slog.Attr) slog.Attr {
 		switch a.Key {
 		case slog.TimeKey, "took", "stack":
 			return slog.Attr{}
 		}
 		return a
-	}}))
+	}
+	return slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level, ReplaceAttr: omitVarying}))
 }

@@ -28,14 +28,17 @@ func TestLateRevocationSetsEveryField(t *testing.T) {
 	cb := callbacks.Timeout(app, 0)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
+
+	// A revocation whose context has ended arrives as a loss.
 	_ = cb.Revoked(ended, callbacktest.Filled[callbacks.Revocation]())
 	_ = cb.Assigned(t.Context(), assignment(1)) // waits for the late call
+
 	app.Check(t, "Revocation.asLateLoss")
 }
 
 func TestPartitionStatePassesEveryField(t *testing.T) {
 	app := callbacktest.Expect("OnAssign", "OnRevoke", "OnPrepare")
-	callbacktest.CallAll(t.Context(), t, &callbacks.PartitionState[int]{
+	state := &callbacks.PartitionState[int]{
 		Prepare: func(ctx context.Context, p *callbacks.Preparation) (int, error) { return 0, app.OnPrepare(ctx, p) },
 		CatchUp: func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) {
 			return 0, nil
@@ -46,6 +49,9 @@ func TestPartitionStatePassesEveryField(t *testing.T) {
 		Save: func(ctx context.Context, r *callbacks.Revocation, _ strategy.TopicPartition, _ int) error {
 			return app.OnRevoke(ctx, r)
 		},
-	})
+	}
+
+	callbacktest.CallAll(t.Context(), t, state)
+
 	app.Check(t, "PartitionState")
 }

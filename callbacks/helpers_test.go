@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"testing"
 
 	"github.com/assignkit/assignkit/callbacks"
 )
@@ -42,24 +43,55 @@ func (j *journal) String() string {
 	return strings.Join(j.lines, " ")
 }
 
-// named returns callbacks that log "NAME+" on assignment, "NAME-" on revocation
-// and "NAME!" on loss. Each callback then returns err, or panics with it.
-func (j *journal) named(name string, err error, panics bool) callbacks.Callbacks {
-	say := func(sign string) error {
+// returning returns callbacks that record "NAME+" on assignment, "NAME-" on
+// revocation and "NAME!" on loss. Each callback then returns err.
+func (j *journal) returning(name string, err error) callbacks.Callbacks {
+	return j.recording(name, func() error { return err })
+}
+
+// panicking is like returning, but each callback panics with err.
+func (j *journal) panicking(name string, err error) callbacks.Callbacks {
+	return j.recording(name, func() error { panic(err) })
+}
+
+func (j *journal) recording(name string, finish func() error) callbacks.Callbacks {
+	record := func(sign string) error {
 		j.add(name + sign)
-		if panics {
-			panic(err)
-		}
-		return err
+		return finish()
 	}
 	return callbacks.Funcs{
-		OnAssign: func(context.Context, *callbacks.Assignment) error { return say("+") },
-		OnRevoke: func(context.Context, *callbacks.Revocation) error { return say("-") },
-		OnLost:   func(context.Context, *callbacks.Loss) error { return say("!") },
+		OnAssign: func(context.Context, *callbacks.Assignment) error { return record("+") },
+		OnRevoke: func(context.Context, *callbacks.Revocation) error { return record("-") },
+		OnLost:   func(context.Context, *callbacks.Loss) error { return record("!") },
 	}
 }
 
-// three calls all callbacks and returns their errors.
-func three(ctx context.Context, cb callbacks.Callbacks) []error {
-	return []error{cb.Assigned(ctx, assignment(1)), cb.Revoked(ctx, revocation(1)), cb.Lost(ctx, loss(1))}
+// wantCalls checks all that the journal has recorded.
+func (j *journal) wantCalls(t *testing.T, want string) {
+	t.Helper()
+	if got := j.String(); got != want {
+		t.Errorf("calls = %q, want %q", got, want)
+	}
+}
+
+// callEach assigns, revokes and loses orders-1, in this order. It returns the
+// results by the name of the method.
+func callEach(ctx context.Context, cb callbacks.Callbacks) map[string]error {
+	results := map[string]error{}
+	results["Assigned"] = cb.Assigned(ctx, assignment(1))
+	results["Revoked"] = cb.Revoked(ctx, revocation(1))
+	results["Lost"] = cb.Lost(ctx, loss(1))
+	return results
+}
+
+// wantErrorText checks the whole text of a call's error. If want is empty, the
+// call must have succeeded.
+func wantErrorText(t *testing.T, call string, err error, want string) {
+	t.Helper()
+	switch {
+	case want == "" && err != nil:
+		t.Errorf("%s = %v, want no error", call, err)
+	case want != "" && (err == nil || err.Error() != want):
+		t.Errorf("%s = %v, want the error %q", call, err, want)
+	}
 }

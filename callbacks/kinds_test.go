@@ -101,7 +101,9 @@ func signals(cfg *consumer.Config, cpuByMemberID func(context.Context, []strateg
 	}
 }
 
-func exactlyOnce(ctx context.Context, cfg consumer.Config, store *sqlstate.Store, write func(*sql.Tx, []consumer.Message) error) error {
+func exactlyOnce(
+	ctx context.Context, cfg consumer.Config, store *sqlstate.Store, write func(*sql.Tx, []consumer.Message) error,
+) error {
 	member := store.Member()
 	cfg.Callbacks = member
 	cfg.RetryAssign = true
@@ -128,7 +130,9 @@ func counted(ctx context.Context, member *sqlstate.Member, b *consumer.Batch) er
 	})
 }
 
-func joined(ctx context.Context, cfg consumer.Config, own callbacks.Callbacks, take func([]*consumer.Batch) error) error {
+func joined(
+	ctx context.Context, cfg consumer.Config, own callbacks.Callbacks, take func([]*consumer.Batch) error,
+) error {
 	together, err := rules.New(rules.Config{Name: "joined", Together: "partition.number"})
 	if err != nil {
 		return err
@@ -150,45 +154,50 @@ func joined(ctx context.Context, cfg consumer.Config, own callbacks.Callbacks, t
 	}
 }
 
-// TestKinds checks that every Go block of those pages also appears in this file,
-// or in the package of recipes that the consumer's suites run.
+// The pages show only the bodies of these functions, so nothing calls them.
+var _ = []any{stateless, stalling, polling, batched, graceful, pattern, changed, signals, exactlyOnce, counted, joined}
+
+// Every Go block of those pages must also appear in this file, or in the
+// package of recipes that the consumer's suites run.
 func TestKinds(t *testing.T) {
-	read := func(path string) string {
-		text, err := os.ReadFile(filepath.FromSlash(path))
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(text)
-	}
-	doc := read("../docs/consume/run-a-consumer.md") + read("../docs/consume/write-callbacks.md")
-	_, database, found := strings.Cut(read("../docs/consume/process-exactly-once.md"), "## Exactly once with a SQL")
+	const (
+		pages   = "../docs/consume/"
+		recipes = "../consumer/internal/suites/recipes/"
+	)
+	_, sqlSection, found := strings.Cut(readFile(t, pages+"process-exactly-once.md"), "## Exactly once with a SQL")
 	if !found {
 		t.Fatal("process-exactly-once.md has no section on SQL databases, want one")
 	}
-	doc += database
-	const recipes = "../consumer/internal/suites/recipes/"
-	source := read("kinds_test.go") + read(recipes+"recipes.go") + read(recipes+"window.go")
-	plain := func(text string) string {
-		var lines []string
-		for line := range strings.Lines(text) {
-			lines = append(lines, strings.TrimSpace(line))
-		}
-		return strings.Join(lines, "\n")
-	}
+	doc := readFile(t, pages+"run-a-consumer.md") + readFile(t, pages+"write-callbacks.md") + sqlSection
+	source := readFile(t, "kinds_test.go") + readFile(t, recipes+"recipes.go") + readFile(t, recipes+"window.go")
+
 	blocks := strings.Split(doc, "```go\n")[1:]
+
 	if len(blocks) < 5 {
-		t.Errorf("there are %d pieces of code", len(blocks))
+		t.Errorf("the pages have %d Go blocks, want at least 5", len(blocks))
 	}
-	for _, b := range blocks {
-		code, _, _ := strings.Cut(b, "```")
-		if !strings.Contains(plain(source), strings.TrimSpace(plain(code))) {
-			t.Errorf("this is not in kinds_test.go:\n%s", code)
+	for _, block := range blocks {
+		code, _, _ := strings.Cut(block, "```")
+		if !strings.Contains(unindent(source), strings.TrimSpace(unindent(code))) {
+			t.Errorf("this block is only in a page, want it in kinds_test.go or the recipes too:\n%s", code)
 		}
 	}
-	for _, f := range []any{
-		stateless, polling, pattern, changed, signals, exactlyOnce, counted, joined,
-		batched, graceful, stalling,
-	} {
-		_ = f // marks the function as used
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.FromSlash(path))
+	if err != nil {
+		t.Fatal(err)
 	}
+	return string(text)
+}
+
+// unindent removes the spaces around each line.
+func unindent(text string) string {
+	var lines []string
+	for line := range strings.Lines(text) {
+		lines = append(lines, strings.TrimSpace(line))
+	}
+	return strings.Join(lines, "\n")
 }

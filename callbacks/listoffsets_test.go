@@ -49,7 +49,7 @@ func ExampleAssignment_ListOffsets() {
 	// Output: orders-1: 700 offsets were deleted unread
 }
 
-func TestListOffsetsRefuses(t *testing.T) {
+func TestListOffsetsSaysWhyItFails(t *testing.T) {
 	for at, want := range map[callbacks.Start]string{
 		{}:                              "from committed; use FromEarliest",
 		{From: callbacks.FromOffset}:    "from offset; use FromEarliest",
@@ -57,7 +57,7 @@ func TestListOffsetsRefuses(t *testing.T) {
 		{From: callbacks.FromLatest}:    "has no ListOffsetsFunc",
 	} {
 		if _, err := assignment(0).ListOffsets(t.Context(), at); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("from %s: error = %v, want %q", at.From, err, want)
+			t.Errorf("ListOffsets(from %s) = %v, want an error with %q", at.From, err, want)
 		}
 	}
 }
@@ -70,16 +70,20 @@ func TestListOffsetsEndsWithTheCallback(t *testing.T) {
 		_, err := a.ListOffsets(ctx, latest)
 		return err
 	}}
+
 	for name, cb := range map[string]callbacks.Callbacks{
-		"plain": app, "Chain": callbacks.Chain(app), "Timeout": callbacks.Timeout(app, time.Hour),
+		"plain":   app,
+		"Chain":   callbacks.Chain(app),
+		"Timeout": callbacks.Timeout(app, time.Hour),
 	} {
 		a := &callbacks.Assignment{Added: orders(0, 1), ListOffsetsFunc: listTwoLogs}
 		if err := cb.Assigned(t.Context(), a); err != nil {
-			t.Errorf("%s: error = %v, want none", name, err)
+			t.Errorf("%s: Assigned = %v, want no error", name, err)
 		}
+
 		a.End()
 		if _, err := kept.ListOffsets(t.Context(), latest); !errors.Is(err, callbacks.ErrEnded) {
-			t.Errorf("%s: a late call returned %v, want ErrEnded", name, err)
+			t.Errorf("%s: ListOffsets after End = %v, want ErrEnded", name, err)
 		}
 	}
 }

@@ -14,107 +14,135 @@ import (
 )
 
 func TestLog(t *testing.T) {
-	l := loss(1)
-	l.Err = io.ErrUnexpectedEOF
 	const (
-		who = " group=billing member=billing-1 generation=7 "
-		one = "removed=orders[1] count=1"
+		member  = " group=billing member=billing-1 generation=7"
+		added   = member + " current=4 added=orders[0-2,5] count=4"
+		revoked = member + " current=0 removed=orders[1] count=1"
+		lost    = revoked + ` reason=expired cause="unexpected EOF"`
 	)
-	for _, test := range []struct {
-		name  string
-		level slog.Level
-		err   error
-		panic bool
-		want  string
+	tests := map[string]struct {
+		level  slog.Level
+		err    error // what each callback returns, or panics with
+		panics bool
+		want   []string
 	}{
-		{name: "info", level: slog.LevelInfo, want: `
-level=INFO msg="partitions assigned"` + who + `current=4 added=orders[0-2,5] count=4
-level=INFO msg="partitions revoked"` + who + `current=0 ` + one + `
-level=WARN msg="partitions lost"` + who + `current=0 ` + one + ` reason=expired cause="unexpected EOF"
-`},
-		{name: "debug", level: slog.LevelDebug, want: `
-level=DEBUG msg="assigning partitions"` + who + `current=4 added=orders[0-2,5] count=4
-level=INFO msg="partitions assigned"` + who + `current=4 added=orders[0-2,5] count=4
-level=DEBUG msg="revoking partitions"` + who + `current=0 ` + one + `
-level=INFO msg="partitions revoked"` + who + `current=0 ` + one + `
-level=DEBUG msg="losing partitions"` + who + `current=0 ` + one + ` reason=expired cause="unexpected EOF"
-level=WARN msg="partitions lost"` + who + `current=0 ` + one + ` reason=expired cause="unexpected EOF"
-`},
-		{name: "error", level: slog.LevelError, err: io.EOF, want: `
-level=ERROR msg="partitions assigned"` + who + `current=4 added=orders[0-2,5] count=4 error=EOF
-level=ERROR msg="partitions revoked"` + who + `current=0 ` + one + ` error=EOF
-level=ERROR msg="partitions lost"` + who + `current=0 ` + one + ` reason=expired cause="unexpected EOF" error=EOF
-`},
-		{name: "panic", level: slog.LevelError, err: io.EOF, panic: true, want: `
-level=ERROR msg="partitions assigned"` + who + `current=4 added=orders[0-2,5] count=4 error="panic: EOF"
-level=ERROR msg="partitions revoked"` + who + `current=0 ` + one + ` error="panic: EOF"
-level=ERROR msg="partitions lost"` + who + `current=0 ` + one + ` reason=expired cause="unexpected EOF" error="panic: EOF"
-`},
-	} {
-		t.Run(test.name, func(t *testing.T) {
+		"info": {level: slog.LevelInfo, want: []string{
+			`level=INFO msg="partitions assigned"` + added,
+			`level=INFO msg="partitions revoked"` + revoked,
+			`level=WARN msg="partitions lost"` + lost,
+		}},
+		"debug": {level: slog.LevelDebug, want: []string{
+			`level=DEBUG msg="assigning partitions"` + added,
+			`level=INFO msg="partitions assigned"` + added,
+			`level=DEBUG msg="revoking partitions"` + revoked,
+			`level=INFO msg="partitions revoked"` + revoked,
+			`level=DEBUG msg="losing partitions"` + lost,
+			`level=WARN msg="partitions lost"` + lost,
+		}},
+		"error": {level: slog.LevelError, err: io.EOF, want: []string{
+			`level=ERROR msg="partitions assigned"` + added + ` error=EOF`,
+			`level=ERROR msg="partitions revoked"` + revoked + ` error=EOF`,
+			`level=ERROR msg="partitions lost"` + lost + ` error=EOF`,
+		}},
+		"panic": {level: slog.LevelError, err: io.EOF, panics: true, want: []string{
+			`level=ERROR msg="partitions assigned"` + added + ` error="panic: EOF"`,
+			`level=ERROR msg="partitions revoked"` + revoked + ` error="panic: EOF"`,
+			`level=ERROR msg="partitions lost"` + lost + ` error="panic: EOF"`,
+		}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var calls journal
+			app := calls.returning("a", test.err)
+			if test.panics {
+				app = calls.panicking("a", test.err)
+			}
 			var out bytes.Buffer
-			var j journal
-			cb := callbacks.Log(j.named("a", test.err, test.panic), plain(&out, test.level))
-			for _, err := range []error{
-				cb.Assigned(t.Context(), assignment(0, 1, 2, 5)), cb.Revoked(t.Context(), revocation(1)), cb.Lost(t.Context(), l),
-			} {
+			cb := callbacks.Log(app, plain(&out, test.level))
+			expired := loss(1)
+			expired.Err = io.ErrUnexpectedEOF
+
+			results := map[string]error{}
+			results["Assigned"] = cb.Assigned(t.Context(), assignment(0, 1, 2, 5))
+			results["Revoked"] = cb.Revoked(t.Context(), revocation(1))
+			results["Lost"] = cb.Lost(t.Context(), expired)
+
+			for method, err := range results {
 				if !errors.Is(err, test.err) {
-					t.Errorf("got error %v, want %v", err, test.err)
+					t.Errorf("%s = %v, want %v", method, err, test.err)
 				}
 			}
-			if got := "\n" + out.String(); got != test.want {
-				t.Errorf("got %s\nwant %s", got, test.want)
+			if got, want := out.String(), strings.Join(test.want, "\n")+"\n"; got != want {
+				t.Errorf("log:\n%swant:\n%s", got, want)
 			}
 		})
 	}
 }
 
-func TestLogDefaults(t *testing.T) {
+func TestLogWithoutLoggerUsesTheDefault(t *testing.T) {
 	var out bytes.Buffer
 	before := slog.Default()
 	defer slog.SetDefault(before)
 	slog.SetDefault(plain(&out, slog.LevelInfo))
+
 	if err := callbacks.Log(nil, nil).Revoked(t.Context(), revocation(1)); err != nil {
-		t.Error(err)
+		t.Errorf("Revoked = %v, want no error", err)
 	}
-	if !strings.Contains(out.String(), "partitions revoked") {
-		t.Errorf("got %q", out.String())
+
+	if want := "partitions revoked"; !strings.Contains(out.String(), want) {
+		t.Errorf("log = %q, want it to contain %q", out.String(), want)
 	}
 }
 
-func TestLogStack(t *testing.T) {
+func TestLogHasTheStackAndDurationOfAPanic(t *testing.T) {
 	var out bytes.Buffer
-	cb := callbacks.Log(callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error { panic("x") }}, slog.New(slog.NewTextHandler(&out, nil)))
+	app := callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error { panic("x") }}
+	cb := callbacks.Log(app, slog.New(slog.NewTextHandler(&out, nil)))
+
 	_ = cb.Lost(t.Context(), loss(1))
-	if !strings.Contains(out.String(), "log_test.go") || !strings.Contains(out.String(), "took=") {
-		t.Errorf("got %s", out.String())
+
+	for _, want := range []string{"log_test.go", "took="} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("log = %q, want it to contain %q", out.String(), want)
+		}
 	}
 }
 
-func TestLogPartitions(t *testing.T) {
+func TestLogShortensPartitionLists(t *testing.T) {
+	// Even numbers form no ranges. Those up to 524 fill the 1,000 bytes that a
+	// list may have.
 	evens := make([]int32, 1000)
 	for i := range evens {
 		evens[i] = int32(2 * i)
 	}
-	for _, test := range []struct {
+
+	tests := map[string]struct {
 		list []strategy.TopicPartitions
 		want string // text that the log line must contain
 	}{
-		{orders(3), "added=orders[3] "},
-		{orders(0, 1), "added=orders[0,1] "},
-		{orders(0, 1, 2), "added=orders[0-2] "},
-		{orders(1, 3, 4, 5, 6, 9), "added=orders[1,3-6,9] "},
-		{append(orders(1), strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1, 2}}), `added="orders[1] payments[0-2]" `},
-		{orders(evens...), `,524] ... 737 more" count=1000`},
-		{orders(evens[:263]...), `,524] count=263`},
-	} {
-		var out bytes.Buffer
-		cb := callbacks.Log(nil, plain(&out, slog.LevelInfo))
-		if err := cb.Assigned(t.Context(), &callbacks.Assignment{Added: test.list}); err != nil {
-			t.Error(err)
-		}
-		if !strings.Contains(out.String(), test.want) {
-			t.Errorf("got %s\nwant %s", out.String(), test.want)
-		}
+		"one":                {list: orders(3), want: "added=orders[3] "},
+		"two are no range":   {list: orders(0, 1), want: "added=orders[0,1] "},
+		"three are a range":  {list: orders(0, 1, 2), want: "added=orders[0-2] "},
+		"range among others": {list: orders(1, 3, 4, 5, 6, 9), want: "added=orders[1,3-6,9] "},
+		"two topics": {
+			list: append(orders(1), strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1, 2}}),
+			want: `added="orders[1] payments[0-2]" `,
+		},
+		"over the limit":    {list: orders(evens...), want: `,524] ... 737 more" count=1000`},
+		"ends at the limit": {list: orders(evens[:263]...), want: `,524] count=263`},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var out bytes.Buffer
+			cb := callbacks.Log(nil, plain(&out, slog.LevelInfo))
+
+			if err := cb.Assigned(t.Context(), &callbacks.Assignment{Added: test.list}); err != nil {
+				t.Errorf("Assigned = %v, want no error", err)
+			}
+
+			if !strings.Contains(out.String(), test.want) {
+				t.Errorf("log = %q, want it to contain %q", out.String(), test.want)
+			}
+		})
 	}
 }

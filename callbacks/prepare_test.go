@@ -33,78 +33,86 @@ type ownPreparer struct{ callbacks.Funcs }
 func (ownPreparer) Preparing(context.Context, *callbacks.Preparation) error { return errors.New("own") }
 func (ownPreparer) Discarded(context.Context, *callbacks.Preparation) error { return nil }
 
-func TestPreparerOf(t *testing.T) {
+func TestPreparerOfLooksInsideWrappers(t *testing.T) {
 	wrap := func(cb callbacks.Callbacks) callbacks.Callbacks {
 		chain := callbacks.Chain(callbacks.Funcs{}, callbacks.Timeout(cb, 0))
 		return callbacks.Log(chain, slog.New(slog.DiscardHandler))
 	}
+
 	for _, cb := range []callbacks.Callbacks{callbacks.Funcs{}, &callbacks.Funcs{}, &callbacks.PartitionState[int]{}} {
-		if callbacks.PreparerOf(wrap(cb)) != nil {
-			t.Errorf("%T has an OnPrepare", cb)
+		if got := callbacks.PreparerOf(wrap(cb)); got != nil {
+			t.Errorf("PreparerOf(a wrapped %T) = %v, want nil", cb, got)
 		}
 	}
+
 	err := callbacks.PreparerOf(wrap(ownPreparer{})).Preparing(t.Context(), preparation)
-	if fmt.Sprint(err) != "callback 2 of 2: own" {
-		t.Errorf("Preparing returned %v", err)
-	}
+	wantErrorText(t, "Preparing", err, "callback 2 of 2: own")
 }
 
-func TestChainAndLogPrepare(t *testing.T) {
-	var calls []string
+func TestChainAndLogPassOnPreparations(t *testing.T) {
+	var calls journal
 	named := func(name string) callbacks.Funcs {
 		return callbacks.Funcs{
 			OnPrepare: func(context.Context, *callbacks.Preparation) error {
-				calls = append(calls, "prepare "+name)
+				calls.add("prepare:" + name)
 				panic(name)
 			},
 			OnDiscard: func(context.Context, *callbacks.Preparation) error {
-				calls = append(calls, "discard "+name)
+				calls.add("discard:" + name)
 				return nil
 			},
 		}
 	}
 	var log strings.Builder
-	p := callbacks.PreparerOf(
-		callbacks.Log(callbacks.Chain(named("a"), named("b")), slog.New(slog.NewTextHandler(&log, nil))))
-	if p.Preparing(t.Context(), preparation) == nil || p.Discarded(t.Context(), preparation) != nil {
-		t.Error("only Preparing should fail")
+	cb := callbacks.Log(callbacks.Chain(named("a"), named("b")), slog.New(slog.NewTextHandler(&log, nil)))
+	preparer := callbacks.PreparerOf(cb)
+
+	if err := preparer.Preparing(t.Context(), preparation); err == nil {
+		t.Error("Preparing = nil, want the panics as an error")
 	}
-	if got := strings.Join(calls, ", "); got != "prepare a, prepare b, discard b, discard a" {
-		t.Error(got)
+	if err := preparer.Discarded(t.Context(), preparation); err != nil {
+		t.Errorf("Discarded = %v, want no error", err)
 	}
+
+	calls.wantCalls(t, "prepare:a prepare:b discard:b discard:a")
 	for _, want := range []string{
 		`ERROR msg="partition prepared"`, `INFO msg="prepared partition discarded"`, "orders[1]",
 	} {
 		if !strings.Contains(log.String(), want) {
-			t.Errorf("no %s in %s", want, &log)
+			t.Errorf("log = %q, want it to contain %q", log.String(), want)
 		}
 	}
 }
 
-func TestTimeoutOrdersPrepareAndAssign(t *testing.T) {
-	// Assigned waits for the timed-out OnPrepare call, but for at most a
-	// second.
-	for overrun, wait := range map[time.Duration]time.Duration{
-		time.Millisecond: time.Millisecond, time.Hour: time.Second,
-	} {
-		tune.Bubble(t, func(t *testing.T) {
-			cb := callbacks.Timeout(callbacks.Funcs{OnPrepare: func(context.Context, *callbacks.Preparation) error {
-				time.Sleep(time.Minute + overrun)
-				return nil
-			}}, time.Minute)
-			err := callbacks.PreparerOf(cb).Preparing(t.Context(), preparation)
-			if !errors.Is(err, callbacks.ErrTimeout) {
-				t.Errorf("Preparing returned %v", err)
-			}
-			began := time.Now()
-			if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != wait {
-				t.Errorf("Assigned returned %v after %v", err, time.Since(began))
-			}
-			began = time.Now()
-			if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != 0 {
-				t.Errorf("the next Assigned returned %v after %v, want nil at once", err, time.Since(began))
-			}
-			time.Sleep(overrun)
+func TestTimeoutWaitsUpToASecondForPrepareBeforeAssign(t *testing.T) {
+	tests := map[string]struct{ overrun, wantWait time.Duration }{
+		"OnPrepare returns soon": {overrun: time.Millisecond, wantWait: time.Millisecond},
+		"OnPrepare hangs":        {overrun: time.Hour, wantWait: time.Second},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				cb := callbacks.Timeout(callbacks.Funcs{OnPrepare: func(context.Context, *callbacks.Preparation) error {
+					time.Sleep(time.Minute + test.overrun)
+					return nil
+				}}, time.Minute)
+				err := callbacks.PreparerOf(cb).Preparing(t.Context(), preparation)
+				if !errors.Is(err, callbacks.ErrTimeout) {
+					t.Errorf("Preparing = %v, want ErrTimeout", err)
+				}
+
+				began := time.Now()
+				if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != test.wantWait {
+					t.Errorf("Assigned = %v after %v, want nil after %v", err, time.Since(began), test.wantWait)
+				}
+
+				began = time.Now()
+				if err := assignIncoming(t.Context(), cb); err != nil || time.Since(began) != 0 {
+					t.Errorf("the next Assigned = %v after %v, want nil at once", err, time.Since(began))
+				}
+
+				time.Sleep(test.overrun) // lets the abandoned call return
+			})
 		})
 	}
 }
@@ -114,70 +122,85 @@ func TestAbandonedPrepareLeavesAssignItsLimit(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		cb := callbacks.Timeout(callbacks.Funcs{
-			OnPrepare: func(context.Context, *callbacks.Preparation) error { <-release; return nil },
-			OnAssign:  func(ctx context.Context, _ *callbacks.Assignment) error { return ctx.Err() },
+			OnPrepare: func(context.Context, *callbacks.Preparation) error {
+				<-release
+				return nil
+			},
+			OnAssign: func(ctx context.Context, _ *callbacks.Assignment) error { return ctx.Err() },
 		}, time.Second/2)
 		_ = callbacks.PreparerOf(cb).Preparing(t.Context(), preparation) // this call times out
+
+		// Assigned waits a second for that call, which is twice its own limit.
 		if err := assignIncoming(t.Context(), cb); err != nil {
-			t.Errorf("Assigned returned %v", err)
+			t.Errorf("Assigned = %v, want no error", err)
 		}
 	})
 }
 
 func TestPartitionStatePrepares(t *testing.T) {
 	broken := errors.New("broken")
-	for name, c := range map[string]struct {
+	tests := map[string]struct {
 		prepareErr, catchUpErr error
-		late, discard          bool
-		value                  string
-		dropped                []string
+		late                   bool // the partition is assigned while Prepare runs
+		discard                bool
+		wantValue              string
+		wantDropped            []string
 	}{
-		"caught up":       {value: "prepared, caught up"},
-		"Prepare fails":   {prepareErr: broken, value: "loaded"},
-		"CatchUp fails":   {catchUpErr: broken, dropped: []string{"prepared"}},
-		"discarded":       {discard: true, value: "loaded", dropped: []string{"prepared"}},
-		"Prepare is late": {late: true, value: "loaded", dropped: []string{"prepared"}},
-	} {
+		"caught up":       {wantValue: "prepared, caught up"},
+		"Prepare fails":   {prepareErr: broken, wantValue: "loaded"},
+		"CatchUp fails":   {catchUpErr: broken, wantDropped: []string{"prepared"}},
+		"discarded":       {discard: true, wantValue: "loaded", wantDropped: []string{"prepared"}},
+		"Prepare is late": {late: true, wantValue: "loaded", wantDropped: []string{"prepared"}},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			tune.Bubble(t, func(t *testing.T) {
 				var dropped []string
-				s := &callbacks.PartitionState[string]{
+				state := &callbacks.PartitionState[string]{
 					Prepare: func(context.Context, *callbacks.Preparation) (string, error) {
 						time.Sleep(time.Second)
-						return "prepared", c.prepareErr
+						return "prepared", test.prepareErr
 					},
 					CatchUp: func(
 						_ context.Context, _ *callbacks.Assignment, _ strategy.TopicPartition, s string,
 					) (string, error) {
-						return s + ", caught up", c.catchUpErr
+						return s + ", caught up", test.catchUpErr
 					},
 					Load: func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (string, error) {
 						return "loaded", nil
 					},
 					Drop: func(_ strategy.TopicPartition, s string) { dropped = append(dropped, s) },
 				}
+
 				var preparing sync.WaitGroup
 				preparing.Go(func() {
-					err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation)
-					if !errors.Is(err, c.prepareErr) {
-						t.Errorf("Preparing returned %v", err)
+					err := callbacks.PreparerOf(state).Preparing(t.Context(), preparation)
+					if !errors.Is(err, test.prepareErr) {
+						t.Errorf("Preparing = %v, want %v", err, test.prepareErr)
 					}
 				})
 				synctest.Wait()
-				if !c.late {
+				if !test.late {
 					preparing.Wait()
 				}
-				if _, ok := s.Get(incoming); ok {
-					t.Error("Get finds a value before the assignment")
+				if got, ok := state.Get(incoming); ok {
+					t.Errorf("Get before the assignment = %q, want no value", got)
 				}
-				if c.discard {
-					_ = callbacks.PreparerOf(s).Discarded(t.Context(), preparation)
+
+				if test.discard {
+					_ = callbacks.PreparerOf(state).Discarded(t.Context(), preparation)
 				}
-				err := assignIncoming(t.Context(), s)
+				err := assignIncoming(t.Context(), state)
 				preparing.Wait()
-				got, _ := s.Get(incoming)
-				if got != c.value || !errors.Is(err, c.catchUpErr) || !slices.Equal(dropped, c.dropped) {
-					t.Errorf("value %q, error %v, dropped %q", got, err, dropped)
+
+				if !errors.Is(err, test.catchUpErr) {
+					t.Errorf("Assigned = %v, want %v", err, test.catchUpErr)
+				}
+				if got, _ := state.Get(incoming); got != test.wantValue {
+					t.Errorf("Get = %q, want %q", got, test.wantValue)
+				}
+				if !slices.Equal(dropped, test.wantDropped) {
+					t.Errorf("dropped %q, want %q", dropped, test.wantDropped)
 				}
 			})
 		})
@@ -188,22 +211,26 @@ func TestPartitionStatePrepares(t *testing.T) {
 // assigned. Prepare must then be skipped, or a later assignment would use its
 // outdated value.
 func TestPartitionStateSkipsPrepare(t *testing.T) {
-	ended, cancel := context.WithCancel(t.Context())
-	cancel()
-	s := &callbacks.PartitionState[int]{Prepare: func(context.Context, *callbacks.Preparation) (int, error) {
-		t.Error("Prepare was called")
+	state := &callbacks.PartitionState[int]{Prepare: func(context.Context, *callbacks.Preparation) (int, error) {
+		t.Error("Prepare was called, want no call")
 		return 1, nil
 	}}
-	err := callbacks.PreparerOf(s).Preparing(t.Context(), preparation)
+
+	err := callbacks.PreparerOf(state).Preparing(t.Context(), preparation)
 	if !strings.Contains(fmt.Sprint(err), "CatchUp") {
-		t.Errorf("without CatchUp, Preparing returned %v", err)
+		t.Errorf("Preparing without CatchUp = %v, want an error that names it", err)
 	}
-	s.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) {
+
+	// A slot is free and the context has ended. A select would choose between
+	// the two at random, so one try is not enough.
+	state.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) {
 		return 2, nil
 	}
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
 	for range 20 {
-		if err := callbacks.PreparerOf(s).Preparing(ended, preparation); !errors.Is(err, context.Canceled) {
-			t.Errorf("Preparing returned %v", err)
+		if err := callbacks.PreparerOf(state).Preparing(ended, preparation); !errors.Is(err, context.Canceled) {
+			t.Errorf("Preparing with an ended context = %v, want context.Canceled", err)
 		}
 	}
 }

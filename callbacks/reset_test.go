@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,30 +29,32 @@ func registering(f callbacks.ResetFunc) callbacks.Callbacks {
 }
 
 func TestResetsRunInOrderUntilOneFails(t *testing.T) {
-	for _, test := range []struct {
-		name string
-		err  error // the error that the second function returns
-		want string
+	tests := map[string]struct {
+		secondErr error
+		want      string
 	}{
-		{"all succeed", nil, "a:1@7 b:1@7 c:1@7"},
-		{"second fails", io.EOF, "a:1@7 b:1@7"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			var j journal
+		"all succeed":  {want: "a:1@7 b:1@7 c:1@7"},
+		"second fails": {secondErr: io.EOF, want: "a:1@7 b:1@7"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var calls journal
 			a := assignment(1)
-			for _, f := range []callbacks.ResetFunc{j.reset("a", nil), nil, j.reset("b", test.err), j.reset("c", nil)} {
+			for _, f := range []callbacks.ResetFunc{
+				calls.reset("a", nil), nil, calls.reset("b", test.secondErr), calls.reset("c", nil),
+			} {
 				if err := a.OnReset(f); err != nil {
 					t.Fatal(err)
 				}
 			}
 			a.End()
-			if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err,
-				test.err) {
-				t.Errorf("got error %v, want %v", err, test.err)
+
+			err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7})
+
+			if !errors.Is(err, test.secondErr) {
+				t.Errorf("the function from Resets returned %v, want %v", err, test.secondErr)
 			}
-			if got := j.String(); got != test.want {
-				t.Errorf("got %s, want %s", got, test.want)
-			}
+			calls.wantCalls(t, test.want)
 		})
 	}
 }
@@ -64,41 +67,45 @@ func TestResetsIsNilWithoutFunctions(t *testing.T) {
 	} {
 		a := assignment(1)
 		if err := cb.Assigned(t.Context(), a); err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: Assigned = %v, want no error", name, err)
 		}
+
 		if a.Resets() != nil {
-			t.Errorf("%s: Resets is not nil", name)
+			t.Errorf("%s: Resets() is a function, want nil", name)
 		}
 	}
 }
 
-func TestOnResetAfterEnd(t *testing.T) {
-	var j journal
+func TestOnResetFailsAfterEnd(t *testing.T) {
+	var calls journal
 	a := assignment(1)
 	a.End()
-	if err := a.OnReset(j.reset("late", nil)); !errors.Is(err, callbacks.ErrEnded) {
-		t.Errorf("got %v, want ErrEnded", err)
+
+	err := a.OnReset(calls.reset("late", nil))
+
+	if !errors.Is(err, callbacks.ErrEnded) {
+		t.Errorf("OnReset = %v, want ErrEnded", err)
 	}
 	if a.Resets() != nil {
-		t.Error("the rejected function was registered")
+		t.Error("Resets() has the rejected function, want nil")
 	}
 }
 
 func TestWrappersKeepResets(t *testing.T) {
-	var j journal
+	var calls journal
 	state := &callbacks.PartitionState[int]{
 		Load: func(_ context.Context, a *callbacks.Assignment, _ strategy.TopicPartition) (int, error) {
-			return 0, a.OnReset(j.reset("state", nil))
+			return 0, a.OnReset(calls.reset("state", nil))
 		},
 	}
 	cb := callbacks.Chain(
-		registering(j.reset("first", nil)),
-		callbacks.Timeout(registering(j.reset("timeout", nil)), 0),
-		callbacks.Log(registering(j.reset("log", nil)), slog.New(slog.DiscardHandler)),
+		registering(calls.reset("first", nil)),
+		callbacks.Timeout(registering(calls.reset("timeout", nil)), 0),
+		callbacks.Log(registering(calls.reset("log", nil)), slog.New(slog.DiscardHandler)),
 		state,
 		callbacks.Timeout(callbacks.Chain(
-			callbacks.Timeout(registering(j.reset("nested", nil)), 0),
-			registering(j.reset("last", io.EOF)),
+			callbacks.Timeout(registering(calls.reset("nested", nil)), 0),
+			registering(calls.reset("last", io.EOF)),
 		), 0),
 	)
 	a := assignment(1)
@@ -106,34 +113,37 @@ func TestWrappersKeepResets(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.End()
-	if err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7}); !errors.Is(err, io.EOF) {
-		t.Errorf("got %v, want the last function's error", err)
+
+	err := a.Resets()(t.Context(), callbacks.Reset{Partition: order(1), Next: 7})
+
+	if !errors.Is(err, io.EOF) {
+		t.Errorf("the function from Resets returned %v, want the last function's error", err)
 	}
-	if got, want := j.String(), "first:1@7 timeout:1@7 log:1@7 state:1@7 nested:1@7 last:1@7"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	calls.wantCalls(t, "first:1@7 timeout:1@7 log:1@7 state:1@7 nested:1@7 last:1@7")
 }
 
 func TestTimeoutDropsResetsOfLateCallback(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		var j journal
+	tune.Bubble(t, func(t *testing.T) {
+		var calls journal
 		release, late := make(chan struct{}), make(chan error)
 		cb := callbacks.Timeout(callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-			if err := a.OnReset(j.reset("early", nil)); err != nil {
+			if err := a.OnReset(calls.reset("early", nil)); err != nil {
 				t.Error(err)
 			}
 			<-release
-			late <- a.OnReset(j.reset("late", nil))
+			late <- a.OnReset(calls.reset("late", nil))
 			return nil
 		}}, time.Second)
 		a := assignment(1)
+
 		wantTimeout(t, time.Second, func() error { return cb.Assigned(t.Context(), a) })
 		close(release)
+
 		if err := <-late; !errors.Is(err, callbacks.ErrEnded) {
-			t.Errorf("OnReset after the timeout: got %v, want ErrEnded", err)
+			t.Errorf("OnReset after the timeout = %v, want ErrEnded", err)
 		}
 		if a.Resets() != nil {
-			t.Error("a function of the callback that timed out was registered")
+			t.Error("Resets() has a function of the callback that timed out, want nil")
 		}
 	})
 }

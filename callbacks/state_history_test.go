@@ -42,6 +42,7 @@ func (s *store) load(_ context.Context, _ *callbacks.Assignment, p strategy.Topi
 	if err := s.fault(p); err != nil {
 		return nil, err
 	}
+
 	c := &counter{n: s.saved[p]}
 	s.loaded[c] = true
 	return c, nil
@@ -88,23 +89,26 @@ func newHistory(concurrency int) *history {
 	return &history{
 		store: s,
 		state: &callbacks.PartitionState[*counter]{Load: s.load, Save: s.save, Drop: s.drop, Concurrency: concurrency},
-		owned: map[strategy.TopicPartition]bool{}, held: map[strategy.TopicPartition]int{}, saved: map[strategy.TopicPartition]int{},
+		owned: map[strategy.TopicPartition]bool{},
+		held:  map[strategy.TopicPartition]int{},
+		saved: map[strategy.TopicPartition]int{},
 	}
 }
 
-const universe = 6 // partitions orders-0 to orders-5
+const partitionCount = 6 // partitions orders-0 to orders-5
 
-// some picks a non-empty subset of the owned or unowned partitions, and random
+// draw picks a non-empty subset of the owned or unowned partitions, and random
 // faults.
-func (h *history) some(t *rapid.T, owned bool) []int32 {
+func (h *history) draw(t *rapid.T, owned bool) []int32 {
 	var list []int32
 	h.store.faults = map[strategy.TopicPartition]string{}
-	for p := range int32(universe) {
+	for p := range int32(partitionCount) {
 		if h.owned[order(p)] == owned && rapid.Bool().Draw(t, "take "+strconv.Itoa(int(p))) {
 			list = append(list, p)
 			h.store.faults[order(p)] = rapid.SampledFrom([]string{"", "", "", "error", "panic"}).Draw(t, "fault")
 		}
 	}
+
 	if len(list) == 0 {
 		t.Skip("nothing drawn")
 	}
@@ -123,7 +127,7 @@ func (h *history) context(t *rapid.T) (ctx context.Context, ended bool) {
 }
 
 // wantErrors checks that err names exactly the failed partitions, in order.
-func wantErrors(t *rapid.T, err error, op string, bad []int32) {
+func wantErrors(t *rapid.T, err error, op string, failed []int32) {
 	var got, want []string
 	if err != nil {
 		for one := range strings.SplitSeq(err.Error(), "\n") {
@@ -131,62 +135,69 @@ func wantErrors(t *rapid.T, err error, op string, bad []int32) {
 			got = append(got, about)
 		}
 	}
-	for _, p := range bad {
+
+	for _, p := range failed {
 		want = append(want, op+" orders-"+strconv.Itoa(int(p)))
 	}
 	if strings.Join(got, ",") != strings.Join(want, ",") {
-		t.Fatalf("errors of %v, want %v: %v", got, want, err)
+		t.Fatalf("the error names %q, want %q: %v", got, want, err)
 	}
 }
 
 func (h *history) assign(t *rapid.T) {
-	list := h.some(t, false)
+	list := h.draw(t, false)
 	ctx, ended := h.context(t)
-	var bad []int32
+
+	var failed []int32
 	for _, p := range list {
 		h.owned[order(p)] = true
 		if ended || h.store.faults[order(p)] != "" {
-			bad = append(bad, p)
+			failed = append(failed, p)
 			continue
 		}
 		h.held[order(p)] = h.saved[order(p)]
 	}
-	wantErrors(t, h.state.Assigned(ctx, assignment(list...)), "load", bad)
+
+	wantErrors(t, h.state.Assigned(ctx, assignment(list...)), "load", failed)
 }
 
 func (h *history) revoke(t *rapid.T) {
-	list := h.some(t, true)
+	list := h.draw(t, true)
 	ctx, ended := h.context(t)
-	var bad []int32
+
+	var failed []int32
 	for _, p := range list {
 		delete(h.owned, order(p))
 		n, ok := h.held[order(p)]
 		delete(h.held, order(p))
 		switch {
-		case !ok:
+		case !ok: // its load had failed
 		case ended || h.store.faults[order(p)] != "":
-			bad = append(bad, p)
+			failed = append(failed, p)
 		default:
 			h.saved[order(p)] = n
 		}
 	}
-	wantErrors(t, h.state.Revoked(ctx, revocation(list...)), "save", bad)
+
+	wantErrors(t, h.state.Revoked(ctx, revocation(list...)), "save", failed)
 }
 
 func (h *history) lose(t *rapid.T) {
-	list := h.some(t, true)
+	list := h.draw(t, true)
 	ctx, _ := h.context(t)
+
 	for _, p := range list {
 		delete(h.owned, order(p))
 		delete(h.held, order(p))
 	}
+
 	wantErrors(t, h.state.Lost(ctx, loss(list...)), "drop", nil)
 }
 
 // handle simulates concurrent handlers on all partitions.
 func (h *history) handle(*rapid.T) {
 	var running sync.WaitGroup
-	for p := range int32(universe) {
+	for p := range int32(partitionCount) {
 		if _, ok := h.held[order(p)]; ok {
 			h.held[order(p)]++
 		}
@@ -200,16 +211,17 @@ func (h *history) handle(*rapid.T) {
 }
 
 func (h *history) check(t *rapid.T) {
-	for p := range int32(universe) {
+	for p := range int32(partitionCount) {
 		c, ok := h.state.Get(order(p))
 		n, want := h.held[order(p)]
 		if ok != want || ok && c.n != n {
 			t.Fatalf("Get(orders-%d) = %+v, %v; want %d, %v", p, c, ok, n, want)
 		}
-		if h.store.saved[order(p)] != h.saved[order(p)] {
-			t.Fatalf("saved of orders-%d is %d, want %d", p, h.store.saved[order(p)], h.saved[order(p)])
+		if got, want := h.store.saved[order(p)], h.saved[order(p)]; got != want {
+			t.Fatalf("saved value of orders-%d = %d, want %d", p, got, want)
 		}
 	}
+
 	if len(h.store.loaded) != len(h.held) {
 		t.Fatalf("%d values are neither saved nor dropped, want %d", len(h.store.loaded), len(h.held))
 	}
@@ -218,6 +230,12 @@ func (h *history) check(t *rapid.T) {
 func TestPartitionStateHistories(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := newHistory(rapid.IntRange(0, 3).Draw(t, "concurrency"))
-		t.Repeat(map[string]func(*rapid.T){"assign": h.assign, "revoke": h.revoke, "lose": h.lose, "handle": h.handle, "": h.check})
+		t.Repeat(map[string]func(*rapid.T){
+			"assign": h.assign,
+			"revoke": h.revoke,
+			"lose":   h.lose,
+			"handle": h.handle,
+			"":       h.check, // runs after every step
+		})
 	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/owner"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -59,15 +60,16 @@ func eachSharing(t *testing.T, test func(s *sharing)) {
 		group   string
 		context func(context.Context) context.Context
 	}{
-		"two groups":                    {"audit", newConsumer},
-		"two groups, contexts replaced": {"audit", context.WithoutCancel},
-		"one group":                     {"billing", newConsumer},
+		"two groups":                    {group: "audit", context: newConsumer},
+		"two groups, contexts replaced": {group: "audit", context: context.WithoutCancel},
+		"one group":                     {group: "billing", context: newConsumer},
 	} {
 		t.Run(name, func(t *testing.T) {
-			bubble(t, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
 				s := newSharing(t)
 				s.first = sharer{kind.context(t.Context()), callbacks.Event{Group: "billing", Member: "a"}, &s.state}
 				s.second = sharer{kind.context(t.Context()), callbacks.Event{Group: kind.group, Member: "b"}, &s.state}
+
 				test(s)
 			})
 		})
@@ -87,6 +89,7 @@ func newSharing(t *testing.T) *sharing {
 	) (string, error) {
 		return v, nil
 	}
+
 	s.state.Save = func(_ context.Context, _ *callbacks.Revocation, _ strategy.TopicPartition, v string) error {
 		s.add("save:" + v)
 		return nil
@@ -99,7 +102,7 @@ func (s *sharing) succeed(steps ...func() error) {
 	s.Helper()
 	for i, step := range steps {
 		if err := step(); err != nil {
-			s.Fatalf("step %d: got %v, want no error", i+1, err)
+			s.Fatalf("step %d = %v, want no error", i+1, err)
 		}
 	}
 }
@@ -107,14 +110,14 @@ func (s *sharing) succeed(steps ...func() error) {
 func (s *sharing) expectHeld(err error) {
 	s.Helper()
 	if !errors.Is(err, callbacks.ErrHeld) || !strings.Contains(err.Error(), `another consumer, of group "billing"`) {
-		s.Errorf("got %v, want ErrHeld that names the other consumer's group", err)
+		s.Errorf("Assigned = %v, want ErrHeld that names the other consumer's group", err)
 	}
 }
 
 func (s *sharing) expect(value, calls string) {
 	s.Helper()
 	if got, _ := s.state.Get(order(1)); got != value || s.String() != calls {
-		s.Errorf("got value %q after %q, want %q after %q", got, s.String(), value, calls)
+		s.Errorf("Get = %q after the calls %q, want %q after %q", got, s.String(), value, calls)
 	}
 }
 
@@ -161,6 +164,8 @@ func TestSharedStateLoadsAtTheSameTime(t *testing.T) {
 			}
 			return a.Member, nil
 		}
+
+		// The second consumer's Load starts first and returns last.
 		result := make(chan error)
 		go func() { result <- s.second.assign() }()
 		synctest.Wait()
@@ -196,45 +201,45 @@ func TestStateOfAnEndedConsumerIsDropped(t *testing.T) {
 }
 
 // A consumer's Load may return just before or long after the consumer ends.
+// Members a and b both load. A step either ends a's consumer, or lets a
+// member's Load return.
 func TestLateLoadDoesNotBlockTheSuccessor(t *testing.T) {
 	for _, steps := range []string{"end a b", "end b a", "a end b", "b end a"} {
 		t.Run(steps, func(t *testing.T) {
-			bubble(t, func(t *testing.T) { testLateLoad(t, strings.Fields(steps)) })
+			tune.Bubble(t, func(t *testing.T) {
+				s := newSharing(t)
+				proceed := map[string]chan struct{}{"a": make(chan struct{}), "b": make(chan struct{})}
+				s.state.Load = func(
+					_ context.Context, a *callbacks.Assignment, _ strategy.TopicPartition,
+				) (string, error) {
+					<-proceed[a.Member]
+					return a.Member, nil
+				}
+
+				ctx, end := owner.New(t.Context())
+				first := sharer{ctx, callbacks.Event{Group: "billing", Member: "a"}, &s.state}
+				second := sharer{newConsumer(t.Context()), callbacks.Event{Group: "billing", Member: "b"}, &s.state}
+				result := make(chan error, 1)
+				go func() { _ = first.assign() }()
+				go func() { result <- second.assign() }()
+				synctest.Wait()
+
+				for _, step := range strings.Fields(steps) {
+					if step == "end" {
+						end()
+						continue
+					}
+					close(proceed[step])
+					synctest.Wait()
+				}
+
+				if err := <-result; err != nil {
+					t.Errorf("the successor's Assigned = %v, want no error", err)
+				}
+				s.expect("b", "drop:a")
+			})
 		})
 	}
-}
-
-// testLateLoad starts the Load of members a and b. A step either ends a's
-// consumer, or lets a member's Load return.
-func testLateLoad(t *testing.T, steps []string) {
-	s := newSharing(t)
-	proceed := map[string]chan struct{}{"a": make(chan struct{}), "b": make(chan struct{})}
-	s.state.Load = func(_ context.Context, a *callbacks.Assignment, _ strategy.TopicPartition) (string, error) {
-		<-proceed[a.Member]
-		return a.Member, nil
-	}
-
-	ctx, end := owner.New(t.Context())
-	first := sharer{ctx, callbacks.Event{Group: "billing", Member: "a"}, &s.state}
-	second := sharer{newConsumer(t.Context()), callbacks.Event{Group: "billing", Member: "b"}, &s.state}
-	result := make(chan error, 1)
-	go func() { _ = first.assign() }()
-	go func() { result <- second.assign() }()
-	synctest.Wait()
-
-	for _, step := range steps {
-		if step == "end" {
-			end()
-			continue
-		}
-		close(proceed[step])
-		synctest.Wait()
-	}
-
-	if err := <-result; err != nil {
-		t.Errorf("the successor's Assigned = %v, want no error", err)
-	}
-	s.expect("b", "drop:a")
 }
 
 func TestLateLoadWithoutSuccessorIsDropped(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,50 +14,48 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// bubble runs f in virtual time.
-func bubble(t *testing.T, f func(t *testing.T)) {
-	t.Helper()
-	tune.Bubble(t, f)
-}
-
-// wantTimeout checks that call takes exactly d and times out.
-func wantTimeout(t *testing.T, d time.Duration, call func() error) {
+// wantTimeout checks that call fails with ErrTimeout after exactly limit.
+func wantTimeout(t *testing.T, limit time.Duration, call func() error) {
 	t.Helper()
 	began := time.Now()
 	err := call()
+
 	if !errors.Is(err, callbacks.ErrTimeout) {
-		t.Errorf("got error %v, want ErrTimeout", err)
+		t.Errorf("the call returned %v, want ErrTimeout", err)
 	}
-	if took := time.Since(began); took != d {
-		t.Errorf("took %v, want %v", took, d)
+	if took := time.Since(began); took != limit {
+		t.Errorf("the call took %v, want %v", took, limit)
 	}
 }
 
-func TestTimeoutInTime(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		var j journal
-		for _, err := range three(t.Context(), callbacks.Timeout(j.named("a", io.EOF, false), time.Second)) {
+func TestTimeoutReturnsErrorsAndPanics(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var calls journal
+
+		failing := callbacks.Timeout(calls.returning("a", io.EOF), time.Second)
+		for method, err := range callEach(t.Context(), failing) {
 			if !errors.Is(err, io.EOF) {
-				t.Errorf("got %v, want the callback's error", err)
+				t.Errorf("%s = %v, want the callback's error", method, err)
 			}
 		}
-		for _, err := range three(t.Context(), callbacks.Timeout(j.named("b", io.EOF, true), 0)) {
+
+		panicking := callbacks.Timeout(calls.panicking("b", io.EOF), 0)
+		for method, err := range callEach(t.Context(), panicking) {
 			if _, ok := errors.AsType[*strategy.PanicError](err); !ok {
-				t.Errorf("got %v, want a PanicError", err)
+				t.Errorf("%s = %v, want a PanicError", method, err)
 			}
 		}
-		if got, want := j.String(), "a+ a- a! b+ b- b!"; got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+
+		calls.wantCalls(t, "a+ a- a! b+ b- b!")
 	})
 }
 
 func TestTimeoutPassesCommitsAndStarts(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		cb := callbacks.Timeout(callbacks.Funcs{
 			OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
-				if left, ok := ctx.Deadline(); !ok || time.Until(left) != time.Second {
-					t.Errorf("deadline is %v, %v", left, ok)
+				if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) != time.Second {
+					t.Errorf("Deadline() = %v, %t, want a second from now", deadline, ok)
 				}
 				time.Sleep(time.Second / 2)
 				return a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest})
@@ -67,74 +64,88 @@ func TestTimeoutPassesCommitsAndStarts(t *testing.T) {
 				return r.Commit(ctx, offsets{order(1): {Offset: r.Positions[order(1)]}, order(2): {}})
 			},
 		}, time.Second)
-		a, r := assignment(1), revocation(1)
-		r.Positions = map[strategy.TopicPartition]int64{order(1): 4}
-		var sent offsets
-		r.CommitFunc = func(_ context.Context, o map[strategy.TopicPartition]callbacks.Offset) error { sent = o; return nil }
+
+		a := assignment(1)
 		if err := cb.Assigned(t.Context(), a); err != nil {
-			t.Error(err)
+			t.Errorf("Assigned = %v, want no error", err)
 		}
 		if got := a.End()[order(1)].From; got != callbacks.FromLatest {
-			t.Errorf("starts from %v", got)
+			t.Errorf("orders-1 starts from %v, want latest", got)
+		}
+
+		// The member does not own orders-2, so only that commit fails.
+		var sent offsets
+		r := revocation(1)
+		r.Positions = map[strategy.TopicPartition]int64{order(1): 4}
+		r.CommitFunc = func(_ context.Context, o offsets) error {
+			sent = o
+			return nil
 		}
 		err := cb.Revoked(t.Context(), r)
-		if failed, ok := errors.AsType[*callbacks.CommitError](err); !ok || len(failed.Failed) != 1 || sent[order(1)].Offset != 4 {
-			t.Errorf("sent %v, error %v", sent, err)
+		if failure, ok := errors.AsType[*callbacks.CommitError](err); !ok || len(failure.Failed) != 1 {
+			t.Errorf("Revoked = %v, want a CommitError of one partition", err)
+		}
+		if sent[order(1)].Offset != 4 {
+			t.Errorf("CommitFunc got %v, want offset 4 for orders-1", sent)
 		}
 	})
 }
 
-// Start positions are discarded if Assignment.End has already been called.
-func TestTimeoutUnderEndedAssignment(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		a := assignment(1)
-		cb := callbacks.Timeout(callbacks.Funcs{OnAssign: func(_ context.Context, mine *callbacks.Assignment) error {
-			a.End()
-			return mine.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest})
+func TestTimeoutDiscardsStartsIfTheAssignmentHasEnded(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		original := assignment(1)
+		cb := callbacks.Timeout(callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+			original.End()
+			return a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest})
 		}}, time.Second)
-		if err := cb.Assigned(t.Context(), a); err != nil {
-			t.Error(err)
+
+		if err := cb.Assigned(t.Context(), original); err != nil {
+			t.Errorf("Assigned = %v, want no error", err)
 		}
-		if got := a.End(); len(got) != 0 {
-			t.Errorf("got %v", got)
+
+		if got := original.End(); len(got) != 0 {
+			t.Errorf("End() = %v, want no starts", got)
 		}
 	})
 }
 
 // Timeout stops waiting for a stuck callback, and the callback's later actions
 // have no effect.
-func TestTimeoutGivesUp(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		var late []error
+func TestTimeoutAbandonsAStuckCallback(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var results []error // of SetStart
 		cb := callbacks.Timeout(callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-				late = append(late, a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest}))
+				results = append(results, a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest}))
 				time.Sleep(time.Hour)
-				late = append(late, a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest}))
+				results = append(results, a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest}))
 				return io.EOF
 			},
 		}, time.Second)
 		a := assignment(1)
+
 		wantTimeout(t, time.Second, func() error {
 			err := cb.Assigned(t.Context(), a)
 			if !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("%v does not tell its cause", err)
+				t.Errorf("Assigned = %v, want it to wrap context.DeadlineExceeded", err)
 			}
 			return err
 		})
 		time.Sleep(2 * time.Hour)
 		synctest.Wait()
-		if len(late) != 2 || late[0] != nil || !errors.Is(late[1], callbacks.ErrEnded) {
-			t.Errorf("setting starts gave %v, want nil and ErrEnded", late)
+
+		// Not even the start that was set in time counts.
+		if len(results) != 2 || results[0] != nil || !errors.Is(results[1], callbacks.ErrEnded) {
+			t.Errorf("the calls of SetStart returned %v, want nil and ErrEnded", results)
 		}
 		if got := a.End(); len(got) != 0 {
-			t.Errorf("the result of a callback that was given up counts: %v", got)
+			t.Errorf("End() = %v, want no starts", got)
 		}
 	})
 }
 
-func TestTimeoutEndsCommits(t *testing.T) {
-	bubble(t, func(t *testing.T) {
+func TestTimeoutRefusesLateCommits(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
 		var late error
 		cb := callbacks.Timeout(callbacks.Funcs{
 			OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
@@ -144,115 +155,135 @@ func TestTimeoutEndsCommits(t *testing.T) {
 			},
 		}, time.Second)
 		r := revocation(1)
-		r.CommitFunc = func(context.Context, map[strategy.TopicPartition]callbacks.Offset) error {
-			t.Error("a commit came through")
+		r.CommitFunc = func(context.Context, offsets) error {
+			t.Error("CommitFunc was called after the timeout, want no call")
 			return nil
 		}
+
 		wantTimeout(t, time.Second, func() error { return cb.Revoked(t.Context(), r) })
 		time.Sleep(time.Hour)
 		synctest.Wait()
+
 		if !errors.Is(late, callbacks.ErrEnded) {
-			t.Errorf("got %v, want ErrEnded", late)
+			t.Errorf("Commit after the timeout = %v, want ErrEnded", late)
 		}
 	})
 }
 
-func TestTimeoutByContext(t *testing.T) {
-	stuck := callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error { time.Sleep(time.Hour); return nil }}
-	for _, limit := range []time.Duration{0, time.Minute} {
-		bubble(t, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			defer cancel()
-			wantTimeout(t, time.Second, func() error { return callbacks.Timeout(stuck, limit).Lost(ctx, loss(1)) })
-			time.Sleep(2 * time.Hour)
-		})
-		bubble(t, func(t *testing.T) {
-			ctx, cancel := context.WithCancelCause(t.Context())
-			time.AfterFunc(time.Second, func() { cancel(io.ErrClosedPipe) })
-			wantTimeout(t, time.Second, func() error {
-				err := callbacks.Timeout(stuck, limit).Lost(ctx, loss(1))
-				if !errors.Is(err, io.ErrClosedPipe) {
-					t.Errorf("%v does not tell its cause", err)
-				}
-				return err
+func TestTimeoutEndsWithTheContext(t *testing.T) {
+	stuck := callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error {
+		time.Sleep(time.Hour)
+		return nil
+	}}
+	for name, limit := range map[string]time.Duration{"no limit": 0, "longer limit": time.Minute} {
+		t.Run("deadline, "+name, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+
+				wantTimeout(t, time.Second, func() error { return callbacks.Timeout(stuck, limit).Lost(ctx, loss(1)) })
+
+				time.Sleep(2 * time.Hour) // lets the abandoned call return
 			})
-			time.Sleep(2 * time.Hour)
+		})
+
+		t.Run("cancelled, "+name, func(t *testing.T) {
+			tune.Bubble(t, func(t *testing.T) {
+				ctx, cancel := context.WithCancelCause(t.Context())
+				time.AfterFunc(time.Second, func() { cancel(io.ErrClosedPipe) })
+
+				wantTimeout(t, time.Second, func() error {
+					err := callbacks.Timeout(stuck, limit).Lost(ctx, loss(1))
+					if !errors.Is(err, io.ErrClosedPipe) {
+						t.Errorf("Lost = %v, want it to wrap the context's cause", err)
+					}
+					return err
+				})
+
+				time.Sleep(2 * time.Hour)
+			})
 		})
 	}
 }
 
-func TestTimeoutGoexit(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		cb := callbacks.Timeout(callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error { runtime.Goexit(); return nil }}, time.Second)
+func TestTimeoutReturnsGoexitAsAnError(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		cb := callbacks.Timeout(callbacks.Funcs{OnLost: exits[*callbacks.Loss]}, time.Second)
+
+		// The second call would time out if the first still blocked the queue.
 		for range 2 {
-			if err := cb.Lost(t.Context(), loss(1)); err == nil || err.Error() != "callback exited its goroutine "+
-				"without returning" {
-				t.Errorf("got %v", err)
-			}
+			err := cb.Lost(t.Context(), loss(1))
+			wantErrorText(t, "Lost", err, "callback exited its goroutine without returning")
 		}
 	})
 }
 
-// sleeper ignores its context and sleeps in OnAssign. It records overlapping
-// calls and expired contexts.
-func sleeper(t *testing.T, j *journal, assign time.Duration) callbacks.Callbacks {
+// slowToAssign returns callbacks whose OnAssign ignores its context and sleeps.
+// They record each call, with "(ended)" if its context had ended. Calls that
+// overlap fail the test.
+func slowToAssign(t *testing.T, calls *journal, delay time.Duration) callbacks.Callbacks {
 	var running atomic.Int32
-	say := func(ctx context.Context, what string) func() {
-		if running.Add(1) != 1 {
-			t.Error("two calls at once")
+	enter := func(ctx context.Context, call string) (leave func()) {
+		if n := running.Add(1); n != 1 {
+			t.Errorf("%d calls run at once, want 1", n)
 		}
 		if ctx.Err() != nil {
-			what += "(ended)"
+			call += "(ended)"
 		}
-		j.add(what)
+		calls.add(call)
 		return func() { running.Add(-1) }
 	}
+
 	return callbacks.Funcs{
 		OnAssign: func(ctx context.Context, _ *callbacks.Assignment) error {
-			defer say(ctx, "assigned")()
-			time.Sleep(assign)
+			defer enter(ctx, "assigned")()
+			time.Sleep(delay)
 			return nil
 		},
 		OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
-			defer say(ctx, "revoked")()
+			defer enter(ctx, "revoked")()
 			return nil
 		},
 		OnLost: func(ctx context.Context, l *callbacks.Loss) error {
-			defer say(ctx, "lost:"+string(l.Reason))()
+			defer enter(ctx, "lost:"+string(l.Reason))()
 			return nil
 		},
 	}
 }
 
-func TestTimeoutNextWaitsInItsTime(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		var j journal
-		cb := callbacks.Timeout(sleeper(t, &j, 1500*time.Millisecond), time.Second)
+func TestTimeoutWaitsForTheAbandonedCall(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var calls journal
+		cb := callbacks.Timeout(slowToAssign(t, &calls, 1500*time.Millisecond), time.Second)
 		wantTimeout(t, time.Second, func() error { return cb.Assigned(t.Context(), assignment(1)) })
+
 		began := time.Now()
-		if err := cb.Revoked(t.Context(), revocation(1)); err != nil || time.Since(began) != time.Second/2 {
-			t.Errorf("revoked after %v: %v", time.Since(began), err)
+		err := cb.Revoked(t.Context(), revocation(1))
+
+		if took := time.Since(began); err != nil || took != time.Second/2 {
+			t.Errorf("Revoked = %v after %v, want nil after the 500ms that OnAssign still needed", err, took)
 		}
-		if got, want := j.String(), "assigned revoked"; got != want {
-			t.Errorf("got %s, want %s", got, want)
-		}
+		calls.wantCalls(t, "assigned revoked")
 	})
 }
 
-func TestTimeoutLateEventsComeInOrder(t *testing.T) {
-	bubble(t, func(t *testing.T) {
-		var j journal
-		cb := callbacks.Timeout(sleeper(t, &j, 10*time.Second), time.Second)
+func TestTimeoutDeliversLateEventsInOrder(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var calls journal
+		cb := callbacks.Timeout(slowToAssign(t, &calls, 10*time.Second), time.Second)
+
+		// The last three calls time out while they wait for the first.
 		wantTimeout(t, time.Second, func() error { return cb.Assigned(t.Context(), assignment(1)) })
 		wantTimeout(t, time.Second, func() error { return cb.Revoked(t.Context(), revocation(1)) })
 		wantTimeout(t, time.Second, func() error { return cb.Assigned(t.Context(), assignment(1)) })
 		wantTimeout(t, time.Second, func() error { return cb.Lost(t.Context(), loss(1)) })
+
 		time.Sleep(time.Minute)
 		if err := cb.Revoked(t.Context(), revocation(1)); err != nil {
-			t.Errorf("once unstuck: %v", err)
+			t.Errorf("Revoked after the queue has drained = %v, want no error", err)
 		}
-		if got, want := j.String(), "assigned lost:late(ended) assigned(ended) lost:expired(ended) revoked"; got != want {
-			t.Errorf("got  %s\nwant %s", got, want)
-		}
+
+		// The late revocation arrived as a loss.
+		calls.wantCalls(t, "assigned lost:late(ended) assigned(ended) lost:expired(ended) revoked")
 	})
 }

@@ -23,6 +23,7 @@ func Example() {
 		panic(err)
 	}
 	defer db.Close()
+
 	store, err := sqlstate.New(db, sqlstate.Config{Dialect: sqlstate.PostgreSQL})
 	if err != nil {
 		panic(err)
@@ -30,6 +31,7 @@ func Example() {
 	if err := store.Create(ctx); err != nil {
 		panic(err)
 	}
+
 	member := store.Member()
 	c, err := consumer.New(consumer.Config{
 		Brokers: []string{"localhost:9092"}, Group: "billing", Topics: []string{"orders"},
@@ -38,6 +40,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
+
 	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 	err = c.RunBatches(ctx, func(ctx context.Context, b *consumer.Batch) error {
 		return member.Do(ctx, b, func(tx *sql.Tx) error {
@@ -54,12 +57,14 @@ func Example() {
 	}
 }
 
-// The statements can be handed to a migration tool. Schema does not use the database.
+// The statements can be handed to a migration tool. Schema does not use the
+// database.
 func ExampleStore_Schema() {
 	store, err := sqlstate.New(new(sql.DB), sqlstate.Config{Dialect: sqlstate.PostgreSQL, Table: "offsets"})
 	if err != nil {
 		panic(err)
 	}
+
 	for _, statement := range store.Schema() {
 		head, _, _ := strings.Cut(statement, " (")
 		fmt.Println(head)
