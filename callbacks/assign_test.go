@@ -134,6 +134,7 @@ func TestFromString(t *testing.T) {
 		callbacks.FromTimestamp: "timestamp",
 		callbacks.FromOffset:    "offset",
 		-1:                      "From(-1)",
+		5:                       "From(5)",
 	} {
 		if got := from.String(); got != want {
 			t.Errorf("From(%d).String() = %q, want %q", int(from), got, want)

@@ -130,6 +130,10 @@ func TestLogShortensPartitionLists(t *testing.T) {
 		},
 		"over the limit":    {list: orders(evens...), want: `,524] ... 737 more" count=1000`},
 		"ends at the limit": {list: orders(evens[:263]...), want: `,524] count=263`},
+		"reaches the limit exactly": {
+			list: []strategy.TopicPartitions{{Topic: "refunds", Partitions: evens}}, // a letter longer
+			want: `,522] ... 738 more" count=1000`,
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -234,3 +234,53 @@ func TestPartitionStateSkipsPrepare(t *testing.T) {
 		}
 	}
 }
+
+// queuedPreparer allows one call of Prepare at a time, for a minute each.
+// Prepare ignores its context. It takes an hour for orders-0, and otherwise 40
+// seconds.
+func queuedPreparer() callbacks.OnPrepare {
+	state := &callbacks.PartitionState[int]{Concurrency: 1}
+	state.Prepare = func(_ context.Context, p *callbacks.Preparation) (int, error) {
+		if p.Partition == order(0) {
+			time.Sleep(time.Hour)
+		} else {
+			time.Sleep(40 * time.Second)
+		}
+		return 0, nil
+	}
+	state.CatchUp = func(context.Context, *callbacks.Assignment, strategy.TopicPartition, int) (int, error) {
+		return 0, nil
+	}
+	return callbacks.PreparerOf(callbacks.Timeout(state, time.Minute))
+}
+
+func TestQueuedPrepareTimesOutOnlyBehindAHungOne(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		preparer := queuedPreparer()
+		prepare := func(partition int32) error {
+			return preparer.Preparing(t.Context(), &callbacks.Preparation{Partition: order(partition)})
+		}
+
+		// The queued call's minute begins a second after the hung call's ends.
+		go func() { _ = prepare(0) }()
+		synctest.Wait()
+		began := time.Now()
+		err := prepare(1)
+		if took := time.Since(began); !errors.Is(err, context.DeadlineExceeded) || took != 2*time.Minute+time.Second {
+			t.Errorf("Preparing(orders-1) = %v after %v, want context.DeadlineExceeded after 2m1s", err, took)
+		}
+
+		// Once that call has returned, waiting is free again. The last of three
+		// calls waits for 80 seconds, which is more than its limit.
+		time.Sleep(time.Hour)
+		var running sync.WaitGroup
+		for _, partition := range []int32{2, 3, 4} {
+			running.Go(func() {
+				if err := prepare(partition); err != nil {
+					t.Errorf("Preparing(orders-%d) = %v, want no error", partition, err)
+				}
+			})
+		}
+		running.Wait()
+	})
+}

@@ -187,7 +187,8 @@ func TestStateIsRemovedByAnUnknownConsumer(t *testing.T) {
 	s.expect("", "save:a save:")
 }
 
-// The first consumer's OnRevoke may still arrive, from a callback that had hung.
+// The first consumer's OnRevoke may still arrive, from a callback that had
+// hung.
 func TestStateOfAnEndedConsumerIsDropped(t *testing.T) {
 	s := newSharing(t)
 	ctx, end := owner.New(t.Context())

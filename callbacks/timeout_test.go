@@ -287,3 +287,32 @@ func TestTimeoutDeliversLateEventsInOrder(t *testing.T) {
 		calls.wantCalls(t, "assigned lost:late(ended) assigned(ended) lost:expired(ended) revoked")
 	})
 }
+
+// A slowContext delays whoever asks for its channel until the other goroutines
+// have blocked or returned, as a busy scheduler may.
+type slowContext struct{ context.Context }
+
+func (c slowContext) Done() <-chan struct{} {
+	synctest.Wait()
+	return c.Context.Done()
+}
+
+func TestTimeoutPrefersAResultToAnEndedContext(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		// Timeout finds both at once, and a select chooses at random.
+		for range 32 {
+			ctx, cancel := context.WithCancel(t.Context())
+			cb := callbacks.Timeout(callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+				defer cancel()
+				return a.SetStart(order(1), callbacks.Start{From: callbacks.FromLatest})
+			}}, 0)
+			a := assignment(1)
+
+			err := cb.Assigned(slowContext{ctx}, a)
+
+			if got := a.End()[order(1)].From; err != nil || got != callbacks.FromLatest {
+				t.Fatalf("Assigned = %v with the start from %v, want nil and latest", err, got)
+			}
+		}
+	})
+}
