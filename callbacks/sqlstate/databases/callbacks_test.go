@@ -14,36 +14,41 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// TestCallbacks checks the callback rules, with state saved either per record
-// or on revocation.
-func TestCallbacks(t *testing.T) {
+// A Member follows the callback rules, with state saved either per record or on
+// revocation.
+func TestMemberFollowsTheCallbackRules(t *testing.T) {
 	dir := t.TempDir()
 	var number atomic.Int64
-	subject := func(t *testing.T) (*sqlstate.Member, func() error) {
-		pool, err := sql.Open("sqlite", fmt.Sprintf("file:%s?_txlock=immediate&_pragma=busy_timeout(20000)&_pragma=synchronous(OFF)&_pragma=journal_mode(MEMORY)",
-			filepath.Join(dir, strconv.FormatInt(number.Add(1), 10))))
+	newMember := func(t *testing.T) (member *sqlstate.Member, closePool func() error) {
+		const options = "?_txlock=immediate&_pragma=busy_timeout(20000)" +
+			"&_pragma=synchronous(OFF)&_pragma=journal_mode(MEMORY)"
+		file := filepath.Join(dir, strconv.FormatInt(number.Add(1), 10))
+		pool, err := sql.Open("sqlite", "file:"+file+options)
 		if err != nil {
 			t.Fatal(err)
 		}
 		pool.SetMaxOpenConns(1)
+
 		store := storeOf(t, pool, sqlstate.SQLite, sqlstate.Config{})
 		if err := store.Create(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		return store.Member(), pool.Close
 	}
-	t.Run("stored", func(t *testing.T) {
+
+	t.Run("state stored with each record", func(t *testing.T) {
 		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
-			m, end := subject(t)
+			m, closePool := newMember(t)
 			var counter sqlstate.Codec[int]
 			return consumertest.Subject{
-				Callbacks: m, Close: end,
+				Callbacks: m, Close: closePool,
 				State: func(p strategy.TopicPartition) (string, bool) {
 					n, err := counter.Load(m, p)
 					return strconv.Itoa(n), err == nil
 				},
 				Handle: func(p strategy.TopicPartition, offset int64) error {
-					return counter.Do(t.Context(), m, sqlstate.Span{Partition: p, First: offset, Next: offset + 1}, func(_ *sql.Tx, n *int) error {
+					record := sqlstate.Span{Partition: p, First: offset, Next: offset + 1}
+					return counter.Do(t.Context(), m, record, func(_ *sql.Tx, n *int) error {
 						*n++
 						return nil
 					})
@@ -51,12 +56,13 @@ func TestCallbacks(t *testing.T) {
 			}
 		})
 	})
-	t.Run("saved", func(t *testing.T) {
+
+	t.Run("state saved on revocation", func(t *testing.T) {
 		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
-			m, end := subject(t)
+			m, closePool := newMember(t)
 			state := sums(m)
 			return consumertest.Subject{
-				Callbacks: callbacks.Chain(m, state), Close: end,
+				Callbacks: callbacks.Chain(m, state), Close: closePool,
 				State: func(p strategy.TopicPartition) (string, bool) {
 					s, ok := state.Get(p)
 					if !ok {

@@ -12,13 +12,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestClaims(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestClaimStartsAtTheStoredOffsetOrElseKafkas(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		var parts []strategy.TopicPartition
 		for n := range int32(450) { // claiming this many partitions takes several SQL statements
 			parts = append(parts, orders(n))
 		}
+
+		// Without rows, Kafka's committed offsets decide.
 		a := assignment(parts...)
 		a.Committed = map[strategy.TopicPartition]callbacks.Offset{orders(1): {Offset: 7}, orders(449): {Offset: 0}}
 		first := store.Member()
@@ -26,12 +28,14 @@ func TestClaims(t *testing.T) {
 			t.Fatal(err)
 		}
 		starts := a.End()
-		if starts[orders(0)] != earliest || starts[orders(1)] != fromOffset(7) || starts[orders(449)] != fromOffset(0) {
-			t.Errorf("new rows start at %+v, %+v and %+v", starts[orders(0)], starts[orders(1)], starts[orders(449)])
-		}
+		wantStart(t, starts, 0, earliest)
+		wantStart(t, starts, 1, fromOffset(7))
+		wantStart(t, starts, 449, fromOffset(0))
 		if c, ok := first.Claim(orders(0)); !ok || c.Epoch != 1 || c.Next != -1 || c.State != nil {
-			t.Errorf("the first claim is %+v, %v", c, ok)
+			t.Errorf("the first Claim = %+v, %t, want epoch 1, Next -1 and no state", c, ok)
 		}
+
+		// From then on, the rows decide, whether Kafka is ahead or behind.
 		if err := first.Do(t.Context(), span(2, 0, 20), nothing); err != nil {
 			t.Fatal(err)
 		}
@@ -41,41 +45,48 @@ func TestClaims(t *testing.T) {
 		if err := second.Assigned(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if starts := a.End(); starts[orders(1)] != fromOffset(7) || starts[orders(2)] != fromOffset(20) {
-			t.Errorf("the store does not lead: it starts at %+v", starts)
-		}
+		starts = a.End()
+		wantStart(t, starts, 1, fromOffset(7))
+		wantStart(t, starts, 2, fromOffset(20))
 		if c, _ := second.Claim(orders(2)); c.Epoch != 2 || c.Next != 20 {
-			t.Errorf("the second claim is %+v", c)
+			t.Errorf("the second Claim = %+v, want epoch 2 and Next 20", c)
 		}
 	})
 }
 
-func TestStart(t *testing.T) {
+func TestConfigChoosesTheStartAndTheTopics(t *testing.T) {
 	db := openSQLite(t)
 	store := db.store(t, sqlstate.Config{Start: fromOffset(3), Topics: []string{"orders"}})
-	a := assignment(orders(0), strategy.TopicPartition{Topic: "clicks"})
+	clicks := strategy.TopicPartition{Topic: "clicks"}
+	a := assignment(orders(0), clicks)
 	a.Committed = map[strategy.TopicPartition]callbacks.Offset{orders(0): {Offset: 7}}
 	m := store.Member()
+
 	if err := m.Assigned(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
+
 	if starts := a.End(); starts[orders(0)] != fromOffset(3) || len(starts) != 1 {
-		t.Errorf("it starts at %+v; want orders at Config.Start, and clicks left alone", starts)
+		t.Errorf("starts = %+v, want orders at Config.Start, and clicks left alone", starts)
 	}
-	if err := m.Do(t.Context(), sqlstate.Span{Partition: strategy.TopicPartition{Topic: "clicks"}, Next: 1}, nothing); err == nil {
-		t.Error("records of a topic that the store does not keep were stored")
+
+	if err := m.Do(t.Context(), sqlstate.Span{Partition: clicks, Next: 1}, nothing); err == nil {
+		t.Error("Do(clicks) = nil, want an error for a topic that the store does not manage")
 	}
 }
 
-// TestFirstClaim commits offsets to Kafka before and after the first claim.
-func TestFirstClaim(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestOnlyTheFirstClaimUsesKafkasOffset(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
+
+		// A nil map means that the consumer has not fetched offsets.
 		a := assignment(orders(0))
 		a.Committed = nil
 		if err := m.Assigned(t.Context(), a); err == nil {
-			t.Error("it began without knowing what is committed")
+			t.Error("Assigned without committed offsets = nil, want an error")
 		}
+
+		// An offset that is committed after the first claim has no results.
 		assign(t, m, orders(0))
 		m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
 		a = assignment(orders(0))
@@ -83,43 +94,43 @@ func TestFirstClaim(t *testing.T) {
 		if err := m.Assigned(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if starts := a.End(); starts[orders(0)] != earliest {
-			t.Errorf("what is committed but not stored is left out: it starts at %+v", starts)
-		}
+		wantStart(t, a.End(), 0, earliest)
 	})
 }
 
-// TestGroups stores two groups in one table, using several members in one
-// process.
-func TestGroups(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestGroupsShareATableButNoMember(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		m, other := store.Member(), store.Member()
 		assign(t, m, orders(0))
 		if err := m.Do(t.Context(), span(0, 0, 5), nothing); err != nil {
 			t.Fatal(err)
 		}
+
+		// Another group has its own row for the same partition.
 		a := assignment(orders(0))
 		a.Group = "another"
 		if err := other.Assigned(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
 		if c, _ := other.Claim(orders(0)); c.Epoch != 1 || c.Next != -1 {
-			t.Errorf("the other group's claim is %+v", c)
+			t.Errorf("the other group's Claim = %+v, want epoch 1 and Next -1", c)
 		}
 		for _, m := range []*sqlstate.Member{m, other} {
 			if err := m.Do(t.Context(), span(0, 5, 6), nothing); err != nil {
-				t.Error(err)
+				t.Errorf("Do = %v, want no error in either group", err)
 			}
 		}
+
+		// A Member serves one consumer, and a refusal claims nothing.
 		if err := m.Assigned(t.Context(), a); err == nil {
-			t.Error("a member of one group took partitions of another")
+			t.Error("Assigned for another group = nil, want an error")
 		}
 		if err := m.Assigned(t.Context(), assignment(orders(0), orders(1))); !errors.Is(err, callbacks.ErrHeld) {
-			t.Errorf("one member for two consumers: %v", err)
+			t.Errorf("Assigned of a held partition = %v, want ErrHeld", err)
 		}
-		if _, ok := m.Claim(orders(1)); ok {
-			t.Error("what failed was claimed in part")
+		if c, ok := m.Claim(orders(1)); ok {
+			t.Errorf("Claim(orders-1) after the refusal = %+v, want none", c)
 		}
 
 		// The refused consumer still calls OnRevoke or OnLost.
@@ -132,8 +143,8 @@ func TestGroups(t *testing.T) {
 }
 
 // A deleted topic's offset must not apply to a recreated topic.
-func TestDeleted(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestDeletedTopicLosesItsOffset(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		m := store.Member()
 		assign(t, m, orders(0), orders(1))
@@ -142,33 +153,33 @@ func TestDeleted(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		if err := m.Lost(t.Context(), loss(callbacks.LossDeleted, orders(0))); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Lost(t.Context(), loss(callbacks.LossExpired, orders(1))); err != nil {
 			t.Fatal(err)
 		}
-		if starts := assign(t, m, orders(0), orders(1)); starts[orders(0)] != earliest || starts[orders(1)] != fromOffset(5) {
-			t.Errorf("after a topic was deleted, it starts at %+v", starts)
-		}
+		starts := assign(t, m, orders(0), orders(1))
+
+		wantStart(t, starts, 0, earliest)
+		wantStart(t, starts, 1, fromOffset(5))
 		if c, _ := m.Claim(orders(0)); c.Epoch != 2 || string(c.State) != "kept" {
-			t.Errorf("the claim is %+v", c)
+			t.Errorf("Claim = %+v, want epoch 2 and the state kept", c)
 		}
+
 		// A fenced member must not remove the offset.
 		other := store.Member()
 		assign(t, other, orders(1))
 		if err := m.Lost(t.Context(), loss(callbacks.LossDeleted, orders(1))); err != nil {
 			t.Fatal(err)
 		}
-		if n := db.number(t, "SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = 1"); n != 5 {
-			t.Errorf("the offset is %d", n)
-		}
+		db.wantNumber(t, "SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = 1", 5)
 	})
 }
 
-// TestDeadline blocks a claim with a transaction that never ends.
-func TestDeadline(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestBlockedClaimEndsWithItsContext(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		old := store.Member()
 		assign(t, old, orders(0))
@@ -176,32 +187,32 @@ func TestDeadline(t *testing.T) {
 		if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
 			t.Fatal(err)
 		}
+
+		// The open transaction has locked the row.
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
-		m := storeOf(t, db.again(t), db.dialect, sqlstate.Config{}).Member()
+		m := storeOf(t, db.connect(t), db.dialect, sqlstate.Config{}).Member()
 		if err := m.Assigned(ctx, assignment(orders(0))); err == nil || ctx.Err() == nil {
-			t.Fatalf("it claimed what another transaction has written: %v", err)
+			t.Fatalf("Assigned = %v with the context's error %v, want a failure at the deadline", err, ctx.Err())
 		}
-		if _, ok := m.Claim(orders(0)); ok {
-			t.Error("it has a claim all the same")
+		if c, ok := m.Claim(orders(0)); ok {
+			t.Errorf("Claim after the failure = %+v, want none", c)
 		}
+
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		if starts := assign(t, m, orders(0)); starts[orders(0)] != fromOffset(5) {
-			t.Errorf("it starts at %+v", starts)
-		}
+		wantStart(t, assign(t, m, orders(0)), 0, fromOffset(5))
 	})
 }
 
-// TestClaimsAtOnce checks that members that claim the same partitions
-// concurrently all get different epochs.
-func TestClaimsAtOnce(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestConcurrentClaimsGetDifferentEpochs(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		const members = 8
 		results := make(chan error, members)
 		epochs := make(chan int64, members)
+
 		for range members {
 			go func() {
 				m := store.Member()
@@ -211,65 +222,85 @@ func TestClaimsAtOnce(t *testing.T) {
 				results <- err
 			}()
 		}
+
 		seen := map[int64]bool{}
 		for range members {
 			if err := <-results; err != nil {
-				t.Error(err)
+				t.Errorf("Assigned = %v, want no error", err)
 			}
 			seen[<-epochs] = true
 		}
 		if len(seen) != members {
-			t.Errorf("%d members have %d epochs: %v", members, len(seen), seen)
+			t.Errorf("epochs = %v, want %d different ones", seen, members)
 		}
 	})
 }
 
-func TestNoSchema(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestClaimFailsUntilTheTablesExist(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := storeOf(t, db.DB, db.dialect, sqlstate.Config{}).Member()
+
 		err := m.Assigned(t.Context(), assignment(orders(0)))
 		if e, ok := errors.AsType[*sqlstate.SchemaError](err); !ok || e.Have != -1 {
-			t.Errorf("without tables: %v", err)
+			t.Errorf("Assigned without tables = %v, want a SchemaError with Have -1", err)
 		}
+
 		db.store(t, sqlstate.Config{})
 		assign(t, m, orders(0)) // the schema is checked again
 	})
 }
 
-func TestBadInput(t *testing.T) {
+func TestMemberRefusesBadArguments(t *testing.T) {
 	db := openSQLite(t)
 	m := db.store(t, sqlstate.Config{}).Member()
 	assign(t, m, orders(0))
-	for _, r := range []sqlstate.Records{nil, span(0, 5, 4), span(0, -1, 4)} {
-		if err := m.Do(t.Context(), r, nothing); err == nil {
-			t.Errorf("%v was stored", r)
+
+	for name, records := range map[string]sqlstate.Records{
+		"nil":             nil,
+		"reversed span":   span(0, 5, 4),
+		"negative offset": span(0, -1, 4),
+	} {
+		if err := m.Do(t.Context(), records, nothing); err == nil {
+			t.Errorf("Do(%s) = nil, want an error", name)
 		}
 		tx := begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, r); err == nil || tx.Commit() == nil {
-			t.Errorf("%v was stored", r)
+		if err := m.Tx(t.Context(), tx, records); err == nil {
+			t.Errorf("Tx(%s) = nil, want an error", name)
 		}
+		wantRolledBack(t, tx)
 	}
+
 	if err := m.Tx(t.Context(), nil, span(0, 0, 1)); err == nil {
-		t.Error("it stored without a transaction")
+		t.Error("Tx without a transaction = nil, want an error")
 	}
 	if err := m.TxState(t.Context(), nil, span(0, 0, 1), nil); err == nil {
-		t.Error("it stored without a transaction")
+		t.Error("TxState without a transaction = nil, want an error")
 	}
 	if err := m.Rewind(t.Context(), orders(0), -1); err == nil {
-		t.Error("it went back to before the beginning")
+		t.Error("Rewind(-1) = nil, want an error")
 	}
 	if _, err := (sqlstate.Codec[int]{}).Load(m, orders(9)); !errors.Is(err, sqlstate.ErrFenced) {
-		t.Errorf("state of what it does not have: %v", err)
+		t.Errorf("Load of an unclaimed partition = %v, want ErrFenced", err)
 	}
-	for _, cfg := range []sqlstate.Config{
-		{}, {Dialect: "mysql"}, {Dialect: sqlstate.SQLite, Table: "a\x00b"}, {Dialect: sqlstate.SQLite, Table: fmt.Sprintf("%056d", 0)},
-		{Dialect: sqlstate.SQLite, Topics: []string{}}, {Dialect: sqlstate.SQLite, Start: callbacks.Start{From: 99}},
-	} {
+}
+
+func TestNewRefusesBadConfigs(t *testing.T) {
+	db := openSQLite(t)
+	configs := map[string]sqlstate.Config{
+		"no dialect":           {},
+		"unknown dialect":      {Dialect: "mysql"},
+		"NUL in the table":     {Dialect: sqlstate.SQLite, Table: "a\x00b"},
+		"table of 56 bytes":    {Dialect: sqlstate.SQLite, Table: fmt.Sprintf("%056d", 0)},
+		"empty list of topics": {Dialect: sqlstate.SQLite, Topics: []string{}},
+		"invalid start":        {Dialect: sqlstate.SQLite, Start: callbacks.Start{From: 99}},
+	}
+	for name, cfg := range configs {
 		if _, err := sqlstate.New(db.DB, cfg); err == nil {
-			t.Errorf("%+v was taken", cfg)
+			t.Errorf("%s: New(%+v) succeeded, want an error", name, cfg)
 		}
 	}
+
 	if _, err := sqlstate.New(nil, sqlstate.Config{Dialect: sqlstate.SQLite}); err == nil {
-		t.Error("no database was taken")
+		t.Error("New without a database succeeded, want an error")
 	}
 }

@@ -25,7 +25,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// cluster starts a cluster with topics of two partitions and 100 records in each.
+// cluster starts a cluster. Each topic has two partitions of 100 records.
 func cluster(t *testing.T, topics ...string) *embedded.Cluster {
 	t.Helper()
 	c, err := embedded.Start(t.Context(), embedded.Options{})
@@ -33,6 +33,7 @@ func cluster(t *testing.T, topics ...string) *embedded.Cluster {
 		t.Fatal(err)
 	}
 	t.Cleanup(c.Close)
+
 	for _, topic := range topics {
 		if err := c.Create(t.Context(), embedded.Topic{Name: topic, Partitions: 2, Records: []int{100}}); err != nil {
 			t.Fatal(err)
@@ -41,17 +42,34 @@ func cluster(t *testing.T, topics ...string) *embedded.Cluster {
 	return c
 }
 
+// produceToBoth appends n records to each of a topic's two partitions.
+func produceToBoth(t *testing.T, c *embedded.Cluster, topic string, n int) {
+	t.Helper()
+	for p := range int32(2) {
+		if err := c.Produce(t.Context(), topic, p, n); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
 func config(t *testing.T, c *embedded.Cluster, m *sqlstate.Member, topics ...string) consumer.Config {
 	return consumer.Config{
-		Brokers: c.Addrs(), Group: "test", Topics: topics, Callbacks: m, RetryAssign: true, Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond},
-		HeartbeatInterval: 50 * time.Millisecond, CommitInterval: 20 * time.Millisecond, Logger: slog.New(slog.DiscardHandler),
-		GroupProtocol: consumer.GroupProtocol(embeddedtest.Protocol(t)),
+		Brokers:           c.Addrs(),
+		Group:             "test",
+		Topics:            topics,
+		GroupProtocol:     consumer.GroupProtocol(embeddedtest.Protocol(t)),
+		Callbacks:         m,
+		RetryAssign:       true,
+		Failure:           consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond},
+		HeartbeatInterval: 50 * time.Millisecond,
+		CommitInterval:    20 * time.Millisecond,
+		Logger:            slog.New(slog.DiscardHandler),
 	}
 }
 
 func TestConsumerProtocol(t *testing.T) {
-	embeddedtest.Rerun(t, TestDual, TestMovesInProcess, TestTopicRecreatedWhileStopped, TestSeededSeeks,
-		TestReplayInAPollLoop, TestSeekIntoATransactionOfMessages)
+	embeddedtest.Rerun(t, TestStoredOffsetsWinOverKafkas, TestPartitionsMoveBetweenConsumersOfOneProcess,
+		TestTopicRecreatedWhileStopped, TestSeededSeeks, TestReplayInAPollLoop, TestSeekIntoATransactionOfMessages)
 }
 
 // inserting is a handler that writes a result for each record.
@@ -73,33 +91,33 @@ func inserting(m *sqlstate.Member) consumer.BatchHandler {
 func run(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) {
 	t.Helper()
 	if err := runUntil(t, db, cfg, h, results); err != nil {
-		t.Error(err)
+		t.Errorf("RunBatches = %v, want no error", err)
 	}
 }
 
 // runUntil is like run, but returns the consumer's error.
 func runUntil(t *testing.T, db *database, cfg consumer.Config, h consumer.BatchHandler, results int64) (err error) {
 	t.Helper()
-	c, err := consumer.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := newConsumer(t, cfg)
+
 	ended := make(chan error, 1)
 	go func() { ended <- c.RunBatches(t.Context(), h) }()
 	defer func() {
 		c.Stop()
 		err = <-ended
 	}()
-	await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") >= results })
+
+	await(t, func() bool { return db.number(t, countResults) >= results })
 	return nil
 }
 
-// once checks that every record has exactly one result.
-func (db *database) once(t *testing.T, records int64) {
+// wantEachOnce checks that every record has exactly one result.
+func (db *database) wantEachOnce(t *testing.T, records int64) {
 	t.Helper()
-	n, different := db.number(t, "SELECT count(*) FROM results"), db.number(t, "SELECT count(*) FROM (SELECT DISTINCT place, at FROM results) AS d")
-	if n != records || different != records {
-		t.Errorf("%d results of %d records, of %d that there are", n, different, records)
+	rows := db.number(t, countResults)
+	distinct := db.number(t, "SELECT count(*) FROM (SELECT DISTINCT place, at FROM results) AS d")
+	if rows != records || distinct != records {
+		t.Errorf("got %d results of %d different records, want %d of each", rows, distinct, records)
 	}
 }
 
@@ -124,53 +142,54 @@ func committed(t *testing.T, a sarama.ClusterAdmin, topic string, partition int3
 }
 
 // A deleted group restarts at generation 1, which must not affect fencing.
-func TestGroupDeleted(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestEpochsKeepRisingAfterTheGroupIsDeleted(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
+
 		for i := range int64(3) {
 			m := store.Member()
 			cfg := config(t, c, m, "orders")
 			cfg.Commits = consumer.CommitManual
 			run(t, db, cfg, inserting(m), 200*(i+1))
+
 			if n := db.number(t, "SELECT max(generation) FROM assignkit_offsets"); i > 0 && n != 1 {
-				t.Errorf("the group has gone on at generation %d, though it was deleted", n)
+				t.Errorf("member %d has generation %d, want 1 in a new group", i+1, n)
 			}
 			if n := db.number(t, "SELECT min(epoch) FROM assignkit_offsets"); n < i+1 {
-				t.Errorf("the lowest epoch is %d after %d members", n, i+1)
+				t.Errorf("the lowest epoch after %d members = %d, want at least as many", i+1, n)
 			}
+
 			if err := admin(t, c).DeleteConsumerGroup("test"); err != nil {
 				t.Fatal(err)
 			}
-			for p := range int32(2) {
-				if err := c.Produce(t.Context(), "orders", p, 100); err != nil {
-					t.Fatal(err)
-				}
-			}
+			produceToBoth(t, c, "orders", 100)
 		}
-		db.once(t, 600)
+
+		db.wantEachOnce(t, 600)
 	})
 }
 
-// The store's offsets win over Kafka's, even if commits to Kafka fail.
-func TestDual(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+// Offsets are committed to Kafka too, but nothing depends on those commits.
+func TestStoredOffsetsWinOverKafkas(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
+
 		m := store.Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 200)
 		a := admin(t, c)
 		for p := range int32(2) {
 			if at := committed(t, a, "orders", p); at != 100 {
-				t.Errorf("orders-%d is committed at %d", p, at)
-			}
-			if err := c.Produce(t.Context(), "orders", p, 50); err != nil {
-				t.Fatal(err)
+				t.Errorf("committed offset of orders-%d = %d, want 100", p, at)
 			}
 		}
-		// Delete the group's offset, and make all later commits fail.
+
+		// Add records, delete the group's offset, and make all later commits
+		// fail.
+		produceToBoth(t, c, "orders", 50)
 		if err := a.DeleteConsumerGroupOffset("test", "orders", 0); err != nil {
 			t.Fatal(err)
 		}
@@ -185,23 +204,25 @@ func TestDual(t *testing.T) {
 				failures.Add(1)
 			}
 		})
+
 		if err := runUntil(t, db, cfg, inserting(m), 300); !errors.Is(err, sarama.ErrOffsetMetadataTooLarge) {
-			t.Errorf("Run returned %v, and not the refusal of its last commit", err)
+			t.Errorf("RunBatches = %v, want the refusal of its last commit", err)
 		}
-		db.once(t, 300)
+
+		db.wantEachOnce(t, 300)
 		if failures.Load() == 0 {
-			t.Error("no commit has failed, or nobody was told")
+			t.Error("got no CommitFailed event, want at least one")
 		}
 	})
 }
 
-// TestMixed keeps one topic's offsets in the database and another topic's
-// offsets in Kafka.
-func TestMixed(t *testing.T) {
+// The offsets of orders are in the database, and those of clicks in Kafka.
+func TestOtherTopicsKeepTheirOffsetsInKafka(t *testing.T) {
 	db := openSQLite(t)
-	db.results(t)
+	db.createResults(t)
 	store := db.store(t, sqlstate.Config{Topics: []string{"orders"}})
 	c := cluster(t, "orders", "clicks")
+
 	for i := range int64(2) {
 		m := store.Member()
 		var mu sync.Mutex
@@ -209,6 +230,7 @@ func TestMixed(t *testing.T) {
 		handle := inserting(m)
 		cfg := config(t, c, m, "orders", "clicks")
 		cfg.Commits = consumer.CommitManual
+
 		// The run ends with the last order, so orders wait for all clicks.
 		clicked, release := context.WithTimeout(t.Context(), embeddedtest.Patience)
 		t.Cleanup(release)
@@ -218,6 +240,7 @@ func TestMixed(t *testing.T) {
 				<-clicked.Done()
 				return handle(ctx, b)
 			}
+
 			mu.Lock()
 			clicks[b.At()] += len(b.Messages)
 			mu.Unlock()
@@ -227,98 +250,91 @@ func TestMixed(t *testing.T) {
 			}
 			return err
 		}, 200*(i+1))
+
+		// The second round resumes clicks at Kafka's offsets.
 		if n := total.Load(); n != 200 {
 			t.Errorf("%d clicks in round %d, want 200", n, i)
 		}
 		mu.Lock()
 		for p, n := range clicks {
 			if n > 100 {
-				t.Errorf("%d records of %v in round %d", n, p, i)
+				t.Errorf("%d records of %v in round %d, want at most 100", n, p, i)
 			}
 		}
 		mu.Unlock()
-		for _, topic := range []string{"orders", "clicks"} {
-			for p := range int32(2) {
-				if err := c.Produce(t.Context(), topic, p, 100); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
+
+		produceToBoth(t, c, "orders", 100)
+		produceToBoth(t, c, "clicks", 100)
 	}
-	db.once(t, 400)
+
+	db.wantEachOnce(t, 400)
 	if at := committed(t, admin(t, c), "orders", 0); at != -1 {
-		t.Errorf("orders is committed to Kafka, at %d", at)
+		t.Errorf("Kafka's offset of orders-0 = %d, want none", at)
 	}
-	if n := db.number(t, "SELECT count(*) FROM assignkit_offsets WHERE topic <> 'orders'"); n != 0 {
-		t.Errorf("the store has %d rows of clicks", n)
-	}
+	db.wantNumber(t, "SELECT count(*) FROM assignkit_offsets WHERE topic <> 'orders'", 0)
 }
 
-// TestConsumerAway takes the database down during assignment, handling and
-// revocation.
-func TestConsumerAway(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestConsumerSurvivesDatabaseOutages(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		member, err := consumer.New(config(t, c, m, "orders"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		noticed := func() {
+		member := newConsumer(t, config(t, c, m, "orders"))
+		awaitRetries := func() {
 			t.Helper()
 			before := faults.refused.Load()
 			await(t, func() bool { return faults.refused.Load() > before+1 })
 		}
-		faults.away.Store(true)
+
+		// The database is down during the assignment.
+		faults.unavailable.Store(true)
 		ended := make(chan error, 1)
 		go func() { ended <- member.RunBatches(t.Context(), inserting(m)) }()
-		noticed()
-		faults.away.Store(false)
-		await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") == 200 })
-		faults.away.Store(true)
-		for p := range int32(2) {
-			if err := c.Produce(t.Context(), "orders", p, 100); err != nil {
-				t.Fatal(err)
-			}
-		}
-		noticed()
+		awaitRetries()
+		faults.unavailable.Store(false)
+		await(t, func() bool { return db.number(t, countResults) == 200 })
+
+		// It is down while records are handled, and during the revocation.
+		faults.unavailable.Store(true)
+		produceToBoth(t, c, "orders", 100)
+		awaitRetries()
 		member.Stop()
 		if err := <-ended; err != nil {
-			t.Error(err)
+			t.Errorf("RunBatches = %v, want no error", err)
 		}
-		faults.away.Store(false)
+
+		faults.unavailable.Store(false)
 		m = storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 400)
-		db.once(t, 400)
+		db.wantEachOnce(t, 400)
 	})
 }
 
 // If the database is down at revocation, saving fails with an error and Kafka's
 // offsets stay unchanged. The next member processes the records again.
-func TestStateAway(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestStateThatCannotBeSavedIsRebuilt(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		pool, faults := db.faulty(t)
 		store := storeOf(t, pool, db.dialect, sqlstate.Config{})
-		for round, away := range []bool{true, false} {
+
+		for round, down := range []bool{true, false} {
 			m := store.Member()
 			state := sums(m)
 			cfg := config(t, c, m, "orders")
-			cfg.Callbacks, cfg.Commits = callbacks.Chain(m, state), consumer.CommitManual
+			cfg.Callbacks = callbacks.Chain(m, state)
+			cfg.Commits = consumer.CommitManual
 			var failed atomic.Pointer[error]
 			cfg.Observer = consumer.ObserverFunc(func(e consumer.Event) {
 				if r, ok := e.(consumer.CallbackReturned); ok && r.Err != nil {
 					failed.Store(&r.Err)
 				}
 			})
-			member, err := consumer.New(cfg)
-			if err != nil {
-				t.Fatal(err)
-			}
+			member := newConsumer(t, cfg)
+
 			var handled atomic.Int64
 			ended := make(chan error, 1)
 			go func() {
@@ -333,37 +349,44 @@ func TestStateAway(t *testing.T) {
 				})
 			}()
 			await(t, func() bool { return handled.Load() == 200 })
-			faults.away.Store(away)
+
+			faults.unavailable.Store(down)
 			member.Stop()
 			if err := <-ended; err != nil {
 				t.Logf("Run returns %v", err)
 			}
-			faults.away.Store(false)
-			if err := failed.Load(); away != (err != nil && errors.Is(*err, errAway)) {
-				t.Errorf("round %d: the database was away: %v; it is reported that %v", round, away, err)
+			faults.unavailable.Store(false)
+
+			var reported error
+			if err := failed.Load(); err != nil {
+				reported = *err
 			}
-			want := map[bool]int64{true: 0, false: 200}[away]
-			if n := db.number(t, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets"); n != want {
-				t.Errorf("round %d: the offsets sum up to %d, want %d", round, n, want)
+			if errors.Is(reported, errUnavailable) != down {
+				t.Errorf("round %d: a callback returned %v, want errUnavailable only in the outage", round, reported)
 			}
+			wantOffsets := int64(200)
+			if down {
+				wantOffsets = 0
+			}
+			db.wantNumber(t, sumOffsets, wantOffsets)
 			if at := committed(t, admin(t, c), "orders", 0); at != -1 {
-				t.Errorf("round %d: Kafka has offset %d", round, at)
+				t.Errorf("round %d: Kafka's offset of orders-0 = %d, want none", round, at)
 			}
 		}
 	})
 }
 
-// A consumer waits until missing or outdated tables have been migrated.
-func TestSchemaComes(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestConsumerWaitsForMissingOrOutdatedTables(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		c := cluster(t, "orders")
-		for round, spoil := range []func(){
-			func() {},
-			func() { db.exec(t, "UPDATE assignkit_offsets_version SET version = 0") },
-		} {
+
+		// Round 0 finds no tables, and round 1 an older version.
+		for round := range 2 {
 			store := storeOf(t, db.DB, db.dialect, sqlstate.Config{})
-			spoil()
+			if round == 1 {
+				db.exec(t, "UPDATE assignkit_offsets_version SET version = 0")
+			}
 			m := store.Member()
 			cfg := config(t, c, m, "orders")
 			var refused atomic.Int64
@@ -374,105 +397,96 @@ func TestSchemaComes(t *testing.T) {
 					}
 				}
 			})
-			mended := make(chan error, 1)
+
+			// The migration runs once OnAssign has failed twice.
+			migrated := make(chan error, 1)
 			go func() {
 				for end := time.Now().Add(time.Minute); refused.Load() < 2 && time.Now().Before(end); {
 					time.Sleep(5 * time.Millisecond)
 				}
-				mended <- store.Create(context.WithoutCancel(t.Context()))
+				migrated <- store.Create(context.WithoutCancel(t.Context()))
 			}()
 			run(t, db, cfg, inserting(m), int64(200*(round+1)))
-			if err := <-mended; err != nil {
-				t.Error(err)
+
+			if err := <-migrated; err != nil {
+				t.Errorf("round %d: Create = %v, want no error", round, err)
 			}
 			if refused.Load() < 2 {
-				t.Errorf("round %d: it was refused %d times", round, refused.Load())
+				t.Errorf("round %d: got %d SchemaErrors, want at least 2", round, refused.Load())
 			}
-			for p := range int32(2) {
-				if err := c.Produce(t.Context(), "orders", p, 100); err != nil {
-					t.Fatal(err)
-				}
-			}
+
+			produceToBoth(t, c, "orders", 100)
 		}
-		db.once(t, 400)
+
+		db.wantEachOnce(t, 400)
 	})
 }
 
-// Without RetryAssign, a failed OnAssign stops the consumer, which returns the
-// cause.
-func TestAssignFails(t *testing.T) {
+func TestMissingTablesStopAConsumerWithoutRetryAssign(t *testing.T) {
 	db := openSQLite(t)
 	c := cluster(t, "orders")
 	m := storeOf(t, db.DB, db.dialect, sqlstate.Config{}).Member()
 	cfg := config(t, c, m, "orders")
 	cfg.RetryAssign = false
-	member, err := consumer.New(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = member.RunBatches(t.Context(), inserting(m))
+	member := newConsumer(t, cfg)
+
+	err := member.RunBatches(t.Context(), inserting(m))
+
 	if _, ok := errors.AsType[*sqlstate.SchemaError](err); !ok || !strings.Contains(err.Error(), "call Store.Create") {
-		t.Errorf("without tables, Run returns %v", err)
+		t.Errorf("RunBatches = %v, want a SchemaError that says to call Store.Create", err)
 	}
 }
 
-// TestMovesInProcess moves partitions between several consumers in one process.
-// Each consumer has its own Member.
-func TestMovesInProcess(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+// Each consumer has its own Member. It joins, and then its predecessor leaves.
+func TestPartitionsMoveBetweenConsumersOfOneProcess(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
-		var ends []func()
+
+		var stops []func()
 		for i := range 3 {
 			m := store.Member()
-			member, err := consumer.New(config(t, c, m, "orders"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			member := newConsumer(t, config(t, c, m, "orders"))
 			ended := make(chan error, 1)
 			go func() { ended <- member.RunBatches(t.Context(), inserting(m)) }()
-			ends = append(ends, func() {
+			stops = append(stops, func() {
 				member.Stop()
 				if err := <-ended; err != nil {
-					t.Error(err)
+					t.Errorf("consumer %d: RunBatches = %v, want no error", i, err)
 				}
 			})
-			for p := range int32(2) {
-				if err := c.Produce(t.Context(), "orders", p, 50); err != nil {
-					t.Fatal(err)
-				}
-			}
-			await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") >= int64(200+100*(i+1)) })
+
+			produceToBoth(t, c, "orders", 50)
+			await(t, func() bool { return db.number(t, countResults) >= int64(200+100*(i+1)) })
 			if i > 0 {
-				ends[i-1]()
+				stops[i-1]()
 			}
 		}
-		ends[2]()
-		db.once(t, 500)
+
+		stops[2]()
+		db.wantEachOnce(t, 500)
 	})
 }
 
-// A member that freezes in OnAssign can claim a partition after its next owner. That
-// owner must end, and a restart must go on without a loss or a repeat.
-func TestLateClaim(t *testing.T) {
+// A member that freezes in OnAssign can claim a partition after its next owner.
+// That owner must end, and a restart must go on without a loss or a repeat.
+func TestLateClaimStopsTheOwner(t *testing.T) {
 	t.Parallel()
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		t.Parallel()
-		db.results(t)
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		m := store.Member()
 		cfg := config(t, c, m, "orders")
 		cfg.Failure.MaxBackoff = time.Second
-		owner, err := consumer.New(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		owner := newConsumer(t, cfg)
 		defer owner.Close()
 		ended := make(chan error, 1)
 		go func() { ended <- owner.RunBatches(t.Context(), inserting(m)) }()
-		await(t, func() bool { return db.number(t, "SELECT count(*) FROM results") == 200 })
+		await(t, func() bool { return db.number(t, countResults) == 200 })
+
 		assign(t, store.Member(), orders(0))
 		if err := c.Produce(t.Context(), "orders", 0, 100); err != nil {
 			t.Fatal(err)
@@ -481,8 +495,9 @@ func TestLateClaim(t *testing.T) {
 		if err := <-ended; !errors.Is(err, sqlstate.ErrFenced) {
 			t.Errorf("Run = %v, want ErrFenced", err)
 		}
+
 		m = store.Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 300)
-		db.once(t, 300)
+		db.wantEachOnce(t, 300)
 	})
 }

@@ -15,18 +15,18 @@ import (
 )
 
 var (
-	errAway = errors.New("the database is away")
-	errLost = errors.New("the answer to a commit is lost")
+	errUnavailable = errors.New("the database is unavailable")
+	errLost        = errors.New("the response to a commit is lost")
 )
 
 // A faulty database simulates outages and lost commit responses.
 type faulty struct {
-	inner   driver.Driver
-	dsn     string
-	away    atomic.Bool
-	losing  atomic.Bool
-	failing atomic.Bool
-	refused atomic.Int64 // calls rejected during an outage
+	inner       driver.Driver
+	dsn         string
+	unavailable atomic.Bool  // every call fails
+	losing      atomic.Bool  // the next commit succeeds, but returns errLost
+	failing     atomic.Bool  // the next commit rolls back, and returns errLost
+	refused     atomic.Int64 // calls rejected during an outage
 }
 
 // faulty opens another connection pool, with fault injection.
@@ -41,7 +41,7 @@ func (db *database) faulty(t *testing.T) (*sql.DB, *faulty) {
 func (f *faulty) Driver() driver.Driver { return f.inner }
 
 func (f *faulty) Connect(context.Context) (driver.Conn, error) {
-	if err := f.check(errAway); err != nil {
+	if err := f.check(errUnavailable); err != nil {
 		return nil, err
 	}
 	conn, err := f.inner.Open(f.dsn)
@@ -49,7 +49,7 @@ func (f *faulty) Connect(context.Context) (driver.Conn, error) {
 }
 
 func (f *faulty) check(err error) error {
-	if !f.away.Load() {
+	if !f.unavailable.Load() {
 		return nil
 	}
 	f.refused.Add(1)
@@ -95,10 +95,10 @@ func (tx *faultyTx) Commit() error {
 	return err
 }
 
-// TestLostAnswer retries a batch whose commit succeeded but reported an error.
-func TestLostAnswer(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+// The commit succeeds but reports an error, and the application tries again.
+func TestRetryAfterALostResponseWritesNothingTwice(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		db.store(t, sqlstate.Config{})
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
@@ -108,47 +108,50 @@ func TestLostAnswer(t *testing.T) {
 			return insert(tx, "orders-0", 0)
 		}
 		counter := sqlstate.Codec[int]{}
+
 		for i := range int64(3) {
 			faults.losing.Store(true)
 			if err := counter.Do(t.Context(), m, span(0, i, i+1), add); !errors.Is(err, errLost) {
-				t.Fatalf("the commit: %v", err)
+				t.Fatalf("Do = %v, want errLost", err)
 			}
 			if err := counter.Do(t.Context(), m, span(0, i, i+1), add); err != nil {
-				t.Errorf("again: %v", err)
+				t.Errorf("the retry of Do = %v, want no error", err)
 			}
 		}
+
+		// A longer batch is no retry.
 		faults.losing.Store(true)
 		if err := m.Do(t.Context(), span(0, 3, 5), nothing); !errors.Is(err, errLost) {
-			t.Fatalf("the commit: %v", err)
+			t.Fatalf("Do = %v, want errLost", err)
 		}
 		if err := m.Do(t.Context(), span(0, 3, 6), nothing); err == nil {
-			t.Error("another batch was taken for the one that was committed")
+			t.Error("Do with stored records and a new one = nil, want an error")
 		}
+
 		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("the state is %d, %v", s, err)
+			t.Errorf("Load = %d, %v, want 3", s, err)
 		}
-		if n := db.number(t, "SELECT count(*) FROM results"); n != 3 {
-			t.Errorf("%d results, want 3", n)
-		}
+		db.wantNumber(t, countResults, 3)
+
+		// A new claim reads the same from the database.
 		m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
-		if starts := assign(t, m, orders(0)); starts[orders(0)] != fromOffset(5) {
-			t.Errorf("it starts at %+v", starts)
-		}
+		wantStart(t, assign(t, m, orders(0)), 0, fromOffset(5))
 		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("the state in the database is %d, %v", s, err)
+			t.Errorf("Load after a new claim = %d, %v, want 3", s, err)
 		}
 	})
 }
 
 // Retrying after a lost commit response must not violate a unique constraint.
-func TestLostAnswerOfUniqueResults(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestRetryAfterALostResponseSkipsTheFunction(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		db.exec(t, "CREATE TABLE results (place TEXT NOT NULL, at BIGINT NOT NULL, PRIMARY KEY (place, at))")
 		db.store(t, sqlstate.Config{})
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
 		counter := sqlstate.Codec[int]{}
+
 		for i := range int64(3) {
 			calls := 0
 			do := func() error {
@@ -158,34 +161,35 @@ func TestLostAnswerOfUniqueResults(t *testing.T) {
 					return insert(tx, "orders-0", i)
 				})
 			}
+
 			faults.losing.Store(true)
 			if err := do(); !errors.Is(err, errLost) {
-				t.Fatalf("the commit: %v", err)
+				t.Fatalf("Do = %v, want errLost", err)
 			}
 			if err := do(); err != nil || calls != 1 {
-				t.Errorf("again: %v; results were made %d times", err, calls)
+				t.Errorf("the retry of Do = %v, with %d calls in all, want nil and 1", err, calls)
 			}
 		}
+
 		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("the state is %d, %v", s, err)
+			t.Errorf("Load = %d, %v, want 3", s, err)
 		}
 
 		// Another member claims the partition before the batch is retried.
 		faults.losing.Store(true)
 		if err := m.Do(t.Context(), span(0, 3, 4), nothing); !errors.Is(err, errLost) {
-			t.Fatalf("the commit: %v", err)
+			t.Fatalf("Do = %v, want errLost", err)
 		}
 		assign(t, storeOf(t, db.DB, db.dialect, sqlstate.Config{}).Member(), orders(0))
 		if err := m.Do(t.Context(), span(0, 3, 4), nothing); !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("of another one's partition: %v", err)
+			t.Errorf("the retry after another member's claim = %v, want ErrFenced", err)
 		}
 	})
 }
 
-// A failed commit leaves the claim unchanged, and a retry writes the results.
-func TestCommitFails(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestFailedCommitLeavesTheClaimUnchanged(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		db.store(t, sqlstate.Config{})
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
@@ -195,32 +199,34 @@ func TestCommitFails(t *testing.T) {
 				return append(old, 'x'), insert(tx, "orders-0", first)
 			})
 		}
+
 		if err := do(0); err != nil {
 			t.Fatal(err)
 		}
+
 		for range 2 {
 			faults.failing.Store(true)
 			if err := do(1); !errors.Is(err, errLost) {
-				t.Fatalf("the commit: %v", err)
+				t.Fatalf("DoState = %v, want errLost", err)
 			}
 			if c, ok := m.Claim(orders(0)); !ok || c.Next != 1 || string(c.State) != "x" {
-				t.Errorf("the claim is %+v", c)
+				t.Errorf("Claim after a failed commit = %+v, %t, want Next 1 and state x", c, ok)
 			}
 		}
+
 		if err := do(1); err != nil {
-			t.Error(err)
+			t.Errorf("the retry of DoState = %v, want no error", err)
 		}
-		if c, _ := m.Claim(orders(0)); c.Next != 2 || string(c.State) != "xx" || db.number(t, "SELECT count(*) FROM results") != 2 {
-			t.Errorf("the claim is %+v", c)
+		if c, _ := m.Claim(orders(0)); c.Next != 2 || string(c.State) != "xx" {
+			t.Errorf("Claim after the retry = %+v, want Next 2 and state xx", c)
 		}
+		db.wantNumber(t, countResults, 2)
 	})
 }
 
-// TxState rolls back if the records are already stored, so the caller cannot
-// commit.
-func TestTxStateIsRefused(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestTxStateRollsBackStoredRecords(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		m := db.store(t, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
 		if err := m.Do(t.Context(), span(0, 0, 3), nothing); err != nil {
@@ -230,115 +236,128 @@ func TestTxStateIsRefused(t *testing.T) {
 		if err := insert(tx, "orders-0", 1); err != nil {
 			t.Fatal(err)
 		}
+
 		err := m.TxState(t.Context(), tx, span(0, 1, 2), []byte("x"))
+
 		if e, ok := errors.AsType[*sqlstate.StoredError](err); !ok || e.Stored != 3 {
-			t.Errorf("it is not refused: %v", err)
+			t.Errorf("TxState = %v, want a StoredError with Stored 3", err)
 		}
-		if err := tx.Commit(); err == nil || db.number(t, "SELECT count(*) FROM results") != 0 {
-			t.Errorf("it was committed: %v", err)
-		}
+		wantRolledBack(t, tx)
+		db.wantNumber(t, countResults, 0)
 	})
 }
 
-// A Member that one group has used rejects an assignment from another group.
-func TestMemberOfTwoGroups(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestUsedMemberRefusesAnotherGroup(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
 		if err := m.Revoked(t.Context(), revocation(orders(0))); err != nil {
 			t.Fatal(err)
 		}
+
 		a := assignment(orders(0))
 		a.Group = "other"
-		if err := m.Assigned(t.Context(), a); err == nil ||
-			!strings.Contains(err.Error(), "each consumer needs its own Member") {
-			t.Errorf("the other group's assignment: %v", err)
+		err := m.Assigned(t.Context(), a)
+
+		const want = "each consumer needs its own Member"
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Assigned for another group = %v, want an error with %q", err, want)
 		}
 	})
 }
 
 // The application may reuse the buffer that held a state.
 func TestStateIsCopied(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
-		state, broken := []byte("12"), errors.New("broken")
-		if err := m.DoState(t.Context(), span(0, 0, 1), func(*sql.Tx, []byte) ([]byte, error) { return state, nil }); err != nil {
+		state := []byte("12")
+		err := m.DoState(t.Context(), span(0, 0, 1), func(*sql.Tx, []byte) ([]byte, error) { return state, nil })
+		if err != nil {
 			t.Fatal(err)
 		}
-		err := m.DoState(t.Context(), span(0, 1, 2), func(*sql.Tx, []byte) ([]byte, error) {
+
+		broken := errors.New("broken")
+		err = m.DoState(t.Context(), span(0, 1, 2), func(*sql.Tx, []byte) ([]byte, error) {
+
 			state = append(state[:0], "34"...)
 			return state, broken
 		})
 		if !errors.Is(err, broken) {
-			t.Fatal(err)
+			t.Fatalf("DoState = %v, want the function's error", err)
 		}
+
 		err = m.DoState(t.Context(), span(0, 1, 2), func(_ *sql.Tx, old []byte) ([]byte, error) {
 			if string(old) != "12" {
-				t.Errorf("the state is %q after what has failed", old)
+				t.Errorf(`the state after a failure = %q, want "12"`, old)
 			}
 			return nil, nil
 		})
 		if err != nil {
-			t.Error(err)
+			t.Errorf("DoState = %v, want no error", err)
 		}
 	})
 }
 
-// TestAway runs each callback and handler during a database outage.
-func TestAway(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestCallbacksDuringADatabaseOutage(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		db.store(t, sqlstate.Config{})
 		pool, faults := db.faulty(t)
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 		state := sums(m)
 		app := callbacks.Chain(m, state)
-		faults.away.Store(true)
-		if err := app.Assigned(t.Context(), assignment(orders(0))); !errors.Is(err, errAway) {
-			t.Errorf("OnAssign: %v", err)
+
+		// The claim fails, so there is nothing to save.
+		faults.unavailable.Store(true)
+		if err := app.Assigned(t.Context(), assignment(orders(0))); !errors.Is(err, errUnavailable) {
+			t.Errorf("Assigned = %v, want errUnavailable", err)
 		}
 		if err := app.Revoked(t.Context(), revocation(orders(0))); err != nil {
-			t.Errorf("OnRevoke of what could not be claimed: %v", err)
+			t.Errorf("Revoked after a failed claim = %v, want no error", err)
 		}
-		faults.away.Store(false)
+
+		// The claim succeeds, but saving fails.
+		faults.unavailable.Store(false)
 		if err := app.Assigned(t.Context(), assignment(orders(0))); err != nil {
 			t.Fatal(err)
 		}
 		sum, _ := state.Get(orders(0))
 		sum.add(0, 5)
-		faults.away.Store(true)
+		faults.unavailable.Store(true)
 		err := app.Revoked(t.Context(), revocation(orders(0)))
-		if p, ok := errors.AsType[*callbacks.PartitionError](err); !ok || p.Partition != orders(0) || !errors.Is(err, errAway) {
-			t.Errorf("OnRevoke: %v", err)
+		failure, ok := errors.AsType[*callbacks.PartitionError](err)
+		if !ok || failure.Partition != orders(0) || !errors.Is(err, errUnavailable) {
+			t.Errorf("Revoked = %v, want errUnavailable in a PartitionError of orders-0", err)
 		}
 		if err := app.Lost(t.Context(), loss(callbacks.LossDeleted, orders(0))); err != nil {
-			t.Errorf("OnLost of what was given up: %v", err)
+			t.Errorf("Lost of a revoked partition = %v, want no error", err)
 		}
-		faults.away.Store(false)
+
+		// The unsaved records are read again, and count once.
+		faults.unavailable.Store(false)
 		a := assignment(orders(0))
 		if err := app.Assigned(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if starts := a.End(); starts[orders(0)] != earliest {
-			t.Errorf("what could not be saved is not done again: it starts at %+v", starts)
-		}
+		wantStart(t, a.End(), 0, earliest)
 		sum, _ = state.Get(orders(0))
 		sum.add(0, 5)
 		if err := app.Revoked(t.Context(), revocation(orders(0))); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := app.Assigned(t.Context(), assignment(orders(0))); err != nil {
 			t.Fatal(err)
 		}
 		sum, _ = state.Get(orders(0))
 		if sum.N != 5 || sum.next != 5 {
-			t.Errorf("the state is %+v", sum)
+			t.Errorf("the loaded state = %+v, want 5 records up to offset 5", sum)
 		}
 	})
 }
 
-// A total is state that is kept in memory, and saved when its partition is revoked.
+// A total is state that is kept in memory, and saved on revocation.
 type total struct {
 	N           int64
 	first, next int64
@@ -360,14 +379,17 @@ func sums(m *sqlstate.Member) *callbacks.PartitionState[*total] {
 		Load: func(_ context.Context, _ *callbacks.Assignment, p strategy.TopicPartition) (*total, error) {
 			claim, _ := m.Claim(p)
 			s, err := codec.Load(m, p)
-			s.first, s.next = claim.Next, claim.Next
+			s.first = claim.Next
+			s.next = claim.Next
 			return &s, err
 		},
 		Save: func(ctx context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, s *total) error {
 			if s.next < 0 {
 				return nil
 			}
-			return codec.Do(ctx, m, sqlstate.Span{Partition: p, First: s.first, Next: s.next}, func(_ *sql.Tx, stored *total) error {
+
+			counted := sqlstate.Span{Partition: p, First: s.first, Next: s.next}
+			return codec.Do(ctx, m, counted, func(_ *sql.Tx, stored *total) error {
 				*stored = *s
 				return nil
 			})

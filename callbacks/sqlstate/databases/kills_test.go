@@ -29,16 +29,17 @@ const (
 	portion    = 500 // records per batch
 )
 
-// TestKills inserts at least 100,000 records from three processes, and disrupts
-// a random process in each round. The process is killed, suspended past its
-// session timeout, or suspended in the middle of a batch. Every record must end
-// up with exactly one result.
-func TestKills(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+// Three processes insert at least 100,000 records, and each round disrupts a
+// random one. The process is killed, suspended past its session timeout, or
+// suspended in the middle of a batch. Every record must end up with exactly one
+// result.
+func TestKilledAndSuspendedWorkersStoreEachRecordOnce(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		t.Parallel()
-		db.results(t)
+		db.createResults(t)
 		db.store(t, sqlstate.Config{})
-		c, err := embedded.Start(t.Context(), embedded.Options{Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(session / 2)}})
+		options := embedded.Options{Fake: []kfake.Opt{kfake.GroupMinSessionTimeout(session / 2)}}
+		c, err := embedded.Start(t.Context(), options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -46,29 +47,33 @@ func TestKills(t *testing.T) {
 		if err := c.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: partitions}); err != nil {
 			t.Fatal(err)
 		}
-		k := &kills{T: t, db: db, cluster: c}
+
+		f := &fleet{T: t, db: db, cluster: c}
 		for range 3 {
-			k.begin()
+			f.begin()
 		}
+
 		for round := range rounds {
-			k.settle()
+			f.settle()
 			switch round % 3 {
 			case 0:
-				k.standStill(round%2 == 0)
+				f.suspendInBatch(round%2 == 0)
 			case 1:
-				k.kill()
+				f.kill()
 			case 2:
-				k.stop()
+				f.stop()
 			}
-			k.await("all records are processed", func() bool { return k.processed() == int64(k.produced) })
+			f.await("all records are processed", func() bool { return f.processed() == int64(f.produced) })
 		}
-		k.settle() // a worker that learns of its expiry during shutdown reports a failed commit
-		k.end()
-		db.once(t, int64(k.produced))
-		if n := db.number(t, "SELECT count(*) FROM assignkit_offsets WHERE "+db.text("state")+" = CAST(next_offset AS TEXT)"); n != partitions {
-			t.Errorf("the state of %d partitions is right, of %d", n, partitions)
-		}
-		t.Logf("%d records, %d claims", k.produced, db.number(t, "SELECT sum(epoch) FROM assignkit_offsets"))
+
+		f.settle() // a worker that learns of its expiry during shutdown reports a failed commit
+		f.end()
+
+		db.wantEachOnce(t, int64(f.produced))
+		// A partition's state counts its records, so it equals the offset.
+		stateIsOffset := db.text("state") + " = CAST(next_offset AS TEXT)"
+		db.wantNumber(t, "SELECT count(*) FROM assignkit_offsets WHERE "+stateIsOffset, partitions)
+		t.Logf("%d records, %d claims", f.produced, db.number(t, "SELECT sum(epoch) FROM assignkit_offsets"))
 	})
 }
 
@@ -80,8 +85,8 @@ func (db *database) text(column string) string {
 	return "CAST(" + column + " AS TEXT)"
 }
 
-// kills controls the worker processes.
-type kills struct {
+// A fleet controls the worker processes.
+type fleet struct {
 	*testing.T
 	db       *database
 	cluster  *embedded.Cluster
@@ -100,80 +105,90 @@ type child struct {
 }
 
 // begin starts another worker.
-func (k *kills) begin() {
-	k.Helper()
-	k.begun++
-	w := &child{name: fmt.Sprintf("w%d-", k.begun), lines: make(chan string, 16)}
-	dsn := strings.ReplaceAll(k.db.dsn, "_txlock=immediate&", "") // a transaction takes no lock before its first statement
-	spec, err := json.Marshal(task{Name: w.name, Brokers: k.cluster.Addrs(), Driver: k.db.driver, DSN: dsn, Dialect: k.db.dialect})
+func (f *fleet) begin() {
+	f.Helper()
+	f.begun++
+	w := &child{name: fmt.Sprintf("w%d-", f.begun), lines: make(chan string, 16)}
+	spec, err := json.Marshal(task{
+		Name:    w.name,
+		Brokers: f.cluster.Addrs(),
+		Driver:  f.db.driver,
+		DSN:     strings.ReplaceAll(f.db.dsn, "_txlock=immediate&", ""), // no lock before the first statement
+		Dialect: f.db.dialect,
+	})
 	if err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
+
 	w.cmd = exec.Command(os.Args[0])
 	w.cmd.Env = append(os.Environ(), worker+"="+string(spec))
 	w.cmd.Stderr = io.MultiWriter(os.Stderr, &w.stderr)
 	w.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	w.in, err = w.cmd.StdinPipe() // closed by Wait, or by the end of this process
 	if err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
 	out, err := w.cmd.StdoutPipe()
 	if err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
+
 	if err := w.cmd.Start(); err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
-	k.running = append(k.running, w)
-	k.Cleanup(func() { w.cmd.Process.Kill() })
+	f.running = append(f.running, w)
+	f.Cleanup(func() { w.cmd.Process.Kill() })
 	go func() {
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			w.lines <- lines.Text()
 		}
 		close(w.lines)
 	}()
-	k.line(w, "begins")
+
+	f.line(w, "begins")
 }
 
 // line waits for a worker's next output line, which must have the given prefix.
-func (k *kills) line(w *child, begins string) string {
-	k.Helper()
+func (f *fleet) line(w *child, begins string) string {
+	f.Helper()
 	select {
 	case line, ok := <-w.lines:
 		if !ok || !strings.HasPrefix(line, begins) {
-			k.Fatalf("%s says %q instead of %q", w.name, line, begins)
+			f.Fatalf("%s printed %q, want %q", w.name, line, begins)
 		}
 		return line
 	case <-time.After(time.Minute):
-		k.Fatalf("%s does not say %q", w.name, begins)
+		f.Fatalf("%s printed nothing for a minute, want %q", w.name, begins)
 	}
 	return ""
 }
 
-func (k *kills) await(what string, condition func() bool) {
-	k.Helper()
+func (f *fleet) await(what string, condition func() bool) {
+	f.Helper()
 	if !poll.Within(2*time.Minute, 20*time.Millisecond, condition) {
-		k.Fatalf("it does not happen that %s: %d of %d records are processed", what, k.processed(), k.produced)
+		f.Fatalf("timed out with %d of %d records processed, want that %s", f.processed(), f.produced, what)
 	}
 }
 
-func (k *kills) processed() int64 {
-	return k.db.number(k.T, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets")
+func (f *fleet) processed() int64 {
+	return f.db.number(f.T, sumOffsets)
 }
 
-// settle waits until the group has just the running workers, and each has claimed its
-// whole share. So no round suspends a worker before its claim: see TestLateClaim.
-func (k *kills) settle() {
-	k.Helper()
-	k.await("each worker has its share", func() bool {
-		g := k.cluster.Fake().GroupInfo("kills")
-		if g == nil || len(g.Members) != len(k.running) {
+// settle waits until the group has just the running workers, and each has
+// claimed its whole share. So no round suspends a worker before its claim: see
+// TestLateClaimStopsTheOwner.
+func (f *fleet) settle() {
+	f.Helper()
+	f.await("each worker has its share", func() bool {
+		g := f.cluster.Fake().GroupInfo("kills")
+		if g == nil || len(g.Members) != len(f.running) {
 			return false
 		}
+
 		for _, m := range g.Members {
-			runs := slices.ContainsFunc(k.running, func(w *child) bool { return strings.HasPrefix(m.MemberID, w.name) })
-			claims := k.db.number(k.T, "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '"+m.MemberID+"%'")
-			if !runs || int(claims) != partitions/len(k.running) {
+			runs := slices.ContainsFunc(f.running, func(w *child) bool { return strings.HasPrefix(m.MemberID, w.name) })
+			claims := f.db.number(f.T, "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '"+m.MemberID+"%'")
+			if !runs || int(claims) != partitions/len(f.running) {
 				return false
 			}
 		}
@@ -182,63 +197,65 @@ func (k *kills) settle() {
 }
 
 // produce writes n portions of records, cycling through the partitions.
-func (k *kills) produce(n int) {
-	k.Helper()
+func (f *fleet) produce(n int) {
+	f.Helper()
 	for range n {
-		if err := k.cluster.Produce(k.Context(), "orders", int32(k.produced/portion%partitions), portion); err != nil {
-			k.Fatal(err)
+		if err := f.cluster.Produce(f.Context(), "orders", int32(f.produced/portion%partitions), portion); err != nil {
+			f.Fatal(err)
 		}
-		k.produced += portion
+		f.produced += portion
 	}
 }
 
-func (k *kills) pick() (int, *child) {
-	i := rand.IntN(len(k.running))
-	return i, k.running[i]
+func (f *fleet) pick() (int, *child) {
+	i := rand.IntN(len(f.running))
+	return i, f.running[i]
 }
 
-// moment sleeps for a short random time.
-func (k *kills) moment() {
+// sleepBriefly sleeps for a short random time.
+func (f *fleet) sleepBriefly() {
 	time.Sleep(rand.N(40 * time.Millisecond))
 }
 
 // kill ends a worker, and starts another.
-func (k *kills) kill() {
-	k.Helper()
-	i, w := k.pick()
-	k.produce(portions)
-	k.moment()
+func (f *fleet) kill() {
+	f.Helper()
+	i, w := f.pick()
+	f.produce(portions)
+	f.sleepBriefly()
+
 	if err := w.cmd.Process.Kill(); err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
 	w.cmd.Wait() // an error is expected, because the worker was killed
-	k.running = append(k.running[:i:i], k.running[i+1:]...)
-	k.begin()
+	f.running = append(f.running[:i:i], f.running[i+1:]...)
+	f.begin()
 }
 
 // stop suspends a worker until the group removes it.
-func (k *kills) stop() {
-	k.Helper()
-	_, w := k.pick()
-	k.produce(portions)
-	k.moment()
-	k.signal(w, syscall.SIGSTOP)
-	k.expire(w)
-	k.signal(w, syscall.SIGCONT)
+func (f *fleet) stop() {
+	f.Helper()
+	_, w := f.pick()
+	f.produce(portions)
+	f.sleepBriefly()
+
+	f.signal(w, syscall.SIGSTOP)
+	f.expire(w)
+	f.signal(w, syscall.SIGCONT)
 }
 
-func (k *kills) signal(w *child, s syscall.Signal) {
-	k.Helper()
+func (f *fleet) signal(w *child, s syscall.Signal) {
+	f.Helper()
 	if err := w.cmd.Process.Signal(s); err != nil {
-		k.Fatal(err)
+		f.Fatal(err)
 	}
 }
 
 // expire waits until a worker is not in the group any more.
-func (k *kills) expire(w *child) {
-	k.Helper()
-	k.await("the session of "+w.name+" ends", func() bool {
-		g := k.cluster.Fake().GroupInfo("kills")
+func (f *fleet) expire(w *child) {
+	f.Helper()
+	f.await("the session of "+w.name+" ends", func() bool {
+		g := f.cluster.Fake().GroupInfo("kills")
 		if g == nil {
 			return true
 		}
@@ -251,16 +268,17 @@ func (k *kills) expire(w *child) {
 	})
 }
 
-// standStill suspends a worker in the middle of a batch, until another worker
-// claims the partition. If the argument is false, the new owner also stores the
-// batch. Either way, the suspended worker's write must be rejected.
-func (k *kills) standStill(alone bool) {
-	k.Helper()
-	_, w := k.pick()
-	k.signal(w, syscall.SIGUSR1)
+// suspendInBatch suspends a worker in the middle of a batch, until another
+// worker claims the partition. Unless onlyClaim is set, the new owner also
+// stores the batch. Either way, the suspended worker's write must be rejected.
+func (f *fleet) suspendInBatch(onlyClaim bool) {
+	f.Helper()
+	_, w := f.pick()
+	f.signal(w, syscall.SIGUSR1)
+
 	line := ""
 	for n := 0; line == "" || n < portions; n++ { // during a rebalance, other workers may get all records
-		k.produce(1)
+		f.produce(1)
 		if line == "" {
 			select {
 			case line = <-w.lines:
@@ -268,52 +286,55 @@ func (k *kills) standStill(alone bool) {
 			}
 		}
 		if n == 100*portions {
-			k.Fatalf("%s gets no batch", w.name)
+			f.Fatalf("%s has not paused after %d batches, want it to get one", w.name, n)
 		}
 	}
+
 	var partition, epoch, first int64
 	if _, err := fmt.Sscanf(line, "paused %d %d %d", &partition, &epoch, &first); err != nil {
-		k.Fatalf("%s says %q: %v", w.name, line, err)
+		f.Fatalf(`%s printed %q (%v), want "paused" and three numbers`, w.name, line, err)
 	}
-	taken := fmt.Sprintf("SELECT count(*) FROM assignkit_offsets WHERE kafka_partition = %d AND epoch > %d", partition, epoch)
-	if alone {
-		k.hold(w, partition)
+	taken := fmt.Sprintf("SELECT count(*) FROM assignkit_offsets WHERE kafka_partition = %d AND epoch > %d",
+		partition, epoch)
+	if onlyClaim {
+		f.hold(w, partition)
 	} else {
 		taken += fmt.Sprintf(" AND next_offset > %d", first)
 	}
-	k.await("another one has the batch of "+w.name, func() bool { return k.db.number(k.T, taken) == 1 })
-	k.signal(w, syscall.SIGCONT)
-	k.line(w, "fenced")
-	if alone {
-		k.hold(w, -1)
+	f.await("another one has the batch of "+w.name, func() bool { return f.db.number(f.T, taken) == 1 })
+
+	f.signal(w, syscall.SIGCONT)
+	f.line(w, "fenced")
+	if onlyClaim {
+		f.hold(w, -1)
 	}
 }
 
 // hold stops all workers but one from processing a partition.
-func (k *kills) hold(but *child, partition int64) {
-	k.Helper()
-	for _, w := range k.running {
+func (f *fleet) hold(but *child, partition int64) {
+	f.Helper()
+	for _, w := range f.running {
 		if w == but {
 			continue
 		}
 		if _, err := fmt.Fprintln(w.in, partition); err != nil {
-			k.Fatal(err)
+			f.Fatal(err)
 		}
-		k.line(w, fmt.Sprint("holds ", partition))
+		f.line(w, fmt.Sprint("holds ", partition))
 	}
 }
 
 // end shuts all workers down cleanly.
-func (k *kills) end() {
-	k.Helper()
-	for _, w := range k.running {
-		k.signal(w, syscall.SIGTERM)
+func (f *fleet) end() {
+	f.Helper()
+	for _, w := range f.running {
+		f.signal(w, syscall.SIGTERM)
 	}
-	for _, w := range k.running {
+	for _, w := range f.running {
 		for range w.lines { // drain the output until the worker exits
 		}
 		if err := w.cmd.Wait(); err != nil {
-			k.Errorf("%s: %v: %s", w.name, err, &w.stderr)
+			f.Errorf("%s ended with %v, want a clean exit: %s", w.name, err, &w.stderr)
 		}
 	}
 }

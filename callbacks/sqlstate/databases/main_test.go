@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(worker) != "" {
 		os.Exit(work())
 	}
+
 	code := m.Run()
 	if postgres.server != nil {
 		if err := postgres.server.Stop(); err != nil {
@@ -40,9 +41,11 @@ func TestMain(m *testing.M) {
 			code = 1
 		}
 	}
+
 	// Sarama's metrics library starts one goroutine per process, which never
 	// exits.
-	if err := goleak.Find(goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")); err != nil && code == 0 {
+	metricsTicker := goleak.IgnoreTopFunction("github.com/rcrowley/go-metrics.(*meterArbiter).tick")
+	if err := goleak.Find(metricsTicker); err != nil && code == 0 {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
@@ -57,8 +60,8 @@ type database struct {
 	*sql.DB
 }
 
-// each runs a test on every kind of database.
-func each(t *testing.T, f func(t *testing.T, db *database)) {
+// eachDatabase runs a test on every kind of database.
+func eachDatabase(t *testing.T, f func(t *testing.T, db *database)) {
 	t.Run("sqlite", func(t *testing.T) { f(t, openSQLite(t)) })
 	t.Run("postgresql", func(t *testing.T) { f(t, openPostgreSQL(t)) })
 }
@@ -66,38 +69,40 @@ func each(t *testing.T, f func(t *testing.T, db *database)) {
 func openSQLite(t *testing.T) *database {
 	t.Helper()
 	file := (&url.URL{Path: filepath.Join(t.TempDir(), "test.db")}).EscapedPath() // test names may contain #
-	db := &database{
-		dialect: sqlstate.SQLite, driver: "sqlite",
-		dsn: "file:" + file + "?_txlock=immediate&_pragma=busy_timeout(20000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)",
-	}
-	db.DB = db.again(t)
+	const options = "?_txlock=immediate&_pragma=busy_timeout(20000)&_pragma=journal_mode(WAL)&_pragma=synchronous(OFF)"
+	db := &database{dialect: sqlstate.SQLite, driver: "sqlite", dsn: "file:" + file + options}
+	db.DB = db.connect(t)
 	return db
 }
 
 func openPostgreSQL(t *testing.T) *database {
 	t.Helper()
 	postgres.once.Do(func() {
-		postgres.server, postgres.err = server.Start(context.Background(), "fsync=off", "deadlock_timeout=50ms", "shared_buffers=32MB")
+		settings := []string{"fsync=off", "deadlock_timeout=50ms", "shared_buffers=32MB"}
+		postgres.server, postgres.err = server.Start(context.Background(), settings...)
 	})
 	if postgres.err != nil {
 		t.Fatal(postgres.err)
 	}
+
 	admin, err := sql.Open("pgx", postgres.server.DSN("postgres"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer admin.Close()
+
 	name := fmt.Sprintf("test%d", postgres.number.Add(1))
 	if _, err := admin.Exec("CREATE DATABASE " + name); err != nil {
 		t.Fatal(err)
 	}
+
 	db := &database{dialect: sqlstate.PostgreSQL, driver: "pgx", dsn: postgres.server.DSN(name)}
-	db.DB = db.again(t)
+	db.DB = db.connect(t)
 	return db
 }
 
-// again connects to the database once more, as another process does.
-func (db *database) again(t testing.TB) *sql.DB {
+// connect opens another pool of connections, as another process does.
+func (db *database) connect(t testing.TB) *sql.DB {
 	t.Helper()
 	pool, err := sql.Open(db.driver, db.dsn)
 	if err != nil {
@@ -127,9 +132,9 @@ func storeOf(t testing.TB, pool *sql.DB, d sqlstate.Dialect, cfg sqlstate.Config
 	return s
 }
 
-// results creates the results table, which should get exactly one row per
+// createResults creates the results table, which should get exactly one row per
 // record.
-func (db *database) results(t *testing.T) {
+func (db *database) createResults(t *testing.T) {
 	t.Helper()
 	db.exec(t, "CREATE TABLE results (place TEXT NOT NULL, at BIGINT NOT NULL)")
 }
@@ -137,7 +142,7 @@ func (db *database) results(t *testing.T) {
 func (db *database) exec(t *testing.T, text string) {
 	t.Helper()
 	if _, err := db.ExecContext(t.Context(), text); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("Exec(%q) = %v, want no error", text, err)
 	}
 }
 
@@ -145,9 +150,23 @@ func (db *database) exec(t *testing.T, text string) {
 func (db *database) number(t *testing.T, text string) (n int64) {
 	t.Helper()
 	if err := db.QueryRowContext(t.Context(), text).Scan(&n); err != nil {
-		t.Fatalf("%s: %v", text, err)
+		t.Fatalf("QueryRow(%q) = %v, want a number", text, err)
 	}
 	return n
+}
+
+// Queries that many tests use.
+const (
+	countResults = "SELECT count(*) FROM results"
+	sumOffsets   = "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets"
+)
+
+// wantNumber checks the result of a query that returns one integer.
+func (db *database) wantNumber(t *testing.T, query string, want int64) {
+	t.Helper()
+	if got := db.number(t, query); got != want {
+		t.Errorf("%s = %d, want %d", query, got, want)
+	}
 }
 
 func orders(n int32) strategy.TopicPartition {
@@ -168,8 +187,27 @@ func assignment(parts ...strategy.TopicPartition) *callbacks.Assignment {
 	}
 }
 
+// startMap holds the start positions that OnAssign has set.
+type startMap = map[strategy.TopicPartition]callbacks.Start
+
+// wantStart checks where a partition of orders starts.
+func wantStart(t *testing.T, starts startMap, partition int32, want callbacks.Start) {
+	t.Helper()
+	if got := starts[orders(partition)]; got != want {
+		t.Errorf("orders-%d starts at %+v, want %+v", partition, got, want)
+	}
+}
+
+// wantRolledBack checks that a refused transaction cannot be committed.
+func wantRolledBack(t *testing.T, tx *sql.Tx) {
+	t.Helper()
+	if tx.Commit() == nil {
+		t.Error("Commit = nil, want an error because the transaction was rolled back")
+	}
+}
+
 // assign assigns partitions to a member, and returns their start positions.
-func assign(t *testing.T, m *sqlstate.Member, parts ...strategy.TopicPartition) map[strategy.TopicPartition]callbacks.Start {
+func assign(t *testing.T, m *sqlstate.Member, parts ...strategy.TopicPartition) startMap {
 	t.Helper()
 	a := assignment(parts...)
 	if err := m.Assigned(t.Context(), a); err != nil {

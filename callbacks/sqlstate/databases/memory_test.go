@@ -20,8 +20,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// A counter is an application that counts the records of orders-0 in memory, and
-// stores that count with TxState.
+// A counter is an application that counts the records of orders-0 in memory,
+// and stores that count with TxState.
 type counter struct {
 	pool   *sql.DB
 	member *sqlstate.Member
@@ -255,12 +255,12 @@ func TestStateInMemory(t *testing.T) {
 				t.Run(fmt.Sprintf("%s/%s/%s", faultName, deliveryName, style), func(t *testing.T) {
 					tune.Sample(t)
 					t.Parallel()
-					each(t, func(t *testing.T, db *database) {
+					eachDatabase(t, func(t *testing.T, db *database) {
 						service := startCounting(t, db, deliver, style)
 						fault(service.pipeline)
 
 						if got := db.storedCount(t); got != "20" {
-							t.Errorf("got the count %s, want 20", got)
+							t.Errorf("the stored count = %s, want 20", got)
 						}
 						if got := service.exits.Load(); got > 1 || got > 0 && style != neverReloads {
 							t.Errorf("got %d exits, want none, or one without a reload", got)

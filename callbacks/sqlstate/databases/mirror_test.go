@@ -32,68 +32,76 @@ var (
 	remove    = regexp.MustCompile(`DELETE FROM [^;]*;`)
 )
 
+// The row has offset 50. Its member column says which cluster and topic that
+// offset belongs to.
 func TestSourceOfAStoredOffset(t *testing.T) {
 	const (
-		topic1  = " topic-id=AQAAAAAAAAAAAAAAAAAAAA"
-		east    = "m cluster-id=east"
-		refused = -1
+		topic1 = " topic-id=AQAAAAAAAAAAAAAAAAAAAA"
+		east   = "m cluster-id=east"
 	)
-	each(t, func(t *testing.T, db *database) {
+	tests := map[string]struct {
+		member    string         // the row's column
+		cluster   string         // the assignment's cluster id
+		topic     byte           // the first byte of its topic id
+		committed int64          // Kafka's offset, or 0 for none
+		refused   *regexp.Regexp // if the claim must fail, the statement in its error
+		want      int64          // the start, after that statement if there is one
+	}{
+		"the same topic": {member: east + topic1, cluster: "east", topic: 1, want: 50},
+		"recreated":      {member: east + topic1, cluster: "east", topic: 2, committed: 50},
+		"a mirror with the group's offset": {
+			member: east + topic1, cluster: "west", topic: 2, committed: 50, want: 50,
+		},
+		"a mirror with another offset": {
+			member: east + topic1, cluster: "west", topic: 2, committed: 40, refused: remedy, want: 50,
+		},
+		"a mirror without an offset": {
+			member: east + topic1, cluster: "west", topic: 2, refused: remedy, want: 50,
+		},
+		"a mirror with the same topic id":  {member: east + topic1, cluster: "west", topic: 1, want: 50},
+		"a mirror without topic ids":       {member: east, cluster: "west", committed: 40, refused: remedy, want: 50},
+		"an older member's row":            {member: "m" + topic1, cluster: "east", topic: 1, want: 50},
+		"that row, and another topic id":   {member: "m" + topic1, cluster: "east", topic: 2, refused: startOver},
+		"a cluster id with odd characters": {member: "m cluster-id=a%20b" + topic1, cluster: "a b", topic: 2},
+	}
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
-		for name, c := range map[string]struct {
-			member, cluster string
-			topic           byte
-			committed, want int64
-		}{
-			"the same topic":                   {east + topic1, "east", 1, 0, 50},
-			"recreated":                        {east + topic1, "east", 2, 50, 0},
-			"a mirror with the group's offset": {east + topic1, "west", 2, 50, 50},
-			"a mirror with another offset":     {east + topic1, "west", 2, 40, refused},
-			"a mirror without an offset":       {east + topic1, "west", 2, 0, refused},
-			"a mirror with the same topic id":  {east + topic1, "west", 1, 0, 50},
-			"a mirror without topic ids":       {east, "west", 0, 40, refused},
-			"an older member's row":            {"m" + topic1, "east", 1, 0, 50},
-			"that row, and another topic id":   {"m" + topic1, "east", 2, 0, refused},
-			"a cluster id with odd characters": {"m cluster-id=a%20b" + topic1, "a b", 2, 0, 0},
-		} {
+		for name, test := range tests {
 			db.exec(t, "DELETE FROM assignkit_offsets")
 			_, err := db.Exec("INSERT INTO assignkit_offsets"+
-				" VALUES ('o''hare', 'orders', 0, 3, 50, NULL, $1, 1, CURRENT_TIMESTAMP, NULL)", c.member)
+				" VALUES ('o''hare', 'orders', 0, 3, 50, NULL, $1, 1, CURRENT_TIMESTAMP, NULL)", test.member)
 			if err != nil {
 				t.Fatal(err)
 			}
 			claim := func() (callbacks.Start, error) {
 				a := assignment(orders(0))
 				a.Group = "o'hare"
-				a.ClusterID = c.cluster
-				a.TopicIDs = map[string][16]byte{"orders": {c.topic}}
-				if c.committed > 0 {
-					a.Committed[orders(0)] = callbacks.Offset{Offset: c.committed}
+				a.ClusterID = test.cluster
+				a.TopicIDs = map[string][16]byte{"orders": {test.topic}}
+				if test.committed > 0 {
+					a.Committed[orders(0)] = callbacks.Offset{Offset: test.committed}
 				}
 				err := store.Member().Assigned(t.Context(), a)
 				return a.End()[orders(0)], err
 			}
+
 			got, err := claim()
-			if c.want == refused {
+			if test.refused != nil {
 				epoch := db.number(t, "SELECT epoch FROM assignkit_offsets")
 				if !errors.Is(err, callbacks.ErrMisconfigured) || epoch != 3 {
-					t.Fatalf("%s: %v at epoch %d, want ErrMisconfigured at epoch 3", name, err, epoch)
+					t.Fatalf("%s: Assigned = %v at epoch %d, want ErrMisconfigured at epoch 3", name, err, epoch)
 				}
-				statement := remedy
-				c.want = 50
-				if c.cluster == "east" {
-					statement, c.want = startOver, 0
-				}
-				db.exec(t, statement.FindString(err.Error()))
+				db.exec(t, test.refused.FindString(err.Error()))
 				got, err = claim()
 			}
-			if err != nil || got != fromOffset(c.want) {
-				t.Errorf("%s: starts at %+v, %v; want offset %d", name, got, err, c.want)
+
+			if err != nil || got != fromOffset(test.want) {
+				t.Errorf("%s: Assigned = %v with the start %+v, want offset %d", name, err, got, test.want)
 			}
 			// Older members read the topic id at the column's end.
 			readable := "SELECT count(*) FROM assignkit_offsets WHERE member LIKE '% topic-id=______________________'"
-			if c.topic != 0 && db.number(t, readable) != 1 {
-				t.Errorf("%s: the member column does not end with the topic id", name)
+			if test.topic != 0 && db.number(t, readable) != 1 {
+				t.Errorf("%s: the member column has another end, want the topic id there", name)
 			}
 		}
 	})
@@ -110,18 +118,24 @@ type failover struct {
 	NoIDs    bool  // the brokers have no topic ids
 }
 
-// TestSeededMove checks that a move never repeats or skips a record. The group
-// may stop instead, and then goes on once an operator has followed the error.
+// A move never repeats or skips a record. The group may stop instead, and then
+// goes on once an operator has followed the error.
 func TestSeededMove(t *testing.T) {
 	for seed := range tune.Cases(200) {
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		f := failover{
-			Protocol: consumer.GroupProtocolConsumer, Members: 1 + random.IntN(2), Stopped: random.IntN(2) == 0,
-			Shift: 7 * random.Int64N(2), Copied: random.IntN(4) > 0, Stale: 2 * (random.Int64N(3) / 2),
+			Protocol: consumer.GroupProtocolConsumer,
+			Members:  1 + random.IntN(2),
+			Stopped:  random.IntN(2) == 0,
+			Shift:    7 * random.Int64N(2),
+			Copied:   random.IntN(4) > 0,
+			Stale:    2 * (random.Int64N(3) / 2),
 		}
 		if random.IntN(2) == 0 {
-			f.Protocol, f.NoIDs = consumer.GroupProtocolClassic, random.IntN(3) == 0
+			f.Protocol = consumer.GroupProtocolClassic
+			f.NoIDs = random.IntN(3) == 0
 		}
+
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Logf("%+v", f)
 			embeddedtest.Virtual(t, f.play)
@@ -132,13 +146,15 @@ func TestSeededMove(t *testing.T) {
 func (f failover) play(t *testing.T) {
 	db := openSQLite(t)
 	db.SetMaxOpenConns(1) // SQLite waits for locks in real time
-	db.results(t)
+	db.createResults(t)
 	store := db.store(t, sqlstate.Config{})
-	o := sim.Options{Kafka24: f.NoIDs}
-	first := sim.New(t, o)
+
+	// The mirror has each partition's 10 records, and 5 more.
+	options := sim.Options{Kafka24: f.NoIDs}
+	first := sim.New(t, options)
 	defer time.Sleep(5 * time.Minute) // let goroutines finish their backoff
 	defer first.Close()
-	mirror := first.NewNeighbour(o)
+	mirror := first.NewNeighbour(options)
 	first.CreateTopic("orders", 2)
 	mirror.CreateTopic("orders", 2)
 	shifts := map[sim.RecordID]int64{}
@@ -153,9 +169,12 @@ func (f failover) play(t *testing.T) {
 			mirror.SetCommitted("test", p, 10+f.Shift-f.Stale, "")
 		}
 	}
+
 	stop := f.start(t, first, store, shifts)
 	time.Sleep(20 * time.Second)
-	db.once(t, 20)
+	db.wantEachOnce(t, 20)
+
+	// The first cluster's addresses now lead to the mirror.
 	var err error
 	if f.Stopped {
 		err = stop()
@@ -166,22 +185,26 @@ func (f failover) play(t *testing.T) {
 	}
 	time.Sleep(time.Minute)
 	err = errors.Join(err, stop())
+
 	provable := f.Copied && f.Shift == 0 && f.Stale == 0
 	if provable != (err == nil) || err != nil && !errors.Is(err, callbacks.ErrMisconfigured) {
-		t.Fatalf("Run: %v, want ErrMisconfigured unless the copied offsets equal the stored ones", err)
+		t.Fatalf("Run = %v, want ErrMisconfigured unless the copied offsets equal the stored ones", err)
 	}
+
+	// The operator runs the error's statement, and translates the offsets.
 	if err != nil {
-		db.once(t, 20)
+		db.wantEachOnce(t, 20)
 		db.exec(t, remedy.FindString(err.Error()))
 		db.exec(t, fmt.Sprint("UPDATE assignkit_offsets SET next_offset = next_offset + ", f.Shift))
 		stop = f.start(t, first, store, shifts)
 		time.Sleep(time.Minute)
 		err = stop()
 	}
+
 	if err != nil {
-		t.Errorf("Run: %v, want nil", err)
+		t.Errorf("Run = %v, want no error", err)
 	}
-	db.once(t, 30)
+	db.wantEachOnce(t, 30)
 }
 
 // start runs the group. Its results name each record by its original offset.
@@ -190,22 +213,23 @@ func (f failover) start(
 ) (stop func() error) {
 	var consumers []*consumer.Consumer
 	for n := range f.Members {
-		conf, m := sarama.NewConfig(), store.Member()
-		conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, cluster.NewClient(strconv.Itoa(n))
-		c, err := consumer.New(consumer.Config{
+		conf := sarama.NewConfig()
+		conf.Net.Proxy.Enable = true
+		conf.Net.Proxy.Dialer = cluster.NewClient(strconv.Itoa(n))
+		m := store.Member()
+		c := newConsumer(t, consumer.Config{
 			Brokers: []string{sim.Bootstrap}, Group: "test", Topics: []string{"orders"}, GroupProtocol: f.Protocol,
 			Callbacks: m, RetryAssign: true, Sarama: conf, Logger: slog.New(slog.DiscardHandler),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 		consumers = append(consumers, c)
+
 		go c.Run(t.Context(), func(ctx context.Context, record *consumer.Message) error {
 			return m.Do(ctx, record, func(tx *sql.Tx) error {
 				return insert(tx, strconv.Itoa(int(record.Partition)), record.Offset-shifts[sim.ID(record.Value)])
 			})
 		})
 	}
+
 	return func() (err error) {
 		for _, c := range consumers {
 			err = errors.Join(err, c.Close())
@@ -214,59 +238,72 @@ func (f failover) start(
 	}
 }
 
-// The store has offset 50 of orders-0. The member gets a partition without a row.
+// The store has offset 50 of orders-0, from the cluster east. The member gets a
+// partition without a row.
 func TestNewRowBesideAnotherCluster(t *testing.T) {
-	const refused, none = -1, -2
+	const none = -1
 	rename := regexp.MustCompile(`UPDATE \S+ SET member = '', topic = [^;]*;`)
 	forget := regexp.MustCompile(`UPDATE \S+ SET member = replace[^;]*;`)
-	each(t, func(t *testing.T, db *database) {
+	tests := map[string]struct {
+		group, cluster, topic string
+		committed             int64
+		refused               *regexp.Regexp  // if the claim must fail, the statement in its error
+		want                  callbacks.Start // after that statement if there is one
+	}{
+		"a renamed mirror": {
+			group: "test", cluster: "west", topic: "a.orders", committed: 1, refused: rename, want: fromOffset(50),
+		},
+		"a renamed mirror without an offset": {
+			group: "test", cluster: "west", topic: "a.orders", committed: none, refused: rename, want: fromOffset(50),
+		},
+		"a mirror with another name": {
+			group: "test", cluster: "west", topic: "copy", committed: 1, refused: rename, want: fromOffset(50),
+		},
+		"an old topic of its own": {
+			group: "test", cluster: "west", topic: "refunds", committed: 7, refused: forget, want: fromOffset(7),
+		},
+		"an old topic, with orders retired": {
+			group: "test", cluster: "west", topic: "refunds", committed: 7, refused: remove, want: fromOffset(7),
+		},
+		"a new topic":             {group: "test", cluster: "west", topic: "refunds", committed: none, want: earliest},
+		"a new topic at offset 0": {group: "test", cluster: "west", topic: "refunds", want: fromOffset(0)},
+		"the same cluster": {
+			group: "test", cluster: "east", topic: "a.orders", committed: 7, want: fromOffset(7),
+		},
+		"another group's first use": {
+			group: "other", cluster: "west", topic: "a.orders", committed: 7, want: fromOffset(7),
+		},
+	}
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
-		for name, c := range map[string]struct {
-			group, cluster, topic string
-			committed, want       int64
-			remedy                *regexp.Regexp
-			afterRemedy           callbacks.Start
-		}{
-			"a renamed mirror":           {"test", "west", "a.orders", 1, refused, rename, fromOffset(50)},
-			"that, without an offset":    {"test", "west", "a.orders", none, refused, rename, fromOffset(50)},
-			"a mirror with another name": {"test", "west", "copy", 1, refused, rename, fromOffset(50)},
-			"an old topic of its own":    {"test", "west", "refunds", 7, refused, forget, fromOffset(7)},
-			"that, with orders retired":  {"test", "west", "refunds", 7, refused, remove, fromOffset(7)},
-			"a new topic":                {"test", "west", "refunds", none, none, nil, callbacks.Start{}},
-			"that, at offset 0":          {group: "test", cluster: "west", topic: "refunds"},
-			"the same cluster":           {group: "test", cluster: "east", topic: "a.orders", committed: 7, want: 7},
-			"another group's first use":  {group: "other", cluster: "west", topic: "a.orders", committed: 7, want: 7},
-		} {
+		for name, test := range tests {
 			db.exec(t, "DELETE FROM assignkit_offsets")
 			db.exec(t, "INSERT INTO assignkit_offsets"+
 				" VALUES ('test', 'orders', 0, 3, 50, NULL, 'm cluster-id=east', 1, CURRENT_TIMESTAMP, NULL)")
-			p := strategy.TopicPartition{Topic: c.topic}
+			p := strategy.TopicPartition{Topic: test.topic}
 			claim := func() (callbacks.Start, error) {
 				a := assignment(p)
-				a.Group = c.group
-				a.ClusterID = c.cluster
-				if c.committed != none {
-					a.Committed[p] = callbacks.Offset{Offset: c.committed}
+				a.Group = test.group
+				a.ClusterID = test.cluster
+				if test.committed != none {
+					a.Committed[p] = callbacks.Offset{Offset: test.committed}
 				}
 				err := store.Member().Assigned(t.Context(), a)
 				return a.End()[p], err
 			}
+
 			got, err := claim()
-			want := earliest
-			switch {
-			case c.want == refused:
+			if test.refused != nil {
 				rows := db.number(t, "SELECT count(*) FROM assignkit_offsets")
 				if !errors.Is(err, callbacks.ErrMisconfigured) || rows != 1 {
-					t.Fatalf("%s: %v with %d rows, want ErrMisconfigured with 1", name, err, rows)
+					t.Fatalf("%s: Assigned = %v with %d rows, want ErrMisconfigured with 1", name, err, rows)
 				}
-				db.exec(t, c.remedy.FindString(err.Error()))
+				db.exec(t, test.refused.FindString(err.Error()))
 				got, err = claim()
-				want = c.afterRemedy
-			case c.want != none:
-				want = fromOffset(c.want)
 			}
-			if err != nil || got != want {
-				t.Errorf("%s: starts at %+v, %v; want %+v", name, got, err, want)
+
+			if err != nil || got != test.want {
+				t.Errorf("%s: Assigned = %v with the start %+v, want %+v", name, err, got, test.want)
 			}
 		}
 	})
@@ -279,15 +316,16 @@ func TestRetiredTopicsOfAnotherCluster(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		db := openSQLite(t)
 		db.SetMaxOpenConns(1) // SQLite waits for locks in real time
-		db.results(t)
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
-		for i, row := range []struct{ group, topic, member string }{
-			{group, "faxes", "m cluster-id=east"},
-			{group, "faxes", "m cluster-id=east"},
-			{group, "telexes", "m cluster-id=east"},
-			{group, "refunds", "kept"},
-			{"other", "faxes", "kept cluster-id=east"},
-		} {
+		rows := []struct{ group, topic, member string }{
+			{group: group, topic: "faxes", member: "m cluster-id=east"},
+			{group: group, topic: "faxes", member: "m cluster-id=east"},
+			{group: group, topic: "telexes", member: "m cluster-id=east"},
+			{group: group, topic: "refunds", member: "kept"},
+			{group: "other", topic: "faxes", member: "kept cluster-id=east"},
+		}
+		for i, row := range rows {
 			_, err := db.Exec("INSERT INTO assignkit_offsets"+
 				" VALUES ($1, $2, $3, 3, 50, NULL, $4, 1, CURRENT_TIMESTAMP, NULL)",
 				row.group, row.topic, i, row.member)
@@ -295,6 +333,7 @@ func TestRetiredTopicsOfAnotherCluster(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
+
 		cluster := sim.New(t, sim.Options{})
 		defer time.Sleep(5 * time.Minute) // let goroutines finish their backoff
 		defer cluster.Close()
@@ -306,25 +345,20 @@ func TestRetiredTopicsOfAnotherCluster(t *testing.T) {
 			err := storeOneRecord(t, cluster, store, group)
 			statement := remove.FindString(fmt.Sprint(err))
 			if !errors.Is(err, callbacks.ErrMisconfigured) || statement == "" || !strings.Contains(err.Error(), want) {
-				t.Fatalf("Run: %v, want ErrMisconfigured with a DELETE statement and %q", err, want)
+				t.Fatalf("Run = %v, want ErrMisconfigured with a DELETE statement and %q", err, want)
 			}
 			db.exec(t, statement)
 		}
+
 		err := storeOneRecord(t, cluster, store, group)
 		if err != nil {
-			t.Fatalf("Run after the statements: %v, want nil", err)
+			t.Fatalf("Run after the statements = %v, want no error", err)
 		}
-		for query, want := range map[string]int64{
-			"SELECT next_offset FROM assignkit_offsets WHERE topic = 'orders'": 8,
-			"SELECT count(*) FROM assignkit_offsets WHERE member LIKE 'kept%'": 2,
-			"SELECT count(*) FROM assignkit_offsets":                           3,
-		} {
-			got := db.number(t, query)
-			if got != want {
-				t.Errorf("%s = %d, want %d", query, got, want)
-			}
-		}
-		db.once(t, 1)
+
+		db.wantNumber(t, "SELECT next_offset FROM assignkit_offsets WHERE topic = 'orders'", 8)
+		db.wantNumber(t, "SELECT count(*) FROM assignkit_offsets WHERE member LIKE 'kept%'", 2)
+		db.wantNumber(t, "SELECT count(*) FROM assignkit_offsets", 3)
+		db.wantEachOnce(t, 1)
 	})
 }
 
@@ -335,13 +369,11 @@ func storeOneRecord(t *testing.T, cluster *sim.Cluster, store *sqlstate.Store, g
 	conf.Net.Proxy.Enable = true
 	conf.Net.Proxy.Dialer = cluster.NewClient("member")
 	m := store.Member()
-	c, err := consumer.New(consumer.Config{
+	c := newConsumer(t, consumer.Config{
 		Brokers: []string{sim.Bootstrap}, Group: group, Topics: []string{"orders"},
 		Callbacks: m, Sarama: conf, Logger: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+
 	ctx, stop := context.WithTimeout(t.Context(), embeddedtest.Patience)
 	defer stop()
 	return c.Run(c.CloseOn(ctx, nil), func(ctx context.Context, record *consumer.Message) error {

@@ -2,7 +2,6 @@ package databases
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -15,38 +14,48 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
+// A wrong configuration stops the consumer, and no record is blamed for it.
 func TestMisconfigurationIsNoBadRecord(t *testing.T) {
 	c := cluster(t, "orders")
-	for cause, set := range map[string]func(*consumer.Config, *sqlstate.Config, func() *sqlstate.Member){
-		"remove Config.Workers": func(cfg *consumer.Config, _ *sqlstate.Config, member func() *sqlstate.Member) {
-			cfg.Workers, cfg.Callbacks = 4, callbacks.Chain(callbacks.Timeout(member(), time.Minute))
+	tests := map[string]struct {
+		storeTopics []string
+		change      func(*consumer.Config, *sqlstate.Member)
+		want        string // in the error
+	}{
+		"workers": {
+			change: func(cfg *consumer.Config, m *sqlstate.Member) {
+				cfg.Workers = 4
+				cfg.Callbacks = callbacks.Chain(callbacks.Timeout(m, time.Minute))
+			},
+			want: "remove Config.Workers",
 		},
-		"pass it to Config.Callbacks": func(cfg *consumer.Config, _ *sqlstate.Config, member func() *sqlstate.Member) {
-			member()
-			cfg.Callbacks = nil
+		"no callbacks": {
+			change: func(cfg *consumer.Config, _ *sqlstate.Member) { cfg.Callbacks = nil },
+			want:   "pass it to Config.Callbacks",
 		},
-		"does not manage topic": func(cfg *consumer.Config, own *sqlstate.Config, member func() *sqlstate.Member) {
-			own.Topics = []string{"other"}
-			cfg.Callbacks = member()
-		},
-	} {
-		t.Run(cause, func(t *testing.T) {
-			var own sqlstate.Config
-			var m *sqlstate.Member
-			cfg := config(t, c, nil, "orders")
-			set(&cfg, &own, func() *sqlstate.Member { m = openSQLite(t).store(t, own).Member(); return m })
+		"another topic": {storeTopics: []string{"other"}, want: "does not manage topic"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			m := openSQLite(t).store(t, sqlstate.Config{Topics: test.storeTopics}).Member()
+			cfg := config(t, c, m, "orders")
 			cfg.Failure = consumer.FailurePolicy{DeadLetter: func(context.Context, *consumer.Message, error) error {
-				t.Error("a record was dead-lettered")
+				t.Error("DeadLetter was called, want no call")
 				return nil
 			}}
+			if test.change != nil {
+				test.change(&cfg, m)
+			}
+
 			client, err := consumer.New(cfg)
 			if err == nil {
 				err = client.Run(t.Context(), func(ctx context.Context, record *consumer.Message) error {
-					return m.Do(ctx, record, func(*sql.Tx) error { return nil })
+					return m.Do(ctx, record, nothing)
 				})
 			}
-			if !errors.Is(err, callbacks.ErrMisconfigured) || !strings.Contains(fmt.Sprint(err), cause) {
-				t.Errorf("Run returned %v", err)
+
+			if !errors.Is(err, callbacks.ErrMisconfigured) || !strings.Contains(fmt.Sprint(err), test.want) {
+				t.Errorf("New or Run = %v, want ErrMisconfigured with %q", err, test.want)
 			}
 		})
 	}
@@ -54,11 +63,14 @@ func TestMisconfigurationIsNoBadRecord(t *testing.T) {
 
 func TestSortedBatchStoresItsEnd(t *testing.T) {
 	db := openSQLite(t)
-	db.results(t)
-	c, m := cluster(t, "orders"), db.store(t, sqlstate.Config{}).Member()
+	db.createResults(t)
+	c := cluster(t, "orders")
+	m := db.store(t, sqlstate.Config{}).Member()
+
 	run(t, db, config(t, c, m, "orders"), func(ctx context.Context, b *consumer.Batch) error {
 		slices.Reverse(b.Messages)
 		return inserting(m)(ctx, b)
 	}, 200)
-	db.once(t, 200)
+
+	db.wantEachOnce(t, 200)
 }

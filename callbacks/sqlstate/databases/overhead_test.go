@@ -24,7 +24,13 @@ type batchShape struct {
 	partitions int
 }
 
-var batchShapes = []batchShape{{100, 1, 1}, {100, 100, 1}, {500, 1, 1}, {500, 500, 1}, {500, 500, 10}}
+var batchShapes = []batchShape{
+	{rows: 100, perInsert: 1, partitions: 1},
+	{rows: 100, perInsert: 100, partitions: 1},
+	{rows: 500, perInsert: 1, partitions: 1},
+	{rows: 500, perInsert: 500, partitions: 1},
+	{rows: 500, perInsert: 500, partitions: 10},
+}
 
 // BenchmarkOffsets measures the cost of storing offsets in a batch's
 // transaction. Unlike in the tests, a commit waits for the disk.
@@ -36,6 +42,7 @@ func BenchmarkOffsets(b *testing.B) {
 		dsn := "file:" + filepath.Join(b.TempDir(), "bench.db") + options
 		benchmarkOffsets(b, &database{dialect: sqlstate.SQLite, driver: "sqlite", dsn: dsn}, "SELECT sqlite_version()")
 	})
+
 	b.Run("PostgreSQL", func(b *testing.B) {
 		pg, err := server.Start(b.Context())
 		noError(b, err)
@@ -46,11 +53,12 @@ func BenchmarkOffsets(b *testing.B) {
 }
 
 func benchmarkOffsets(b *testing.B, db *database, versionQuery string) {
-	db.DB = db.again(b)
+	db.DB = db.connect(b)
 	db.SetMaxOpenConns(1) // both kinds of transaction use the same connection
 	var version string
 	noError(b, db.QueryRow(versionQuery).Scan(&version))
 	fmt.Printf("database-version: %s\n", version)
+
 	b.Run("select-1", func(b *testing.B) { // the minimum cost of any statement
 		tx, err := db.Begin()
 		noError(b, err)
@@ -60,6 +68,7 @@ func benchmarkOffsets(b *testing.B, db *database, versionQuery string) {
 			noError(b, err)
 		}
 	})
+
 	w := newBatchWriter(b, db)
 	for _, shape := range batchShapes {
 		name := fmt.Sprintf("rows=%d/per-insert=%d/partitions=%d", shape.rows, shape.perInsert, shape.partitions)
@@ -78,10 +87,12 @@ type batchWriter struct {
 func newBatchWriter(b *testing.B, db *database) *batchWriter {
 	_, err := db.Exec("CREATE TABLE results (id BIGINT PRIMARY KEY, customer TEXT NOT NULL, amount BIGINT NOT NULL)")
 	noError(b, err)
+
 	w := &batchWriter{db: db, member: db.store(b, sqlstate.Config{}).Member()}
 	for n := range int32(10) {
 		w.partitions = append(w.partitions, strategy.TopicPartition{Topic: "orders", Partition: n})
 	}
+
 	list := strategy.ByTopic(w.partitions)
 	noError(b, w.member.Assigned(b.Context(), &callbacks.Assignment{
 		Event: callbacks.Event{Group: "measure", Member: "m", Generation: 1, Current: list},
@@ -95,11 +106,13 @@ func newBatchWriter(b *testing.B, db *database) *batchWriter {
 func (w *batchWriter) compare(b *testing.B, shape batchShape) {
 	insert := w.prepare(b, shape.perInsert)
 	defer insert.Close()
+
 	const warmUp = 20
 	for range warmUp {
 		w.transact(b, shape, insert, false)
 		w.transact(b, shape, insert, true)
 	}
+
 	var plain, stored, more []float64
 	for round := 0; b.Loop(); round++ {
 		var ms [2]float64
@@ -113,6 +126,7 @@ func (w *batchWriter) compare(b *testing.B, shape batchShape) {
 		stored = append(stored, ms[1])
 		more = append(more, ms[1]-ms[0])
 	}
+
 	typical := median(plain).middle
 	overhead := median(more)
 	b.ReportMetric(0, "ns/op") // hides the time of a pair
@@ -157,10 +171,12 @@ func (w *batchWriter) transact(b *testing.B, shape batchShape, insert *sql.Stmt,
 		}
 		return nil
 	}
+
 	if withOffsets && shape.partitions == 1 {
 		noError(b, w.member.Do(ctx, sqlstate.Span{Partition: w.partitions[0], First: first, Next: w.next}, work))
 		return
 	}
+
 	tx, err := w.db.BeginTx(ctx, nil)
 	noError(b, err)
 	noError(b, work(tx))
@@ -193,14 +209,15 @@ func median(list []float64) estimate {
 }
 
 func TestMedian(t *testing.T) {
-	var list []float64
+	var shuffled []float64 // 0 to 100
 	for i := range 101 {
-		list = append(list, float64(i*37%101))
+		shuffled = append(shuffled, float64(i*37%101))
 	}
-	if got := median(list); got != (estimate{50, 40, 60}) {
-		t.Errorf("%+v", got)
+
+	if got, want := median(shuffled), (estimate{middle: 50, low: 40, high: 60}); got != want {
+		t.Errorf("median(0 to 100) = %+v, want %+v", got, want)
 	}
-	if got := median([]float64{3}); got != (estimate{3, 3, 3}) {
-		t.Errorf("%+v", got)
+	if got, want := median([]float64{3}), (estimate{middle: 3, low: 3, high: 3}); got != want {
+		t.Errorf("median(3) = %+v, want %+v", got, want)
 	}
 }

@@ -28,6 +28,7 @@ var writers = map[string]writer{
 			return err
 		}
 		defer tx.Rollback()
+
 		for i := range b.Messages {
 			if err := insert(tx, fmt.Sprintf("%s-%d", b.Topic, b.Partition), b.Messages[i].Offset); err != nil {
 				return err
@@ -79,28 +80,27 @@ func eachPipeline(t *testing.T, test func(p *pipeline)) {
 	for writerName, write := range writers {
 		for loopName, loop := range loops {
 			t.Run(writerName+"/"+loopName, func(t *testing.T) {
-				each(t, func(t *testing.T, db *database) { test(newPipeline(t, db, write, loop)) })
+				eachDatabase(t, func(t *testing.T, db *database) { test(newPipeline(t, db, write, loop)) })
 			})
 		}
 	}
 }
 
 func newPipeline(t *testing.T, db *database, write writer, loop loop) *pipeline {
-	db.results(t)
+	db.createResults(t)
 	db.store(t, sqlstate.Config{})
 	pool, faults := db.faulty(t)
 	p := &pipeline{database: db, t: t, cluster: cluster(t), faults: faults}
 	if err := p.cluster.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	p.start = func(retries int) {
 		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 		cfg := config(t, p.cluster, m, "orders")
 		cfg.Failure.Retries = retries
-		c, err := consumer.New(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := newConsumer(t, cfg)
+
 		ended := make(chan error, 1)
 		go func() {
 			ended <- loop(context.WithoutCancel(t.Context()), c, func(ctx context.Context, b *consumer.Batch) error {
@@ -110,7 +110,7 @@ func newPipeline(t *testing.T, db *database, write writer, loop loop) *pipeline 
 		t.Cleanup(func() {
 			c.Stop()
 			if err := <-ended; err != nil {
-				t.Error(err)
+				t.Errorf("the consumer ended with %v, want no error", err)
 			}
 		})
 	}
@@ -128,40 +128,46 @@ func (p *pipeline) produce(records int, next int64) {
 	})
 }
 
-func TestDatabaseGoesBack(t *testing.T) {
-	for name, back := range map[string]struct {
-		kept      int
+// The database loses its latest transactions, as after a restore or a failover.
+func TestRecordsThatTheDatabaseLostAreReadAgain(t *testing.T) {
+	tests := map[string]struct {
+		kept      int // the number of results that survive
 		statement string
 	}{
-		"offset":    {70, "UPDATE assignkit_offsets SET next_offset = 70"},
-		"no offset": {0, "UPDATE assignkit_offsets SET next_offset = NULL"},
-		"claim":     {70, "UPDATE assignkit_offsets SET next_offset = 70, epoch = epoch - 1"},
-		"row":       {0, "DELETE FROM assignkit_offsets"},
-	} {
+		"lower offset": {kept: 70, statement: "UPDATE assignkit_offsets SET next_offset = 70"},
+		"no offset":    {statement: "UPDATE assignkit_offsets SET next_offset = NULL"},
+		"older claim":  {kept: 70, statement: "UPDATE assignkit_offsets SET next_offset = 70, epoch = epoch - 1"},
+		"no row":       {statement: "DELETE FROM assignkit_offsets"},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			eachPipeline(t, func(p *pipeline) {
 				p.start(0) // rereading lost records must work without any retries
 				p.produce(70, 70)
 				p.produce(30, 100)
-				p.exec(p.t, fmt.Sprintf("DELETE FROM results WHERE at >= %d", back.kept))
-				p.exec(p.t, back.statement)
+
+				p.exec(p.t, fmt.Sprintf("DELETE FROM results WHERE at >= %d", test.kept))
+				p.exec(p.t, test.statement)
 				p.produce(20, 120)
-				p.once(p.t, 120)
+
+				p.wantEachOnce(p.t, 120)
 			})
 		})
 	}
 }
 
-func TestLostCommitResponse(t *testing.T) {
+func TestLostCommitResponsesRepeatNoRecord(t *testing.T) {
 	eachPipeline(t, func(p *pipeline) {
 		p.start(-1)
 		p.produce(1, 1)
+
 		for i := range int64(4) {
 			p.faults.losing.Store(true)
 			p.produce(20, 21+20*i)
 		}
+
 		p.produce(1, 82)
-		p.once(p.t, 82)
+		p.wantEachOnce(p.t, 82)
 	})
 }
 
@@ -176,7 +182,7 @@ func counting(t *testing.T, m *sqlstate.Member, s sqlstate.Span) error {
 func wantCount(t *testing.T, m *sqlstate.Member, want int64) {
 	t.Helper()
 	if got, err := (sqlstate.Codec[int64]{}).Load(m, orders(0)); err != nil || got != want {
-		t.Errorf("the state is %d, %v; want %d", got, err, want)
+		t.Errorf("Load = %d, %v, want %d", got, err, want)
 	}
 }
 
@@ -186,23 +192,25 @@ func TestLostCommitResponseThenOtherRecords(t *testing.T) {
 		"skipped": {span(0, 10, 12)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			each(t, func(t *testing.T, db *database) {
-				db.results(t)
+			eachDatabase(t, func(t *testing.T, db *database) {
+				db.createResults(t)
 				db.store(t, sqlstate.Config{})
 				pool, faults := db.faulty(t)
 				m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 				assign(t, m, orders(0))
 				faults.losing.Store(true)
 				if err := counting(t, m, span(0, 0, 10)); !errors.Is(err, errLost) {
-					t.Fatal(err)
+					t.Fatalf("Do = %v, want errLost", err)
 				}
+
 				for _, s := range next {
 					if err := counting(t, m, s); err != nil {
 						t.Fatal(err)
 					}
 				}
+
 				wantCount(t, m, 12)
-				db.once(t, 2)
+				db.wantEachOnce(t, 2)
 			})
 		})
 	}
@@ -210,32 +218,39 @@ func TestLostCommitResponseThenOtherRecords(t *testing.T) {
 
 func TestRecoveredRecordsAreRefusedAfterALaterWrite(t *testing.T) {
 	db := openSQLite(t)
-	db.results(t)
+	db.createResults(t)
 	db.store(t, sqlstate.Config{})
 	pool, faults := db.faulty(t)
 	m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 	assign(t, m, orders(0))
 	faults.losing.Store(true)
 	if err := counting(t, m, span(0, 0, 10)); !errors.Is(err, errLost) {
-		t.Fatalf("got %v, want a lost commit response", err)
+		t.Fatalf("Do = %v, want errLost", err)
 	}
+
 	if err := counting(t, m, span(0, 0, 5)); err != nil {
 		t.Fatal(err)
 	}
 	if err := db.transact(t.Context(), m, []sqlstate.Records{span(0, 10, 12)}, 1); err != nil {
 		t.Fatal(err)
 	}
+
 	err := counting(t, m, span(0, 0, 5))
 	if _, ok := errors.AsType[*sqlstate.StoredError](err); !ok {
-		t.Errorf("got %v, want a StoredError", err)
+		t.Errorf("Do after a later write = %v, want a StoredError", err)
 	}
 }
 
 // assignWithSeek assigns orders-0 to a member, and counts its seeks.
 func assignWithSeek(t *testing.T, m *sqlstate.Member) *atomic.Int64 {
 	t.Helper()
-	seeks, a := new(atomic.Int64), assignment(orders(0))
-	a.SeekFunc = func(strategy.TopicPartition, callbacks.Start) error { seeks.Add(1); return nil }
+	seeks := new(atomic.Int64)
+	a := assignment(orders(0))
+	a.SeekFunc = func(strategy.TopicPartition, callbacks.Start) error {
+		seeks.Add(1)
+		return nil
+	}
+
 	if err := m.Assigned(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
@@ -243,27 +258,31 @@ func assignWithSeek(t *testing.T, m *sqlstate.Member) *atomic.Int64 {
 }
 
 func TestLaterRecordsWaitForLostOnes(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		m := db.store(t, sqlstate.Config{}).Member()
 		seeks := assignWithSeek(t, m)
 		if err := counting(t, m, span(0, 0, 7)); err != nil {
 			t.Fatal(err)
 		}
+
+		// The database loses records 7 to 9.
 		db.exec(t, "CREATE TABLE backup AS SELECT * FROM assignkit_offsets")
 		if err := counting(t, m, span(0, 7, 10)); err != nil {
 			t.Fatal(err)
 		}
 		db.exec(t, "DELETE FROM assignkit_offsets; INSERT INTO assignkit_offsets SELECT * FROM backup")
+
 		for range 2 {
 			err := counting(t, m, span(0, 10, 12))
 			if e, ok := errors.AsType[*sqlstate.BehindError](err); !ok || e.Stored != 7 || e.Expected != 10 {
-				t.Fatalf("got %v, want a BehindError", err)
+				t.Fatalf("Do = %v, want a BehindError with Stored 7 and Expected 10", err)
 			}
 		}
-		if seeks.Load() != 0 {
-			t.Error("sought for a Span with state, which may be in the application's memory")
+		if got := seeks.Load(); got != 0 {
+			t.Errorf("got %d seeks, want none, as a Span's state may be in the application's memory", got)
 		}
+
 		if err := errors.Join(counting(t, m, span(0, 7, 10)), counting(t, m, span(0, 10, 12))); err != nil {
 			t.Fatal(err)
 		}
@@ -272,7 +291,7 @@ func TestLaterRecordsWaitForLostOnes(t *testing.T) {
 }
 
 func TestSeekForSpanPointerWithState(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		seeks := assignWithSeek(t, m)
 		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
@@ -288,83 +307,103 @@ func TestSeekForSpanPointerWithState(t *testing.T) {
 }
 
 func TestLostRecordsThatNeverComeAgain(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		seeks := assignWithSeek(t, m)
 		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
 			t.Fatal(err)
 		}
 		db.exec(t, "UPDATE assignkit_offsets SET next_offset = 7")
+
+		// The member seeks back once. If the records are still missing, it
+		// fails.
 		for _, repositioned := range []bool{true, false} {
 			err := m.Do(t.Context(), span(0, 10, 12), nothing)
 			if err == nil || errors.Is(err, callbacks.ErrRepositioned) != repositioned || seeks.Load() != 1 {
-				t.Fatalf("got %v after %d seeks", err, seeks.Load())
+				t.Fatalf("Do = %v after %d seeks, want an error after 1 (ErrRepositioned: %t)",
+					err, seeks.Load(), repositioned)
 			}
 		}
+
+		// Rewind accepts the gap.
 		err := errors.Join(m.Rewind(t.Context(), orders(0), 10), m.Do(t.Context(), span(0, 10, 12), nothing))
 		if err != nil {
-			t.Error(err)
+			t.Errorf("Rewind and Do = %v, want no error", err)
 		}
 	})
 }
 
 func TestLostClaimIsNotTakenFromLaterOwner(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		assign(t, store.Member(), orders(0))
 		old := store.Member()
 		assignWithSeek(t, old)
 		db.exec(t, "UPDATE assignkit_offsets SET epoch = 1, member = 'later', claimed_at = '2999-01-01 00:00:00'")
+
 		if err := old.Do(t.Context(), span(0, 0, 1), nothing); !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("got %v, want ErrFenced", err)
+			t.Errorf("Do = %v, want ErrFenced", err)
 		}
 	})
 }
 
 func TestRolledBackRecordsAreReadAgainOnce(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		seeks := assignWithSeek(t, m)
+
+		// After a second rollback, the member takes the gap as intended.
 		for _, refused := range []bool{true, false} {
 			tx := begin(t, db.DB, nil)
-			err := errors.Join(m.Tx(t.Context(), tx, span(0, 0, 2)), m.Tx(t.Context(), tx, span(0, 2, 5)),
-				tx.Rollback())
+			err := errors.Join(
+				m.Tx(t.Context(), tx, span(0, 0, 2)),
+				m.Tx(t.Context(), tx, span(0, 2, 5)),
+				tx.Rollback(),
+			)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			err = m.Tx(t.Context(), begin(t, db.DB, nil), span(0, 5, 6))
-			if errors.Is(err, callbacks.ErrRepositioned) != refused || !refused && err != nil || seeks.Load() != 1 {
-				t.Fatalf("got %v after %d seeks; want a refusal: %v", err, seeks.Load(), refused)
+
+			var want error
+			if refused {
+				want = callbacks.ErrRepositioned
+			}
+			if !errors.Is(err, want) || seeks.Load() != 1 {
+				t.Fatalf("Tx = %v after %d seeks, want %v after 1", err, seeks.Load(), want)
 			}
 		}
 	})
 }
 
 func TestTopicRecreatedWhileStopped(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		c := cluster(t, "orders")
 		m := store.Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 200)
+
 		db.exec(t, "DELETE FROM results")
 		if err := admin(t, c).DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Create(t.Context(),
-			embedded.Topic{Name: "orders", Partitions: 2, Records: []int{150}}); err != nil {
+		recreated := embedded.Topic{Name: "orders", Partitions: 2, Records: []int{150}}
+		if err := c.Create(t.Context(), recreated); err != nil {
 			t.Fatal(err)
 		}
+
 		m = store.Member()
 		run(t, db, config(t, c, m, "orders"), inserting(m), 300)
-		db.once(t, 300)
+		db.wantEachOnce(t, 300)
 	})
 }
 
-// TestTopicIDsBesideOlderMembers starts from a row that has no topic id.
-// Midway, an older member, which stores no topic ids, claims the row.
+// The row has no topic id at first. Midway, an older member, which stores no
+// topic ids, claims it.
 func TestTopicIDsBesideOlderMembers(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		db.exec(t, "INSERT INTO assignkit_offsets"+
 			" VALUES ('test', 'orders', 0, 3, 50, NULL, 'm', 1, CURRENT_TIMESTAMP, NULL)")
@@ -379,29 +418,34 @@ func TestTopicIDsBesideOlderMembers(t *testing.T) {
 				t.Errorf("topic id %d starts at %+v, want offset %d", id, got, want)
 			}
 		}
+
 		claim(1, 50)
 		claim(1, 50)
+
 		// The older member sees the topic recreated, and stores 20 records.
 		db.exec(t, "UPDATE assignkit_offsets SET epoch = epoch + 1, member = 'older', next_offset = 20")
 		claim(2, 20)
 		claim(0, 20) // an unknown id changes nothing
 		claim(3, 0)
-		if n := db.number(t, "SELECT version FROM assignkit_offsets_version"); n != 1 {
-			t.Errorf("the schema has version %d, which older members refuse", n)
-		}
+
+		// Older members would refuse a later version.
+		db.wantNumber(t, "SELECT version FROM assignkit_offsets_version", 1)
 	})
 }
 
-func TestCreateWithoutRights(t *testing.T) {
+func TestCreateNeedsNoPrivilegeIfTheTablesExist(t *testing.T) {
 	db := openPostgreSQL(t)
 	role := fmt.Sprint("app", postgres.number.Add(1))
 	db.exec(t, "REVOKE CREATE ON SCHEMA public FROM PUBLIC; CREATE ROLE "+role+" LOGIN")
 	limited := *db
 	limited.dsn += " user=" + role
-	store := storeOf(t, limited.again(t), db.dialect, sqlstate.Config{})
+	store := storeOf(t, limited.connect(t), db.dialect, sqlstate.Config{})
+
 	if err := store.Create(t.Context()); err == nil {
-		t.Fatal("the role created tables")
+		t.Fatal("Create without the privilege = nil, want an error")
 	}
+
+	// An administrator creates the tables.
 	db.store(t, sqlstate.Config{})
 	db.exec(t, "GRANT SELECT, INSERT, UPDATE ON assignkit_offsets TO "+role)
 	db.exec(t, "GRANT SELECT ON assignkit_offsets_version TO "+role)
@@ -411,23 +455,26 @@ func TestCreateWithoutRights(t *testing.T) {
 	m := store.Member()
 	assign(t, m, orders(0))
 	if err := m.Do(t.Context(), span(0, 0, 1), nothing); err != nil {
-		t.Error(err)
+		t.Errorf("Do = %v, want no error", err)
 	}
+
 	db.exec(t, "UPDATE assignkit_offsets_version SET version = 99")
-	if _, ok := errors.AsType[*sqlstate.SchemaError](store.Create(t.Context())); !ok {
-		t.Error("a newer version is not reported as a SchemaError")
+	err := store.Create(t.Context())
+	if _, ok := errors.AsType[*sqlstate.SchemaError](err); !ok {
+		t.Errorf("Create on a newer version = %v, want a SchemaError", err)
 	}
 }
 
 func TestCreateOnReadOnlyConnection(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		db.store(t, sqlstate.Config{})
 		reader := *db
 		reader.dsn += map[sqlstate.Dialect]string{
 			sqlstate.PostgreSQL: " default_transaction_read_only=on", sqlstate.SQLite: "&mode=ro",
 		}[db.dialect]
-		if err := storeOf(t, reader.again(t), db.dialect, sqlstate.Config{}).Create(t.Context()); err != nil {
-			t.Error(err)
+
+		if err := storeOf(t, reader.connect(t), db.dialect, sqlstate.Config{}).Create(t.Context()); err != nil {
+			t.Errorf("Create = %v, want no error as the tables exist", err)
 		}
 	})
 }

@@ -101,16 +101,16 @@ func playCounts(t *testing.T, seed uint64, style counterStyle) {
 
 		count := db.number(t, "SELECT CAST(state AS INTEGER) FROM assignkit_offsets")
 		if want := db.number(t, "SELECT next_offset FROM assignkit_offsets"); count != want {
-			t.Errorf("seed %d, step %d, %s: got the count %d, want %d", seed, step, style, count, want)
+			t.Errorf("seed %d, step %d, %s: the stored count = %d, want %d", seed, step, style, count, want)
 			return
 		}
 	}
 }
 
-// A write without state can be the one that notices the fault. It neither spares
-// the application the reload, nor counts as one.
+// A write without state can be the one that notices the fault. It neither
+// spares the application the reload, nor counts as one.
 func TestWriteWithoutStateIsNoReload(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		app := &counter{pool: db.DB, member: db.store(t, sqlstate.Config{}).Member()}
 		assignWithSeek(t, app.member)
 		if err := app.store(t.Context(), new(span(0, 0, 10)), 10); err != nil {

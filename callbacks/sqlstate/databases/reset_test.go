@@ -17,10 +17,11 @@ func assignWithReset(t *testing.T, m *sqlstate.Member) callbacks.ResetFunc {
 	if err := m.Assigned(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
+
 	a.End()
 	reset := a.Resets()
 	if reset == nil {
-		t.Fatal("the member did not call OnReset")
+		t.Fatal("Resets() = nil, want the member's function")
 	}
 	return reset
 }
@@ -30,7 +31,7 @@ func divergedAt(next int64) callbacks.Reset {
 }
 
 func TestResetToEarliestAppliesNothingTwice(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
 		reset := assignWithReset(t, m)
 		err := errors.Join(
@@ -40,58 +41,58 @@ func TestResetToEarliestAppliesNothingTwice(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
 		err = m.Do(t.Context(), span(0, 0, 8), nothing)
+
 		if _, ok := errors.AsType[*sqlstate.StoredError](err); !ok {
-			t.Errorf("got %v, want a StoredError", err)
+			t.Errorf("Do after the reset = %v, want a StoredError", err)
 		}
 	})
 }
 
 func TestResetLowersStoredOffset(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		m := store.Member()
 		reset := assignWithReset(t, m)
 		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
 			t.Fatal(err)
 		}
+
 		if err := reset(t.Context(), divergedAt(4)); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Do(t.Context(), span(0, 4, 6), func(tx *sql.Tx) error { return insert(tx, "new", 4) }); err != nil {
-			t.Fatalf("new records at stored offsets: %v", err)
+			t.Fatalf("Do with new records at stored offsets = %v, want no error", err)
 		}
-		if n := db.number(t, "SELECT count(*) FROM results"); n != 1 {
-			t.Errorf("the new records left %d results, want 1", n)
-		}
-		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(6) {
-			t.Errorf("the next owner starts at %+v, want offset 6", got)
-		}
+
+		db.wantNumber(t, countResults, 1)
+		wantStart(t, assign(t, store.Member(), orders(0)), 0, fromOffset(6))
 	})
 }
 
 func TestResetSetsStartOfNextOwner(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		m := store.Member()
 		reset := assignWithReset(t, m)
 		if err := m.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, next := range []int64{4, 7} { // a reset never raises the stored offset
 			if err := reset(t.Context(), divergedAt(next)); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(4) {
-			t.Errorf("the next owner starts at %+v, want offset 4", got)
-		}
+
+		wantStart(t, assign(t, store.Member(), orders(0)), 0, fromOffset(4))
 	})
 }
 
 func TestResetOfFencedMemberFails(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		reset := assignWithReset(t, store.Member())
 		owner := store.Member()
@@ -99,13 +100,13 @@ func TestResetOfFencedMemberFails(t *testing.T) {
 		if err := owner.Do(t.Context(), span(0, 0, 10), nothing); err != nil {
 			t.Fatal(err)
 		}
+
 		for _, next := range []int64{4, 12} {
 			if err := reset(t.Context(), divergedAt(next)); !errors.Is(err, sqlstate.ErrFenced) {
-				t.Errorf("reset to %d: got %v, want ErrFenced", next, err)
+				t.Errorf("reset to %d = %v, want ErrFenced", next, err)
 			}
 		}
-		if got := assign(t, store.Member(), orders(0))[orders(0)]; got != fromOffset(10) {
-			t.Errorf("the next owner starts at %+v, want offset 10", got)
-		}
+
+		wantStart(t, assign(t, store.Member(), orders(0)), 0, fromOffset(10))
 	})
 }

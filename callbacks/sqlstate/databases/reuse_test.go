@@ -8,8 +8,8 @@ import (
 )
 
 func TestReusedMessagesAreStoredOnce(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		m := db.store(t, sqlstate.Config{}).Member()
 		cfg := config(t, cluster(t, "orders"), m, "orders")
 		cfg.ReuseMessages = true
@@ -17,6 +17,6 @@ func TestReusedMessagesAreStoredOnce(t *testing.T) {
 
 		run(t, db, cfg, inserting(m), 200)
 
-		db.once(t, 200)
+		db.wantEachOnce(t, 200)
 	})
 }

@@ -25,6 +25,7 @@ func newConsumer(t *testing.T, cfg consumer.Config) *consumer.Consumer {
 	return c
 }
 
+// expectError checks that err contains text, or is nil if text is empty.
 func expectError(t *testing.T, err error, text string) {
 	t.Helper()
 	if text == "" && err != nil || !strings.Contains(fmt.Sprint(err), text) {
@@ -33,7 +34,7 @@ func expectError(t *testing.T, err error, text string) {
 }
 
 func TestSeekIsSeenThroughWrappers(t *testing.T) {
-	for name, assign := range map[string]func(context.Context, *sqlstate.Member, *callbacks.Assignment) error{
+	wrappers := map[string]func(context.Context, *sqlstate.Member, *callbacks.Assignment) error{
 		"own context": func(_ context.Context, m *sqlstate.Member, a *callbacks.Assignment) error {
 			return callbacks.Chain(m, callbacks.Funcs{}).Assigned(t.Context(), a)
 		},
@@ -41,7 +42,8 @@ func TestSeekIsSeenThroughWrappers(t *testing.T) {
 			own := &callbacks.Assignment{Event: a.Event, Added: a.Added, Committed: a.Committed, SeekFunc: a.SeekFunc}
 			return m.Assigned(ctx, own)
 		},
-	} {
+	}
+	for name, assign := range wrappers {
 		t.Run(name, func(t *testing.T) {
 			db := openSQLite(t)
 			m := db.store(t, sqlstate.Config{}).Member()
@@ -49,6 +51,7 @@ func TestSeekIsSeenThroughWrappers(t *testing.T) {
 			onAssign := func(ctx context.Context, a *callbacks.Assignment) error { return assign(ctx, m, a) }
 			cfg.Callbacks = callbacks.Funcs{OnAssign: onAssign, OnRevoke: m.Revoked, OnLost: m.Lost}
 			c := newConsumer(t, cfg)
+
 			err := c.RunBatches(t.Context(), func(ctx context.Context, b *consumer.Batch) error {
 				defer c.Stop()
 				if err := errors.Join(c.Pause(b.At()), b.Messages[0].Seek(fromOffset(0))); err != nil {
@@ -56,6 +59,7 @@ func TestSeekIsSeenThroughWrappers(t *testing.T) {
 				}
 				return m.Do(ctx, b, func(*sql.Tx) error { return nil })
 			})
+
 			if got := db.number(t, "SELECT coalesce(max(next_offset), 0) FROM assignkit_offsets"); got != 0 {
 				t.Errorf("the stored offset after a seek to 0 is %d (Run returned %v), want 0", got, err)
 			}
@@ -71,6 +75,7 @@ func (db *database) transact(ctx context.Context, m *sqlstate.Member, all []sqls
 		return err
 	}
 	defer tx.Rollback()
+
 	for _, r := range all {
 		for at, next := r.Offsets(); at < next; at++ {
 			if err := insert(tx, fmt.Sprint("orders-", r.At().Partition), at); err != nil {
@@ -78,6 +83,7 @@ func (db *database) transact(ctx context.Context, m *sqlstate.Member, all []sqls
 			}
 		}
 	}
+
 	for done := range slices.Chunk(all, perCall) {
 		if err := m.Tx(ctx, tx, done...); err != nil {
 			return err
@@ -87,54 +93,63 @@ func (db *database) transact(ctx context.Context, m *sqlstate.Member, all []sqls
 }
 
 func TestSeekIntoATransactionOfMessages(t *testing.T) {
-	for _, test := range []struct {
-		perCall int
-		target  int64
-	}{{1, 80}, {10, 80}, {seekRecords, 80}, {seekRecords, 1}} {
-		t.Run(fmt.Sprint(test.perCall, " per call, to ", test.target), func(t *testing.T) {
-			each(t, func(t *testing.T, db *database) {
-				db.results(t)
+	tests := map[string]struct {
+		perCall int   // messages for each call of Tx
+		target  int64 // of the seek
+	}{
+		"a call for each message":             {perCall: 1, target: 80},
+		"a call for ten messages":             {perCall: 10, target: 80},
+		"one call":                            {perCall: seekRecords, target: 80},
+		"one call, split after its first one": {perCall: seekRecords, target: 1},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			eachDatabase(t, func(t *testing.T, db *database) {
+				db.createResults(t)
 				m := db.store(t, sqlstate.Config{}).Member()
 				cfg := config(t, timedCluster(t), m, "orders")
 				c := newConsumer(t, cfg)
-				sought := false
+
+				repositioned := false
 				err := c.RunBatches(t.Context(), func(ctx context.Context, b *consumer.Batch) error {
-					if sought {
+					if repositioned {
 						c.Stop()
 					} else if err := c.Seek(b.At(), fromOffset(test.target)); err != nil {
 						return err
 					}
-					sought = true
+					repositioned = true
+
 					var all []sqlstate.Records
 					for i := range b.Messages {
 						all = append(all, &b.Messages[i])
 					}
 					return db.transact(ctx, m, all, test.perCall)
 				})
+
 				expectError(t, err, fmt.Sprintf("a seek to offset %d splits", test.target))
 				run(t, db, cfg, inserting(m), seekRecords)
-				db.once(t, seekRecords)
+				db.wantEachOnce(t, seekRecords)
 			})
 		})
 	}
 }
 
-// A replay is a Poll loop over two partitions. While it holds records of both, an
-// operator has one of them processed again.
+// A replay is a Poll loop over two partitions. While it holds records of both,
+// an operator has one of them processed again.
 type replay struct {
-	perCall   int  // batches for each call of Tx; with 0, each batch has its own Do
-	singly    bool // each message has its own transaction, with Tx
-	gathers   bool // a transaction also has the batches of the Poll before
-	goesOn    bool // Do is called for the batches after a failed one too
-	givesBack bool // after a StoredError or a BehindError; otherwise it just polls again
-	replayed  int  // index of the batch
-	splits    bool // the operator also seeks into the other batch
-	want      string
+	perCall   int    // batches for each call of Tx; with 0, each batch has its own Do
+	singly    bool   // each message has its own transaction, with Tx
+	gathers   bool   // a transaction also has the batches of the Poll before
+	goesOn    bool   // Do is called for the batches after a failed one too
+	givesBack bool   // after a StoredError or a BehindError; otherwise it just polls again
+	replayed  int    // index of the batch
+	splits    bool   // the operator also seeks into the other batch
+	want      string // in the loop's error, or "" for none
 }
 
 func TestReplayInAPollLoop(t *testing.T) {
 	const split = "splits"
-	for name, r := range map[string]replay{
+	tests := map[string]replay{
 		"Do, gives back":               {givesBack: true},
 		"Do, gives back a stored one":  {givesBack: true, replayed: 1},
 		"Do, goes on and gives back":   {givesBack: true, goesOn: true},
@@ -152,30 +167,33 @@ func TestReplayInAPollLoop(t *testing.T) {
 		"calls, polls after the last":  {perCall: 1, replayed: 1, want: "GiveBack"},
 		"calls, first is split":        {perCall: 1, givesBack: true, replayed: 1, splits: true, want: split},
 		"calls, last is split":         {perCall: 1, givesBack: true, splits: true, want: split},
-	} {
-		t.Run(name, func(t *testing.T) { each(t, r.play) })
+	}
+	for name, r := range tests {
+		t.Run(name, func(t *testing.T) { eachDatabase(t, r.play) })
 	}
 }
 
 func (r replay) play(t *testing.T, db *database) {
-	db.results(t)
+	db.createResults(t)
 	m := db.store(t, sqlstate.Config{}).Member()
 	cfg := config(t, cluster(t, "orders"), m, "orders")
 	cfg.Failure = consumer.FailurePolicy{}
+
 	expectError(t, r.loop(t, db, m, newConsumer(t, cfg)), r.want)
 	if r.want != "" {
 		run(t, db, cfg, inserting(m), 200)
 	}
-	db.once(t, 200)
+	db.wantEachOnce(t, 200)
 }
 
 func (r replay) loop(t *testing.T, db *database, m *sqlstate.Member, c *consumer.Consumer) error {
 	defer c.Close()
 	defer c.GiveBack()
+
 	const rounds = 2 // that have both partitions; the operator acts in the last
 	round := 0
 	var gathered []*consumer.Batch
-	for db.number(t, "SELECT coalesce(sum(next_offset), 0) FROM assignkit_offsets") < 200 {
+	for db.number(t, sumOffsets) < 200 {
 		batches, err := c.Poll(t.Context(), 20)
 		if err != nil {
 			return err
@@ -185,6 +203,7 @@ func (r replay) loop(t *testing.T, db *database, m *sqlstate.Member, c *consumer
 			continue
 		}
 		round++
+
 		if round < rounds && r.gathers {
 			gathered = batches
 			continue
@@ -193,10 +212,12 @@ func (r replay) loop(t *testing.T, db *database, m *sqlstate.Member, c *consumer
 			r.operate(t, db, m, c, batches)
 			batches = append(gathered, batches...)
 		}
+
 		err = r.store(t.Context(), db, m, batches)
 		if err == nil || !r.givesBack {
 			continue
 		}
+
 		_, stored := errors.AsType[*sqlstate.StoredError](err)
 		if !stored || !errors.Is(err, callbacks.ErrRepositioned) && r.want == "" {
 			return fmt.Errorf("the loop would retry for ever: %w", err)
@@ -226,6 +247,7 @@ func (r replay) store(ctx context.Context, db *database, m *sqlstate.Member, bat
 		}
 		return db.transact(ctx, m, all, r.perCall)
 	}
+
 	for _, b := range batches {
 		switch {
 		case r.singly:

@@ -24,8 +24,9 @@ const seekRecords = 100
 
 var errCrash = errors.New("crash")
 
-// A seeker finishes a part of each batch, and seeks to the rest before it stores
-// the part. Now and then it passes the whole batch instead, or ends its member.
+// A seeker finishes a part of each batch, and seeks to the rest before it
+// stores the part. Now and then it passes the whole batch instead, or ends its
+// member.
 type seeker struct {
 	t        *testing.T
 	db       *database
@@ -38,27 +39,30 @@ type seeker struct {
 func TestSeededSeeks(t *testing.T) {
 	for seed := range uint64(tune.Cases(16)) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
-			each(t, func(t *testing.T, db *database) {
-				db.results(t)
+			eachDatabase(t, func(t *testing.T, db *database) {
+				db.createResults(t)
 				store := db.store(t, sqlstate.Config{})
 				c := timedCluster(t)
-				k := &seeker{t: t, db: db, random: rand.New(rand.NewPCG(seed, 0))}
-				for k.stored() < seekRecords && !t.Failed() {
-					k.member = store.Member()
-					k.run(config(t, c, k.member, "orders"))
+				s := &seeker{t: t, db: db, random: rand.New(rand.NewPCG(seed, 0))}
+
+				for s.stored() < seekRecords && !t.Failed() {
+					s.member = store.Member()
+					s.run(config(t, c, s.member, "orders"))
 				}
-				db.once(t, seekRecords)
+
+				db.wantEachOnce(t, seekRecords)
 			})
 		})
 	}
 }
 
-// timedCluster returns a cluster whose one partition has a record for each second.
+// timedCluster returns a cluster with one partition, and a record each second.
 func timedCluster(t *testing.T) *embedded.Cluster {
 	c := cluster(t)
 	if err := c.Create(t.Context(), embedded.Topic{Name: "orders", Partitions: 1}); err != nil {
 		t.Fatal(err)
 	}
+
 	messages := make([]*sarama.ProducerMessage, seekRecords)
 	first := time.Now().Add(-time.Hour)
 	for i := range messages {
@@ -68,40 +72,39 @@ func timedCluster(t *testing.T) *embedded.Cluster {
 	return c
 }
 
-func (k *seeker) stored() int64 {
-	return k.db.number(k.t, "SELECT coalesce(max(next_offset), 0) FROM assignkit_offsets")
+func (s *seeker) stored() int64 {
+	return s.db.number(s.t, "SELECT coalesce(max(next_offset), 0) FROM assignkit_offsets")
 }
 
-func (k *seeker) run(cfg consumer.Config) {
+func (s *seeker) run(cfg consumer.Config) {
 	cfg.Failure = consumer.FailurePolicy{}
 	cfg.Callbacks = callbacks.Chain(cfg.Callbacks, callbacks.Funcs{})
-	polls := k.random.IntN(2) == 0
+	polls := s.random.IntN(2) == 0
 	if !polls {
 		cfg.Batch.MaxRecords = 10
 	}
+	s.consumer = newConsumer(s.t, cfg)
+
 	var err error
-	k.consumer, err = consumer.New(cfg)
-	if err != nil {
-		k.t.Fatal(err)
-	}
 	if polls {
-		err = k.poll(k.t.Context())
+		err = s.poll(s.t.Context())
 	} else {
-		err = k.consumer.RunBatches(k.t.Context(), k.handle)
+		err = s.consumer.RunBatches(s.t.Context(), s.handle)
 	}
-	refused := k.split && err != nil && strings.Contains(err.Error(), "sqlstate.Span")
+
+	refused := s.split && err != nil && strings.Contains(err.Error(), "sqlstate.Span")
 	if err != nil && !refused && !errors.Is(err, errCrash) && !errors.Is(err, consumer.ErrNotRunning) {
-		k.t.Errorf("the member ended with %v, want a stop, a crash or a refused batch", err)
+		s.t.Errorf("the member ended with %v, want a stop, a crash or a refused batch", err)
 	}
 }
 
-func (k *seeker) poll(ctx context.Context) error {
-	defer k.consumer.Close()
-	defer k.consumer.GiveBack()
+func (s *seeker) poll(ctx context.Context) error {
+	defer s.consumer.Close()
+	defer s.consumer.GiveBack()
 	for {
-		batches, err := k.consumer.Poll(ctx, 10)
+		batches, err := s.consumer.Poll(ctx, 10)
 		if err == nil {
-			err = k.handle(ctx, batches[0])
+			err = s.handle(ctx, batches[0])
 		}
 		if err != nil {
 			return err
@@ -109,60 +112,65 @@ func (k *seeker) poll(ctx context.Context) error {
 	}
 }
 
-func (k *seeker) handle(ctx context.Context, b *consumer.Batch) error {
-	if err := k.consumer.Pause(b.At()); err != nil {
+func (s *seeker) handle(ctx context.Context, b *consumer.Batch) error {
+	if err := s.consumer.Pause(b.At()); err != nil {
 		return err
 	}
+
+	// want is the offset that must be stored after this batch.
 	first, want := b.Offsets()
 	var done sqlstate.Records = b
-	k.split = false
-	if n := k.random.IntN(len(b.Messages) + 2); n < len(b.Messages) {
+	s.split = false
+	if n := s.random.IntN(len(b.Messages) + 2); n < len(b.Messages) {
 		rest := &b.Messages[n]
 		targets := []callbacks.Start{fromOffset(rest.Offset), {From: callbacks.FromTimestamp, Time: rest.Timestamp()}}
-		if err := rest.Seek(targets[k.random.IntN(2)]); err != nil {
+		if err := rest.Seek(targets[s.random.IntN(2)]); err != nil {
 			return err
 		}
-		want, b.Messages = rest.Offset, b.Messages[:n]
-		if k.random.IntN(3) > 0 {
+		want = rest.Offset
+		b.Messages = b.Messages[:n]
+		if s.random.IntN(3) > 0 {
 			done = span(0, first, want)
 		} else {
-			want, k.split = first, n > 0
+			want = first
+			s.split = n > 0
 		}
 	}
-	end := k.random.IntN(8)
+
+	end := s.random.IntN(8)
 	stops := end == 0 || want == seekRecords
 	if stops {
-		k.consumer.Stop()
+		s.consumer.Stop()
 	}
-	err := k.member.Do(ctx, done, func(tx *sql.Tx) (err error) {
+	err := s.member.Do(ctx, done, func(tx *sql.Tx) (err error) {
 		for i := range b.Messages {
 			err = errors.Join(err, insert(tx, "orders-0", b.Messages[i].Offset))
 		}
 		return err
 	})
-	if got := k.stored(); got != want {
-		k.t.Errorf("the stored offset is %d (error %v), want %d", got, err, want)
+
+	if got := s.stored(); got != want {
+		s.t.Errorf("the stored offset is %d (error %v), want %d", got, err, want)
 		return errCrash
 	}
+
 	switch {
-	case stops, k.split: // even an ignored refusal must lose nothing
+	case stops, s.split: // even an ignored refusal must lose nothing
 		return nil
 	case end == 1:
 		return errCrash // to the store, this is a crash: nothing more is written
 	}
-	return k.consumer.Resume(b.At())
+	return s.consumer.Resume(b.At())
 }
 
 // An operator replays a partition while its next batch is in flight.
 func TestBatchInFlightUndoesNoRewind(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		m := db.store(t, sqlstate.Config{}).Member()
-		c, err := consumer.New(config(t, timedCluster(t), m, "orders"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		c := newConsumer(t, config(t, timedCluster(t), m, "orders"))
+
 		var late error
-		err = c.Run(t.Context(), func(ctx context.Context, r *consumer.Message) error {
+		err := c.Run(t.Context(), func(ctx context.Context, r *consumer.Message) error {
 			if r.Offset < 50 {
 				return m.Do(ctx, r, func(*sql.Tx) error { return nil })
 			}
@@ -171,6 +179,7 @@ func TestBatchInFlightUndoesNoRewind(t *testing.T) {
 			late = m.Tx(ctx, begin(t, db.DB, nil), r)
 			return err
 		})
+
 		if err != nil || !errors.Is(late, callbacks.ErrRepositioned) {
 			t.Errorf("Run = %v and Tx = %v, want nil and ErrRepositioned", err, late)
 		}

@@ -15,7 +15,7 @@ var zones = []string{"America/Los_Angeles", "UTC", "Asia/Tokyo"}
 func (db *database) inZone(t *testing.T, zone string) *database {
 	zoned := *db
 	zoned.dsn += " timezone=" + zone
-	zoned.DB = zoned.again(t)
+	zoned.DB = zoned.connect(t)
 	return &zoned
 }
 
@@ -26,7 +26,7 @@ func (db *database) claim(t *testing.T) *sqlstate.Member {
 	return m
 }
 
-// claimAsOlderMember claims orders-0 as a member does that stores no time in UTC.
+// claimAsOlderMember claims orders-0 as a member that stores no time in UTC.
 func (db *database) claimAsOlderMember(t *testing.T) {
 	db.exec(t, "UPDATE assignkit_offsets SET epoch = epoch + 1, member = 'older', claimed_at = CURRENT_TIMESTAMP")
 }

@@ -39,31 +39,33 @@ type task struct {
 // batch. If it reads a partition number on standard input, it stops processing
 // that partition until it reads -1.
 func work() int {
-	h := &recorder{}
-	h.held.Store(-1)
+	handler := &recorder{}
+	handler.held.Store(-1)
 	go func() {
 		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 			n, err := strconv.ParseInt(lines.Text(), 10, 32)
 			if err != nil {
 				break
 			}
-			h.held.Store(n)
+			handler.held.Store(n)
 			fmt.Println("holds", n)
 		}
 		os.Exit(3)
 	}()
-	if err := process(h); err != nil {
+
+	if err := process(handler); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return 0
 }
 
-func process(h *recorder) error {
+func process(handler *recorder) error {
 	var t task
 	if err := json.Unmarshal([]byte(os.Getenv(worker)), &t); err != nil {
 		return err
 	}
+
 	db, err := sql.Open(t.Driver, t.DSN)
 	if err != nil {
 		return err
@@ -74,9 +76,11 @@ func process(h *recorder) error {
 	if err != nil {
 		return err
 	}
+
 	m := store.Member()
 	conf := sarama.NewConfig()
-	conf.ClientID, conf.Version = t.Name, sarama.MaxVersion
+	conf.ClientID = t.Name
+	conf.Version = sarama.MaxVersion
 	c, err := consumer.New(consumer.Config{
 		Brokers: t.Brokers, Group: "kills", Topics: []string{"orders"}, Callbacks: m, RetryAssign: true,
 		Failure:        consumer.FailurePolicy{Retries: -1, MaxBackoff: 200 * time.Millisecond},
@@ -86,21 +90,23 @@ func process(h *recorder) error {
 	if err != nil {
 		return err
 	}
-	ends, pauses := make(chan os.Signal, 1), make(chan os.Signal, 1)
-	signal.Notify(ends, syscall.SIGTERM)
+
+	stops, pauses := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	signal.Notify(stops, syscall.SIGTERM)
 	signal.Notify(pauses, syscall.SIGUSR1)
 	go func() {
-		<-ends
+		<-stops
 		c.Stop()
 	}()
-	h.member = m
+	handler.member = m
 	go func() {
 		for range pauses {
-			h.pause.Store(true)
+			handler.pause.Store(true)
 		}
 	}()
+
 	fmt.Println("begins")
-	return c.RunBatches(context.Background(), h.handle)
+	return c.RunBatches(context.Background(), handler.handle)
 }
 
 // A recorder writes a result row for each record. It also keeps each
@@ -120,6 +126,7 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
+
 	pausing := r.pause.Swap(false)
 	if pausing { // ignore the loss of the partition
 		ctx = context.WithoutCancel(ctx)
@@ -128,10 +135,11 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 		if pausing {
 			claim, _ := r.member.Claim(b.At())
 			fmt.Println("paused", b.Partition, claim.Epoch, b.Messages[0].Offset)
-			if err := standStill(); err != nil {
+			if err := suspendSelf(); err != nil {
 				return err
 			}
 		}
+
 		*n += int64(len(b.Messages))
 		var text strings.Builder
 		text.WriteString("INSERT INTO results (place, at) VALUES ")
@@ -144,6 +152,7 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 		_, err := tx.ExecContext(ctx, text.String())
 		return err
 	})
+
 	if pausing {
 		switch {
 		case err == nil:
@@ -157,9 +166,9 @@ func (r *recorder) handle(ctx context.Context, b *consumer.Batch) error {
 	return err
 }
 
-// standStill suspends this process and waits for SIGCONT, as suspension is
+// suspendSelf suspends this process and waits for SIGCONT, as suspension is
 // asynchronous.
-func standStill() error {
+func suspendSelf() error {
 	continued := make(chan os.Signal, 1)
 	signal.Notify(continued, syscall.SIGCONT)
 	defer signal.Stop(continued)

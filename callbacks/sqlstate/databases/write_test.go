@@ -22,10 +22,9 @@ func keep(text string) func(*sql.Tx, []byte) ([]byte, error) {
 	return func(*sql.Tx, []byte) ([]byte, error) { return []byte(text), nil }
 }
 
-// A former owner's transaction is rejected.
-func TestFenced(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestFormerOwnerCannotWrite(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		store := db.store(t, sqlstate.Config{})
 		old, owner := store.Member(), store.Member()
 		assign(t, old, orders(0))
@@ -36,40 +35,54 @@ func TestFenced(t *testing.T) {
 			t.Fatal(err)
 		}
 		err := old.Tx(t.Context(), tx, span(0, 0, 5))
-		if e, ok := errors.AsType[*sqlstate.FencedError](err); !ok || *e != (sqlstate.FencedError{Partition: orders(0), Epoch: 1, Current: 2}) || !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("the old owner's transaction: %v", err)
-		}
-		if tx.Commit() == nil {
-			t.Error("and it could be committed")
-		}
-		for what, err := range map[string]error{
+		wantFenced(t, err, sqlstate.FencedError{Partition: orders(0), Epoch: 1, Current: 2})
+		wantRolledBack(t, tx)
+
+		for method, err := range map[string]error{
 			"Do":      old.Do(t.Context(), span(0, 0, 5), func(tx *sql.Tx) error { return insert(tx, "orders-0", 1) }),
 			"DoState": old.DoState(t.Context(), span(0, 0, 5), keep("old")),
 			"TxState": txState(t, db, old),
 			"Rewind":  old.Rewind(t.Context(), orders(0), 0),
 		} {
 			if !errors.Is(err, sqlstate.ErrFenced) {
-				t.Errorf("the old owner's %s: %v", what, err)
+				t.Errorf("the old owner's %s = %v, want ErrFenced", method, err)
 			}
 		}
-		if n := db.number(t, "SELECT count(*) FROM results"); n != 0 {
-			t.Errorf("the old owner has left %d results", n)
-		}
+		db.wantNumber(t, countResults, 0)
+
+		// The owner can write until its partition is revoked.
 		if err := owner.DoState(t.Context(), span(0, 0, 5), keep("new")); err != nil {
-			t.Error(err)
+			t.Errorf("the owner's DoState = %v, want no error", err)
 		}
-		if err := owner.Revoked(t.Context(), &callbacks.Revocation{Removed: strategy.ByTopic([]strategy.TopicPartition{orders(0)})}); err != nil {
+		revoked := &callbacks.Revocation{Removed: strategy.ByTopic([]strategy.TopicPartition{orders(0)})}
+		if err := owner.Revoked(t.Context(), revoked); err != nil {
 			t.Fatal(err)
 		}
 		err = owner.Do(t.Context(), span(0, 5, 6), nothing)
 		if e, ok := errors.AsType[*sqlstate.FencedError](err); !ok || e.Epoch != 0 {
-			t.Errorf("after it was revoked: %v", err)
+			t.Errorf("Do after Revoked = %v, want a FencedError with epoch 0", err)
 		}
+
 		db.exec(t, "DELETE FROM assignkit_offsets")
 		if err := old.Do(t.Context(), span(0, 5, 6), nothing); !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("without its row: %v", err)
+			t.Errorf("the old owner's Do without a row = %v, want ErrFenced", err)
 		}
 	})
+}
+
+func wantFenced(t *testing.T, err error, want sqlstate.FencedError) {
+	t.Helper()
+	got, ok := errors.AsType[*sqlstate.FencedError](err)
+	if !ok || *got != want || !errors.Is(err, sqlstate.ErrFenced) {
+		t.Errorf("the write returned %v, want ErrFenced as %+v", err, want)
+	}
+}
+
+func wantStored(t *testing.T, err error, want sqlstate.StoredError) {
+	t.Helper()
+	if got, ok := errors.AsType[*sqlstate.StoredError](err); !ok || *got != want {
+		t.Errorf("the write returned %v, want the StoredError %+v", err, want)
+	}
 }
 
 func txState(t *testing.T, db *database, m *sqlstate.Member) error {
@@ -80,39 +93,42 @@ func txState(t *testing.T, db *database, m *sqlstate.Member) error {
 }
 
 // A claim waits for the old owner's open transaction, and sees its result.
-func TestClaimWaits(t *testing.T) {
-	for _, commits := range []bool{true, false} {
-		each(t, func(t *testing.T, db *database) {
-			store := db.store(t, sqlstate.Config{})
-			old := store.Member()
-			assign(t, old, orders(0))
-			tx := begin(t, db.DB, nil)
-			if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
-				t.Fatal(err)
-			}
-			owner := store.Member()
-			a := assignment(orders(0))
-			result := make(chan error, 1)
-			go func() { result <- owner.Assigned(t.Context(), a) }()
-			db.awaitLock(t)
-			want := earliest
-			if commits {
-				want = fromOffset(5)
-				if err := tx.Commit(); err != nil {
+func TestClaimWaitsForAnOpenTransaction(t *testing.T) {
+	tests := map[string]struct {
+		finish func(*sql.Tx) error
+		want   callbacks.Start
+	}{
+		"committed":   {finish: (*sql.Tx).Commit, want: fromOffset(5)},
+		"rolled back": {finish: (*sql.Tx).Rollback, want: earliest},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			eachDatabase(t, func(t *testing.T, db *database) {
+				store := db.store(t, sqlstate.Config{})
+				old := store.Member()
+				assign(t, old, orders(0))
+				tx := begin(t, db.DB, nil)
+				if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
 					t.Fatal(err)
 				}
-			} else if err := tx.Rollback(); err != nil {
-				t.Fatal(err)
-			}
-			if err := <-result; err != nil {
-				t.Fatal(err)
-			}
-			if starts := a.End(); starts[orders(0)] != want {
-				t.Errorf("the transaction was committed: %v; it starts at %+v", commits, starts)
-			}
-			if err := old.Do(t.Context(), span(0, 5, 6), nothing); !errors.Is(err, sqlstate.ErrFenced) {
-				t.Errorf("the old owner's next transaction: %v", err)
-			}
+
+				owner := store.Member()
+				a := assignment(orders(0))
+				claimed := make(chan error, 1)
+				go func() { claimed <- owner.Assigned(t.Context(), a) }()
+				db.awaitLock(t)
+				if err := test.finish(tx); err != nil {
+					t.Fatal(err)
+				}
+				if err := <-claimed; err != nil {
+					t.Fatal(err)
+				}
+
+				wantStart(t, a.End(), 0, test.want)
+				if err := old.Do(t.Context(), span(0, 5, 6), nothing); !errors.Is(err, sqlstate.ErrFenced) {
+					t.Errorf("the old owner's next Do = %v, want ErrFenced", err)
+				}
+			})
 		})
 	}
 }
@@ -131,26 +147,27 @@ func (db *database) awaitLock(t *testing.T) {
 func await(t *testing.T, condition func() bool) {
 	t.Helper()
 	if !poll.Within(time.Minute, 5*time.Millisecond, condition) {
-		t.Fatal("waited in vain")
+		t.Fatal("the condition is still false after a minute, want it true")
 	}
 }
 
-// In TestIsolation, the old owner's transaction takes its database snapshot
-// before the new owner claims the partition.
-func TestIsolation(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+// The old owner's transaction takes its database snapshot before the new owner
+// claims the partition.
+func TestFencingHoldsAtEveryIsolationLevel(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		levels := []sql.IsolationLevel{sql.LevelDefault}
 		pool := db.DB
 		if db.dialect == sqlstate.PostgreSQL {
 			levels = append(levels, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable)
 		} else {
+			// Transactions then begin without a write lock.
 			lazy := *db
-			// transactions then begin without a write lock
 			lazy.dsn = strings.ReplaceAll(db.dsn, "_txlock=immediate&", "")
-			pool = lazy.again(t)
+			pool = lazy.connect(t)
 		}
 		store := db.store(t, sqlstate.Config{})
+
 		for _, level := range levels {
 			old, owner := store.Member(), store.Member()
 			assign(t, old, orders(0))
@@ -159,22 +176,24 @@ func TestIsolation(t *testing.T) {
 			if err := tx.QueryRow("SELECT count(*) FROM assignkit_offsets").Scan(&n); err != nil {
 				t.Fatal(err)
 			}
+
 			assign(t, owner, orders(0))
 			err := old.Tx(t.Context(), tx, span(0, 0, 5))
 			t.Logf("%v: %v", level, err)
+
 			if err == nil || tx.Commit() == nil {
-				t.Errorf("%v: the old owner's transaction was committed", level)
+				t.Errorf("%v: the old owner's Tx = %v, want an error and a rollback", level, err)
 			}
 			if c, _ := owner.Claim(orders(0)); c.Next != -1 {
-				t.Errorf("%v: the claim is %+v", level, c)
+				t.Errorf("%v: the owner's Claim = %+v, want Next -1", level, c)
 			}
 		}
 	})
 }
 
-// In TestDeadlock, the old owner locks two partitions' rows in reverse order
-// while the new owner is claiming them.
-func TestDeadlock(t *testing.T) {
+// The old owner locks two partitions' rows in reverse order while the new owner
+// is claiming them.
+func TestClaimSurvivesADeadlock(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
 	old := store.Member()
@@ -183,6 +202,7 @@ func TestDeadlock(t *testing.T) {
 	if err := old.Tx(t.Context(), tx, span(1, 0, 5)); err != nil {
 		t.Fatal(err)
 	}
+
 	owner := store.Member()
 	a := assignment(orders(0), orders(1))
 	result := make(chan error, 1)
@@ -193,21 +213,27 @@ func TestDeadlock(t *testing.T) {
 		err = tx.Commit()
 	}
 	t.Logf("the old owner: %v", err)
+
 	if failed := <-result; failed != nil {
-		t.Fatalf("the new owner: %v", failed)
+		t.Fatalf("the new owner's Assigned = %v, want no error", failed)
 	}
-	want := map[bool]callbacks.Start{true: fromOffset(5), false: earliest}[err == nil]
-	if starts := a.End(); starts[orders(0)] != want || starts[orders(1)] != want {
-		t.Errorf("the new owner starts at %+v, want %+v", starts, want)
+
+	// PostgreSQL aborts either transaction, and the starts must agree with it.
+	want := earliest
+	if err == nil {
+		want = fromOffset(5)
 	}
+	starts := a.End()
+	wantStart(t, starts, 0, want)
+	wantStart(t, starts, 1, want)
 }
 
-// TestOrder stores unsorted partitions, some of which another member owns.
-func TestOrder(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
+func TestTxStoresUnsortedRecordsAllOrNone(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		m, other := store.Member(), store.Member()
 		assign(t, m, orders(0), orders(1))
+
 		tx := begin(t, db.DB, nil)
 		if err := m.Tx(t.Context(), tx, span(1, 5, 9), span(0, 0, 3), span(1, 0, 5)); err != nil {
 			t.Fatal(err)
@@ -215,22 +241,25 @@ func TestOrder(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
+
 		assign(t, other, orders(1))
 		tx = begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, span(1, 9, 10), span(0, 3, 4)); !errors.Is(err, sqlstate.ErrFenced) || tx.Commit() == nil {
-			t.Errorf("with one that is another's: %v", err)
+		if err := m.Tx(t.Context(), tx, span(1, 9, 10), span(0, 3, 4)); !errors.Is(err, sqlstate.ErrFenced) {
+			t.Errorf("Tx with another member's partition = %v, want ErrFenced", err)
 		}
-		if starts := assign(t, store.Member(), orders(0), orders(1)); starts[orders(0)] != fromOffset(3) || starts[orders(1)] != fromOffset(9) {
-			t.Errorf("it starts at %+v", starts)
-		}
+		wantRolledBack(t, tx)
+
+		starts := assign(t, store.Member(), orders(0), orders(1))
+		wantStart(t, starts, 0, fromOffset(3))
+		wantStart(t, starts, 1, fromOffset(9))
 	})
 }
 
-// TestMany stores the offsets of so many partitions that several statements are
-// needed. If one partition is rejected, no offset is stored.
-func TestMany(t *testing.T) {
+// The offsets of so many partitions need several statements. If one partition
+// is rejected, no offset is stored.
+func TestTxStoresManyPartitionsAllOrNone(t *testing.T) {
 	const many = 250
-	each(t, func(t *testing.T, db *database) {
+	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
 		m := store.Member()
 		var parts []strategy.TopicPartition
@@ -238,6 +267,7 @@ func TestMany(t *testing.T) {
 			parts = append(parts, orders(n))
 		}
 		assign(t, m, parts...)
+
 		// all returns the same offset range for every partition. The last
 		// argument overrides one partition's range.
 		all := func(first, next int64, but sqlstate.Span) (list []sqlstate.Records) {
@@ -250,7 +280,7 @@ func TestMany(t *testing.T) {
 			}
 			return list
 		}
-		sum := func() int64 { return db.number(t, "SELECT sum(next_offset) FROM assignkit_offsets") }
+
 		tx := begin(t, db.DB, nil)
 		if err := m.Tx(t.Context(), tx, all(0, 5, span(249, 0, 6))...); err != nil {
 			t.Fatal(err)
@@ -258,35 +288,39 @@ func TestMany(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		if n := sum(); n != 5*many+1 {
-			t.Errorf("the offsets sum up to %d", n)
-		}
-		for _, at := range []int32{0, 120, 249} {
+		db.wantNumber(t, sumOffsets, 5*many+1)
+
+		// The first, a middle or the last partition repeats stored records.
+		for _, partition := range []int32{0, 120, 249} {
 			for _, next := range []int64{5, 9} { // the batch ends at or after the stored offset
-				stored := db.number(t, fmt.Sprintf("SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = %d", at))
-				again := span(at, 4, max(next, stored))
+				stored := db.number(t,
+					fmt.Sprint("SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = ", partition))
+				repeated := span(partition, 4, max(next, stored))
 				tx := begin(t, db.DB, nil)
-				err := m.Tx(t.Context(), tx, all(6, 9, again)...)
-				if e, ok := errors.AsType[*sqlstate.StoredError](err); !ok || *e != (sqlstate.StoredError{Partition: orders(at), First: 4, Next: again.Next, Stored: stored}) || tx.Commit() == nil {
-					t.Errorf("with records of %d again: %v", at, err)
-				}
+
+				err := m.Tx(t.Context(), tx, all(6, 9, repeated)...)
+
+				wantStored(t, err, sqlstate.StoredError{
+					Partition: orders(partition), First: 4, Next: repeated.Next, Stored: stored,
+				})
+				wantRolledBack(t, tx)
 			}
 		}
+
+		// Another member has claimed one partition.
 		assign(t, store.Member(), orders(220))
 		tx = begin(t, db.DB, nil)
 		err := m.Tx(t.Context(), tx, all(6, 9, span(0, 6, 9))...)
-		if e, ok := errors.AsType[*sqlstate.FencedError](err); !ok || *e != (sqlstate.FencedError{Partition: orders(220), Epoch: 1, Current: 2}) || tx.Commit() == nil {
-			t.Errorf("with one that is another's: %v", err)
-		}
-		if n := sum(); n != 5*many+1 {
-			t.Errorf("of what was refused something is stored: the offsets sum up to %d", n)
-		}
+		wantFenced(t, err, sqlstate.FencedError{Partition: orders(220), Epoch: 1, Current: 2})
+		wantRolledBack(t, tx)
+
+		db.wantNumber(t, sumOffsets, 5*many+1)
 	})
 }
 
-// TestManyWait stores several partitions while another transaction locks one of
-// them, with or without changing its owner.
-func TestManyWait(t *testing.T) {
+// A member stores three partitions while another transaction locks the second,
+// with or without changing its owner.
+func TestTxLocksRowsInPartitionOrder(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
 	for _, taken := range []bool{true, false} {
@@ -300,13 +334,17 @@ func TestManyWait(t *testing.T) {
 		if _, err := other.Exec(text); err != nil {
 			t.Fatal(err)
 		}
+
+		// Claims lock rows in partition order. So must Tx, or they would
+		// deadlock.
 		tx := begin(t, db.DB, nil)
 		result := make(chan error, 1)
 		go func() { result <- old.Tx(t.Context(), tx, span(0, 10, 15), span(1, 10, 15), span(2, 10, 15)) }()
 		db.awaitLock(t)
-		if n := db.number(t, "SELECT count(*) FROM (SELECT 1 FROM assignkit_offsets WHERE kafka_partition = 2 FOR UPDATE SKIP LOCKED) AS free"); n != 1 {
-			t.Error("partition 2 is locked before 1: claims lock them in their order")
-		}
+		const lastIsFree = "SELECT count(*) FROM" +
+			" (SELECT 1 FROM assignkit_offsets WHERE kafka_partition = 2 FOR UPDATE SKIP LOCKED) AS free"
+		db.wantNumber(t, lastIsFree, 1)
+
 		if err := other.Commit(); err != nil {
 			t.Fatal(err)
 		}
@@ -314,63 +352,65 @@ func TestManyWait(t *testing.T) {
 		if err == nil {
 			err = tx.Commit()
 		}
-		if taken != errors.Is(err, sqlstate.ErrFenced) || !taken && err != nil {
-			t.Errorf("it was taken: %v; storing returns %v", taken, err)
+		if taken && !errors.Is(err, sqlstate.ErrFenced) {
+			t.Errorf("Tx after the epoch changed = %v, want ErrFenced", err)
+		}
+		if !taken && err != nil {
+			t.Errorf("Tx and Commit in the same epoch = %v, want no error", err)
 		}
 	}
-	if n := db.number(t, "SELECT sum(next_offset) FROM assignkit_offsets"); n != 45 {
-		t.Errorf("the offsets sum up to %d", n)
-	}
+
+	db.wantNumber(t, sumOffsets, 3*15)
 }
 
-// TestStored redelivers records that are already stored.
-func TestStored(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestStoredRecordsAreRefusedUntilARewind(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		m := db.store(t, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
 		work := func(tx *sql.Tx) error { return insert(tx, "orders-0", 0) }
 		if err := m.Do(t.Context(), span(0, 0, 5), work); err != nil {
 			t.Fatal(err)
 		}
-		for _, again := range []sqlstate.Span{span(0, 0, 5), span(0, 4, 6), span(0, 0, 1)} {
-			err := m.Do(t.Context(), again, work)
-			if e, ok := errors.AsType[*sqlstate.StoredError](err); !ok || *e != (sqlstate.StoredError{Partition: orders(0), First: again.First, Next: again.Next, Stored: 5}) {
-				t.Errorf("%+v again: %v", again, err)
-			}
+
+		for _, repeated := range []sqlstate.Span{span(0, 0, 5), span(0, 4, 6), span(0, 0, 1)} {
+			err := m.Do(t.Context(), repeated, work)
+			want := sqlstate.StoredError{Partition: orders(0), First: repeated.First, Next: repeated.Next, Stored: 5}
+			wantStored(t, err, want)
 		}
+
 		if err := m.Do(t.Context(), span(0, 8, 9), work); err != nil { // Kafka's offsets may have gaps
-			t.Error(err)
+			t.Errorf("Do after a gap = %v, want no error", err)
 		}
+
 		if err := m.Rewind(t.Context(), orders(0), 2); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Do(t.Context(), span(0, 2, 3), work); err != nil {
-			t.Error(err)
+			t.Errorf("Do after Rewind = %v, want no error", err)
 		}
-		if n := db.number(t, "SELECT count(*) FROM results"); n != 3 {
-			t.Errorf("%d results, want 3", n)
-		}
+
+		db.wantNumber(t, countResults, 3)
 	})
 }
 
-// TestFails checks that nothing is stored if the transaction's function returns
-// an error or panics.
 func TestFailedTxNamesItsFirstPartition(t *testing.T) {
 	db := openPostgreSQL(t)
 	m := db.store(t, sqlstate.Config{}).Member()
 	assign(t, m, orders(0), orders(1))
 	tx := begin(t, db.DB, &sql.TxOptions{ReadOnly: true})
+
 	err := m.Tx(t.Context(), tx, span(1, 0, 5), span(0, 0, 5))
+
 	const want = "2 partitions, starting with orders-0"
 	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "rolling back") {
-		t.Errorf("error = %v, want %q and no failed rollback", err, want)
+		t.Errorf("Tx = %v, want an error with %q and no failed rollback", err, want)
 	}
 }
 
-func TestFails(t *testing.T) {
-	each(t, func(t *testing.T, db *database) {
-		db.results(t)
+func TestFailedTransactionStoresNothing(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		db.createResults(t)
 		m := db.store(t, sqlstate.Config{}).Member()
 		assign(t, m, orders(0))
 		wrong := errors.New("wrong")
@@ -382,17 +422,21 @@ func TestFails(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		// The function returns an error.
 		err = counter.Do(t.Context(), m, span(0, 5, 6), func(tx *sql.Tx, s *map[string]int) error {
 			(*s)["a"]++
 			return errors.Join(insert(tx, "orders-0", 0), wrong)
 		})
 		if !errors.Is(err, wrong) {
-			t.Errorf("the error is %v", err)
+			t.Errorf("Do = %v, want the function's error", err)
 		}
+
+		// The function panics.
 		func() {
 			defer func() {
 				if recover() == nil {
-					t.Error("the panic is gone")
+					t.Error("Do returned, want it to pass on the panic")
 				}
 			}()
 			m.Do(t.Context(), span(0, 5, 6), func(tx *sql.Tx) error {
@@ -400,19 +444,24 @@ func TestFails(t *testing.T) {
 				panic("wrong")
 			})
 		}()
-		if n := db.number(t, "SELECT count(*) FROM results"); n != 0 {
-			t.Errorf("%d results of what failed", n)
-		}
+
+		db.wantNumber(t, countResults, 0)
 		if s, err := counter.Load(m, orders(0)); err != nil || s["a"] != 1 {
-			t.Errorf("the state is %v, %v", s, err)
+			t.Errorf("Load = %v, %v, want the first state, map[a:1]", s, err)
 		}
+
+		// The state cannot be decoded.
 		if err := m.DoState(t.Context(), span(0, 5, 6), keep("{")); err != nil {
 			t.Fatal(err)
 		}
-		if err := counter.Do(t.Context(), m, span(0, 6, 7), func(*sql.Tx, *map[string]int) error { return nil }); err == nil || !strings.Contains(err.Error(), "orders-0") {
-			t.Errorf("with a state that cannot be decoded: %v", err)
+		err = counter.Do(t.Context(), m, span(0, 6, 7), func(*sql.Tx, *map[string]int) error { return nil })
+		if err == nil || !strings.Contains(err.Error(), "orders-0") {
+			t.Errorf("Do with a broken state = %v, want an error that names orders-0", err)
 		}
-		if err := m.DoState(t.Context(), span(0, 6, 7), func(*sql.Tx, []byte) ([]byte, error) { return nil, nil }); err != nil {
+
+		// A nil state removes it for good.
+		removeState := func(*sql.Tx, []byte) ([]byte, error) { return nil, nil }
+		if err := m.DoState(t.Context(), span(0, 6, 7), removeState); err != nil {
 			t.Fatal(err)
 		}
 		if err := m.Do(t.Context(), span(0, 7, 8), nothing); err != nil {
@@ -421,16 +470,16 @@ func TestFails(t *testing.T) {
 		m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
 		assign(t, m, orders(0))
 		if c, _ := m.Claim(orders(0)); c.State != nil || c.Next != 8 {
-			t.Errorf("the claim is %+v; want no state", c)
+			t.Errorf("Claim = %+v, want Next 8 and no state", c)
 		}
 	})
 }
 
-// TestIdleSession lets the database abort a stalled process's transaction.
-func TestIdleSession(t *testing.T) {
+// The database aborts a stalled process's transaction, which frees its row.
+func TestClaimProceedsAfterAnIdleTransactionTimesOut(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
-	pool := db.again(t)
+	pool := db.connect(t)
 	old := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 	assign(t, old, orders(0))
 	tx := begin(t, pool, nil)
@@ -441,10 +490,9 @@ func TestIdleSession(t *testing.T) {
 	if _, err := tx.ExecContext(t.Context(), "SET LOCAL idle_in_transaction_session_timeout = '100ms'"); err != nil {
 		t.Fatal(err)
 	}
-	if starts := assign(t, store.Member(), orders(0)); starts[orders(0)] != earliest {
-		t.Errorf("it starts at %+v", starts)
-	}
-	if tx.Commit() == nil {
-		t.Error("the transaction that was ended was committed")
-	}
+
+	starts := assign(t, store.Member(), orders(0))
+
+	wantStart(t, starts, 0, earliest)
+	wantRolledBack(t, tx)
 }

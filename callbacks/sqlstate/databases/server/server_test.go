@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// Stop reports an unexpected exit, which explains any broken connections.
-func TestStopSaysWhatEndedBefore(t *testing.T) {
+// The report explains any broken connections.
+func TestStopReportsAnEarlierExit(t *testing.T) {
 	s, err := Start(t.Context(), "fsync=off", "shared_buffers=16MB")
 	if err != nil {
 		t.Fatal(err)
@@ -16,19 +16,25 @@ func TestStopSaysWhatEndedBefore(t *testing.T) {
 		t.Error(err)
 	}
 	<-s.ended
+
 	err = s.Stop()
-	if err == nil || !strings.Contains(err.Error(), "exit status 0") || !strings.Contains(err.Error(), "shutdown request") {
-		t.Errorf("stopped: %v", err)
+
+	for _, want := range []string{"exit status 0", "shutdown request"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("Stop = %v, want an error with %q", err, want)
+		}
 	}
 }
 
-// A failed start includes the server's own error message.
-func TestStartSaysWhy(t *testing.T) {
+func TestFailedStartHasTheServersMessage(t *testing.T) {
 	s, err := Start(t.Context(), "no_such_setting=1")
 	if err == nil {
-		t.Fatal("it runs", s.Stop())
+		t.Fatalf("Start succeeded (Stop = %v), want an error", s.Stop())
 	}
-	if !strings.Contains(err.Error(), "exit status 1") || !strings.Contains(err.Error(), "no_such_setting") {
-		t.Error(err)
+
+	for _, want := range []string{"exit status 1", "no_such_setting"} {
+		if !strings.Contains(err.Error(), want) {
+			t.Errorf("Start = %v, want an error with %q", err, want)
+		}
 	}
 }

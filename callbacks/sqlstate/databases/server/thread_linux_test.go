@@ -23,6 +23,8 @@ func TestRunOutlivesThread(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd.SysProcAttr = childAttr()
+
+	// Start the process from a thread, and wait until that thread is gone.
 	s := &Server{ended: make(chan struct{})}
 	thread := onLockedThread(func() { err = s.run(cmd) })
 	if err != nil {
@@ -31,12 +33,14 @@ func TestRunOutlivesThread(t *testing.T) {
 	for task := fmt.Sprintf("/proc/self/task/%d", thread); err == nil; _, err = os.Stat(task) {
 		time.Sleep(time.Millisecond)
 	}
+
 	if _, err := in.Write([]byte("still here\n")); err != nil {
 		t.Fatal(err)
 	}
 	if line, err := bufio.NewReader(out).ReadString('\n'); line != "still here\n" {
-		t.Errorf("it has answered %q, %v", line, err)
+		t.Errorf("cat printed %q, %v, want its input", line, err)
 	}
+
 	if err := in.Close(); err != nil {
 		t.Error(err)
 	}
