@@ -108,8 +108,8 @@ func TestCancelledFollowerRebalancesNothing(t *testing.T) {
 	b.expectSteps(strings.Repeat("assign setup cleanup revoke ", 3) + "assign setup")
 }
 
-// Followers that are between sessions do not hear of a rebalance. Their joins must
-// still name their latest partitions.
+// Followers that are between sessions do not hear of a rebalance. Their joins
+// must still name their latest partitions.
 func TestStickyAfterFollowersFail(t *testing.T) {
 	r := newRig(t, 18, 0)
 	assignor := strategy.Cooperative(sticky.Assignor{})
@@ -192,8 +192,8 @@ func (r *rig) roll(apps []*app, s setup) {
 	}
 }
 
-// A greeter sends user data with its assignments, which Sarama would pass on to its
-// own strategies.
+// A greeter sends user data with its assignments, which Sarama would pass on to
+// its own strategies.
 type greeter struct{ strategy.Assignor }
 
 func (greeter) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
@@ -228,7 +228,7 @@ func (r *rig) inAndOut(newStrategy func() sarama.BalanceStrategy) {
 	}
 }
 
-func TestBridge(t *testing.T) {
+func TestBridgeTakesAGroupToAnAssignorAndBack(t *testing.T) {
 	for name, newStrategy := range map[string]func() sarama.BalanceStrategy{
 		"range": sarama.NewBalanceStrategyRange, "sticky": sarama.NewBalanceStrategySticky,
 	} {
@@ -272,7 +272,7 @@ const (
 	silverFirst = `(partition.number == 0) == (member.labels.tier == "silver")`
 )
 
-func TestEdit(t *testing.T) {
+func TestEditedPolicyIsAppliedAndATypoRejected(t *testing.T) {
 	r := newRig(t, 2, 0)
 	p := r.newPolicy(goldFirst)
 	a, b := r.start("a", p.member("gold")), r.start("b", p.member("silver"))
@@ -297,7 +297,8 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// staticRestarts restarts a follower, a follower with new labels, and the leader.
+// staticRestarts restarts a follower, a follower with new labels, and the
+// leader.
 func (r *rig) staticRestarts() {
 	p := r.newPolicy(`member.labels.tier == "gold" || member.labels.tier == "silver" && partition.number > 0`)
 	a := r.start("a", static(p.member("gold"), "a"))

@@ -27,7 +27,7 @@ import (
 )
 
 // Guarantee 1.
-func TestOrder(t *testing.T) {
+func TestCallbacksSurroundTheSession(t *testing.T) {
 	r := newRig(t, 2, 3)
 	r.commit(1, 3, "done")
 	var s setup
@@ -49,6 +49,7 @@ func TestOrder(t *testing.T) {
 			return nil
 		},
 	}
+
 	a := r.start("a", s)
 	a.WaitRecords(3)
 	a.stop()
@@ -59,8 +60,8 @@ func TestOrder(t *testing.T) {
 	}
 }
 
-// Guarantees 1, 2 and 4: the group waits for OnRevoke, heartbeats go on, and the
-// member retains nothing.
+// Guarantees 1, 2 and 4: the group waits for OnRevoke, heartbeats go on, and
+// the member retains nothing.
 func TestNextOwnerWaitsForOnRevoke(t *testing.T) {
 	r := newRig(t, 2, 0)
 	revoking := r.newGate()
@@ -90,8 +91,8 @@ func TestNextOwnerWaitsForOnRevoke(t *testing.T) {
 	a.expectSteps("assign setup cleanup revoke assign setup")
 }
 
-// Guarantee 2: a callback that ignores its deadline holds up later callbacks, but
-// not Consume.
+// Guarantee 2: a callback that ignores its deadline holds up later callbacks,
+// but not Consume.
 func TestOneCallbackAtATime(t *testing.T) {
 	r := newRig(t, 1, 1)
 	assigning := r.newGate()
@@ -116,13 +117,16 @@ func TestOneCallbackAtATime(t *testing.T) {
 var errStore = errors.New("the store is down")
 
 var failures = map[string]func() error{
-	"error":  func() error { return errStore },
-	"panic":  func() error { panic(errStore) },
-	"Goexit": func() error { runtime.Goexit(); return nil },
+	"error": func() error { return errStore },
+	"panic": func() error { panic(errStore) },
+	"Goexit": func() error {
+		runtime.Goexit()
+		return nil
+	},
 }
 
 // Guarantees 3, 5 and 6.
-func TestOnAssignFails(t *testing.T) {
+func TestFailedOnAssignIsRevokedAndRetried(t *testing.T) {
 	for name, fail := range failures {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 1, 3)
@@ -143,7 +147,7 @@ func TestOnAssignFails(t *testing.T) {
 }
 
 // Guarantee 3.
-func TestOnRevokeFails(t *testing.T) {
+func TestFailedOnRevokeIsOnlyLogged(t *testing.T) {
 	for name, fail := range failures {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 2, 3)
@@ -153,6 +157,7 @@ func TestOnRevokeFails(t *testing.T) {
 			}}
 			a := r.start("a", s)
 			a.WaitRecords(6)
+
 			r.settle(a, r.start("b", setup{}))
 
 			a.expectSteps("assign setup cleanup revoke assign setup")
@@ -164,7 +169,7 @@ func TestOnRevokeFails(t *testing.T) {
 }
 
 // Guarantee 5.
-func TestSetupFails(t *testing.T) {
+func TestFailedSetupStillGetsOnRevoke(t *testing.T) {
 	r := newRig(t, 1, 1)
 	a := r.start("a", setup{once: true, setup: func(sarama.ConsumerGroupSession) error { return errStore }})
 
@@ -174,8 +179,8 @@ func TestSetupFails(t *testing.T) {
 	a.expectSteps("assign setup cleanup revoke")
 }
 
-// Guarantee 5. Sarama's example exits on an error from Consume, and waits for the
-// first Setup.
+// Guarantee 5. Sarama's example exits on an error from Consume, and waits for
+// the first Setup.
 func TestSessionEndsDuringOnAssign(t *testing.T) {
 	refuse := func(code *kerr.Error, hits int) func(*app) {
 		return func(a *app) {
@@ -183,14 +188,16 @@ func TestSessionEndsDuringOnAssign(t *testing.T) {
 			embeddedtest.Eventually(a.T, "the member has learnt of it", func() bool { return refused.Hits() >= hits })
 		}
 	}
-	for name, test := range map[string]struct {
+
+	tests := map[string]struct {
 		end  func(*app)
-		want string
+		want string // the last callback
 	}{
-		"cancel":    {func(a *app) { a.Cancel() }, "revoke"},
-		"rebalance": {refuse(kerr.RebalanceInProgress, 2), "revoke"},
-		"loss":      {refuse(kerr.UnknownMemberID, 1), "lost(expired)"},
-	} {
+		"cancel":    {end: func(a *app) { a.Cancel() }, want: "revoke"},
+		"rebalance": {end: refuse(kerr.RebalanceInProgress, 2), want: "revoke"},
+		"loss":      {end: refuse(kerr.UnknownMemberID, 1), want: "lost(expired)"},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 1, 1)
 			assigning := r.newGate()
@@ -226,7 +233,7 @@ func (r *rig) refuseHeartbeats(code *kerr.Error) *kfake.FaultHandle {
 	return embeddedtest.Inject(r, r.cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: code, Count: -1})
 }
 
-func TestLosses(t *testing.T) {
+func TestRefusedHeartbeatGivesTheReasonOfTheLoss(t *testing.T) {
 	for code, want := range map[*kerr.Error]string{
 		kerr.UnknownMemberID:    "lost(expired)",
 		kerr.IllegalGeneration:  "lost(outrun)",
@@ -339,12 +346,16 @@ func TestHelpersOfPackageCallbacks(t *testing.T) {
 		n, _ := state.Get(r.at(m.Partition))
 		*n++
 	}
+
 	a := r.start("a", s)
 	a.WaitRecords(4)
 	a.stop()
 
-	if saved.Load() != 4 || log.Count("partitions assigned") != 1 || log.Count("partitions revoked") != 1 {
-		t.Errorf("saved a count of %d and logged %s; want 4, one assignment and one revocation", saved.Load(), &log)
+	if got := saved.Load(); got != 4 {
+		t.Errorf("the saved counts add up to %d, want 4", got)
+	}
+	if log.Count("partitions assigned") != 1 || log.Count("partitions revoked") != 1 {
+		t.Errorf("log = %s, want one assignment and one revocation", &log)
 	}
 }
 

@@ -81,8 +81,8 @@ func TestShutdownDoesNotWaitForAFailover(t *testing.T) {
 	}
 }
 
-// While Kafka loads a group, it accepts the heartbeats of members that it will not
-// know afterwards.
+// While Kafka loads a group, it accepts the heartbeats of members that it will
+// not know afterwards.
 func TestLoadingCoordinatorProvesNothing(t *testing.T) {
 	for want, afterwards := range map[string]*kerr.Error{"revoke": nil, "lost(expired)": kerr.UnknownMemberID} {
 		t.Run(want, func(t *testing.T) {
@@ -118,8 +118,8 @@ func TestDeletedTopicGetsOnRevoke(t *testing.T) {
 	a.expectSteps("assign setup cleanup revoke")
 }
 
-// OnRevoke begins while the member still owns its partition, and its context ends
-// before the member's session can.
+// OnRevoke begins while the member still owns its partition, and its context
+// ends before the member's session can.
 func TestLastCommitHangs(t *testing.T) {
 	tune.Slow(t)
 	r := newRig(t, 1, 1)

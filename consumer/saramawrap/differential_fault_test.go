@@ -16,11 +16,11 @@ type fault struct {
 }
 
 var (
-	refused = fault{"refused", 1}
-	outage  = fault{"outage", 10} // more refusals than two rounds of Sarama's retries
-	denied  = fault{"denied", 1}
-	cut     = fault{"cut", 1}
-	hangs   = fault{"hangs", 1} // for longer than the session timeout
+	refused = fault{name: "refused", times: 1}
+	outage  = fault{name: "outage", times: 10} // more refusals than two rounds of Sarama's retries
+	denied  = fault{name: "denied", times: 1}
+	cut     = fault{name: "cut", times: 1}
+	hangs   = fault{name: "hangs", times: 1} // for longer than the session timeout
 
 	faults = []fault{refused, outage, denied, cut, hangs}
 )
@@ -68,6 +68,7 @@ func (w *window) hits() int {
 func (w *window) picks(request kmsg.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	switch key := kmsg.Key(request.Key()); {
 	case !w.open || w.closed:
 	case w.moment.opens == inCleanup && isPeriodic(request): // it would fall into the moment only by chance
@@ -85,7 +86,8 @@ func (w *window) picks(request kmsg.Request) bool {
 	return false
 }
 
-// isPeriodic tells Sarama's heartbeats from the wrapper's, which have older versions.
+// isPeriodic tells Sarama's heartbeats from the wrapper's, which have older
+// versions.
 func isPeriodic(request kmsg.Request) bool {
 	return request.Key() == kmsg.Heartbeat.Int16() && request.GetVersion() >= 4
 }

@@ -23,8 +23,8 @@ import (
 // shortSession is the session timeout of a member whose request hangs.
 const shortSession = 5 * time.Second
 
-// A play is one run of a story. Its subject has the fault, and its peer has none.
-// Each has one partition, so that no two claims compete for the fault.
+// A play is one run of a story. Its subject has the fault, and its peer has
+// none. Each has one partition, so that no two claims compete for the fault.
 type play struct {
 	*rig
 	story
@@ -68,7 +68,8 @@ func perform(t *testing.T, s story, wrapped bool) map[cost]int {
 }
 
 // prepare commits the start, so that a lost offset shows as skipped records. It
-// keeps fetches off the coordinator's connection, where they would race with a cut.
+// keeps fetches off the coordinator's connection, where they would race with a
+// cut.
 func (p *play) prepare() {
 	fake := p.cluster.Fake()
 	for partition := range int32(p.partitions) {
@@ -131,7 +132,8 @@ func (p *play) startSubject() {
 		}
 	}
 
-	// The old pod of a restart calls Consume once more, to learn that it is closed.
+	// The old pod of a restart calls Consume once more, to learn that it is
+	// closed.
 	isNew := p.triggered.Load()
 	s.consume = func() {
 		if p.triggered.Load() && isNew == (p.moment.trigger == restart) {
@@ -217,10 +219,11 @@ func (p *play) edit(x *faultnet.Exchange) {
 	}
 }
 
-// hang holds a request for the session timeout. If the subject sends no heartbeats
-// meanwhile, it waits until the group has gone on without it.
+// hang holds a request for the session timeout. If the subject sends no
+// heartbeats meanwhile, it waits until the group has gone on without it.
 func (p *play) hang(x *faultnet.Exchange) {
-	// Sarama sends this to any broker. Hold up the others, whichever it has chosen.
+	// Sarama sends this to any broker. Hold up the others, whichever it has
+	// chosen.
 	if x.Request.Key() == kmsg.FindCoordinator.Int16() {
 		over := make(chan struct{})
 		defer close(over)
@@ -244,13 +247,15 @@ func (p *play) awaitRecovery() {
 		return p.window.isClosed() && p.claims.Load() > 0
 	})
 
-	// The fault may have ended the session. Only one that lasts sends heartbeats.
+	// The fault may have ended the session. Only one that lasts sends
+	// heartbeats.
 	beats := p.beats.Load()
 	embeddedtest.Eventually(p, "its session lasts", func() bool { return p.beats.Load() > beats+1 })
 	p.settle(append(p.others, p.subject)...)
 }
 
-// writeAndWait adds a record to each partition, and waits until they are handled.
+// writeAndWait adds a record to each partition, and waits until they are
+// handled.
 func (p *play) writeAndWait() {
 	for partition := range int32(p.partitions) {
 		record := &sarama.ProducerMessage{Topic: p.name, Partition: partition, Timestamp: timeOf(int64(p.written))}

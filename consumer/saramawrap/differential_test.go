@@ -79,8 +79,8 @@ const (
 	restart
 )
 
-// An opening is where a moment begins. One in Consume lasts until the next claim,
-// and the others until the next join.
+// An opening is where a moment begins. One in Consume lasts until the next
+// claim, and the others until the next join.
 type opening int
 
 const (
@@ -94,22 +94,31 @@ var (
 	joining = []kmsg.Key{kmsg.Metadata, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.OffsetFetch}
 
 	moments = []moment{
-		{"running", nothing, atOnce, nil, []kmsg.Key{kmsg.Heartbeat}},
-		{"rebalance", rebalance, inCleanup, nil, []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit}},
-		{"cancellation", cancellation, inCleanup, nil, ending},
-		{"handler failure", handlerFailure, inCleanup, nil, ending},
-		{"shutdown", restart, inCleanup, nil, ending},
-		{"first join", restart, inConsume, nil, joining},
-		{"after the first join", restart, inConsume, []kmsg.Key{kmsg.SyncGroup}, joining},
-		{"join", rebalance, inConsume, nil, joining},
-		{"lone join", handlerFailure, inConsume, nil, joining},
+		{name: "running", requests: []kmsg.Key{kmsg.Heartbeat}},
 		{
-			"planning", rebalance, inConsume, []kmsg.Key{kmsg.JoinGroup, kmsg.Metadata},
-			[]kmsg.Key{kmsg.FindCoordinator, kmsg.DescribeGroups, kmsg.Metadata},
+			name: "rebalance", trigger: rebalance, opens: inCleanup,
+			requests: []kmsg.Key{kmsg.Heartbeat, kmsg.OffsetCommit},
+		},
+		{name: "cancellation", trigger: cancellation, opens: inCleanup, requests: ending},
+		{name: "handler failure", trigger: handlerFailure, opens: inCleanup, requests: ending},
+		{name: "shutdown", trigger: restart, opens: inCleanup, requests: ending},
+		{name: "first join", trigger: restart, opens: inConsume, requests: joining},
+		{
+			name: "after the first join", trigger: restart, opens: inConsume,
+			after:    []kmsg.Key{kmsg.SyncGroup},
+			requests: joining,
+		},
+		{name: "join", trigger: rebalance, opens: inConsume, requests: joining},
+		{name: "lone join", trigger: handlerFailure, opens: inConsume, requests: joining},
+		{
+			name: "planning", trigger: rebalance, opens: inConsume,
+			after:    []kmsg.Key{kmsg.JoinGroup, kmsg.Metadata},
+			requests: []kmsg.Key{kmsg.FindCoordinator, kmsg.DescribeGroups, kmsg.Metadata},
 		},
 		{
-			"assigning", rebalance, inConsume, []kmsg.Key{kmsg.SyncGroup, kmsg.OffsetFetch},
-			[]kmsg.Key{kmsg.OffsetFetch, kmsg.ListOffsets},
+			name: "assigning", trigger: rebalance, opens: inConsume,
+			after:    []kmsg.Key{kmsg.SyncGroup, kmsg.OffsetFetch},
+			requests: []kmsg.Key{kmsg.OffsetFetch, kmsg.ListOffsets},
 		},
 	}
 )
@@ -119,9 +128,12 @@ func allStories() (stories []story) {
 		for _, moment := range moments {
 			for _, request := range moment.requests {
 				for _, fault := range faults {
-					stories = append(stories, story{options, true, moment, request, fault})
+					follower := story{options: options, moment: moment, request: request, fault: fault}
+					leader := follower
+					leader.leads = true
+					stories = append(stories, leader)
 					if moment.name != "planning" { // only a leader plans
-						stories = append(stories, story{options, false, moment, request, fault})
+						stories = append(stories, follower)
 					}
 				}
 			}
@@ -156,35 +168,42 @@ func (e exception) row() string {
 
 var exceptions = []exception{
 	{
-		"A request of the wrapper hangs for the session timeout.", []cost{rebalances, repeats},
-		"Sarama's heartbeats and commits wait behind it, on the same connection.",
-		func(s story) bool {
+		when:  "A request of the wrapper hangs for the session timeout.",
+		costs: []cost{rebalances, repeats},
+		why:   "Sarama's heartbeats and commits wait behind it, on the same connection.",
+		applies: func(s story) bool {
 			return s.fault == hangs && (s.confirms() || s.fetchesCommitted() || s.asksForAssignors())
 		},
 	},
 	{
-		"A broker denies the wrapper's OffsetFetch, or the lookup of a start fails.", []cost{consumeErrors, rebalances},
-		"Reading from another offset could skip records.",
-		func(s story) bool { return s.fault == denied && (s.fetchesCommitted() || s.looksUpStart()) },
+		when:    "A broker denies the wrapper's OffsetFetch, or the lookup of a start fails.",
+		costs:   []cost{consumeErrors, rebalances},
+		why:     "Reading from another offset could skip records.",
+		applies: func(s story) bool { return s.fault == denied && (s.fetchesCommitted() || s.looksUpStart()) },
 	},
 	{
-		"The coordinator denies the last heartbeat, or is unavailable at a shutdown.", []cost{repeats},
-		"Another member may own the state, so `OnLost` runs. The next owner starts from the last save.",
-		func(s story) bool {
+		when:  "The coordinator denies the last heartbeat, or is unavailable at a shutdown.",
+		costs: []cost{repeats},
+		why:   "Another member may own the state, so `OnLost` runs. The next owner starts from the last save.",
+		applies: func(s story) bool {
 			stops := s.moment.trigger == cancellation || s.moment.trigger == restart
 			fails := s.fault == denied && s.request == kmsg.Heartbeat || s.fault == outage && stops
 			return s.options.starts != noStarts && s.confirms() && fails
 		},
 	},
 	{
-		"A static leader with `Assignors` restarts.", []cost{rebalances},
-		"Kafka does not tell it that it leads, so it joins again to watch the policy.",
-		func(s story) bool { return s.joinsTwice() && s.leads },
+		when:    "A static leader with `Assignors` restarts.",
+		costs:   []cost{rebalances},
+		why:     "Kafka does not tell it that it leads, so it joins again to watch the policy.",
+		applies: func(s story) bool { return s.joinsTwice() && s.leads },
 	},
 	{
-		"The second join of a static member with `Assignors` fails.", []cost{consumeErrors, rebalances},
-		"Sarama joins only once.",
-		func(s story) bool { return s.joinsTwice() && len(s.moment.after) > 0 && s.request != kmsg.OffsetFetch },
+		when:  "The second join of a static member with `Assignors` fails.",
+		costs: []cost{consumeErrors, rebalances},
+		why:   "Sarama joins only once.",
+		applies: func(s story) bool {
+			return s.joinsTwice() && len(s.moment.after) > 0 && s.request != kmsg.OffsetFetch
+		},
 	},
 }
 

@@ -19,7 +19,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
 
-// childVariable makes the test binary a member. It holds the group and a broker.
+// childVariable makes the test binary a member. It holds the group and a
+// broker.
 const childVariable = "SARAMAWRAP_TEST_MEMBER"
 
 func init() {

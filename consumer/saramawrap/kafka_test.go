@@ -67,13 +67,15 @@ func newKafkaRig(t *testing.T, k *kafkatest.Cluster, name string, partitions int
 	return r
 }
 
-// expectAllHandled stops the traffic, and returns how many records were repeated.
+// expectAllHandled stops the traffic, and returns how many records were
+// repeated.
 func (r *kafkaRig) expectAllHandled() (repeats int) {
 	r.Helper()
 	r.stopWriting()
 	if len(r.written) == 0 {
 		r.Fatal("no record was written, want traffic")
 	}
+
 	embeddedtest.Eventually(r, "every record is handled", func() bool {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -96,20 +98,21 @@ func (r *kafkaRig) expectAllHandledOnce() {
 
 func TestKafkaWrapper(t *testing.T) {
 	k := kafkatest.Start(t, kafkatest.Config{})
-	for _, test := range []struct {
-		name       string
+	tests := []struct {
+		name       string // also of the topic and the group
 		partitions int
 		run        func(*kafkaRig)
 	}{
-		{"range", 4, func(r *kafkaRig) { r.inAndOutUnderTraffic(sarama.NewBalanceStrategyRange) }},
-		{"sticky", 4, func(r *kafkaRig) { r.inAndOutUnderTraffic(sarama.NewBalanceStrategySticky) }},
-		{"steps", 4, (*kafkaRig).everyStepAndBack},
-		{"edit", 6, (*kafkaRig).editAndRollBack},
-		{"static", 2, func(r *kafkaRig) { r.staticRestarts() }},
-		{"plugin", 15, (*kafkaRig).repairPlugin},
-		{"frozen", 2, (*kafkaRig).freezeMember},
-		{"offsets", 1, (*kafkaRig).saveAndResume},
-	} {
+		{name: "range", partitions: 4, run: inAndOutUnderTraffic(sarama.NewBalanceStrategyRange)},
+		{name: "sticky", partitions: 4, run: inAndOutUnderTraffic(sarama.NewBalanceStrategySticky)},
+		{name: "steps", partitions: 4, run: (*kafkaRig).everyStepAndBack},
+		{name: "edit", partitions: 6, run: (*kafkaRig).editAndRollBack},
+		{name: "static", partitions: 2, run: func(r *kafkaRig) { r.staticRestarts() }},
+		{name: "plugin", partitions: 15, run: (*kafkaRig).repairPlugin},
+		{name: "frozen", partitions: 2, run: (*kafkaRig).freezeMember},
+		{name: "offsets", partitions: 1, run: (*kafkaRig).saveAndResume},
+	}
+	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
 			test.run(newKafkaRig(t, k, test.name, test.partitions))
@@ -117,9 +120,11 @@ func TestKafkaWrapper(t *testing.T) {
 	}
 }
 
-func (r *kafkaRig) inAndOutUnderTraffic(newStrategy func() sarama.BalanceStrategy) {
-	r.inAndOut(newStrategy)
-	r.expectAllHandledOnce()
+func inAndOutUnderTraffic(newStrategy func() sarama.BalanceStrategy) func(*kafkaRig) {
+	return func(r *kafkaRig) {
+		r.inAndOut(newStrategy)
+		r.expectAllHandledOnce()
+	}
 }
 
 // simulate returns what assignctl previews for a gold and a silver member.
@@ -191,8 +196,8 @@ func (r *kafkaRig) repairPlugin() {
 	r.expectAllHandledOnce()
 }
 
-// The first owner commits less than it has handled, and the next one looks up the
-// log's start.
+// The first owner commits less than it has handled, and the next one looks up
+// the log's start.
 func (r *kafkaRig) saveAndResume() {
 	saved := callbacks.Offset{Offset: 2, Metadata: "saved"}
 	var s setup
@@ -225,9 +230,11 @@ func TestKafkaCoordinatorKilled(t *testing.T) {
 	start := func(name, tier string) *app {
 		s := l.resume(r.rig, byOffset)
 		member := p.member(tier)
-		s.Assignors, s.Labels = member.Assignors, member.Labels
+		s.Assignors = member.Assignors
+		s.Labels = member.Labels
 		return r.start(name, s)
 	}
+
 	a, b := start("a", "gold"), start("b", "silver")
 	r.await(r.simulate(p), a, b)
 	a.WaitRecords(20)

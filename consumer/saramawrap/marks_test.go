@@ -14,7 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategies/sticky"
 )
 
-// A marker is a handler that runs a function in Setup, and then ends its session.
+// A marker is a handler that runs a function in Setup, and then ends its
+// session.
 type marker struct {
 	printer
 	run func(sarama.ConsumerGroupSession)

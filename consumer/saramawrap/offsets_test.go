@@ -30,21 +30,23 @@ func (r *rig) writeHourly() {
 	}
 }
 
-func TestStarts(t *testing.T) {
+// The log has ten records. The group's offset is 5, or it has none.
+func TestReadingBeginsAtTheStartFromOnAssign(t *testing.T) {
 	type start = callbacks.Start
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		start start
 		want  int64
 	}{
-		"earliest":            {start{From: callbacks.FromEarliest}, 0},
-		"latest":              {start{From: callbacks.FromLatest}, 10},
-		"back":                {start{From: callbacks.FromOffset, Offset: 2}, 2},
-		"forward":             {start{From: callbacks.FromOffset, Offset: 8}, 8},
-		"time":                {start{From: callbacks.FromTimestamp, Time: noon.Add(150 * time.Minute)}, 3},
-		"time after the end":  {start{From: callbacks.FromTimestamp, Time: noon.AddDate(1, 0, 0)}, 10},
-		"time before the era": {start{From: callbacks.FromTimestamp, Time: time.UnixMilli(-1)}, 0},
-		"committed":           {start{}, 5},
-	} {
+		"earliest":           {start: start{From: callbacks.FromEarliest}},
+		"latest":             {start: start{From: callbacks.FromLatest}, want: 10},
+		"back":               {start: start{From: callbacks.FromOffset, Offset: 2}, want: 2},
+		"forward":            {start: start{From: callbacks.FromOffset, Offset: 8}, want: 8},
+		"time":               {start: start{From: callbacks.FromTimestamp, Time: noon.Add(150 * time.Minute)}, want: 3},
+		"time after the end": {start: start{From: callbacks.FromTimestamp, Time: noon.AddDate(1, 0, 0)}, want: 10},
+		"time before 1970":   {start: start{From: callbacks.FromTimestamp, Time: time.UnixMilli(-1)}},
+		"committed":          {want: 5},
+	}
+	for name, test := range tests {
 		for kind, committed := range map[string]bool{"committed": true, "new": false} {
 			if !committed && test.start == (start{}) {
 				continue
@@ -115,14 +117,14 @@ func TestListOffsets(t *testing.T) {
 		t.Errorf("ListOffsets = %v, want %v", ends, want)
 	}
 	if failure, ok := errors.AsType[*callbacks.PartitionError](err); !ok || failure.Partition != r.at(2) {
-		t.Errorf("got %v, want an error for partition 2", err)
+		t.Errorf("Consume = %v, want an error for partition 2", err)
 	}
 }
 
 func TestCommitInOnRevoke(t *testing.T) {
 	commits := []kmsg.Key{kmsg.OffsetCommit}
 	saved := callbacks.Offset{Offset: 1, Metadata: "saved"}
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		manual  bool
 		fault   kfake.Fault
 		refused error
@@ -138,7 +140,8 @@ func TestCommitInOnRevoke(t *testing.T) {
 				Keys: commits, Topic: "orders", Partitions: []int32{1}, Err: kerr.OffsetMetadataTooLarge,
 			},
 		},
-	} {
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 2, 3)
 			if test.fault.Err != nil {
@@ -150,15 +153,19 @@ func TestCommitInOnRevoke(t *testing.T) {
 				err = x.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{r.at(0): saved, r.at(1): saved})
 				return nil
 			}}
+
 			a := r.start("a", s)
 			a.WaitRecords(6)
 			a.stop()
 
-			if !errors.Is(err, test.refused) || r.committed(0) != saved {
-				t.Errorf("Commit = %v with offset %v, want %v with %v", err, r.committed(0), test.refused, saved)
+			if !errors.Is(err, test.refused) {
+				t.Errorf("Commit = %v, want %v", err, test.refused)
+			}
+			if got := r.committed(0); got != saved {
+				t.Errorf("the committed offset of partition 0 = %v, want %v", got, saved)
 			}
 			if failure, ok := errors.AsType[*callbacks.CommitError](err); ok && failure.Failed[r.at(0)] != nil {
-				t.Errorf("got %v, want only partition 1 to fail", err)
+				t.Errorf("Commit = %v, want only partition 1 to fail", err)
 			}
 		})
 	}

@@ -19,29 +19,36 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestRefusals(t *testing.T) {
+func TestConstructorsRefuseBadOptions(t *testing.T) {
 	type options = saramawrap.Options
 	r := newRig(t, 1, 0)
 	one := []strategy.Assignor{roundrobin.Assignor{}}
 	stickyName := []strategy.Assignor{sticky.Assignor{}}
-	cooperative := consumer.BalanceStrategy(strategy.Cooperative(roundrobin.Assignor{}))
-	for _, test := range []struct {
+	tests := map[string]struct {
 		options    options
-		configured sarama.BalanceStrategy
+		configured sarama.BalanceStrategy // in Sarama's Config
 		want       string
 	}{
-		{options{Assignors: one}, sarama.NewBalanceStrategyCooperativeSticky(), "use package saramagroup"},
-		{options{}, cooperative, "use package saramagroup"},
-		{options{Bridge: true}, nil, "need Assignors"},
-		{options{Labels: map[string]string{"tier": "gold"}}, nil, "need Assignors"},
-		{options{Capacity: 2}, nil, "need Assignors"},
-		{options{Rack: "a"}, nil, "need Assignors"},
-		{options{Assignors: []strategy.Assignor{nil}}, nil, "Assignors[0] is nil"},
-		{options{Assignors: append(one, one...)}, nil, "two assignors have the name"},
-		{options{Assignors: one, Capacity: -1}, nil, "capacity -1"},
-		{options{Assignors: stickyName, Capacity: 2}, nil, "sticky?cooperative"},
-		{options{Assignors: stickyName, Rack: "a"}, nil, "Rack does not work"},
-	} {
+		"Sarama's cooperative strategy": {
+			options:    options{Assignors: one},
+			configured: sarama.NewBalanceStrategyCooperativeSticky(),
+			want:       "use package saramagroup",
+		},
+		"a cooperative assignor as the strategy": {
+			configured: consumer.BalanceStrategy(strategy.Cooperative(roundrobin.Assignor{})),
+			want:       "use package saramagroup",
+		},
+		"only Bridge":       {options: options{Bridge: true}, want: "need Assignors"},
+		"only Labels":       {options: options{Labels: map[string]string{"tier": "gold"}}, want: "need Assignors"},
+		"only Capacity":     {options: options{Capacity: 2}, want: "need Assignors"},
+		"only Rack":         {options: options{Rack: "a"}, want: "need Assignors"},
+		"nil assignor":      {options: options{Assignors: []strategy.Assignor{nil}}, want: "Assignors[0] is nil"},
+		"repeated name":     {options: options{Assignors: append(one, one...)}, want: "two assignors have the name"},
+		"negative Capacity": {options: options{Assignors: one, Capacity: -1}, want: "capacity -1"},
+		"sticky, Capacity":  {options: options{Assignors: stickyName, Capacity: 2}, want: "sticky?cooperative"},
+		"sticky, Rack":      {options: options{Assignors: stickyName, Rack: "a"}, want: "Rack does not work"},
+	}
+	for name, test := range tests {
 		config := r.config()
 		if test.configured != nil {
 			config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{test.configured}
@@ -49,11 +56,13 @@ func TestRefusals(t *testing.T) {
 		client, err := sarama.NewClient(r.addrs, config)
 		r.must(err)
 
-		_, fromAddrs := test.options.NewConsumerGroup(r.addrs, r.name, config)
-		_, fromClient := test.options.NewConsumerGroupFromClient(r.name, client)
-		for _, err := range []error{fromAddrs, fromClient} {
+		results := map[string]error{}
+		_, results["NewConsumerGroup"] = test.options.NewConsumerGroup(r.addrs, r.name, config)
+		_, results["NewConsumerGroupFromClient"] = test.options.NewConsumerGroupFromClient(r.name, client)
+
+		for constructor, err := range results {
 			if err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("%+v: got %v, want an error with %q", test.options, err, test.want)
+				t.Errorf("%s: %s = %v, want an error with %q", name, constructor, err, test.want)
 			}
 		}
 		r.must(client.Close())
@@ -92,8 +101,11 @@ func TestCallerKeepsConfigAndClient(t *testing.T) {
 			t.Errorf("Consume after Close = %v, want ErrClosedConsumerGroup", err)
 		}
 	}
-	if !reflect.DeepEqual(config.Consumer.Group, before) || client.Closed() {
-		t.Errorf("got %+v and a closed client: %v; want %+v and an open one",
-			config.Consumer.Group, client.Closed(), before)
+
+	if !reflect.DeepEqual(config.Consumer.Group, before) {
+		t.Errorf("Consumer.Group = %+v, want it unchanged: %+v", config.Consumer.Group, before)
+	}
+	if client.Closed() {
+		t.Error("the caller's client is closed, want it open")
 	}
 }

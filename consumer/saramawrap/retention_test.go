@@ -19,8 +19,8 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// startingAt starts every partition at an offset. If that is out of range, Sarama
-// would go on at the log's end.
+// startingAt starts every partition at an offset. If that is out of range,
+// Sarama would go on at the log's end.
 func startingAt(offset int64) setup { return startingFrom(apitest.FromOffset(offset)) }
 
 func startingFrom(start callbacks.Start) setup {
@@ -36,8 +36,8 @@ func startingFrom(start callbacks.Start) setup {
 	return s
 }
 
-// onlyAtFirst sets starts only in the first session, so the next ones depend on the
-// commit.
+// onlyAtFirst sets starts only in the first session, so the next ones depend on
+// the commit.
 func onlyAtFirst(s setup) setup {
 	var started atomic.Bool
 	first := s.Callbacks
@@ -127,7 +127,8 @@ func TestStartAtTheGrowingEnd(t *testing.T) {
 	r := newRig(t, 1, 10)
 	var lookups atomic.Int32
 	s := through(onlyAtFirst(startingAt(12)), func(x *faultnet.Exchange) {
-		// The wrapper's check comes first, and then Sarama's lookups of end and start.
+		// The wrapper's check comes first, and then Sarama's lookups of end and
+		// start.
 		if x.Request.Key() == kmsg.ListOffsets.Int16() && lookups.Add(1) == 3 {
 			embeddedtest.Produce(t, r.cluster, r.name, 0, 5)
 		}
@@ -144,31 +145,29 @@ func TestStartAtTheGrowingEnd(t *testing.T) {
 func TestSlowLeaderIsCheckedInTheEnd(t *testing.T) {
 	tune.Slow(t)
 	for _, resets := range []bool{true, false} {
-		t.Run(fmt.Sprint("ResetInvalidOffsets ", resets), func(t *testing.T) { checkSlowLeader(t, resets) })
-	}
-}
+		t.Run(fmt.Sprint("ResetInvalidOffsets ", resets), func(t *testing.T) {
+			r := newRig(t, 1, 10)
+			r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
 
-func checkSlowLeader(t *testing.T, resets bool) {
-	r := newRig(t, 1, 10)
-	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+			var checking atomic.Bool
+			s := startingAt(5)
+			s.adjust = func(c *sarama.Config) {
+				c.Consumer.Offsets.Initial = sarama.OffsetNewest
+				c.Consumer.Group.ResetInvalidOffsets = resets
+			}
+			s = through(s, func(x *faultnet.Exchange) {
+				if x.Request.Key() == kmsg.ListOffsets.Int16() && checking.Swap(false) {
+					x.Wait(3 * time.Second)
+				}
+			})
+			s.consume = func() { checking.Store(true) }
+			a := r.start("a", s)
 
-	var checking atomic.Bool
-	s := startingAt(5)
-	s.adjust = func(c *sarama.Config) {
-		c.Consumer.Offsets.Initial = sarama.OffsetNewest
-		c.Consumer.Group.ResetInvalidOffsets = resets
-	}
-	s = through(s, func(x *faultnet.Exchange) {
-		if x.Request.Key() == kmsg.ListOffsets.Int16() && checking.Swap(false) {
-			x.Wait(3 * time.Second)
-		}
-	})
-	s.consume = func() { checking.Store(true) }
-	a := r.start("a", s)
-
-	a.WaitRecords(2)
-	if got := a.Handled()[0]; got != "orders-0@8" {
-		t.Errorf("the first record is %s, want orders-0@8", got)
+			a.WaitRecords(2)
+			if got := a.Handled()[0]; got != "orders-0@8" {
+				t.Errorf("the first record is %s, want orders-0@8", got)
+			}
+		})
 	}
 }
 

@@ -215,7 +215,8 @@ func (a *app) consumeOnce(ctx context.Context) error {
 // interrupt cancels Consume, which the loop then calls again.
 func (a *app) interrupt(cause error) { (*a.cancelConsume.Load())(cause) }
 
-// stop closes the group, and checks that every OnAssign has had its counterpart.
+// stop closes the group, and checks that every OnAssign has had its
+// counterpart.
 func (a *app) stop() {
 	a.T.Helper()
 	_ = a.group.Close() // it fails while a test breaks the network
@@ -304,7 +305,8 @@ func (a *app) expectNoErrors() {
 // An assignment has the partitions of each member, by name.
 type assignment map[string][]int32
 
-// assignmentOf returns the members' claims, if all run sessions of one generation.
+// assignmentOf returns the members' claims, if all run sessions of one
+// generation.
 func (r *rig) assignmentOf(apps []*app) (_ assignment, generation int32) {
 	claims := assignment{}
 	for i, a := range apps {
