@@ -12,8 +12,10 @@ import (
 	"testing"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -233,6 +235,47 @@ func TestBridgeTakesAGroupToAnAssignorAndBack(t *testing.T) {
 		"range": sarama.NewBalanceStrategyRange, "sticky": sarama.NewBalanceStrategySticky,
 	} {
 		t.Run(name, func(t *testing.T) { newRig(t, 4, 0).inAndOut(newStrategy) })
+	}
+}
+
+// The assignor's name is "sticky".
+func TestOnlyBridgeOffersTheConfiguredStrategies(t *testing.T) {
+	tests := map[string]struct {
+		bridge     bool
+		configured sarama.BalanceStrategy
+		want       []string
+	}{
+		"no bridge": {configured: sarama.NewBalanceStrategyRange(), want: []string{"sticky"}},
+		"bridge": {
+			bridge: true, configured: sarama.NewBalanceStrategyRange(), want: []string{"sticky", "range"},
+		},
+		"the same name": {bridge: true, configured: sarama.NewBalanceStrategySticky(), want: []string{"sticky"}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			s := with(sticky.Assignor{})
+			s.Bridge = test.bridge
+			s.adjust = func(c *sarama.Config) {
+				c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{test.configured}
+			}
+			var join atomic.Pointer[kmsg.JoinGroupRequest]
+			s = through(s, func(x *faultnet.Exchange) {
+				if request, ok := x.Request.(*kmsg.JoinGroupRequest); ok {
+					join.Store(request)
+				}
+			})
+
+			r.settle(r.start("a", s))
+
+			var got []string
+			for _, protocol := range join.Load().Protocols {
+				got = append(got, protocol.Name)
+			}
+			if !slices.Equal(got, test.want) {
+				t.Errorf("JoinGroup offers %q, want %q", got, test.want)
+			}
+		})
 	}
 }
 

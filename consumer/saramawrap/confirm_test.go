@@ -41,6 +41,53 @@ func TestOnRevokeAfterAFailover(t *testing.T) {
 	a.expectSteps("assign setup cleanup revoke")
 }
 
+func TestFailoverWaitOutlastsManyRetries(t *testing.T) {
+	r := newRig(t, 1, 0)
+	s := patient
+	s.adjust = func(c *sarama.Config) { c.Metadata.Retry.Backoff = time.Millisecond }
+	a := r.start("a", s)
+	r.settle(a)
+
+	// Sarama gives up after one round of retries. The others are the wrapper's.
+	round := 1 + r.config().Metadata.Retry.Max
+	embeddedtest.Inject(t, r.cluster.Fake(),
+		kfake.Fault{Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.NotCoordinator, Count: 5 * round})
+
+	r.must(a.Result())
+	a.expectSteps("assign setup cleanup revoke")
+}
+
+// A shutdown interrupts a retry. The broker's last error says more than that.
+func TestLossHasTheCoordinatorsError(t *testing.T) {
+	r := newRig(t, 1, 0)
+	var hangs atomic.Bool
+	retrying := r.newGate()
+	causes := make(chan error, 1)
+	s := patient
+	s.Callbacks = callbacks.Funcs{OnLost: func(_ context.Context, l *callbacks.Loss) error {
+		causes <- l.Err
+		return nil
+	}}
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.Heartbeat.Int16() && hangs.Load() {
+			retrying.pass()
+		}
+	}))
+	r.settle(a)
+	r.refuseHeartbeats(kerr.NotCoordinator)
+	a.awaitFailoverWait()
+
+	hangs.Store(true)
+	<-retrying.reached
+	a.Cancel()
+	cause := <-causes
+	retrying.open()
+
+	if !errors.Is(cause, sarama.ErrNotCoordinatorForConsumer) {
+		t.Errorf("Loss.Err = %v, want the coordinator's refusal", cause)
+	}
+}
+
 // The rebalance has its own time, however long the failover took.
 func TestRebalanceAfterAFailover(t *testing.T) {
 	tune.Slow(t)
@@ -171,6 +218,39 @@ func TestDeadlineAllowsForAFetch(t *testing.T) {
 
 	if limit := <-limits; limit > 40*time.Second {
 		t.Errorf("OnRevoke has %v, want at most 40s of the rebalance's minute", limit)
+	}
+}
+
+// Sarama's heartbeats go on after an orderly end, so the session timeout does
+// not limit OnRevoke.
+func TestOnRevokeGetsTheRebalanceTimeoutAfterAnOrderlyEnd(t *testing.T) {
+	const sessionTimeout = 20 * time.Second
+	for name, end := range map[string]func(*app){
+		"rebalance":           func(a *app) { a.rig.start("b", setup{}) },
+		"cancel with a cause": func(a *app) { a.interrupt(errStore) },
+		"Close":               (*app).stop,
+		"failed claim":        func(a *app) { a.failures <- errStore },
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 1)
+			var limit time.Duration
+			s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.Group.Session.Timeout = sessionTimeout }}
+			s.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
+				deadline, _ := ctx.Deadline()
+				limit = time.Until(deadline)
+				return nil
+			}}
+			a := r.start("a", s)
+			a.WaitRecords(1)
+
+			end(a)
+			r.must(a.Result())
+			a.stop()
+
+			if limit <= sessionTimeout || limit > time.Minute {
+				t.Errorf("OnRevoke has %v, want more than %v of the rebalance's minute", limit, sessionTimeout)
+			}
+		})
 	}
 }
 

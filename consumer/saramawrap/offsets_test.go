@@ -121,6 +121,62 @@ func TestListOffsets(t *testing.T) {
 	}
 }
 
+func TestListOffsetsRetriesAsOftenAsSarama(t *testing.T) {
+	tests := map[string]struct {
+		refusals     int
+		wantRequests int32
+		wantErr      error
+	}{
+		"no refusal":          {wantRequests: 1},
+		"last retry succeeds": {refusals: 2, wantRequests: 3},
+		"last retry fails":    {refusals: 3, wantRequests: 3, wantErr: sarama.ErrNotLeaderForPartition},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			s := setup{once: true, adjust: func(c *sarama.Config) { c.Metadata.Retry.Max = 2 }}
+			var err error
+			s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+				_, err = a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
+				return errStore // so that Sarama sends no lookup of its own
+			}}
+			var requests atomic.Int32
+			s = through(s, func(x *faultnet.Exchange) {
+				if x.Request.Key() == kmsg.ListOffsets.Int16() && int(requests.Add(1)) <= test.refusals {
+					refuse(x, false)
+				}
+			})
+
+			_ = r.start("a", s).Result()
+
+			if got := requests.Load(); !errors.Is(err, test.wantErr) || got != test.wantRequests {
+				t.Errorf("ListOffsets = %v after %d requests, want %v after %d",
+					err, got, test.wantErr, test.wantRequests)
+			}
+		})
+	}
+}
+
+func TestCommittedTellsOffsetZeroFromNone(t *testing.T) {
+	r := newRig(t, 2, 0)
+	r.commit(0, 0, "rewound")
+	var committed map[strategy.TopicPartition]callbacks.Offset
+	var s setup
+	s.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+		committed = a.Committed
+		return nil
+	}}
+
+	a := r.start("a", s)
+	r.settle(a)
+	a.stop()
+
+	want := map[strategy.TopicPartition]callbacks.Offset{r.at(0): {Offset: 0, Metadata: "rewound"}}
+	if !maps.Equal(committed, want) {
+		t.Errorf("Committed = %v, want %v", committed, want)
+	}
+}
+
 func TestCommitInOnRevoke(t *testing.T) {
 	commits := []kmsg.Key{kmsg.OffsetCommit}
 	saved := callbacks.Offset{Offset: 1, Metadata: "saved"}
@@ -173,22 +229,26 @@ func TestCommitInOnRevoke(t *testing.T) {
 
 // The commit may be past the session's first offset by now.
 func TestPositionsAfterAReset(t *testing.T) {
-	r := newRig(t, 1, 3)
-	r.commit(0, 1, "")
-	var positions map[strategy.TopicPartition]int64
-	var s setup
-	s.Callbacks = callbacks.Funcs{OnRevoke: func(_ context.Context, x *callbacks.Revocation) error {
-		positions = x.Positions
-		return nil
-	}}
-	a := r.start("a", s)
-	a.WaitRecords(2)
+	for name, offset := range map[string]int64{"to the session's first offset": 1, "to offset 0": 0} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 3)
+			r.commit(0, 1, "")
+			var positions map[strategy.TopicPartition]int64
+			var s setup
+			s.Callbacks = callbacks.Funcs{OnRevoke: func(_ context.Context, x *callbacks.Revocation) error {
+				positions = x.Positions
+				return nil
+			}}
+			a := r.start("a", s)
+			a.WaitRecords(2)
 
-	(*a.session.Load()).ResetOffset(r.name, 0, 1, "")
-	a.stop()
+			(*a.session.Load()).ResetOffset(r.name, 0, offset, "")
+			a.stop()
 
-	if want := map[strategy.TopicPartition]int64{r.at(0): 1}; !maps.Equal(positions, want) {
-		t.Errorf("Positions = %v, want %v", positions, want)
+			if want := map[strategy.TopicPartition]int64{r.at(0): offset}; !maps.Equal(positions, want) {
+				t.Errorf("Positions = %v, want %v", positions, want)
+			}
+		})
 	}
 }
 

@@ -122,6 +122,50 @@ func TestUncheckedStartOutlivesItsSessions(t *testing.T) {
 	}
 }
 
+// The first session ends before its claim opens, so its start, 5, is unchecked.
+// It must not come back once the application has chosen offset 9.
+func TestUncheckedStartYieldsToALaterChoice(t *testing.T) {
+	for name, choose := range map[string]func(s *setup, sessions *atomic.Int32){
+		"mark in the first Setup": func(s *setup, sessions *atomic.Int32) {
+			s.setup = func(session sarama.ConsumerGroupSession) error {
+				if sessions.Load() == 1 {
+					session.MarkOffset("orders", 0, 9, "")
+				}
+				return nil
+			}
+		},
+		"start in the next OnAssign": func(s *setup, sessions *atomic.Int32) {
+			first := s.Callbacks
+			s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+				if sessions.Load() == 1 {
+					return first.Assigned(ctx, a)
+				}
+				return startingAt(9).Callbacks.Assigned(ctx, a)
+			}}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 10)
+			away := r.removeLeader(0)
+			var sessions atomic.Int32
+			s := onlyAtFirst(startingAt(5))
+			s.consume = func() {
+				if sessions.Add(1) == 2 {
+					away.Remove()
+				}
+			}
+			choose(&s, &sessions)
+
+			a := r.start("a", s)
+			a.WaitRecords(1)
+
+			if got := a.Handled()[0]; got != "orders-0@9" {
+				t.Errorf("the first record is %s, want orders-0@9", got)
+			}
+		})
+	}
+}
+
 // The log reaches the start just after Sarama has found it out of range.
 func TestStartAtTheGrowingEnd(t *testing.T) {
 	r := newRig(t, 1, 10)
@@ -140,6 +184,22 @@ func TestStartAtTheGrowingEnd(t *testing.T) {
 	if got := a.Handled()[0]; got != "orders-0@12" {
 		t.Errorf("the first record is %s, want orders-0@12", got)
 	}
+}
+
+// Without ResetInvalidOffsets, a claim before the log never opens, so it could
+// not check its own start.
+func TestCheckIsRetriedWithoutResetInvalidOffsets(t *testing.T) {
+	r := newRig(t, 1, 10)
+	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+	embeddedtest.Inject(t, r.cluster.Fake(),
+		kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Err: kerr.NotLeaderForPartition, Count: 1})
+	s := startingAt(5)
+	s.adjust = func(c *sarama.Config) { c.Consumer.Group.ResetInvalidOffsets = false }
+
+	a := r.start("a", s)
+
+	a.expectLogStart()
+	a.expectSteps("assign setup")
 }
 
 func TestSlowLeaderIsCheckedInTheEnd(t *testing.T) {
