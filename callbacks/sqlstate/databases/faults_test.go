@@ -279,7 +279,6 @@ func TestStateIsCopied(t *testing.T) {
 
 		broken := errors.New("broken")
 		err = m.DoState(t.Context(), span(0, 1, 2), func(*sql.Tx, []byte) ([]byte, error) {
-
 			state = append(state[:0], "34"...)
 			return state, broken
 		})
