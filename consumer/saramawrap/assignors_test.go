@@ -12,8 +12,10 @@ import (
 	"testing"
 
 	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -108,8 +110,8 @@ func TestCancelledFollowerRebalancesNothing(t *testing.T) {
 	b.expectSteps(strings.Repeat("assign setup cleanup revoke ", 3) + "assign setup")
 }
 
-// Followers that are between sessions do not hear of a rebalance. Their joins must
-// still name their latest partitions.
+// Followers that are between sessions do not hear of a rebalance. Their joins
+// must still name their latest partitions.
 func TestStickyAfterFollowersFail(t *testing.T) {
 	r := newRig(t, 18, 0)
 	assignor := strategy.Cooperative(sticky.Assignor{})
@@ -192,8 +194,8 @@ func (r *rig) roll(apps []*app, s setup) {
 	}
 }
 
-// A greeter sends user data with its assignments, which Sarama would pass on to its
-// own strategies.
+// A greeter sends user data with its assignments, which Sarama would pass on to
+// its own strategies.
 type greeter struct{ strategy.Assignor }
 
 func (greeter) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
@@ -228,11 +230,52 @@ func (r *rig) inAndOut(newStrategy func() sarama.BalanceStrategy) {
 	}
 }
 
-func TestBridge(t *testing.T) {
+func TestBridgeTakesAGroupToAnAssignorAndBack(t *testing.T) {
 	for name, newStrategy := range map[string]func() sarama.BalanceStrategy{
 		"range": sarama.NewBalanceStrategyRange, "sticky": sarama.NewBalanceStrategySticky,
 	} {
 		t.Run(name, func(t *testing.T) { newRig(t, 4, 0).inAndOut(newStrategy) })
+	}
+}
+
+// The assignor's name is "sticky".
+func TestOnlyBridgeOffersTheConfiguredStrategies(t *testing.T) {
+	tests := map[string]struct {
+		bridge     bool
+		configured sarama.BalanceStrategy
+		want       []string
+	}{
+		"no bridge": {configured: sarama.NewBalanceStrategyRange(), want: []string{"sticky"}},
+		"bridge": {
+			bridge: true, configured: sarama.NewBalanceStrategyRange(), want: []string{"sticky", "range"},
+		},
+		"the same name": {bridge: true, configured: sarama.NewBalanceStrategySticky(), want: []string{"sticky"}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			s := with(sticky.Assignor{})
+			s.Bridge = test.bridge
+			s.adjust = func(c *sarama.Config) {
+				c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{test.configured}
+			}
+			var join atomic.Pointer[kmsg.JoinGroupRequest]
+			s = through(s, func(x *faultnet.Exchange) {
+				if request, ok := x.Request.(*kmsg.JoinGroupRequest); ok {
+					join.Store(request)
+				}
+			})
+
+			r.settle(r.start("a", s))
+
+			var got []string
+			for _, protocol := range join.Load().Protocols {
+				got = append(got, protocol.Name)
+			}
+			if !slices.Equal(got, test.want) {
+				t.Errorf("JoinGroup offers %q, want %q", got, test.want)
+			}
+		})
 	}
 }
 
@@ -272,7 +315,7 @@ const (
 	silverFirst = `(partition.number == 0) == (member.labels.tier == "silver")`
 )
 
-func TestEdit(t *testing.T) {
+func TestEditedPolicyIsAppliedAndATypoRejected(t *testing.T) {
 	r := newRig(t, 2, 0)
 	p := r.newPolicy(goldFirst)
 	a, b := r.start("a", p.member("gold")), r.start("b", p.member("silver"))
@@ -297,7 +340,8 @@ func TestEdit(t *testing.T) {
 	}
 }
 
-// staticRestarts restarts a follower, a follower with new labels, and the leader.
+// staticRestarts restarts a follower, a follower with new labels, and the
+// leader.
 func (r *rig) staticRestarts() {
 	p := r.newPolicy(`member.labels.tier == "gold" || member.labels.tier == "silver" && partition.number > 0`)
 	a := r.start("a", static(p.member("gold"), "a"))

@@ -30,21 +30,23 @@ func (r *rig) writeHourly() {
 	}
 }
 
-func TestStarts(t *testing.T) {
+// The log has ten records. The group's offset is 5, or it has none.
+func TestReadingBeginsAtTheStartFromOnAssign(t *testing.T) {
 	type start = callbacks.Start
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		start start
 		want  int64
 	}{
-		"earliest":            {start{From: callbacks.FromEarliest}, 0},
-		"latest":              {start{From: callbacks.FromLatest}, 10},
-		"back":                {start{From: callbacks.FromOffset, Offset: 2}, 2},
-		"forward":             {start{From: callbacks.FromOffset, Offset: 8}, 8},
-		"time":                {start{From: callbacks.FromTimestamp, Time: noon.Add(150 * time.Minute)}, 3},
-		"time after the end":  {start{From: callbacks.FromTimestamp, Time: noon.AddDate(1, 0, 0)}, 10},
-		"time before the era": {start{From: callbacks.FromTimestamp, Time: time.UnixMilli(-1)}, 0},
-		"committed":           {start{}, 5},
-	} {
+		"earliest":           {start: start{From: callbacks.FromEarliest}},
+		"latest":             {start: start{From: callbacks.FromLatest}, want: 10},
+		"back":               {start: start{From: callbacks.FromOffset, Offset: 2}, want: 2},
+		"forward":            {start: start{From: callbacks.FromOffset, Offset: 8}, want: 8},
+		"time":               {start: start{From: callbacks.FromTimestamp, Time: noon.Add(150 * time.Minute)}, want: 3},
+		"time after the end": {start: start{From: callbacks.FromTimestamp, Time: noon.AddDate(1, 0, 0)}, want: 10},
+		"time before 1970":   {start: start{From: callbacks.FromTimestamp, Time: time.UnixMilli(-1)}},
+		"committed":          {want: 5},
+	}
+	for name, test := range tests {
 		for kind, committed := range map[string]bool{"committed": true, "new": false} {
 			if !committed && test.start == (start{}) {
 				continue
@@ -115,14 +117,70 @@ func TestListOffsets(t *testing.T) {
 		t.Errorf("ListOffsets = %v, want %v", ends, want)
 	}
 	if failure, ok := errors.AsType[*callbacks.PartitionError](err); !ok || failure.Partition != r.at(2) {
-		t.Errorf("got %v, want an error for partition 2", err)
+		t.Errorf("Consume = %v, want an error for partition 2", err)
+	}
+}
+
+func TestListOffsetsRetriesAsOftenAsSarama(t *testing.T) {
+	tests := map[string]struct {
+		refusals     int
+		wantRequests int32
+		wantErr      error
+	}{
+		"no refusal":          {wantRequests: 1},
+		"last retry succeeds": {refusals: 2, wantRequests: 3},
+		"last retry fails":    {refusals: 3, wantRequests: 3, wantErr: sarama.ErrNotLeaderForPartition},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			s := setup{once: true, adjust: func(c *sarama.Config) { c.Metadata.Retry.Max = 2 }}
+			var err error
+			s.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+				_, err = a.ListOffsets(ctx, callbacks.Start{From: callbacks.FromLatest})
+				return errStore // so that Sarama sends no lookup of its own
+			}}
+			var requests atomic.Int32
+			s = through(s, func(x *faultnet.Exchange) {
+				if x.Request.Key() == kmsg.ListOffsets.Int16() && int(requests.Add(1)) <= test.refusals {
+					refuse(x, false)
+				}
+			})
+
+			_ = r.start("a", s).Result()
+
+			if got := requests.Load(); !errors.Is(err, test.wantErr) || got != test.wantRequests {
+				t.Errorf("ListOffsets = %v after %d requests, want %v after %d",
+					err, got, test.wantErr, test.wantRequests)
+			}
+		})
+	}
+}
+
+func TestCommittedTellsOffsetZeroFromNone(t *testing.T) {
+	r := newRig(t, 2, 0)
+	r.commit(0, 0, "rewound")
+	var committed map[strategy.TopicPartition]callbacks.Offset
+	var s setup
+	s.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+		committed = a.Committed
+		return nil
+	}}
+
+	a := r.start("a", s)
+	r.settle(a)
+	a.stop()
+
+	want := map[strategy.TopicPartition]callbacks.Offset{r.at(0): {Offset: 0, Metadata: "rewound"}}
+	if !maps.Equal(committed, want) {
+		t.Errorf("Committed = %v, want %v", committed, want)
 	}
 }
 
 func TestCommitInOnRevoke(t *testing.T) {
 	commits := []kmsg.Key{kmsg.OffsetCommit}
 	saved := callbacks.Offset{Offset: 1, Metadata: "saved"}
-	for name, test := range map[string]struct {
+	tests := map[string]struct {
 		manual  bool
 		fault   kfake.Fault
 		refused error
@@ -138,7 +196,8 @@ func TestCommitInOnRevoke(t *testing.T) {
 				Keys: commits, Topic: "orders", Partitions: []int32{1}, Err: kerr.OffsetMetadataTooLarge,
 			},
 		},
-	} {
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 2, 3)
 			if test.fault.Err != nil {
@@ -150,15 +209,19 @@ func TestCommitInOnRevoke(t *testing.T) {
 				err = x.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{r.at(0): saved, r.at(1): saved})
 				return nil
 			}}
+
 			a := r.start("a", s)
 			a.WaitRecords(6)
 			a.stop()
 
-			if !errors.Is(err, test.refused) || r.committed(0) != saved {
-				t.Errorf("Commit = %v with offset %v, want %v with %v", err, r.committed(0), test.refused, saved)
+			if !errors.Is(err, test.refused) {
+				t.Errorf("Commit = %v, want %v", err, test.refused)
+			}
+			if got := r.committed(0); got != saved {
+				t.Errorf("the committed offset of partition 0 = %v, want %v", got, saved)
 			}
 			if failure, ok := errors.AsType[*callbacks.CommitError](err); ok && failure.Failed[r.at(0)] != nil {
-				t.Errorf("got %v, want only partition 1 to fail", err)
+				t.Errorf("Commit = %v, want only partition 1 to fail", err)
 			}
 		})
 	}
@@ -166,22 +229,26 @@ func TestCommitInOnRevoke(t *testing.T) {
 
 // The commit may be past the session's first offset by now.
 func TestPositionsAfterAReset(t *testing.T) {
-	r := newRig(t, 1, 3)
-	r.commit(0, 1, "")
-	var positions map[strategy.TopicPartition]int64
-	var s setup
-	s.Callbacks = callbacks.Funcs{OnRevoke: func(_ context.Context, x *callbacks.Revocation) error {
-		positions = x.Positions
-		return nil
-	}}
-	a := r.start("a", s)
-	a.WaitRecords(2)
+	for name, offset := range map[string]int64{"to the session's first offset": 1, "to offset 0": 0} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 3)
+			r.commit(0, 1, "")
+			var positions map[strategy.TopicPartition]int64
+			var s setup
+			s.Callbacks = callbacks.Funcs{OnRevoke: func(_ context.Context, x *callbacks.Revocation) error {
+				positions = x.Positions
+				return nil
+			}}
+			a := r.start("a", s)
+			a.WaitRecords(2)
 
-	(*a.session.Load()).ResetOffset(r.name, 0, 1, "")
-	a.stop()
+			(*a.session.Load()).ResetOffset(r.name, 0, offset, "")
+			a.stop()
 
-	if want := map[strategy.TopicPartition]int64{r.at(0): 1}; !maps.Equal(positions, want) {
-		t.Errorf("Positions = %v, want %v", positions, want)
+			if want := map[strategy.TopicPartition]int64{r.at(0): offset}; !maps.Equal(positions, want) {
+				t.Errorf("Positions = %v, want %v", positions, want)
+			}
+		})
 	}
 }
 
