@@ -153,7 +153,7 @@ func (o *options) addMemberFlags(f *pflag.FlagSet) {
 // addDiagnosticFlags adds the flags that record and explain rebalances.
 func (o *options) addDiagnosticFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.trace, "trace", "", "append a line of JSON for each rebalance to `FILE`")
-	f.Var(&o.explain, "explain", "explain why TOPIC:PARTITION went to its owner; the value `moved` explains up to ten "+
+	f.Var(&o.explain, "explain", "explain why `TOPIC:PARTITION` went to its owner; the value moved explains up to ten "+
 		"moved partitions; may be repeated")
 }
 

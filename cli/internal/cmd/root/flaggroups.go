@@ -26,7 +26,7 @@ var (
 	}}
 	protocolFlags = flagGroup{"Group protocol", []string{"protocol", "timing", "seed", "crash", "failover"}}
 	checkFlags    = flagGroup{"Checks", []string{"assert", "strict", "junit", "compare", "fail-if-worse"}}
-	outputFlags   = flagGroup{"Output", []string{"output", "full", "explain", "steps", "html"}}
+	outputFlags   = flagGroup{"Output", []string{"output", "full", "explain", "steps", "html", "save", "anonymise"}}
 
 	connectionFlags = flagGroup{"Connection", []string{
 		"brokers", "tls", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "tls-insecure", "sasl", "sasl-user",
@@ -43,10 +43,10 @@ var flagGroups = map[string][]flagGroup{
 	"replay":   {protocolFlags, checkFlags, outputFlags},
 	"consume": {
 		{"Group protocol", []string{"group-protocol", "server-assignor", "conversion", "session-timeout", "heartbeat"}},
-		{"Member", []string{"static", "rack", "label", "capacity", "revision", "measure-load", "close-timeout"}},
-		{"Callbacks", []string{
-			"on-assign", "on-revoke", "on-lost", "on-prepare", "on-discard", "prepare-timeout", "hand-over-after",
+		{"Member", []string{
+			"static", "rack", "label", "capacity", "revision", "measure-load", "hand-over-after", "close-timeout",
 		}},
+		{"Callbacks", []string{"on-assign", "on-revoke", "on-lost", "on-prepare", "on-discard", "prepare-timeout"}},
 		{"Output", []string{"output", "no-records", "explain", "trace"}},
 	},
 }
