@@ -51,7 +51,8 @@
 //   - partition.number / 2 is 0, 0.5, 1 and so on. In together, or before ==,
 //     != or in, write int(partition.number / 2).
 //   - A condition in together makes two sets, so all other partitions share an
-//     owner too. If you want that, write condition ? 1 : 0. For one set, write
+//     owner too. If you want that, write condition ? 1 : 0. To keep only the
+//     matching partitions together, write
 //     condition ? "unit" : partition.topic + "/" + string(partition.number).
 //   - A value of together that does not read partition, such as false, makes
 //     one set of all partitions. If you want that, write 0 * partition.number.

@@ -166,7 +166,7 @@ write a member as a mapping.
 
 Put double quotes around an item that contains commas:
 
-  --members 'a,"label.p=0,1,2"'.
+  --members 'a,"label.p=0,1,2"'
 
 A deploy replaces each member with a new member that has a new ID. Static
 members keep their identity, so no partitions move. Compare:
