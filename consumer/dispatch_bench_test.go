@@ -19,9 +19,9 @@ import (
 
 const tailPartitions = 48
 
-// BenchmarkTail measures the fixed cost of a batch, from the response's bytes to
-// the handler. One operation is a batch of one record. Each response has one for
-// every partition.
+// BenchmarkTail measures the fixed cost of a batch, from the response's bytes
+// to the handler. One operation is a batch of one record. Each response has one
+// for every partition.
 func BenchmarkTail(b *testing.B) {
 	b.Run("Run", func(b *testing.B) { benchmarkTail(b, 0) })
 	b.Run("Workers", func(b *testing.B) { benchmarkTail(b, 32) })
@@ -37,10 +37,12 @@ func benchmarkTail(b *testing.B, workers int) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	broker := &tailBroker{next: make(chan int64), named: map[int32]bool{}}
 	conf := sarama.NewConfig()
 	conf.Version = sarama.V3_1_0_0
-	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, broker
+	conf.Net.Proxy.Enable = true
+	conf.Net.Proxy.Dialer = broker
 	c, err := consumer.New(consumer.Config{
 		Brokers: cluster.Addrs(), Group: "g", Topics: []string{"t"}, Workers: workers, Sarama: conf,
 		Logger: slog.New(slog.DiscardHandler),
@@ -48,23 +50,29 @@ func benchmarkTail(b *testing.B, workers int) {
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	var running, unhandled sync.WaitGroup
 	defer running.Wait()
 	ctx, stop := context.WithCancel(b.Context())
 	defer stop()
 	defer close(broker.next)
 	running.Go(func() {
-		err := c.Run(ctx, func(context.Context, *consumer.Message) error { unhandled.Done(); return nil })
+		err := c.Run(ctx, func(context.Context, *consumer.Message) error {
+			unhandled.Done()
+			return nil
+		})
 		if err != nil {
 			b.Error(err)
 		}
 	})
+
 	respond := func(offset int64) {
 		unhandled.Add(tailPartitions)
 		broker.next <- offset
 		unhandled.Wait()
 	}
 	respond(0)
+
 	b.ReportAllocs()
 	for n := int64(0); b.Loop(); n++ {
 		if n%tailPartitions == 0 {
@@ -73,8 +81,8 @@ func benchmarkTail(b *testing.B, workers int) {
 	}
 }
 
-// A tailBroker is a dialer. Once a fetch session has all partitions, it responds
-// in the broker's place, without allocating.
+// A tailBroker is a dialer. Once a fetch session has all partitions, it
+// responds in the broker's place, without allocating.
 type tailBroker struct {
 	next chan int64 // the offset of the next response's records
 
@@ -98,11 +106,14 @@ func (t *tailBroker) takes(raw []byte) bool {
 	if !isFetch || t.response != nil {
 		return isFetch
 	}
+
 	q := kmsg.FetchRequest{Version: int16(binary.BigEndian.Uint16(raw[6:]))}
 	header := 14 + binary.BigEndian.Uint16(raw[12:]) + 1 // with the client id and no tags
 	if q.ReadFrom(raw[header:]) != nil || q.SessionEpoch < 0 {
 		return false
 	}
+
+	// A session's requests name only the partitions that are new or changed.
 	if len(t.named) == tailPartitions {
 		t.encode(&q)
 		return true
@@ -116,19 +127,23 @@ func (t *tailBroker) takes(raw []byte) bool {
 	return false
 }
 
+// encode prepares the response, and notes where its offsets are.
 func (t *tailBroker) encode(q *kmsg.FetchRequest) {
 	const placeholder = "[offset]"
 	offset := int64(binary.BigEndian.Uint64([]byte(placeholder)))
 	topic := kmsg.FetchResponseTopic{Topic: "t", TopicID: t.topic}
 	for i := range int32(tailPartitions) {
 		p := kmsg.NewFetchResponseTopicPartition()
-		p.Partition, p.HighWatermark = i, offset
+		p.Partition = i
+		p.HighWatermark = offset
 		p.RecordBatches = batchOfOne(offset)
 		topic.Partitions = append(topic.Partitions, p)
 	}
+
 	r := kmsg.FetchResponse{Version: q.Version, SessionID: q.SessionID, Topics: []kmsg.FetchResponseTopic{topic}}
 	t.response = r.AppendTo(make([]byte, 9)) // after the size, the correlation id and no tags
 	binary.BigEndian.PutUint32(t.response, uint32(len(t.response)-4))
+
 	for i := range t.response {
 		if bytes.HasPrefix(t.response[i:], []byte(placeholder)) {
 			t.offsets = append(t.offsets, i)
@@ -136,12 +151,14 @@ func (t *tailBroker) encode(q *kmsg.FetchRequest) {
 	}
 }
 
+// batchOfOne returns an encoded record batch with one record.
 func batchOfOne(offset int64) []byte {
 	r := kmsg.Record{
 		Key: []byte("customer-1234"), Value: make([]byte, 500),
 		Headers: []kmsg.Header{{Key: "traceparent", Value: make([]byte, 55)}},
 	}
 	r.Length = int32(len(r.AppendTo(nil)) - 1)
+
 	batch := kmsg.RecordBatch{FirstOffset: offset, Magic: 2, ProducerID: -1, NumRecords: 1, Records: r.AppendTo(nil)}
 	raw := batch.AppendTo(nil)
 	batch.Length = int32(len(raw) - 12)
@@ -149,6 +166,7 @@ func batchOfOne(offset int64) []byte {
 	return batch.AppendTo(nil)
 }
 
+// A tailConn passes on the requests that its [tailBroker] does not take.
 type tailConn struct {
 	net.Conn
 	broker *tailBroker
@@ -164,6 +182,7 @@ func (c *tailConn) Write(request []byte) (int, error) {
 	if !open {
 		return 0, net.ErrClosed
 	}
+
 	copy(t.response[4:8], request[8:]) // the correlation id
 	for i := 0; i < len(t.offsets); i += 2 {
 		binary.BigEndian.PutUint64(t.response[t.offsets[i]:], uint64(offset+1))

@@ -41,6 +41,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
+
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(m.Offset, string(m.Value))
 		if m.Offset == 2 {
@@ -71,6 +72,7 @@ func ExampleConsumer_RunBatches() {
 	if err != nil {
 		panic(err)
 	}
+
 	err = c.RunBatches(context.Background(), func(_ context.Context, b *consumer.Batch) error {
 		fmt.Println("inserting", len(b.Messages), "rows from", b.Topic)
 		c.Stop()
@@ -95,6 +97,7 @@ func ExampleConfig_workers() {
 	if err != nil {
 		panic(err)
 	}
+
 	var handled atomic.Int32
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(string(m.Value))
@@ -133,6 +136,7 @@ func ExampleConfig_onPrepare() {
 		}
 		return nil
 	}
+
 	c, err := consumer.New(consumer.Config{
 		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
 		Callbacks: callbacks.Funcs{
@@ -159,6 +163,7 @@ func ExampleConfig_onPrepare() {
 	if err != nil {
 		panic(err)
 	}
+
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		if prices, _ := caches.Load(m.Partition); m.Offset == 2 {
 			fmt.Println(prices)
@@ -189,6 +194,7 @@ func ExampleObserver() {
 	if err != nil {
 		panic(err)
 	}
+
 	err = c.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		switch string(m.Value) {
 		case "pear":
@@ -210,11 +216,14 @@ func ExampleConsumer_Poll() {
 	cluster := exampleCluster("apple", "pear", "plum")
 	defer cluster.Close()
 
-	c, err := consumer.New(consumer.Config{Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"}})
+	c, err := consumer.New(consumer.Config{
+		Brokers: cluster.ListenAddrs(), Group: "billing", Topics: []string{"orders"},
+	})
 	if err != nil {
 		panic(err)
 	}
 	defer c.Close()
+
 	for seen := 0; seen < 3; {
 		batches, err := c.Poll(context.Background(), 500)
 		if err != nil {
@@ -250,6 +259,7 @@ func ExampleReader() {
 	if err != nil {
 		panic(err)
 	}
+
 	err = r.Run(context.Background(), func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(m.Offset, string(m.Value))
 		return nil
@@ -271,8 +281,10 @@ func exampleCluster(records ...string) *kfake.Cluster {
 		panic(err)
 	}
 	defer producer.Close()
+
 	for _, record := range records {
-		if _, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder(record)}); err != nil {
+		message := &sarama.ProducerMessage{Topic: "orders", Value: sarama.StringEncoder(record)}
+		if _, _, err := producer.SendMessage(message); err != nil {
 			panic(err)
 		}
 	}
@@ -292,6 +304,7 @@ func ExampleConsumer_Seek() {
 		panic(err)
 	}
 	defer c.Close()
+
 	next := func() *consumer.Message {
 		for {
 			batches, err := c.Poll(context.Background(), 1)
@@ -304,12 +317,14 @@ func ExampleConsumer_Seek() {
 			}
 		}
 	}
+
 	partition := next().At()
 	next()
 	if err := c.Pause(partition); err != nil {
 		panic(err)
 	}
 	fmt.Println(c.Position(partition))
+
 	if err := c.Seek(partition, callbacks.Start{From: callbacks.FromOffset, Offset: 0}); err != nil {
 		panic(err)
 	}
@@ -350,6 +365,7 @@ func ExampleConsumer_SetCapacity() {
 	if err != nil {
 		panic(err)
 	}
+
 	raise := func(context.Context, *consumer.Message) error { return c.SetCapacity(4) }
 	if err := c.Run(context.Background(), raise); err != nil {
 		panic(err)
@@ -369,6 +385,7 @@ func ExampleConsumer_CloseOn() {
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	ctx := c.CloseOn(signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM))
 	err = c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
 		fmt.Println(string(m.Value))

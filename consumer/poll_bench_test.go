@@ -19,55 +19,67 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A consumeFunc runs a consumer with one of the delivery APIs. It calls count
+// with the number of records in each delivery.
+type consumeFunc func(ctx context.Context, c *consumer.Consumer, count func(records int)) error
+
+func consumeByRun(ctx context.Context, c *consumer.Consumer, count func(int)) error {
+	return c.Run(ctx, func(context.Context, *consumer.Message) error {
+		count(1)
+		return nil
+	})
+}
+
+func consumeByRunBatches(ctx context.Context, c *consumer.Consumer, count func(int)) error {
+	return c.RunBatches(ctx, func(_ context.Context, batch *consumer.Batch) error {
+		count(len(batch.Messages))
+		return nil
+	})
+}
+
+func consumeByPoll(maxRecords int) consumeFunc {
+	return func(ctx context.Context, c *consumer.Consumer, count func(int)) error {
+		for {
+			batches, err := c.Poll(ctx, maxRecords)
+			if errors.Is(err, consumer.ErrNotRunning) {
+				return nil
+			}
+			if err != nil {
+				return err
+			}
+
+			records := 0
+			for _, batch := range batches {
+				records += len(batch.Messages)
+			}
+			count(records)
+		}
+	}
+}
+
 // BenchmarkDelivery compares the delivery APIs on 100-byte records. All records
 // are prefetched, so ns/record measures only their delivery.
 func BenchmarkDelivery(b *testing.B) {
 	const partitions, records = 8, 20_000
 	cluster := embeddedtest.Start(b, embedded.Options{}, embedded.Topic{Name: "load", Partitions: partitions})
 	fillLoad(b, cluster, partitions, records)
-	ways := []struct {
-		name string
-		run  func(ctx context.Context, c *consumer.Consumer, took func(int)) error
+
+	apis := []struct {
+		name    string
+		consume consumeFunc
 	}{
-		{"Run", func(ctx context.Context, c *consumer.Consumer, took func(int)) error {
-			return c.Run(ctx, func(context.Context, *consumer.Message) error {
-				took(1)
-				return nil
-			})
-		}},
-		{"RunBatches", func(ctx context.Context, c *consumer.Consumer, took func(int)) error {
-			return c.RunBatches(ctx, func(_ context.Context, batch *consumer.Batch) error {
-				took(len(batch.Messages))
-				return nil
-			})
-		}},
+		{name: "Run", consume: consumeByRun},
+		{name: "RunBatches", consume: consumeByRunBatches},
+		{name: "Poll=100", consume: consumeByPoll(100)},
+		{name: "Poll=500", consume: consumeByPoll(500)},
+		{name: "Poll=5000", consume: consumeByPoll(5000)},
 	}
-	for _, most := range []int{100, 500, 5000} {
-		ways = append(ways, struct {
-			name string
-			run  func(ctx context.Context, c *consumer.Consumer, took func(int)) error
-		}{fmt.Sprintf("Poll=%d", most), func(ctx context.Context, c *consumer.Consumer, took func(int)) error {
-			for {
-				batches, err := c.Poll(ctx, most)
-				if errors.Is(err, consumer.ErrNotRunning) {
-					return nil
-				}
-				if err != nil {
-					return err
-				}
-				n := 0
-				for _, batch := range batches {
-					n += len(batch.Messages)
-				}
-				took(n)
-			}
-		}})
-	}
-	for _, way := range ways {
-		b.Run(way.name, func(b *testing.B) {
+
+	for _, api := range apis {
+		b.Run(api.name, func(b *testing.B) {
 			var total time.Duration
 			for i := 0; b.Loop(); i++ {
-				total += deliver(b, cluster, fmt.Sprintf("%s-%d", way.name, i), partitions, records, way.run)
+				total += deliver(b, cluster, fmt.Sprintf("%s-%d", api.name, i), partitions, records, api.consume)
 			}
 			b.ReportMetric(float64(total.Nanoseconds())/float64(b.N*partitions*records), "ns/record")
 		})
@@ -75,11 +87,16 @@ func BenchmarkDelivery(b *testing.B) {
 }
 
 // deliver returns the time taken to deliver the prefetched records.
-func deliver(b *testing.B, cluster *embedded.Cluster, group string, partitions, records int, run func(context.Context, *consumer.Consumer, func(int)) error) time.Duration {
+func deliver(
+	b *testing.B, cluster *embedded.Cluster, group string, partitions, records int, consume consumeFunc,
+) time.Duration {
 	b.Helper()
 	cfg := config(cluster.Addrs(), group, "load")
-	cfg.Logger, cfg.PartitionBuffer = slog.New(slog.DiscardHandler), 1<<30
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	cfg.PartitionBuffer = 1 << 30
 	cfg.Buffer = 1 << 40
+
+	// Paused partitions are prefetched, but not delivered.
 	var c *consumer.Consumer
 	var paused []strategy.TopicPartition
 	cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -92,17 +109,19 @@ func deliver(b *testing.B, cluster *embedded.Cluster, group string, partitions, 
 	if err != nil {
 		b.Fatal(err)
 	}
+
 	var left atomic.Int64
 	left.Store(int64(partitions * records))
-	all, result := make(chan time.Time, 1), make(chan error, 1)
+	finished := make(chan time.Time, 1)
+	result := make(chan error, 1)
 	go func() {
-		result <- run(b.Context(), c, func(n int) {
+		result <- consume(b.Context(), c, func(n int) {
 			if left.Add(-int64(n)) == 0 {
-				all <- time.Now()
+				finished <- time.Now()
 			}
 		})
 	}()
-	embeddedtest.Eventually(b, "everything is read ahead", func() bool {
+	embeddedtest.Eventually(b, "all records are prefetched", func() bool {
 		list := c.Stats().Partitions
 		for _, s := range list {
 			if s.End != int64(records) || s.Buffered < int64(records)*100 {
@@ -111,11 +130,13 @@ func deliver(b *testing.B, cluster *embedded.Cluster, group string, partitions, 
 		}
 		return len(list) == partitions
 	})
+
 	began := time.Now()
 	if err := c.Resume(paused...); err != nil {
 		b.Fatal(err)
 	}
-	took := (<-all).Sub(began)
+	took := (<-finished).Sub(began)
+
 	if err := errors.Join(c.Close(), <-result); err != nil {
 		b.Fatal(err)
 	}
@@ -131,20 +152,27 @@ func fillLoad(b *testing.B, cluster *embedded.Cluster, partitions, records int) 
 		b.Fatal(err)
 	}
 	defer client.Close()
-	value, now := bytes.Repeat([]byte("assignkit "), 10), time.Now()
+
+	value := bytes.Repeat([]byte("assignkit "), 10)
+	now := time.Now()
 	for p := range int32(partitions) {
 		leader, err := client.Leader("load", p)
 		if err != nil {
 			b.Fatal(err)
 		}
+
 		for done := 0; done < records; done += 500 {
-			batch := &sarama.RecordBatch{Version: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, LastOffsetDelta: 499, FirstTimestamp: now, MaxTimestamp: now}
+			batch := &sarama.RecordBatch{
+				Version: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
+				LastOffsetDelta: 499, FirstTimestamp: now, MaxTimestamp: now,
+			}
 			for i := range 500 {
 				batch.Records = append(batch.Records, &sarama.Record{Value: value, OffsetDelta: int64(i)})
 			}
 			request := &sarama.ProduceRequest{Version: 7, RequiredAcks: sarama.WaitForAll, Timeout: 10_000}
 			request.AddBatch("load", p, batch)
-			// retry, because the topic was just created
+
+			// The first attempts may fail, because the topic was just created.
 			embeddedtest.Eventually(b, "records are produced", func() bool {
 				resp, err := leader.Produce(request)
 				return err == nil && resp.GetBlock("load", p).Err == sarama.ErrNoError

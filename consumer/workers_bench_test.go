@@ -26,15 +26,18 @@ func BenchmarkIdlePartitions(b *testing.B) {
 	cluster := embeddedtest.Start(b, embedded.Options{},
 		embedded.Topic{Name: "load", Partitions: 1}, embedded.Topic{Name: "idle", Partitions: 999})
 	fillLoad(b, cluster, 1, records)
+
 	var alone, beside time.Duration
 	for i := 0; b.Loop(); i++ {
 		alone += workersCPU(b, config(cluster.Addrs(), fmt.Sprint("alone", i), "load"), records)
 		beside += workersCPU(b, config(cluster.Addrs(), fmt.Sprint("beside", i), "load", "idle"), records)
 	}
+
 	b.ReportMetric(float64(alone)/float64(b.N*records), "cpu-ns/record")
 	b.ReportMetric(float64(beside)/float64(alone), "ratio")
 }
 
+// workersCPU returns the CPU time taken to handle the prefetched records.
 func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration {
 	b.Helper()
 	cfg.Workers = 64
@@ -48,6 +51,7 @@ func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration 
 		b.Fatal(err)
 	}
 	defer c.Close()
+
 	var handled atomic.Int64
 	begin, done := make(chan struct{}), make(chan struct{})
 	go c.Run(b.Context(), func(context.Context, *consumer.Message) error {
@@ -66,6 +70,7 @@ func workersCPU(b *testing.B, cfg consumer.Config, records int64) time.Duration 
 		}
 		return len(s.Partitions) > 0 && len(s.Partitions) == strategy.Count(s.Owned)
 	})
+
 	before := cpuTime(b)
 	close(begin)
 	<-done
