@@ -8,51 +8,74 @@ import (
 	"github.com/IBM/sarama"
 )
 
+const mib = 1 << 20
+
+// Under a low memory limit, the default Buffer is an eighth of the limit. It
+// stays at 256 MiB if another setting needs a large buffer.
 func TestChooseBuffer(t *testing.T) {
-	const mib = 1 << 20
-	fetching := func(least, usual, most int32) Config {
+	const (
+		lowLimit = 256 * mib
+		usual    = 256 * mib
+		lowered  = 32 * mib
+	)
+	fetching := func(minBytes, defaultBytes, maxBytes int32) Config {
 		conf := sarama.NewConfig()
-		conf.Consumer.Fetch.Min = least
-		conf.Consumer.Fetch.Default = usual
-		conf.Consumer.Fetch.MaxBytes = most
+		conf.Consumer.Fetch.Min = minBytes
+		conf.Consumer.Fetch.Default = defaultBytes
+		conf.Consumer.Fetch.MaxBytes = maxBytes
 		return Config{Sarama: conf}
 	}
-	for name, test := range map[string]struct {
+
+	tests := map[string]struct {
 		cfg         Config
 		limit, want int64
 	}{
-		"no limit":              {Config{}, math.MaxInt64, 256 * mib},
-		"high limit":            {Config{}, 4096 * mib, 256 * mib},
-		"low limit":             {Config{}, 256 * mib, 32 * mib},
-		"own Buffer":            {Config{Buffer: 100 * mib}, 256 * mib, 100 * mib},
-		"small PartitionBuffer": {Config{PartitionBuffer: 4 * mib}, 256 * mib, 32 * mib},
-		"large PartitionBuffer": {Config{PartitionBuffer: 5 * mib}, 256 * mib, 256 * mib},
-		"small batches":         {Config{Batch: BatchLimits{MaxRecords: 400}}, 256 * mib, 32 * mib},
-		"large batches":         {Config{Batch: BatchLimits{MaxRecords: 401}}, 256 * mib, 256 * mib},
-		"full batches":          {Config{Batch: BatchLimits{MaxWait: time.Second}}, 256 * mib, 256 * mib},
-		"usual MaxPending":      {Config{Parallel: Parallel{MaxPending: 1000}}, 256 * mib, 32 * mib},
-		"large MaxPending":      {Config{Parallel: Parallel{MaxPending: 1001}}, 256 * mib, 256 * mib},
-		"small fetches":         {fetching(64<<10, mib, 50*mib), 256 * mib, 32 * mib},
-		"large Fetch.Min":       {fetching(2*mib, mib, 50*mib), 256 * mib, 256 * mib},
-		"large Fetch.Default":   {fetching(1, 2*mib, 50*mib), 256 * mib, 256 * mib},
-		"large Fetch.MaxBytes":  {fetching(1, mib, 60*mib), 256 * mib, 256 * mib},
-	} {
-		test.cfg.chooseBuffer(test.limit)
-		if got := test.cfg.Buffer; got != test.want {
-			t.Errorf("%s: Buffer is %d, want %d", name, got, test.want)
-		}
+		"no limit":              {limit: math.MaxInt64, want: usual},
+		"high limit":            {limit: 4096 * mib, want: usual},
+		"low limit":             {limit: lowLimit, want: lowered},
+		"own Buffer":            {cfg: Config{Buffer: 100 * mib}, limit: lowLimit, want: 100 * mib},
+		"small PartitionBuffer": {cfg: Config{PartitionBuffer: 4 * mib}, limit: lowLimit, want: lowered},
+		"large PartitionBuffer": {cfg: Config{PartitionBuffer: 5 * mib}, limit: lowLimit, want: usual},
+		"small batches":         {cfg: Config{Batch: BatchLimits{MaxRecords: 400}}, limit: lowLimit, want: lowered},
+		"large batches":         {cfg: Config{Batch: BatchLimits{MaxRecords: 401}}, limit: lowLimit, want: usual},
+		"full batches":          {cfg: Config{Batch: BatchLimits{MaxWait: time.Second}}, limit: lowLimit, want: usual},
+		"usual MaxPending":      {cfg: Config{Parallel: Parallel{MaxPending: 1000}}, limit: lowLimit, want: lowered},
+		"large MaxPending":      {cfg: Config{Parallel: Parallel{MaxPending: 1001}}, limit: lowLimit, want: usual},
+		"small fetches":         {cfg: fetching(64<<10, mib, 50*mib), limit: lowLimit, want: lowered},
+		"large Fetch.Min":       {cfg: fetching(2*mib, mib, 50*mib), limit: lowLimit, want: usual},
+		"large Fetch.Default":   {cfg: fetching(1, 2*mib, 50*mib), limit: lowLimit, want: usual},
+		"large Fetch.MaxBytes":  {cfg: fetching(1, mib, 60*mib), limit: lowLimit, want: usual},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			test.cfg.chooseBuffer(test.limit)
+
+			if got := test.cfg.Buffer; got != test.want {
+				t.Errorf("chooseBuffer(%d) sets Buffer = %d, want %d", test.limit, got, test.want)
+			}
+		})
 	}
 }
 
 func TestBatchesReserveOnlyPartOfALoweredBuffer(t *testing.T) {
-	for limit, want := range map[int64][2]int64{
-		128 << 20: {16 << 20, 8 << 20}, 1 << 30: {128 << 20, 112 << 20}, 2 << 30: {256 << 20, 256 << 20},
-	} {
-		var cfg Config
-		cfg.chooseBuffer(limit)
-		got := [2]int64{cfg.prefetchBuffer(recordsTo(nil)), cfg.prefetchBuffer(batchesTo(nil).handlerDelivery)}
-		if got != want {
-			t.Errorf("with a limit of %d, Run and RunBatches prefetch %d, want %d", limit, got, want)
-		}
+	tests := map[string]struct{ limit, wantRun, wantRunBatches int64 }{
+		"much lowered": {limit: 128 * mib, wantRun: 16 * mib, wantRunBatches: 8 * mib},
+		"halved":       {limit: 1024 * mib, wantRun: 128 * mib, wantRunBatches: 112 * mib},
+		"not lowered":  {limit: 2048 * mib, wantRun: 256 * mib, wantRunBatches: 256 * mib},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			var cfg Config
+			cfg.chooseBuffer(test.limit)
+
+			if got := cfg.prefetchBuffer(recordsTo(nil)); got != test.wantRun {
+				t.Errorf("prefetchBuffer() for Run = %d, want %d", got, test.wantRun)
+			}
+			if got := cfg.prefetchBuffer(batchesTo(nil).handlerDelivery); got != test.wantRunBatches {
+				t.Errorf("prefetchBuffer() for RunBatches = %d, want %d", got, test.wantRunBatches)
+			}
+		})
 	}
 }

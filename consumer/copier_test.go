@@ -8,38 +8,47 @@ import (
 	"github.com/IBM/sarama"
 )
 
+func describeMessage(m *Message) string {
+	var text strings.Builder
+	fmt.Fprintf(&text, "key %q (nil: %t), value %q (nil: %t)", m.Key, m.Key == nil, m.Value, m.Value == nil)
+	for _, h := range m.Headers() {
+		fmt.Fprintf(&text, ", %q=%q", h.Key, h.Value)
+	}
+	return text.String()
+}
+
 // One copier serves records that grow and shrink, with and without headers.
 func TestCopierRestoresAnOverwrittenMessage(t *testing.T) {
-	describe := func(m *Message) string {
-		var text strings.Builder
-		fmt.Fprintf(&text, "key %q (nil: %t), value %q (nil: %t)", m.Key, m.Key == nil, m.Value, m.Value == nil)
-		for _, h := range m.Headers() {
-			fmt.Fprintf(&text, ", %q=%q", h.Key, h.Value)
-		}
-		return text.String()
-	}
 	long := strings.Repeat("long", 100)
+	longHeader := []*sarama.RecordHeader{{Key: []byte("h"), Value: []byte(long + long)}}
+	steps := []struct {
+		name    string
+		message Message
+	}{
+		{name: "empty"},
+		{name: "key and value", message: Message{Key: []byte("key"), Value: []byte("value")}},
+		{name: "long value", message: Message{Value: []byte(long)}},
+		{name: "empty value", message: Message{Key: []byte("only a key"), Value: []byte{}}},
+		{name: "long header", message: Message{Value: []byte("v"), headers: &longHeader}},
+		{name: "long key", message: Message{Key: []byte(long), Value: []byte("short")}},
+	}
+
 	var c copier
-	for _, m := range []Message{
-		{},
-		{Key: []byte("key"), Value: []byte("value")},
-		{Value: []byte(long)},
-		{Key: []byte("only a key"), Value: []byte{}},
-		{Value: []byte("v"), headers: &[]*sarama.RecordHeader{{Key: []byte("h"), Value: []byte(long + long)}}},
-		{Key: []byte(long), Value: []byte("short")},
-	} {
-		want := describe(&m)
+	for _, step := range steps {
+		m := step.message
+		want := describeMessage(&m)
 		saved := m
 		c.save(&saved)
+
 		clear(m.Key)
 		clear(m.Value)
 		for _, h := range m.Headers() {
 			clear(h.Key)
 			clear(h.Value)
 		}
-		got := describe(&c.restore(saved)[0])
-		if got != want {
-			t.Errorf("restored message = %s, want %s", got, want)
+
+		if got := describeMessage(&c.restore(saved)[0]); got != want {
+			t.Errorf("%s: restore() = %s, want %s", step.name, got, want)
 		}
 	}
 }
@@ -48,7 +57,10 @@ func TestASmallBatchGetsNoLargeBuffer(t *testing.T) {
 	large := newCopier(chunk)
 	large.copy(make([]Message, chunk))
 	large.release()
-	if got := cap(newCopier(10).messages); got >= chunk {
-		t.Errorf("a copier for 10 records has room for %d, want fewer than %d", got, chunk)
+
+	small := newCopier(10)
+
+	if got := cap(small.messages); got >= chunk {
+		t.Errorf("newCopier(10) has room for %d records, want fewer than %d", got, chunk)
 	}
 }

@@ -12,31 +12,76 @@ import (
 // Each case is one situation in which Kafka 4.3 returns an error code. The
 // advice in the error must fit that situation.
 func TestAdviceFitsItsCause(t *testing.T) {
-	const classic, broker = GroupProtocolClassic, GroupProtocolConsumer
 	notFound := func(message string) error { return &membership.Refusal{Code: wire.GroupIDNotFound, Message: message} }
-	for _, c := range []struct {
-		protocol    GroupProtocol
-		err, is     error
-		want, avoid string
+	tests := map[string]struct {
+		classic     bool // otherwise the member uses the consumer protocol
+		cause       error
+		wantIs      error
+		want, avoid string // parts of the message
 	}{
-		{broker, wire.GroupMaxSizeReached, ErrGroupFull, "group.consumer.max.size", "group.max.size"},
-		{classic, wire.GroupMaxSizeReached, ErrGroupFull, "group.max.size", ""},
-		{classic, wire.GroupMaxSizeReached, ErrGroupFull, "group.consumer.max.size", ""},
-		{broker, notFound("online upgrade is disabled"), ErrConversionRefused, "migration.policy", "allow"},
-		{broker, notFound("an unsupported custom assignor"), ErrConversionRefused, "allow", "migration.policy"},
-		{broker, notFound("the consumer group maximum size"), ErrConversionRefused, "consumer.max.size", "allow"},
-		{broker, notFound("Group g is not a consumer group"), ErrConversionRefused, "another Group", "allow"},
-		{broker, notFound("does not use the consumer embedded"), ErrConversionRefused, "another Group", "allow"},
-		{broker, notFound("protocol is malformed"), ErrConversionRefused, "subscription or assignment", "allow"},
-		{broker, wire.GroupIDNotFound, ErrConversionRefused, "allow", ""},
-		{broker, wire.UnreleasedInstanceID, ErrFenced, "SessionTimeout", ""},
-		{broker, wire.UnsupportedAssignor, nil, "group.consumer.assignors", ""},
-		{broker, membership.ErrBrokerAssigns, ErrBrokerAssigns, "above 1", ""},
-	} {
-		err := (&Config{GroupProtocol: c.protocol}).explain(c.err)
-		if text := err.Error(); c.is != nil && !errors.Is(err, c.is) || !strings.Contains(text, c.want) ||
-			c.avoid != "" && strings.Contains(text, c.avoid) {
-			t.Errorf("%v: got %q, want %q without %q", c.err, text, c.want, c.avoid)
-		}
+		"full consumer group": {
+			cause:  wire.GroupMaxSizeReached,
+			wantIs: ErrGroupFull, want: "group.consumer.max.size", avoid: "group.max.size",
+		},
+		"full classic group": {
+			classic: true, cause: wire.GroupMaxSizeReached,
+			wantIs: ErrGroupFull, want: "group.max.size",
+		},
+		"classic member of a full consumer group": {
+			classic: true, cause: wire.GroupMaxSizeReached,
+			wantIs: ErrGroupFull, want: "group.consumer.max.size",
+		},
+		"conversion is disabled": {
+			cause:  notFound("online upgrade is disabled"),
+			wantIs: ErrConversionRefused, want: "migration.policy", avoid: "allow",
+		},
+		"conversion of a group with a custom assignor": {
+			cause:  notFound("an unsupported custom assignor"),
+			wantIs: ErrConversionRefused, want: "allow", avoid: "migration.policy",
+		},
+		"conversion of too large a group": {
+			cause:  notFound("the consumer group maximum size"),
+			wantIs: ErrConversionRefused, want: "consumer.max.size", avoid: "allow",
+		},
+		"group of another type": {
+			cause:  notFound("Group g is not a consumer group"),
+			wantIs: ErrConversionRefused, want: "another Group", avoid: "allow",
+		},
+		"classic group of another protocol type": {
+			cause:  notFound("does not use the consumer embedded"),
+			wantIs: ErrConversionRefused, want: "another Group", avoid: "allow",
+		},
+		"conversion of malformed metadata": {
+			cause:  notFound("protocol is malformed"),
+			wantIs: ErrConversionRefused, want: "subscription or assignment", avoid: "allow",
+		},
+		"conversion refused without a message": {
+			cause:  wire.GroupIDNotFound,
+			wantIs: ErrConversionRefused, want: "allow",
+		},
+		"instance id in use":      {cause: wire.UnreleasedInstanceID, wantIs: ErrFenced, want: "SessionTimeout"},
+		"unknown server assignor": {cause: wire.UnsupportedAssignor, want: "group.consumer.assignors"},
+		"the broker assigns":      {cause: membership.ErrBrokerAssigns, wantIs: ErrBrokerAssigns, want: "above 1"},
+	}
+
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			cfg := Config{GroupProtocol: GroupProtocolConsumer}
+			if test.classic {
+				cfg.GroupProtocol = GroupProtocolClassic
+			}
+
+			err := cfg.explain(test.cause)
+
+			if test.wantIs != nil && !errors.Is(err, test.wantIs) {
+				t.Errorf("explain(%v) = %q, want it to wrap %q", test.cause, err, test.wantIs)
+			}
+			if !strings.Contains(err.Error(), test.want) {
+				t.Errorf("explain(%v) = %q, want %q in it", test.cause, err, test.want)
+			}
+			if test.avoid != "" && strings.Contains(err.Error(), test.avoid) {
+				t.Errorf("explain(%v) = %q, want it without %q", test.cause, err, test.avoid)
+			}
+		})
 	}
 }

@@ -10,14 +10,23 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-func TestWrappedFailuresCanBeInspected(t *testing.T) {
+func TestWrappedPermanentErrorKeepsItsCause(t *testing.T) {
 	err := fmt.Errorf("decoding: %w", consumer.Permanent(io.EOF))
-	if p, ok := errors.AsType[*consumer.PermanentError](err); !ok || !errors.Is(p, io.EOF) {
-		t.Errorf("%v has no PermanentError with its cause", err)
+
+	got, ok := errors.AsType[*consumer.PermanentError](err)
+
+	if !ok || !errors.Is(got, io.EOF) {
+		t.Errorf("AsType(%q) = %v, %t, want a PermanentError that wraps EOF", err, got, ok)
 	}
+}
+
+func TestWrappedNotBeforeErrorKeepsItsTime(t *testing.T) {
 	at := time.Unix(1_800_000_000, 0)
-	err = fmt.Errorf("rate limit: %w", consumer.NotBefore(at))
-	if n, ok := errors.AsType[*consumer.NotBeforeError](err); !ok || !n.Time.Equal(at) {
-		t.Errorf("%v has no NotBeforeError with its time", err)
+	err := fmt.Errorf("rate limit: %w", consumer.NotBefore(at))
+
+	got, ok := errors.AsType[*consumer.NotBeforeError](err)
+
+	if !ok || !got.Time.Equal(at) {
+		t.Errorf("AsType(%q) = %v, %t, want a NotBeforeError with the time %v", err, got, ok, at)
 	}
 }
