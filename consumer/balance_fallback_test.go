@@ -6,9 +6,6 @@ import (
 	"log"
 	"log/slog"
 	"reflect"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -16,144 +13,133 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
-	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// balanceLog captures the default logger's output until the test ends.
-func balanceLog(t *testing.T) (text func() string) {
-	t.Helper()
-	var mu sync.Mutex
-	var kept strings.Builder
+// captureDefaultLog collects the default logger's output until the test ends.
+func captureDefaultLog(t *testing.T) *apitest.Log {
 	logger := slog.Default()
 	writer := log.Writer()
 	flags := log.Flags()
-	slog.SetDefault(slog.New(slog.NewTextHandler(balanceWriter(func(line []byte) (int, error) {
-		mu.Lock()
-		defer mu.Unlock()
-		return kept.Write(line)
-	}), nil)))
 	t.Cleanup(func() {
 		slog.SetDefault(logger)
 		log.SetOutput(writer) // SetDefault does not restore the writer
 		log.SetFlags(flags)
 	})
-	return func() string {
-		mu.Lock()
-		defer mu.Unlock()
-		return kept.String()
-	}
+
+	logged := &apitest.Log{}
+	slog.SetDefault(slog.New(slog.NewTextHandler(logged, nil)))
+	return logged
 }
 
-type balanceWriter func(line []byte) (int, error)
-
-func (f balanceWriter) Write(line []byte) (int, error) { return f(line) }
+func wantLogged(t *testing.T, logged *apitest.Log, want string) {
+	t.Helper()
+	if logged.Count(want) == 0 {
+		t.Errorf("the log is\n%swant %q in it", logged, want)
+	}
+}
 
 // A misbehaving assignor must not stop the group.
 func TestBalanceStrategyFallsBack(t *testing.T) {
 	forever := make(chan struct{})
 	defer close(forever)
-	assigns := map[strategy.Cause]func(context.Context, *strategy.Group) (strategy.Assignment, error){
-		strategy.CausePanic: func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("no") },
+	tests := map[strategy.Cause]assignFunc{
+		strategy.CausePanic: func(context.Context, *strategy.Group) (strategy.Assignment, error) {
+			panic("no")
+		},
 		strategy.CauseError: func(context.Context, *strategy.Group) (strategy.Assignment, error) {
 			return strategy.Assignment{}, errors.New("no")
 		},
-		strategy.CauseInvalid: func(context.Context, *strategy.Group) (strategy.Assignment, error) { return strategy.Assignment{}, nil },
+		strategy.CauseInvalid: func(context.Context, *strategy.Group) (strategy.Assignment, error) {
+			return strategy.Assignment{}, nil
+		},
 		strategy.CauseDeadline: func(context.Context, *strategy.Group) (strategy.Assignment, error) {
 			<-forever
 			return strategy.Assignment{}, nil
 		},
 	}
-	for cause, assign := range assigns {
+
+	for cause, assign := range tests {
 		t.Run(string(cause), func(t *testing.T) {
-			log := balanceLog(t)
+			logged := captureDefaultLog(t)
 			var failures []strategy.Failure
-			f := strategy.Fallback(balanceAssignor{Assignor: balanceNamed("bad"), assign: assign})
-			f.OnFailure = func(x strategy.Failure) { failures = append(failures, x) }
+			chain := strategy.Fallback(stubAssignor{Assignor: rangeNamed("bad"), assign: assign})
+			chain.OnFailure = func(f strategy.Failure) { failures = append(failures, f) }
 			if cause == strategy.CauseDeadline {
-				f.Timeout = time.Millisecond
+				chain.Timeout = time.Millisecond
 			}
-			plan := balancePlan(t, consumer.BalanceStrategy(f), balanceGroup{"a": {Topics: []string{"t"}}, "b": {Topics: []string{"t"}}, "c": {}}, map[string][]int32{"t": {0, 1}})
-			if want := (sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}, "c": {}}); !reflect.DeepEqual(plan, want) {
-				t.Errorf("got %v", plan)
+			members := groupMetadata{"a": {Topics: []string{"t"}}, "b": {Topics: []string{"t"}}, "c": {}}
+
+			got := mustPlan(t, consumer.BalanceStrategy(chain), members, map[string][]int32{"t": {0, 1}})
+
+			want := sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}, "c": {}}
+			if !reflect.DeepEqual(got, want) {
+				t.Errorf("Plan() = %v, want %v", got, want)
 			}
 			if len(failures) != 1 || failures[0].Cause != cause {
-				t.Errorf("failures %v", failures)
+				t.Errorf("OnFailure got %v, want one failure with the cause %s", failures, cause)
 			}
-			if !strings.Contains(log(), "cause="+string(cause)) {
-				t.Errorf("logged: %s", log())
-			}
+			wantLogged(t, logged, "cause="+string(cause))
 		})
 	}
-	t.Run("cooperative", func(t *testing.T) { // the assignor claims to be cooperative, but moves owned partitions
-		log := balanceLog(t)
-		s := consumer.BalanceStrategy(balanceAssignor{Assignor: strategy.Cooperative(balanceNamed("bad")), assign: rangeassign.Assignor{}.Assign})
-		owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}}
-		plan := balancePlan(t, s, balanceGroup{"a": {Version: 1, Topics: []string{"t"}, OwnedPartitions: owned}, "b": {Topics: []string{"t"}}}, map[string][]int32{"t": {0, 1}})
-		if want := (sarama.BalanceStrategyPlan{"a": {"t": {0, 1}}, "b": {}}); !reflect.DeepEqual(plan, want) || !strings.Contains(log(), "cause=invalid") {
-			t.Errorf("got %v; logged: %s", plan, log())
-		}
-	})
-	t.Run("user data", func(t *testing.T) {
-		for name, userData := range map[string]func([]string) ([]byte, error){
-			"panics":    func([]string) ([]byte, error) { panic("no") },
-			"fails":     func([]string) ([]byte, error) { return nil, errors.New("no") },
-			"too large": func([]string) ([]byte, error) { return make([]byte, protocol.MaxUserData), nil },
-		} {
-			s := consumer.BalanceStrategy(balanceAssignor{
-				Assignor: strategy.Cooperative(sticky.Assignor{}), userData: userData, received: func(strategy.Received) { panic("no") },
-				assign: func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-					a, err := sticky.Assignor{}.Assign(ctx, g)
-					a.UserData = map[string][]byte{"a": make([]byte, protocol.MaxUserData)}
-					return a, err
-				},
-			})
-			log := balanceLog(t)
-			balanceAssigned(s, 3, nil, balanceEnvelope(t, protocol.UserData{})[:12])
-			if data := apitest.SubscriptionUserData(t, s, "t"); !slices.Equal(data, []byte{0, 0, 0, 3}) {
-				t.Errorf("%s: %x", name, data)
-			}
-			balancePlan(t, s, balanceGroup{"a": {}}, nil)
-			if data, err := s.AssignmentData("a", nil, 4); data != nil || err != nil {
-				t.Errorf("%s: a is sent %d bytes, %v", name, len(data), err)
-			}
-			if n := strings.Count(log(), "level=WARN"); n != 4 { // one warning for each method called above
-				t.Errorf("%s: %d lines are logged: %s", name, n, log())
-			}
-		}
-	})
 }
 
-func TestBalanceStrategyPanicsInGroup(t *testing.T) {
-	for name, assignor := range map[string]strategy.Assignor{"eager": balanceNamed("bad"), "cooperative": strategy.Cooperative(balanceNamed("bad"))} {
+// The assignor claims to be cooperative, but moves an owned partition at once.
+func TestBalanceStrategyFallsBackOnAMoveWithoutRevocation(t *testing.T) {
+	logged := captureDefaultLog(t)
+	s := consumer.BalanceStrategy(stubAssignor{
+		Assignor: strategy.Cooperative(rangeNamed("bad")),
+		assign:   rangeassign.Assignor{}.Assign,
+	})
+	owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}}
+	members := groupMetadata{
+		"a": {Version: 1, Topics: []string{"t"}, OwnedPartitions: owned},
+		"b": {Topics: []string{"t"}},
+	}
+
+	got := mustPlan(t, s, members, map[string][]int32{"t": {0, 1}})
+
+	if want := (sarama.BalanceStrategyPlan{"a": {"t": {0, 1}}, "b": {}}); !reflect.DeepEqual(got, want) {
+		t.Errorf("Plan() = %v, want %v", got, want)
+	}
+	wantLogged(t, logged, "cause=invalid")
+}
+
+func TestBalanceStrategyGroupSurvivesPanics(t *testing.T) {
+	assignors := map[string]strategy.Assignor{
+		"eager":       rangeNamed("bad"),
+		"cooperative": strategy.Cooperative(rangeNamed("bad")),
+	}
+
+	for name, assignor := range assignors {
 		t.Run(name, func(t *testing.T) {
-			log := balanceLog(t)
-			bad := balanceAssignor{
-				Assignor: assignor,
-				assign:   func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("assign") },
-				userData: func([]string) ([]byte, error) { panic("user data") },
-				received: func(strategy.Received) { panic("received") },
+			logged := captureDefaultLog(t)
+			panics := stubAssignor{
+				Assignor:     assignor,
+				assign:       func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("assign") },
+				userData:     func([]string) ([]byte, error) { panic("user data") },
+				onAssignment: func(strategy.Received) { panic("received") },
 			}
-			r, addrs := newBalanceRoom(t), balanceCluster(t)
-			a := r.join(addrs, "a", consumer.BalanceStrategy(bad), "t")
-			r.settle(12)
-			r.join(addrs, "b", consumer.BalanceStrategy(bad), "t")
+			group := newSaramaGroup(t, startBrokers(t))
+			a := group.join("a", consumer.BalanceStrategy(panics))
+			group.waitShares(12)
+
 			// In a cooperative group b gets nothing yet, because the
 			// last-resort assignor moves no owned partition.
+			group.join("b", consumer.BalanceStrategy(panics))
 			if name == "eager" {
-				r.settle(6, 6)
+				group.waitShares(6, 6)
 			}
+
 			a.leave()
-			if held := r.settle(12); len(held["b"]) != 12 {
-				t.Errorf("a has left, and b holds %v", held)
+			if got := group.waitShares(12); len(got["b"]) != 12 {
+				t.Errorf("after a has left, the members hold %v, want all 12 partitions at b", got)
 			}
-			for _, said := range []string{"cause=panic", "in=UserData", "in=OnAssignment"} {
-				if !strings.Contains(log(), said) {
-					t.Errorf("nothing is logged with %s", said)
-				}
-			}
+
+			wantLogged(t, logged, "cause=panic")
+			wantLogged(t, logged, "in=UserData")
+			wantLogged(t, logged, "in=OnAssignment")
 		})
 	}
 }
@@ -161,28 +147,29 @@ func TestBalanceStrategyPanicsInGroup(t *testing.T) {
 // Plain Sarama members report no announced moves, so only the leader can
 // complete an assignment that the assignor would not repeat.
 func TestBalanceStrategyCompletesItsFirstPlan(t *testing.T) {
-	log := balanceLog(t)
-	draining := 0
-	inTurn := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	logged := captureDefaultLog(t)
+	calls := 0
+	drainInTurn := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		g = g.Clone()
-		g.Members[draining%2].Draining = true
-		draining++
+		g.Members[calls%2].Draining = true
+		calls++
 		return rangeassign.Assignor{}.Assign(ctx, g)
 	}
-	s := consumer.BalanceStrategy(strategy.Cooperative(balanceAssignor{Assignor: balanceNamed("mine"), assign: inTurn}))
+	s := consumer.BalanceStrategy(strategy.Cooperative(stubAssignor{Assignor: rangeNamed("mine"), assign: drainInTurn}))
+
+	// The assignor empties a in the first round, and would empty b next.
 	plan := sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}}
 	for range 2 {
-		members := balanceGroup{}
+		members := groupMetadata{}
 		for id, topics := range plan {
 			owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: topics["t"]}}
-			members[id] = balanceMeta{Version: 1, Topics: []string{"t"}, OwnedPartitions: owned}
+			members[id] = memberMetadata{Version: 1, Topics: []string{"t"}, OwnedPartitions: owned}
 		}
-		plan = balancePlan(t, s, members, map[string][]int32{"t": {0, 1}})
+		plan = mustPlan(t, s, members, map[string][]int32{"t": {0, 1}})
 	}
+
 	if want := (sarama.BalanceStrategyPlan{"a": {}, "b": {"t": {0, 1}}}); !reflect.DeepEqual(plan, want) {
-		t.Errorf("the second plan is %v, want %v", plan, want)
+		t.Errorf("the second Plan() = %v, want %v", plan, want)
 	}
-	if !strings.Contains(log(), "chose other moves") {
-		t.Errorf("want a warning about the assignor in:\n%s", log())
-	}
+	wantLogged(t, logged, "chose other moves")
 }

@@ -1,6 +1,7 @@
 package consumer_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
@@ -20,3 +21,6 @@ var (
 	config       = membertest.Config
 	startCluster = apitest.StartCluster
 )
+
+// mentions reports whether err is an error whose message contains part.
+func mentions(err error, part string) bool { return err != nil && strings.Contains(err.Error(), part) }
