@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -16,80 +17,122 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// failing is an assignor that always fails.
-type failing struct{ strategy.Assignor }
+// A failingAssignor always fails.
+type failingAssignor struct{ strategy.Assignor }
 
-func (f failing) Unwrap() strategy.Assignor { return f.Assignor }
+func (f failingAssignor) Unwrap() strategy.Assignor { return f.Assignor }
 
-func (failing) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
+func (failingAssignor) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
 	return strategy.Assignment{}, errors.New("out of order")
 }
 
 // The leader's observer gets an explanation from the assignor that succeeded,
 // even if it was a fallback. Other members learn the leader's id.
-func TestDecision(t *testing.T) {
-	broken := failing{strategy.Cooperative(roundrobin.Assignor{})}
-	for _, test := range []struct {
-		name     string
-		assignor strategy.Assignor
-		answered string // the expected Decision.Assignor
-		explains string // the expected Explanation.Assignor
-		derived  bool
-		notes    int // the expected number of notes about failed assignors
+func TestDecisionExplainsTheAssignment(t *testing.T) {
+	broken := failingAssignor{strategy.Cooperative(roundrobin.Assignor{})}
+	tests := map[string]struct {
+		assignor      strategy.Assignor
+		wantDecider   string // Decision.Assignor
+		wantExplainer string // Explanation.Assignor
+		wantDerived   bool
+		wantFailures  int
 	}{
-		{"the first", strategy.Cooperative(sticky.Assignor{}), "cooperative-sticky", "sticky", false, 0},
-		{"the next", strategy.Fallback(broken, sticky.Assignor{}), "sticky", "sticky", false, 1},
-		{"none", strategy.Fallback(broken, failing{sticky.Assignor{}}), "last resort", "last resort", true, 2},
-	} {
-		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
-			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.Assignors = []strategy.Assignor{test.assignor}
-			a := start(t, "a", cfg, nil)
-			a.WaitOwned(4)
-			b := start(t, "b", cfg, nil)
-			var decided *consumer.Decision
-			a.Sees("a decision about both", func(e consumer.Event) bool {
-				r, ok := e.(consumer.RebalanceEnded)
-				if ok && r.Decision != nil && len(r.Decision.Group.Members) == 2 && decided == nil {
-					decided = r.Decision
-				}
-				return decided != nil
-			})
-			b.Sees("who leads", func(e consumer.Event) bool {
-				r, ok := e.(consumer.RebalanceEnded)
-				if ok && (r.Decision != nil || r.LeaderID == r.MemberID) {
-					t.Errorf("%s decided: %+v", b.Name, r)
-				}
-				return ok
-			})
-			if decided.Assignor != test.answered || len(decided.Failures) != test.notes {
-				t.Errorf("%s decided, after %v", decided.Assignor, decided.Failures)
+		"the first assignor succeeds": {
+			assignor:    strategy.Cooperative(sticky.Assignor{}),
+			wantDecider: "cooperative-sticky", wantExplainer: "sticky",
+		},
+		"the fallback succeeds": {
+			assignor:    strategy.Fallback(broken, sticky.Assignor{}),
+			wantDecider: "sticky", wantExplainer: "sticky", wantFailures: 1,
+		},
+		"all assignors fail": {
+			assignor:    strategy.Fallback(broken, failingAssignor{sticky.Assignor{}}),
+			wantDecider: "last resort", wantExplainer: "last resort", wantDerived: true, wantFailures: 2,
+		},
+	}
+
+	for name, test := range tests {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			decision := decideForTwoMembers(t, test.assignor)
+			if decision.Assignor != test.wantDecider {
+				t.Errorf("Decision.Assignor = %q, want %q", decision.Assignor, test.wantDecider)
 			}
-			e, err := decided.Explain(t.Context(), strategy.TopicPartition{Topic: "orders", Partition: 3})
+			if len(decision.Failures) != test.wantFailures {
+				t.Errorf("Decision.Failures = %v, want %d", decision.Failures, test.wantFailures)
+			}
+
+			got, err := decision.Explain(t.Context(), apitest.At(3))
 			if err != nil {
 				t.Fatal(err)
 			}
-			notes := 0
-			for _, n := range e.Notes {
-				if strings.Contains(n, "out of order") {
-					notes++
+
+			if got.Assignor != test.wantExplainer || got.Derived != test.wantDerived {
+				t.Errorf("Explain(orders-3): Assignor, Derived = %q, %t, want %q, %t",
+					got.Assignor, got.Derived, test.wantExplainer, test.wantDerived)
+			}
+			if got.Before == "" {
+				t.Error("Explain(orders-3): Before is empty, want the previous owner")
+			}
+			if want := []strategy.Fate{strategy.FateKept, strategy.FateWithheld}; !slices.Contains(want, got.Fate) {
+				t.Errorf("Explain(orders-3): Fate = %s, want one of %s", got.Fate, want)
+			}
+			if len(got.Members) != 2 {
+				t.Errorf("Explain(orders-3) has %d members, want 2", len(got.Members))
+			}
+
+			failureNotes := 0
+			for _, note := range got.Notes {
+				if strings.Contains(note, "out of order") {
+					failureNotes++
 				}
 			}
-			if e.Assignor != test.explains || e.Derived != test.derived || notes != test.notes || e.Before == "" {
-				t.Errorf("it is explained by %+v", e)
+			if failureNotes != test.wantFailures {
+				t.Errorf("Explain(orders-3): Notes = %q, want %d about failures", got.Notes, test.wantFailures)
 			}
-			if want := []strategy.Fate{strategy.FateKept, strategy.FateWithheld}; !slices.Contains(want, e.Fate) || len(e.Members) != 2 {
-				t.Errorf("it is %s among %d", e.Fate, len(e.Members))
-			}
-			var wrong *strategy.GroupError
-			if _, err := decided.Explain(t.Context(), strategy.TopicPartition{Topic: "orders", Partition: 4}); !errors.As(err, &wrong) {
-				t.Errorf("a partition that is not there is explained by %v", err)
+
+			// The topic has only the partitions 0 to 3.
+			var groupErr *strategy.GroupError
+			if _, err := decision.Explain(t.Context(), apitest.At(4)); !errors.As(err, &groupErr) {
+				t.Errorf("Explain(orders-4) = %v, want a GroupError", err)
 			}
 		})
 	}
-	if _, err := (&consumer.Decision{}).Explain(t.Context(), strategy.TopicPartition{}); err == nil {
-		t.Error("an empty decision is explained")
+}
+
+// decideForTwoMembers starts two members on four partitions, and returns the
+// leader's first decision about both. It checks that the follower has none.
+func decideForTwoMembers(t *testing.T, assignor strategy.Assignor) *consumer.Decision {
+	t.Helper()
+	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
+	cfg := config(cluster.Addrs(), "g", "orders")
+	cfg.Assignors = []strategy.Assignor{assignor}
+	leader := start(t, "a", cfg, nil)
+	leader.WaitOwned(4)
+	follower := start(t, "b", cfg, nil)
+
+	var decision *consumer.Decision
+	leader.Sees("a decision about both members", func(e consumer.Event) bool {
+		ended, ok := e.(consumer.RebalanceEnded)
+		if ok && ended.Decision != nil && len(ended.Decision.Group.Members) == 2 && decision == nil {
+			decision = ended.Decision
+		}
+		return decision != nil
+	})
+
+	follower.Sees("the end of a rebalance", func(e consumer.Event) bool {
+		ended, ok := e.(consumer.RebalanceEnded)
+		if ok && (ended.Decision != nil || ended.LeaderID == ended.MemberID) {
+			t.Errorf("the follower's event = %+v, want no Decision and another member as the leader", ended)
+		}
+		return ok
+	})
+	return decision
+}
+
+func TestEmptyDecisionExplainsNothing(t *testing.T) {
+	var empty consumer.Decision
+	if _, err := empty.Explain(t.Context(), strategy.TopicPartition{}); err == nil {
+		t.Error("Explain() of an empty Decision = nil, want an error")
 	}
 }
 
@@ -107,16 +150,20 @@ func (s slowSpec) Spec() string {
 
 func TestSpecDoesNotBlockTheEventLoop(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cfg := config(startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}).Addrs(), "g", "orders")
-		assignor := slowSpec{sticky.Assignor{}, make(chan struct{}), make(chan struct{})}
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		assignor := slowSpec{Assignor: sticky.Assignor{}, called: make(chan struct{}), release: make(chan struct{})}
+		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.Assignors = []strategy.Assignor{assignor}
+
 		a := start(t, "a", cfg, nil)
 		defer close(assignor.release)
 		<-assignor.called
+
+		// Committed needs the event loop.
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := a.Committed(ctx, []strategy.TopicPartition{{Topic: "orders"}}); err != nil {
-			t.Error(err)
+			t.Errorf("Committed() while Spec blocks = %v, want nil", err)
 		}
 	})
 }

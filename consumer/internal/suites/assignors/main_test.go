@@ -1,6 +1,7 @@
 package assignors
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
@@ -25,3 +26,6 @@ var (
 	startCluster = apitest.StartCluster
 	text         = membertest.Names
 )
+
+// mentions reports whether err is an error whose message contains part.
+func mentions(err error, part string) bool { return err != nil && strings.Contains(err.Error(), part) }

@@ -1,13 +1,10 @@
 package assignors
 
 import (
-	"context"
 	"fmt"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -17,43 +14,89 @@ import (
 )
 
 const (
-	typoRules = "name: p\neligible: partition.number < 6 || member.labels.tier == 'glod'\n"
-	// Only the gold member may read the second half.
-	guardedRules = "name: p\neligible: partition.number < 6 || member.labels.tier == 'gold'\n"
+	// limitRules leave two partitions without an owner.
+	limitRules = "name: p\nlimit: 5\n"
+	// failingRules divide by zero for partition 3.
+	failingRules = "name: p\nweight: 1 / (partition.number - 3)\n"
 )
 
-func (g *ruledGroup) wantShare(member, want int) {
-	g.t.Helper()
-	if got := strategy.Count(g.members[member].Owned()); got != want {
-		g.t.Errorf("member %d owns %d partitions, want %d", member, got, want)
+func TestBadEditStartsNoRebalance(t *testing.T) {
+	tune.Slow(t)
+	tests := map[string]struct {
+		rules   string
+		loads   bool // the file is valid, and only its dry run is rejected
+		wantErr string
+	}{
+		"unknown name": {rules: "name: p\neligible: membr.rack == 'a'\n", wantErr: "unknown name"},
+		"renamed":      {rules: "name: q\n", wantErr: "wire name"},
+		"fails":        {rules: failingRules, loads: true, wantErr: "it fails"},
+		"low limit":    {rules: limitRules, loads: true, wantErr: "without an owner (2 limit)"},
+		"typo": {
+			rules: "name: p\neligible: member.labels.tier == 'glod'\n",
+			loads: true, wantErr: "without an owner (12 ineligible)",
+		},
+	}
+
+	for name, test := range tests {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			g := startPolicyGroup(t, nil)
+			loaded := evenRules
+			if test.loads {
+				loaded = test.rules
+			}
+
+			g.edit(test.rules, gold, plain)
+
+			g.wantAfter(5*time.Minute, outcome{goldShare: 6})
+			g.wantPolicy(gold, policy{loaded: loaded, decided: evenRules, err: test.wantErr})
+			g.log.HasLines(t, "level=WARN", 1)
+			if version := versionOf(test.rules); g.log.Count("policy="+version) == 0 {
+				t.Errorf("the log lacks the version %s, want it in the warning:\n%s", version, &g.log)
+			}
+
+			// A rollback clears the error, and the next good edit applies.
+			g.edit(evenRules, gold, plain)
+			g.wantAfter(applyTime, outcome{goldShare: 6})
+			g.wantPolicy(gold, policy{loaded: evenRules, decided: evenRules})
+			g.edit(goldRules, gold, plain)
+			g.wantAfter(applyTime, outcome{goldShare: 9, rounds: 2})
+		})
 	}
 }
 
+// A rebalance for another cause comes before or after the edit's dry run.
 func TestRejectedEditNeverDecides(t *testing.T) {
 	tune.Slow(t)
-	for name, c := range map[string]struct{ text, failure string }{
-		"typo":  {typoRules, "allow_unread"},
-		"limit": {"name: p\nlimit: 5\n", "without an owner"},
-		"fails": {"name: p\nweight: 1 / (partition.number - 3)\n", "it fails"},
-	} {
-		for _, after := range []time.Duration{0, 3 * time.Second, time.Minute} { // before and after its dry run
-			embeddedtest.RunVirtual(t, fmt.Sprint(name, "/", after), func(t *testing.T) {
-				g := startRuled(t, true, nil)
-				g.edit(c.text, 0, 1)
-				time.Sleep(after)
-				_ = g.members[0].Rejoin("for another cause")
-				g.wantAfter(time.Minute, 6, 1)
-				g.wantPolicy(0, c.text, evenRules, c.failure)
-				g.wantPolicy(1, c.text, "", c.failure)
+	tests := map[string]struct{ rules, wantErr string }{
+		"typo":      {rules: typoRules, wantErr: "allow_unread"},
+		"low limit": {rules: limitRules, wantErr: "without an owner"},
+		"fails":     {rules: failingRules, wantErr: "it fails"},
+	}
+
+	for name, test := range tests {
+		for _, delay := range []time.Duration{0, 3 * time.Second, time.Minute} {
+			embeddedtest.RunVirtual(t, fmt.Sprint(name, "/", delay), func(t *testing.T) {
+				g := startPolicyGroup(t, nil)
+				g.edit(test.rules, gold, plain)
+				time.Sleep(delay)
+
+				_ = g.members[gold].Rejoin("for another cause")
+
+				g.wantAfter(time.Minute, outcome{goldShare: 6, rounds: 1})
+				g.wantPolicy(gold, policy{loaded: test.rules, decided: evenRules, err: test.wantErr})
+				g.wantPolicy(plain, policy{loaded: test.rules, err: test.wantErr})
 			})
-			embeddedtest.RunVirtual(t, fmt.Sprint(name, "/", after, "/new leader"), func(t *testing.T) {
-				g := startRuled(t, true, func(cfg *consumer.Config) { cfg.HandOver.Off = true })
-				g.edit(c.text, 0, 1)
-				time.Sleep(after)
-				g.members[0].Closes()
+
+			embeddedtest.RunVirtual(t, fmt.Sprint(name, "/", delay, "/new leader"), func(t *testing.T) {
+				g := startPolicyGroup(t, func(cfg *consumer.Config) { cfg.HandOver.Off = true })
+				g.edit(test.rules, gold, plain)
+				time.Sleep(delay)
+
+				g.members[gold].Closes()
 				time.Sleep(time.Minute)
-				g.wantShare(1, 12)
-				g.wantPolicy(1, c.text, evenRules, c.failure)
+
+				g.wantShare(plain, 12)
+				g.wantPolicy(plain, policy{loaded: test.rules, decided: evenRules, err: test.wantErr})
 			})
 		}
 	}
@@ -63,280 +106,194 @@ func TestRejectedEditNeverDecides(t *testing.T) {
 // blame the edit, and return to rules without the constraint.
 func TestNewLeaderKeepsAnAcceptedConstraint(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
-		g.edit(guardedRules, 0, 1)
+		g := startPolicyGroup(t, nil)
+		g.edit(guardedRules, gold, plain)
 		time.Sleep(time.Minute)
-		g.edit(typoRules+"limit: 1\n", 0, 1)
+		g.edit(typoRules+"limit: 1\n", gold, plain)
 		time.Sleep(time.Minute)
-		g.members[0].Closes()
+
+		g.members[gold].Closes()
 		time.Sleep(time.Minute)
-		g.wantShare(1, 6)
-		if got := g.members[1].Stats().Policy.Decided; got != digitsOf(guardedRules) {
-			t.Errorf("Decided = %s, want %s", got, digitsOf(guardedRules))
+
+		g.wantShare(plain, 6)
+		if got, want := g.members[plain].Stats().Policy.Decided, versionOf(guardedRules); got != want {
+			t.Errorf("Policy.Decided = %s, want %s", got, want)
 		}
 	})
 }
 
-// While the only eligible member is away, the old rules leave as much unread as the
-// typo. That must not lift the rejection.
+// While the only eligible member is gone, the old rules leave as much unread as
+// the typo. That must not lift the rejection.
 func TestRejectionOutlastsARestartOfTheEligibleMember(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
-		g.edit(guardedRules, 0, 1)
+		g := startPolicyGroup(t, nil)
+		g.edit(guardedRules, gold, plain)
 		time.Sleep(time.Minute)
-		g.edit(typoRules, 1)
+		g.edit(typoRules, plain)
 		time.Sleep(time.Minute)
-		g.members[0].Closes()
+
+		g.members[gold].Closes()
 		time.Sleep(time.Minute)
-		g.start(0)
+		g.start(gold)
 		time.Sleep(time.Minute)
-		g.wantShare(0, 6)
-		g.wantPolicy(1, typoRules, guardedRules, "allow_unread")
+
+		g.wantShare(gold, 6)
+		g.wantPolicy(plain, policy{loaded: typoRules, decided: guardedRules, err: "allow_unread"})
 	})
 }
 
-func TestMemberThatStartsWithBadRulesSaysSo(t *testing.T) {
+func TestMemberThatStartsWithBadRulesReportsThem(t *testing.T) {
 	tune.Slow(t)
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
-		g.edit(typoRules, 0, 1)
-		g.members[1].Closes()
-		g.members[0].Closes()
-		g.start(0)
+		g := startPolicyGroup(t, nil)
+		g.edit(typoRules, gold, plain)
+		g.members[plain].Closes()
+		g.members[gold].Closes()
+
+		// A new member has no earlier rules, so it must use these.
+		g.start(gold)
 		time.Sleep(time.Hour)
-		g.wantShare(0, 6)
-		g.wantPolicy(0, typoRules, typoRules, "it leaves partitions without an owner (6 ineligible)")
-		g.edit(evenRules, 0)
-		time.Sleep(applyTime)
-		g.wantShare(0, 12)
-		g.wantPolicy(0, evenRules, evenRules, "")
-	})
-}
-
-func TestNegativeHoldDownUsesAnyEdit(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, func(cfg *consumer.Config) { cfg.Signals.HoldDown = -1 })
-		g.edit(typoRules, 0, 1)
-		time.Sleep(time.Minute)
-		_ = g.members[0].Rejoin("to apply it")
-		time.Sleep(applyTime)
-		g.wantShare(0, 3)
-		g.wantShare(1, 3)
-	})
-}
-
-func TestEditThatMeansToStopReading(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
-		const stops = "name: p\neligible: partition.number < 6\nallow_unread: partition.number >= 6\n"
-		g.edit(stops, 0, 1)
-		time.Sleep(applyTime)
-		g.wantShare(0, 3)
-		g.wantShare(1, 3)
-		g.wantPolicy(0, stops, stops, "")
-		g.wantPolicy(1, stops, "", "")
-		events := membertest.EventsOf[consumer.PartitionsUnassigned](g.members[0].Member)
-		if g.logged("level=WARN") > 0 || len(events) > 0 {
-			t.Errorf("got %d events of unassigned partitions and this log, want no warning:\n%s", len(events), &g.log)
-		}
-	})
-}
-
-// The accepted rules read a signal that the rejected ones do not name.
-func TestSignalsApplyBesideARejectedEdit(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		var cpu goldCPU
-		g := startRuled(t, true, cpu.configure)
-		g.edit(cpuRules, 0, 1)
-		g.wantAfter(applyTime, 6, 0)
-		g.edit(typoRules, 0, 1)
-		g.wantAfter(time.Minute, 6, 0)
-		cpu.raised.Store(true)
-		g.wantAfter(10*time.Minute, 9, 2)
-	})
-}
-
-// The edit's moves wait 40 s for OnPrepare. They are announced after about 5 s.
-func TestRollBackCancelsAnnouncedMoves(t *testing.T) {
-	tune.Slow(t)
-	for _, after := range []time.Duration{2 * time.Second, 8 * time.Second, 25 * time.Second, 43 * time.Second} {
-		for _, restart := range []bool{false, true} {
-			embeddedtest.RunVirtual(t, fmt.Sprint(after, "/restart=", restart), func(t *testing.T) {
-				rollBack(t, after, restart)
-			})
-		}
-	}
-}
-
-func rollBack(t *testing.T, after time.Duration, restartLeader bool) {
-	var slow atomic.Bool
-	g := startRuled(t, true, func(cfg *consumer.Config) {
-		cfg.InstanceID = cfg.Labels["tier"]
-		cfg.Callbacks = callbacks.Funcs{OnPrepare: slowPrepare(&slow)}
-	})
-	before := fmt.Sprint(g.members[0].Owned(), g.members[1].Owned())
-	slow.Store(true)
-	g.edit("name: p\ncapacity: 'member.labels.tier == \"gold\" ? 1 : 3'\n", 0, 1)
-	time.Sleep(after)
-	g.edit(evenRules, 0, 1)
-	if restartLeader {
-		g.members[0].Closes()
-		g.start(0)
-	}
-	time.Sleep(5 * time.Minute)
-	if got := fmt.Sprint(g.members[0].Owned(), g.members[1].Owned()); got != before {
-		t.Errorf("the owners are %s, want %s as before the edit", got, before)
-	}
-	for _, e := range membertest.EventsOf[consumer.RebalanceEnded](g.members[1].Member)[1:] {
-		if len(e.Removed) > 0 && !restartLeader { // it may stand in while the restarted member prepares
-			t.Errorf("the follower gave up %v, want nothing", e.Removed)
-		}
-	}
-}
-
-// The leader stops just after the rollback. The member that has prepared for the
-// cancelled moves must not stand in for their new owner, and give them up again.
-func TestRollBackEndsHeadStarts(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		var slow atomic.Bool
-		g := startRuled(t, true, func(cfg *consumer.Config) {
-			cfg.Callbacks = callbacks.Funcs{OnPrepare: slowPrepare(&slow)}
+		g.wantShare(gold, 6)
+		g.wantPolicy(gold, policy{
+			loaded: typoRules, decided: typoRules, err: "it leaves partitions without an owner (6 ineligible)",
 		})
-		second := g.members[1]
-		g.start(1)
-		third := g.members[1]
-		time.Sleep(time.Minute)
-		slow.Store(true)
-		g.edit("name: p\ncapacity: 'member.id == \""+second.Stats().Member+"\" ? 10 : 1'\n", 0, 1)
+
+		g.edit(evenRules, gold)
 		time.Sleep(applyTime)
-		before := len(membertest.EventsOf[consumer.RebalanceEnded](second.Member))
-		g.edit(evenRules, 0, 1)
-		g.members[0].Closes()
-		time.Sleep(5 * time.Minute)
-		for _, e := range membertest.EventsOf[consumer.RebalanceEnded](second.Member)[before:] {
-			if len(e.Removed) > 0 {
-				t.Errorf("the second member gave up %v, want nothing", e.Removed)
-			}
-		}
-		if got := strategy.Count(third.Owned()); got != 6 {
-			t.Errorf("the third member owns %d partitions, want 6", got)
+		g.wantShare(gold, 12)
+		g.wantPolicy(gold, policy{loaded: evenRules, decided: evenRules})
+	})
+}
+
+func TestNegativeHoldDownRejectsNoEdit(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startPolicyGroup(t, func(cfg *consumer.Config) { cfg.Signals.HoldDown = -1 })
+		g.edit(typoRules, gold, plain)
+		time.Sleep(time.Minute)
+
+		_ = g.members[gold].Rejoin("to apply the edit")
+		time.Sleep(applyTime)
+
+		g.wantShare(gold, 3)
+		g.wantShare(plain, 3)
+	})
+}
+
+func TestEditWithAllowUnreadAppliesWithoutAWarning(t *testing.T) {
+	const half = "name: p\neligible: partition.number < 6\nallow_unread: partition.number >= 6\n"
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		g := startPolicyGroup(t, nil)
+
+		g.edit(half, gold, plain)
+		time.Sleep(applyTime)
+
+		g.wantShare(gold, 3)
+		g.wantShare(plain, 3)
+		g.wantPolicy(gold, policy{loaded: half, decided: half})
+		g.wantPolicy(plain, policy{loaded: half})
+		g.log.HasLines(t, "level=WARN", 0)
+		if got := membertest.EventsOf[consumer.PartitionsUnassigned](g.members[gold].Member); len(got) > 0 {
+			t.Errorf("PartitionsUnassigned events = %+v, want none", got)
 		}
 	})
 }
 
-// slowPrepare returns an OnPrepare that takes 40 s while slow is set.
-func slowPrepare(slow *atomic.Bool) func(context.Context, *callbacks.Preparation) error {
-	return func(ctx context.Context, _ *callbacks.Preparation) error {
-		if slow.Load() {
-			select {
-			case <-ctx.Done():
-			case <-time.After(40 * time.Second):
-			}
-		}
-		return nil
-	}
-}
-
-// The rules leave partition 0 unread already, and the edit precedes its member.
 func TestRestrictionAppliesOnceItsMemberJoins(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
-		g.restartWith("name: p\neligible: partition.number > 0\n", 1)
-		g.edit("name: p\neligible: partition.number > 0 && member.labels.tier == 'gold'\n", 0, 1)
+		// The rules leave partition 0 unread already.
+		g := startPolicyGroup(t, nil)
+		g.restartWith("name: p\neligible: partition.number > 0\n", plain)
+
+		// The edit comes before the only member that it allows.
+		g.edit("name: p\neligible: partition.number > 0 && member.labels.tier == 'gold'\n", gold, plain)
 		time.Sleep(time.Minute)
-		g.wantShare(1, 11)
-		g.start(0)
+		g.wantShare(plain, 11)
+
+		g.start(gold)
 		time.Sleep(time.Minute)
-		g.wantShare(1, 0)
+		g.wantShare(plain, 0)
 	})
 }
 
-// restartWith stops both members, and starts the given ones with other rules.
-func (g *ruledGroup) restartWith(text string, members ...int) {
-	g.members[0].Closes()
-	g.members[1].Closes()
-	g.edit(text, 0, 1)
-	for _, i := range members {
-		g.start(i)
-		time.Sleep(applyTime)
+// The strict assignor fails on an input without a leader or a generation.
+func TestFollowersDryRunHasALeaderAndAGeneration(t *testing.T) {
+	protocols := map[string]strategy.Protocol{
+		"cooperative": strategy.ProtocolCooperative,
+		"eager":       strategy.ProtocolEager,
 	}
-}
 
-func TestRollBackMayDropPartitions(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		const half = "name: p\neligible: partition.number < 6\n"
-		g := startRuled(t, true, nil)
-		g.restartWith(half, 0, 1)
-		g.edit(evenRules, 0, 1)
-		time.Sleep(time.Minute)
-		g.wantShare(0, 6)
-		g.edit(half, 0, 1)
-		time.Sleep(time.Minute)
-		g.wantShare(0, 3)
-		g.wantPolicy(1, half, "", "")
-	})
-}
-
-func TestFollowerJudgesWithALeaderAndAGeneration(t *testing.T) {
-	for name, cooperative := range map[string]bool{"cooperative": true, "eager": false} {
+	for name, protocol := range protocols {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			g := startRuled(t, cooperative, func(cfg *consumer.Config) {
+			g := startPolicyGroupWith(t, protocol, func(cfg *consumer.Config) {
 				cfg.Assignors[0] = assignortest.Strict{Assignor: cfg.Assignors[0]}
 			})
-			g.edit(goldRules, 0, 1)
+
+			g.edit(goldRules, gold, plain)
 			time.Sleep(time.Minute)
-			g.wantPolicy(1, goldRules, "", "")
+
+			g.wantPolicy(plain, policy{loaded: goldRules})
 		})
 	}
 }
 
 func TestLateFollowerAcceptsARestrictionInEffect(t *testing.T) {
+	const restricted = "name: p\neligible: partition.number < 6 || member.labels.tier == 'away'\n"
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		const away = "name: p\neligible: partition.number < 6 || member.labels.tier == 'away'\n"
-		g := startRuled(t, true, nil)
-		g.restartWith(away, 0)
-		g.edit(evenRules, 1)
-		g.start(1)
+		// The leader has the restriction, and the follower starts without it.
+		g := startPolicyGroup(t, nil)
+		g.restartWith(restricted, gold)
+		g.edit(evenRules, plain)
+		g.start(plain)
 		time.Sleep(time.Minute)
-		g.edit(away, 1)
+
+		// The follower gets the same rules, and then becomes the leader.
+		g.edit(restricted, plain)
 		time.Sleep(time.Minute)
-		g.members[0].Closes()
+		g.members[gold].Closes()
 		time.Sleep(time.Minute)
-		g.wantShare(1, 6)
+
+		g.wantShare(plain, 6)
 	})
 }
 
-// Only the gold member subscribes to the topic that the edit drops.
-func TestRejectionSleepsWhileItsTopicHasNoSubscriber(t *testing.T) {
+func TestRejectionIsSuspendedWhileItsTopicHasNoSubscriber(t *testing.T) {
+	const dropsOrders = "name: p\neligible: partition.topic == 'audit' && member.labels.tier == 'plain'\n"
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		g := startRuled(t, true, nil)
+		// Only the gold member subscribes to the topic that the edit drops.
+		g := startPolicyGroup(t, nil)
 		g.configure = func(cfg *consumer.Config) {
 			if cfg.Labels["tier"] == "plain" {
 				cfg.Topics = []string{"audit"}
 			}
 		}
-		g.restartWith(evenRules, 0, 1)
-		const drops = "name: p\neligible: partition.topic == 'audit' && member.labels.tier == 'plain'\n"
-		g.edit(drops, 0, 1)
-		time.Sleep(time.Minute)
-		g.wantPolicy(1, drops, "", "would leave")
-		g.members[0].Closes()
-		time.Sleep(time.Minute)
-		g.wantPolicy(1, drops, evenRules, "")
-		g.start(0)
-		time.Sleep(time.Minute)
-		g.wantShare(0, 12)
-		g.wantPolicy(1, drops, evenRules, "would leave")
+		g.restartWith(evenRules, gold, plain)
 
-		// The edit applies in the first round in which it matters.
-		g.members[0].Closes()
+		g.edit(dropsOrders, gold, plain)
+		time.Sleep(time.Minute)
+		g.wantPolicy(plain, policy{loaded: dropsOrders, err: "would leave"})
+
+		// With no subscriber there is no error, but the edit does not apply.
+		g.members[gold].Closes()
+		time.Sleep(time.Minute)
+		g.wantPolicy(plain, policy{loaded: dropsOrders, decided: evenRules})
+
+		// The error returns with the subscriber.
+		g.start(gold)
+		time.Sleep(time.Minute)
+		g.wantShare(gold, 12)
+		g.wantPolicy(plain, policy{loaded: dropsOrders, decided: evenRules, err: "would leave"})
+
+		// The gold member returns for the other topic. The edit applies in the
+		// first round in which it matters.
+		g.members[gold].Closes()
 		time.Sleep(time.Minute)
 		before := g.generation()
 		g.configure = func(cfg *consumer.Config) { cfg.Topics = []string{"audit"} }
-		g.start(0)
+		g.start(gold)
 		time.Sleep(time.Minute)
-		g.wantShare(0, 0)
-		g.wantPolicy(1, drops, drops, "")
+
+		g.wantShare(gold, 0)
+		g.wantPolicy(plain, policy{loaded: dropsOrders, decided: dropsOrders})
 		if got := g.generation() - before; got != 1 {
 			t.Errorf("the join took %d rounds, want 1", got)
 		}

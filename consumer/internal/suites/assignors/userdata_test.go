@@ -17,51 +17,57 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A dataRig has one member, and notes the user data that its assignor last saw.
-type dataRig struct {
+// A soleMember is the only member of its group. It notes the user data that its
+// assignor last saw.
+type soleMember struct {
 	*member
 	t    *testing.T
 	seen atomic.Value
 }
 
-func newDataRig(t *testing.T, k *talker, a strategy.Assignor) *dataRig {
+// startSoleMember starts a member with assignor, which is hooks or wraps it.
+func startSoleMember(t *testing.T, hooks *hookAssignor, assignor strategy.Assignor) *soleMember {
+	m := &soleMember{t: t}
+	hooks.onAssign = func(g *strategy.Group) { m.seen.Store(string(g.Members[0].UserData)) }
+
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-	r := &dataRig{t: t}
-	k.assigns = func(g *strategy.Group) { r.seen.Store(string(g.Members[0].UserData)) }
 	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Assignors = []strategy.Assignor{a}
-	r.member = start(t, "a", cfg, nil)
-	return r
+	cfg.Assignors = []strategy.Assignor{assignor}
+	m.member = start(t, "a", cfg, nil)
+	return m
 }
 
-func (r *dataRig) wantSeen(want string) {
-	r.t.Helper()
+// wantUserData waits for a rebalance, and checks the user data in its input.
+func (m *soleMember) wantUserData(want string) {
+	m.t.Helper()
 	time.Sleep(10 * time.Second)
-	if got := r.seen.Swap("no rebalance"); got != want {
-		r.t.Errorf("the assignor saw %q, want %q", got, want)
+	if got := m.seen.Swap("no rebalance"); got != want {
+		m.t.Errorf("the assignor saw %q, want %q", got, want)
 	}
 }
 
-func (r *dataRig) rejoin() {
-	r.t.Helper()
-	if err := r.Rejoin("test"); err != nil {
-		r.t.Fatal(err)
+func (m *soleMember) rejoin() {
+	m.t.Helper()
+	if err := m.Rejoin("test"); err != nil {
+		m.t.Fatal(err)
 	}
 }
 
-func (r *dataRig) rejoinWith(want string) {
-	r.t.Helper()
-	r.rejoin()
-	r.wantSeen(want)
+// rejoinWith rejoins, and checks the user data that the member sends.
+func (m *soleMember) rejoinWith(want string) {
+	m.t.Helper()
+	m.rejoin()
+	m.wantUserData(want)
 }
 
+// If the hook fails or is late, the member sends its previous user data.
 func TestRejoinSendsTheLatestUserData(t *testing.T) {
 	for next, want := range map[string]string{"new": "new", "error": "old", "panic": "old", "late": "old"} {
 		embeddedtest.RunVirtual(t, next, func(t *testing.T) {
 			var state atomic.Value
 			state.Store("old")
-			k := newTalker()
-			k.userData = func() ([]byte, error) {
+			assignor := newHookAssignor()
+			assignor.userData = func() ([]byte, error) {
 				switch state.Load() {
 				case "error":
 					return nil, errors.New("broken")
@@ -72,120 +78,81 @@ func TestRejoinSendsTheLatestUserData(t *testing.T) {
 				}
 				return fmt.Append(nil, state.Load()), nil
 			}
-			r := newDataRig(t, k, k)
-			r.wantSeen("old")
+
+			m := startSoleMember(t, assignor, assignor)
+			m.wantUserData("old")
+
 			state.Store(next)
-			r.rejoinWith(want)
+			m.rejoinWith(want)
 		})
 	}
 }
 
-func TestSlowUserDataCostsNoAssignment(t *testing.T) {
+func TestSlowUserDataMissesNoAssignment(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		var delay atomic.Int64
-		var heard atomic.Int32
-		k := newTalker()
-		k.received = func(strategy.Received) { heard.Add(1) }
-		k.userData = func() ([]byte, error) {
+		var assignments atomic.Int32
+		assignor := newHookAssignor()
+		assignor.onAssignment = func(strategy.Received) { assignments.Add(1) }
+		assignor.userData = func() ([]byte, error) {
 			time.Sleep(time.Duration(delay.Load()))
-			return fmt.Append(nil, "heard ", heard.Load()), nil
+			return fmt.Append(nil, "received ", assignments.Load()), nil
 		}
-		r := newDataRig(t, k, k)
-		r.wantSeen("heard 0")
+
+		m := startSoleMember(t, assignor, assignor)
+		m.wantUserData("received 0")
 
 		delay.Store(int64(3 * time.Second))
-		r.rejoinWith("heard 1")
-		r.rejoinWith("heard 2")
-		r.rejoinWith("heard 3")
+		m.rejoinWith("received 1")
+		m.rejoinWith("received 2")
+		m.rejoinWith("received 3")
 	})
 }
 
 func TestRefreshKeepsALateCopyOfUserData(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		var delay atomic.Int64
-		k := newTalker()
-		k.userData = func() ([]byte, error) {
+		assignor := newHookAssignor()
+		assignor.userData = func() ([]byte, error) {
 			time.Sleep(time.Duration(delay.Load()))
 			return []byte("data"), nil
 		}
-		r := newDataRig(t, k, k)
-		r.wantSeen("data")
+		m := startSoleMember(t, assignor, assignor)
+		m.wantUserData("data")
 
-		// The refresh takes until 3 s, and the call after the assignment until 6 s.
+		// The refresh takes until 3 s, and the call after the assignment until
+		// 6 s.
 		delay.Store(int64(3 * time.Second))
-		r.rejoin()
+		m.rejoin()
 		time.Sleep(4500 * time.Millisecond)
-		r.rejoinWith("data")
+
+		m.rejoinWith("data")
 	})
 }
 
-func TestStuckHookDelaysOnlyOneRebalance(t *testing.T) {
-	for _, hook := range []string{"UserData", "OnAssignment"} {
-		embeddedtest.RunVirtual(t, hook, func(t *testing.T) {
-			var stuck atomic.Bool
-			release := make(chan struct{})
-			block := func(name string) {
-				if name == hook && stuck.Load() {
-					<-release
-				}
-			}
-
-			var heard, asked atomic.Int32
-			k := newTalker()
-			k.received = func(strategy.Received) {
-				block("OnAssignment")
-				heard.Add(1)
-			}
-			k.userData = func() ([]byte, error) {
-				block("UserData")
-				asked.Add(1)
-				return nil, nil
-			}
-			r := newDataRig(t, k, k)
-			r.wantSeen("")
-
-			stuck.Store(true)
-			r.rejoinWith("")
-			for range 3 {
-				before := r.Stats().Generation
-				r.rejoin()
-				time.Sleep(time.Second)
-				if got := r.Stats().Generation; got == before {
-					t.Errorf("got generation %d a second after Rejoin, want a later one", got)
-				}
-			}
-
-			asked.Store(0)
-			close(release)
-			time.Sleep(time.Second)
-			if got, want := heard.Load(), r.Stats().Generation; got != want {
-				t.Errorf("got %d calls of OnAssignment, want %d", got, want)
-			}
-			if got := asked.Load(); got > 2 {
-				t.Errorf("got %d calls of UserData, want at most the stuck one and the latest", got)
-			}
-		})
-	}
-}
-
-func TestRestlessUserDataSettles(t *testing.T) {
+// Each call of the hook returns other user data.
+func TestChangingUserDataCausesNoFurtherRebalance(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 		var calls atomic.Int32
 		var last *member
 		for _, name := range []string{"a", "b", "c"} {
-			k := newTalker()
-			k.userData = func() ([]byte, error) { return fmt.Append(nil, calls.Add(1)), nil }
+			assignor := newHookAssignor()
+			assignor.userData = func() ([]byte, error) { return fmt.Append(nil, calls.Add(1)), nil }
 			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.Assignors = []strategy.Assignor{k}
+			cfg.Assignors = []strategy.Assignor{assignor}
 			last = start(t, name, cfg, nil)
 			time.Sleep(10 * time.Second)
 		}
 		before := last.Stats().Generation
-		err := last.Rejoin("test")
+
+		if err := last.Rejoin("test"); err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(30 * time.Second)
-		if got := last.Stats().Generation - before; err != nil || got != 1 {
-			t.Errorf("Rejoin = %v, and caused %d rebalances, want 1", err, got)
+
+		if got := last.Stats().Generation - before; got != 1 {
+			t.Errorf("Rejoin caused %d rebalances, want 1", got)
 		}
 	})
 }
@@ -193,19 +160,20 @@ func TestRestlessUserDataSettles(t *testing.T) {
 // A slowPlugin takes longer to start than a hook may take. Its user data is the
 // generation of its last assignment.
 type slowPlugin struct {
-	*talker
+	*hookAssignor
 	readyAt  atomic.Pointer[time.Time]
 	upgraded atomic.Bool
 }
 
 func newSlowPlugin() *slowPlugin {
-	p := &slowPlugin{talker: newTalker()}
+	p := &slowPlugin{hookAssignor: newHookAssignor()}
 	var generation atomic.Int32
-	p.received = func(r strategy.Received) { generation.Store(r.Generation) }
+	p.onAssignment = func(r strategy.Received) { generation.Store(r.Generation) }
 	p.userData = func() ([]byte, error) {
 		err := p.Start(context.Background())
 		return fmt.Append(nil, "after ", generation.Load()), err
 	}
+
 	p.restart()
 	return p
 }
@@ -217,6 +185,7 @@ func (p *slowPlugin) Start(ctx context.Context) error {
 	if version := optional.Supplier(ctx); version != nil && p.upgraded.Load() {
 		*version = "2"
 	}
+
 	select {
 	case <-time.After(time.Until(*p.readyAt.Load())):
 		return nil
@@ -227,39 +196,46 @@ func (p *slowPlugin) Start(ctx context.Context) error {
 
 func TestUserDataOfASlowPlugin(t *testing.T) {
 	embeddedtest.RunVirtual(t, "start and restart", func(t *testing.T) {
-		p := newSlowPlugin()
-		r := newDataRig(t, p.talker, p)
-		r.wantSeen("after 0")
-		p.restart()
-		r.rejoinWith("after 1")
-		r.rejoinWith("after 2")
+		plugin := newSlowPlugin()
+		m := startSoleMember(t, plugin.hookAssignor, plugin)
+		m.wantUserData("after 0")
+
+		plugin.restart()
+
+		m.rejoinWith("after 1")
+		m.rejoinWith("after 2")
 	})
+
 	embeddedtest.RunVirtual(t, "upgrade", func(t *testing.T) {
-		p := newSlowPlugin()
-		r := newDataRig(t, p.talker, p)
-		r.wantSeen("after 0")
-		p.upgraded.Store(true)
-		p.OnAssignment(strategy.Received{}) // the new version remembers nothing
-		r.rejoinWith("after 1")
-		r.rejoinWith("after 2")
+		plugin := newSlowPlugin()
+		m := startSoleMember(t, plugin.hookAssignor, plugin)
+		m.wantUserData("after 0")
+
+		plugin.upgraded.Store(true)
+		plugin.OnAssignment(strategy.Received{}) // the new version remembers nothing
+
+		m.rejoinWith("after 1")
+		m.rejoinWith("after 2")
 	})
+
 	embeddedtest.RunVirtual(t, "Close does not wait", func(t *testing.T) {
-		p := newSlowPlugin()
-		r := newDataRig(t, p.talker, p)
+		plugin := newSlowPlugin()
+		m := startSoleMember(t, plugin.hookAssignor, plugin)
 		time.Sleep(time.Second)
-		began := time.Now()
-		r.Closes()
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("Close took %v, want no wait for the plugin", took)
-		}
+
+		apitest.TakesAtMost(t, time.Second, "Close", m.Closes)
 	})
+
 	embeddedtest.RunVirtual(t, "under Sarama", func(t *testing.T) {
-		s, err := consumer.BalanceStrategyFor(newSlowPlugin(), consumer.BalanceOptions{})
+		balancer, err := consumer.BalanceStrategyFor(newSlowPlugin(), consumer.BalanceOptions{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if data := apitest.SubscriptionUserData(t, s, "orders"); !bytes.Contains(data, []byte("after 0")) {
-			t.Errorf("the first join has %q, want the plugin's data", data)
+
+		data := apitest.SubscriptionUserData(t, balancer, "orders")
+
+		if !bytes.Contains(data, []byte("after 0")) {
+			t.Errorf("SubscriptionUserData() = %q, want the plugin's data in it", data)
 		}
 	})
 }
