@@ -40,37 +40,50 @@ func (c *lineCounter) Handle(_ context.Context, r slog.Record) error {
 // During an error that lasts two minutes, requests and log lines stay rare.
 func TestPersistentErrorsBackOff(t *testing.T) {
 	tune.Slow(t)
-	for _, c := range []struct {
+	tests := map[string]struct {
 		key    kmsg.Key
 		err    *kerr.Error // nil closes the connection
 		reader bool
-		most   int // the limit for requests with this key, and also for Metadata requests
+		most   int // limits requests with this key, and Metadata requests
 	}{
-		{kmsg.Metadata, nil, false, 400},
-		{kmsg.Metadata, nil, true, 400},
-		{kmsg.ListOffsets, kerr.NotLeaderForPartition, true, 300},
-		{kmsg.Fetch, kerr.NotLeaderForPartition, false, 400}, // 240 of the fetches are for the healthy topic
-		{kmsg.Fetch, kerr.KafkaStorageError, true, 300},
-		{kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress, false, 200},
-		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, false, 300},
-		{kmsg.OffsetFetch, kerr.UnstableOffsetCommit, true, 300},
-		{kmsg.Heartbeat, kerr.CoordinatorLoadInProgress, false, 200},
-		{kmsg.Heartbeat, kerr.UnknownServerError, false, 300}, // each attempt checks two new connections
-		{kmsg.OffsetCommit, kerr.TopicAuthorizationFailed, false, 200},
-	} {
-		name := c.key.Name() + map[bool]string{true: " of a reader"}[c.reader]
+		"Metadata disconnects":          {key: kmsg.Metadata, most: 400},
+		"Metadata disconnects a reader": {key: kmsg.Metadata, reader: true, most: 400},
+		"ListOffsets of a reader misses the leader": {
+			key: kmsg.ListOffsets, err: kerr.NotLeaderForPartition, reader: true, most: 300,
+		},
+		// 240 of the fetches are for the healthy topic.
+		"Fetch misses the leader": {key: kmsg.Fetch, err: kerr.NotLeaderForPartition, most: 400},
+		"Fetch of a reader meets a storage error": {
+			key: kmsg.Fetch, err: kerr.KafkaStorageError, reader: true, most: 300,
+		},
+		"OffsetFetch while the coordinator loads": {
+			key: kmsg.OffsetFetch, err: kerr.CoordinatorLoadInProgress, most: 200,
+		},
+		"OffsetFetch meets a pending offset": {key: kmsg.OffsetFetch, err: kerr.UnstableOffsetCommit, most: 300},
+		"OffsetFetch of a reader meets a pending offset": {
+			key: kmsg.OffsetFetch, err: kerr.UnstableOffsetCommit, reader: true, most: 300,
+		},
+		"Heartbeat while the coordinator loads": {key: kmsg.Heartbeat, err: kerr.CoordinatorLoadInProgress, most: 200},
+		// Each attempt checks two new connections.
+		"Heartbeat meets a server error": {key: kmsg.Heartbeat, err: kerr.UnknownServerError, most: 300},
+		"OffsetCommit is denied":         {key: kmsg.OffsetCommit, err: kerr.TopicAuthorizationFailed, most: 200},
+	}
+
+	for name, test := range tests {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster, cfg := heldGroup(t)
-			topic := "held"
-			if c.key == kmsg.Heartbeat { // it names no topic
-				c.key, topic = apitest.KeyFor(t, c.key), ""
-			}
-			fault := kfake.Fault{Keys: []kmsg.Key{c.key}, Topic: topic, Err: c.err, Count: -1}
 			log := &lineCounter{lines: map[string]int{}}
 			cfg.Logger = slog.New(log)
-			cfg.TopicInterval = 0
+			cfg.TopicInterval = 0 // the default intervals, as in production
 			cfg.CommitInterval = 0
 			cfg.HeartbeatInterval = 0
+
+			failing, topic := test.key, "held"
+			if failing == kmsg.Heartbeat { // it names no topic
+				failing = apitest.KeyFor(t, failing)
+				topic = ""
+			}
+
 			var mu sync.Mutex
 			sent := map[kmsg.Key]int{}
 			cluster.Fake().Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -79,33 +92,39 @@ func TestPersistentErrorsBackOff(t *testing.T) {
 				defer mu.Unlock()
 				key := kmsg.Key(r.Key())
 				sent[key]++
-				if key == c.key && c.err == nil && sent[key] > 3 {
+				if key == failing && test.err == nil && sent[key] > 3 {
 					return nil, errors.New("closed"), true
 				}
 				return nil, nil, false
 			})
-			if c.err != nil {
+			if test.err != nil {
+				fault := kfake.Fault{Keys: []kmsg.Key{failing}, Topic: topic, Err: test.err, Count: -1}
 				embeddedtest.Inject(t, cluster.Fake(), fault)
 			}
-			if c.reader {
-				startHeldReader(t, cfg, consumer.Range{Topic: "held"})
+
+			if test.reader {
+				startReader(t, cfg, consumer.Range{Topic: "held"})
 			} else {
 				start(t, "a", cfg, nil)
 			}
 			time.Sleep(2 * time.Minute)
+
 			mu.Lock()
 			defer mu.Unlock()
-			log.mu.Lock()
-			defer log.mu.Unlock()
-			t.Logf("%d requests, %d for metadata; %v", sent[c.key], sent[kmsg.Metadata], log.lines)
-			if max(sent[c.key], sent[kmsg.Metadata]) > c.most {
-				t.Errorf("want at most %d requests", c.most)
-			}
-			for message, n := range log.lines {
-				if n > 20 {
-					t.Errorf("%q was logged %d times", message, n)
+			for _, key := range []kmsg.Key{failing, kmsg.Metadata} {
+				if sent[key] > test.most {
+					t.Errorf("%s requests = %d, want at most %d", key.Name(), sent[key], test.most)
 				}
 			}
+
+			log.mu.Lock()
+			defer log.mu.Unlock()
+			for message, n := range log.lines {
+				if n > 20 {
+					t.Errorf("%q was logged %d times, want at most 20", message, n)
+				}
+			}
+			t.Logf("%d requests, %d for metadata; %v", sent[failing], sent[kmsg.Metadata], log.lines)
 		})
 	}
 }

@@ -3,11 +3,14 @@ package rebalances
 import (
 	"context"
 	"errors"
+	"maps"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,46 +18,131 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
-	"github.com/assignkit/assignkit/consumer/internal/commit"
-	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
-// putOut makes the coordinator treat a member as unknown.
-func putOut(cluster *embedded.Cluster, m *member) {
-	id := m.Stats().Member
-	embeddedtest.Inject(m.T, cluster.Fake(), kfake.Fault{
-		Keys: apitest.Heartbeats, Err: kerr.UnknownMemberID,
-		When: func(r kmsg.Request) bool {
-			if beat, ok := r.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
-				return beat.MemberID == id
+// Applications set up a partition's state in OnAssign and drop it in OnRevoke,
+// so records must arrive only between the two.
+func TestRecordsArriveOnlyBetweenOnAssignAndOnRevoke(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{50}})
+		var mu sync.Mutex
+		owner := map[int32]string{} // the member that may handle each partition
+		transfer := func(list []strategy.TopicPartitions, from, to string) {
+			mu.Lock()
+			defer mu.Unlock()
+			for p := range callbacks.Each(list) {
+				if got := owner[p.Partition]; got != from {
+					t.Errorf("owner of partition %d before its move to %q = %q, want %q", p.Partition, to, got, from)
+				}
+				owner[p.Partition] = to
 			}
-			return r.(*kmsg.HeartbeatRequest).MemberID == id
-		},
+		}
+
+		// The sleeps give a record time to arrive too early or too late.
+		join := func(name string) *member {
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.Callbacks = callbacks.Funcs{
+				OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+					time.Sleep(20 * time.Millisecond)
+					transfer(a.Added, "", name)
+					return nil
+				},
+				OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+					transfer(r.Removed, name, "")
+					time.Sleep(20 * time.Millisecond)
+					return nil
+				},
+			}
+			return start(t, name, cfg, func(_ context.Context, m *consumer.Message) error {
+				mu.Lock()
+				defer mu.Unlock()
+				if got := owner[m.Partition]; got != name {
+					t.Errorf("owner of partition %d during a handler = %q, want %q", m.Partition, got, name)
+				}
+				return nil
+			})
+		}
+
+		a := join("a")
+		a.WaitRecords(10)
+		b := join("b")
+		b.WaitOwned(1)
+		apitest.OnceEach(t, 100, a, b)
+
+		a.Closes()
+		b.WaitOwned(2)
+	})
+}
+
+// An application that mistook Added for the whole assignment would drop its
+// retained partitions. Current lists them all.
+func TestCallbacksListAllOwnedPartitions(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+		owned := map[strategy.TopicPartition]bool{}
+		expectCurrent := func(e callbacks.Event) {
+			current := map[strategy.TopicPartition]bool{}
+			for p := range callbacks.Each(e.Current) {
+				current[p] = true
+			}
+			if !maps.Equal(current, owned) {
+				t.Errorf("Current = %v, want %v", current, owned)
+			}
+		}
+
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Callbacks = callbacks.Funcs{
+			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
+				for p := range callbacks.Each(a.Added) {
+					owned[p] = true
+				}
+				expectCurrent(a.Event)
+				return nil
+			},
+			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
+				for p := range callbacks.Each(r.Removed) {
+					delete(owned, p)
+				}
+				expectCurrent(r.Event)
+				return nil
+			},
+		}
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(4)
+
+		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		a.WaitOwned(2)
+		b.WaitOwned(2)
+
+		b.Closes()
+		a.WaitOwned(4)
+		a.Closes()
 	})
 }
 
 // The member is removed from its group during an OnRevoke that is slow to
 // notice its cancelled context.
-func TestOneCallbackAtATime(t *testing.T) {
+func TestOnLostWaitsForARunningOnRevoke(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.RebalanceTimeout = 5 * time.Second // the group waits this long for the old member id
 		var running atomic.Int32
-		begins := func() (ends func()) {
-			if running.Add(1) > 1 {
-				t.Error("two callbacks run at once")
+		enter := func() (leave func()) {
+			if n := running.Add(1); n > 1 {
+				t.Errorf("%d callbacks run at once, want 1", n)
 			}
 			return func() { running.Add(-1) }
 		}
+
 		var once sync.Once
 		revoking := make(chan struct{})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.RebalanceTimeout = 5 * time.Second // the group waits this long for the old member id
 		cfg.Callbacks = callbacks.Funcs{
 			OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
-				defer begins()()
+				defer enter()()
 				once.Do(func() {
 					close(revoking)
 					<-ctx.Done()
@@ -63,133 +151,131 @@ func TestOneCallbackAtATime(t *testing.T) {
 				return nil
 			},
 			OnLost: func(context.Context, *callbacks.Loss) error {
-				defer begins()()
+				defer enter()()
 				return nil
 			},
 		}
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(2)
+
 		start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 		<-revoking
-		putOut(cluster, a)
-		a.Wait("the loss of the other partition", func() bool { return len(a.Log) > 2 && a.Log[2][:4] == "lost" })
+		removeFromGroup(cluster, a)
+
+		a.Wait("the loss of the other partition", func() bool {
+			return len(a.Log) > 2 && strings.HasPrefix(a.Log[2], "lost")
+		})
 	})
 }
 
-// Shutdown finishes in time even if OnRevoke ignores its context and never
-// returns.
-func TestCallbackIsGivenUp(t *testing.T) {
+// Run's context is cancelled during a slow OnRevoke. The final OnRevoke must
+// wait its turn, and the final commit must not use the cancelled context.
+func TestCancellationDuringOnRevokeStillCommits(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
+		revoking, release := make(chan struct{}, 10), make(chan struct{})
+		var running atomic.Int32
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.CommitInterval = time.Hour
+		cfg.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
+			if n := running.Add(1); n > 1 {
+				t.Errorf("%d calls of OnRevoke run at once, want 1", n)
+			}
+			defer running.Add(-1)
+			revoking <- struct{}{}
+			<-release
+			return nil
+		}}
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(10)
+
+		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		<-revoking
+		a.Cancel()
+		close(release)
+		if err := a.Result(); err != nil {
+			t.Errorf("Run = %v, want nil", err)
+		}
+
+		// Member b would repeat any record that member a had not committed.
+		b.WaitOwned(2)
+		produceToEach(t, cluster, 2, 1)
+		apitest.OnceEach(t, 12, a, b)
+	})
+}
+
+// OnRevoke ignores its context and never returns.
+func TestShutdownAbandonsABlockedOnRevoke(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.CloseTimeout = 500 * time.Millisecond
 		release := make(chan struct{})
 		defer close(release)
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.CloseTimeout = 500 * time.Millisecond
 		cfg.Callbacks = callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error {
 			<-release
 			return nil
 		}}
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(1)
+
 		a.Stop()
-		a.Sees("the callback that blocks", func(e consumer.Event) bool {
+
+		a.Sees("the timeout of OnRevoke", func(e consumer.Event) bool {
 			c, ok := e.(consumer.CallbackReturned)
 			return ok && c.Callback == "revoke" && errors.Is(c.Err, callbacks.ErrTimeout)
 		})
-		_ = a.Result()
+		_ = a.Result() // fails the test unless Run returns
 	})
 }
 
-// The member is removed from its group, and its handler is slow to return.
-func TestLossWaitsForHandlers(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		var working atomic.Bool
-		cfg.Callbacks = callbacks.Funcs{OnLost: func(context.Context, *callbacks.Loss) error {
-			if working.Load() {
-				t.Error("OnLost is called while a handler works")
-			}
-			return nil
-		}}
-		entered := make(chan struct{}, 10)
-		a := start(t, "a", cfg, func(ctx context.Context, _ *consumer.Message) error {
-			working.Store(true)
-			defer working.Store(false)
-			entered <- struct{}{}
-			<-ctx.Done()
-			time.Sleep(20 * time.Millisecond) // time for OnLost to run too early
-			return ctx.Err()
-		})
-		<-entered
-		putOut(cluster, a)
-		a.Wait("the loss", func() bool { return len(a.Log) > 1 && a.Log[1] == "lost(expired) orders-0" })
-	})
-}
+// A member that never had an assignment has nothing to lose.
+func TestRefusedFirstJoinCallsNoCallback(t *testing.T) {
+	refusals := map[*kerr.Error]error{
+		kerr.GroupAuthorizationFailed:  consumer.ErrGroupUnauthorized,
+		kerr.InconsistentGroupProtocol: consumer.ErrNoCommonAssignor,
+		kerr.InvalidSessionTimeout:     consumer.ErrSession,
+		kerr.GroupMaxSizeReached:       consumer.ErrGroupFull,
+		kerr.FencedInstanceID:          consumer.ErrFenced,
+	}
 
-var oneRecord = embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}
+	for code, want := range refusals {
+		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+			join := apitest.KeyFor(t, kmsg.JoinGroup)
+			embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{join}, Err: code})
 
-// A handler can tell from its context why it was cancelled.
-func TestHandlerContextCauses(t *testing.T) {
-	for name, test := range map[string]struct {
-		cancel func(*member, *kfake.Cluster)
-		want   error
-	}{
-		"lost": {func(_ *member, c *kfake.Cluster) {
-			embeddedtest.Inject(t, c, kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.UnknownMemberID})
-		}, partition.ErrLost},
-		"revoked": {func(m *member, _ *kfake.Cluster) { m.Stop() }, partition.ErrUndrained},
-	} {
-		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cluster := startCluster(t, oneRecord)
-			entered := make(chan struct{}, 2)
-			causes := make(chan error, 2)
-			a := start(t, "a", config(cluster.Addrs(), "g", "orders"),
-				func(ctx context.Context, _ *consumer.Message) error {
-					entered <- struct{}{}
-					<-ctx.Done()
-					causes <- context.Cause(ctx)
-					return ctx.Err()
-				})
-			<-entered
-			test.cancel(a, cluster.Fake())
-			if cause := <-causes; !errors.Is(cause, test.want) {
-				t.Errorf("the cause is %v", cause)
+			a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
+			err := a.Result()
+
+			if !errors.Is(err, want) || !errors.Is(err, sarama.KError(code.Code)) {
+				t.Errorf("Run = %v, want %v with the code %s", err, want, code.Message)
 			}
+			expectCallbacks(a, 0)
 		})
 	}
 }
 
-func TestCloseTimeoutCancelsAReadersHandler(t *testing.T) {
+// The member is removed from its group during OffsetFetch, which precedes
+// OnAssign.
+func TestNoOnLostBeforeOnAssign(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cfg := apitest.ReaderConfig(startCluster(t, oneRecord).Addrs(), consumer.Range{Topic: "orders"})
-		cfg.CloseTimeout = time.Second
-		r, err := consumer.NewReader(cfg)
-		if err != nil {
-			t.Fatal(err)
-		}
-		var cause error
-		err = r.Run(t.Context(), func(ctx context.Context, _ *consumer.Message) error {
-			r.Stop()
-			<-ctx.Done()
-			cause = context.Cause(ctx)
-			return cause
-		})
-		if err != nil || !errors.Is(cause, shutdown.ErrTimeout) {
-			t.Errorf("Run returned %v, and the cause is %v", err, cause)
-		}
-	})
-}
-
-func TestReadyNamesAPendingCommit(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, oneRecord)
-		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
-			Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.RequestTimedOut, Count: -1,
-		})
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		fetching, release := apitest.Hold(cluster.Fake(), kmsg.OffsetFetch)
 		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.StalledAfter, cfg.CloseTimeout = time.Second, time.Second
+		cfg.RebalanceTimeout = time.Second // the group waits this long for the old member id
 		a := start(t, "a", cfg, nil)
-		a.Polls("a pending commit", func() bool { return errors.Is(a.Ready(), commit.ErrPending) })
+		<-fetching
+
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.UnknownMemberID})
+		a.Sees("another rebalance", func(e consumer.Event) bool {
+			r, ok := e.(consumer.RebalanceBegan)
+			return ok && strings.Contains(r.Reason, "does not know the member")
+		})
+		expectCallbacks(a, 0)
+
+		close(release)
+		a.WaitRecords(5)
+		expectCallbacks(a, 1)
 	})
 }

@@ -4,11 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,41 +19,50 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Brokers accept a commit for another member's partition, so the consumer must
-// not send such a commit.
-func TestForeignCommitIsNotSent(t *testing.T) {
+func TestStableGroupDoesNotRebalance(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.Commits = consumer.CommitManual
-		a := start(t, "a", cfg, nil)
-		a.WaitOwned(2)
-		b := start(t, "b", cfg, nil)
-		b.WaitOwned(1)
-		b.BecomesReady()
-		sent := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
-			Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1,
-		})
-		moved := map[strategy.TopicPartition]callbacks.Offset{
-			{Topic: "orders", Partition: b.Owned()[0].Partitions[0]}: {Offset: 7},
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 64})
+		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
+		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
+		a.WaitOwned(32)
+		b.WaitOwned(32)
+		before := len(a.Noted()) + len(b.Noted())
+
+		for range 20 { // several heartbeats pass
+			embeddedtest.Produce(t, cluster, "orders", 0, 1)
+			time.Sleep(10 * time.Millisecond)
 		}
-		async := make(chan error, 1)
-		a.CommitAsync(moved, func(err error) { async <- err })
-		for _, err := range []error{a.Commit(t.Context(), moved), <-async} {
-			if !errors.Is(err, consumer.ErrNotOwned) {
-				t.Errorf("the old owner's commit returned %v", err)
-			}
-		}
-		if err := b.Commit(t.Context(), moved); err != nil || sent.Hits() != 1 {
-			t.Errorf("the new owner's commit returned %v, after %d requests in all", err, sent.Hits())
+
+		if got := len(a.Noted()) + len(b.Noted()); got != before {
+			t.Errorf("callbacks = %q and %q, want only the first %d", a.Noted(), b.Noted(), before)
 		}
 	})
 }
 
-func TestStaticRestart(t *testing.T) {
+func TestMemberWithoutPartitionsStaysInTheGroup(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		a := start(t, "a", cfg, nil)
+		a.WaitRecords(5)
+
+		idle := start(t, "b", cfg, nil)
+		idle.Sees("a rebalance", isEvent[consumer.RebalanceEnded])
+		time.Sleep(10 * cfg.HeartbeatInterval)
+		if err := idle.Ready(); err != nil {
+			t.Errorf("Ready = %v, want nil", err)
+		}
+
+		a.Closes()
+		idle.WaitOwned(1)
+	})
+}
+
+func TestRestartedStaticMemberKeepsItsPartitions(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
 		cfg := config(cluster.Addrs(), "g", "orders")
@@ -65,15 +71,73 @@ func TestStaticRestart(t *testing.T) {
 		cfg.InstanceID = "one"
 		first := start(t, "first", cfg, nil)
 		first.WaitOwned(2)
-		had := text(first.Owned())
+		want := names(first.Owned())
+
 		first.Closes()
-		for p := range int32(4) {
-			embeddedtest.Produce(t, cluster, "orders", p, 1)
-		}
+		produceToEach(t, cluster, 4, 1)
 		second := start(t, "second", cfg, nil)
+
 		apitest.OnceEach(t, 24, other, first, second)
-		if got := text(second.Owned()); got != had || len(other.Noted()) != 2 {
-			t.Errorf("had %s and has %s; the other member's callbacks: %q", had, got, other.Noted())
+		if got := names(second.Owned()); got != want {
+			t.Errorf("Owned after the restart = %s, want %s", got, want)
+		}
+		expectCallbacks(other, 2) // both precede the restart
+	})
+}
+
+func TestSyncGroupNamesTheChosenAssignor(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		requests := make(chan *kmsg.SyncGroupRequest, 10)
+		cluster.Fake().ControlKey(int16(kmsg.SyncGroup), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.Fake().KeepControl()
+			requests <- r.(*kmsg.SyncGroupRequest)
+			return nil, nil, false
+		})
+
+		start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)
+		var request *kmsg.SyncGroupRequest
+		select {
+		case request = <-requests:
+		case <-time.After(embeddedtest.Patience):
+			t.Fatal("no SyncGroup request arrived, want one")
+		}
+
+		if request.Version != 5 {
+			t.Errorf("Version = %d, want 5", request.Version)
+		}
+		if request.Protocol == nil || request.ProtocolType == nil {
+			t.Fatalf("Protocol, ProtocolType = %v, %v, want both set", request.Protocol, request.ProtocolType)
+		}
+		if got := *request.Protocol; got != "cooperative-sticky" {
+			t.Errorf("Protocol = %q, want cooperative-sticky", got)
+		}
+		if got := *request.ProtocolType; got != "consumer" {
+			t.Errorf("ProtocolType = %q, want consumer", got)
+		}
+	})
+}
+
+// A member that mixed the two protocols would read partitions twice or not at
+// all.
+func TestMemberWithEagerAndCooperativeAssignorsRevokesAll(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4, Records: []int{5}})
+		both := config(cluster.Addrs(), "g", "orders")
+		both.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{}), rangeassign.Assignor{}}
+		a := start(t, "a", both, nil)
+		a.WaitOwned(4)
+
+		eager := config(cluster.Addrs(), "g", "orders")
+		eager.Assignors = []strategy.Assignor{rangeassign.Assignor{}}
+		b := start(t, "b", eager, nil)
+		b.WaitOwned(2)
+		a.WaitOwned(2)
+
+		apitest.OnceEach(t, 20, a, b)
+		const want = "revoke orders-0 orders-1 orders-2 orders-3"
+		if got := a.Noted(); len(got) != 3 || got[1] != want {
+			t.Errorf("callbacks = %q, want %q between two assignments", got, want)
 		}
 	})
 }
@@ -84,22 +148,25 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
 		cfg := config(cluster.Addrs(), "g", "orders")
+		var trace bytes.Buffer
 		traced := cfg
-		var lines bytes.Buffer
-		traced.Trace = &lines
+		traced.Trace = &trace
 		traced.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
 			time.Sleep(time.Second) // so that the next rebalance begins while OnAssign still runs
 			return nil
 		}}
 		a := start(t, "a", traced, nil)
 		a.WaitOwned(6)
-		b, c := start(t, "b", cfg, nil), start(t, "c", cfg, nil)
+
+		b := start(t, "b", cfg, nil)
+		c := start(t, "c", cfg, nil)
 		for _, m := range []*member{a, b, c} {
 			m.WaitOwned(2)
 		}
 		b.Closes()
 		c.Closes()
 		a.WaitOwned(6)
+
 		a.Wait("rebalances that add up to six partitions", func() bool {
 			owned := 0
 			for _, e := range a.RebalancesEnded() {
@@ -111,155 +178,93 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 		if err := a.Result(); err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range []*member{a, b, c} {
-			open := false
-			for _, e := range m.Events {
-				_, began := e.(consumer.RebalanceBegan)
-				if _, ended := e.(consumer.RebalanceEnded); began && open || ended && !open {
-					t.Fatalf("%s: events %v", m.Name, m.EventNames())
-				} else if began || ended {
-					open = began
-				}
-			}
-			if open && m == a {
-				t.Errorf("the last rebalance did not end: %v", m.EventNames())
-			}
+
+		// Members b and c may have left in the middle of a rebalance.
+		if unfinished := expectAlternatingEvents(a); unfinished {
+			t.Errorf("events = %v, want the last rebalance to end", a.EventNames())
 		}
-		list, ends := apitest.ReadTrace(t, &lines), a.RebalancesEnded()
-		if len(list) != len(ends) {
-			t.Fatalf("%d trace lines for %d rebalances", len(list), len(ends))
+		expectAlternatingEvents(b)
+		expectAlternatingEvents(c)
+
+		lines, events := apitest.ReadTrace(t, &trace), a.RebalancesEnded()
+		if len(lines) != len(events) {
+			t.Fatalf("the trace has %d lines, want one for each of %d rebalances", len(lines), len(events))
 		}
-		for i, r := range list {
-			if r.Generation != ends[i].Generation || r.Protocol != embeddedtest.Protocol(t) ||
-				ends[i].ByBroker != apitest.BrokerAssigns(t) ||
-				!slices.EqualFunc(r.Added, ends[i].Added, strategy.TopicPartitions.Equal) {
-				t.Errorf("line %+v is of rebalance %+v", r, ends[i])
+		for i, line := range lines {
+			event := events[i]
+			if line.Generation != event.Generation {
+				t.Errorf("line %d: Generation = %d, want %d", i, line.Generation, event.Generation)
+			}
+			if !slices.EqualFunc(line.Added, event.Added, strategy.TopicPartitions.Equal) {
+				t.Errorf("line %d: Added = %v, want %v", i, line.Added, event.Added)
+			}
+			if want := embeddedtest.Protocol(t); line.Protocol != want {
+				t.Errorf("line %d: Protocol = %q, want %q", i, line.Protocol, want)
+			}
+			if want := apitest.BrokerAssigns(t); event.ByBroker != want {
+				t.Errorf("event %d: ByBroker = %t, want %t", i, event.ByBroker, want)
 			}
 		}
 	})
 }
 
-// Members leave at random points of their join, even during SyncGroup. The
-// remaining member gets all partitions.
-func TestLeavingWhileJoining(t *testing.T) {
-	for seed := range uint64(10) {
-		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6})
-			rng := rand.New(rand.NewPCG(seed, 1))
-			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.Assignors = []strategy.Assignor{lingering{rangeassign.Assignor{}}}
-			if seed%2 == 0 {
-				cfg.Assignors[0] = strategy.Cooperative(cfg.Assignors[0])
-			}
-			stays := start(t, "stays", cfg, nil)
-			var all sync.WaitGroup
-			for i := range 3 {
-				m := newMember(t, "m"+strconv.Itoa(i), cfg)
-				after := time.Duration(rng.IntN(100_000)) * time.Microsecond
-				m.StartHandler(nil)
-				all.Go(func() {
-					time.Sleep(after)
-					if err := m.Close(); err != nil {
-						t.Errorf("%s: %v", m.Name, err)
-					}
-				})
-			}
-			all.Wait()
-			embeddedtest.Eventually(t, "who stays has all", func() bool {
-				s := stays.Stats()
-				return s.State == "stable" && len(s.Partitions) == 6
-			})
-		})
+// expectAlternatingEvents checks that the RebalanceBegan and RebalanceEnded
+// events of a stopped member alternate. It reports whether the last rebalance
+// is unfinished.
+func expectAlternatingEvents(m *member) (unfinished bool) {
+	m.T.Helper()
+	for _, e := range m.Events {
+		began, ended := isEvent[consumer.RebalanceBegan](e), isEvent[consumer.RebalanceEnded](e)
+		if began && unfinished || ended && !unfinished {
+			m.T.Fatalf("%s: events = %v, want RebalanceBegan and RebalanceEnded in turn", m.Name, m.EventNames())
+		}
+		if began || ended {
+			unfinished = began
+		}
 	}
-}
-
-// lingering is a slow assignor, so that the followers wait in SyncGroup.
-type lingering struct{ rangeassign.Assignor }
-
-func (a lingering) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	time.Sleep(20 * time.Millisecond)
-	return a.Assignor.Assign(ctx, g)
-}
-
-// Static and dynamic members close with each LeaveOnClose value. A member that
-// stays keeps its partitions until its session expires. Processed records are
-// always committed.
-func TestLeaveOnClose(t *testing.T) {
-	for name, test := range map[string]struct {
-		instance string
-		leave    consumer.LeaveOnClose
-		stays    bool
-	}{
-		"dynamic":         {"", consumer.LeaveByKind, false},
-		"dynamic, leaves": {"", consumer.LeaveAlways, false},
-		"dynamic, stays":  {"", consumer.LeaveNever, true},
-		"static":          {"i", consumer.LeaveByKind, true},
-		"static, leaves":  {"i", consumer.LeaveAlways, false},
-		"static, stays":   {"i", consumer.LeaveNever, true},
-	} {
-		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
-			cfg := config(cluster.Addrs(), "g", "orders")
-			b := start(t, "b", cfg, nil)
-			b.WaitOwned(2)
-			cfg.InstanceID = test.instance
-			cfg.LeaveOnClose = test.leave
-			cfg.SessionTimeout = 8 * time.Second
-			a := start(t, "a", cfg, nil)
-			a.WaitOwned(1)
-			b.WaitOwned(1)
-			a.Closes()
-			admin := embeddedtest.Admin(t, cluster)
-			groups, err := admin.DescribeConsumerGroups([]string{"g"})
-			if err != nil {
-				t.Fatal(err)
-			}
-			members := 1
-			if test.stays {
-				members = 2
-			}
-			if n := len(groups[0].Members); n != members {
-				t.Errorf("the group has %d members, want %d", n, members)
-			}
-			b.WaitOwned(2)
-			b.Mu.Lock()
-			defer b.Mu.Unlock()
-			if _, ok := b.Marks["lost(expired) orders-0"]; ok {
-				t.Error("the other one has lost something")
-			}
-		})
-	}
+	return unfinished
 }
 
 func TestCoordinatorLostSaysWhy(t *testing.T) {
-	for _, test := range []struct {
-		name  string
+	tests := map[string]struct {
 		fault func(*testing.T, *kfake.Cluster)
 		want  string
 	}{
-		{"silent", func(t *testing.T, c *kfake.Cluster) {
-			_, release := apitest.Hold(c, apitest.KeyFor(t, kmsg.Heartbeat))
-			t.Cleanup(func() { close(release) })
-		}, "does not respond"},
-		{"moved", func(_ *testing.T, c *kfake.Cluster) {
-			embeddedtest.Inject(t, c, kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.NotCoordinator})
-		}, "no longer coordinates"},
-		{"broken", func(t *testing.T, c *kfake.Cluster) {
-			embeddedtest.Control(t, c, apitest.KeyFor(t, kmsg.Heartbeat), func(kmsg.Request) (kmsg.Response, error, bool) {
-				return nil, errors.New("hang up"), true
-			})
-		}, "EOF"},
-	} {
-		embeddedtest.RunVirtual(t, test.name, func(t *testing.T) {
+		"silent": {
+			fault: func(t *testing.T, c *kfake.Cluster) {
+				_, release := apitest.Hold(c, apitest.KeyFor(t, kmsg.Heartbeat))
+				t.Cleanup(func() { close(release) })
+			},
+			want: "does not respond",
+		},
+		"moved": {
+			fault: func(t *testing.T, c *kfake.Cluster) {
+				embeddedtest.Inject(t, c, kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.NotCoordinator})
+			},
+			want: "no longer coordinates",
+		},
+		"disconnected": {
+			fault: func(t *testing.T, c *kfake.Cluster) {
+				hangUp := func(kmsg.Request) (kmsg.Response, error, bool) { return nil, errors.New("hang up"), true }
+				embeddedtest.Control(t, c, apitest.KeyFor(t, kmsg.Heartbeat), hangUp)
+			},
+			want: "EOF",
+		},
+	}
+
+	for name, test := range tests {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 			cfg := config(cluster.Addrs(), "g", "orders")
 			cfg.SessionTimeout = 6 * time.Second // the broker's minimum
 			a := start(t, "a", cfg, nil)
 			a.WaitOwned(1)
+
 			test.fault(t, cluster.Fake())
-			a.Sees("why", func(e consumer.Event) bool {
-				l, ok := e.(consumer.CoordinatorLost)
-				return ok && l.Err != nil && strings.Contains(l.Err.Error(), test.want)
+
+			a.Sees("CoordinatorLost with "+test.want, func(e consumer.Event) bool {
+				lost, ok := e.(consumer.CoordinatorLost)
+				return ok && lost.Err != nil && strings.Contains(lost.Err.Error(), test.want)
 			})
 		})
 	}

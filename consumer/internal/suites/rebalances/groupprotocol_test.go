@@ -21,15 +21,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assignedByBroker configures a member of the consumer protocol.
-func assignedByBroker(brokers []string) consumer.Config {
+// consumerProtocolConfig configures a member of the consumer protocol.
+func consumerProtocolConfig(brokers []string) consumer.Config {
 	cfg := config(brokers, "g", "orders")
 	cfg.GroupProtocol = consumer.GroupProtocolConsumer
 	return cfg
 }
 
 func TestGroupProtocolRefusesSettings(t *testing.T) {
-	for want, set := range map[string]func(*consumer.Config){
+	// Each key is a part of the error's text. The errors that say "cannot" are
+	// also ErrBrokerAssigns.
+	settings := map[string]func(*consumer.Config){
 		"Assignors cannot":      func(c *consumer.Config) { c.Assignors = []strategy.Assignor{sticky.Assignor{}} },
 		"AssignTimeout cannot":  func(c *consumer.Config) { c.AssignTimeout = time.Second },
 		"Labels cannot":         func(c *consumer.Config) { c.Labels = map[string]string{"tier": "gold"} },
@@ -40,79 +42,107 @@ func TestGroupProtocolRefusesSettings(t *testing.T) {
 		"leave only 20s":        func(c *consumer.Config) { c.HandOver.After = 21 * time.Second },
 		"needs 4.0.0":           func(c *consumer.Config) { c.Sarama.Version = sarama.V3_9_0_0 },
 		`GroupProtocol "new"`:   func(c *consumer.Config) { c.GroupProtocol = "new" },
-		"ServerAssignor needs":  func(c *consumer.Config) { c.GroupProtocol, c.ServerAssignor = "", "range" },
-	} {
-		cfg := assignedByBroker([]string{"127.0.0.1:1"}) // New does not connect
+		"ServerAssignor needs": func(c *consumer.Config) {
+			c.GroupProtocol = ""
+			c.ServerAssignor = "range"
+		},
+	}
+
+	for want, set := range settings {
+		cfg := consumerProtocolConfig([]string{"127.0.0.1:1"}) // New does not connect
 		cfg.Sarama = sarama.NewConfig()
 		if _, err := consumer.New(cfg); err != nil {
 			t.Fatal(err)
 		}
+
 		set(&cfg)
 		_, err := consumer.New(cfg)
-		if !strings.Contains(fmt.Sprint(err), want) ||
-			errors.Is(err, consumer.ErrBrokerAssigns) != strings.HasSuffix(want, "cannot") {
-			t.Errorf("New returned %v, want %q", err, want)
+
+		if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("New = %v, want an error with %q", err, want)
+		}
+		wantSentinel := strings.HasSuffix(want, "cannot")
+		if got := errors.Is(err, consumer.ErrBrokerAssigns); got != wantSentinel {
+			t.Errorf("errors.Is(%q, ErrBrokerAssigns) = %t, want %t", err, got, wantSentinel)
 		}
 	}
 }
 
 func TestGroupProtocolRefusesCalls(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		a := start(t, "a", assignedByBroker(startCluster(t, oneRecord).Addrs()), nil)
+		cluster := startCluster(t, oneRecord)
+		a := start(t, "a", consumerProtocolConfig(cluster.Addrs()), nil)
 		a.WaitOwned(1)
-		for call, err := range map[string]error{
-			"Rejoin": a.Rejoin("asked"), "SetLabels": a.SetLabels(map[string]string{"a": "b"}),
+
+		results := map[string]error{
+			"Rejoin":      a.Rejoin("asked"),
+			"SetLabels":   a.SetLabels(map[string]string{"a": "b"}),
 			"SetCapacity": a.SetCapacity(2),
-		} {
+		}
+		for call, err := range results {
 			if !errors.Is(err, consumer.ErrBrokerAssigns) {
-				t.Errorf("%s returned %v", call, err)
+				t.Errorf("%s = %v, want ErrBrokerAssigns", call, err)
 			}
 		}
+
+		// Capacities 0 and 1 need no assignor: they drain and undrain a member.
 		for _, capacity := range []int32{0, 1} {
 			if err := a.SetCapacity(capacity); err != nil {
-				t.Fatal(err)
+				t.Fatalf("SetCapacity(%d) = %v, want nil", capacity, err)
 			}
 			a.WaitOwned(int(capacity))
 		}
 	})
 }
 
-func TestGroupProtocolEndsRun(t *testing.T) {
-	for name, test := range map[string]struct {
-		fake  []kfake.Opt
-		other func(*consumer.Config) // configures a member that joins first
-		set   func(*consumer.Config)
-		want  error
+func TestRunFailsIfTheBrokerRefusesTheConsumerProtocolJoin(t *testing.T) {
+	tests := map[string]struct {
+		broker []kfake.Opt
+		first  func(*consumer.Config) // configures a member that joins first
+		both   func(*consumer.Config)
+		want   error
 	}{
-		"old broker": {fake: []kfake.Opt{kfake.MaxVersions(kversion.V3_4_0())}, want: consumer.ErrProtocolUnsupported},
+		"old broker": {
+			broker: []kfake.Opt{kfake.MaxVersions(kversion.V3_4_0())},
+			want:   consumer.ErrProtocolUnsupported,
+		},
 		"classic group": {
-			other: func(c *consumer.Config) { c.GroupProtocol = consumer.GroupProtocolClassic },
+			first: func(c *consumer.Config) { c.GroupProtocol = consumer.GroupProtocolClassic },
 			want:  consumer.ErrConversionRefused, // kfake cannot convert a classic group
 		},
 		"instance id in use": {
-			other: func(*consumer.Config) {}, set: func(c *consumer.Config) { c.InstanceID = "one" },
-			want: consumer.ErrFenced,
+			first: func(*consumer.Config) {},
+			both:  func(c *consumer.Config) { c.InstanceID = "one" },
+			want:  consumer.ErrFenced,
 		},
 		"unknown assignor": {
-			set:  func(c *consumer.Config) { c.ServerAssignor = "nosuch" },
+			both: func(c *consumer.Config) { c.ServerAssignor = "nosuch" },
 			want: sarama.KError(kerr.UnsupportedAssignor.Code),
 		},
-	} {
+	}
+
+	for name, test := range tests {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cfg := assignedByBroker(embeddedtest.Start(t, embedded.Options{Fake: test.fake}, oneRecord).Addrs())
-			if test.set != nil {
-				test.set(&cfg)
+			cluster := embeddedtest.Start(t, embedded.Options{Fake: test.broker}, oneRecord)
+			cfg := consumerProtocolConfig(cluster.Addrs())
+			if test.both != nil {
+				test.both(&cfg)
 			}
-			if first := cfg; test.other != nil {
-				test.other(&first)
+			if test.first != nil {
+				first := cfg
+				test.first(&first)
 				start(t, "first", first, nil).WaitOwned(1)
 			}
 			log := apitest.LogTo(&cfg)
+
 			a := start(t, "a", cfg, nil)
-			if err := a.Result(); !errors.Is(err, test.want) || len(a.Noted()) > 0 {
-				t.Errorf("Run returned %v, after callbacks %q", err, a.Noted())
+			err := a.Result()
+
+			if !errors.Is(err, test.want) {
+				t.Errorf("Run = %v, want %v", err, test.want)
 			}
-			if test.other != nil {
+			expectCallbacks(a, 0)
+			if test.first != nil { // the first member might have left in the meantime
 				log.HasInOrder(t, `level=WARN msg="group membership has a problem".*retrying`)
 			}
 		})
@@ -125,11 +155,13 @@ func TestPartitionsMoveWithoutDescribe(t *testing.T) {
 		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.ConsumerGroupDescribe}, Err: kerr.GroupAuthorizationFailed, Count: -1,
 		})
-		a := start(t, "a", assignedByBroker(cluster.Addrs()), nil)
+		a := start(t, "a", consumerProtocolConfig(cluster.Addrs()), nil)
 		a.WaitOwned(2)
-		b := start(t, "b", assignedByBroker(cluster.Addrs()), nil)
+
+		b := start(t, "b", consumerProtocolConfig(cluster.Addrs()), nil)
 		b.WaitOwned(1)
-		b.Sees("the reason", func(e consumer.Event) bool {
+
+		b.Sees("a report that hand-over is unavailable", func(e consumer.Event) bool {
 			trouble, ok := e.(consumer.GroupTrouble)
 			return ok && strings.Contains(trouble.Err.Error(), "without hand-over")
 		})
@@ -142,26 +174,25 @@ func TestPartitionsMoveWithoutDescribe(t *testing.T) {
 func TestHandOverAfterCoversPrepare(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-		cfg := assignedByBroker(cluster.Addrs())
+		cfg := consumerProtocolConfig(cluster.Addrs())
 		cfg.HandOver.After = 5 * time.Second
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(2)
-		cfg, w := warmUpWith(cfg, takes(4*time.Second))
-		cfg.Rack = "b"
-		prefetches := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
-			Keys: []kmsg.Key{kmsg.Fetch}, Observe: true, Count: -1,
-			When: func(r kmsg.Request) bool { return r.(*kmsg.FetchRequest).Rack == "b" },
-		})
+
+		cfg, calls := withPrepare(cfg, prepareFor(4*time.Second))
+		cfg.Rack = "b" // identifies b's requests
+		prefetches := observeFetches(t, cluster, "b")
 		b := start(t, "b", cfg, nil)
-		w.await(t, 1, "prepare", "done")
+		calls.await(t, 1, "prepare", "done")
 		if prefetches.Hits() == 0 {
-			t.Error("the next owner has not prefetched")
+			t.Error("the next owner sent no Fetch request, want it to prefetch")
 		}
-		for p := range int32(2) {
-			embeddedtest.Produce(t, cluster, "orders", p, 1)
-		}
+
+		// The old owner still handles both partitions.
+		produceToEach(t, cluster, 2, 1)
 		a.WaitRecords(2)
-		w.await(t, 1, "prepare", "done", "assign")
+
+		calls.await(t, 1, "prepare", "done", "assign")
 		apitest.OnceEach(t, 2, a, b)
 	})
 }

@@ -21,8 +21,8 @@ type member = apitest.App
 var (
 	at           = apitest.At
 	config       = membertest.Config
+	names        = membertest.Names
 	newMember    = apitest.NewMember
 	start        = apitest.Start
 	startCluster = apitest.StartCluster
-	text         = membertest.Names
 )

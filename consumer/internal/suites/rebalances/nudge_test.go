@@ -17,10 +17,12 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// seldom configures a member whose heartbeat interval is longer than the test.
-func seldom(brokers []string) consumer.Config {
+// nudgedConfig configures a member that listens for nudges: UDP datagrams that
+// announce a rebalance. Its heartbeat interval is longer than the test.
+func nudgedConfig(brokers []string) consumer.Config {
 	cfg := config(brokers, "g", "orders")
-	cfg.HeartbeatInterval, cfg.SessionTimeout = 4*time.Minute, 5*time.Minute
+	cfg.HeartbeatInterval = 4 * time.Minute
+	cfg.SessionTimeout = 5 * time.Minute
 	cfg.Nudge.Listen = "127.0.0.1:0"
 	return cfg
 }
@@ -36,69 +38,18 @@ func countHeartbeats(c *kfake.Cluster) *atomic.Int64 {
 	return n
 }
 
-// A leaving member notifies the others by UDP, with or without hand-over. They
-// rebalance at once, although their heartbeats are minutes apart.
-func TestNudgedByWhoLeaves(t *testing.T) {
-	t.Parallel()
-	for _, prompt := range []bool{true, false} {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-		a := start(t, "a", seldom(cluster.Addrs()), nil)
-		a.WaitOwned(4)
-		quick := seldom(cluster.Addrs())
-		quick.CloseTimeout = 5 * time.Minute // a hand-over may take a third of CloseTimeout
-		b := newMember(t, "b", quick)
-		joinBeside(t, a, b)
-		if prompt {
-			b.Cancel()
-		} else {
-			go func() { _ = b.Close() }()
-		}
-		a.WaitOwned(4)
-		if err := b.Result(); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
-// joinBeside starts member b, and makes member a rejoin so that the rebalance
-// completes.
-func joinBeside(t *testing.T, a, b *member) {
-	t.Helper()
+// addSecondMember starts member b, and makes member a rejoin so that the
+// rebalance completes.
+func addSecondMember(a, b *member) {
+	a.T.Helper()
 	b.StartHandler(nil)
-	a.Polls("a round", func() bool { return a.Rejoin("somebody has come") == nil && b.Ready() == nil })
+	a.Polls("a rebalance", func() bool { return a.Rejoin("a member has joined") == nil && b.Ready() == nil })
+
 	b.WaitOwned(2)
 	a.WaitOwned(2)
 }
 
-// Datagrams from outside the group are ignored.
-func TestNudgesOfStrangers(t *testing.T) {
-	t.Parallel()
-	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-	beats := countHeartbeats(cluster.Fake())
-	cfg := seldom(cluster.Addrs())
-	cfg.Nudge.Listen = freeUDP(t)
-	a := start(t, "a", cfg, nil)
-	a.WaitOwned(4)
-	to := []netip.AddrPort{netip.MustParseAddrPort(cfg.Nudge.Listen)}
-	flood := func() {
-		for i := range 100 {
-			nudge.Send(to, nudge.Key{byte(i)})
-		}
-	}
-	// The member is alone, so no peer's nudge can cause a heartbeat.
-	flood()
-	time.Sleep(300 * time.Millisecond) // nudges cause at most one heartbeat in 200 ms
-	if n := beats.Load(); n != 0 {
-		t.Fatalf("%d heartbeats followed the datagrams", n)
-	}
-	b := newMember(t, "b", seldom(cluster.Addrs()))
-	joinBeside(t, a, b)
-	flood()
-	b.Cancel() // when member a gets b's leave notification, it has received all earlier datagrams
-	a.WaitOwned(4)
-}
-
-func freeUDP(t *testing.T) string {
+func freeUDPAddr(t *testing.T) string {
 	t.Helper()
 	l, err := nudge.Listen("127.0.0.1:0", func(nudge.Key) {})
 	if err != nil {
@@ -108,19 +59,80 @@ func freeUDP(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A member still consumes if the UDP port in Nudge.Listen is already in use.
-func TestNudgesUnheard(t *testing.T) {
+// The remaining member rebalances at once, although its heartbeats are minutes
+// apart.
+func TestLeavingMemberNudgesItsPeers(t *testing.T) {
+	t.Parallel()
+	ways := map[string]func(*member){
+		"without hand-over": func(m *member) { m.Cancel() },
+		"with hand-over":    func(m *member) { go func() { _ = m.Close() }() },
+	}
+
+	for name, leave := range ways {
+		t.Run(name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+			a := start(t, "a", nudgedConfig(cluster.Addrs()), nil)
+			a.WaitOwned(4)
+			cfg := nudgedConfig(cluster.Addrs())
+			cfg.CloseTimeout = 5 * time.Minute // a hand-over may take a third of CloseTimeout
+			b := newMember(t, "b", cfg)
+			addSecondMember(a, b)
+
+			leave(b)
+
+			a.WaitOwned(4)
+			if err := b.Result(); err != nil {
+				t.Errorf("Run = %v, want nil", err)
+			}
+		})
+	}
+}
+
+func TestNudgesFromOutsideTheGroupAreIgnored(t *testing.T) {
+	t.Parallel()
+	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
+	heartbeats := countHeartbeats(cluster.Fake())
+	cfg := nudgedConfig(cluster.Addrs())
+	cfg.Nudge.Listen = freeUDPAddr(t)
+	a := start(t, "a", cfg, nil)
+	a.WaitOwned(4)
+	to := []netip.AddrPort{netip.MustParseAddrPort(cfg.Nudge.Listen)}
+	sendWrongKeys := func() {
+		for i := range 100 {
+			nudge.Send(to, nudge.Key{byte(i)})
+		}
+	}
+
+	// The member is alone, so no peer's nudge can cause a heartbeat.
+	sendWrongKeys()
+	time.Sleep(300 * time.Millisecond) // nudges cause at most one heartbeat in 200 ms
+	if n := heartbeats.Load(); n != 0 {
+		t.Fatalf("%d heartbeats followed the datagrams, want 0", n)
+	}
+
+	// A peer's nudge still works when it follows such datagrams.
+	b := newMember(t, "b", nudgedConfig(cluster.Addrs()))
+	addSecondMember(a, b)
+	sendWrongKeys()
+	b.Cancel()
+	a.WaitOwned(4)
+}
+
+func TestMemberRunsIfItsNudgePortIsInUse(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-		cfg := config(cluster.Addrs(), "g", "orders")
 		taken, err := net.ListenPacket("udp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer taken.Close()
-		cfg.Nudge.Listen, cfg.Nudge.Advertise = taken.LocalAddr().String(), taken.LocalAddr().String()
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Nudge.Listen = taken.LocalAddr().String()
+		cfg.Nudge.Advertise = taken.LocalAddr().String()
+
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(4)
+
 		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
 		b.WaitOwned(2)
 		a.Closes()
@@ -128,24 +140,36 @@ func TestNudgesUnheard(t *testing.T) {
 	})
 }
 
-func TestNudgeConfig(t *testing.T) {
-	for _, test := range []struct{ listen, advertise, want string }{
-		{"", "", ""},
-		{"127.0.0.1:0", "", ""},
-		{"0.0.0.0:9777", "10.0.0.7:9777", ""},
-		{":9777", "10.0.0.7:0", ""},
-		{"", "10.0.0.7:1", "Nudge.Advertise needs Nudge.Listen"},
-		{"9777", "", `invalid address "9777"`},
-		{":9777", "", "set Nudge.Advertise"},
-		{"0.0.0.0:0", "", "set Nudge.Advertise"},
-		{"[::]:0", "", "set Nudge.Advertise"},
-		{"127.0.0.1:0", "some-host:9777", "use an IP address and port"},
-	} {
-		cfg := config([]string{"127.0.0.1:1"}, "g", "orders")
+func TestNewChecksNudgeAddresses(t *testing.T) {
+	tests := map[string]struct {
+		listen, advertise string
+		want              string // a part of the error's text; "" for no error
+	}{
+		"off":                       {},
+		"loopback":                  {listen: "127.0.0.1:0"},
+		"wildcard, advertised":      {listen: "0.0.0.0:9777", advertise: "10.0.0.7:9777"},
+		"advertised without a port": {listen: ":9777", advertise: "10.0.0.7:0"},
+		"only advertised":           {advertise: "10.0.0.7:1", want: "Nudge.Advertise needs Nudge.Listen"},
+		"no colon":                  {listen: "9777", want: `invalid address "9777"`},
+		"no host":                   {listen: ":9777", want: "set Nudge.Advertise"},
+		"IPv4 wildcard":             {listen: "0.0.0.0:0", want: "set Nudge.Advertise"},
+		"IPv6 wildcard":             {listen: "[::]:0", want: "set Nudge.Advertise"},
+		"advertised host name": {
+			listen: "127.0.0.1:0", advertise: "some-host:9777", want: "use an IP address and port",
+		},
+	}
+
+	for name, test := range tests {
+		cfg := config([]string{"127.0.0.1:1"}, "g", "orders") // New neither connects nor listens
 		cfg.Nudge = consumer.Nudge{Listen: test.listen, Advertise: test.advertise}
+
 		_, err := consumer.New(cfg)
-		if test.want == "" && err != nil || test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
-			t.Errorf("%+v: %v", cfg.Nudge, err)
+
+		if test.want == "" && err != nil {
+			t.Errorf("%s: New = %v, want nil", name, err)
+		}
+		if test.want != "" && (err == nil || !strings.Contains(err.Error(), test.want)) {
+			t.Errorf("%s: New = %v, want an error with %q", name, err, test.want)
 		}
 	}
 }

@@ -41,24 +41,26 @@ func holdOffset(t *testing.T, c *embedded.Cluster) *kfake.FaultHandle {
 // heldGroup sets up a group that has committed offset 3 for the partitions
 // "held-0", "held-1" and "other-0". Each partition has one unread record.
 func heldGroup(t *testing.T) (*embedded.Cluster, consumer.Config) {
-	cluster := startCluster(t, embedded.Topic{Name: "held", Partitions: 2, Records: []int{3}},
+	cluster := startCluster(t,
+		embedded.Topic{Name: "held", Partitions: 2, Records: []int{3}},
 		embedded.Topic{Name: "other", Partitions: 1, Records: []int{3}})
 	cfg := config(cluster.Addrs(), "g", "held", "other")
+
 	first := start(t, "first", cfg, nil)
 	first.WaitRecords(9)
 	first.Closes()
+
 	embeddedtest.Produce(t, cluster, "held", 0, 1)
 	embeddedtest.Produce(t, cluster, "held", 1, 1)
 	embeddedtest.Produce(t, cluster, "other", 0, 1)
 	return cluster, cfg
 }
 
-// inBothProtocols runs a test on virtual time under each group protocol.
+// inBothProtocols runs a test with a [heldGroup], on virtual time, under each
+// group protocol.
 func inBothProtocols(t *testing.T, test func(*testing.T, *embedded.Cluster, consumer.Config)) {
-	for name, protocol := range map[string]consumer.GroupProtocol{
-		"classic": consumer.GroupProtocolClassic, "consumer": consumer.GroupProtocolConsumer,
-	} {
-		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+	for _, protocol := range []consumer.GroupProtocol{consumer.GroupProtocolClassic, consumer.GroupProtocolConsumer} {
+		embeddedtest.RunVirtual(t, string(protocol), func(t *testing.T) {
 			cluster, cfg := heldGroup(t)
 			cfg.GroupProtocol = protocol
 			test(t, cluster, cfg)
@@ -81,9 +83,10 @@ func (h heldHandler) Setup(s sarama.ConsumerGroupSession) error {
 func (heldHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	if c.InitialOffset() < 3 {
-		h.T.Errorf("the initial offset of %s-%d is %d", c.Topic(), c.Partition(), c.InitialOffset())
+	if got := c.InitialOffset(); got < 3 {
+		h.T.Errorf("%s-%d: InitialOffset = %d, want at least 3", c.Topic(), c.Partition(), got)
 	}
+
 	for r := range c.Messages() {
 		h.NoteRecord(r.Topic, r.Partition, r.Offset)
 		s.MarkMessage(r, "")
@@ -92,46 +95,66 @@ func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Consum
 }
 
 // startVia is like [start], but receives records through the named API, such as
-// "Poll".
-func startVia(t *testing.T, via string, cfg consumer.Config) (m *member, setups chan int) {
-	if via == "Workers" {
+// "Poll". For "SaramaHandler", setups receives the size of each session.
+func startVia(t *testing.T, api string, cfg consumer.Config) (m *member, setups chan int) {
+	if api == "Workers" {
 		cfg.Workers = 2
 	}
-	m, setups = newMember(t, via, cfg), make(chan int, 10)
-	note := func(_ context.Context, b *consumer.Batch) error {
-		for i := range b.Messages {
-			m.NoteRecord(b.At().Topic, b.At().Partition, b.Messages[i].Offset)
-		}
-		return nil
-	}
-	switch via {
+	m = newMember(t, api, cfg)
+	setups = make(chan int, 10)
+
+	switch api {
 	case "RunBatches":
-		m.Go(func(ctx context.Context) error { return m.RunBatches(ctx, note) })
+		m.Go(func(ctx context.Context) error {
+			return m.RunBatches(ctx, func(_ context.Context, b *consumer.Batch) error {
+				m.NoteBatches([]*consumer.Batch{b})
+				return nil
+			})
+		})
 	case "SaramaHandler":
 		m.Go(func(ctx context.Context) error {
-			return consumer.SaramaHandler(heldHandler{m, setups}).Run(ctx, m.Consumer)
+			return consumer.SaramaHandler(heldHandler{member: m, setups: setups}).Run(ctx, m.Consumer)
 		})
 	case "Poll":
 		m.Go(func(ctx context.Context) error {
-			for batches, err := m.Poll(ctx, 10); err == nil; batches, err = m.Poll(ctx, 10) {
-				for _, b := range batches {
-					_ = note(ctx, b)
+			for {
+				batches, err := m.Poll(ctx, 10)
+				if err != nil {
+					return m.Close()
 				}
+				m.NoteBatches(batches)
 			}
-			return m.Close()
 		})
 	default:
 		m.StartHandler(nil)
 	}
+
 	t.Cleanup(func() { _ = m.Close() })
 	return m, setups
 }
 
-// needsOffsets fails the test if OnAssign lacks a committed offset.
-func needsOffsets(t *testing.T) callbacks.Callbacks {
+// startReader runs a reader in the group of cfg. The member never runs: it only
+// collects the reader's records.
+func startReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range) (*consumer.Reader, *member) {
+	reader, err := consumer.NewReader(consumer.ReaderConfig{
+		Brokers: cfg.Brokers, Group: cfg.Group, Sarama: cfg.Sarama, Logger: cfg.Logger, Ranges: ranges,
+		CommitInterval: cfg.CommitInterval,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	m := newMember(t, "reader", cfg)
+	m.Go(func(ctx context.Context) error { return reader.Run(ctx, m.Recording(nil)) })
+	t.Cleanup(func() { _ = reader.Close() })
+	return reader, m
+}
+
+// requireOffsets fails the test if OnAssign lacks a committed offset.
+func requireOffsets(t *testing.T) callbacks.Callbacks {
 	return callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 		if len(a.Committed) != strategy.Count(a.Added) {
-			t.Errorf("OnAssign of %v has the offsets %v", a.Added, a.Committed)
+			t.Errorf("Committed in OnAssign = %v, want an offset for each of %v", a.Committed, a.Added)
 		}
 		return nil
 	}}
@@ -139,28 +162,32 @@ func needsOffsets(t *testing.T) callbacks.Callbacks {
 
 func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 	tune.Slow(t)
-	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {
-		t.Run(via, func(t *testing.T) {
+	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {
+		t.Run(api, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
-				cfg.Callbacks, cfg.TopicInterval = needsOffsets(t), 0
+				cfg.Callbacks = requireOffsets(t)
+				cfg.TopicInterval = 0
 				transaction := holdOffset(t, cluster)
-				m, _ := startVia(t, via, cfg)
+
+				m, _ := startVia(t, api, cfg)
 				m.WaitRecords(2)
 				apitest.ExpectPending(t, m.Ready)
-				if err := m.Subscribe([]string{"held"}, consumer.Pattern{}); err != nil {
-					t.Fatal(err)
-				}
-				m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
+
+				// The wait blocks no revocation, and has no time limit.
+				subscribe(m, "held")
+				waitCallback(m, "revoke other-0")
 				time.Sleep(3 * time.Minute)
 				apitest.ExpectPending(t, m.Ready)
+
 				transaction.Remove()
 				apitest.TakesAtMost(t, time.Second, "starting", func() { m.WaitRecords(3) })
-				m.Polls("readiness", func() bool { return m.Ready() == nil })
+				m.BecomesReady()
 				m.Closes()
+
 				apitest.ExpectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
 				want := []string{"assign held-1 other-0", "revoke other-0", "assign held-0", "revoke held-0 held-1"}
 				if got := m.Noted(); !slices.Equal(got, want) {
-					t.Errorf("callbacks %q, want %q", got, want)
+					t.Errorf("callbacks = %q, want %q", got, want)
 				}
 			})
 		})
@@ -172,53 +199,62 @@ func TestBrieflyPendingOffsetKeepsAssignmentWhole(t *testing.T) {
 		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.UnstableOffsetCommit, Count: 4,
 		})
+
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(3)
-		if got := m.Noted(); len(got) != 1 {
-			t.Errorf("callbacks %q, want one", got)
-		}
+
+		expectCallbacks(m, 1)
 	})
 }
 
 func TestPartitionWithPendingOffsetLeavesWithoutCallbacks(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 		transaction := holdOffset(t, cluster)
+
 		closed := start(t, "closed", cfg, nil)
 		closed.WaitRecords(2)
 		apitest.TakesAtMost(t, time.Second, "Close", closed.Closes)
-		m := start(t, "a", cfg, nil)
-		apitest.ExpectPending(t, m.Ready)
-		if err := m.Subscribe([]string{"other"}, consumer.Pattern{}); err != nil {
-			t.Fatal(err)
-		}
-		m.Polls("readiness", func() bool { return m.Ready() == nil })
+
+		unsubscribed := start(t, "unsubscribed", cfg, nil)
+		apitest.ExpectPending(t, unsubscribed.Ready)
+		subscribe(unsubscribed, "other")
+		unsubscribed.BecomesReady()
 		transaction.Remove()
-		time.Sleep(time.Minute)
-		if log := strings.Join(append(closed.Noted(), m.Noted()...), ", "); strings.Contains(log, "held-0") {
-			t.Errorf("callbacks: %s", log)
+		time.Sleep(time.Minute) // time for a late OnAssign
+
+		for _, m := range []*member{closed, unsubscribed} {
+			if got := strings.Join(m.Noted(), "; "); strings.Contains(got, "held-0") {
+				t.Errorf("%s: callbacks = %q, want none for held-0", m.Name, got)
+			}
 		}
 	})
 }
 
 // In an eager group, Setup must see every partition of its session.
-func TestPendingOffsetInEagerGroup(t *testing.T) {
+func TestPendingOffsetRestartsAnEagerSession(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, cfg := heldGroup(t)
 		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 		transaction := holdOffset(t, cluster)
 		m, setups := startVia(t, "SaramaHandler", cfg)
 		m.WaitRecords(2)
+
 		transaction.Remove()
 		apitest.TakesAtMost(t, time.Second, "starting", func() { m.WaitRecords(3) })
 		m.Closes()
+
 		apitest.ExpectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
-		if len(setups) != 2 || <-setups != 2 || <-setups != 3 {
-			t.Errorf("want a session of two partitions and one of three; callbacks %q", m.Noted())
+		var sizes []int
+		for range len(setups) {
+			sizes = append(sizes, <-setups)
+		}
+		if want := []int{2, 3}; !slices.Equal(sizes, want) {
+			t.Errorf("partitions per session = %v, want %v; callbacks %q", sizes, want, m.Noted())
 		}
 	})
 }
 
-func TestDeferredOnAssignFails(t *testing.T) {
+func TestFailureOfADeferredOnAssignEndsRun(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 		failure := errors.New("no state")
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
@@ -230,15 +266,25 @@ func TestDeferredOnAssignFails(t *testing.T) {
 		transaction := holdOffset(t, cluster)
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(2)
+
 		transaction.Remove()
-		if err := m.Result(); !errors.Is(err, failure) || m.Count() != 0 || len(m.Handled()) != 2 {
-			t.Errorf("Run returned %v after the callbacks %q and the records %q", err, m.Noted(), m.Handled())
+		err := m.Result()
+
+		if !errors.Is(err, failure) {
+			t.Errorf("Run = %v, want %v", err, failure)
+		}
+		if n := m.Count(); n != 0 {
+			t.Errorf("the callbacks %q leave %d partitions assigned, want 0", m.Noted(), n)
+		}
+		if got := m.Handled(); len(got) != 2 {
+			t.Errorf("handled %q, want only the first two records", got)
 		}
 	})
 }
 
 func TestLossCancelsDeferredOnAssign(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
+		// The member is removed from its group during the OnAssign of held-0.
 		var once sync.Once
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			if _, held := a.Committed[heldPartition]; held {
@@ -254,8 +300,10 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 		transaction := holdOffset(t, cluster)
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(2)
+
 		transaction.Remove()
-		m.Wait("the loss", func() bool { return slices.Contains(m.Log, "lost(expired) held-0 held-1 other-0") })
+
+		waitCallback(m, "lost(expired) held-0 held-1 other-0")
 	})
 }
 
@@ -263,20 +311,28 @@ func TestLossCancelsDeferredOnAssign(t *testing.T) {
 // still revoked as usual.
 func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 	tune.Slow(t)
-	for _, fault := range []string{"OnAssign", "OffsetFetch"} {
-		t.Run(fault, func(t *testing.T) {
+	for failingStep, mostAttempts := range map[string]int32{"OnAssign": 25, "OffsetFetch": 400} {
+		t.Run(failingStep, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 				var failing atomic.Bool
 				var attempts atomic.Int32
-				fails := func(in string) bool { return in == fault && failing.Load() && attempts.Add(1) > 0 }
-				cfg.Topics, cfg.RetryAssign = []string{"other"}, true
+				fails := func(step string) bool {
+					if step != failingStep || !failing.Load() {
+						return false
+					}
+					attempts.Add(1)
+					return true
+				}
+
+				cfg.Topics = []string{"other"}
+				cfg.RetryAssign = true
 				cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
 					if fails("OnAssign") {
 						return errors.New("no database")
 					}
 					return nil
 				}}
-				if fault == "OffsetFetch" {
+				if failingStep == "OffsetFetch" {
 					embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 						Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "held", Err: kerr.CoordinatorLoadInProgress,
 						Count: -1, When: func(kmsg.Request) bool { return fails("OffsetFetch") },
@@ -284,83 +340,76 @@ func TestRevocationOvertakesFailingAssignment(t *testing.T) {
 				}
 				m := start(t, "a", cfg, nil)
 				m.WaitRecords(1)
+
 				failing.Store(true)
-				_ = m.Subscribe([]string{"held", "other"}, consumer.Pattern{})
+				subscribe(m, "held", "other")
 				m.Polls("retries", func() bool { return attempts.Load() > 2 })
-				_ = m.Subscribe([]string{"held"}, consumer.Pattern{})
-				m.Wait("the revocation", func() bool { return slices.Contains(m.Log, "revoke other-0") })
+				subscribe(m, "held")
+				waitCallback(m, "revoke other-0")
+
+				// The retries continue, with a back-off.
 				time.Sleep(2 * time.Minute)
-				if m.Ready() == nil ||
-					attempts.Load() > map[string]int32{"OnAssign": 25, "OffsetFetch": 400}[fault] {
-					t.Errorf("after %d attempts, Ready returns %v", attempts.Load(), m.Ready())
+				if m.Ready() == nil {
+					t.Error("Ready = nil while the assignment fails, want an error")
 				}
+				if n := attempts.Load(); n > mostAttempts {
+					t.Errorf("attempts = %d, want at most %d", n, mostAttempts)
+				}
+
 				failing.Store(false)
 				m.WaitRecords(3)
-				m.Polls("readiness", func() bool { return m.Ready() == nil })
+				m.BecomesReady()
 				apitest.ExpectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
-				if log := strings.Join(m.Noted(), ", "); strings.Contains(log, "lost") {
-					t.Errorf("callbacks: %s", log)
-				}
+				expectNoLoss(m)
 			})
 		})
 	}
 }
 
 // OffsetFetch is denied for two partitions. When access is restored, one
-// partition's offset is pending in a transaction. That must not delay the other
-// partition.
-func TestPendingOffsetAmongRefusedOnes(t *testing.T) {
+// partition's offset is pending in a transaction.
+func TestPendingOffsetAfterADenialDelaysOnlyItsPartition(t *testing.T) {
 	inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 		var refused atomic.Int32
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 			refused.Add(int32(len(a.Refused)))
 			return nil
 		}}
-		acl := refuse(t, cluster, "held")
+		denial := denyOffsetFetch(t, cluster, "held")
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(1)
+
 		transaction := holdOffset(t, cluster)
-		acl.Remove()
+		denial.Remove()
 		m.WaitRecords(2)
 		apitest.ExpectPending(t, m.Ready)
+
 		transaction.Remove()
 		m.WaitRecords(3)
 		apitest.ExpectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
-		if refused.Load() != 2 {
-			t.Errorf("OnAssign was told of %d refused offsets, want 2", refused.Load())
+		if n := refused.Load(); n != 2 {
+			t.Errorf("OnAssign got %d refused offsets, want 2", n)
 		}
 	})
 }
 
-func startHeldReader(t *testing.T, cfg consumer.Config, ranges ...consumer.Range) (*consumer.Reader, *member) {
-	reader, err := consumer.NewReader(consumer.ReaderConfig{
-		Brokers: cfg.Brokers, Group: cfg.Group, Sarama: cfg.Sarama, Logger: cfg.Logger, Ranges: ranges,
-		CommitInterval: cfg.CommitInterval,
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	m := newMember(t, "reader", cfg) // this member never runs; it only collects the reader's records
-	m.Go(func(ctx context.Context) error { return reader.Run(ctx, m.Recording(nil)) })
-	t.Cleanup(func() { _ = reader.Close() })
-	return reader, m
-}
-
-func TestReaderWithPendingOffset(t *testing.T) {
+func TestPendingOffsetDelaysOnlyItsPartitionInAReader(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster, cfg := heldGroup(t)
 		transaction := holdOffset(t, cluster)
-		reader, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"})
+
+		reader, m := startReader(t, cfg, consumer.Range{Topic: "held"})
 		m.WaitRecords(1)
 		apitest.ExpectPending(t, reader.Ready)
+
+		// Meanwhile, the reader keeps renewing the other partition's offset.
 		time.Sleep(time.Second)
-		renewals := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
-			Keys: []kmsg.Key{kmsg.OffsetCommit}, Observe: true, Count: -1,
-		})
+		renewals := observe(t, cluster, kmsg.OffsetCommit)
 		time.Sleep(time.Minute)
-		if renewals.Hits() < 3 {
-			t.Errorf("the offset of held-1 was renewed %d times in a minute", renewals.Hits())
+		if n := renewals.Hits(); n < 3 {
+			t.Errorf("the offset of held-1 was renewed %d times in a minute, want at least 3", n)
 		}
+
 		transaction.Remove()
 		apitest.TakesAtMost(t, time.Second, "starting", func() { m.WaitRecords(2) })
 		apitest.ExpectRecords(t, m, "held-0@3", "held-1@3")
@@ -373,10 +422,14 @@ func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
 		outage := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetFetch}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 		})
-		_, m := startHeldReader(t, cfg, consumer.Range{Topic: "held"},
-			consumer.Range{Topic: "other", From: callbacks.Start{From: callbacks.FromOffset, Offset: 3}})
+
+		// Only the first range needs committed offsets.
+		_, m := startReader(t, cfg,
+			consumer.Range{Topic: "held"},
+			consumer.Range{Topic: "other", From: apitest.FromOffset(3)})
 		m.WaitRecords(1)
-		embeddedtest.Eventually(t, "a refusal", func() bool { return outage.Hits() > 0 })
+		embeddedtest.Eventually(t, "OffsetFetch fails", func() bool { return outage.Hits() > 0 })
+
 		outage.Remove()
 		m.WaitRecords(3)
 	})
@@ -384,20 +437,25 @@ func TestReaderStartsOtherRangesWithoutCoordinator(t *testing.T) {
 
 // After OnPrepare, a partition waits for a pending offset. OnDiscard must not
 // run during that wait.
-func TestPendingOffsetOfPreparedPartition(t *testing.T) {
-	for outcome, ending := range map[string]func(*kfake.FaultHandle, *member){
+func TestPreparedStateOutlastsAPendingOffset(t *testing.T) {
+	// Each key is the callback that must follow the wait.
+	outcomes := map[string]func(*kfake.FaultHandle, *member){
 		"assign":  func(transaction *kfake.FaultHandle, _ *member) { transaction.Remove() },
 		"discard": func(_ *kfake.FaultHandle, b *member) { b.Closes() },
-	} {
+	}
+
+	for outcome, endWait := range outcomes {
 		embeddedtest.RunVirtual(t, outcome, func(t *testing.T) {
-			cluster, cfg, _ := prepareGroup(t)
+			cluster, cfg, _ := startOldOwner(t)
 			transaction := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 				Keys: []kmsg.Key{kmsg.OffsetFetch}, Topic: "orders", Err: kerr.UnstableOffsetCommit, Count: -1,
 			})
-			cfg, calls := warmUpWith(cfg, takes(time.Second))
+			cfg, calls := withPrepare(cfg, prepareFor(time.Second))
 			b := start(t, "b", cfg, nil)
-			b.Polls("the wait", func() bool { return errors.Is(b.Ready(), sarama.ErrUnstableOffsetCommit) })
-			ending(transaction, b)
+			b.Polls("a pending offset", func() bool { return errors.Is(b.Ready(), sarama.ErrUnstableOffsetCommit) })
+
+			endWait(transaction, b)
+
 			calls.await(t, 2, "prepare", "done", outcome)
 		})
 	}
@@ -421,25 +479,27 @@ func omitOffset(c *embedded.Cluster) (restore func()) {
 
 func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
 	tune.Slow(t)
-	for _, via := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler", "Reader"} {
-		t.Run(via, func(t *testing.T) {
+	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler", "Reader"} {
+		t.Run(api, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 				restore := omitOffset(cluster)
 				var m *member
 				var client interface{ Ready() error }
-				if via == "Reader" {
-					client, m = startHeldReader(t, cfg, consumer.Range{Topic: "held"})
+				if api == "Reader" {
+					client, m = startReader(t, cfg, consumer.Range{Topic: "held"})
 				} else {
 					cfg.Topics = []string{"held"}
-					m, _ = startVia(t, via, cfg)
+					m, _ = startVia(t, api, cfg)
 					client = m
 				}
+
 				m.WaitRecords(1)
 				time.Sleep(time.Minute)
-				text := fmt.Sprint(client.Ready())
-				if !strings.Contains(text, "held-0") || !strings.Contains(text, "OffsetFetch") {
-					t.Errorf("Ready returned %s", text)
+				got := fmt.Sprint(client.Ready())
+				if !strings.Contains(got, "held-0") || !strings.Contains(got, "OffsetFetch") {
+					t.Errorf("Ready = %s, want an error that names held-0 and OffsetFetch", got)
 				}
+
 				restore()
 				m.WaitRecords(2)
 				apitest.ExpectRecords(t, m, "held-0@3", "held-1@3")

@@ -18,37 +18,40 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A warmUp records each partition's OnPrepare, OnDiscard and OnAssign calls,
+// A prepareFunc is an OnPrepare callback.
+type prepareFunc = func(context.Context, *callbacks.Preparation) error
+
+// A callLog records each partition's OnPrepare, OnDiscard and OnAssign calls,
 // and why each OnPrepare ended.
-type warmUp struct {
+type callLog struct {
 	mu    sync.Mutex
 	calls map[strategy.TopicPartition][]string
 }
 
-// warmUpWith gives cfg an OnPrepare that calls f.
-func warmUpWith(cfg consumer.Config, f func(context.Context, *callbacks.Preparation) error) (consumer.Config, *warmUp) {
-	w := &warmUp{calls: map[strategy.TopicPartition][]string{}}
+// withPrepare gives cfg an OnPrepare that calls prepare.
+func withPrepare(cfg consumer.Config, prepare prepareFunc) (consumer.Config, *callLog) {
+	log := &callLog{calls: map[strategy.TopicPartition][]string{}}
 	cfg.Callbacks = callbacks.Funcs{
 		OnPrepare: func(ctx context.Context, p *callbacks.Preparation) error {
-			w.note(p.Partition, "prepare")
-			defer func() { w.note(p.Partition, ending(context.Cause(ctx))) }()
-			return f(ctx, p)
+			log.note(p.Partition, "prepare")
+			defer func() { log.note(p.Partition, describeCause(context.Cause(ctx))) }()
+			return prepare(ctx, p)
 		},
 		OnDiscard: func(_ context.Context, p *callbacks.Preparation) error {
-			w.note(p.Partition, "discard")
+			log.note(p.Partition, "discard")
 			return nil
 		},
 		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 			for p := range callbacks.Each(a.Added) {
-				w.note(p, "assign")
+				log.note(p, "assign")
 			}
 			return nil
 		},
 	}
-	return cfg, w
+	return cfg, log
 }
 
-func ending(cause error) string {
+func describeCause(cause error) string {
 	switch {
 	case cause == nil:
 		return "done"
@@ -60,25 +63,32 @@ func ending(cause error) string {
 	return cause.Error()
 }
 
-func (w *warmUp) note(p strategy.TopicPartition, call string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.calls[p] = append(w.calls[p], call)
+func (l *callLog) note(p strategy.TopicPartition, call string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.calls[p] = append(l.calls[p], call)
+}
+
+func (l *callLog) reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.calls)
 }
 
 // await waits until n partitions have had exactly these calls.
-func (w *warmUp) await(t *testing.T, n int, calls ...string) {
+func (l *callLog) await(t *testing.T, n int, calls ...string) {
 	t.Helper()
 	defer func() {
 		if t.Failed() {
-			t.Logf("calls: %q", w.calls)
+			t.Logf("calls: %q", l.calls)
 		}
 	}()
+
 	embeddedtest.Eventually(t, strings.Join(calls, ", "), func() bool {
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		l.mu.Lock()
+		defer l.mu.Unlock()
 		found := 0
-		for _, got := range w.calls {
+		for _, got := range l.calls {
 			if slices.Equal(got, calls) {
 				found++
 			}
@@ -87,7 +97,8 @@ func (w *warmUp) await(t *testing.T, n int, calls ...string) {
 	})
 }
 
-func takes(d time.Duration) func(context.Context, *callbacks.Preparation) error {
+// prepareFor returns an OnPrepare that takes d, unless it is cancelled.
+func prepareFor(d time.Duration) prepareFunc {
 	return func(ctx context.Context, _ *callbacks.Preparation) error {
 		select {
 		case <-time.After(d):
@@ -98,9 +109,9 @@ func takes(d time.Duration) func(context.Context, *callbacks.Preparation) error 
 	}
 }
 
-// prepareGroup starts a member that owns four partitions. Its configuration has
-// Kafka's default heartbeat.
-func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
+// startOldOwner starts a member that owns four partitions. Its configuration
+// has the default intervals.
+func startOldOwner(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	cfg.HeartbeatInterval = 0
@@ -109,55 +120,65 @@ func prepareGroup(t *testing.T) (*embedded.Cluster, consumer.Config, *member) {
 	if apitest.BrokerAssigns(t) {
 		cfg.HandOver.After = 5 * time.Second // under the consumer protocol, moves do not wait for OnPrepare
 	}
+
 	a := start(t, "a", cfg, nil)
 	a.WaitOwned(4)
 	return cluster, cfg, a
 }
 
-func TestPrepareWhileOldOwnerProcesses(t *testing.T) {
-	for _, warm := range []time.Duration{0, 2 * time.Second, 90 * time.Second} { // 90 s exceeds RebalanceTimeout
-		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
-			cluster, cfg, a := prepareGroup(t)
+func TestOldOwnerProcessesDuringPrepare(t *testing.T) {
+	// The longest warm-up exceeds RebalanceTimeout.
+	for _, warmUp := range []time.Duration{0, 2 * time.Second, 90 * time.Second} {
+		embeddedtest.RunVirtual(t, warmUp.String(), func(t *testing.T) {
+			cluster, cfg, a := startOldOwner(t)
 			began := make(chan time.Time, 4)
-			cfg, w := warmUpWith(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
+			cfg, calls := withPrepare(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
 				began <- time.Now()
-				return takes(warm)(ctx, p)
+				return prepareFor(warmUp)(ctx, p)
 			})
+
+			// When OnPrepare returns, member a still handles all partitions.
 			b := start(t, "b", cfg, nil)
-			ready := (<-began).Add(warm)
-			time.Sleep(time.Until(ready))
-			for p := range int32(4) {
-				embeddedtest.Produce(t, cluster, "orders", p, 1)
-			}
+			prepared := (<-began).Add(warmUp)
+			time.Sleep(time.Until(prepared))
+			produceToEach(t, cluster, 4, 1)
 			a.WaitRecords(4)
+
+			// The old owner keeps processing until its next heartbeat.
 			b.WaitOwned(2)
-			heartbeat := max(time.Second, warm/10) // the old owner keeps processing until its next one
-			if late := time.Since(ready); late > 600*time.Millisecond+heartbeat {
-				t.Errorf("the partitions moved %v after they were prepared", late)
+			heartbeat := max(time.Second, warmUp/10)
+			limit := 600*time.Millisecond + heartbeat
+			if delay := time.Since(prepared); delay > limit {
+				t.Errorf("the partitions moved %v after they were prepared, want at most %v", delay, limit)
 			}
-			w.await(t, 2, "prepare", "done", "assign")
-			b.Sees("the callback's event", func(e consumer.Event) bool {
+
+			calls.await(t, 2, "prepare", "done", "assign")
+			b.Sees("the return of OnPrepare", func(e consumer.Event) bool {
 				r, ok := e.(consumer.CallbackReturned)
-				return ok && r.Callback == "prepare" && r.Took == warm && r.Err == nil
+				return ok && r.Callback == "prepare" && r.Took == warmUp && r.Err == nil
 			})
 			apitest.OnceEach(t, 4, a, b)
 		})
 	}
 }
 
-func TestPrepareThatFails(t *testing.T) {
-	for name, f := range map[string]func(context.Context, *callbacks.Preparation) error{
+func TestPartitionsMoveIfPrepareFails(t *testing.T) {
+	failures := map[string]prepareFunc{
 		"error":   func(context.Context, *callbacks.Preparation) error { return errors.New("no state") },
 		"panic":   func(context.Context, *callbacks.Preparation) error { panic("no state") },
-		"timeout": takes(time.Hour),
-	} {
+		"timeout": prepareFor(time.Hour),
+	}
+
+	for name, prepare := range failures {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			_, cfg, _ := prepareGroup(t)
-			cfg, _ = warmUpWith(cfg, f)
+			_, cfg, _ := startOldOwner(t)
+			cfg, _ = withPrepare(cfg, prepare)
 			cfg.PrepareTimeout = 2 * time.Second
+
 			b := start(t, "b", cfg, nil)
+
 			b.WaitOwned(2)
-			b.Sees("the failure", func(e consumer.Event) bool {
+			b.Sees("the failure of OnPrepare", func(e consumer.Event) bool {
 				r, ok := e.(consumer.CallbackReturned)
 				return ok && r.Callback == "prepare" && r.Err != nil
 			})
@@ -166,121 +187,156 @@ func TestPrepareThatFails(t *testing.T) {
 	}
 }
 
-func TestPrepareThatIgnoresItsContext(t *testing.T) {
+func TestPartitionsMoveIfPrepareIgnoresItsContext(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		_, cfg, _ := prepareGroup(t)
+		_, cfg, _ := startOldOwner(t)
 		release := make(chan struct{})
 		defer close(release)
-		cfg, w := warmUpWith(cfg, func(context.Context, *callbacks.Preparation) error { <-release; return nil })
-		cfg.PrepareTimeout, cfg.CloseTimeout = time.Second, 6*time.Second
+		cfg, calls := withPrepare(cfg, func(context.Context, *callbacks.Preparation) error {
+			<-release
+			return nil
+		})
+		cfg.PrepareTimeout = time.Second
+		cfg.CloseTimeout = 6 * time.Second
+
 		b := start(t, "b", cfg, nil)
-		w.await(t, 2, "prepare", "assign")
+
+		calls.await(t, 2, "prepare", "assign")
 		if err := b.CloseResult(); !errors.Is(err, consumer.ErrUnclean) {
-			t.Errorf("Close returned %v", err)
+			t.Errorf("Close while OnPrepare still runs = %v, want ErrUnclean", err)
 		}
 	})
 }
 
-func TestPrepareHoldsUpNoOtherMove(t *testing.T) {
+func TestPrepareDelaysNoOtherMove(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		_, plain, _ := prepareGroup(t)
-		var slow sync.Once
-		cfg, w := warmUpWith(plain, func(ctx context.Context, p *callbacks.Preparation) error {
-			warm := time.Duration(0)
-			slow.Do(func() { warm = time.Hour })
-			return takes(warm)(ctx, p)
+		_, plain, _ := startOldOwner(t)
+		var first sync.Once
+		cfg, calls := withPrepare(plain, func(ctx context.Context, p *callbacks.Preparation) error {
+			warmUp := time.Duration(0)
+			first.Do(func() { warmUp = time.Hour })
+			return prepareFor(warmUp)(ctx, p)
 		})
+
+		// One of b's two partitions moves, while the other is being prepared.
 		b := start(t, "b", cfg, nil)
 		b.WaitOwned(1)
-		w.await(t, 1, "prepare")
+		calls.await(t, 1, "prepare")
+
 		start(t, "c", plain, nil).WaitOwned(1)
 	})
 }
 
-func TestPrepareInterrupted(t *testing.T) {
-	calledOff := []string{"prepare", "called off", "discard"}
-	early := []string{"prepare", "assigned early", "assign"}
-	for name, c := range map[string]struct {
-		event func(t *testing.T, cfg consumer.Config, a, b *member)
-		calls []string
+func TestPrepareIsCancelledIfAnOwnerLeaves(t *testing.T) {
+	tests := map[string]struct {
+		leave         func(oldOwner, newOwner *member)
+		want          []string
+		oldOwnerKeeps bool
 	}{
-		"new owner closes": {func(_ *testing.T, _ consumer.Config, _, b *member) { b.Closes() }, calledOff},
-		"new owner drains": {func(t *testing.T, _ consumer.Config, _, b *member) {
-			if err := b.Drain(t.Context()); err != nil {
-				t.Error(err)
-			}
-		}, calledOff},
-		"old owner is cancelled": {func(_ *testing.T, _ consumer.Config, a, _ *member) { a.Cancel() }, early},
-	} {
+		"new owner closes": {
+			leave:         func(_, newOwner *member) { newOwner.Closes() },
+			want:          []string{"prepare", "called off", "discard"},
+			oldOwnerKeeps: true,
+		},
+		"new owner drains": {
+			leave: func(_, newOwner *member) {
+				if err := newOwner.Drain(newOwner.T.Context()); err != nil {
+					newOwner.T.Errorf("Drain = %v, want nil", err)
+				}
+			},
+			want:          []string{"prepare", "called off", "discard"},
+			oldOwnerKeeps: true,
+		},
+		"old owner is cancelled": {
+			leave: func(oldOwner, _ *member) { oldOwner.Cancel() },
+			want:  []string{"prepare", "assigned early", "assign"},
+		},
+	}
+
+	for name, test := range tests {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			_, plain, a := prepareGroup(t)
-			cfg, w := warmUpWith(plain, takes(time.Hour))
+			_, cfg, a := startOldOwner(t)
+			cfg, calls := withPrepare(cfg, prepareFor(time.Hour))
 			b := start(t, "b", cfg, nil)
-			w.await(t, 2, "prepare")
-			c.event(t, plain, a, b)
-			w.await(t, 2, c.calls...)
-			if got := a.Noted(); slices.Equal(c.calls, calledOff) && len(got) != 1 {
-				t.Errorf("the old owner's callbacks: %q", got)
+			calls.await(t, 2, "prepare")
+
+			test.leave(a, b)
+
+			calls.await(t, 2, test.want...)
+			if test.oldOwnerKeeps {
+				expectCallbacks(a, 1)
 			}
 		})
 	}
 }
 
+// The old owner waits for at most a third of its CloseTimeout of 30 seconds.
 func TestCloseWaitsForPrepare(t *testing.T) {
-	for warm, calls := range map[time.Duration][]string{
+	tests := map[time.Duration][]string{
 		3 * time.Second: {"prepare", "done", "assign"},
 		time.Hour:       {"prepare", "assigned early", "assign"},
-	} {
-		embeddedtest.RunVirtual(t, warm.String(), func(t *testing.T) {
-			_, cfg, a := prepareGroup(t)
-			cfg, w := warmUpWith(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
+	}
+
+	for warmUp, want := range tests {
+		embeddedtest.RunVirtual(t, warmUp.String(), func(t *testing.T) {
+			_, cfg, a := startOldOwner(t)
+			cfg, calls := withPrepare(cfg, func(ctx context.Context, p *callbacks.Preparation) error {
 				if len(p.Current) == 0 {
 					return errors.New("not needed for the first move")
 				}
-				return takes(warm)(ctx, p)
+				return prepareFor(warmUp)(ctx, p)
 			})
 			b := start(t, "b", cfg, nil)
 			b.WaitOwned(2)
-			w.await(t, 2, "prepare", "done", "assign")
-			w.mu.Lock()
-			clear(w.calls)
-			w.mu.Unlock()
+			calls.await(t, 2, "prepare", "done", "assign")
+			calls.reset()
+
 			began := time.Now()
 			a.Closes()
-			if took := time.Since(began); took < min(warm, 10*time.Second) || took > 11*time.Second {
-				t.Errorf("Close took %v", took)
+			took := time.Since(began)
+
+			least, most := min(warmUp, 10*time.Second), 11*time.Second
+			if took < least || took > most {
+				t.Errorf("Close took %v, want %v to %v", took, least, most)
 			}
-			w.await(t, 2, calls...)
+			calls.await(t, 2, want...)
 		})
 	}
 }
 
-func TestPrepareIsSkipped(t *testing.T) {
+func TestPrepareIsSkippedWithoutAHandOver(t *testing.T) {
 	embeddedtest.RunVirtual(t, "no old owner", func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-		cfg, w := warmUpWith(config(cluster.Addrs(), "g", "orders"), takes(time.Hour))
+		cfg, calls := withPrepare(config(cluster.Addrs(), "g", "orders"), prepareFor(time.Hour))
+
 		start(t, "a", cfg, nil)
-		w.await(t, 4, "assign")
+
+		calls.await(t, 4, "assign")
 	})
+
 	embeddedtest.RunVirtual(t, "a member without hand-over", func(t *testing.T) {
-		_, plain, _ := prepareGroup(t)
-		cfg, w := warmUpWith(plain, takes(time.Hour))
+		_, plain, _ := startOldOwner(t)
+		cfg, calls := withPrepare(plain, prepareFor(time.Hour))
 		plain.HandOver.Off = true
 		start(t, "off", plain, nil).WaitOwned(2)
+
 		start(t, "b", cfg, nil)
-		w.await(t, 1, "assign")
+
+		calls.await(t, 1, "assign")
 	})
 }
 
-func TestCloseInPrepare(t *testing.T) {
+func TestCloseInPrepareDoesNotDeadlock(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		_, cfg, _ := prepareGroup(t)
+		_, cfg, _ := startOldOwner(t)
 		var b *member
-		cfg, _ = warmUpWith(cfg, func(context.Context, *callbacks.Preparation) error { return b.Close() })
+		cfg, _ = withPrepare(cfg, func(context.Context, *callbacks.Preparation) error { return b.Close() })
 		b = newMember(t, "b", cfg)
+
 		b.StartHandler(nil)
+
 		if err := b.Result(); err != nil {
-			t.Error(err)
+			t.Errorf("Run = %v, want nil", err)
 		}
 	})
 }
@@ -299,6 +355,7 @@ func moveFour(t *testing.T, wrapper string, prepare func(context.Context) error)
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 8})
 	cfg := config(cluster.Addrs(), "g", "orders")
 	start(t, "a", cfg, nil).WaitOwned(8)
+
 	var used atomic.Int32
 	cfg.PrepareTimeout = 5 * time.Second
 	cfg.Callbacks = prepareWrappers[wrapper](&callbacks.PartitionState[int]{
@@ -308,21 +365,28 @@ func moveFour(t *testing.T, wrapper string, prepare func(context.Context) error)
 			return int(used.Add(1)), nil
 		},
 	})
+
 	start(t, "b", cfg, nil).WaitOwned(4)
 	time.Sleep(2 * time.Second)
 	return used.Load()
 }
 
+// Four preparations of three seconds each together exceed PrepareTimeout.
 func TestQueueingDoesNotCountAgainstPrepareTimeout(t *testing.T) {
 	for wrapper := range prepareWrappers {
 		embeddedtest.RunVirtual(t, wrapper, func(t *testing.T) {
-			if n := moveFour(t, wrapper, func(ctx context.Context) error {
-				if deadline, _ := ctx.Deadline(); time.Until(deadline) < 4*time.Second {
-					t.Errorf("Prepare has only %v", time.Until(deadline))
+			prepare := func(ctx context.Context) error {
+				deadline, _ := ctx.Deadline()
+				if left := time.Until(deadline); left < 4*time.Second {
+					t.Errorf("Prepare's deadline is in %v, want at least 4s", left)
 				}
-				return takes(3*time.Second)(ctx, nil)
-			}); n != 4 {
-				t.Errorf("%d of 4 partitions were prepared", n)
+				return prepareFor(3*time.Second)(ctx, nil)
+			}
+
+			prepared := moveFour(t, wrapper, prepare)
+
+			if prepared != 4 {
+				t.Errorf("%d partitions were prepared, want 4", prepared)
 			}
 		})
 	}
@@ -331,33 +395,39 @@ func TestQueueingDoesNotCountAgainstPrepareTimeout(t *testing.T) {
 func TestMoveIsBoundedWhenPrepareHangs(t *testing.T) {
 	for wrapper := range prepareWrappers {
 		embeddedtest.RunVirtual(t, wrapper+" until its deadline", func(t *testing.T) {
-			apitest.TakesAtMost(t, 25*time.Second, "the move", func() {
-				moveFour(t, wrapper, func(ctx context.Context) error {
-					derived, cancel := context.WithCancel(ctx)
-					defer cancel()
-					<-derived.Done()
-					if !errors.Is(derived.Err(), context.DeadlineExceeded) {
-						t.Errorf("the context ended with %v", derived.Err())
-					}
-					return ctx.Err()
-				})
-			})
+			prepare := func(ctx context.Context) error {
+				derived, cancel := context.WithCancel(ctx)
+				defer cancel()
+				<-derived.Done()
+				if err := derived.Err(); !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("Err of a derived context = %v, want DeadlineExceeded", err)
+				}
+				return ctx.Err()
+			}
+
+			apitest.TakesAtMost(t, 25*time.Second, "the move", func() { moveFour(t, wrapper, prepare) })
 		})
-		embeddedtest.RunVirtual(t, wrapper+" for good", func(t *testing.T) {
+
+		embeddedtest.RunVirtual(t, wrapper+" forever", func(t *testing.T) {
 			release := make(chan struct{})
 			defer close(release)
-			apitest.TakesAtMost(t, 20*time.Second, "the move", func() {
-				moveFour(t, wrapper, func(context.Context) error { <-release; return nil })
-			})
+			prepare := func(context.Context) error {
+				<-release
+				return nil
+			}
+
+			apitest.TakesAtMost(t, 20*time.Second, "the move", func() { moveFour(t, wrapper, prepare) })
 		})
 	}
 }
 
 func TestSaramaHandlerPrepares(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		_, cfg, _ := prepareGroup(t)
-		cfg, w := warmUpWith(cfg, takes(time.Second))
+		_, cfg, _ := startOldOwner(t)
+		cfg, calls := withPrepare(cfg, prepareFor(time.Second))
+
 		apitest.NewSarama(t, "b", cfg).StartSarama()
-		w.await(t, 2, "prepare", "done", "assign")
+
+		calls.await(t, 2, "prepare", "done", "assign")
 	})
 }
