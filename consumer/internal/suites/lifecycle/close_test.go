@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -19,39 +17,68 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // Every commit fails until CloseTimeout expires. Close must return ErrUnclean,
 // whichever shutdown step notices the timeout first.
-func TestCloseSaysWhatItGaveUp(t *testing.T) {
+func TestCloseIsUncleanIfTheLastCommitTimesOut(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
 		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: kerr.CoordinatorLoadInProgress, Count: -1,
 		})
+
 		for i := range 8 {
 			cfg := config(cluster.Addrs(), fmt.Sprint("g", i), "orders")
 			cfg.CloseTimeout = 150 * time.Millisecond
 			a := start(t, "a", cfg, nil)
 			a.WaitRecords(5)
+
 			if err := a.CloseResult(); !errors.Is(err, consumer.ErrUnclean) {
-				t.Errorf("Close returned %v", err)
+				t.Errorf("Close = %v, want ErrUnclean", err)
 			}
+		}
+	})
+}
+
+// The coordinator accepts partition 1's offsets only from outside the group.
+// The member therefore stores its start after leaving, but never its progress.
+func TestCloseReportsAFailedCommitDespiteAStoredStart(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+		byMember := func(r kmsg.Request) bool { return r.(*kmsg.OffsetCommitRequest).MemberID != "" }
+		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
+			Keys: []kmsg.Key{kmsg.OffsetCommit}, Topic: "orders", Partitions: []int32{1}, When: byMember,
+			Err: kerr.UnknownServerError, Count: -1,
+		})
+
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Start.From = callbacks.FromLatest
+		a := start(t, "a", cfg, nil)
+		a.WaitOwned(2)
+		time.Sleep(time.Second) // the member finds its start before records arrive
+		embeddedtest.Produce(t, cluster, "orders", 1, 5)
+		apitest.OnceEach(t, 5, a)
+
+		err := a.CloseResult()
+
+		if _, failed := errors.AsType[*callbacks.CommitError](err); !failed {
+			t.Errorf("Close = %v, want a CommitError", err)
 		}
 	})
 }
 
 // A handler delays shutdown while a fetch is waiting. Closing the member's own
 // connections must not be reported as a failure.
-func TestCloseIsNoTrouble(t *testing.T) {
+func TestCloseReportsNoConnectionFailure(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 		cfg := config(cluster.Addrs(), "g", "orders")
 		cfg.RevokeTimeout = 50 * time.Millisecond
-		var logged apitest.Log
-		cfg.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		log := apitest.LogTo(&cfg)
 		entered, release := make(chan struct{}, 2), make(chan struct{})
 		a := start(t, "a", cfg, func(context.Context, *consumer.Message) error {
 			entered <- struct{}{}
@@ -60,82 +87,112 @@ func TestCloseIsNoTrouble(t *testing.T) {
 		})
 		<-entered
 		<-entered
+
 		if err := a.CloseResult(); !errors.Is(err, consumer.ErrUnclean) {
-			t.Error(err)
+			t.Errorf("Close = %v, want ErrUnclean", err)
 		}
 		close(release)
-		a.Mu.Lock()
-		defer a.Mu.Unlock()
-		for _, e := range a.Events {
-			switch e.(type) {
-			case consumer.BrokerTrouble, consumer.ReadTrouble:
-				t.Errorf("%T %+v", e, e)
-			}
+
+		if got := membertest.EventsOf[consumer.BrokerTrouble](a.Member); len(got) > 0 {
+			t.Errorf("BrokerTrouble events = %+v, want none", got)
 		}
-		if strings.Contains(logged.String(), "cannot be read") {
-			t.Error(logged.String())
+		if got := membertest.EventsOf[consumer.ReadTrouble](a.Member); len(got) > 0 {
+			t.Errorf("ReadTrouble events = %+v, want none", got)
 		}
+		log.HasLines(t, "cannot be read", 0)
+		log.HasLines(t, "partition fetch failed", 0)
 	})
 }
 
-// A handler calls Close from a deep call stack.
-func TestCloseInDepth(t *testing.T) {
+func TestCloseInACallbackOrHandlerDoesNotDeadlock(t *testing.T) {
+	for _, caller := range []string{"assign", "revoke", "handler"} {
+		embeddedtest.RunVirtual(t, caller, func(t *testing.T) {
+			cluster := startCluster(t, oneRecord)
+			var m *member
+			closeIn := func(place string) error {
+				if place != caller {
+					return nil
+				}
+				if err := m.Close(); err != nil {
+					t.Errorf("Close = %v, want nil", err)
+				}
+				return nil
+			}
+
+			cfg := config(cluster.Addrs(), "g", "orders")
+			cfg.Callbacks = callbacks.Funcs{
+				OnAssign: func(context.Context, *callbacks.Assignment) error { return closeIn("assign") },
+				OnRevoke: func(context.Context, *callbacks.Revocation) error { return closeIn("revoke") },
+			}
+			m = newMember(t, "a", cfg)
+
+			m.StartHandler(func(context.Context, *consumer.Message) error { return closeIn("handler") })
+			if caller == "revoke" {
+				m.WaitOwned(1)
+				m.Stop()
+			}
+
+			expectResult(m, nil)
+		})
+	}
+}
+
+// Close must recognise that a handler calls it, however deep the call stack.
+func TestCloseDeepInAHandlerDoesNotDeadlock(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
-		var a *member
-		var deep func(left int) error
-		deep = func(left int) error {
-			if left > 0 {
-				return deep(left - 1)
+		cluster := startCluster(t, oneRecord)
+		a := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
+		var closeAt func(depth int) error
+		closeAt = func(depth int) error {
+			if depth > 0 {
+				return closeAt(depth - 1)
 			}
 			return a.Close()
 		}
-		a = newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
-		a.StartHandler(func(context.Context, *consumer.Message) error { return deep(1000) })
-		if err := a.Result(); err != nil {
-			t.Error(err)
-		}
+
+		a.StartHandler(func(context.Context, *consumer.Message) error { return closeAt(1000) })
+
+		expectResult(a, nil)
 	})
 }
 
-// closing is an assignor that closes its consumer in the UserData hook.
-type closing struct {
+// A closingAssignor closes its member, once it has one, in the UserData hook.
+type closingAssignor struct {
 	strategy.Assignor
-	consumer *atomic.Pointer[member]
+	member atomic.Pointer[member]
 }
 
-func (c closing) Name() string                { return "cooperative-closing" }
-func (c closing) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+func (*closingAssignor) Name() string                { return "cooperative-closing" }
+func (*closingAssignor) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
-func (c closing) UserData([]string) ([]byte, error) {
-	if m := c.consumer.Load(); m != nil {
+func (a *closingAssignor) UserData([]string) ([]byte, error) {
+	if m := a.member.Load(); m != nil {
 		return nil, m.Close()
 	}
 	return nil, nil
 }
 
-// Calling Close from an assignor's hook must not deadlock.
-func TestCloseInAnAssignor(t *testing.T) {
+func TestCloseInAnAssignorHookDoesNotDeadlock(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
+		assignor := &closingAssignor{Assignor: strategy.Cooperative(sticky.Assignor{})}
 		cfg := config(cluster.Addrs(), "g", "orders")
-		var c atomic.Pointer[member]
-		cfg.Assignors = []strategy.Assignor{closing{strategy.Cooperative(sticky.Assignor{}), &c}}
+		cfg.Assignors = []strategy.Assignor{assignor}
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(2)
-		c.Store(a)
+
+		assignor.member.Store(a)
 		if err := a.Rejoin("test"); err != nil {
 			t.Fatal(err)
 		}
-		if err := a.Result(); err != nil {
-			t.Error(err)
-		}
+
+		expectResult(a, nil)
 	})
 }
 
 // Close must not wait for the callback that calls it, even if a wrapper runs
 // the callback on another goroutine.
-func TestCloseInComposedCallback(t *testing.T) {
+func TestCloseInAWrappedCallbackDoesNotDeadlock(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 		cfg := config(cluster.Addrs(), "g", "orders")
@@ -147,77 +204,69 @@ func TestCloseInComposedCallback(t *testing.T) {
 			},
 		}, 0))
 		m = newMember(t, "a", cfg)
+
 		m.StartHandler(nil)
-		if m.Result() != nil {
-			t.Errorf("Run returned %v", m.Result())
-		}
+
+		expectResult(m, nil)
 	})
 }
 
-func TestCloseWhileConnecting(t *testing.T) {
-	for name, broker := range map[string]func(testing.TB) string{
-		"refused": embeddedtest.Nobody, "silent": embeddedtest.Silent,
-	} {
+// unreachableBrokers holds functions that return a broker's address.
+var unreachableBrokers = map[string]func(testing.TB) string{
+	"refused": embeddedtest.Nobody,
+	"silent":  embeddedtest.Silent,
+}
+
+func TestCloseWhileConnectingReturnsAtOnce(t *testing.T) {
+	for name, broker := range unreachableBrokers {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			m := start(t, "a", config([]string{broker(t)}, "g", "orders"), nil)
 			time.Sleep(time.Second)
-			began := time.Now()
-			m.Closes()
-			if took := time.Since(began); took > 0 {
-				t.Errorf("Close took %v", took)
-			}
+
+			apitest.TakesAtMost(t, 0, "Close", m.Closes)
 		})
 	}
 }
 
-// The coordinator accepts partition 1's offsets only from outside the group. The
-// member therefore stores its start after leaving, but never its progress.
-func TestCloseReportsAFailedCommitBesideAStoredStart(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
-		byMember := func(r kmsg.Request) bool { return r.(*kmsg.OffsetCommitRequest).MemberID != "" }
-		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{
-			Keys: []kmsg.Key{kmsg.OffsetCommit}, Topic: "orders", Partitions: []int32{1}, When: byMember,
-			Err: kerr.UnknownServerError, Count: -1,
+func TestReaderCloseWhileConnectingReturnsAtOnce(t *testing.T) {
+	for name, broker := range unreachableBrokers {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cfg := apitest.ReaderConfig([]string{broker(t)}, consumer.Range{Topic: "orders"})
+			reader := apitest.Read(t, cfg, nil)
+			time.Sleep(time.Second)
+
+			apitest.TakesAtMost(t, 0, "Close", func() {
+				if err := reader.Close(); err != nil {
+					t.Errorf("Close = %v, want nil", err)
+				}
+			})
 		})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.Start.From = callbacks.FromLatest
-		a := start(t, "a", cfg, nil)
-		a.WaitOwned(2)
-		time.Sleep(time.Second)
-		embeddedtest.Produce(t, cluster, "orders", 1, 5)
-		apitest.OnceEach(t, 5, a)
-		err := a.CloseResult()
-		if _, failed := errors.AsType[*callbacks.CommitError](err); !failed {
-			t.Errorf("Close = %v, want a CommitError", err)
-		}
-	})
+	}
 }
 
-// Shutdown ends the retries of a failing OnAssign, instead of waiting for
-// CloseTimeout.
-func TestEndWhileAssignIsRetried(t *testing.T) {
-	for _, c := range []struct {
-		name string
-		end  func(*member)
-	}{{"Close", func(*member) {}}, {"context", func(m *member) { m.Cancel() }}} {
-		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
+// CloseTimeout is longer than the test waits, so shutdown must not rely on it.
+func TestShutdownEndsTheRetriesOfOnAssign(t *testing.T) {
+	for name, cancelFirst := range map[string]bool{"Close": false, "context": true} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 			cfg := config(cluster.Addrs(), "g", "orders")
-			cfg.RetryAssign, cfg.CloseTimeout = true, 10*embeddedtest.Patience
-			tries := make(chan struct{}, 1000)
+			cfg.RetryAssign = true
+			cfg.CloseTimeout = 10 * embeddedtest.Patience
+			attempts := make(chan struct{}, 1000)
 			cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
-				tries <- struct{}{}
-				return errors.New("the store is away")
+				attempts <- struct{}{}
+				return errors.New("the store is unavailable")
 			}}
 			a := start(t, "a", cfg, nil)
-			<-tries
-			<-tries
-			c.end(a)
-			a.Stop()
-			if err := a.Result(); err != nil {
-				t.Error(err)
+			<-attempts
+			<-attempts
+
+			if cancelFirst {
+				a.Cancel()
 			}
+			a.Stop()
+
+			expectResult(a, nil)
 		})
 	}
 }

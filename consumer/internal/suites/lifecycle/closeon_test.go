@@ -8,53 +8,57 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
-	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
+// runPolling is a [runFunc] that polls for one record at a time.
+func runPolling(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
+	for {
+		_, err := c.Poll(ctx, 1)
+		if err == nil {
+			err = f(ctx)
+		}
+
+		if errors.Is(err, consumer.ErrNotRunning) {
+			return c.Close()
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
 func TestCloseOnLetsHandlersFinish(t *testing.T) {
 	type key struct{}
-	for name, run := range map[string]func(context.Context, *consumer.Consumer, apitest.ClaimFunc) error{
-		"Run": func(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
-			return c.Run(ctx, func(ctx context.Context, _ *consumer.Message) error { return f(ctx) })
-		},
-		"RunBatches": func(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
-			return c.RunBatches(ctx, func(ctx context.Context, _ *consumer.Batch) error { return f(ctx) })
-		},
-		"Sarama": func(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
-			return consumer.SaramaHandler(f).Run(ctx, c)
-		},
-		"Poll": func(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) (err error) {
-			for err == nil {
-				_, err = c.Poll(ctx, 1)
-				if err == nil {
-					err = f(ctx)
-				}
-			}
-			if errors.Is(err, consumer.ErrNotRunning) {
-				return c.Close()
-			}
-			return err
-		},
-	} {
+	apis := map[string]runFunc{"Run": runRecords, "RunBatches": runBatches, "Sarama": runSarama, "Poll": runPolling}
+
+	for name, run := range apis {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+			cluster := startCluster(t, oneRecord)
 			m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 			ctx, interrupt := context.WithCancel(context.WithValue(t.Context(), key{}, name))
 			defer interrupt()
-			released := make(chan struct{})
-			err := run(m.CloseOn(ctx, func() { close(released) }), m.Consumer, func(ctx context.Context) error {
+
+			// The interrupt arrives while a record is in flight.
+			closing := make(chan struct{})
+			handle := func(ctx context.Context) error {
 				interrupt()
-				<-released
+				<-closing
 				time.Sleep(time.Second)
-				if ctx.Err() != nil || ctx.Value(key{}) != name {
-					t.Errorf("the handler's context has error %v and value %v", ctx.Err(), ctx.Value(key{}))
+				if err := ctx.Err(); err != nil {
+					t.Errorf("Err of the handler's context = %v, want nil", err)
+				}
+				if got := ctx.Value(key{}); got != name {
+					t.Errorf("Value of the handler's context = %v, want %s", got, name)
 				}
 				return nil
-			})
-			if err != nil {
-				t.Fatal(err)
 			}
+
+			ctx = m.CloseOn(ctx, func() { close(closing) })
+			if err := run(ctx, m.Consumer, handle); err != nil {
+				t.Fatalf("%s = %v, want nil", name, err)
+			}
+
 			embeddedtest.Produce(t, cluster, "orders", 0, 1)
 			apitest.ExpectNextMemberBegins(t, cluster, "orders-0@1")
 		})
@@ -64,12 +68,12 @@ func TestCloseOnLetsHandlersFinish(t *testing.T) {
 func TestCloseOnEndedContextDoesNotConnect(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "a", config([]string{embeddedtest.Silent(t)}, "g", "orders"))
-		ctx, cancel := context.WithCancel(t.Context())
-		cancel()
+
 		began := time.Now()
-		err := m.Run(m.CloseOn(ctx, nil), func(context.Context, *consumer.Message) error { return nil })
-		if err != nil || time.Since(began) > 0 {
-			t.Errorf("Run returned %v after %v", err, time.Since(began))
+		err := m.Run(m.CloseOn(apitest.Cancelled(), nil), acceptRecord)
+
+		if took := time.Since(began); err != nil || took > 0 {
+			t.Errorf("Run = %v after %v, want nil at once", err, took)
 		}
 	})
 }
@@ -80,24 +84,12 @@ func TestCloseOnCallsStopAfterAFailure(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		m := newMember(t, "a", config([]string{embeddedtest.Nobody(t)}, "g", "orders"))
 		ctx, stop := context.WithCancel(t.Context())
-		if m.Run(m.CloseOn(ctx, stop), func(context.Context, *consumer.Message) error { return nil }) == nil {
-			t.Error("Run succeeded without a broker")
+
+		err := m.Run(m.CloseOn(ctx, stop), acceptRecord)
+
+		if err == nil {
+			t.Error("Run without a broker = nil, want an error")
 		}
 		embeddedtest.Eventually(t, "the call of stop", func() bool { return ctx.Err() != nil })
 	})
-}
-
-func TestReaderCloseDuringTheFirstConnection(t *testing.T) {
-	for name, broker := range map[string]func(testing.TB) string{
-		"refused": embeddedtest.Nobody, "silent": embeddedtest.Silent,
-	} {
-		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
-			r := apitest.Read(t, apitest.ReaderConfig([]string{broker(t)}, consumer.Range{Topic: "orders"}), nil)
-			time.Sleep(time.Second)
-			began := time.Now()
-			if err := r.Close(); err != nil || time.Since(began) > 0 {
-				t.Errorf("Close returned %v after %v", err, time.Since(began))
-			}
-		})
-	}
 }

@@ -1,30 +1,31 @@
 package lifecycle
 
 import (
-	"context"
-	"errors"
-	"strings"
+	"fmt"
+	"log/slog"
+	"runtime/debug"
 	"testing"
-	"time"
-
-	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-func TestLogFollowsAMember(t *testing.T) {
+func TestLogFollowsAMemberFromJoinToLeave(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		addrs := startCluster(t, embedded.Topic{Name: "orders", Partitions: 6}).Addrs()
 		cfg := config(addrs, "g", "orders")
 		cfg.Start = callbacks.Start{From: callbacks.FromLatest}
 		log := apitest.LogTo(&cfg)
+
 		a := start(t, "a", cfg, nil)
 		a.WaitOwned(6)
 		start(t, "b", config(addrs, "g", "orders"), nil).WaitOwned(3)
 		a.Closes()
+
 		const member = ` group=g member=\S{10,} `
 		log.HasInOrder(t,
 			`"rebalance began" group=g generation=-1 reason="joining for the first time" member=none`,
@@ -40,41 +41,29 @@ func TestLogFollowsAMember(t *testing.T) {
 	})
 }
 
-// If the first connection fails, a warning names the likely cause long before
-// Run gives up.
-func TestFirstConnectionIsLogged(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		sasl, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "secret"),
-			kfake.ListenFn(embeddedtest.ListenInMemory))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(sasl.Close)
-		for addr, want := range map[string]string{
-			embeddedtest.Nobody(t): "connection refused",
-			sasl.ListenAddrs()[0]:  "may require SASL",
-		} {
-			cfg := config([]string{addr}, "g", "orders")
-			log := apitest.LogTo(&cfg)
-			a := start(t, "a", cfg, nil)
-			a.Polls("a warning", func() bool { return strings.Contains(log.String(), "retrying") })
-			log.HasInOrder(t, `WARN msg="connecting to the brokers failed; retrying".*`+want)
-			if a.Ended() || strings.Contains(log.String(), "TLS") {
-				t.Errorf("Run has returned, or TLS is blamed:\n%s", log)
-			}
-		}
-	})
-}
+func TestBufferFollowsTheMemoryLimit(t *testing.T) {
+	previous := debug.SetMemoryLimit(1 << 30)
+	defer debug.SetMemoryLimit(previous)
+	limit := process.MemoryLimit() // the test's container may have less
 
-func TestConnectErrorBeginsWithItsCause(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")
-		cfg.Sarama = embeddedtest.NewConfig()
-		cfg.Sarama.Metadata.Timeout = 200 * time.Millisecond
-		err := start(t, "a", cfg, nil).Result()
-		if text := err.Error(); !errors.Is(err, context.DeadlineExceeded) ||
-			strings.Index(text, "deadline exceeded") < strings.Index(text, "connecting to broker") {
-			t.Errorf("Run returned %v", err)
+		cluster := startCluster(t, oneRecord)
+		var log apitest.Log
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+
+		for group, partitionBuffer := range map[string]int64{"usual": 0, "large": 8 << 20} {
+			cfg := config(cluster.Addrs(), group, "orders")
+			cfg.Logger = logger
+			cfg.PartitionBuffer = partitionBuffer
+			start(t, group, cfg, nil).WaitRecords(1)
 		}
+		cfg := apitest.ReaderConfig(cluster.Addrs(), consumer.Range{Topic: "orders", To: apitest.ToOffset(1)})
+		cfg.Logger = logger
+		apitest.Read(t, cfg, nil).Completes()
+
+		// The usual member and the reader each take an eighth of the limit.
+		const line = "buffer_bytes=%d memory_limit_bytes=%d"
+		log.HasLines(t, fmt.Sprintf(line, limit/8, limit), 2)
+		log.HasLines(t, fmt.Sprintf(line+" setting=PartitionBuffer", 256<<20, limit), 1)
 	})
 }

@@ -19,9 +19,9 @@ type member = apitest.App
 
 // Short names for the helpers that most tests use.
 var (
+	at           = apitest.At
 	config       = membertest.Config
 	newMember    = apitest.NewMember
 	start        = apitest.Start
 	startCluster = apitest.StartCluster
-	text         = membertest.Names
 )

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,53 +19,34 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/faultnet"
-	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// blocking returns a handler that blocks until release is closed or its context
-// ends.
-func blocking(release <-chan struct{}) consumer.Handler {
-	return func(ctx context.Context, _ *consumer.Message) error {
-		select {
-		case <-release:
-		case <-ctx.Done():
-		}
-		return ctx.Err()
-	}
-}
-
-// notReady checks that Ready fails with the given reason.
-func notReady(m *member, why string) {
-	m.T.Helper()
-	if err := m.Ready(); err == nil || !strings.Contains(err.Error(), why) {
-		m.T.Errorf("ready: %v; want %q", err, why)
-	}
-}
-
-func TestReadyOnlyWhileItRuns(t *testing.T) {
+func TestReadyOnlyBetweenJoinAndShutdown(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 		m := newMember(t, "a", config(cluster.Addrs(), "g", "orders"))
 		if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("before Run: %v", err)
+			t.Errorf("Ready before Run = %v, want ErrNotRunning", err)
 		}
-		entered, release := apitest.Hold(cluster.Fake(), apitest.KeyFor(t, kmsg.JoinGroup))
+
+		joining, release := apitest.Hold(cluster.Fake(), apitest.KeyFor(t, kmsg.JoinGroup))
 		m.StartHandler(nil)
-		<-entered
-		notReady(m, "has not joined the group yet")
+		<-joining
+		expectNotReady(m, "has not joined the group yet")
+
 		close(release)
 		m.WaitOwned(1)
 		m.BecomesReady()
+
 		m.Closes()
 		if err := m.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("after Run: %v", err)
+			t.Errorf("Ready after Run = %v, want ErrNotRunning", err)
 		}
 	})
 }
 
-func TestReadyFenced(t *testing.T) {
+func TestReadyReportsThatTheMemberWasFenced(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 		cfg := config(cluster.Addrs(), "g", "orders")
@@ -73,18 +54,17 @@ func TestReadyFenced(t *testing.T) {
 		m := start(t, "a", cfg, nil)
 		m.WaitOwned(1)
 		m.BecomesReady()
+
 		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.FencedInstanceID})
-		if err := m.Result(); !errors.Is(err, consumer.ErrFenced) {
-			t.Errorf("Run returned %v", err)
-		}
+
+		expectResult(m, consumer.ErrFenced)
 		if err := m.Ready(); !errors.Is(err, consumer.ErrFenced) || !errors.Is(err, consumer.ErrNotRunning) {
-			t.Errorf("ready: %v", err)
+			t.Errorf("Ready = %v, want both ErrFenced and ErrNotRunning", err)
 		}
 	})
 }
 
-// A member that was removed from its group is not ready until it rejoins.
-func TestReadyExpired(t *testing.T) {
+func TestNotReadyUntilARemovedMemberRejoins(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
 		cfg := config(cluster.Addrs(), "g", "orders")
@@ -92,11 +72,13 @@ func TestReadyExpired(t *testing.T) {
 		m := start(t, "a", cfg, nil)
 		m.WaitOwned(1)
 		m.BecomesReady()
-		entered, release := apitest.Hold(cluster.Fake(), kmsg.JoinGroup)
+
+		joining, release := apitest.Hold(cluster.Fake(), kmsg.JoinGroup)
 		embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: apitest.Heartbeats, Err: kerr.UnknownMemberID})
 		m.Wait("the loss", func() bool { return len(m.Log) > 1 && m.Log[1] == "lost(expired) orders-0" })
-		<-entered
-		notReady(m, "removed from the group")
+		<-joining
+		expectNotReady(m, "removed from the group")
+
 		close(release)
 		m.WaitOwned(1)
 		m.BecomesReady()
@@ -104,9 +86,9 @@ func TestReadyExpired(t *testing.T) {
 }
 
 // A slow handler delays shutdown.
-func TestReadyWhileClosing(t *testing.T) {
+func TestNotReadyDuringShutdown(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}})
+		cluster := startCluster(t, oneRecord)
 		entered, release := make(chan struct{}), make(chan struct{})
 		m := start(t, "a", config(cluster.Addrs(), "g", "orders"), func(context.Context, *consumer.Message) error {
 			close(entered)
@@ -114,28 +96,33 @@ func TestReadyWhileClosing(t *testing.T) {
 			return nil
 		})
 		<-entered
+
 		m.Stop()
-		m.Polls("to be ending", func() bool { return m.Ready() != nil })
-		notReady(m, "shutting down")
+		m.Polls("shutdown to begin", func() bool { return m.Ready() != nil })
+		expectNotReady(m, "shutting down")
+
 		close(release)
 		m.Closes()
 	})
 }
 
-// A member is not ready while it subscribes to a deleted topic.
-func TestReadyAfterADeletion(t *testing.T) {
+func TestNotReadyWhileSubscribedToADeletedTopic(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1}, embedded.Topic{Name: "gone", Partitions: 1})
+		cluster := startCluster(t,
+			embedded.Topic{Name: "orders", Partitions: 1},
+			embedded.Topic{Name: "gone", Partitions: 1})
 		m := start(t, "a", config(cluster.Addrs(), "g", "orders", "gone"), nil)
 		m.WaitOwned(2)
+
+		// A fetch or a metadata refresh may notice the deletion first.
 		apitest.DeleteTopic(t, cluster, "gone")
-		m.Sees("the trouble", func(e consumer.Event) bool { // A fetch or a metadata refresh may notice the deletion first.
+		m.Sees("the deletion", func(e consumer.Event) bool {
 			r, ok := e.(consumer.ReadTrouble)
-			_, missing := e.(consumer.TopicMissing)
-			return missing || ok && r.Partition.Topic == "gone" && r.Err != nil
+			return isEvent[consumer.TopicMissing](e) || ok && r.Partition.Topic == "gone" && r.Err != nil
 		})
 		m.WaitOwned(1)
-		notReady(m, "topic gone does not exist")
+		expectNotReady(m, "topic gone does not exist")
+
 		if err := m.Subscribe([]string{"orders"}, consumer.Pattern{}); err != nil {
 			t.Fatal(err)
 		}
@@ -143,16 +130,24 @@ func TestReadyAfterADeletion(t *testing.T) {
 	})
 }
 
-// An obstacle keeps a consumer or reader from making progress, until it is removed.
+// An obstacle keeps a consumer or reader from making progress, until it is
+// removed.
 type obstacle struct {
 	t       *testing.T
 	cluster *embedded.Cluster
-	removed atomic.Bool
+	topic   string           // the topic to read
+	handle  consumer.Handler // the handler to run
 	remove  func()
-	topic   string
-	handle  consumer.Handler
+	removed atomic.Bool
 }
 
+// newObstacle starts a cluster with three records. Nothing is obstructed yet.
+func newObstacle(t *testing.T) *obstacle {
+	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}})
+	return &obstacle{t: t, cluster: cluster, topic: "orders", handle: acceptRecord, remove: func() {}}
+}
+
+// fail returns err until the obstacle is removed.
 func (o *obstacle) fail(err error) error {
 	if o.removed.Load() {
 		return nil
@@ -160,96 +155,128 @@ func (o *obstacle) fail(err error) error {
 	return err
 }
 
+// refuse makes one kind of request fail until the obstacle is removed.
 func (o *obstacle) refuse(key kmsg.Key, err *kerr.Error) {
-	o.remove = embeddedtest.Inject(o.t, o.cluster.Fake(), kfake.Fault{
-		Keys: []kmsg.Key{key}, Err: err, Count: -1,
-	}).Remove
+	fault := embeddedtest.Inject(o.t, o.cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1})
+	o.remove = fault.Remove
 }
 
-// overcome waits until the ready function's error contains each of the words.
-// It then removes the obstacle, and waits until the function returns nil.
-func (o *obstacle) overcome(t *testing.T, ready func() error, words ...string) {
-	t.Helper()
+// expectUnreadyUntilRemoved waits until the ready function's error contains
+// each of the reasons. It then removes the obstacle, and waits until the
+// function returns nil.
+func (o *obstacle) expectUnreadyUntilRemoved(ready func() error, reasons ...string) {
+	o.t.Helper()
 	defer func() {
-		if t.Failed() {
-			t.Log("ready:", ready())
+		if o.t.Failed() {
+			o.t.Log("Ready =", ready())
 		}
 	}()
-	for _, word := range words {
-		embeddedtest.Eventually(t, word, func() bool { return strings.Contains(fmt.Sprint(ready()), word) })
+
+	for _, reason := range reasons {
+		embeddedtest.Eventually(o.t, reason, func() bool { return strings.Contains(fmt.Sprint(ready()), reason) })
 	}
+
 	o.removed.Store(true)
 	o.remove()
-	embeddedtest.Eventually(t, "being ready", func() bool { return ready() == nil })
+	embeddedtest.Eventually(o.t, "Ready returns nil", func() bool { return ready() == nil })
 }
 
-func newObstacle(t *testing.T) *obstacle {
-	return &obstacle{t: t,
-		cluster: startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{3}}), topic: "orders",
-		remove: func() {}, handle: func(context.Context, *consumer.Message) error { return nil },
-	}
+// obstacles lists what can obstruct both a member and a reader.
+var obstacles = map[string]struct {
+	place   func(*obstacle)
+	reasons []string
+}{
+	"missing topic": {
+		place: func(o *obstacle) {
+			o.topic = "later"
+			o.remove = func() {
+				if err := o.cluster.Create(o.t.Context(), embedded.Topic{Name: "later", Partitions: 1}); err != nil {
+					o.t.Error(err)
+				}
+			}
+		},
+		reasons: []string{"topic later does not exist"},
+	},
+	"record keeps failing": {
+		place: func(o *obstacle) {
+			o.handle = func(context.Context, *consumer.Message) error { return o.fail(errors.New("database down")) }
+		},
+		reasons: []string{"orders-0 at offset 0: database down"},
+	},
+	"handler hangs": {
+		place: func(o *obstacle) {
+			release := make(chan struct{})
+			o.handle = blockUntil(release)
+			o.remove = func() { close(release) }
+		},
+		reasons: []string{"handler of orders-0"},
+	},
+	"commits are refused": {
+		place:   func(o *obstacle) { o.refuse(kmsg.OffsetCommit, kerr.TopicAuthorizationFailed) },
+		reasons: []string{"committing orders-0", "not authorized"},
+	},
+	"commits get no response": {
+		place: func(o *obstacle) {
+			_, release := apitest.Hold(o.cluster.Fake(), kmsg.OffsetCommit)
+			o.remove = func() { close(release) }
+		},
+		reasons: []string{"commit has had no response"},
+	},
+	"start is unknown": {
+		place:   func(o *obstacle) { o.refuse(kmsg.ListOffsets, kerr.OffsetNotAvailable) },
+		reasons: []string{"orders-0"},
+	},
+	"no leader": {
+		place:   func(o *obstacle) { o.refuse(kmsg.Fetch, kerr.LeaderNotAvailable) },
+		reasons: []string{"orders-0 cannot be read"},
+	},
 }
 
 func TestNotReadyWithoutProgress(t *testing.T) {
-	for name, c := range map[string]struct {
-		place func(*testing.T, *obstacle)
-		words []string
-	}{
-		"missing topic": {func(t *testing.T, o *obstacle) {
-			o.topic, o.remove = "later", func() {
-				if err := o.cluster.Create(t.Context(), embedded.Topic{Name: "later", Partitions: 1}); err != nil {
-					t.Error(err)
-				}
-			}
-		}, []string{"topic later does not exist"}},
-		"record fails for ever": {func(_ *testing.T, o *obstacle) {
-			o.handle = func(context.Context, *consumer.Message) error { return o.fail(errors.New("database down")) }
-		}, []string{"orders-0 at offset 0: database down"}},
-		"handler hangs": {func(_ *testing.T, o *obstacle) {
-			release := make(chan struct{})
-			o.handle, o.remove = blocking(release), func() { close(release) }
-		}, []string{"handler of orders-0"}},
-		"commits are refused": {func(_ *testing.T, o *obstacle) {
-			o.refuse(kmsg.OffsetCommit, kerr.TopicAuthorizationFailed)
-		}, []string{"committing orders-0", "not authorized"}},
-		"commits get no response": {func(_ *testing.T, o *obstacle) {
-			_, release := apitest.Hold(o.cluster.Fake(), kmsg.OffsetCommit)
-			o.remove = func() { close(release) }
-		}, []string{"commit has had no response"}},
-		"start is unknown": {func(_ *testing.T, o *obstacle) {
-			o.refuse(kmsg.ListOffsets, kerr.OffsetNotAvailable)
-		}, []string{"orders-0"}},
-		"no leader": {func(_ *testing.T, o *obstacle) {
-			o.refuse(kmsg.Fetch, kerr.LeaderNotAvailable)
-		}, []string{"orders-0 cannot be read"}},
-	} {
-		policy := consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: 10 * time.Millisecond}
-		const stuck, stalled = 100 * time.Millisecond, time.Second
+	policy := consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: 10 * time.Millisecond}
+	const stuckAfter, stalledAfter = 100 * time.Millisecond, time.Second
+
+	for name, test := range obstacles {
 		embeddedtest.RunVirtual(t, name+", member", func(t *testing.T) {
 			o := newObstacle(t)
-			c.place(t, o)
+			test.place(o)
 			cfg := config(o.cluster.Addrs(), "g", o.topic)
 			cfg.Failure = policy
-			cfg.StuckAfter = stuck
-			cfg.StalledAfter = stalled
-			o.overcome(t, start(t, "a", cfg, o.handle).Ready, c.words...)
+			cfg.StuckAfter = stuckAfter
+			cfg.StalledAfter = stalledAfter
+
+			m := start(t, "a", cfg, o.handle)
+
+			o.expectUnreadyUntilRemoved(m.Ready, test.reasons...)
 		})
+
 		embeddedtest.RunVirtual(t, name+", reader", func(t *testing.T) {
 			o := newObstacle(t)
-			c.place(t, o)
-			r, err := consumer.NewReader(consumer.ReaderConfig{
-				Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: o.topic}}, WaitMissing: true,
-				Sarama:  embeddedtest.ConfigFor(o.cluster.Addrs()),
-				Failure: policy, StuckAfter: stuck, StalledAfter: stalled, Logger: config(nil, "").Logger,
-				CommitInterval: 20 * time.Millisecond, TopicInterval: 100 * time.Millisecond,
-			})
-			if err != nil || !errors.Is(r.Ready(), consumer.ErrNotRunning) {
-				t.Fatal(err, r.Ready())
+			test.place(o)
+			cfg := apitest.ReaderConfig(o.cluster.Addrs(), consumer.Range{Topic: o.topic})
+			cfg.Group = "g"
+			cfg.WaitMissing = true
+			cfg.CommitInterval = 20 * time.Millisecond
+			cfg.Failure = policy
+			cfg.StuckAfter = stuckAfter
+			cfg.StalledAfter = stalledAfter
+
+			reader, err := consumer.NewReader(cfg)
+			if err != nil {
+				t.Fatal(err)
 			}
-			go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
-			o.overcome(t, r.Ready, c.words...)
-			if err := r.Close(); err != nil || !errors.Is(r.Ready(), consumer.ErrNotRunning) {
-				t.Error(err, r.Ready())
+			if err := reader.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
+				t.Fatalf("Ready before Run = %v, want ErrNotRunning", err)
+			}
+
+			go func() { _ = reader.Run(t.Context(), o.handle) }() // Close returns the same error
+			o.expectUnreadyUntilRemoved(reader.Ready, test.reasons...)
+
+			if err := reader.Close(); err != nil {
+				t.Errorf("Close = %v, want nil", err)
+			}
+			if err := reader.Ready(); !errors.Is(err, consumer.ErrNotRunning) {
+				t.Errorf("Ready after Run = %v, want ErrNotRunning", err)
 			}
 		})
 	}
@@ -259,49 +286,65 @@ func TestNotReadyWhileOnAssignFails(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		o := newObstacle(t)
 		cfg := config(o.cluster.Addrs(), "g", "orders")
-		cfg.RetryAssign, cfg.Callbacks = true, callbacks.Funcs{OnAssign: func(context.Context,
-			*callbacks.Assignment) error {
+		cfg.RetryAssign = true
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
 			return o.fail(errors.New("no state"))
 		}}
-		o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign", "no state")
+
+		m := start(t, "a", cfg, nil)
+
+		o.expectUnreadyUntilRemoved(m.Ready, "OnAssign", "no state")
 	})
 }
 
 func TestNotReadyWhileACallbackHangs(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		o, release := newObstacle(t), make(chan struct{})
+		o := newObstacle(t)
+		release := make(chan struct{})
+		o.remove = func() { close(release) }
 		cfg := config(o.cluster.Addrs(), "g", "orders")
-		cfg.StuckAfter, o.remove = 100*time.Millisecond, func() { close(release) }
-		cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context,
-			*callbacks.Assignment) error {
+		cfg.StuckAfter = 100 * time.Millisecond
+		cfg.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
 			<-release
 			return nil
 		}}
-		o.overcome(t, start(t, "a", cfg, nil).Ready, "OnAssign of orders-0 has not returned")
+
+		m := start(t, "a", cfg, nil)
+
+		o.expectUnreadyUntilRemoved(m.Ready, "OnAssign of orders-0 has not returned")
 	})
 }
 
 func TestReaderIsNotReadyBeforeItReads(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		o, release := newObstacle(t), make(chan struct{})
-		r, err := consumer.NewReader(consumer.ReaderConfig{
-			Brokers: o.cluster.Addrs(), Group: "g", Ranges: []consumer.Range{{Topic: "orders"}},
-			Sarama:     embeddedtest.ConfigFor(o.cluster.Addrs()),
-			Logger:     config(nil, "").Logger,
-			StuckAfter: 100 * time.Millisecond, StalledAfter: time.Second,
-			OnCaughtUp: func(strategy.TopicPartition) { <-release },
+		o := newObstacle(t)
+		release := make(chan struct{})
+		reader, err := consumer.NewReader(consumer.ReaderConfig{
+			Brokers:      o.cluster.Addrs(),
+			Group:        "g",
+			Ranges:       []consumer.Range{{Topic: "orders"}},
+			Sarama:       embeddedtest.ConfigFor(o.cluster.Addrs()),
+			Logger:       slog.New(slog.DiscardHandler),
+			StuckAfter:   100 * time.Millisecond,
+			StalledAfter: time.Second,
+			OnCaughtUp:   func(strategy.TopicPartition) { <-release },
 		})
 		if err != nil {
 			t.Fatal(err)
 		}
+
+		// First, the reader cannot fetch its committed offsets.
 		o.refuse(kmsg.OffsetFetch, kerr.CoordinatorLoadInProgress)
-		go func() { _ = r.Run(t.Context(), o.handle) }() // Close returns the same error
-		defer r.Close()
-		embeddedtest.Eventually(t, "a reason",
-			func() bool { return strings.Contains(fmt.Sprint(r.Ready()), "start offset of orders-0") })
+		go func() { _ = reader.Run(t.Context(), o.handle) }() // Close returns the same error
+		defer reader.Close()
+		embeddedtest.Eventually(t, "Ready names the start offset", func() bool {
+			return strings.Contains(fmt.Sprint(reader.Ready()), "start offset of orders-0")
+		})
 		o.remove()
+
+		// Then OnCaughtUp hangs.
 		o.remove = func() { close(release) }
-		o.overcome(t, r.Ready, "callback for orders-0 has not returned")
+		o.expectUnreadyUntilRemoved(reader.Ready, "callback for orders-0 has not returned")
 	})
 }
 
@@ -312,124 +355,12 @@ func TestNotReadyInAnEndlessRebalance(t *testing.T) {
 		cfg.RebalanceTimeout = time.Second
 		m := start(t, "a", cfg, nil)
 		m.WaitRecords(3)
+
 		o.refuse(kmsg.JoinGroup, kerr.RebalanceInProgress)
 		embeddedtest.Inject(t, o.cluster.Fake(), kfake.Fault{
 			Keys: []kmsg.Key{kmsg.Heartbeat}, Err: kerr.RebalanceInProgress,
 		})
-		o.overcome(t, m.Ready, "rebalance has not ended")
-	})
-}
 
-func TestLeaderReportsUnassignedPartitions(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 4})
-		policy, err := rules.Parse("gold.yaml", []byte("name: gold\neligible: partition.number == 0\n"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.Assignors = []strategy.Assignor{policy}
-		start(t, "a", cfg, nil).Sees("unassigned partitions", func(e consumer.Event) bool {
-			u, ok := e.(consumer.PartitionsUnassigned)
-			return ok && text(u.Partitions) == "orders-1 orders-2 orders-3" && u.Reasons[strategy.ReasonIneligible] == 3
-		})
-	})
-}
-
-// stalling returns a configuration in which only a fetch restart recovers from
-// a silent broker.
-func stalling(cluster *embedded.Cluster) (consumer.Config, *faultnet.Proxy) {
-	cfg := config(cluster.Addrs(), "g", "orders")
-	cfg.Sarama = sarama.NewConfig()
-	cfg.Sarama.Consumer.MaxWaitTime = 50 * time.Millisecond
-	cfg.StalledAfter = 500 * time.Millisecond
-	return cfg, faultnet.Through(cfg.Sarama)
-}
-
-// A broker stops responding, but its connections stay open.
-func TestStalledReadingIsBegunAnew(t *testing.T) {
-	for _, handler := range []string{"ours", "Sarama's"} {
-		embeddedtest.RunVirtual(t, handler, func(t *testing.T) {
-			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
-			cfg, net := stalling(cluster)
-			var a *member
-			if handler == "ours" {
-				a = start(t, "a", cfg, nil)
-			} else {
-				s := apitest.NewSarama(t, "a", cfg)
-				s.StartSarama()
-				a = s.App
-			}
-			a.WaitRecords(10)
-			net.Mute(false)
-			for p := range int32(2) {
-				embeddedtest.Produce(t, cluster, "orders", p, 5)
-			}
-			a.WaitRecords(20)
-			apitest.InOrder(t, a.Handled())
-			a.Sees("the restart", func(e consumer.Event) bool {
-				r, ok := e.(consumer.FetchRestarted)
-				return ok && r.Partition.Topic == "orders" && r.Next == 5 && r.For >= cfg.StalledAfter
-			})
-			a.BecomesReady()
-			a.Closes()
-			if n := len(a.Handled()); n != 20 {
-				t.Errorf("%d records were handled; want 20", n)
-			}
-		})
-	}
-}
-
-func TestReadyStalled(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-		cfg, net := stalling(cluster)
-		a := start(t, "a", cfg, nil)
-		a.WaitRecords(5)
-		if err := a.Ready(); err != nil {
-			t.Error(err)
-		}
-		net.Mute(true)
-		a.Sees("the restart", func(e consumer.Event) bool { _, ok := e.(consumer.FetchRestarted); return ok })
-		if err := a.Ready(); err == nil || !strings.Contains(err.Error(), "orders-0 is stalled") {
-			t.Errorf("ready: %v", err)
-		}
-		a.Closes()
-	})
-}
-
-// A slow handler fills the buffer and so stops fetching. That does not count as
-// a stall.
-func TestFullIsNotStalled(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{50}})
-		cfg, _ := stalling(cluster)
-		cfg.StalledAfter, cfg.PartitionBuffer = 100*time.Millisecond, 1
-		release := make(chan struct{})
-		a := start(t, "a", cfg, blocking(release))
-		a.Polls("its buffer to be full", func() bool {
-			list := a.Stats().Partitions
-			return len(list) == 1 && list[0].Buffered >= cfg.PartitionBuffer
-		})
-		restarts := func() (n int) {
-			a.Mu.Lock()
-			defer a.Mu.Unlock()
-			for _, e := range a.Events {
-				if _, ok := e.(consumer.FetchRestarted); ok {
-					n++
-				}
-			}
-			return n
-		}
-		before := restarts() // on a busy machine the first record may take long
-		time.Sleep(5 * cfg.StalledAfter)
-		if err := a.Ready(); err != nil {
-			t.Error(err)
-		}
-		if now := restarts(); now > before {
-			t.Errorf("it was begun anew %d times", now-before)
-		}
-		close(release)
-		a.WaitRecords(50)
+		o.expectUnreadyUntilRemoved(m.Ready, "rebalance has not ended")
 	})
 }

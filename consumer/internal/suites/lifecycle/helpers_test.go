@@ -1,0 +1,105 @@
+package lifecycle
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+var oneRecord = embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}
+
+// A runFunc runs a consumer, and calls f for each record or batch.
+type runFunc func(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error
+
+func runRecords(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
+	return c.Run(ctx, func(ctx context.Context, _ *consumer.Message) error { return f(ctx) })
+}
+
+func runBatches(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
+	return c.RunBatches(ctx, func(ctx context.Context, _ *consumer.Batch) error { return f(ctx) })
+}
+
+func runSarama(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
+	return consumer.SaramaHandler(f).Run(ctx, c)
+}
+
+// handlerAPIs lists the ways to receive records in a handler.
+var handlerAPIs = []struct {
+	name    string
+	workers int
+	run     runFunc
+}{
+	{name: "Run", run: runRecords},
+	{name: "Workers", workers: 2, run: runRecords},
+	{name: "RunBatches", run: runBatches},
+	{name: "Sarama", run: runSarama},
+}
+
+// acceptRecord is a handler that does nothing.
+func acceptRecord(context.Context, *consumer.Message) error { return nil }
+
+// blockUntil returns a handler that blocks until release is closed or its
+// context ends.
+func blockUntil(release <-chan struct{}) consumer.Handler {
+	return func(ctx context.Context, _ *consumer.Message) error {
+		select {
+		case <-release:
+		case <-ctx.Done():
+		}
+		return ctx.Err()
+	}
+}
+
+// offsetAt returns the argument for a commit of orders-0.
+func offsetAt(offset int64) map[strategy.TopicPartition]callbacks.Offset {
+	return map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: offset}}
+}
+
+// isEvent reports whether an event has the type E.
+func isEvent[E consumer.Event](e consumer.Event) bool {
+	_, ok := e.(E)
+	return ok
+}
+
+// expectReady checks that Ready returns nil, without waiting.
+func expectReady(m *member) {
+	m.T.Helper()
+	if err := m.Ready(); err != nil {
+		m.T.Errorf("Ready = %v, want nil", err)
+	}
+}
+
+// expectNotReady checks that Ready fails with the given reason.
+func expectNotReady(m *member, reason string) {
+	m.T.Helper()
+	if err := m.Ready(); err == nil || !strings.Contains(err.Error(), reason) {
+		m.T.Errorf("Ready = %v, want an error with %q", err, reason)
+	}
+}
+
+// expectResult waits for Run to return, and checks its error.
+func expectResult(m *member, want error) {
+	m.T.Helper()
+	if err := m.Result(); !errors.Is(err, want) {
+		m.T.Errorf("Run = %v, want %v", err, want)
+	}
+}
+
+// expectResumption starts another member, waits for n records, and checks the
+// first of them.
+func expectResumption(t *testing.T, cluster *embedded.Cluster, n int, first string) {
+	t.Helper()
+	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
+	next.WaitRecords(n)
+
+	if got := next.Handled()[0]; got != first {
+		t.Errorf("the next member's first record = %s, want %s", got, first)
+	}
+}
