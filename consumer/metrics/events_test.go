@@ -236,7 +236,7 @@ func counts(t *rapid.T, from prometheus.Gatherer) map[string]float64 {
 // Another client panicked when it decremented a gauge for a partition that was
 // never assigned. We count assignments and revocations separately, and read the
 // current ownership from the consumer.
-func TestWild31PartitionsThatGoWithoutHavingCome(t *testing.T) {
+func TestRevocationWithoutAssignmentIsCounted(t *testing.T) {
 	m := &metrics.At{Collector: metrics.New(metrics.Config{Group: "g"}), Stats: consumer.Stats{Topics: []string{"orders"}}}
 	reg := prometheus.NewPedanticRegistry()
 	reg.MustRegister(m)

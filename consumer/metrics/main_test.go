@@ -114,6 +114,6 @@ func (m *member) partitions() []string {
 func (m *member) owned() []string { return strings.Fields(membertest.Names(m.Owned())) }
 
 func TestConsumerProtocol(t *testing.T) {
-	embeddedtest.Rerun(t, TestLagFalls, TestWild24SeriesOfReleasedPartitionsDisappear, TestPositionBehindAHandOver,
+	embeddedtest.Rerun(t, TestLagFalls, TestSeriesOfReleasedPartitionsDisappear, TestPositionBehindAHandOver,
 		TestPositionInARevocation, TestUncommitted, TestFailures, TestWatch)
 }

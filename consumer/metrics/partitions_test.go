@@ -106,11 +106,11 @@ func testLagUnknown(t *testing.T) {
 }
 
 // In another client, former owners of a partition kept exporting its last lag.
-func TestWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
-	embeddedtest.Virtual(t, testWild24SeriesOfReleasedPartitionsDisappear)
+func TestSeriesOfReleasedPartitionsDisappear(t *testing.T) {
+	embeddedtest.Virtual(t, testSeriesOfReleasedPartitionsDisappear)
 }
 
-func testWild24SeriesOfReleasedPartitionsDisappear(t *testing.T) {
+func testSeriesOfReleasedPartitionsDisappear(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 6, Records: []int{10}})
 	settled := func(each int, members ...*member) {
 		t.Helper()
