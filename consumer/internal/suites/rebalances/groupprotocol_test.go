@@ -142,7 +142,7 @@ func TestRunFailsIfTheBrokerRefusesTheConsumerProtocolJoin(t *testing.T) {
 				t.Errorf("Run = %v, want %v", err, test.want)
 			}
 			expectCallbacks(a, 0)
-			if test.first != nil { // the first member might have left in the meantime
+			if test.first != nil { // that member might leave, so the join is retried first
 				log.HasInOrder(t, `level=WARN msg="group membership has a problem".*retrying`)
 			}
 		})

@@ -107,7 +107,10 @@ func startVia(t *testing.T, api string, cfg consumer.Config) (m *member, setups 
 	case "RunBatches":
 		m.Go(func(ctx context.Context) error {
 			return m.RunBatches(ctx, func(_ context.Context, b *consumer.Batch) error {
-				m.NoteBatches([]*consumer.Batch{b})
+				p := b.At()
+				for i := range b.Messages {
+					m.NoteRecord(p.Topic, p.Partition, b.Messages[i].Offset)
+				}
 				return nil
 			})
 		})
