@@ -59,3 +59,8 @@ func (BadAssignor) Protocol() strategy.Protocol { return strategy.ProtocolCooper
 func (a BadAssignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	return a.Func(ctx, g)
 }
+
+// OffsetAt returns the argument for a commit of orders-0.
+func OffsetAt(offset int64) map[strategy.TopicPartition]callbacks.Offset {
+	return map[strategy.TopicPartition]callbacks.Offset{At(0): {Offset: offset}}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
@@ -50,7 +51,7 @@ func InOrder(t *testing.T, records []string) {
 		}
 
 		if want, ok := next[partition]; ok && offset != want {
-			t.Errorf("%s was handled where %s@%d was next", r, partition, want)
+			t.Errorf("handled %s, want %s@%d next", r, partition, want)
 		}
 		next[partition] = offset + 1
 	}
@@ -96,17 +97,6 @@ func Stored(t *testing.T, addrs []string, group, topic string, partition int32) 
 	return b.Offset, b.LeaderEpoch
 }
 
-// ExpectNextMemberBegins starts another member of group g, and checks its first
-// record of orders-0.
-func ExpectNextMemberBegins(t *testing.T, cluster *embedded.Cluster, record string) {
-	t.Helper()
-	next := Start(t, "next", membertest.Config(cluster.Addrs(), "g", "orders"), nil)
-	next.WaitRecords(1)
-	if got := next.Handled()[0]; got != record {
-		t.Errorf("the next member begins with %s, want %s", got, record)
-	}
-}
-
 // TakesAtMost fails the test if f takes longer than limit.
 func TakesAtMost(t *testing.T, limit time.Duration, what string, f func()) {
 	t.Helper()
@@ -114,5 +104,23 @@ func TakesAtMost(t *testing.T, limit time.Duration, what string, f func()) {
 	f()
 	if time.Since(began) > limit {
 		t.Errorf("%s took %v, want at most %v", what, time.Since(began), limit)
+	}
+}
+
+// IsEvent reports whether an event has the type E.
+func IsEvent[E consumer.Event](e consumer.Event) bool {
+	_, ok := e.(E)
+	return ok
+}
+
+// ExpectResumption starts another member of group g, waits for n records of
+// the topic orders, and checks the first of them.
+func ExpectResumption(t *testing.T, cluster *embedded.Cluster, n int, first string) {
+	t.Helper()
+	next := Start(t, "next", membertest.Config(cluster.Addrs(), "g", "orders"), nil)
+	next.WaitRecords(n)
+
+	if got := next.Handled()[0]; got != first {
+		t.Errorf("the next member's first record = %s, want %s", got, first)
 	}
 }

@@ -39,3 +39,11 @@ func Hold(fake *kfake.Cluster, key kmsg.Key) (entered chan struct{}, release cha
 	})
 	return entered, release
 }
+
+// CreateTopic creates a topic, and fails the test on an error.
+func CreateTopic(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
+	t.Helper()
+	if err := cluster.Create(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+}

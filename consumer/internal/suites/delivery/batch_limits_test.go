@@ -144,7 +144,7 @@ func TestRecordsOfAWaitingBatchAreNotProcessed(t *testing.T) {
 		// Close neither waits for the batch nor delivers it.
 		apitest.TakesAtMost(t, time.Second, "Close", m.Closes)
 		m.wantBatches("0-10")
-		apitest.ExpectNextMemberBegins(t, m.cluster, "orders-0@10")
+		apitest.ExpectResumption(t, m.cluster, 1, "orders-0@10")
 	})
 }
 

@@ -38,7 +38,7 @@ func TestStopFinishesOnlyTheRecordInFlight(t *testing.T) {
 		if got := a.Handled(); len(got) != 3 {
 			t.Errorf("handled %q, want 3 records", got)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 }
 
@@ -55,7 +55,7 @@ func TestCloseInterruptsTheBackoffOfARetry(t *testing.T) {
 
 		a.Closes()
 
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 }
 
@@ -72,7 +72,7 @@ func TestFailedRecordIsNotCommittedUnlessDeadLetterStoresIt(t *testing.T) {
 		if err := a.CloseResult(); !errors.Is(err, errBadRecord) || !errors.Is(err, errFull) {
 			t.Errorf("Run() = %v, want both %q and %q", err, errBadRecord, errFull)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 
 	embeddedtest.RunVirtual(t, "DeadLetter is cancelled", func(t *testing.T) {
@@ -92,7 +92,7 @@ func TestFailedRecordIsNotCommittedUnlessDeadLetterStoresIt(t *testing.T) {
 		if err := a.Result(); err != nil {
 			t.Errorf("Run() = %v, want nil", err)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 }
 

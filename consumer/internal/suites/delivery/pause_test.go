@@ -327,7 +327,7 @@ func TestShutdownDoesNotCommitPausedRecords(t *testing.T) {
 				t.Errorf("Run() = %v, want nil", err)
 			}
 			embeddedtest.Produce(t, cluster, "orders", 0, 1) // so that the next member always gets a record
-			apitest.ExpectNextMemberBegins(t, cluster, fmt.Sprintf("orders-0@%d", test.wantNext))
+			apitest.ExpectResumption(t, cluster, 1, fmt.Sprintf("orders-0@%d", test.wantNext))
 		})
 	}
 }

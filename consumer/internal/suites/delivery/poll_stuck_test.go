@@ -108,7 +108,7 @@ func TestLeaveWhenStuckStopsAMemberThatIsNotPolled(t *testing.T) {
 		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) || !errors.As(err, &stuck) {
 			t.Errorf("Poll() = %v, want ErrNotRunning with a StuckError", err)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@0")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@0")
 	})
 }
 
@@ -134,6 +134,6 @@ func TestCloseWithHeldRecordsIsUnclean(t *testing.T) {
 		if _, err := m.Poll(t.Context(), 1); !errors.Is(err, consumer.ErrNotRunning) {
 			t.Errorf("Poll() after Close = %v, want ErrNotRunning", err)
 		}
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@0")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@0")
 	})
 }

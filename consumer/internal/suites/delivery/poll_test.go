@@ -134,7 +134,7 @@ func TestPollWithACancelledContextReturnsPrefetchedRecords(t *testing.T) {
 
 		m.GiveBack()
 		m.ClosePolled()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@49")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@49")
 	})
 }
 
@@ -201,7 +201,7 @@ func TestGiveBackMakesPollReturnTheRecordsAgain(t *testing.T) {
 		}
 
 		m.ClosePolled()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@9")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@9")
 	})
 }
 

@@ -11,13 +11,6 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-func createTopic(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
-	t.Helper()
-	if err := cluster.Create(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // With WaitMissing, topics and partitions that appear later are read from their
 // beginning.
 func TestReaderWaitsForMissingTopicsAndPartitions(t *testing.T) {
@@ -39,7 +32,7 @@ func TestReaderWaitsForMissingTopicsAndPartitions(t *testing.T) {
 		})
 		waitRead(r, "orders-0", 3)
 
-		createTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 2, Records: []int{4}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 2, Records: []int{4}})
 		if err := embeddedtest.Admin(t, cluster).CreatePartitions("orders", 3, nil, false); err != nil {
 			t.Fatal(err)
 		}
@@ -68,7 +61,7 @@ func TestReaderHasNotCaughtUpWhileATopicIsMissing(t *testing.T) {
 			t.Error("CaughtUp() with a missing topic = true, want false")
 		}
 
-		createTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 2})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 2})
 		r.Awaits("the reader has caught up", r.CaughtUp)
 	})
 }
@@ -127,7 +120,7 @@ func TestReaderFailsWhenItsTopicIsDeleted(t *testing.T) {
 				t.Fatal(err)
 			}
 			if test.recreated {
-				createTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{2}})
+				apitest.CreateTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{2}})
 			}
 
 			if err := r.Result(); !errors.Is(err, consumer.ErrTopicGone) {
@@ -156,7 +149,7 @@ func TestReaderReadsARecreatedTopicFromItsBeginning(t *testing.T) {
 		}
 
 		// The topic returns with fewer partitions.
-		createTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{2}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{2}})
 		r.Awaits("the second topic is read", func() bool {
 			return len(r.Of("orders-0")) == 5 && len(r.Of("orders-1")) == 5
 		})
@@ -169,7 +162,7 @@ func TestReaderReadsARecreatedTopicFromItsBeginning(t *testing.T) {
 		if err := admin.DeleteTopic("orders"); err != nil {
 			t.Fatal(err)
 		}
-		createTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{1}})
 		r.Awaits("the third topic is read", func() bool {
 			return len(r.Of("orders-0")) == 6 && len(r.Of("orders-1")) == 6
 		})

@@ -54,7 +54,7 @@ func TestSeekBackIsCommitted(t *testing.T) {
 			if err := a.Close(); err != nil {
 				t.Errorf("Close() = %v, want nil", err)
 			}
-			apitest.ExpectNextMemberBegins(t, cluster, "orders-0@2")
+			apitest.ExpectResumption(t, cluster, 1, "orders-0@2")
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestSeekToEarliestIsCommittedWhilePaused(t *testing.T) {
 
 		waitCommitted(a, 0)
 		a.Closes()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@0")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@0")
 	})
 }
 
@@ -93,7 +93,7 @@ func TestFailedCommitOfASeekIsRetried(t *testing.T) {
 		waitEvent[consumer.CommitFailed](a)
 		waitCommitted(a, 3)
 		a.Closes()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 }
 
@@ -122,7 +122,7 @@ func TestSeekSupersedesPendingCommits(t *testing.T) {
 		}
 		waitCommitted(m, 3)
 		m.ClosePolled()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@3")
 	})
 }
 
@@ -166,7 +166,7 @@ func TestSeekRejectsCommitsOfEarlierMessages(t *testing.T) {
 		}
 		m.GiveBack()
 		m.ClosePolled()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@5")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@5")
 	})
 }
 

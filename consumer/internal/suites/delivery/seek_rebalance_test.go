@@ -38,7 +38,7 @@ func TestSeekInOnAssignOverridesSetStartAndCommit(t *testing.T) {
 			return len(partitions) == 1 && partitions[0].Committed == 4
 		})
 		a.Closes()
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@4")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@4")
 	})
 }
 
@@ -101,7 +101,7 @@ func TestRevocationDiscardsAnUncommittedSeek(t *testing.T) {
 			t.Errorf("handled %q, want each of the 10 records once", got)
 		}
 		embeddedtest.Produce(t, cluster, "orders", 0, 2)
-		apitest.ExpectNextMemberBegins(t, cluster, "orders-0@11")
+		apitest.ExpectResumption(t, cluster, 1, "orders-0@11")
 	})
 }
 

@@ -60,7 +60,7 @@ func TestCloseOnLetsHandlersFinish(t *testing.T) {
 			}
 
 			embeddedtest.Produce(t, cluster, "orders", 0, 1)
-			apitest.ExpectNextMemberBegins(t, cluster, "orders-0@1")
+			apitest.ExpectResumption(t, cluster, 1, "orders-0@1")
 		})
 	}
 }

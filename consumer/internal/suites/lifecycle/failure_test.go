@@ -42,7 +42,7 @@ func TestHandlerFailureFollowsThePolicy(t *testing.T) {
 		if !ok || failure.Offset != 3 || failure.Partition.Topic != "orders" || !errors.Is(err, errDatabaseDown) {
 			t.Errorf("Run = %v, want a HandlerError at offset 3 of orders with %q", err, errDatabaseDown)
 		}
-		expectResumption(t, cluster, 7, "orders-0@3")
+		apitest.ExpectResumption(t, cluster, 7, "orders-0@3")
 	})
 
 	embeddedtest.RunVirtual(t, "panic", func(t *testing.T) {

@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"testing"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 var oneRecord = embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}
@@ -57,17 +54,6 @@ func blockUntil(release <-chan struct{}) consumer.Handler {
 	}
 }
 
-// offsetAt returns the argument for a commit of orders-0.
-func offsetAt(offset int64) map[strategy.TopicPartition]callbacks.Offset {
-	return map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: offset}}
-}
-
-// isEvent reports whether an event has the type E.
-func isEvent[E consumer.Event](e consumer.Event) bool {
-	_, ok := e.(E)
-	return ok
-}
-
 // expectReady checks that Ready returns nil, without waiting.
 func expectReady(m *member) {
 	m.T.Helper()
@@ -89,17 +75,5 @@ func expectResult(m *member, want error) {
 	m.T.Helper()
 	if err := m.Result(); !errors.Is(err, want) {
 		m.T.Errorf("Run = %v, want %v", err, want)
-	}
-}
-
-// expectResumption starts another member, waits for n records, and checks the
-// first of them.
-func expectResumption(t *testing.T, cluster *embedded.Cluster, n int, first string) {
-	t.Helper()
-	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
-	next.WaitRecords(n)
-
-	if got := next.Handled()[0]; got != first {
-		t.Errorf("the next member's first record = %s, want %s", got, first)
 	}
 }

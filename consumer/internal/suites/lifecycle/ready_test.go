@@ -118,7 +118,7 @@ func TestNotReadyWhileSubscribedToADeletedTopic(t *testing.T) {
 		apitest.DeleteTopic(t, cluster, "gone")
 		m.Sees("the deletion", func(e consumer.Event) bool {
 			r, ok := e.(consumer.ReadTrouble)
-			return isEvent[consumer.TopicMissing](e) || ok && r.Partition.Topic == "gone" && r.Err != nil
+			return apitest.IsEvent[consumer.TopicMissing](e) || ok && r.Partition.Topic == "gone" && r.Err != nil
 		})
 		m.WaitOwned(1)
 		expectNotReady(m, "topic gone does not exist")

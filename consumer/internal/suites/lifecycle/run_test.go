@@ -83,7 +83,7 @@ func TestMethodsAreSafeWhileRunStarts(t *testing.T) {
 				_ = m.Ready()
 				_ = m.Owned()
 				_ = m.Rejoin("asked")
-				m.CommitAsync(offsetAt(0), nil)
+				m.CommitAsync(apitest.OffsetAt(0), nil)
 			}
 		}
 	}()
@@ -131,7 +131,7 @@ func TestManualCommitsDecideWhereTheGroupResumes(t *testing.T) {
 		if err := a.Commit(t.Context(), nil); !errors.Is(err, consumer.ErrNotRunning) {
 			t.Errorf("Commit after Run = %v, want ErrNotRunning", err)
 		}
-		expectResumption(t, cluster, 4, "orders-0@6")
+		apitest.ExpectResumption(t, cluster, 4, "orders-0@6")
 	})
 }
 

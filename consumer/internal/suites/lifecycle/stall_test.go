@@ -72,7 +72,7 @@ func TestNotReadyWhileAFetchIsStalled(t *testing.T) {
 		expectReady(a)
 
 		proxy.Mute(true) // new connections stall too
-		a.Sees("the restart", isEvent[consumer.FetchRestarted])
+		a.Sees("the restart", apitest.IsEvent[consumer.FetchRestarted])
 
 		expectNotReady(a, "orders-0 is stalled")
 		a.Closes()

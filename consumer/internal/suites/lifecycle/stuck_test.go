@@ -37,7 +37,7 @@ func TestNothingIsCommittedPastAnUnprocessedRecord(t *testing.T) {
 		a.Cancel()
 
 		expectResult(a, nil)
-		expectResumption(t, cluster, 6, "orders-0@4")
+		apitest.ExpectResumption(t, cluster, 6, "orders-0@4")
 	})
 }
 
@@ -54,7 +54,7 @@ func TestLeaveWhenStuckEndsRun(t *testing.T) {
 		if stuck, ok := errors.AsType[*consumer.StuckError](err); !ok || stuck.Offset != 2 {
 			t.Errorf("Run = %v, want a StuckError at offset 2", err)
 		}
-		expectResumption(t, cluster, 3, "orders-0@2")
+		apitest.ExpectResumption(t, cluster, 3, "orders-0@2")
 	})
 }
 
@@ -87,7 +87,7 @@ func TestPartitionIsLostIfItsHandlerOutlastsRevokeTimeout(t *testing.T) {
 		cfg.RebalanceTimeout = 10 * time.Second
 		var a *member
 		cfg.Callbacks = callbacks.Funcs{OnLost: func(ctx context.Context, _ *callbacks.Loss) error {
-			if err := a.Commit(ctx, offsetAt(3)); !errors.Is(err, consumer.ErrNotOwned) {
+			if err := a.Commit(ctx, apitest.OffsetAt(3)); !errors.Is(err, consumer.ErrNotOwned) {
 				t.Errorf("Commit in OnLost = %v, want ErrNotOwned", err)
 			}
 			return nil
@@ -130,7 +130,7 @@ func TestPartitionIsLostIfItsHandlerOutlastsRevokeTimeout(t *testing.T) {
 
 		released.Store(true)
 		close(release)
-		a.Sees("the handler's return", isEvent[consumer.HandlerReturned])
+		a.Sees("the handler's return", apitest.IsEvent[consumer.HandlerReturned])
 		expectReady(a)
 	})
 }

@@ -23,7 +23,7 @@ func TestCommitCarriesTheLeaderEpochOfItsLastRecord(t *testing.T) {
 
 		commit := func(offset int64) (epoch int32) {
 			t.Helper()
-			if err := a.Commit(t.Context(), offsetAt(offset)); err != nil {
+			if err := a.Commit(t.Context(), apitest.OffsetAt(offset)); err != nil {
 				t.Fatal(err)
 			}
 			stored, epoch := apitest.Stored(t, cluster.Addrs(), "g", "orders", 0)
@@ -82,7 +82,7 @@ func TestCommitOfTheFetchedOffsetKeepsItsLeaderEpoch(t *testing.T) {
 		cfg.Commits = consumer.CommitManual
 		b := start(t, "b", cfg, nil)
 		b.WaitOwned(1)
-		if err := b.Commit(t.Context(), offsetAt(5)); err != nil {
+		if err := b.Commit(t.Context(), apitest.OffsetAt(5)); err != nil {
 			t.Fatal(err)
 		}
 

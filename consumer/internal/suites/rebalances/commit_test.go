@@ -97,7 +97,7 @@ func TestLowerCommitDoesNotRewindTheGroup(t *testing.T) {
 		var commits sync.WaitGroup
 		for _, offset := range []int64{4, 8, 6, 5} {
 			commits.Add(1)
-			a.CommitAsync(offsetAt(offset), func(err error) {
+			a.CommitAsync(apitest.OffsetAt(offset), func(err error) {
 				if err != nil {
 					t.Errorf("CommitAsync(%d) = %v, want nil", offset, err)
 				}
@@ -107,7 +107,7 @@ func TestLowerCommitDoesNotRewindTheGroup(t *testing.T) {
 		commits.Wait()
 		a.Closes()
 
-		expectResumption(t, cluster, 2, "orders-0@8")
+		apitest.ExpectResumption(t, cluster, 2, "orders-0@8")
 	})
 }
 
@@ -164,7 +164,7 @@ func TestCommitThatRevealsRemovalLosesThePartitions(t *testing.T) {
 			a.WaitRecords(5)
 
 			embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{kmsg.OffsetCommit}, Err: code})
-			err := a.Commit(t.Context(), offsetAt(3))
+			err := a.Commit(t.Context(), apitest.OffsetAt(3))
 
 			if !errors.Is(err, consumer.ErrNotOwned) {
 				t.Errorf("Commit = %v, want ErrNotOwned", err)
@@ -185,7 +185,7 @@ func TestCommitReturnsWhenItsContextIsCancelled(t *testing.T) {
 
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
-		go func() { result <- a.Commit(ctx, offsetAt(3)) }()
+		go func() { result <- a.Commit(ctx, apitest.OffsetAt(3)) }()
 		<-entered
 		cancel()
 
@@ -214,20 +214,20 @@ func TestCancelledCommitDoesNotCancelTheCoordinatorLookup(t *testing.T) {
 
 		ctx, cancel := context.WithCancel(t.Context())
 		result := make(chan error, 1)
-		go func() { result <- a.Commit(ctx, offsetAt(3)) }()
-		a.Sees("the loss of the coordinator", isEvent[consumer.CoordinatorLost])
+		go func() { result <- a.Commit(ctx, apitest.OffsetAt(3)) }()
+		a.Sees("the loss of the coordinator", apitest.IsEvent[consumer.CoordinatorLost])
 		cancel()
 		if err := <-result; !errors.Is(err, context.Canceled) {
 			t.Errorf("Commit during the lookup = %v, want context.Canceled", err)
 		}
 
 		close(release)
-		a.Sees("the coordinator", isEvent[consumer.CoordinatorFound])
+		a.Sees("the coordinator", apitest.IsEvent[consumer.CoordinatorFound])
 		heartbeats := embeddedtest.Inject(t, fake, kfake.Fault{
 			Keys: apitest.Heartbeats, Observe: true, TopLevel: true, Count: -1,
 		})
 		a.Polls("heartbeats", func() bool { return heartbeats.Hits() > 3 })
-		if err := a.Commit(t.Context(), offsetAt(5)); err != nil {
+		if err := a.Commit(t.Context(), apitest.OffsetAt(5)); err != nil {
 			t.Errorf("Commit after the lookup = %v, want nil", err)
 		}
 		expectCallbacks(a, 1)
@@ -255,7 +255,7 @@ func TestCommitsFailUnlessTheConsumerRuns(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		offsets := offsetAt(1)
+		offsets := apitest.OffsetAt(1)
 		expectImmediateFailure := func(when string) {
 			t.Helper()
 			var got []error
@@ -302,7 +302,7 @@ func TestCommitsFailUnlessTheConsumerRuns(t *testing.T) {
 
 func TestEachCommitDuringShutdownGetsOneResult(t *testing.T) {
 	cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-	offsets := offsetAt(1)
+	offsets := apitest.OffsetAt(1)
 
 	for range 10 {
 		a := start(t, "a", config(cluster.Addrs(), "g", "orders"), nil)

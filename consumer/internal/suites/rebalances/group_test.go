@@ -51,7 +51,7 @@ func TestMemberWithoutPartitionsStaysInTheGroup(t *testing.T) {
 		a.WaitRecords(5)
 
 		idle := start(t, "b", cfg, nil)
-		idle.Sees("a rebalance", isEvent[consumer.RebalanceEnded])
+		idle.Sees("a rebalance", apitest.IsEvent[consumer.RebalanceEnded])
 		time.Sleep(10 * cfg.HeartbeatInterval)
 		if err := idle.Ready(); err != nil {
 			t.Errorf("Ready = %v, want nil", err)
@@ -214,7 +214,7 @@ func TestRebalanceEventsPairUp(t *testing.T) {
 func expectAlternatingEvents(m *member) (unfinished bool) {
 	m.T.Helper()
 	for _, e := range m.Events {
-		began, ended := isEvent[consumer.RebalanceBegan](e), isEvent[consumer.RebalanceEnded](e)
+		began, ended := apitest.IsEvent[consumer.RebalanceBegan](e), apitest.IsEvent[consumer.RebalanceEnded](e)
 		if began && unfinished || ended && !unfinished {
 			m.T.Fatalf("%s: events = %v, want RebalanceBegan and RebalanceEnded in turn", m.Name, m.EventNames())
 		}

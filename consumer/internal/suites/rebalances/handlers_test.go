@@ -143,7 +143,7 @@ func TestHandlerCancelledByRevokeTimeoutIsReported(t *testing.T) {
 			c, ok := e.(consumer.HandlerCancelled)
 			return ok && c.Partition == at(0) && c.Offset == 2 && c.After >= cfg.RevokeTimeout
 		})
-		expectResumption(t, cluster, 3, "orders-0@2")
+		apitest.ExpectResumption(t, cluster, 3, "orders-0@2")
 	})
 }
 
@@ -168,7 +168,7 @@ func TestRevocationDuringABatchSkipsAndRepeatsNoRecord(t *testing.T) {
 		<-entered
 
 		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-		b.Sees("a rebalance", isEvent[consumer.RebalanceEnded])
+		b.Sees("a rebalance", apitest.IsEvent[consumer.RebalanceEnded])
 		close(release)
 		b.WaitOwned(1)
 

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -20,24 +19,12 @@ import (
 
 var oneRecord = embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}}
 
-func createTopic(t *testing.T, cluster *embedded.Cluster, topic embedded.Topic) {
-	t.Helper()
-	if err := cluster.Create(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // produceToEach writes records to each of the first partitions of "orders".
 func produceToEach(t *testing.T, cluster *embedded.Cluster, partitions int32, records int) {
 	t.Helper()
 	for p := range partitions {
 		embeddedtest.Produce(t, cluster, "orders", p, records)
 	}
-}
-
-// offsetAt returns the argument for a commit of orders-0.
-func offsetAt(offset int64) map[strategy.TopicPartition]callbacks.Offset {
-	return map[strategy.TopicPartition]callbacks.Offset{at(0): {Offset: offset}}
 }
 
 // commitPositions is an OnRevoke that commits every processed record.
@@ -69,12 +56,6 @@ func observe(t *testing.T, cluster *embedded.Cluster, key kmsg.Key) *kfake.Fault
 	return embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: []kmsg.Key{key}, Observe: true, Count: -1})
 }
 
-// isEvent reports whether an event has the type E.
-func isEvent[E consumer.Event](e consumer.Event) bool {
-	_, ok := e.(E)
-	return ok
-}
-
 // waitCallback waits for a callback, such as "revoke orders-0".
 func waitCallback(m *member, call string) {
 	m.T.Helper()
@@ -96,17 +77,5 @@ func expectNoLoss(members ...*member) {
 		if got := strings.Join(m.Noted(), "; "); strings.Contains(got, "lost") {
 			m.T.Errorf("%s: callbacks = %q, want no loss", m.Name, got)
 		}
-	}
-}
-
-// expectResumption starts another member, waits for n records, and checks the
-// first of them.
-func expectResumption(t *testing.T, cluster *embedded.Cluster, n int, first string) {
-	t.Helper()
-	next := start(t, "next", config(cluster.Addrs(), "g", "orders"), nil)
-	next.WaitRecords(n)
-
-	if got := next.Handled()[0]; got != first {
-		t.Errorf("the next member's first record = %s, want %s", got, first)
 	}
 }

@@ -63,7 +63,7 @@ func TestRebalanceDuringOffsetFetchSkipsAndRepeatsNoRecord(t *testing.T) {
 		<-fetching
 
 		b := start(t, "b", config(cluster.Addrs(), "g", "orders"), nil)
-		b.Sees("a rebalance", isEvent[consumer.RebalanceEnded])
+		b.Sees("a rebalance", apitest.IsEvent[consumer.RebalanceEnded])
 		close(release)
 
 		a.WaitOwned(2)

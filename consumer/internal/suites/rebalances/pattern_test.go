@@ -54,7 +54,7 @@ func TestPatternFollowsTopics(t *testing.T) {
 			b.WaitOwned(1)
 
 			// A new topic is read from its beginning, although Start is latest.
-			createTopic(t, cluster, embedded.Topic{Name: "tenant-c", Partitions: 2, Records: []int{5}})
+			apitest.CreateTopic(t, cluster, embedded.Topic{Name: "tenant-c", Partitions: 2, Records: []int{5}})
 			a.WaitOwned(2)
 			b.WaitOwned(2)
 			apitest.OnceEach(t, 10, a, b)
@@ -86,7 +86,7 @@ func TestPatternFollowsTopics(t *testing.T) {
 					slices.Equal(matched.Removed, []string{"tenant-a"})
 			})
 
-			createTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
+			apitest.CreateTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
 			apitest.OnceEach(t, 24, a, b)
 
 			for _, m := range []*member{a, b} {
@@ -114,7 +114,7 @@ func TestPatternNoticesARecreatedTopic(t *testing.T) {
 		a.WaitRecords(10)
 
 		apitest.DeleteTopic(t, cluster, "tenant-a")
-		createTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{7}})
 		if err := a.RefreshTopics(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -143,7 +143,7 @@ func TestMemberWhosePatternMatchesNothingStaysInTheGroup(t *testing.T) {
 			}
 		}
 
-		createTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "tenant-a", Partitions: 2, Records: []int{4}})
 		apitest.OnceEach(t, 8, a, b)
 		a.WaitOwned(1)
 		b.WaitOwned(1)
@@ -168,7 +168,7 @@ func TestListedTopicsAddToThePattern(t *testing.T) {
 		a.WaitRecords(3)
 		a.Sees("TopicMissing", func(e consumer.Event) bool { return e == consumer.TopicMissing{Topic: "later"} })
 
-		createTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "later", Partitions: 1, Records: []int{1}})
 		a.WaitRecords(4)
 		a.Sees("TopicFound", func(e consumer.Event) bool {
 			return e == consumer.TopicFound{Topic: "later", Partitions: 1}
@@ -196,7 +196,7 @@ func TestRefreshTopicsFindsANewTopicForTheWholeGroup(t *testing.T) {
 		a.WaitOwned(1)
 		b.WaitOwned(1)
 
-		createTopic(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "tenant-b", Partitions: 2, Records: []int{3}})
 		if err := a.RefreshTopics(t.Context()); err != nil {
 			t.Fatalf("RefreshTopics = %v, want nil", err)
 		}
@@ -251,7 +251,7 @@ func TestPatternRefreshesAllTopicsInOneRequest(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		cluster := startCluster(t, embedded.Topic{Name: "tenant-a", Partitions: 1, Records: []int{1}})
 		for i := range 40 {
-			createTopic(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})
+			apitest.CreateTopic(t, cluster, embedded.Topic{Name: "other-" + strings.Repeat("x", i+1), Partitions: 1})
 		}
 		cfg := patternConfig(cluster)
 		cfg.TopicInterval = 20 * time.Millisecond

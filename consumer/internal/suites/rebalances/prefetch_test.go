@@ -110,7 +110,7 @@ func TestPrefetchOutOfRangeSkipsNoRecord(t *testing.T) {
 			t.Fatal(err)
 		}
 		b := start(t, "b", cfg, nil)
-		b.Sees("an offset that is out of range", isEvent[consumer.OffsetOutOfRange])
+		b.Sees("an offset that is out of range", apitest.IsEvent[consumer.OffsetOutOfRange])
 
 		// Once the rebalance has begun, a stops after its current record.
 		a.Polls("the rebalance", func() bool { return a.Stats().State != "stable" })

@@ -124,7 +124,7 @@ func TestDeletedTopicIsLostByAll(t *testing.T) {
 
 			// The recreated topic is read from its beginning, although Start is
 			// latest.
-			createTopic(t, cluster, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{7}})
+			apitest.CreateTopic(t, cluster, embedded.Topic{Name: "gone", Partitions: 2, Records: []int{7}})
 			apitest.OnceEach(t, 14, a, b)
 			a.Closes()
 			b.Closes()
@@ -154,7 +154,7 @@ func TestRecreatedTopicIsReadFromTheBeginning(t *testing.T) {
 			}
 
 			apitest.DeleteTopic(t, cluster, "orders")
-			createTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{7}})
+			apitest.CreateTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{7}})
 
 			// All records are handled after OnLost.
 			const loss = "lost(deleted) orders-0 orders-1"
@@ -168,7 +168,8 @@ func TestRecreatedTopicIsReadFromTheBeginning(t *testing.T) {
 			}
 
 			a.Sees("TopicFound or TopicRecreated", func(e consumer.Event) bool {
-				return isEvent[consumer.TopicFound](e) || e == consumer.TopicRecreated{Topic: "orders", Partitions: 2}
+				recreated := e == consumer.TopicRecreated{Topic: "orders", Partitions: 2}
+				return recreated || apitest.IsEvent[consumer.TopicFound](e)
 			})
 			a.BecomesReady()
 			a.Closes()
@@ -217,10 +218,10 @@ func TestStaleCommitSkipsNoRecordOfARecreatedTopic(t *testing.T) {
 		a.WaitRecords(5)
 
 		entered, release := apitest.Hold(cluster.Fake(), kmsg.OffsetCommit)
-		a.CommitAsync(offsetAt(5), nil)
+		a.CommitAsync(apitest.OffsetAt(5), nil)
 		<-entered
 		apitest.DeleteTopic(t, cluster, "orders")
-		createTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{7}})
+		apitest.CreateTopic(t, cluster, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{7}})
 		close(release)
 
 		a.WaitRecords(5 + 7)
@@ -258,7 +259,7 @@ func TestNewPartitionIsNotReportedAsDeleted(t *testing.T) {
 			follower.WaitOwned(1)
 
 			if test.newTopic {
-				createTopic(t, cluster, embedded.Topic{Name: "new", Partitions: 2})
+				apitest.CreateTopic(t, cluster, embedded.Topic{Name: "new", Partitions: 2})
 			} else if err := embeddedtest.Admin(t, cluster).CreatePartitions("orders", 4, nil, false); err != nil {
 				t.Fatal(err)
 			}
