@@ -11,89 +11,98 @@ import (
 	"testing"
 )
 
-// The type "able" is a test assignor that implements every optional interface
-// and records the calls.
-type able struct {
-	answers
+// allOptional is an assignor that implements every optional interface. It
+// records the calls of OnAssignment and Close.
+type allOptional struct {
+	fixed
 	calls *[]string
 	err   error
 }
 
-func (a able) Protocol() Protocol { return ProtocolCooperative }
-func (a able) UserData(topics []string) ([]byte, error) {
-	return []byte(topics[0]), a.err
+func (a allOptional) Protocol() Protocol                       { return ProtocolCooperative }
+func (a allOptional) UserData(topics []string) ([]byte, error) { return []byte(topics[0]), a.err }
+func (a allOptional) Unit(*Group, *Topic, int32) string        { return "unit" }
+func (a allOptional) Inputs() []string                         { return []string{InputRacks} }
+
+// Signals is unsorted and has a duplicate, which SignalsOf must put right.
+func (a allOptional) Signals() []string { return []string{SignalRate, SignalLag, SignalRate} }
+
+func (a allOptional) OnAssignment(r Received) { *a.calls = append(*a.calls, "assigned "+r.Member) }
+
+func (a allOptional) Explain(_ context.Context, _ *Group, _ *Assignment, of TopicPartition) (Explanation, error) {
+	return Explanation{Topic: of.Topic, Assignor: "all-optional"}, a.err
 }
-func (a able) OnAssignment(r Received)           { *a.calls = append(*a.calls, "assigned "+r.Member) }
-func (a able) Unit(*Group, *Topic, int32) string { return "unit" }
-func (a able) Signals() []string                 { return []string{SignalRate, SignalLag, SignalRate} }
-func (a able) Explain(_ context.Context, _ *Group, _ *Assignment, of TopicPartition) (Explanation, error) {
-	return Explanation{Topic: of.Topic, Assignor: "able"}, a.err
-}
-func (a able) Constraints(context.Context, *Table) (Constraints, error) {
+
+func (a allOptional) Constraints(context.Context, *Table) (Constraints, error) {
 	return Constraints{Limit: func(int) int { return 1 }}, nil
 }
-func (a able) Balance(context.Context, *Table) (Balance, error) {
+
+func (a allOptional) Balance(context.Context, *Table) (Balance, error) {
 	return Balance{Assignor: a.Name(), Of: "heat"}, nil
 }
-func (a able) Close() error { *a.calls = append(*a.calls, "closed"); return a.err }
 
-// plainWrapper is a Wrapper without optional interfaces.
-type plainWrapper struct{ inner Assignor }
-
-func (w plainWrapper) Name() string     { return w.inner.Name() }
-func (w plainWrapper) Unwrap() Assignor { return w.inner }
-func (w plainWrapper) Assign(ctx context.Context, g *Group) (Assignment, error) {
-	return w.inner.Assign(ctx, g)
+func (a allOptional) Close() error {
+	*a.calls = append(*a.calls, "closed")
+	return a.err
 }
 
-// An assignor's optional interfaces are still found after it is wrapped,
-// whichever wrapper is used.
-func TestOptionalInterfacesBehindWrappers(t *testing.T) {
-	for name, wrap := range map[string]func(Assignor) Assignor{
+// plainWrapper is a Wrapper without optional interfaces.
+type plainWrapper struct{ Assignor }
+
+func (w plainWrapper) Unwrap() Assignor { return w.Assignor }
+
+func TestOptionalInterfacesAreFoundBehindWrappers(t *testing.T) {
+	wrappers := map[string]func(Assignor) Assignor{
 		"none":        func(a Assignor) Assignor { return a },
 		"wrapper":     func(a Assignor) Assignor { return plainWrapper{a} },
 		"cooperative": Cooperative,
 		"fallback":    func(a Assignor) Assignor { return Fallback(a) },
 		"all":         func(a Assignor) Assignor { return plainWrapper{Fallback(Cooperative(plainWrapper{a}))} },
-	} {
+	}
+
+	for name, wrap := range wrappers {
 		t.Run(name, func(t *testing.T) {
 			var calls []string
-			a := wrap(able{calls: &calls})
-			if ProtocolOf(a) != ProtocolCooperative {
-				t.Error("protocol is hidden")
+			a := wrap(allOptional{calls: &calls})
+
+			if got := ProtocolOf(a); got != ProtocolCooperative {
+				t.Errorf("ProtocolOf = %s, want cooperative", got)
 			}
 			if data, err := UserDataFor(a, []string{"t"}); string(data) != "t" || err != nil {
-				t.Error("user data is hidden", data, err)
-			}
-			Notify(a, Received{Member: "m"})
-			if err := Close(a); err != nil {
-				t.Error(err)
-			}
-			if !slices.Equal(calls, []string{"assigned m", "closed"}) {
-				t.Errorf("called %v", calls)
+				t.Errorf(`UserDataFor = %q, %v, want "t"`, data, err)
 			}
 			if _, ok := As[UnitProvider](a); !ok {
-				t.Error("the provider of units is hidden")
+				t.Error("As[UnitProvider] = false, want true")
 			}
-			g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}}
-			if e, err := Explain(context.Background(), a, g, &Assignment{}, TopicPartition{Topic: "t"}); err != nil || e.Assignor != "able" {
-				t.Errorf("explained by %q: %v", e.Assignor, err)
+			if got, want := SignalsOf(a), []string{SignalLag, SignalRate}; !slices.Equal(got, want) {
+				t.Errorf("SignalsOf = %q, want %q", got, want)
 			}
-			table, _ := Tabulate(&Group{Members: []Member{{ID: "m"}}})
+
+			e, err := Explain(t.Context(), a, oneTopic(1), &Assignment{}, TopicPartition{Topic: "t"})
+			if err != nil || e.Assignor != "all-optional" {
+				t.Errorf("Explain = %+v, %v, want the explanation of all-optional", e, err)
+			}
+
+			table := mustTabulate(t, &Group{Members: []Member{{ID: "m"}}})
 			m, err := table.MeasureFor(t.Context(), a, nil)
 			if err != nil || !m.Policy.Constrained || m.Policy.Balances != "heat" {
-				t.Errorf("the constraints or the balance are hidden: %+v, %v", m, err)
+				t.Errorf("MeasureFor = %+v, %v, want a constrained policy that balances heat", m.Policy, err)
 			}
-			if names := SignalsOf(a); !slices.Equal(names, []string{SignalLag, SignalRate}) {
-				t.Errorf("signals %q", names)
+
+			Notify(a, Received{Member: "m"})
+			if err := Close(a); err != nil {
+				t.Errorf("Close = %v, want no error", err)
+			}
+			if want := []string{"assigned m", "closed"}; !slices.Equal(calls, want) {
+				t.Errorf("calls after Notify and Close = %q, want %q", calls, want)
 			}
 		})
 	}
 }
 
 // Every optional interface must be documented on [Assignor], looked up with
-// [As], and implemented by the test assignor [able].
-func TestOptionalInterfacesListed(t *testing.T) {
+// [As], and implemented by [allOptional].
+func TestOptionalInterfacesAreListed(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {
 		t.Fatal(err)
@@ -106,78 +115,104 @@ func TestOptionalInterfacesListed(t *testing.T) {
 		}
 		source = append(source, data...)
 	}
-	optional := regexp.MustCompile(`(?s)// (\w+) is an optional interface for an \[Assignor\][^{]*\{.*?\n\t(\w+)\(`).
-		FindAllSubmatch(source, -1)
-	if len(optional) == 0 {
-		t.Fatal("there is none")
+
+	declaration := regexp.MustCompile(`(?s)// (\w+) is an optional interface for an \[Assignor\][^{]*\{.*?\n\t(\w+)\(`)
+	matches := declaration.FindAllSubmatch(source, -1)
+	if len(matches) == 0 {
+		t.Fatal("the source declares no optional interface, want some")
 	}
-	for _, o := range optional {
-		name, method := string(o[1]), string(o[2])
+
+	for _, match := range matches {
+		name, method := string(match[1]), string(match[2])
 		lookup := "[" + name + "]("
 		if name == "Constrainer" {
 			lookup = "func ConstrainerOf("
 		}
-		for _, want := range []string{"//   - [" + name + "], ", lookup, "func (a able) " + method + "("} {
+
+		for _, want := range []string{"//   - [" + name + "], ", lookup, "func (a allOptional) " + method + "("} {
 			if !bytes.Contains(source, []byte(want)) {
-				t.Errorf("%s: there is no %q", name, want)
+				t.Errorf("%s is not fully listed, want %q in the source", name, want)
 			}
 		}
 	}
 }
 
-func (a able) Inputs() []string { return []string{InputRacks} }
+func TestInputsOfIncludesFallbacks(t *testing.T) {
+	a := Cooperative(Fallback(fixed{}, allOptional{}, allOptional{}))
 
-func TestInputsOfFallbacks(t *testing.T) {
-	if names := InputsOf(Cooperative(Fallback(answers{}, able{}, able{}))); !slices.Equal(names, []string{InputRacks}) {
-		t.Errorf("got %q", names)
+	if got, want := InputsOf(a), []string{InputRacks}; !slices.Equal(got, want) {
+		t.Errorf("InputsOf = %q, want %q", got, want)
 	}
 }
 
-func TestOptionalInterfacesAbsent(t *testing.T) {
-	a := plainWrapper{answers{}}
+func TestSignalsOfIncludesFallbacks(t *testing.T) {
+	plain := plainWrapper{fixed{}}
+	want := []string{SignalLag, SignalRate}
+
+	for name, a := range map[string]Assignor{
+		"a fallback":                       Fallback(plain, allOptional{}),
+		"a fallback of the first assignor": Fallback(Cooperative(Fallback(plain, allOptional{})), plain),
+	} {
+		if got := SignalsOf(a); !slices.Equal(got, want) {
+			t.Errorf("%s: SignalsOf = %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestAbsentOptionalInterfacesHaveDefaults(t *testing.T) {
+	a := plainWrapper{fixed{}}
+
+	Notify(a, Received{}) // must not panic
+
 	if data, err := UserDataFor(a, nil); data != nil || err != nil {
-		t.Error(data, err)
+		t.Errorf("UserDataFor = %#v, %v, want nil, nil", data, err)
 	}
-	Notify(a, Received{})
-	if names := SignalsOf(Fallback(Cooperative(Fallback(a, able{})), a)); !slices.Equal(names, []string{SignalLag, SignalRate}) {
-		t.Errorf("signals of one that is asked by one of those that are asked: %q", names)
-	}
-	if names := SignalsOf(Fallback(a, able{})); !slices.Equal(names, []string{SignalLag, SignalRate}) || len(SignalsOf(a)) > 0 {
-		t.Errorf("signals of one that is asked later: %q; of one that looks at none: %q", names, SignalsOf(a))
+	if got := SignalsOf(a); len(got) > 0 {
+		t.Errorf("SignalsOf = %q, want none", got)
 	}
 	if _, ok := As[UnitProvider](a); ok {
-		t.Error("units from nowhere")
+		t.Error("As[UnitProvider] = true, want false")
 	}
 	if err := Close(a); err != nil {
-		t.Error(err)
+		t.Errorf("Close = %v, want no error", err)
 	}
 	if _, ok := As[Notifier](nil); ok {
-		t.Error("found in nothing")
+		t.Error("As[Notifier](nil) = true, want false")
 	}
 }
 
-// The type "own" is an assignor whose Unwrap method returns the assignor
-// itself.
-type own struct{ answers }
+// selfWrapper is an assignor whose Unwrap method returns the assignor itself.
+type selfWrapper struct{ fixed }
 
-func (o own) Unwrap() Assignor { return o }
+func (w selfWrapper) Unwrap() Assignor { return w }
 
-func TestChainThatBitesItsTail(t *testing.T) {
-	if _, ok := As[Notifier](own{}); ok || ProtocolOf(own{}) != ProtocolEager || Close(own{}) != nil {
-		t.Error("found what is not there")
+func TestCycleOfWrappersDoesNotHang(t *testing.T) {
+	if _, ok := As[Notifier](selfWrapper{}); ok {
+		t.Error("As[Notifier] = true, want false")
+	}
+	if got := ProtocolOf(selfWrapper{}); got != ProtocolEager {
+		t.Errorf("ProtocolOf = %s, want eager", got)
+	}
+	if err := Close(selfWrapper{}); err != nil {
+		t.Errorf("Close = %v, want no error", err)
 	}
 }
 
-func TestCloseReachesEverything(t *testing.T) {
+func TestCloseReachesEveryFallback(t *testing.T) {
 	var calls []string
-	first, then := able{calls: &calls, err: errBroken}, able{calls: &calls}
-	if err := Close(Fallback(first, then, plainWrapper{then})); !errors.Is(err, errBroken) {
-		t.Error(err)
+	failing := allOptional{calls: &calls, err: errBroken}
+	working := allOptional{calls: &calls}
+
+	err := Close(Fallback(failing, working, plainWrapper{working}))
+	if !errors.Is(err, errBroken) {
+		t.Errorf("Close = %v, want the first assignor's error, %v", err, errBroken)
 	}
 	if len(calls) != 3 {
-		t.Errorf("closed %d of 3", len(calls))
+		t.Errorf("Close closed %d assignors, want 3", len(calls))
 	}
-	if err := Close(Fallback(then, first)); !errors.Is(err, errBroken) {
-		t.Errorf("the error of one that is asked later is lost: %v", err)
+
+	err = Close(Fallback(working, failing))
+	if !errors.Is(err, errBroken) {
+		t.Errorf("Close = %v, want the fallback's error, %v", err, errBroken)
 	}
 }

@@ -3,239 +3,409 @@ package strategy
 import (
 	"context"
 	"errors"
-	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 )
 
-// reads returns a member that subscribes to the given topics, and owns the
-// given partitions of the first topic.
-func reads(id string, topics string, owned ...int32) Member {
-	m := Member{ID: id, Topics: strings.Fields(topics), Generation: 1}
-	if len(owned) > 0 {
-		m.Owned = []TopicPartitions{{m.Topics[0], owned}}
-	}
+func inRack(m Member, rack string) Member {
+	m.Rack = rack
 	return m
 }
 
-// gives builds an assignment of topic t from each member's partitions and the
-// unassigned partitions.
-func gives(lists map[string][]int32, unassigned ...Unassigned) *Assignment {
-	a := &Assignment{Members: map[string][]TopicPartitions{}, Unassigned: unassigned}
-	for id, list := range lists {
-		a.Members[id] = []TopicPartitions{{"t", list}}
+func mustExplain(t *testing.T, a Assignor, g *Group, assignment *Assignment, of TopicPartition) Explanation {
+	t.Helper()
+	e, err := Explain(t.Context(), a, g, assignment, of)
+	if err != nil {
+		t.Fatalf("Explain(%v) = %v, want no error", of, err)
 	}
-	return a
+	return e
 }
 
 // TestDerive covers each [Fate] and each [Objective] that Derive can infer.
 func TestDerive(t *testing.T) {
-	six := []Topic{{Name: "t", Partitions: 6}}
-	drains := func(m Member) Member { m.Draining = true; return m }
-	inRack := func(m Member, rack string) Member { m.Rack = rack; return m }
 	racked := []Topic{{Name: "t", Partitions: 2, Racks: [][]string{{"x"}, {"y"}}}}
-	for _, test := range []struct {
-		name    string
-		topics  []Topic
-		members []Member
-		answer  *Assignment
-		of      int32
-		terms   Terms
+	cases := []struct {
+		name       string
+		topics     []Topic // by default t, with 6 partitions
+		members    []Member
+		assignment *Assignment
+		partition  int32 // the partition of t to explain
+		terms      Terms
+
 		fate    Fate
 		decided Objective
-		says    string
+		why     string // a part of Explanation.Why
 	}{
-		{"kept as any move is worse", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t", 3, 4, 5)},
-			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4, 5}}), 0, Terms{}, FateKept, ObjectiveBalance,
-			"b would have 4 partitions and a would have 2 partitions"},
-		{"kept as a move gains nothing", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t", 3, 4), reads("c", "u")},
-			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4}}), 0, Terms{}, FateKept, ObjectiveMovement,
-			"moving it to b would not make loads more even"},
-		{"kept though another would be better", six, []Member{reads("a", "t", 0, 1, 2, 3), reads("b", "t", 4)},
-			gives(map[string][]int32{"a": {0, 1, 2, 3}, "b": {4}}), 0, Terms{}, FateKept, ObjectiveUnknown, "though loads would be more even with b"},
-		{"kept as nobody else may have it", six, []Member{reads("a", "t", 0), reads("b", "u"), drains(reads("c", "t"))},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FateKept, ObjectiveDraining,
-			"no other member can take it (1 does not subscribe to t, 1 is draining)"},
-		{"kept as nobody else subscribes", six, []Member{reads("a", "t", 0), reads("b", "u")},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FateKept, ObjectiveSubscription, "(1 does not subscribe to t)"},
-		{"moved for balance", six, []Member{reads("a", "t", 0, 1, 2, 3, 4, 5), reads("b", "t")},
-			gives(map[string][]int32{"a": {0, 1, 2}, "b": {3, 4, 5}}), 3, Terms{}, FateMoved, ObjectiveBalance,
-			"t-3 moves from a to b to even out loads. Without the move, a would have 4 partitions instead of 3"},
-		{"moved for nothing", six, []Member{reads("a", "t", 0, 1, 2), reads("b", "t")},
-			gives(map[string][]int32{"a": {0}, "b": {1, 2}}), 1, Terms{}, FateMoved, ObjectiveUnknown,
-			"loads would be equally even if it had stayed"},
-		{"moved from one that drains", six, []Member{drains(reads("a", "t", 0)), reads("b", "t")},
-			gives(map[string][]int32{"b": {0}}), 0, Terms{}, FateMoved, ObjectiveDraining, "moves from a, which is draining, to b"},
-		{"moved from one that may not have it", six, []Member{reads("a", "t", 0), reads("b", "t"), reads("c", "t")},
-			gives(map[string][]int32{"b": {0}}), 0, Terms{Barred: []Objective{ObjectiveEligibility, "", ""}}, FateMoved,
-			ObjectiveEligibility, "which is not eligible under the rules"},
-		{"forced", six, []Member{{ID: "a", Topics: []string{"u"}, Owned: []TopicPartitions{{"t", []int32{0}}}, Generation: 1}, reads("b", "t"), reads("c", "t")},
-			gives(map[string][]int32{"b": {0}, "c": {1}}), 0, Terms{}, FateForced, ObjectiveBalance,
-			"a no longer subscribes to t, so b gets t-0"},
-		{"placed with the least loaded", six, []Member{reads("a", "t", 0, 1), reads("b", "t")},
-			gives(map[string][]int32{"a": {0, 1}, "b": {2}}), 2, Terms{}, FatePlaced, ObjectiveBalance,
-			"b gets t-2, which had no owner"},
-		{"placed, and compared with the next least loaded", six,
-			[]Member{reads("a", "t", 0), reads("b", "t", 1, 2), reads("c", "t")},
-			gives(map[string][]int32{"a": {0}, "b": {1, 2}, "c": {3}}), 3, Terms{}, FatePlaced, ObjectiveBalance,
-			"In the best alternative, a would have 2 partitions"},
-		{"placed by order", six, []Member{reads("a", "t"), reads("b", "t")},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder,
-			"the order of partitions and members breaks the tie"},
-		{"placed in its rack", racked, []Member{inRack(reads("a", "t"), "x"), inRack(reads("b", "t"), "y")},
-			gives(map[string][]int32{"a": {0}}), 0, Terms{Ties: []Objective{ObjectiveRacks}}, FatePlaced,
-			ObjectiveRacks, "a is in the same rack as a replica"},
-		{"placed where few of its topic are", []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 1}}, []Member{reads("a", "t u"), reads("b", "t u")},
-			&Assignment{Members: map[string][]TopicPartitions{"a": {{"t", []int32{0}}, {"u", []int32{0}}}, "b": {{"t", []int32{1}}}}}, 0,
-			Terms{Ties: []Objective{ObjectiveRacks, ObjectiveSpread}}, FatePlaced, ObjectiveSpread, "a has fewer partitions of t"},
-		{"placed by preference", six, []Member{reads("a", "t"), reads("b", "t")},
-			gives(map[string][]int32{"b": {0}}), 0, Terms{Prefer: []float64{1, 2}, Ties: []Objective{ObjectivePreference}}, FatePlaced, ObjectivePreference, "b is preferred"},
-		{"disputed", six, []Member{reads("a", "t", 0), reads("b", "t", 0), reads("c", "t")},
-			gives(map[string][]int32{"c": {0}}), 0, Terms{}, FatePlaced, ObjectiveOrder, "which two members claimed"},
-		{"nobody may have it", six, []Member{reads("a", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonIneligible}), 0, Terms{}, FateUnassigned,
-			ObjectiveEligibility, "no member is eligible"},
-		{"limit", six, []Member{reads("a", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit}), 0, Terms{}, FateUnassigned, ObjectiveLimit,
-			"has reached its partition limit"},
-		{"For counts only if withheld", six, []Member{reads("a", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonLimit, For: "a"}), 0, Terms{}, FateUnassigned,
-			ObjectiveLimit, "has reached its partition limit"},
-		{"only draining", six, []Member{drains(reads("a", "t"))},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonDraining}), 0, Terms{}, FateUnassigned, ObjectiveDraining, "only draining members"},
-		{"nobody reads it", six, []Member{reads("a", "u")}, gives(nil), 0, Terms{}, FateUnassigned, ObjectiveSubscription, "no member subscribes to t"},
-		{"withheld for nobody", six, []Member{reads("a", "t", 0), reads("b", "t")},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonWithheld}), 0, Terms{}, FateWithheld, ObjectiveUnknown, "a still owns it"},
-		{"withheld, disputed", six, []Member{reads("a", "t", 0), reads("b", "t", 0)},
-			gives(nil, Unassigned{Topic: "t", Reason: ReasonWithheld}), 0, Terms{}, FateWithheld, ObjectiveDispute, "two members claim it"},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			g := &Group{Topics: test.topics, Members: test.members}
-			e, err := Derive(g, test.answer, TopicPartition{"t", test.of}, test.terms)
+		{
+			name:       "kept as any move is worse",
+			members:    []Member{reader("a", "t", 0, 1, 2), reader("b", "t", 3, 4, 5)},
+			assignment: assigned(ofT{"a": {0, 1, 2}, "b": {3, 4, 5}}),
+			fate:       FateKept,
+			decided:    ObjectiveBalance,
+			why:        "b would have 4 partitions and a would have 2 partitions",
+		},
+		{
+			name:       "kept as a move gains nothing",
+			members:    []Member{reader("a", "t", 0, 1, 2), reader("b", "t", 3, 4), reader("c", "u")},
+			assignment: assigned(ofT{"a": {0, 1, 2}, "b": {3, 4}}),
+			fate:       FateKept,
+			decided:    ObjectiveMovement,
+			why:        "moving it to b would not make loads more even",
+		},
+		{
+			name:       "kept though another would be better",
+			members:    []Member{reader("a", "t", 0, 1, 2, 3), reader("b", "t", 4)},
+			assignment: assigned(ofT{"a": {0, 1, 2, 3}, "b": {4}}),
+			fate:       FateKept,
+			decided:    ObjectiveUnknown,
+			why:        "though loads would be more even with b",
+		},
+		{
+			name:       "kept as nobody else may have it",
+			members:    []Member{reader("a", "t", 0), reader("b", "u"), draining(reader("c", "t"))},
+			assignment: assigned(ofT{"a": {0}}),
+			fate:       FateKept,
+			decided:    ObjectiveDraining,
+			why:        "no other member can take it (1 does not subscribe to t, 1 is draining)",
+		},
+		{
+			name:       "kept as nobody else subscribes",
+			members:    []Member{reader("a", "t", 0), reader("b", "u")},
+			assignment: assigned(ofT{"a": {0}}),
+			fate:       FateKept,
+			decided:    ObjectiveSubscription,
+			why:        "(1 does not subscribe to t)",
+		},
+		{
+			name:       "moved for balance",
+			members:    []Member{reader("a", "t", 0, 1, 2, 3, 4, 5), reader("b", "t")},
+			assignment: assigned(ofT{"a": {0, 1, 2}, "b": {3, 4, 5}}),
+			partition:  3,
+			fate:       FateMoved,
+			decided:    ObjectiveBalance,
+			why: "t-3 moves from a to b to even out loads. Without the move, a would have 4 partitions " +
+				"instead of 3",
+		},
+		{
+			name:       "moved for nothing",
+			members:    []Member{reader("a", "t", 0, 1, 2), reader("b", "t")},
+			assignment: assigned(ofT{"a": {0}, "b": {1, 2}}),
+			partition:  1,
+			fate:       FateMoved,
+			decided:    ObjectiveUnknown,
+			why:        "loads would be equally even if it had stayed",
+		},
+		{
+			name:       "moved from one that drains",
+			members:    []Member{draining(reader("a", "t", 0)), reader("b", "t")},
+			assignment: assigned(ofT{"b": {0}}),
+			fate:       FateMoved,
+			decided:    ObjectiveDraining,
+			why:        "moves from a, which is draining, to b",
+		},
+		{
+			name:       "moved from one that may not have it",
+			members:    []Member{reader("a", "t", 0), reader("b", "t"), reader("c", "t")},
+			assignment: assigned(ofT{"b": {0}}),
+			terms:      Terms{Barred: []Objective{ObjectiveEligibility, "", ""}},
+			fate:       FateMoved,
+			decided:    ObjectiveEligibility,
+			why:        "which is not eligible under the rules",
+		},
+		{
+			name: "forced from a former subscriber",
+			members: []Member{
+				{ID: "a", Topics: []string{"u"}, Owned: []TopicPartitions{list("t", 0)}, Generation: 1},
+				reader("b", "t"),
+				reader("c", "t"),
+			},
+			assignment: assigned(ofT{"b": {0}, "c": {1}}),
+			fate:       FateForced,
+			decided:    ObjectiveBalance,
+			why:        "a no longer subscribes to t, so b gets t-0",
+		},
+		{
+			name:       "placed with the least loaded",
+			members:    []Member{reader("a", "t", 0, 1), reader("b", "t")},
+			assignment: assigned(ofT{"a": {0, 1}, "b": {2}}),
+			partition:  2,
+			fate:       FatePlaced,
+			decided:    ObjectiveBalance,
+			why:        "b gets t-2, which had no owner",
+		},
+		{
+			name:       "placed, and compared with the next least loaded",
+			members:    []Member{reader("a", "t", 0), reader("b", "t", 1, 2), reader("c", "t")},
+			assignment: assigned(ofT{"a": {0}, "b": {1, 2}, "c": {3}}),
+			partition:  3,
+			fate:       FatePlaced,
+			decided:    ObjectiveBalance,
+			why:        "In the best alternative, a would have 2 partitions",
+		},
+		{
+			name:       "placed by order",
+			members:    []Member{reader("a", "t"), reader("b", "t")},
+			assignment: assigned(ofT{"a": {0}}),
+			fate:       FatePlaced,
+			decided:    ObjectiveOrder,
+			why:        "the order of partitions and members breaks the tie",
+		},
+		{
+			name:       "placed in its rack",
+			topics:     racked,
+			members:    []Member{inRack(reader("a", "t"), "x"), inRack(reader("b", "t"), "y")},
+			assignment: assigned(ofT{"a": {0}}),
+			terms:      Terms{Ties: []Objective{ObjectiveRacks}},
+			fate:       FatePlaced,
+			decided:    ObjectiveRacks,
+			why:        "a is in the same rack as a replica",
+		},
+		{
+			name:       "placed where few of its topic are",
+			topics:     []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 1}},
+			members:    []Member{reader("a", "t u"), reader("b", "t u")},
+			assignment: &Assignment{Members: byMember{"a": {list("t", 0), list("u", 0)}, "b": {list("t", 1)}}},
+			terms:      Terms{Ties: []Objective{ObjectiveRacks, ObjectiveSpread}},
+			fate:       FatePlaced,
+			decided:    ObjectiveSpread,
+			why:        "a has fewer partitions of t",
+		},
+		{
+			name:       "placed by preference",
+			members:    []Member{reader("a", "t"), reader("b", "t")},
+			assignment: assigned(ofT{"b": {0}}),
+			terms:      Terms{Prefer: []float64{1, 2}, Ties: []Objective{ObjectivePreference}},
+			fate:       FatePlaced,
+			decided:    ObjectivePreference,
+			why:        "b is preferred",
+		},
+		{
+			name:       "disputed",
+			members:    []Member{reader("a", "t", 0), reader("b", "t", 0), reader("c", "t")},
+			assignment: assigned(ofT{"c": {0}}),
+			fate:       FatePlaced,
+			decided:    ObjectiveOrder,
+			why:        "which two members claimed",
+		},
+		{
+			name:       "nobody may have it",
+			members:    []Member{reader("a", "t")},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonIneligible}),
+			fate:       FateUnassigned,
+			decided:    ObjectiveEligibility,
+			why:        "no member is eligible",
+		},
+		{
+			name:       "every member is at its limit",
+			members:    []Member{reader("a", "t")},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonLimit}),
+			fate:       FateUnassigned,
+			decided:    ObjectiveLimit,
+			why:        "has reached its partition limit",
+		},
+		{
+			name:       "For counts only if withheld",
+			members:    []Member{reader("a", "t")},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonLimit, For: "a"}),
+			fate:       FateUnassigned,
+			decided:    ObjectiveLimit,
+			why:        "has reached its partition limit",
+		},
+		{
+			name:       "only draining",
+			members:    []Member{draining(reader("a", "t"))},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonDraining}),
+			fate:       FateUnassigned,
+			decided:    ObjectiveDraining,
+			why:        "only draining members",
+		},
+		{
+			name:       "nobody reads it",
+			members:    []Member{reader("a", "u")},
+			assignment: assigned(nil),
+			fate:       FateUnassigned,
+			decided:    ObjectiveSubscription,
+			why:        "no member subscribes to t",
+		},
+		{
+			name:       "withheld for nobody",
+			members:    []Member{reader("a", "t", 0), reader("b", "t")},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonWithheld}),
+			fate:       FateWithheld,
+			decided:    ObjectiveUnknown,
+			why:        "a still owns it",
+		},
+		{
+			name:       "withheld, disputed",
+			members:    []Member{reader("a", "t", 0), reader("b", "t", 0)},
+			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonWithheld}),
+			fate:       FateWithheld,
+			decided:    ObjectiveDispute,
+			why:        "two members claim it",
+		},
+	}
+
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			g := oneTopic(6, c.members...)
+			if c.topics != nil {
+				g.Topics = c.topics
+			}
+
+			e, err := Derive(g, c.assignment, TopicPartition{"t", c.partition}, c.terms)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if e.Fate != test.fate || e.Decided != test.decided || !strings.Contains(e.Why, test.says) {
-				t.Errorf("%s, by %s: %s", e.Fate, e.Decided, e.Why)
+
+			if e.Fate != c.fate || e.Decided != c.decided {
+				t.Errorf("Fate, Decided = %s, %s, want %s, %s", e.Fate, e.Decided, c.fate, c.decided)
+			}
+			if !strings.Contains(e.Why, c.why) {
+				t.Errorf("Why = %q, want it to contain %q", e.Why, c.why)
 			}
 			if holder := e.Holder(); holder != nil && holder.Says != e.Why {
-				t.Errorf("the owner's row says %q", holder.Says)
+				t.Errorf("Holder().Says = %q, want the same as Why, %q", holder.Says, e.Why)
 			}
 		})
 	}
 }
 
-// TestDeriveLoads covers weights, capacities, and partitions that must move
-// together but have different owners.
-func TestDeriveLoads(t *testing.T) {
-	g := &Group{Topics: []Topic{{Name: "t", Partitions: 3, Weights: []float64{4, 2, 1}}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t", 2)}}
+func TestDeriveCountsWeightsCapacitiesAndUnits(t *testing.T) {
+	g := oneTopic(3, reader("a", "t", 0, 1), reader("b", "t", 2))
+	g.Topics[0].Weights = []float64{4, 2, 1}
 	g.Members[1].Capacity = 2
-	e, err := Derive(g, gives(map[string][]int32{"a": {0, 1}, "b": {2}}), TopicPartition{"t", 0}, Terms{Together: []int32{0, 2}})
+	// t-0 and t-2 must move together, but have different owners.
+	terms := Terms{Together: []int32{0, 2}}
+
+	e, err := Derive(g, assigned(ofT{"a": {0, 1}, "b": {2}}), TopicPartition{"t", 0}, terms)
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	if e.Loads != "weight" || e.Weight != 5 {
+		t.Errorf(`Loads, Weight = %q, %v, want "weight", 5`, e.Loads, e.Weight)
+	}
+	if want := []TopicPartition{{"t", 2}}; !slices.Equal(e.Together, want) {
+		t.Errorf("Together = %v, want %v", e.Together, want)
+	}
+
 	a, b := e.Find("a"), e.Find("b")
-	if e.Loads != "weight" || e.Weight != 5 || len(e.Together) != 1 || e.Together[0] != (TopicPartition{"t", 2}) {
-		t.Errorf("a unit of %v, weight %v in %s", e.Together, e.Weight, e.Loads)
+	if a.Load != 6 || a.LoadThen != 2 {
+		t.Errorf("Load, LoadThen of a = %v, %v, want 6, 2", a.Load, a.LoadThen)
 	}
-	if a.Load != 6 || a.LoadThen != 2 || b.Load != 1 || b.Ratio != 0.5 || b.LoadThen != 5 || b.RatioThen != 2.5 || b.Effect != EffectBetter {
-		t.Errorf("%+v\n%+v", *a, *b)
+	if b.Load != 1 || b.LoadThen != 5 {
+		t.Errorf("Load, LoadThen of b = %v, %v, want 1, 5", b.Load, b.LoadThen)
 	}
-	if want := "If b took t-0, it would have weight 5 at capacity 2 instead of 1, " +
-		"and a would have weight 2 at capacity 1 instead of 6. Loads would be more even."; b.Says != want {
-		t.Error(b.Says)
+	if b.Ratio != 0.5 || b.RatioThen != 2.5 {
+		t.Errorf("Ratio, RatioThen of b = %v, %v, want 0.5, 2.5", b.Ratio, b.RatioThen)
+	}
+	if b.Effect != EffectBetter {
+		t.Errorf("Effect of b = %v, want %v", b.Effect, EffectBetter)
+	}
+	const want = "If b took t-0, it would have weight 5 at capacity 2 instead of 1, " +
+		"and a would have weight 2 at capacity 1 instead of 6. Loads would be more even."
+	if b.Says != want {
+		t.Errorf("Says of b = %q, want %q", b.Says, want)
 	}
 }
 
-func TestExplainErrors(t *testing.T) {
-	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}}
-	var wrong *GroupError
+func TestExplainRefusesUnknownPartitions(t *testing.T) {
+	g := oneTopic(1)
+
 	for _, of := range []TopicPartition{{"u", 0}, {"t", 1}, {"t", -1}} {
-		if _, err := Explain(t.Context(), answers{}, g, &Assignment{}, of); !errors.As(err, &wrong) {
-			t.Errorf("%v: %v", of, err)
+		if _, err := Explain(t.Context(), fixed{}, g, &Assignment{}, of); !isError[*GroupError](err) {
+			t.Errorf("Explain(%v) = %v, want a GroupError", of, err)
 		}
-		if _, err := Derive(g, nil, of, Terms{}); !errors.As(err, &wrong) {
-			t.Errorf("%v: %v", of, err)
+		if _, err := Derive(g, nil, of, Terms{}); !isError[*GroupError](err) {
+			t.Errorf("Derive(%v) = %v, want a GroupError", of, err)
 		}
-	}
-	var panicked *PanicError
-	if _, err := Explain(t.Context(), panicking{}, g, &Assignment{}, TopicPartition{"t", 0}); !errors.As(err, &panicked) {
-		t.Error(err)
 	}
 }
 
-type panicking struct{ answers }
+type panickingExplainer struct{ fixed }
 
-func (panicking) Explain(context.Context, *Group, *Assignment, TopicPartition) (Explanation, error) {
+func (panickingExplainer) Explain(context.Context, *Group, *Assignment, TopicPartition) (Explanation, error) {
 	panic("no reason")
 }
 
-// TestExplainCooperative explains a moving partition in both rounds: first
-// while it is withheld, and then when its new owner gets it.
-func TestExplainCooperative(t *testing.T) {
-	g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}, Members: []Member{reads("a", "t", 0, 1), reads("b", "t")}}
-	c := Cooperative(answering(func(*Group) (Assignment, error) { return *gives(map[string][]int32{"a": {0}, "b": {1}}), nil }))
-	explain := func() Explanation {
-		answer, err := c.Assign(t.Context(), g)
-		if err != nil {
-			t.Fatal(err)
-		}
-		e, err := Explain(t.Context(), c, g, &answer, TopicPartition{"t", 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return e
+func TestExplainReturnsAPanicAsAnError(t *testing.T) {
+	_, err := Explain(t.Context(), panickingExplainer{}, oneTopic(1), &Assignment{}, TopicPartition{"t", 0})
+
+	if !isError[*PanicError](err) {
+		t.Errorf("Explain = %v, want a PanicError", err)
 	}
-	e := explain()
-	if e.Fate != FateWithheld || e.For != "b" || e.Before != "a" || e.Owner != "" || !e.Derived || e.Decided != ObjectiveBalance ||
-		!strings.Contains(e.Why, "a still owns it and must revoke it first; b gets it in the next round") {
-		t.Errorf("%+v", e)
+}
+
+func TestExplainFollowsACooperativeMoveThroughBothRounds(t *testing.T) {
+	g := oneTopic(2, reader("a", "t", 0, 1), reader("b", "t"))
+	a := Cooperative(fixed{*assigned(ofT{"a": {0}, "b": {1}})})
+	moving := TopicPartition{"t", 1}
+
+	first := mustAssign(t, a, g)
+	e := mustExplain(t, a, g, &first, moving)
+
+	if e.Fate != FateWithheld || e.Decided != ObjectiveBalance || !e.Derived {
+		t.Errorf("first round: Fate, Decided, Derived = %s, %s, %t, want %s, %s, true",
+			e.Fate, e.Decided, e.Derived, FateWithheld, ObjectiveBalance)
 	}
-	g.Members[0].Owned[0].Partitions, g.Members[1].Expecting = []int32{0}, []TopicPartitions{{"t", []int32{1}}}
-	if e := explain(); e.Fate != FatePlaced || e.Before != "" || e.Owner != "b" || e.Decided != ObjectivePromise {
-		t.Errorf("%+v", e)
+	if e.Before != "a" || e.Owner != "" || e.For != "b" {
+		t.Errorf(`first round: Before, Owner, For = %q, %q, %q, want "a", "", "b"`, e.Before, e.Owner, e.For)
+	}
+	const want = "a still owns it and must revoke it first; b gets it in the next round"
+	if !strings.Contains(e.Why, want) {
+		t.Errorf("first round: Why = %q, want it to contain %q", e.Why, want)
+	}
+
+	// Member a has revoked the partition, and b expects it.
+	g.Members[0].Owned[0].Partitions = []int32{0}
+	g.Members[1].Expecting = []TopicPartitions{list("t", 1)}
+	second := mustAssign(t, a, g)
+	e = mustExplain(t, a, g, &second, moving)
+
+	if e.Fate != FatePlaced || e.Decided != ObjectivePromise {
+		t.Errorf("second round: Fate, Decided = %s, %s, want %s, %s", e.Fate, e.Decided, FatePlaced, ObjectivePromise)
+	}
+	if e.Before != "" || e.Owner != "b" {
+		t.Errorf(`second round: Before, Owner = %q, %q, want "", "b"`, e.Before, e.Owner)
 	}
 }
 
 func TestExplainAPromiseToTheFirstMember(t *testing.T) {
-	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}, Members: []Member{reads("a", "t"), reads("b", "t")}}
+	g := oneTopic(1, reader("a", "t"), reader("b", "t"))
 	g.Members[0].Expecting = []TopicPartitions{list("t", 0)}
-	answer := gives(map[string][]int32{"a": {0}})
-	e, err := Explain(t.Context(), Cooperative(answeringAs{"first"}), g, answer, TopicPartition{"t", 0})
-	if err != nil || e.Decided != ObjectivePromise {
-		t.Errorf("Decided, error = %s, %v, want %s", e.Decided, err, ObjectivePromise)
+	assignment := assigned(ofT{"a": {0}})
+
+	e := mustExplain(t, Cooperative(fixed{*assignment}), g, assignment, TopicPartition{"t", 0})
+
+	if e.Decided != ObjectivePromise {
+		t.Errorf("Decided = %s, want %s", e.Decided, ObjectivePromise)
 	}
 }
 
-// The explanation names the assignor that produced the assignment.
-func TestExplainFallback(t *testing.T) {
-	g := &Group{Topics: []Topic{{Name: "t", Partitions: 1}}, Members: []Member{reads("a", "t")}}
-	fails := answering(func(*Group) (Assignment, error) { return Assignment{}, errors.New("no idea") })
-	for name, then := range map[string][]Assignor{"second": {answeringAs{"second"}}, lastResortName: nil} {
-		f := Fallback(fails, then...)
-		f.Logger = slog.New(slog.DiscardHandler)
-		answer, err := f.Assign(t.Context(), g)
-		if err != nil {
-			t.Fatal(err)
-		}
-		e, err := Explain(t.Context(), f, g, &answer, TopicPartition{"t", 0})
-		if err != nil || e.Assignor != name || len(e.Notes) == 0 || !strings.Contains(e.Notes[0], "no idea") || e.Owner != "a" {
-			t.Errorf("%s: %+v, %v", name, e, err)
-		}
+func TestExplainNamesTheFallbackThatAssigned(t *testing.T) {
+	g := oneTopic(1, reader("a", "t"))
+	failing := funcAssignor{"failing", func(context.Context, *Group) (Assignment, error) {
+		return Assignment{}, errors.New("no idea")
+	}}
+
+	for want, then := range map[string][]Assignor{
+		"fixed":        {fixed{*assigned(ofT{"a": {0}})}},
+		lastResortName: nil,
+	} {
+		t.Run(want, func(t *testing.T) {
+			f := Fallback(failing, then...)
+			f.Logger = discard
+			assignment := mustAssign(t, f, g)
+
+			e := mustExplain(t, f, g, &assignment, TopicPartition{"t", 0})
+
+			if e.Assignor != want || e.Owner != "a" {
+				t.Errorf(`Assignor, Owner = %q, %q, want %q, "a"`, e.Assignor, e.Owner, want)
+			}
+			if len(e.Notes) == 0 || !strings.Contains(e.Notes[0], "no idea") {
+				t.Errorf("Notes = %q, want the first assignor's error in the first", e.Notes)
+			}
+		})
 	}
-}
-
-// answering adapts a function to Assignor.
-type answering func(*Group) (Assignment, error)
-
-func (answering) Name() string { return "answering" }
-func (f answering) Assign(_ context.Context, g *Group) (Assignment, error) {
-	return f(g)
-}
-
-type answeringAs struct{ name string }
-
-func (a answeringAs) Name() string { return a.name }
-func (answeringAs) Assign(context.Context, *Group) (Assignment, error) {
-	return *gives(map[string][]int32{"a": {0}}), nil
 }

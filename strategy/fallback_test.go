@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -18,253 +17,335 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// The type "does" is an assignor that runs a function.
-type does struct {
-	name string
-	f    func(ctx context.Context, g *Group) (Assignment, error)
+func panicAssign(context.Context, *Group) (Assignment, error) { panic("no") }
+
+// recordFailures collects the failures and the log of f.
+func recordFailures(f *FallbackAssignor) (*[]Failure, *strings.Builder) {
+	var failures []Failure
+	var log strings.Builder
+	f.Logger = slog.New(slog.NewTextHandler(&log, nil))
+	f.OnFailure = func(failure Failure) { failures = append(failures, failure) }
+	return &failures, &log
 }
 
-func (d does) Name() string { return d.name }
-func (d does) Assign(ctx context.Context, g *Group) (Assignment, error) {
-	return d.f(ctx, g)
-}
-
-var errBroken = errors.New("broken")
-
-func TestFallbackCauses(t *testing.T) {
+func TestFallbackReportsTheCauseOfAFailure(t *testing.T) {
 	released := make(chan struct{})
 	defer close(released)
-	right := does{"right", func(_ context.Context, g *Group) (Assignment, error) { return lastResort(g, ProtocolEager) }}
-	for _, c := range []struct {
+	cases := []struct {
 		name  string
-		first func(ctx context.Context, g *Group) (Assignment, error)
+		first assignFunc
 		cause Cause
 		err   error // the expected error, or one of the expected type
 	}{
-		{"panics", func(context.Context, *Group) (Assignment, error) { panic("no") }, CausePanic, &PanicError{}},
-		{"fails", func(context.Context, *Group) (Assignment, error) { return Assignment{}, errBroken }, CauseError, errBroken},
-		{"heeds its time", func(ctx context.Context, _ *Group) (Assignment, error) { <-ctx.Done(); return Assignment{}, ctx.Err() }, CauseDeadline, context.DeadlineExceeded},
-		{"does not heed its time", func(context.Context, *Group) (Assignment, error) { <-released; return Assignment{}, nil }, CauseDeadline, ErrUnanswered},
-		{"answers nonsense", func(context.Context, *Group) (Assignment, error) { return Assignment{}, nil }, CauseInvalid, &InvalidError{}},
-		{"changes the group to suit its answer", func(_ context.Context, g *Group) (Assignment, error) {
-			g.Members = g.Members[:0]
-			return Assignment{}, nil
-		}, CauseInvalid, &InvalidError{}},
-	} {
+		{name: "panics", first: panicAssign, cause: CausePanic, err: &PanicError{}},
+		{name: "returns an error", first: failAssign, cause: CauseError, err: errBroken},
+		{
+			name: "stops at its deadline",
+			first: func(ctx context.Context, _ *Group) (Assignment, error) {
+				<-ctx.Done()
+				return Assignment{}, ctx.Err()
+			},
+			cause: CauseDeadline,
+			err:   context.DeadlineExceeded,
+		},
+		{
+			name: "ignores its deadline",
+			first: func(context.Context, *Group) (Assignment, error) {
+				<-released
+				return Assignment{}, nil
+			},
+			cause: CauseDeadline,
+			err:   ErrUnanswered,
+		},
+		{name: "assigns nothing", first: fixed{}.Assign, cause: CauseInvalid, err: &InvalidError{}},
+		{
+			name: "changes the group to suit its assignment",
+			first: func(_ context.Context, g *Group) (Assignment, error) {
+				g.Members = g.Members[:0]
+				return Assignment{}, nil
+			},
+			cause: CauseInvalid,
+			err:   &InvalidError{},
+		},
+	}
+
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			var log bytes.Buffer
-			var failures []Failure
-			f := Fallback(does{"first", c.first}, right)
-			f.Logger = slog.New(slog.NewTextHandler(&log, nil))
-			f.OnFailure = func(x Failure) { failures = append(failures, x) }
-			f.Timeout = 1e6
-			if c.cause != CauseDeadline {
-				f.Timeout = 60e9
-			} else {
-				f.Then = []Assignor{lastAsAssignor{}}
+			f := Fallback(funcAssignor{"first", c.first}, funcAssignor{"second", validAssign})
+			f.Timeout = time.Minute
+			if c.cause == CauseDeadline {
+				f.Timeout = time.Millisecond
 			}
+			failures, log := recordFailures(f)
 			g := twoMembers()
-			g.Name, g.Generation = "billing", 7
+			g.Name = "billing"
+			g.Generation = 7
 			before := g.Clone()
-			got, err := f.Assign(t.Context(), g)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := Validate(g, &got, ProtocolEager); err != nil {
-				t.Error(err)
-			}
+
+			assignment := mustAssign(t, f, g)
+
+			mustBeValid(t, g, &assignment, ProtocolEager)
 			if !reflect.DeepEqual(g, before) {
-				t.Error("the group was changed")
+				t.Errorf("group after Assign = %+v, want it unchanged: %+v", g, before)
 			}
-			if len(failures) == 0 {
-				t.Fatal("no failure was reported")
+
+			if len(*failures) == 0 {
+				t.Fatal("OnFailure was not called, want a failure")
 			}
-			x := failures[0]
-			var panicked *PanicError
-			if errors.As(x.Err, &panicked) && (x.Err.Error() != "panic: no" || !strings.Contains(string(panicked.Stack), "TestFallbackCauses") || !strings.Contains(log.String(), "stack=")) {
-				t.Errorf("the panic is told as %v with the stack %s", x.Err, panicked.Stack)
+			got := (*failures)[0]
+			want := Failure{Group: "billing", Generation: 7, Assignor: "first", Next: "second", Cause: c.cause}
+			want.Err = got.Err
+			want.Took = got.Took
+			if got != want {
+				t.Errorf("failure = %+v, want %+v", got, want)
 			}
-			if x.Cause != c.cause || x.Assignor != "first" || x.Position != 0 || x.Group != "billing" || x.Generation != 7 || x.Next == "" {
-				t.Errorf("reported %+v", x)
+			if !errors.Is(got.Err, c.err) && reflect.TypeOf(got.Err) != reflect.TypeOf(c.err) {
+				t.Errorf("Err = %T (%v), want %T", got.Err, got.Err, c.err)
 			}
-			if !errors.Is(x.Err, c.err) && reflect.TypeOf(x.Err) != reflect.TypeOf(c.err) {
-				t.Errorf("error is %T: %v", x.Err, x.Err)
-			}
-			for _, want := range []string{"group=billing", "generation=7", "assignor=first", "cause=" + string(c.cause)} {
+
+			attributes := []string{"group=billing", "generation=7", "assignor=first", "cause=" + string(c.cause)}
+			for _, want := range attributes {
 				if !strings.Contains(log.String(), want) {
-					t.Errorf("%q is not in the log: %s", want, log.String())
+					t.Errorf("log = %q, want it to contain %q", log, want)
 				}
 			}
 		})
 	}
 }
 
-// lastAsAssignor adapts lastResort to Assignor. It is fast, so a short timeout
-// affects only the assignor before it.
-type lastAsAssignor struct{}
+func TestFallbackReportsThePanicAndItsStack(t *testing.T) {
+	f := Fallback(funcAssignor{"first", panicAssign})
+	failures, log := recordFailures(f)
 
-func (lastAsAssignor) Name() string { return "last" }
-func (lastAsAssignor) Assign(_ context.Context, g *Group) (Assignment, error) {
-	return lastResort(g, ProtocolEager)
+	mustAssign(t, f, twoMembers())
+
+	if len(*failures) != 1 {
+		t.Fatalf("failures = %+v, want one", *failures)
+	}
+	err := (*failures)[0].Err
+	panicked, ok := errors.AsType[*PanicError](err)
+	if !ok || err.Error() != "panic: no" {
+		t.Fatalf(`Err = %v, want the PanicError "panic: no"`, err)
+	}
+	if !strings.Contains(string(panicked.Stack), "panicAssign") {
+		t.Errorf("Stack = %s, want it to name panicAssign", panicked.Stack)
+	}
+	if !strings.Contains(log.String(), "stack=") {
+		t.Errorf("log = %q, want it to contain the stack", log)
+	}
 }
 
-func TestFallbackUsesTheFirstRightAnswer(t *testing.T) {
-	asked := 0
-	right := does{"right", func(_ context.Context, g *Group) (Assignment, error) { asked++; return lastResort(g, ProtocolEager) }}
-	wrong := does{"wrong", func(context.Context, *Group) (Assignment, error) { t.Error("asked in vain"); return Assignment{}, nil }}
-	f := Fallback(right, wrong)
-	f.OnFailure = func(x Failure) { t.Errorf("reported %+v", x) }
-	if _, err := f.Assign(t.Context(), twoMembers()); err != nil || asked != 1 {
-		t.Error(err, asked)
+func TestFallbackStopsAtTheFirstValidAssignment(t *testing.T) {
+	var called []string
+	recording := func(name string) Assignor {
+		return funcAssignor{name, func(ctx context.Context, g *Group) (Assignment, error) {
+			called = append(called, name)
+			return validAssign(ctx, g)
+		}}
+	}
+	f := Fallback(recording("first"), recording("second"))
+	failures, _ := recordFailures(f)
+
+	mustAssign(t, f, twoMembers())
+
+	if want := []string{"first"}; !slices.Equal(called, want) {
+		t.Errorf("called assignors = %q, want %q", called, want)
+	}
+	if len(*failures) > 0 {
+		t.Errorf("failures = %+v, want none", *failures)
 	}
 }
 
 // The assignment is valid under both protocols, even if every assignor fails
 // and the context is done.
-func TestFallbackAlwaysAnswers(t *testing.T) {
-	quiet := slog.New(slog.DiscardHandler)
-	ended, cancel := context.WithCancel(context.Background())
+func TestFallbackAlwaysAssigns(t *testing.T) {
+	cancelled, cancel := context.WithCancel(t.Context())
 	cancel()
+
 	rapid.Check(t, func(t *rapid.T) {
 		g := drawGroup(t)
-		var first Assignor = does{"first", func(context.Context, *Group) (Assignment, error) { return Assignment{}, errBroken }}
-		p := ProtocolEager
+		var failing Assignor = funcAssignor{"first", failAssign}
+		protocol := ProtocolEager
 		if rapid.Bool().Draw(t, "cooperative") {
-			first, p = Cooperative(first), ProtocolCooperative
+			failing = Cooperative(failing)
+			protocol = ProtocolCooperative
 		}
-		var reported []string
-		f := Fallback(first, first)
-		f.Logger = quiet
-		f.OnFailure = func(x Failure) { reported = append(reported, x.Next) }
-		ctx := context.Background()
-		if rapid.Bool().Draw(t, "ended") {
-			ctx = ended
+		ctx := t.Context()
+		if rapid.Bool().Draw(t, "cancelled") {
+			ctx = cancelled
 		}
-		a, err := f.Assign(ctx, g)
+
+		var next []string
+		f := Fallback(failing, failing)
+		f.Logger = discard
+		f.OnFailure = func(failure Failure) { next = append(next, failure.Next) }
+
+		assignment, err := f.Assign(ctx, g)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("Assign = %v, want no error", err)
 		}
-		if err := Validate(g, &a, p); err != nil {
-			t.Fatal(err)
-		}
-		if len(reported) != 2 || reported[0] != first.Name() || reported[1] != "last resort" {
-			t.Fatalf("next: %v", reported)
+
+		mustBeValid(t, g, &assignment, protocol)
+		if want := []string{failing.Name(), "last resort"}; !slices.Equal(next, want) {
+			t.Fatalf("Next of the failures = %q, want %q", next, want)
 		}
 	})
 }
 
-// Each assignor gets a share of the remaining time. Its context is cancelled
-// after the call.
-func TestFallbackSharesTheTime(t *testing.T) {
+func TestFallbackSharesTheRemainingTime(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
-		const minute = time.Minute
 		var contexts []context.Context
-		var left []time.Duration
-		broken := func(ctx context.Context, _ *Group) (Assignment, error) {
+		var limits []time.Duration
+		fail := func(ctx context.Context, _ *Group) (Assignment, error) {
 			deadline, _ := ctx.Deadline()
-			contexts, left = append(contexts, ctx), append(left, time.Until(deadline))
+			contexts = append(contexts, ctx)
+			limits = append(limits, time.Until(deadline))
 			return Assignment{}, errBroken
 		}
-		var positions []int
-		var next []string
-		f := Fallback(does{"one", broken}, does{"two", broken}, does{"three", broken})
-		f.Logger = slog.New(slog.DiscardHandler)
-		f.OnFailure = func(x Failure) { positions, next = append(positions, x.Position), append(next, x.Next) }
-		ctx, cancel := context.WithTimeout(t.Context(), 600*minute)
+		f := Fallback(funcAssignor{"one", fail}, funcAssignor{"two", fail}, funcAssignor{"three", fail})
+		f.Logger = discard
+		ctx, cancel := context.WithTimeout(t.Context(), 600*time.Minute)
 		defer cancel()
+
 		if _, err := f.Assign(ctx, twoMembers()); err != nil {
 			t.Fatal(err)
 		}
-		if want := []time.Duration{200 * minute, 300 * minute, 600 * minute}; !slices.Equal(left, want) {
-			t.Errorf("had %v, want %v", left, want)
+
+		// Each fails at once, so they get a third, a half and all of the time.
+		want := []time.Duration{200 * time.Minute, 300 * time.Minute, 600 * time.Minute}
+		if !slices.Equal(limits, want) {
+			t.Errorf("time limits = %v, want %v", limits, want)
 		}
 		for i, ctx := range contexts {
 			if ctx.Err() == nil {
-				t.Errorf("the context of assignor %d goes on", i)
+				t.Errorf("the context of assignor %d is not done, want it cancelled after the call", i)
 			}
-		}
-		if !slices.Equal(positions, []int{0, 1, 2}) || !slices.Equal(next, []string{"two", "three", "last resort"}) ||
-			f.Name() != "one" {
-			t.Errorf("positions %v, next %q, name %s", positions, next, f.Name())
 		}
 	})
 }
 
-// The built-in last-resort assignor prefers the member with the lowest load per
-// capacity, and avoids draining members.
+func TestFailuresFollowTheOrderOfTheAssignors(t *testing.T) {
+	f := Fallback(funcAssignor{"one", failAssign}, funcAssignor{"two", failAssign}, funcAssignor{"three", failAssign})
+	failures, _ := recordFailures(f)
+
+	mustAssign(t, f, twoMembers())
+
+	var positions []int
+	var next []string
+	for _, failure := range *failures {
+		positions = append(positions, failure.Position)
+		next = append(next, failure.Next)
+	}
+	if want := []int{0, 1, 2}; !slices.Equal(positions, want) {
+		t.Errorf("Position of the failures = %v, want %v", positions, want)
+	}
+	if want := []string{"two", "three", "last resort"}; !slices.Equal(next, want) {
+		t.Errorf("Next of the failures = %q, want %q", next, want)
+	}
+	if got := f.Name(); got != "one" {
+		t.Errorf(`Name = %q, want "one", that of the first assignor`, got)
+	}
+}
+
+// The last resort prefers the member with the lowest load per capacity, and
+// avoids draining members.
 func TestLastResort(t *testing.T) {
-	reads := []string{"t"}
+	topics := []string{"t"}
 	g := &Group{
 		Topics: []Topic{{Name: "t", Partitions: 12}, {Name: "u", Partitions: 2}},
 		Members: []Member{
-			claim("a", 1, reads, 0, 1, 2, 3), claim("b", 1, reads), {ID: "c", Topics: reads, Capacity: 2},
-			{ID: "d", Topics: []string{"t", "u"}, Draining: true}, {ID: "e", Topics: []string{"u"}, Draining: true},
+			claim("a", 1, topics, 0, 1, 2, 3),
+			claim("b", 1, topics),
+			{ID: "c", Topics: topics, Capacity: 2},
+			{ID: "d", Topics: []string{"t", "u"}, Draining: true},
+			{ID: "e", Topics: []string{"u"}, Draining: true},
 		},
 	}
-	a, err := lastResort(g, ProtocolCooperative)
+
+	got, err := lastResort(g, ProtocolCooperative)
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string][]TopicPartitions{
-		"a": {list("t", 0, 1, 2, 3)}, "b": {list("t", 5, 8, 11)}, "c": {list("t", 4, 6, 7, 9, 10)}, "d": {list("u", 0)}, "e": {list("u", 1)},
+
+	want := byMember{
+		"a": {list("t", 0, 1, 2, 3)},
+		"b": {list("t", 5, 8, 11)},
+		"c": {list("t", 4, 6, 7, 9, 10)},
+		"d": {list("u", 0)},
+		"e": {list("u", 1)},
 	}
-	if !reflect.DeepEqual(a.Members, want) || a.Unassigned != nil {
-		t.Errorf("got %v, want %v", a.Members, want)
+	if !reflect.DeepEqual(got.Members, want) || got.Unassigned != nil {
+		t.Errorf("lastResort = %+v, want %v and nothing unassigned", got, want)
 	}
+
+	// A member that no longer subscribes must first revoke its partitions.
 	g.Members = append(g.Members, claim("f", 1, nil, 4, 11))
-	a, err = lastResort(g, ProtocolCooperative)
+	got, err = lastResort(g, ProtocolCooperative)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := []Unassigned{{Topic: "t", Partition: 4, Reason: ReasonWithheld}, {Topic: "t", Partition: 11, Reason: ReasonWithheld}}; !reflect.DeepEqual(a.Unassigned, want) || a.Count("c")+a.Count("b") != 6 {
-		t.Errorf("got %v, withheld %v", a.Members, a.Unassigned)
+
+	withheld := []Unassigned{
+		{Topic: "t", Partition: 4, Reason: ReasonWithheld},
+		{Topic: "t", Partition: 11, Reason: ReasonWithheld},
+	}
+	if !reflect.DeepEqual(got.Unassigned, withheld) {
+		t.Errorf("Unassigned = %v, want %v", got.Unassigned, withheld)
+	}
+	if n := got.Count("b") + got.Count("c"); n != 6 {
+		t.Errorf("b and c get %d partitions, want the other 6", n)
 	}
 }
 
 func TestFallbackTakesTheProtocolOfTheFirst(t *testing.T) {
-	g := twoMembers() // b owns t-1
-	broken := does{"broken", func(context.Context, *Group) (Assignment, error) { return Assignment{}, errBroken }}
-	plan := answers{Assignment{Members: map[string][]TopicPartitions{"a": {list("t", 0, 1, 2), list("u", 0)}, "b": nil}}}
-	for _, c := range []struct {
-		name     string
-		f        *FallbackAssignor
+	// The plan gives a all four partitions, of which b owns one.
+	failing := funcAssignor{"failing", failAssign}
+	plan := fixed{Assignment{Members: byMember{"a": {list("t", 0, 1, 2), list("u", 0)}, "b": nil}}}
+	cases := map[string]struct {
+		fallback *FallbackAssignor
 		withheld int
 	}{
-		{"cooperative first", Fallback(Cooperative(broken), plan), 1},
-		{"eager first", Fallback(broken, Cooperative(plan)), 0},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			c.f.Logger = slog.New(slog.DiscardHandler)
-			a, err := c.f.Assign(t.Context(), g)
-			if err != nil || len(a.Unassigned) != c.withheld {
-				t.Errorf("%v %+v", err, a)
+		"cooperative first": {fallback: Fallback(Cooperative(failing), plan), withheld: 1},
+		"eager first":       {fallback: Fallback(failing, Cooperative(plan))},
+	}
+
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			c.fallback.Logger = discard
+
+			assignment := mustAssign(t, c.fallback, twoMembers())
+
+			if len(assignment.Unassigned) != c.withheld {
+				t.Errorf("Unassigned = %+v, want %d withheld", assignment.Unassigned, c.withheld)
 			}
-			if got := a.Count("a"); got != 4-c.withheld {
-				t.Errorf("the second assignor's plan was not used: %+v", a)
+			if got, want := assignment.Count("a"), 4-c.withheld; got != want {
+				t.Errorf("a gets %d partitions, want %d from the fallback's plan", got, want)
 			}
 		})
 	}
 }
 
 func TestFallbackIsSafeForConcurrentUse(t *testing.T) {
-	f := Fallback(does{"first", func(context.Context, *Group) (Assignment, error) { panic("no") }}, lastAsAssignor{})
-	f.Logger = slog.New(slog.DiscardHandler)
+	f := Fallback(funcAssignor{"first", panicAssign}, funcAssignor{"second", validAssign})
+	f.Logger = discard
 	g := twoMembers()
-	var wg sync.WaitGroup
+
+	var calls sync.WaitGroup
 	for range 8 {
-		wg.Go(func() {
-			if _, err := f.Assign(context.Background(), g); err != nil {
-				t.Error(err)
+		calls.Go(func() {
+			if _, err := f.Assign(t.Context(), g); err != nil {
+				t.Errorf("Assign = %v, want no error", err)
 			}
 		})
 	}
-	wg.Wait()
+	calls.Wait()
 }
 
-func TestFallbackRefusesWhatNobodyCanAssign(t *testing.T) {
-	var group *GroupError
-	if _, err := Fallback(lastAsAssignor{}).Assign(t.Context(), &Group{Topics: []Topic{{Name: "t", Partitions: -1}}}); !errors.As(err, &group) {
-		t.Error(err)
+func TestFallbackRefusesAnInvalidGroup(t *testing.T) {
+	_, err := Fallback(funcAssignor{"valid", validAssign}).Assign(t.Context(), oneTopic(-1))
+
+	if !isError[*GroupError](err) {
+		t.Errorf("Assign = %v, want a GroupError", err)
 	}
 }
 
@@ -274,10 +355,12 @@ func TestFailureNamesTheLastResortUnlessErrorsAreFinal(t *testing.T) {
 		noAssignor:     optional.WithFinalErrors(t.Context()),
 	} {
 		var got string
-		f := Fallback(answering(func(*Group) (Assignment, error) { return Assignment{}, errBroken }))
-		f.Logger = slog.New(slog.DiscardHandler)
-		f.OnFailure = func(x Failure) { got = x.Next }
+		f := Fallback(funcAssignor{"failing", failAssign})
+		f.Logger = discard
+		f.OnFailure = func(failure Failure) { got = failure.Next }
+
 		_, err := f.Assign(ctx, twoMembers())
+
 		if err != nil || got != want {
 			t.Errorf("Next, error = %q, %v, want %q", got, err, want)
 		}

@@ -3,17 +3,17 @@ package strategy
 import (
 	"context"
 	"reflect"
+	"slices"
 	"testing"
 )
 
-// The type "sees" is an assignor that records its input and moves no
-// partitions.
-type sees struct{ group *Group }
+// groupRecorder is an assignor that records its input and moves no partitions.
+type groupRecorder struct{ group *Group }
 
-func (*sees) Name() string { return "sees" }
+func (*groupRecorder) Name() string { return "recorder" }
 
-func (s *sees) Assign(_ context.Context, g *Group) (Assignment, error) {
-	s.group = g
+func (r *groupRecorder) Assign(_ context.Context, g *Group) (Assignment, error) {
+	r.group = g
 	t, err := Tabulate(g)
 	if err != nil {
 		return Assignment{}, err
@@ -21,88 +21,141 @@ func (s *sees) Assign(_ context.Context, g *Group) (Assignment, error) {
 	return t.Assignment(t.Keepers()), nil
 }
 
+func expecting(m Member, partitions ...int32) Member {
+	m.Expecting = []TopicPartitions{list("t", partitions...)}
+	return m
+}
+
+func releasing(m Member, partitions ...int32) Member {
+	m.Releasing = []TopicPartitions{list("t", partitions...)}
+	return m
+}
+
+// ownerIDs returns the id of each partition's owner, or "" if it has none.
+func ownerIDs(table *Table) []string {
+	ids := make([]string, table.Len())
+	for i := range ids {
+		if owner := table.Owner(i); owner >= 0 {
+			ids[i] = table.Group.Members[owner].ID
+		}
+	}
+	return ids
+}
+
+// The wrapped assignor sees a promised partition as owned by the member that
+// expects it, unless the promise can no longer be kept.
 func TestCooperativeKeepsPromises(t *testing.T) {
-	reads := []string{"t"}
-	expecting := func(m Member, partitions ...int32) Member {
-		m.Expecting = []TopicPartitions{list("t", partitions...)}
-		return m
-	}
-	releasing := func(m Member, partitions ...int32) Member {
-		m.Releasing = []TopicPartitions{list("t", partitions...)}
-		return m
-	}
-	draining := func(m Member) Member {
-		m.Draining = true
-		return m
-	}
-	for _, c := range []struct {
+	topics := []string{"t"}
+	cases := []struct {
 		name    string
 		members []Member
-		sees    []string // each partition's owner in the wrapped assignor's input
+		owners  []string // each partition's owner in the wrapped assignor's input
 	}{
-		{"free", []Member{claim("a", 4, reads, 0), expecting(claim("b", 4, reads), 1)}, []string{"a", "b", ""}},
-		{"being released", []Member{releasing(claim("a", 4, reads, 0, 1), 1), expecting(claim("b", 4, reads), 1)}, []string{"a", "b", ""}},
-		{"owned", []Member{claim("a", 4, reads, 0, 1), expecting(claim("b", 4, reads), 1, 2)}, []string{"a", "a", "b"}},
-		{"promised twice", []Member{expecting(claim("a", 4, reads), 1), expecting(claim("b", 4, reads), 1, 2)}, []string{"", "", "b"}},
-		{"not subscribed any more", []Member{claim("a", 4, reads, 0), expecting(claim("b", 4, []string{"u"}), 1)}, []string{"a", "", ""}},
-		{"about to leave", []Member{claim("a", 4, reads, 0), draining(expecting(claim("b", 4, reads), 1))}, []string{"a", "", ""}},
-		{"one about to leave, and one not", []Member{draining(expecting(claim("a", 4, reads), 0, 1)), expecting(claim("b", 4, reads), 1)}, []string{"", "b", ""}},
-		{"expected by the first", []Member{expecting(claim("a", 4, reads), 1), claim("b", 4, reads, 0)}, []string{"b", "a", ""}},
-		{"beside a dispute", []Member{claim("a", 4, reads, 0), claim("b", 4, reads, 0), expecting(claim("c", 4, reads), 1)}, []string{"", "c", ""}},
-		{"beside one of a former subscriber", []Member{claim("a", 4, []string{"u"}, 0), expecting(claim("b", 4, reads), 1)}, []string{"", "b", ""}},
-		{"disputed", []Member{claim("a", 4, reads, 1), claim("b", 4, reads, 1), expecting(claim("c", 4, reads), 1)}, []string{"", "", ""}},
-		{"a topic that is gone", []Member{claim("a", 4, reads, 0), expecting(claim("b", 4, reads), 7, -1)}, []string{"a", "", ""}},
-		{"of an older generation", []Member{claim("a", 4, reads, 0), expecting(claim("b", 2, reads), 1)}, []string{"a", "b", ""}},
-	} {
+		{
+			name:    "already revoked",
+			members: []Member{claim("a", 4, topics, 0), expecting(claim("b", 4, topics), 1)},
+			owners:  []string{"a", "b", ""},
+		},
+		{
+			name:    "being released",
+			members: []Member{releasing(claim("a", 4, topics, 0, 1), 1), expecting(claim("b", 4, topics), 1)},
+			owners:  []string{"a", "b", ""},
+		},
+		{
+			name:    "still owned",
+			members: []Member{claim("a", 4, topics, 0, 1), expecting(claim("b", 4, topics), 1, 2)},
+			owners:  []string{"a", "a", "b"},
+		},
+		{
+			name:    "promised twice",
+			members: []Member{expecting(claim("a", 4, topics), 1), expecting(claim("b", 4, topics), 1, 2)},
+			owners:  []string{"", "", "b"},
+		},
+		{
+			name:    "not subscribed any more",
+			members: []Member{claim("a", 4, topics, 0), expecting(claim("b", 4, []string{"u"}), 1)},
+			owners:  []string{"a", "", ""},
+		},
+		{
+			name:    "expected by a draining member",
+			members: []Member{claim("a", 4, topics, 0), draining(expecting(claim("b", 4, topics), 1))},
+			owners:  []string{"a", "", ""},
+		},
+		{
+			name:    "expected by a draining member and another",
+			members: []Member{draining(expecting(claim("a", 4, topics), 0, 1)), expecting(claim("b", 4, topics), 1)},
+			owners:  []string{"", "b", ""},
+		},
+		{
+			name:    "expected by the first",
+			members: []Member{expecting(claim("a", 4, topics), 1), claim("b", 4, topics, 0)},
+			owners:  []string{"b", "a", ""},
+		},
+		{
+			name:    "beside a dispute",
+			members: []Member{claim("a", 4, topics, 0), claim("b", 4, topics, 0), expecting(claim("c", 4, topics), 1)},
+			owners:  []string{"", "c", ""},
+		},
+		{
+			name:    "beside one of a former subscriber",
+			members: []Member{claim("a", 4, []string{"u"}, 0), expecting(claim("b", 4, topics), 1)},
+			owners:  []string{"", "b", ""},
+		},
+		{
+			name:    "disputed",
+			members: []Member{claim("a", 4, topics, 1), claim("b", 4, topics, 1), expecting(claim("c", 4, topics), 1)},
+			owners:  []string{"", "", ""},
+		},
+		{
+			name:    "partitions that do not exist",
+			members: []Member{claim("a", 4, topics, 0), expecting(claim("b", 4, topics), 7, -1)},
+			owners:  []string{"a", "", ""},
+		},
+		{
+			name:    "of an older generation",
+			members: []Member{claim("a", 4, topics, 0), expecting(claim("b", 2, topics), 1)},
+			owners:  []string{"a", "b", ""},
+		},
+	}
+
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			g := &Group{Topics: []Topic{{Name: "t", Partitions: 3}}, Members: c.members}
+			g := oneTopic(3, c.members...)
 			before := g.Clone()
-			inner := &sees{}
-			answer, err := Cooperative(inner).Assign(t.Context(), g)
-			if err != nil {
-				t.Fatal(err)
-			}
+			inner := &groupRecorder{}
+
+			assignment := mustAssign(t, Cooperative(inner), g)
+
 			if !reflect.DeepEqual(g, before) {
-				t.Errorf("the group was changed: %+v", g)
+				t.Errorf("group after Assign = %+v, want it unchanged: %+v", g, before)
 			}
-			if inner.group.Members[0].Expecting != nil {
-				t.Error("the assignor sees hints")
+			if got := inner.group.Members[0].Expecting; got != nil {
+				t.Errorf("the wrapped assignor sees Expecting = %v, want nil", got)
 			}
-			table, err := Tabulate(inner.group)
-			if err != nil {
-				t.Fatal(err)
+			if got := ownerIDs(mustTabulate(t, inner.group)); !slices.Equal(got, c.owners) {
+				t.Errorf("the wrapped assignor sees the owners %q, want %q", got, c.owners)
 			}
-			var got []string
-			for i := range 3 {
-				id := ""
-				if o := table.Owner(i); o >= 0 {
-					id = table.Group.Members[o].ID
-				}
-				got = append(got, id)
-			}
-			if !reflect.DeepEqual(got, c.sees) {
-				t.Errorf("sees %q, want %q", got, c.sees)
-			}
-			for id, list := range answer.Members {
-				for _, tp := range list {
-					for _, p := range tp.Partitions {
-						for _, m := range c.members {
-							if m.ID != id && len(m.Owned) > 0 && contains(m.Owned[0].Partitions, p) {
-								t.Errorf("%s is given t-%d, which %s owns", id, p, m.ID)
-							}
-						}
-					}
-				}
-			}
+			checkClaimsAreRespected(t, g, assignment)
 		})
 	}
 }
 
-func contains(list []int32, p int32) bool {
-	for _, q := range list {
-		if q == p {
-			return true
+// checkClaimsAreRespected checks that no member gets a partition that another
+// claims. The group must have one topic.
+func checkClaimsAreRespected(t *testing.T, g *Group, a Assignment) {
+	t.Helper()
+	for _, claimant := range g.Members {
+		if len(claimant.Owned) == 0 {
+			continue
+		}
+
+		for _, p := range claimant.Owned[0].Partitions {
+			hasPartition := func(tp TopicPartitions) bool { return slices.Contains(tp.Partitions, p) }
+			for id, partitions := range a.Members {
+				if id != claimant.ID && slices.ContainsFunc(partitions, hasPartition) {
+					t.Errorf("%s gets t-%d, want it withheld while %s owns it", id, p, claimant.ID)
+				}
+			}
 		}
 	}
-	return false
 }

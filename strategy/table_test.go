@@ -1,7 +1,6 @@
 package strategy
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"testing"
@@ -9,378 +8,460 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The random groups are small, so the property tests can try many of them. The
-// flag -rapid.checks overrides the number.
-func init() {
-	if err := flag.Set("rapid.checks", "500"); err != nil {
-		panic(err)
-	}
-}
-
-// claim returns a member that subscribes to the given topics and claims the
-// given partitions of topic "t".
-func claim(id string, generation int32, topics []string, partitions ...int32) Member {
-	m := Member{ID: id, Topics: topics, Generation: generation}
-	if partitions != nil {
-		m.Owned = []TopicPartitions{{Topic: "t", Partitions: partitions}}
-	}
-	return m
-}
-
-func TestTabulateComparesClaims(t *testing.T) {
-	reads, elsewhere := []string{"t"}, []string{"other"}
-	for _, c := range []struct {
-		name    string
-		members []Member
-		owner   int // the expected owner of t-0
-		keeper  int
+func TestTabulateResolvesConflictingClaims(t *testing.T) {
+	here, elsewhere := []string{"t"}, []string{"other"}
+	cases := []struct {
+		name          string
+		members       []Member
+		owner, keeper int // of t-0, as indexes of members
 	}{
-		{"nobody claims", []Member{claim("a", 1, reads)}, NoOwner, NoOwner},
-		{"one claims", []Member{claim("a", 1, reads, 0)}, 0, 0},
-		{"one claims without a generation", []Member{claim("a", NoGeneration, reads, 0)}, 0, 0},
-		{"later generation wins", []Member{claim("a", 1, reads, 0), claim("b", 2, reads, 0)}, 1, 1},
-		{"later generation wins in any order", []Member{claim("a", 2, reads, 0), claim("b", 1, reads, 0)}, 0, 0},
-		{"same generation", []Member{claim("a", 2, reads, 0), claim("b", 2, reads, 0)}, Disputed, NoOwner},
-		{"dispute of an older generation", []Member{claim("a", 2, reads, 0), claim("b", 2, reads, 0), claim("c", 3, reads, 0)}, 2, 2},
-		{"later claim of an older generation", []Member{claim("a", 3, reads, 0), claim("b", 3, reads, 0), claim("c", 2, reads, 0)}, Disputed, NoOwner},
-		{"claimed twice by one", []Member{claim("a", 2, reads, 0, 0)}, 0, 0},
-		{"no longer subscribed", []Member{claim("a", 2, elsewhere, 0)}, 0, NoOwner},
-		{"subscriber wins in one generation", []Member{claim("a", 2, elsewhere, 0), claim("b", 2, reads, 0)}, 1, 1},
-		{"subscriber wins in any order", []Member{claim("a", 2, reads, 0), claim("b", 2, elsewhere, 0)}, 0, 0},
-		{"two former subscribers", []Member{claim("a", 2, elsewhere, 0), claim("b", 2, elsewhere, 0)}, Disputed, NoOwner},
-		{"a subscriber among two that were", []Member{claim("a", 2, elsewhere, 0), claim("b", 2, elsewhere, 0), claim("c", 2, reads, 0)}, 2, 2},
-		{"the same in another order", []Member{claim("a", 2, reads, 0), claim("b", 2, elsewhere, 0), claim("c", 2, elsewhere, 0)}, 0, 0},
-		{"two subscribers among three", []Member{claim("a", 2, reads, 0), claim("b", 2, elsewhere, 0), claim("c", 2, reads, 0)}, Disputed, NoOwner},
-		{"former subscriber of a later generation", []Member{claim("a", 3, elsewhere, 0), claim("b", 2, reads, 0)}, 0, NoOwner},
-		{"negative and unknown partitions", []Member{claim("a", 2, reads, -1, 7)}, NoOwner, NoOwner},
-	} {
+		{name: "nobody claims", members: []Member{claim("a", 1, here)}, owner: NoOwner, keeper: NoOwner},
+		{name: "one claims", members: []Member{claim("a", 1, here, 0)}, owner: 0, keeper: 0},
+		{
+			name:    "one claims without a generation",
+			members: []Member{claim("a", NoGeneration, here, 0)},
+			owner:   0,
+			keeper:  0,
+		},
+		{
+			name:    "later generation wins",
+			members: []Member{claim("a", 1, here, 0), claim("b", 2, here, 0)},
+			owner:   1,
+			keeper:  1,
+		},
+		{
+			name:    "later generation wins in any order",
+			members: []Member{claim("a", 2, here, 0), claim("b", 1, here, 0)},
+			owner:   0,
+			keeper:  0,
+		},
+		{
+			name:    "same generation",
+			members: []Member{claim("a", 2, here, 0), claim("b", 2, here, 0)},
+			owner:   Disputed,
+			keeper:  NoOwner,
+		},
+		{
+			name:    "dispute of an older generation",
+			members: []Member{claim("a", 2, here, 0), claim("b", 2, here, 0), claim("c", 3, here, 0)},
+			owner:   2,
+			keeper:  2,
+		},
+		{
+			name:    "later claim of an older generation",
+			members: []Member{claim("a", 3, here, 0), claim("b", 3, here, 0), claim("c", 2, here, 0)},
+			owner:   Disputed,
+			keeper:  NoOwner,
+		},
+		{name: "claimed twice by one", members: []Member{claim("a", 2, here, 0, 0)}, owner: 0, keeper: 0},
+		{name: "no longer subscribed", members: []Member{claim("a", 2, elsewhere, 0)}, owner: 0, keeper: NoOwner},
+		{
+			name:    "subscriber wins in one generation",
+			members: []Member{claim("a", 2, elsewhere, 0), claim("b", 2, here, 0)},
+			owner:   1,
+			keeper:  1,
+		},
+		{
+			name:    "subscriber wins in any order",
+			members: []Member{claim("a", 2, here, 0), claim("b", 2, elsewhere, 0)},
+			owner:   0,
+			keeper:  0,
+		},
+		{
+			name:    "two former subscribers",
+			members: []Member{claim("a", 2, elsewhere, 0), claim("b", 2, elsewhere, 0)},
+			owner:   Disputed,
+			keeper:  NoOwner,
+		},
+		{
+			name:    "a subscriber after two former ones",
+			members: []Member{claim("a", 2, elsewhere, 0), claim("b", 2, elsewhere, 0), claim("c", 2, here, 0)},
+			owner:   2,
+			keeper:  2,
+		},
+		{
+			name:    "a subscriber before two former ones",
+			members: []Member{claim("a", 2, here, 0), claim("b", 2, elsewhere, 0), claim("c", 2, elsewhere, 0)},
+			owner:   0,
+			keeper:  0,
+		},
+		{
+			name:    "two subscribers among three",
+			members: []Member{claim("a", 2, here, 0), claim("b", 2, elsewhere, 0), claim("c", 2, here, 0)},
+			owner:   Disputed,
+			keeper:  NoOwner,
+		},
+		{
+			name:    "former subscriber of a later generation",
+			members: []Member{claim("a", 3, elsewhere, 0), claim("b", 2, here, 0)},
+			owner:   0,
+			keeper:  NoOwner,
+		},
+		{
+			name:    "negative and unknown partitions",
+			members: []Member{claim("a", 2, here, -1, 7)},
+			owner:   NoOwner,
+			keeper:  NoOwner,
+		},
+	}
+
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
-			g := &Group{Topics: []Topic{{Name: "other", Partitions: 2}, {Name: "t", Partitions: 1}}, Members: c.members}
-			table, err := Tabulate(g)
-			if err != nil {
-				t.Fatal(err)
+			topics := []Topic{{Name: "other", Partitions: 2}, {Name: "t", Partitions: 1}}
+			const t0 = 2 // the number of t-0, which follows the partitions of other
+
+			table := mustTabulate(t, &Group{Topics: topics, Members: c.members})
+
+			if got := table.Owner(t0); got != c.owner {
+				t.Errorf("Owner of t-0 = %d, want %d", got, c.owner)
 			}
-			if got := table.Owner(2); got != c.owner {
-				t.Errorf("owner of t-0 is %d, want %d", got, c.owner)
-			}
-			if got := table.Keeper(2); got != c.keeper {
-				t.Errorf("keeper of t-0 is %d, want %d", got, c.keeper)
+			if got := table.Keeper(t0); got != c.keeper {
+				t.Errorf("Keeper of t-0 = %d, want %d", got, c.keeper)
 			}
 		})
 	}
-}
-
-// drawGroup generates a small, unsorted group with duplicate entries. Its
-// ownership claims may be stale, conflict, or name nonexistent partitions.
-func drawGroup(t *rapid.T) *Group {
-	g := &Group{Name: "g", Generation: 9}
-	for i := range rapid.IntRange(0, 4).Draw(t, "topics") {
-		g.Topics = append(g.Topics, Topic{Name: fmt.Sprintf("t%d", i), Partitions: rapid.Int32Range(0, 5).Draw(t, "partitions")})
-	}
-	g.Topics = rapid.Permutation(g.Topics).Draw(t, "order")
-	names := []string{"t0", "t1", "t2", "t3", "gone"}
-	for i := range rapid.IntRange(0, 5).Draw(t, "members") {
-		m := Member{ID: fmt.Sprintf("m%d", i), Generation: rapid.Int32Range(-1, 3).Draw(t, "generation")}
-		if rapid.IntRange(0, 3).Draw(t, "static") == 0 {
-			m.InstanceID = fmt.Sprintf("i%d", 9-i)
-		}
-		m.Draining = rapid.IntRange(0, 5).Draw(t, "draining") == 0
-		m.Capacity = rapid.Int32Range(0, 3).Draw(t, "capacity")
-		m.Topics = rapid.SliceOfN(rapid.SampledFrom(names), 0, 6).Draw(t, "subscription")
-		for range rapid.IntRange(0, 3).Draw(t, "claims") {
-			m.Owned = append(m.Owned, TopicPartitions{
-				Topic:      rapid.SampledFrom(names).Draw(t, "claimed"),
-				Partitions: rapid.SliceOfN(rapid.Int32Range(-1, 6), 0, 4).Draw(t, "numbers"),
-			})
-		}
-		g.Members = append(g.Members, m)
-	}
-	g.Members = rapid.Permutation(g.Members).Draw(t, "order")
-	return g
 }
 
 // naiveOwner finds a partition's owner by brute force.
-func naiveOwner(g *Group, topic string, p int32) int {
+func naiveOwner(g *Group, of TopicPartition) int {
+	hasPartition := func(tp TopicPartitions) bool {
+		return tp.Topic == of.Topic && slices.Contains(tp.Partitions, of.Partition)
+	}
+
 	best := NoOwner
 	generation := int32(-2)
-	subscribed := false
-	for m := range g.Members {
-		member := &g.Members[m]
-		claims := slices.ContainsFunc(member.Owned, func(tp TopicPartitions) bool {
-			return tp.Topic == topic && slices.Contains(tp.Partitions, p)
-		})
-		if !claims {
+	bestSubscribes := false
+	for m, member := range g.Members {
+		if !slices.ContainsFunc(member.Owned, hasPartition) {
 			continue
 		}
-		reads := slices.Contains(member.Topics, topic)
+
+		subscribes := slices.Contains(member.Topics, of.Topic)
 		switch {
-		case member.Generation > generation, member.Generation == generation && reads && !subscribed:
+		case member.Generation > generation, member.Generation == generation && subscribes && !bestSubscribes:
 			best = m
 			generation = member.Generation
-			subscribed = reads
-		case member.Generation == generation && reads == subscribed:
+			bestSubscribes = subscribes
+		case member.Generation == generation && subscribes == bestSubscribes:
 			best = Disputed
 		}
 	}
 	return best
 }
 
-func TestTabulateAgainstNaive(t *testing.T) {
+func TestTabulateAgainstBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		table, err := Tabulate(drawGroup(t))
-		if err != nil {
-			t.Fatal(err)
-		}
+		table := mustTabulate(t, drawGroup(t))
+
 		for i := range table.Len() {
 			name := table.Name(i)
-			if got, want := table.Owner(i), naiveOwner(table.Group, name.Topic, name.Partition); got != want {
-				t.Fatalf("owner of %v is %d, want %d", name, got, want)
+			owner := naiveOwner(table.Group, name)
+			keeper := NoOwner
+			if owner >= 0 && slices.Contains(table.Group.Members[owner].Topics, name.Topic) {
+				keeper = owner
 			}
-			topic, p := table.Locate(i)
-			keeper := table.Owner(i)
-			if keeper >= 0 && !slices.Contains(table.Group.Members[keeper].Topics, name.Topic) || keeper == Disputed {
-				keeper = NoOwner
+
+			if got := table.Owner(i); got != owner {
+				t.Fatalf("Owner of %v = %d, want %d", name, got, owner)
 			}
-			if table.Keeper(i) != keeper {
-				t.Fatalf("keeper of %v is %d, want %d", name, table.Keeper(i), keeper)
+			if got := table.Keeper(i); got != keeper {
+				t.Fatalf("Keeper of %v = %d, want %d", name, got, keeper)
 			}
-			if table.Base(topic)+int(p) != i {
-				t.Fatalf("number %d is located at %d-%d", i, topic, p)
+			if topic, p := table.Locate(i); table.Base(topic)+int(p) != i {
+				t.Fatalf("Locate(%d) = %d, %d, want partition %d of that topic", i, topic, p, i-table.Base(topic))
 			}
 		}
 	})
 }
 
-// Table.Owners is the inverse of Table.Assignment. Every member's list is
-// sorted, whether it was reused or rebuilt.
-func TestAssignmentReadsBack(t *testing.T) {
+// Every member's list must be sorted, whether it was reused or rebuilt.
+func TestOwnersIsTheInverseOfAssignment(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		table, err := Tabulate(drawGroup(t))
-		if err != nil {
-			t.Fatal(err)
-		}
-		owner := slices.Clone(table.Keepers())
-		for i := range owner {
-			topic, _ := table.Locate(i)
-			list := table.Subscribers(topic)
-			if owner[i] >= 0 && rapid.Bool().Draw(t, "keep") {
+		table := mustTabulate(t, drawGroup(t))
+		owners := slices.Clone(table.Keepers())
+		for i := range owners {
+			if owners[i] >= 0 && rapid.Bool().Draw(t, "keep") {
 				continue
 			}
-			owner[i] = NoOwner
-			if len(list) > 0 {
-				owner[i] = rapid.SampledFrom(list).Draw(t, "owner")
+			owners[i] = NoOwner
+			topic, _ := table.Locate(i)
+			if subscribers := table.Subscribers(topic); len(subscribers) > 0 {
+				owners[i] = rapid.SampledFrom(subscribers).Draw(t, "owner")
 			}
 		}
-		a := table.Assignment(owner)
-		if got := table.Owners(&a); !slices.Equal(got, owner) {
-			t.Fatalf("owners %v read back as %v", owner, got)
+
+		assignment := table.Assignment(owners)
+
+		if got := table.Owners(&assignment); !slices.Equal(got, owners) {
+			t.Fatalf("Owners = %v, want %v", got, owners)
 		}
-		if err := Validate(table.Group, &a, ProtocolEager); err != nil {
-			t.Fatal(err)
-		}
+		mustBeValid(t, table.Group, &assignment, ProtocolEager)
 	})
 }
 
-// Owners ignores partitions that do not exist.
-func TestOwnersPassesOver(t *testing.T) {
-	g := &Group{
+func TestOwnersIgnoresWhatTheGroupDoesNotHave(t *testing.T) {
+	table := mustTabulate(t, &Group{
 		Topics:  []Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}, {Name: "w", Partitions: 1}},
 		Members: []Member{{ID: "a"}, {ID: "b"}},
-	}
-	table, err := Tabulate(g)
-	if err != nil {
-		t.Fatal(err)
-	}
-	a := Assignment{Members: map[string][]TopicPartitions{
+	})
+
+	got := table.Owners(&Assignment{Members: byMember{
 		"a": {list("s", 0), list("u", -1, 2, 1, 3), list("v", 0), list("w", 1), list("t", 0, 5)},
 		"c": {list("t", 1)},
-	}}
-	if got := table.Owners(&a); !slices.Equal(got, []int32{0, NoOwner, NoOwner, 0, NoOwner}) {
-		t.Errorf("owners are %v", got)
+	}})
+
+	if want := []int32{0, NoOwner, NoOwner, 0, NoOwner}; !slices.Equal(got, want) {
+		t.Errorf("Owners = %v, want %v", got, want)
 	}
 }
 
-func TestAssignmentSharesWhatStays(t *testing.T) {
-	g := &Group{
-		Topics: []Topic{{Name: "t", Partitions: 4}},
-		Members: []Member{
-			claim("a", 1, []string{"t"}, 0, 1), claim("b", 1, []string{"t"}, 2, 3), claim("c", 1, []string{"t"}),
-		},
+func TestAssignmentReusesOnlyUnchangedLists(t *testing.T) {
+	g := oneTopic(4, reader("a", "t", 0, 1), reader("b", "t", 2, 3), reader("c", "t"))
+	table := mustTabulate(t, g)
+
+	assignment := table.Assignment([]int32{0, 0, 1, 2})
+
+	if &assignment.Members["a"][0] != &g.Members[0].Owned[0] {
+		t.Error("a keeps its partitions and gets a copy, want its Owned list")
 	}
-	table, err := Tabulate(g)
-	if err != nil {
-		t.Fatal(err)
+	if &assignment.Members["b"][0] == &g.Members[1].Owned[0] {
+		t.Error("b loses a partition and gets its Owned list, want a new one")
 	}
-	a := table.Assignment([]int32{0, 0, 1, 2})
-	if &a.Members["a"][0] != &g.Members[0].Owned[0] {
-		t.Error("the list of a, which keeps all it has, was copied")
-	}
-	if &a.Members["b"][0] == &g.Members[1].Owned[0] {
-		t.Error("the list of b, which loses a partition, is its claim")
-	}
-	for _, list := range a.Members { // appending to one list must not write into another
-		for i := range list {
-			_ = append(list[i].Partitions, 99)
+
+	// The lists may share an allocation, but an append must not reach the next.
+	for _, entries := range assignment.Members {
+		for _, entry := range entries {
+			_ = append(entry.Partitions, 99)
 		}
 	}
-	if got := table.Owners(&a); !slices.Equal(got, []int32{0, 0, 1, 2}) {
-		t.Errorf("appending to a list changed another: %v", got)
+	if got, want := table.Owners(&assignment), []int32{0, 0, 1, 2}; !slices.Equal(got, want) {
+		t.Errorf("Owners after an append to each list = %v, want %v", got, want)
 	}
 }
 
-// Table.Group caches its table, but a copy of the group does not use the cache.
-func TestTabulateAgain(t *testing.T) {
-	table, err := Tabulate(twoMembers())
-	if err != nil {
-		t.Fatal(err)
+func TestAssignmentReusesOnlyValidSortedLists(t *testing.T) {
+	cases := []struct {
+		name   string
+		owned  []TopicPartitions
+		reused bool
+	}{
+		{name: "one partition", owned: []TopicPartitions{list("t", 0)}, reused: true},
+		{name: "two topics", owned: []TopicPartitions{list("t", 0), list("u", 0, 1)}, reused: true},
+		{name: "a topic twice", owned: []TopicPartitions{list("t", 0), list("t", 1)}},
+		{name: "topics out of order", owned: []TopicPartitions{list("u", 0), list("t", 1)}},
+		{name: "partitions out of order", owned: []TopicPartitions{list("t", 1, 0)}},
+		{name: "a partition twice", owned: []TopicPartitions{list("t", 1, 1)}},
+		{name: "an unknown partition", owned: []TopicPartitions{list("t", 1, 2)}},
+		{name: "an unknown topic", owned: []TopicPartitions{list("t", 1), list("v", 0)}},
+		{name: "a topic without partitions", owned: []TopicPartitions{list("t", 1), list("u")}},
 	}
-	if again, _ := Tabulate(table.Group); again != table {
-		t.Error("tabulated twice")
+
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			table := mustTabulate(t, &Group{
+				Topics:  []Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}},
+				Members: []Member{{ID: "a", Topics: []string{"t", "u"}, Owned: c.owned}},
+			})
+
+			got := table.Assignment(table.Keepers()).Members["a"]
+
+			if reused := &got[0] == &c.owned[0]; reused != c.reused {
+				t.Errorf("Owned is reused = %t, want %t", reused, c.reused)
+			}
+			for i, entry := range got {
+				if i > 0 && entry.Topic <= got[i-1].Topic {
+					t.Errorf("list = %v, want each topic once and in order", got)
+				}
+				if len(entry.Partitions) == 0 || !slices.IsSorted(entry.Partitions) {
+					t.Errorf("list = %v, want some partitions of %s, in order", got, entry.Topic)
+				}
+			}
+		})
 	}
-	other := *table.Group
-	other.Members = other.Members[:1]
-	if again, _ := Tabulate(&other); again == table {
-		t.Error("another group is given the table of the one that it was copied from")
+}
+
+func TestTabulateCachesOnlyForTheTablesOwnGroup(t *testing.T) {
+	table := mustTabulate(t, twoMembers())
+	changed := *table.Group
+	changed.Members = changed.Members[:1]
+
+	if mustTabulate(t, table.Group) != table {
+		t.Error("Tabulate(table.Group) is a new table, want the cached one")
 	}
-	if table.Shares() != nil {
-		t.Errorf("shares are %v, and all are 1", table.Shares())
+	if mustTabulate(t, &changed) == table {
+		t.Error("Tabulate of a copy of table.Group is the cached table, want a new one")
 	}
-	other.Members = []Member{{ID: "a", Capacity: 1}, {ID: "b", Capacity: 2}}
-	table, err = Tabulate(&other)
-	if err != nil || !slices.Equal(table.Shares(), []int32{1, 2}) {
-		t.Errorf("shares are %v, %v", table.Shares(), err)
+}
+
+func TestShares(t *testing.T) {
+	if got := mustTabulate(t, twoMembers()).Shares(); got != nil {
+		t.Errorf("Shares without capacities = %v, want nil", got)
 	}
-	for i, name := range []string{"t", "u"} {
-		if n, ok := table.Topic(name); n != i || !ok {
-			t.Errorf("%s is topic %d, %t", name, n, ok)
+
+	unequal := mustTabulate(t, &Group{Members: []Member{{ID: "a", Capacity: 1}, {ID: "b", Capacity: 2}}})
+	if got, want := unequal.Shares(), []int32{1, 2}; !slices.Equal(got, want) {
+		t.Errorf("Shares = %v, want %v", got, want)
+	}
+}
+
+func TestTopicFindsTheIndex(t *testing.T) {
+	table := mustTabulate(t, twoMembers())
+
+	for want, name := range []string{"t", "u"} {
+		if got, ok := table.Topic(name); got != want || !ok {
+			t.Errorf("Topic(%q) = %d, %t, want %d, true", name, got, ok, want)
 		}
 	}
-	if _, ok := table.Topic("v"); ok {
-		t.Error("v is a topic")
+	if got, ok := table.Topic("v"); ok {
+		t.Errorf(`Topic("v") = %d, true, want false`, got)
 	}
 }
 
 // Readers omits draining subscribers, unless all subscribers are draining.
 func TestReaders(t *testing.T) {
 	both := []string{"t", "u"}
-	for _, c := range []struct {
-		name    string
-		members []Member
-		t, u    []int32
+	onlyU := both[1:]
+	cases := []struct {
+		name     string
+		members  []Member
+		ofT, ofU []int32
 	}{
-		{"all read all", []Member{{ID: "a", Topics: both}, {ID: "b", Topics: both}}, []int32{0, 1}, []int32{0, 1}},
-		{"one is draining", []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: both}}, []int32{1}, []int32{1}},
-		{"all are draining", []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: both, Draining: true}}, []int32{0, 1}, []int32{0, 1}},
-		{"different topics", []Member{{ID: "a", Topics: both}, {ID: "b", Topics: both[1:]}}, []int32{0}, []int32{0, 1}},
-		{"the first is draining", []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: both[1:]}}, []int32{0}, []int32{1}},
-		{"the last is draining", []Member{{ID: "a", Topics: both}, {ID: "b", Topics: both[1:], Draining: true}}, []int32{0}, []int32{0}},
-	} {
-		table, err := Tabulate(&Group{Topics: []Topic{{Name: "t", Partitions: 1}, {Name: "u", Partitions: 1}}, Members: c.members})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Equal(table.Readers(0), c.t) || !slices.Equal(table.Readers(1), c.u) {
-			t.Errorf("%s: %v and %v, want %v and %v", c.name, table.Readers(0), table.Readers(1), c.t, c.u)
-		}
+		{
+			name:    "all read all",
+			members: []Member{{ID: "a", Topics: both}, {ID: "b", Topics: both}},
+			ofT:     []int32{0, 1},
+			ofU:     []int32{0, 1},
+		},
+		{
+			name:    "one is draining",
+			members: []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: both}},
+			ofT:     []int32{1},
+			ofU:     []int32{1},
+		},
+		{
+			name:    "all are draining",
+			members: []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: both, Draining: true}},
+			ofT:     []int32{0, 1},
+			ofU:     []int32{0, 1},
+		},
+		{
+			name:    "different topics",
+			members: []Member{{ID: "a", Topics: both}, {ID: "b", Topics: onlyU}},
+			ofT:     []int32{0},
+			ofU:     []int32{0, 1},
+		},
+		{
+			name:    "the first is draining",
+			members: []Member{{ID: "a", Topics: both, Draining: true}, {ID: "b", Topics: onlyU}},
+			ofT:     []int32{0},
+			ofU:     []int32{1},
+		},
+		{
+			name:    "the last is draining",
+			members: []Member{{ID: "a", Topics: both}, {ID: "b", Topics: onlyU, Draining: true}},
+			ofT:     []int32{0},
+			ofU:     []int32{0},
+		},
 	}
-}
 
-// Table.Assignment reuses a member's Owned list if that list is valid and
-// sorted. It rebuilds any other list.
-func TestAssignmentOfOddClaims(t *testing.T) {
-	for _, c := range []struct {
-		name   string
-		owned  []TopicPartitions
-		shared bool
-	}{
-		{"one partition", []TopicPartitions{list("t", 0)}, true},
-		{"two topics", []TopicPartitions{list("t", 0), list("u", 0, 1)}, true},
-		{"a topic twice", []TopicPartitions{list("t", 0), list("t", 1)}, false},
-		{"topics out of order", []TopicPartitions{list("u", 0), list("t", 1)}, false},
-		{"partitions out of order", []TopicPartitions{list("t", 1, 0)}, false},
-		{"a partition twice", []TopicPartitions{list("t", 1, 1)}, false},
-		{"an unknown partition", []TopicPartitions{list("t", 1, 2)}, false},
-		{"an unknown topic", []TopicPartitions{list("t", 1), list("v", 0)}, false},
-		{"nothing of a topic", []TopicPartitions{list("t", 1), list("u")}, false},
-	} {
-		g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}}, Members: []Member{{ID: "a", Topics: []string{"t", "u"}, Owned: c.owned}}}
-		table, err := Tabulate(g)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := table.Assignment(table.Keepers())
-		if shared := &a.Members["a"][0] == &c.owned[0]; shared != c.shared {
-			t.Errorf("%s: shared %t", c.name, shared)
-		}
-		for i, tp := range a.Members["a"] {
-			if i > 0 && tp.Topic <= a.Members["a"][i-1].Topic || len(tp.Partitions) == 0 || !slices.IsSorted(tp.Partitions) {
-				t.Errorf("%s: answered with %v", c.name, a.Members["a"])
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			topics := []Topic{{Name: "t", Partitions: 1}, {Name: "u", Partitions: 1}}
+
+			table := mustTabulate(t, &Group{Topics: topics, Members: c.members})
+
+			if got := table.Readers(0); !slices.Equal(got, c.ofT) {
+				t.Errorf("Readers of t = %v, want %v", got, c.ofT)
 			}
-		}
+			if got := table.Readers(1); !slices.Equal(got, c.ofU) {
+				t.Errorf("Readers of u = %v, want %v", got, c.ofU)
+			}
+		})
 	}
 }
 
-func TestTopicNames(t *testing.T) {
+func TestTopicNamesFindsEveryTopicWhateverTheGuess(t *testing.T) {
 	var topics []Topic
 	for i := range 3000 {
 		topics = append(topics, Topic{Name: fmt.Sprintf("topic-%05d", i)})
 	}
 	topics = append(topics, Topic{Name: "z"}, Topic{Name: "zz"})
-	n := newTopicNames(topics)
-	for i := range topics {
-		if got := n.find(topics[i].Name); got != int32(i) {
-			t.Fatalf("%s is number %d, found %d", topics[i].Name, i, got)
+
+	names := newTopicNames(topics)
+
+	for i, topic := range topics {
+		want := int32(i)
+		if got := names.find(topic.Name); got != want {
+			t.Fatalf("find(%q) = %d, want %d", topic.Name, got, want)
 		}
-		for _, step := range []int32{-5, 1, 7, 1 << 30} {
-			if got := n.guess(int32(i)-1+step, topics[i].Name); got != int32(i) {
-				t.Fatalf("%s guessed as %d: found %d", topics[i].Name, int32(i)-1+step, got)
+		for _, guess := range []int32{want - 6, want, want + 6, want + 1<<30 - 1} {
+			if got := names.guess(guess, topic.Name); got != want {
+				t.Fatalf("guess(%d, %q) = %d, want %d", guess, topic.Name, got, want)
 			}
 		}
 	}
-	for _, name := range []string{"", "topic-", "topic-99999", "zzz"} {
-		if got := n.find(name); got != -1 {
-			t.Errorf("%q is found as %d", name, got)
+
+	for _, unknown := range []string{"", "topic-", "topic-99999", "zzz"} {
+		if got := names.find(unknown); got != -1 {
+			t.Errorf("find(%q) = %d, want -1", unknown, got)
 		}
 	}
 	none := newTopicNames(nil)
-	if none.find("a") != -1 {
-		t.Error("found in nothing")
+	if got := none.find("a"); got != -1 {
+		t.Errorf("find without topics = %d, want -1", got)
 	}
 }
 
 // Table.Tidy is true only if all of a member's claims are valid and sorted.
 func TestTidy(t *testing.T) {
-	list := func(topic string, partitions ...int32) TopicPartitions {
-		return TopicPartitions{Topic: topic, Partitions: partitions}
-	}
-	for _, c := range []struct {
-		name string
-		a, b []TopicPartitions // the claims of a (generation 2) and b (generation 1); b does not subscribe to "u"
-		tidy [2]bool
+	cases := []struct {
+		name     string
+		ofA, ofB []TopicPartitions
+		tidy     [2]bool // for a and b
 	}{
-		{"nothing", nil, nil, [2]bool{true, true}},
-		{"apart", []TopicPartitions{list("t", 0, 2), list("u", 0)}, []TopicPartitions{list("t", 1)}, [2]bool{true, true}},
-		{"one that does not hold", []TopicPartitions{list("t", 0)}, []TopicPartitions{list("t", 0, 1)}, [2]bool{true, false}},
-		{"not subscribed to", []TopicPartitions{list("t", 0)}, []TopicPartitions{list("u", 1)}, [2]bool{true, false}},
-		{"partitions out of order", []TopicPartitions{list("t", 2, 0)}, nil, [2]bool{false, true}},
-		{"topics out of order", []TopicPartitions{list("u", 0), list("t", 0)}, nil, [2]bool{false, true}},
-		{"twice", []TopicPartitions{list("t", 0, 0)}, nil, [2]bool{false, true}},
-		{"a topic twice", []TopicPartitions{list("t", 0), list("t", 1)}, nil, [2]bool{false, true}},
-		{"of nothing", []TopicPartitions{list("t")}, nil, [2]bool{false, true}},
-		{"gone", []TopicPartitions{list("t", 3)}, []TopicPartitions{list("x", 0)}, [2]bool{false, false}},
-	} {
-		table, err := Tabulate(&Group{
+		{name: "no claims", tidy: [2]bool{true, true}},
+		{
+			name: "different partitions",
+			ofA:  []TopicPartitions{list("t", 0, 2), list("u", 0)},
+			ofB:  []TopicPartitions{list("t", 1)},
+			tidy: [2]bool{true, true},
+		},
+		{
+			name: "a stale claim",
+			ofA:  []TopicPartitions{list("t", 0)},
+			ofB:  []TopicPartitions{list("t", 0, 1)},
+			tidy: [2]bool{true, false},
+		},
+		{
+			name: "not subscribed to",
+			ofA:  []TopicPartitions{list("t", 0)},
+			ofB:  []TopicPartitions{list("u", 1)},
+			tidy: [2]bool{true, false},
+		},
+		{name: "partitions out of order", ofA: []TopicPartitions{list("t", 2, 0)}, tidy: [2]bool{false, true}},
+		{name: "topics out of order", ofA: []TopicPartitions{list("u", 0), list("t", 0)}, tidy: [2]bool{false, true}},
+		{name: "a partition twice", ofA: []TopicPartitions{list("t", 0, 0)}, tidy: [2]bool{false, true}},
+		{name: "a topic twice", ofA: []TopicPartitions{list("t", 0), list("t", 1)}, tidy: [2]bool{false, true}},
+		{name: "a topic without partitions", ofA: []TopicPartitions{list("t")}, tidy: [2]bool{false, true}},
+		{
+			name: "an unknown partition and an unknown topic",
+			ofA:  []TopicPartitions{list("t", 3)},
+			ofB:  []TopicPartitions{list("x", 0)},
+			tidy: [2]bool{false, false},
+		},
+	}
+
+	for _, c := range cases {
+		table := mustTabulate(t, &Group{
 			Topics: []Topic{{Name: "t", Partitions: 3}, {Name: "u", Partitions: 2}},
 			Members: []Member{
-				{ID: "a", Topics: []string{"t", "u"}, Generation: 2, Owned: c.a},
-				{ID: "b", Topics: []string{"t"}, Generation: 1, Owned: c.b},
+				{ID: "a", Topics: []string{"t", "u"}, Generation: 2, Owned: c.ofA},
+				{ID: "b", Topics: []string{"t"}, Generation: 1, Owned: c.ofB},
 			},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+
 		if got := [2]bool{table.Tidy(0), table.Tidy(1)}; got != c.tidy {
-			t.Errorf("%s: %v, want %v", c.name, got, c.tidy)
+			t.Errorf("%s: Tidy of a and b = %v, want %v", c.name, got, c.tidy)
 		}
 	}
 }
