@@ -20,6 +20,7 @@ func BenchmarkChoose(b *testing.B) {
 		})
 	}
 	a := strategy.Choose("fewest", fewest)
+
 	for b.Loop() {
 		_, err := a.Assign(b.Context(), g)
 		if err != nil {

@@ -34,9 +34,9 @@ func fewest(c strategy.Choice) *strategy.Member {
 
 // inRack filters Members in place, which must not affect later calls.
 func inRack(c strategy.Choice) *strategy.Member {
-	isAway := func(m *strategy.Member) bool { return !slices.Contains(c.Racks, m.Rack) }
-	if slices.ContainsFunc(c.Members, func(m *strategy.Member) bool { return !isAway(m) }) {
-		c.Members = slices.DeleteFunc(c.Members, isAway)
+	inOtherRack := func(m *strategy.Member) bool { return !slices.Contains(c.Racks, m.Rack) }
+	if slices.ContainsFunc(c.Members, func(m *strategy.Member) bool { return !inOtherRack(m) }) {
+		c.Members = slices.DeleteFunc(c.Members, inOtherRack)
 	}
 	if !slices.Contains(c.Members, c.Owner) {
 		c.Owner = nil
@@ -87,6 +87,7 @@ func TestChooseKeepsTheContract(t *testing.T) {
 func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 	g := &strategy.Group{Members: make([]strategy.Member, 1+r.IntN(7))}
 	owners := 1 + r.IntN(len(g.Members))
+
 	for _, name := range []string{"a", "b", "c"}[:1+r.IntN(3)] {
 		topic := strategy.Topic{Name: name, Partitions: r.Int32N(15)}
 		for m := range g.Members {
@@ -94,6 +95,7 @@ func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 				g.Members[m].Topics = append(g.Members[m].Topics, name)
 			}
 		}
+
 		for p := range topic.Partitions {
 			topic.Racks = append(topic.Racks, []string{strconv.Itoa(r.IntN(3))})
 			if r.IntN(6) > 0 {
@@ -103,6 +105,7 @@ func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 		}
 		g.Topics = append(g.Topics, topic)
 	}
+
 	for m := range g.Members {
 		g.Members[m].ID = fmt.Sprint("m", m)
 		g.Members[m].Rack = strconv.Itoa(r.IntN(3))
@@ -114,26 +117,35 @@ func drawOwned(r *rand.Rand, equalSubscriptions bool) *strategy.Group {
 // round runs one cooperative round, and returns the group after it.
 func round(t *testing.T, a strategy.Assignor, g *strategy.Group) (*strategy.Group, strategy.Assignment) {
 	t.Helper()
-	answer, err := a.Assign(t.Context(), g)
+	assignment, err := a.Assign(t.Context(), g)
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("Assign = %v, want no error", err)
 	}
-	err = strategy.Validate(g, &answer, strategy.ProtocolCooperative)
-	if err != nil {
-		t.Fatal(err)
+	if err := strategy.Validate(g, &assignment, strategy.ProtocolCooperative); err != nil {
+		t.Fatalf("Validate = %v, want no error", err)
 	}
+
+	// Each member rejoins with what it got, and expects what is withheld for
+	// it.
 	next := g.Clone()
 	for m := range next.Members {
-		next.Members[m].Owned = answer.Members[next.Members[m].ID]
+		next.Members[m].Owned = assignment.Members[next.Members[m].ID]
 		next.Members[m].Expecting = nil
-		for _, u := range answer.Unassigned {
+		for _, u := range assignment.Unassigned {
 			if u.For == next.Members[m].ID {
 				promised := strategy.TopicPartitions{Topic: u.Topic, Partitions: []int32{u.Partition}}
 				next.Members[m].Expecting = append(next.Members[m].Expecting, promised)
 			}
 		}
 	}
-	return next, answer
+	return next, assignment
+}
+
+// forgetPromises imitates other clients, which do not report what they expect.
+func forgetPromises(g *strategy.Group) {
+	for m := range g.Members {
+		g.Members[m].Expecting = nil
+	}
 }
 
 func TestChooseSettlesInTwoRounds(t *testing.T) {
@@ -141,13 +153,12 @@ func TestChooseSettlesInTwoRounds(t *testing.T) {
 		a := strategy.Choose(name, policy)
 		for seed := range uint64(tune.Cases(4000)) {
 			g, first := round(t, a, drawOwned(rand.New(rand.NewPCG(seed, 0)), false))
-			for m := range g.Members {
-				if seed%2 == 0 { // other clients do not report what they expect
-					g.Members[m].Expecting = nil
-				}
+			if seed%2 == 0 {
+				forgetPromises(g)
 			}
 			g, second := round(t, a, g)
 			_, third := round(t, a, g)
+
 			if first.Stopped != "" || second.Withholds() || fmt.Sprint(third.Members) != fmt.Sprint(second.Members) {
 				t.Fatalf("%s, seed %d: rounds = %+v, %+v, %+v, want no change after the second",
 					name, seed, first, second, third)
@@ -160,9 +171,11 @@ func TestChooseByCountIsOptimal(t *testing.T) {
 	a := strategy.Choose("fewest", fewest)
 	for seed := range uint64(2000) {
 		g := drawOwned(rand.New(rand.NewPCG(seed, 0)), true)
+
 		next, _ := round(t, a, g)
-		_, answer := round(t, a, next)
-		m, err := strategy.Measure(g, &answer)
+		_, assignment := round(t, a, next)
+
+		m, err := strategy.Measure(g, &assignment)
 		if err != nil || m.Regret != 0 || m.Excess != 0 {
 			t.Fatalf("seed %d: regret, excess moves, error = %v, %d, %v, want none", seed, m.Regret, m.Excess, err)
 		}
@@ -178,29 +191,33 @@ func TestChooseSettlesWithUnequalSubscriptions(t *testing.T) {
 		}
 		return owner
 	}
+
 	for seed := range uint64(tune.Cases(400)) {
 		a := strategy.Choose("x", []func(strategy.Choice) *strategy.Member{fewest, firstFit}[seed%2])
 		g := drawUnequal(rand.New(rand.NewPCG(seed, 1)))
+
+		// The group settles without its first member, which then joins.
 		joining := g.Members[0]
 		g.Members = g.Members[1:]
 		g, start := round(t, a, g)
 		g.Members = append(g.Members, joining)
 		g, first := round(t, a, g)
-		for m := range g.Members {
-			g.Members[m].Expecting = nil // as in other clients
-		}
+		forgetPromises(g)
 		_, second := round(t, a, g)
+
 		if stopped := start.Stopped + first.Stopped; stopped != "" || second.Withholds() {
 			t.Fatalf("seed %d: Stopped, a third round = %q, %t, want neither", seed, stopped, second.Withholds())
 		}
 	}
 }
 
+// drawUnequal draws a group without owners, whose subscriptions differ.
 func drawUnequal(r *rand.Rand) *strategy.Group {
 	g := &strategy.Group{Members: make([]strategy.Member, 2+r.IntN(6))}
 	for m := range g.Members {
 		g.Members[m].ID = fmt.Sprint("m", m)
 	}
+
 	for topic := range 4 + r.IntN(7) {
 		name := strconv.Itoa(topic)
 		g.Topics = append(g.Topics, strategy.Topic{Name: name, Partitions: 6 << r.IntN(6)})
@@ -215,6 +232,7 @@ func drawUnequal(r *rand.Rand) *strategy.Group {
 
 func TestChooseShowsTheDefaultCapacity(t *testing.T) {
 	g := billing()
+
 	round(t, strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
 		for m := range c.Members {
 			if c.Members[m].Capacity != 1 || c.Members[m] != &c.Group.Members[m] {
@@ -223,6 +241,7 @@ func TestChooseShowsTheDefaultCapacity(t *testing.T) {
 		}
 		return fewest(c)
 	}), g)
+
 	if g.Members[0].Capacity != 0 {
 		t.Errorf("the caller's Capacity = %d, want 0 as before", g.Members[0].Capacity)
 	}
@@ -233,12 +252,15 @@ func TestChooseOffersDrainingMembersLast(t *testing.T) {
 	g.Members[0].Labels = map[string]string{"topic": "orders"}
 	g.Members[0].Draining = true
 	a := strategy.Choose("by-label", byLabel)
+
 	g, _ = round(t, a, g)
-	g, answer := round(t, a, g)
-	if n := answer.Count(g.Members[0].ID); n != int(g.Topics[0].Partitions) {
+	g, assignment := round(t, a, g)
+
+	if n := assignment.Count(g.Members[0].ID); n != int(g.Topics[0].Partitions) {
 		t.Errorf("the only member that the function takes has %d partitions, want all", n)
 	}
-	e, err := strategy.Explain(t.Context(), a, g, &answer, strategy.TopicPartition{Topic: "orders"})
+
+	e, err := strategy.Explain(t.Context(), a, g, &assignment, strategy.TopicPartition{Topic: "orders"})
 	if err != nil || !strings.Contains(e.Why, "which is draining") {
 		t.Errorf("Why, error = %q, %v, want it to say that the owner is draining", e.Why, err)
 	}
@@ -246,11 +268,14 @@ func TestChooseOffersDrainingMembersLast(t *testing.T) {
 
 func TestChooseNamesThePanickingLineAndItsChoice(t *testing.T) {
 	var line int
+
 	_, err := strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		// The error must list the members that were offered, even after this.
 		c.Members = slices.Delete(c.Members, 0, len(c.Members))
 		_, _, line, _ = runtime.Caller(0)
 		return slices.MinFunc(c.Members, (*strategy.Member).Compare)
 	}).Assign(t.Context(), billing())
+
 	want := fmt.Sprintf(`at choose_test.go:%d, for Choice{Topic: "orders", Partition: `, line+1)
 	_, isPanic := errors.AsType[*strategy.PanicError](err)
 	if !isPanic || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "[billing-1, billing-2]") {
@@ -259,27 +284,32 @@ func TestChooseNamesThePanickingLineAndItsChoice(t *testing.T) {
 }
 
 func TestChooseReportsAFunctionThatNeverSettles(t *testing.T) {
-	restless := func(c strategy.Choice) *strategy.Member {
+	nextMember := func(c strategy.Choice) *strategy.Member {
 		return c.Members[(slices.Index(c.Members, c.Owner)+1)%len(c.Members)]
 	}
-	_, answer := round(t, strategy.Choose("restless", restless), billing())
-	if !strings.Contains(answer.Stopped, "keeps changing") {
-		t.Errorf("Stopped = %q, want it to say that the function keeps changing its choices", answer.Stopped)
+
+	_, assignment := round(t, strategy.Choose("next", nextMember), billing())
+
+	if !strings.Contains(assignment.Stopped, "keeps changing") {
+		t.Errorf("Stopped = %q, want it to say that the function keeps changing its choices", assignment.Stopped)
 	}
 }
 
-func TestChooseRejectsOtherMembers(t *testing.T) {
+func TestChooseRefusesAMemberThatWasNotOffered(t *testing.T) {
 	g := billing()
 	g.Members = append(g.Members,
 		strategy.Member{ID: "idle"}, strategy.Member{ID: "leaving", Topics: []string{"orders"}, Draining: true})
+
 	for id, want := range map[string]string{
 		"idle": "does not subscribe", "leaving": "is draining", "stranger": "is not in the group",
 	} {
 		a := strategy.Choose("x", func(strategy.Choice) *strategy.Member { return &strategy.Member{ID: id} })
+
 		_, err := a.Assign(t.Context(), g)
+
 		want = fmt.Sprintf("for orders:0, the function chose member %q, which %s", id, want)
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("error = %v, want %q", err, want)
+			t.Errorf("Assign = %v, want an error with %q", err, want)
 		}
 	}
 }
@@ -302,11 +332,13 @@ func TestChooseCountsCopiesOfMembers(t *testing.T) {
 func TestChooseStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	calls := 0
+
 	_, err := strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
 		calls++
 		cancel()
 		return modulo(c)
 	}).Assign(ctx, billing())
+
 	if !errors.Is(err, context.Canceled) || calls != 1 {
 		t.Errorf("error, calls = %v, %d, want context.Canceled after 1", err, calls)
 	}
@@ -318,8 +350,10 @@ func TestChooseExplains(t *testing.T) {
 		"by-label": "The function of by-label chose no member; it had 2 to choose from.",
 	} {
 		a := strategy.Choose(name, policies[name])
-		_, answer := round(t, a, billing())
-		e, err := strategy.Explain(t.Context(), a, billing(), &answer, strategy.TopicPartition{Topic: "orders"})
+		_, assignment := round(t, a, billing())
+
+		e, err := strategy.Explain(t.Context(), a, billing(), &assignment, strategy.TopicPartition{Topic: "orders"})
+
 		if err != nil || e.Why != want {
 			t.Errorf("%s: Why, error = %q, %v, want %q", name, e.Why, err, want)
 		}

@@ -16,18 +16,25 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// someConstraints has those of Eligible, Together and Limit whose bits are set.
+// The bits that select the constraints of someConstraints.
+const (
+	withEligible = 1 << iota
+	withTogether
+	withLimit
+)
+
+// someConstraints has the constraints whose bits are set.
 func someConstraints(bits uint64) strategy.ConstraintsFunc {
 	return func(t *strategy.Table) (c strategy.Constraints) {
-		if bits&1 != 0 {
+		if bits&withEligible != 0 {
 			c.Eligible = func(m, i int) bool {
 				return crc32.ChecksumIEEE([]byte(t.Group.Members[m].ID+t.Name(i).Topic))%3 > 0
 			}
 		}
-		if bits&2 != 0 {
+		if bits&withTogether != 0 {
 			c.Together = func(i int) string { return strconv.Itoa(int(t.Name(i).Partition)) }
 		}
-		if bits&4 != 0 {
+		if bits&withLimit != 0 {
 			c.Limit = func(int) int { return 5 }
 		}
 		return c
@@ -37,7 +44,7 @@ func someConstraints(bits uint64) strategy.ConstraintsFunc {
 func TestChooseWithinKeepsTheContract(t *testing.T) {
 	tune.Slow(t)
 	strategytest.Options{Ineligible: true, Limit: true, Patience: time.Minute}.Run(t, func() strategy.Assignor {
-		return strategy.ChooseWithin("fewest", someConstraints(7), fewest)
+		return strategy.ChooseWithin("fewest", someConstraints(withEligible|withTogether|withLimit), fewest)
 	})
 }
 
@@ -49,14 +56,16 @@ func TestChooseWithinKeepsConstraintsAndSettles(t *testing.T) {
 			g := drawOwned(r, false)
 			g.Members[0].Draining = r.IntN(2) == 0
 			table, _ := strategy.Tabulate(g)
+
 			g, first := round(t, a, g)
 			err := table.ValidateConstraints(&first, someConstraints(seed)(table))
-			if err == nil && name == "modulo" && seed&4 != 0 {
+			if err == nil && name == "modulo" && seed&withLimit != 0 {
 				continue // it picks by position, which changes as members fill up
 			}
 			if err != nil || first.Stopped != "" {
 				t.Fatalf("%s, seed %d: error, Stopped = %v, %q, want neither", name, seed, err, first.Stopped)
 			}
+
 			g, second := round(t, a, g)
 			_, third := round(t, a, g)
 			if second.Withholds() || fmt.Sprint(third.Members) != fmt.Sprint(second.Members) {
@@ -67,7 +76,8 @@ func TestChooseWithinKeepsConstraintsAndSettles(t *testing.T) {
 	}
 }
 
-// goldAndTrial has room for both partitions only if orders leaves the gold member.
+// goldAndTrial has room for both partitions only if orders leaves the gold
+// member.
 func goldAndTrial() (*strategy.Group, strategy.ConstraintsFunc) {
 	both := []string{"orders", "payments"}
 	g := &strategy.Group{
@@ -83,19 +93,27 @@ func goldAndTrial() (*strategy.Group, strategy.ConstraintsFunc) {
 }
 
 func TestChooseWithinMakesRoomIfTheFunctionAgrees(t *testing.T) {
-	for want, function := range map[string]func(strategy.Choice) *strategy.Member{
-		"map[gold:[{payments [0]}] trial:[{orders [0]}]]": modulo,
-		"map[gold:[{orders [0]}] trial:[]]": func(c strategy.Choice) *strategy.Member {
-			if c.Members[0].ID == "trial" {
-				return nil
-			}
-			return c.Members[0]
-		},
-	} {
+	refuseTrial := func(c strategy.Choice) *strategy.Member {
+		if c.Members[0].ID == "trial" {
+			return nil
+		}
+		return c.Members[0]
+	}
+	cases := map[string]struct {
+		choose func(strategy.Choice) *strategy.Member
+		want   string
+	}{
+		"agrees":  {choose: modulo, want: "map[gold:[{payments [0]}] trial:[{orders [0]}]]"},
+		"refuses": {choose: refuseTrial, want: "map[gold:[{orders [0]}] trial:[]]"},
+	}
+
+	for name, c := range cases {
 		g, within := goldAndTrial()
-		_, answer := round(t, strategy.ChooseWithin("x", within, function), g)
-		if got := fmt.Sprint(answer.Members); got != want {
-			t.Errorf("assignment = %s, want %s", got, want)
+
+		_, assignment := round(t, strategy.ChooseWithin("x", within, c.choose), g)
+
+		if got := fmt.Sprint(assignment.Members); got != c.want {
+			t.Errorf("the function %s: Members = %s, want %s", name, got, c.want)
 		}
 	}
 }
@@ -106,27 +124,33 @@ func TestChooseWithinBindsTheFallback(t *testing.T) {
 	a.Logger = slog.New(slog.DiscardHandler)
 	var cause strategy.Cause
 	a.OnFailure = func(f strategy.Failure) { cause = f.Cause }
-	_, answer := round(t, a, g)
+
+	_, assignment := round(t, a, g)
+
 	const want = "map[gold:[{payments [0]}] trial:[{orders [0]}]]"
-	if got := fmt.Sprint(answer.Members); got != want || cause != strategy.CausePanic {
+	if got := fmt.Sprint(assignment.Members); got != want || cause != strategy.CausePanic {
 		t.Errorf("assignment, cause = %s, %s, want %s after a panic", got, cause, want)
 	}
 }
 
 func TestChooseWithinSaysWhyAMemberWasNotOffered(t *testing.T) {
-	g, within := goldAndTrial()
+	g, base := goldAndTrial()
 	g.Members = append(g.Members, strategy.Member{ID: "other", Topics: []string{"orders"}})
 	g.Topics[0].Partitions = 2
+	within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+		c := base(t)
+		c.Eligible = func(m, _ int) bool { return m != 1 }
+		return c
+	})
+
+	// The function chooses the same member, whether it is offered or not.
 	for m, want := range []string{"is at its limit", "is not eligible"} {
-		within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
-			c := within(t)
-			c.Eligible = func(m, _ int) bool { return m != 1 }
-			return c
-		})
 		a := strategy.ChooseWithin("x", within, func(c strategy.Choice) *strategy.Member { return &c.Group.Members[m] })
+
 		_, err := a.Assign(t.Context(), g)
+
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("error = %v, want %q", err, want)
+			t.Errorf("choosing member %d: Assign = %v, want an error with %q", m, err, want)
 		}
 	}
 }
@@ -150,6 +174,7 @@ func TestChooseWithinExplainsThePlanAndNotItsRehearsal(t *testing.T) {
 		owned := []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}
 		return strategy.Member{ID: id, Topics: []string{"t"}, Owned: owned}
 	}
+
 	for eligible, want := range map[string]strategy.Reason{"b": strategy.ReasonLimit, "c": strategy.ReasonIneligible} {
 		within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
 			return strategy.Constraints{
@@ -157,10 +182,12 @@ func TestChooseWithinExplainsThePlanAndNotItsRehearsal(t *testing.T) {
 				Limit:    func(int) int { return 2 },
 			}
 		})
+
 		a, err := strategy.ChooseWithin("x", within, choose).Assign(t.Context(), &strategy.Group{
 			Topics:  []strategy.Topic{{Name: "t", Partitions: 5}},
 			Members: []strategy.Member{member("a", 0, 3), member("b", 1), member("c", 2)},
 		})
+
 		i := slices.IndexFunc(a.Unassigned, func(u strategy.Unassigned) bool { return u.Partition == 4 })
 		if i < 0 || a.Unassigned[i].Reason != want {
 			t.Errorf("only %s is eligible: Unassigned = %+v, %v, want the reason %q", eligible, a.Unassigned, err, want)

@@ -25,36 +25,45 @@ func TestDeclarationsChangeNothingElse(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
+	// observe returns all that a declaration must leave as it is.
 	observe := func(a strategy.Assignor) (strategy.Assignment, []any) {
-		answer, err := a.Assign(t.Context(), table.Group)
+		assignment, err := a.Assign(t.Context(), table.Group)
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, err := strategy.Explain(t.Context(), a, table.Group, &answer, strategy.TopicPartition{Topic: "t"})
+		e, err := strategy.Explain(t.Context(), a, table.Group, &assignment, strategy.TopicPartition{Topic: "t"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, falls := a.(*strategy.FallbackAssignor)
-		return answer, []any{a.Name(), strategy.ProtocolOf(a), strategy.ConstrainerOf(a) != nil, falls, answer, e}
+		_, isFallback := a.(*strategy.FallbackAssignor)
+		isConstrained := strategy.ConstrainerOf(a) != nil
+		return assignment, []any{a.Name(), strategy.ProtocolOf(a), isConstrained, isFallback, assignment, e}
 	}
+
 	for _, plain := range []strategy.Assignor{
-		strategy.Choose("first", firstOffered), strategy.ChooseWithin("limited", limit, firstOffered), eagerFirst(),
+		strategy.Choose("first", firstOffered),
+		strategy.ChooseWithin("limited", limit, firstOffered),
+		eagerFirst(),
 		strategy.Fallback(strategy.Choose("chain", firstOffered), eagerFirst()),
 	} {
 		a := strategy.WithSignals(plain, "rate")
 		a = strategy.WithBalance(a, strategy.BalancesPartitions)
 		a = strategy.WithSignals(a, "lag")
-		answer, got := observe(a)
+
+		assignment, got := observe(a)
 		if _, want := observe(plain); !reflect.DeepEqual(got, want) {
 			t.Errorf("with declarations: %+v, want %+v", got, want)
 		}
+
 		if got, want := strategy.SignalsOf(a), []string{"lag", "rate"}; !slices.Equal(got, want) {
 			t.Errorf("%s: signals = %v, want %v", a.Name(), got, want)
 		}
 		if got := strategy.SignalsOf(plain); len(got) > 0 {
 			t.Errorf("%s: the original's signals = %v, want none", a.Name(), got)
 		}
-		m, err := table.MeasureFor(t.Context(), a, &answer)
+
+		m, err := table.MeasureFor(t.Context(), a, &assignment)
 		if err != nil || m.Policy.Balances == strategy.BalancesUnknown {
 			t.Errorf("%s: metrics = %+v, %v, want a known aim", a.Name(), m, err)
 		}

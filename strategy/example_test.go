@@ -20,6 +20,7 @@ func (first) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, 
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	owner := t.Unowned()
 	for topic := range t.Group.Topics {
 		if readers := t.Readers(topic); len(readers) > 0 {
@@ -38,7 +39,10 @@ func billing() *strategy.Group {
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 3}},
 		Members: []strategy.Member{
 			{ID: "billing-1", Topics: []string{"orders"}, Generation: strategy.NoGeneration},
-			{ID: "billing-2", Topics: []string{"orders"}, Generation: 4, Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}}},
+			{
+				ID: "billing-2", Topics: []string{"orders"}, Generation: 4,
+				Owned: []strategy.TopicPartitions{{Topic: "orders", Partitions: []int32{2}}},
+			},
 		},
 	}
 }
@@ -59,6 +63,7 @@ func ExampleCooperative() {
 		fmt.Println(err)
 		return
 	}
+
 	fmt.Println(a.Name(), answer.Members["billing-1"])
 	for _, u := range answer.Unassigned {
 		fmt.Println(u.Topic, u.Partition, u.Reason)
@@ -74,6 +79,7 @@ func ExampleValidate() {
 		"billing-1": {{Topic: "orders", Partitions: []int32{0, 3}}},
 		"billing-3": {{Topic: "orders", Partitions: []int32{1}}},
 	}}
+
 	var invalid *strategy.InvalidError
 	if err := strategy.Validate(billing(), &answer, strategy.ProtocolEager); errors.As(err, &invalid) {
 		for _, v := range invalid.Violations {
@@ -100,6 +106,7 @@ func ExampleFallback() {
 	a := strategy.Fallback(broken{}, first{})
 	a.Logger = slog.New(slog.DiscardHandler)
 	a.OnFailure = func(f strategy.Failure) { fmt.Println(f.Group, f.Cause, "-", f.Err, "- next:", f.Next) }
+
 	answer, err := a.Assign(context.Background(), billing())
 	fmt.Println(len(answer.Members), err)
 	// Output:
@@ -113,12 +120,14 @@ func ExampleRegister() {
 		Summary: "everything to the first member",
 		New:     func(strategy.Spec) (strategy.Assignor, error) { return first{}, nil },
 	})
+
 	a, err := strategy.Parse("first?cooperative")
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
 	fmt.Println(a.Name(), strategy.ProtocolOf(a))
+
 	_, err = strategy.Parse("fist")
 	fmt.Println(err)
 	// Output:
@@ -134,6 +143,7 @@ func ExampleMeasure() {
 		fmt.Println(err)
 		return
 	}
+
 	m, err := strategy.Measure(g, &answer)
 	fmt.Println(m.Max, m.Min, "regret", m.Regret, "moved", m.Voluntary, "needed", m.VoluntaryMinimum, err)
 	// Output: 3 0 regret 4 moved 1 needed 0 <nil>

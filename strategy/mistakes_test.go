@@ -19,8 +19,7 @@ func outcome(f func() error) (text string) {
 	return fmt.Sprint(f())
 }
 
-// Each first mistake in an assignor gets a message with its remedy.
-func TestFirstMistakes(t *testing.T) {
+func TestCommonMistakesGetAMessageWithTheFix(t *testing.T) {
 	table, err := strategy.Tabulate(&strategy.Group{
 		Topics: []strategy.Topic{{Name: "orders", Partitions: 2}},
 		Members: []strategy.Member{
@@ -31,6 +30,7 @@ func TestFirstMistakes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	validate := func(a strategy.Assignment) func() error {
 		return func() error { return table.Validate(&a, strategy.ProtocolCooperative) }
 	}
@@ -39,36 +39,48 @@ func TestFirstMistakes(t *testing.T) {
 	}
 	noReason := table.Assignment([]int32{0, strategy.NoOwner})
 	noReason.Unassigned = []strategy.Unassigned{{Topic: "orders", Partition: 1}}
-	for name, c := range map[string]struct {
+
+	cases := map[string]struct {
 		mistake func() error
 		want    string
 	}{
 		"NoOwner": {
-			validate(table.Assignment([]int32{0, strategy.NoOwner})),
-			`orders-1: has no owner, but "a" subscribes (assign it, or list it in Unassigned with a Reason)`,
+			mistake: validate(table.Assignment([]int32{0, strategy.NoOwner})),
+			want:    `orders-1: has no owner, but "a" subscribes (assign it, or list it in Unassigned with a Reason)`,
 		},
-		"no reason": {validate(noReason), "orders-1: is in Unassigned without a Reason (choose from [draining"},
+		"no reason": {
+			mistake: validate(noReason),
+			want:    "orders-1: is in Unassigned without a Reason (choose from [draining",
+		},
 		"idle member left out": {
-			validate(strategy.Assignment{Members: map[string][]strategy.TopicPartitions{"a": {ordersOf(0, 1)}}}),
-			`member "b": has no entry in Members (add one, even if it is empty)`,
+			mistake: validate(strategy.Assignment{
+				Members: map[string][]strategy.TopicPartitions{"a": {ordersOf(0, 1)}},
+			}),
+			want: `member "b": has no entry in Members (add one, even if it is empty)`,
 		},
-		"unsorted":                   {toA(ordersOf(1, 0)), "is out of order, after 1 (sort the list)"},
-		"an entry for one partition": {toA(ordersOf(0), ordersOf(1)), "has two entries (merge them)"},
-		"counting from 1":            {toA(ordersOf(1, 2)), "has no partition 2, only 0 to 1"},
-		"moving in one round":        {validate(table.Assignment([]int32{1, 0})), "as strategy.Cooperative does"},
+		"unsorted":                   {mistake: toA(ordersOf(1, 0)), want: "is out of order, after 1 (sort the list)"},
+		"an entry for one partition": {mistake: toA(ordersOf(0), ordersOf(1)), want: "has two entries (merge them)"},
+		"counting from 1":            {mistake: toA(ordersOf(1, 2)), want: "has no partition 2, only 0 to 1"},
+		"moving in one round": {
+			mistake: validate(table.Assignment([]int32{1, 0})),
+			want:    "as strategy.Cooperative does",
+		},
 		"too few owners": {
-			func() error { return validate(table.Assignment([]int32{0}))() },
-			"len(owner) is 1, but the group has 2 partitions; start from Table.Unowned",
+			mistake: func() error { return validate(table.Assignment([]int32{0}))() },
+			want:    "len(owner) is 1, but the group has 2 partitions; start from Table.Unowned",
 		},
 		"registering without New": {
-			func() error {
+			mistake: func() error {
 				strategy.Register("test-mistake", strategy.Definition{})
 				return nil
 			},
-			"set Definition.New to a function that creates the assignor",
+			want: "set Definition.New to a function that creates the assignor",
 		},
-	} {
+	}
+
+	for name, c := range cases {
 		got := outcome(c.mistake)
+
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s: message = %q, want it to contain %q", name, got, c.want)
 		}
