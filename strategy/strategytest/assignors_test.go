@@ -22,15 +22,17 @@ func good(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	owner := t.Unowned()
 	for n := range t.Group.Topics {
-		of := t.Subscribers(n)
+		subscribers := t.Subscribers(n)
 		for i := t.Base(n); i < t.Base(n+1); i++ {
-			if len(of) > 0 {
-				owner[i] = of[(i-t.Base(n))%len(of)]
+			if len(subscribers) > 0 {
+				owner[i] = subscribers[(i-t.Base(n))%len(subscribers)]
 			}
 		}
 	}
+
 	// Copy the result: it may share memory with the group, and the broken
 	// assignors modify it.
 	a := t.Assignment(owner)
@@ -46,6 +48,7 @@ func (f assignorFunc) Assign(ctx context.Context, g *strategy.Group) (strategy.A
 	return f(ctx, g)
 }
 
+// named is a correct assignor with any name.
 type named struct{ name string }
 
 func (n named) Name() string { return n.name }
@@ -53,23 +56,27 @@ func (n named) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	return good(ctx, g)
 }
 
+// closing counts the calls of Close.
 type closing struct {
 	strategy.Assignor
 	closed *atomic.Int32
 }
 
-func (c closing) Close() error { c.closed.Add(1); return nil }
+func (c closing) Close() error {
+	c.closed.Add(1)
+	return nil
+}
 
-// turning is an assignor that gives all partitions alternately to the first and
-// to the last member. It imitates an assignor that depends on map iteration
+// alternating is an assignor that gives all partitions alternately to the first
+// and to the last member. It imitates an assignor that depends on map iteration
 // order, except that consecutive results always differ.
-type turning struct{ calls atomic.Int32 }
+type alternating struct{ calls atomic.Int32 }
 
-func (*turning) Name() string { return "turning" }
+func (*alternating) Name() string { return "alternating" }
 
-func (t *turning) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (a *alternating) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	members := slices.Clone(g.Canonical().Members)
-	if t.calls.Add(1)%2 == 0 {
+	if a.calls.Add(1)%2 == 0 {
 		slices.Reverse(members)
 	}
 	return memberOrder(ctx, &strategy.Group{Topics: g.Topics, Members: members})
@@ -81,6 +88,7 @@ func memberOrder(_ context.Context, g *strategy.Group) (strategy.Assignment, err
 	for _, m := range g.Members {
 		a.Members[m.ID] = nil
 	}
+
 	for _, t := range g.Canonical().Topics {
 		for _, m := range g.Members {
 			if t.Partitions > 0 && slices.Contains(m.Topics, t.Name) {
@@ -96,8 +104,8 @@ func memberOrder(_ context.Context, g *strategy.Group) (strategy.Assignment, err
 	return a, nil
 }
 
-// everybody assigns as if every member subscribed to every topic.
-func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+// ignoringSubscriptions assigns as if every member subscribed to every topic.
+func ignoringSubscriptions(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	all := g.Clone()
 	for i := range all.Members {
 		all.Members[i].Topics = nil
@@ -108,13 +116,18 @@ func everybody(ctx context.Context, g *strategy.Group) (strategy.Assignment, err
 	return good(ctx, all)
 }
 
+// leaveUnassigned adds a partition to Unassigned.
+func leaveUnassigned(a *strategy.Assignment, topic string, partition int32, reason strategy.Reason) {
+	a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: topic, Partition: partition, Reason: reason})
+}
+
 // unassigning moves every assigned partition to Unassigned.
 func unassigning(reason strategy.Reason) func() strategy.Assignor {
 	return spoiled(func(g *strategy.Group, a *strategy.Assignment) {
 		for id, list := range a.Members {
 			for _, tp := range list {
 				for _, p := range tp.Partitions {
-					a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: tp.Topic, Partition: p, Reason: reason})
+					leaveUnassigned(a, tp.Topic, p, reason)
 				}
 			}
 			a.Members[id] = nil
@@ -129,7 +142,7 @@ func limiting() strategy.Assignor {
 			for k, tp := range list {
 				for n, p := range tp.Partitions {
 					if k > 0 || n > 0 {
-						a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: tp.Topic, Partition: p, Reason: strategy.ReasonIneligible})
+						leaveUnassigned(a, tp.Topic, p, strategy.ReasonIneligible)
 					}
 				}
 			}
@@ -137,7 +150,9 @@ func limiting() strategy.Assignor {
 				a.Members[id] = []strategy.TopicPartitions{{Topic: list[0].Topic, Partitions: list[0].Partitions[:1]}}
 			}
 		}
-		for i := range a.Unassigned { // ReasonLimit is valid only if every member has a partition
+
+		// ReasonLimit is valid only if every member has a partition.
+		for i := range a.Unassigned {
 			if !slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(a.Members[m.ID]) == 0 }) {
 				a.Unassigned[i].Reason = strategy.ReasonLimit
 			}
@@ -152,23 +167,27 @@ func capped(ctx context.Context, g *strategy.Group) (strategy.Assignment, error)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	owner, held := t.Unowned(), make([]int, len(t.Group.Members))
-	var left []strategy.Unassigned
+
+	owner := t.Unowned()
+	held := make([]int, len(t.Group.Members))
+	var left []strategy.TopicPartition
 	for n := range t.Group.Topics {
 		readers := t.Readers(n)
 		for i := t.Base(n); i < t.Base(n+1) && len(readers) > 0; i++ {
 			k := slices.IndexFunc(readers, func(m int32) bool { return held[m] < 2 })
 			if k < 0 {
-				name := t.Name(i)
-				left = append(left, strategy.Unassigned{Topic: name.Topic, Partition: name.Partition, Reason: strategy.ReasonLimit})
+				left = append(left, t.Name(i))
 				continue
 			}
 			owner[i] = readers[k]
 			held[readers[k]]++
 		}
 	}
+
 	a := t.Assignment(owner)
-	a.Unassigned = left
+	for _, p := range left {
+		leaveUnassigned(&a, p.Topic, p.Partition, strategy.ReasonLimit)
+	}
 	return a, ctx.Err()
 }
 
@@ -200,6 +219,7 @@ func (r *recycling) Assign(ctx context.Context, g *strategy.Group) (strategy.Ass
 	if err != nil {
 		return a, err
 	}
+
 	r.lock.Lock()
 	defer r.lock.Unlock()
 	for _, list := range r.members { // reuse the previous assignment's memory
@@ -238,17 +258,17 @@ func hangs(context.Context, *strategy.Group) (strategy.Assignment, error) {
 	return strategy.Assignment{}, nil
 }
 
-// waits hangs if it is called with a context that is already done.
-func waits(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+// hangsIfDone hangs if it is called with a context that is already done.
+func hangsIfDone(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	if ctx.Err() != nil {
 		return hangs(ctx, g)
 	}
 	return good(context.WithoutCancel(ctx), g)
 }
 
-// restless shifts all partitions to the next member every second generation, so
-// the group never becomes stable.
-func restless(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+// neverSettling shifts all partitions to the next member every second
+// generation, so the group never becomes stable.
+func neverSettling(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	c := g.Canonical().Clone()
 	for i := range c.Members {
 		c.Members[i].InstanceID = fmt.Sprintf("%09d", (i+int(g.Generation)/2)%len(c.Members))
@@ -256,42 +276,55 @@ func restless(ctx context.Context, g *strategy.Group) (strategy.Assignment, erro
 	return good(ctx, c)
 }
 
-// stubborn never assigns the partitions that it withholds.
-func stubborn(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+// withholdingForever never assigns the partitions that it withholds.
+func withholdingForever(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	a := t.Assignment(t.Keepers())
 	for i := range t.Len() {
 		if topic, p := t.Locate(i); t.Keeper(i) == strategy.NoOwner && len(t.Subscribers(topic)) > 0 {
-			a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: t.Group.Topics[topic].Name, Partition: p, Reason: strategy.ReasonWithheld})
+			leaveUnassigned(&a, t.Group.Topics[topic].Name, p, strategy.ReasonWithheld)
 		}
 	}
 	return a, nil
 }
 
-// claiming is an assignor that declares the cooperative protocol without
-// following it.
-type claiming struct{ strategy.Assignor }
+// falselyCooperative is an assignor that declares the cooperative protocol
+// without following it.
+type falselyCooperative struct{ strategy.Assignor }
 
-func (claiming) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+func (falselyCooperative) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
-// trusting is an assignor that reads user data without validating it, and
-// panics if the data is truncated.
-type trusting struct{ strategy.Assignor }
+// uncheckedUserData is an assignor that reads user data without validating it,
+// and panics if the data is truncated.
+type uncheckedUserData struct{ strategy.Assignor }
 
-func (t trusting) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (u uncheckedUserData) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	for i := range g.Members {
 		if data := g.Members[i].UserData; data != nil && g.Name == "group" && len(data) != 1 {
 			_ = [4]byte(data)
 		}
 	}
-	return t.Assignor.Assign(ctx, g)
+	return u.Assignor.Assign(ctx, g)
 }
 
-func (trusting) UserData([]string) ([]byte, error) { return []byte{1, 2, 3, 4}, nil }
+func (uncheckedUserData) UserData([]string) ([]byte, error) { return []byte{1, 2, 3, 4}, nil }
 
-type talkative struct{ strategy.Assignor }
+// largeUserData sends a mebibyte of user data.
+type largeUserData struct{ strategy.Assignor }
 
-func (talkative) UserData([]string) ([]byte, error) { return make([]byte, 1<<20), nil }
+func (largeUserData) UserData([]string) ([]byte, error) { return make([]byte, 1<<20), nil }
+
+// wrongExplainer is an assignor whose explanations do not match its
+// assignments.
+type wrongExplainer struct{ assignorFunc }
+
+func (wrongExplainer) Explain(
+	_ context.Context, g *strategy.Group, _ *strategy.Assignment, of strategy.TopicPartition,
+) (strategy.Explanation, error) {
+	empty := &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	return strategy.Derive(g, empty, of, strategy.Terms{Assignor: "lying"})
+}

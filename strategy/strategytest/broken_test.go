@@ -53,19 +53,22 @@ func some(g *strategy.Group, a *strategy.Assignment) (id string, list []strategy
 	return "", nil
 }
 
-func TestGood(t *testing.T) {
+func TestCorrectAssignorPasses(t *testing.T) {
 	t.Parallel()
 	Run(t, always(assignorFunc(good)))
+
 	if err := Check(always(strategy.Cooperative(assignorFunc(good)))); err != nil {
-		t.Error(err)
+		t.Errorf("Check behind Cooperative = %v, want no fault", err)
 	}
 }
 
+// faults returns the faults that an error of Check joins.
 func faults(err error) []*Fault {
 	joined, ok := err.(interface{ Unwrap() []error })
 	if !ok {
 		return nil
 	}
+
 	var out []*Fault
 	for _, err := range joined.Unwrap() {
 		var f *Fault
@@ -76,7 +79,8 @@ func faults(err error) []*Fault {
 	return out
 }
 
-// Check reports every rule that an assignor breaks, and describes each fault once.
+// Check reports every rule that an assignor breaks, and describes each fault
+// once.
 func TestCheck(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		err := Check(spoiled(func(_ *strategy.Group, a *strategy.Assignment) {
@@ -95,112 +99,124 @@ func TestCheck(t *testing.T) {
 		}
 		for _, text := range []string{"is not in the group", "the assignment differs"} {
 			if n := strings.Count(err.Error(), text); n != 1 {
-				t.Errorf("%q stands %d times, want once: %v", text, n, err)
+				t.Errorf("%q occurs %d times, want once: %v", text, n, err)
 			}
 		}
 	})
 }
 
-// Options.Each reports every rule once, with its description, whether the rule
-// passes or not.
-func TestEach(t *testing.T) {
-	virtual(t, testEach)
-}
+// addStranger gives an entry to a member that is not in the group.
+func addStranger(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }
 
-func testEach(t *testing.T) {
-	var kept, broken []string
-	err := Options{}.Each(spoiled(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }), func(rule, demand string, faults []*Fault) {
-		if demand == "" {
-			t.Errorf("rule %q demands nothing", rule)
+func TestEachReportsEveryRuleWithItsDescription(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		var kept, broken []string
+		report := func(rule, description string, faults []*Fault) {
+			if description == "" {
+				t.Errorf("rule %q has no description, want one", rule)
+			}
+			if len(faults) == 0 {
+				kept = append(kept, rule)
+			} else {
+				broken = append(broken, rule)
+			}
 		}
-		if len(faults) == 0 {
-			kept = append(kept, rule)
-		} else {
-			broken = append(broken, rule)
+
+		err := Options{}.Each(spoiled(addStranger), report)
+
+		if err != nil {
+			t.Errorf("Each = %v, want no error", err)
+		}
+		if got := len(kept) + len(broken); got != len(rules) {
+			t.Errorf("Each reports %d rules, want %d", got, len(rules))
+		}
+		if !slices.Contains(kept, "name") || !slices.Contains(broken, "valid") {
+			t.Errorf("kept, broken = %v, %v, want name kept and valid broken", kept, broken)
 		}
 	})
-	if err != nil || len(kept)+len(broken) != len(rules) || !slices.Contains(kept, "name") || !slices.Contains(broken, "valid") {
-		t.Errorf("kept are %v, broken are %v; %v", kept, broken, err)
-	}
 }
 
-// A fault includes its group in the format that "assignctl assign" reads.
-func TestFaultNamesGroup(t *testing.T) {
-	virtual(t, testFaultNamesGroup)
-}
+// The format is the one that "assignctl assign" reads.
+func TestFaultEndsWithItsGroupAsJSON(t *testing.T) {
+	virtual(t, func(t *testing.T) {
+		fault := faults(Check(spoiled(addStranger)))[0]
 
-func testFaultNamesGroup(t *testing.T) {
-	err := Check(spoiled(func(g *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }))
-	for _, f := range faults(err)[:1] {
-		lines := strings.Split(f.Detail, "\n")
+		lines := strings.Split(fault.Detail, "\n")
 		if _, err := groupjson.Decode([]byte(lines[len(lines)-1])); err != nil {
-			t.Errorf("%v\n%v", f, err)
+			t.Errorf("Decode of the last line = %v, want a group in:\n%v", err, fault)
 		}
-	}
+	})
 }
 
-func TestOptions(t *testing.T) {
+func TestOptionsAllowUnassignedPartitions(t *testing.T) {
 	t.Parallel()
-	virtual(t, testOptions)
-}
-
-func testOptions(t *testing.T) {
-	for reason, options := range map[strategy.Reason]Options{strategy.ReasonIneligible: {Ineligible: true}, strategy.ReasonLimit: {Ineligible: true, Limit: true}} {
-		assignor := unassigning(strategy.ReasonIneligible)
-		if reason == strategy.ReasonLimit {
-			assignor = limiting
-		}
-		if err := options.Check(assignor); err != nil {
-			t.Errorf("%s: %v", reason, err)
-		}
+	cases := map[string]struct {
+		options     Options
+		newAssignor func() strategy.Assignor
+	}{
+		"ineligible": {options: Options{Ineligible: true}, newAssignor: unassigning(strategy.ReasonIneligible)},
+		"limit":      {options: Options{Ineligible: true, Limit: true}, newAssignor: limiting},
 	}
+
+	virtual(t, func(t *testing.T) {
+		for name, c := range cases {
+			if err := c.options.Check(c.newAssignor); err != nil {
+				t.Errorf("%s: Check = %v, want no fault", name, err)
+			}
+		}
+	})
 }
 
 // An assignor with a partition limit passes, even when Cooperative withholds
 // some members' partitions.
 func TestLimits(t *testing.T) {
 	t.Parallel()
-	virtual(t, testLimits)
-}
+	virtual(t, func(t *testing.T) {
+		for name, a := range map[string]strategy.Assignor{
+			"eager":       assignorFunc(capped),
+			"cooperative": strategy.Cooperative(assignorFunc(capped)),
+		} {
+			err := Options{Limit: true}.Check(always(a))
 
-func testLimits(t *testing.T) {
-	for name, assignor := range map[string]func() strategy.Assignor{
-		"eager":       func() strategy.Assignor { return assignorFunc(capped) },
-		"cooperative": func() strategy.Assignor { return strategy.Cooperative(assignorFunc(capped)) },
-	} {
-		if err := (Options{Limit: true}).Check(assignor); err != nil {
-			t.Errorf("%s: %v", name, err)
+			if err != nil {
+				t.Errorf("%s: Check = %v, want no fault", name, err)
+			}
 		}
-	}
+	})
 }
 
+// Check closes every assignor that it creates.
 func TestCloses(t *testing.T) {
 	t.Parallel()
-	virtual(t, testCloses)
+	virtual(t, func(t *testing.T) {
+		var created, closed atomic.Int32
+
+		err := Check(func() strategy.Assignor {
+			created.Add(1)
+			return closing{assignorFunc(good), &closed}
+		})
+
+		if err != nil {
+			t.Errorf("Check = %v, want no fault", err)
+		}
+		if created.Load() != closed.Load() || created.Load() == 0 {
+			t.Errorf("Check created %d assignors and closed %d, want some, all closed", created.Load(), closed.Load())
+		}
+	})
 }
 
-func testCloses(t *testing.T) {
-	var open, closed atomic.Int32
-	if err := Check(func() strategy.Assignor { open.Add(1); return closing{assignorFunc(good), &closed} }); err != nil {
-		t.Error(err)
-	}
-	if open.Load() != closed.Load() || open.Load() == 0 {
-		t.Errorf("%d made, %d closed", open.Load(), closed.Load())
-	}
-}
-
-// TestGroups checks the rules' assumptions about the test groups.
-func TestGroups(t *testing.T) {
+func TestGroupsAreAsTheRulesAssume(t *testing.T) {
 	names := map[string]bool{}
 	large, readable := 0, 0
 	for _, g := range groups() {
 		if names[g.name] {
-			t.Errorf("there are two groups %q", g.name)
+			t.Errorf("two groups are named %q, want unique names", g.name)
 		}
 		names[g.name] = true
 		if err := g.Check(); err != nil {
-			t.Errorf("group %q: %v", g.name, err)
+			t.Errorf("Check of group %q = %v, want no error", g.name, err)
 		}
+
 		if g.large() {
 			large++
 		}
@@ -208,25 +224,24 @@ func TestGroups(t *testing.T) {
 			readable++
 		}
 	}
-	if large < 3 || readable < len(names)-5 {
-		t.Errorf("of %d groups, %d are large and %d can be read back", len(names), large, readable)
+
+	if large < 3 {
+		t.Errorf("%d groups are large, want at least 3", large)
 	}
-}
-
-// lying is an assignor whose explanations do not match its assignments.
-type lying struct{ assignorFunc }
-
-func (lying) Explain(_ context.Context, g *strategy.Group, _ *strategy.Assignment, of strategy.TopicPartition) (strategy.Explanation, error) {
-	return strategy.Derive(g, &strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}, of, strategy.Terms{Assignor: "lying"})
+	if want := len(names) - 5; readable < want {
+		t.Errorf("%d groups can be read back from JSON, want at least %d", readable, want)
+	}
 }
 
 func TestPanicIsNotBlamedOnTheContext(t *testing.T) {
 	t.Parallel()
 	panics := assignorFunc(func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("always") })
-	only := rules[slices.IndexFunc(rules, func(r rule) bool { return r.name == "context" })]
-	var faults []*Fault
-	virtual(t, func(*testing.T) { faults = newChecker(Options{}, always(panics)).apply(only) })
-	if len(faults) > 0 {
-		t.Errorf("%.500v", faults[0])
-	}
+
+	virtual(t, func(t *testing.T) {
+		faults := newChecker(Options{}, always(panics)).apply(ruleNamed("context"))
+
+		if len(faults) > 0 {
+			t.Errorf("first fault = %.500v, want none", faults[0])
+		}
+	})
 }

@@ -20,6 +20,7 @@ func (firstComes) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	owner := make([]int32, t.Len())
 	for n := range t.Group.Topics {
 		reader := first(g, t, n)
@@ -46,6 +47,7 @@ func first(g *strategy.Group, t *strategy.Table, topic int) int32 {
 // Use Check outside tests. In a test, use Run, which has a subtest per rule.
 func ExampleCheck() {
 	err := strategytest.Check(func() strategy.Assignor { return firstComes{} })
+
 	broken := map[string]bool{}
 	for _, err := range err.(interface{ Unwrap() []error }).Unwrap() {
 		var f *strategytest.Fault
@@ -60,7 +62,8 @@ func ExampleCheck() {
 // An assignor that leaves partitions unassigned passes the checks only if an
 // option allows that.
 func ExampleOptions() {
-	err := strategytest.Options{Ineligible: true}.Check(func() strategy.Assignor { return strategy.Cooperative(nobody{}) })
+	options := strategytest.Options{Ineligible: true}
+	err := options.Check(func() strategy.Assignor { return strategy.Cooperative(nobody{}) })
 	fmt.Println(err)
 	// Output: <nil>
 }
@@ -76,10 +79,13 @@ func (nobody) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
+
 	var a strategy.Assignment
 	for i := range t.Len() {
 		if topic, p := t.Locate(i); len(t.Subscribers(topic)) > 0 {
-			a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: t.Group.Topics[topic].Name, Partition: p, Reason: strategy.ReasonIneligible})
+			a.Unassigned = append(a.Unassigned, strategy.Unassigned{
+				Topic: t.Group.Topics[topic].Name, Partition: p, Reason: strategy.ReasonIneligible,
+			})
 		}
 	}
 	a.Members = t.Assignment(t.Unowned()).Members

@@ -7,7 +7,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestLikeWithNothingAssigned(t *testing.T) {
+func TestLikeThatAssignsNothingIsAFault(t *testing.T) {
 	topics := []strategy.Topic{{Name: "orders", Partitions: 2}}
 	virtual(t, func(t *testing.T) {
 		for name, like := range map[string]*strategy.Group{
@@ -15,10 +15,11 @@ func TestLikeWithNothingAssigned(t *testing.T) {
 			"no topics":      {Members: []strategy.Member{{ID: "a"}}},
 			"misspelt topic": {Topics: topics, Members: []strategy.Member{{ID: "a", Topics: []string{"order"}}}},
 		} {
-			faults := newChecker(Options{Like: like}, always(assignorFunc(good))).apply(rules[1])
+			faults := newChecker(Options{Like: like}, always(assignorFunc(good))).apply(ruleNamed("answers"))
+
 			const want = "no partition of Options.Like is ever assigned"
 			if len(faults) != 1 || !strings.Contains(faults[0].Detail, want) {
-				t.Errorf("%s: faults = %v, want %q", name, faults, want)
+				t.Errorf("%s: faults = %v, want one with %q", name, faults, want)
 			}
 		}
 	})

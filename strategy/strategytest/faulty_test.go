@@ -203,7 +203,8 @@ func (a altering) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	a.alter(t, owner)
 	altered := t.AssignmentWithin(owner, strategy.Constraints{})
 
-	// What the inner assignor has withheld stays so, unless it has an owner now.
+	// What the inner assignor has withheld stays so, unless it has an owner
+	// now.
 	for k, u := range altered.Unassigned {
 		same := func(w strategy.Unassigned) bool { return w.Topic == u.Topic && w.Partition == u.Partition }
 		if at := slices.IndexFunc(inner.Unassigned, same); at >= 0 {

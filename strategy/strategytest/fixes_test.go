@@ -18,6 +18,7 @@ func TestEveryAdviceIsFollowed(t *testing.T) {
 	for _, r := range rules {
 		advice = append(advice, r.fix)
 	}
+
 	for _, fix := range advice {
 		if fix != "" && !slices.ContainsFunc(mistakes, func(m mistake) bool { return m.fix == fix }) {
 			t.Errorf("no mistake gets the advice %q, want one", fix)
@@ -33,6 +34,7 @@ func TestEveryAdviceIsFollowed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for _, name := range regexp.MustCompile(`\bfix[A-Z]\w+`).FindAll(source, -1) {
 		if !bytes.Contains(table, name) {
 			t.Errorf("no mistake gets the advice %s, want one", name)
@@ -45,7 +47,7 @@ func TestConstraintFixSuitsGoAndPython(t *testing.T) {
 	fix := violationFixes[strategy.RuleConstraint]
 	for _, want := range []string{"strategy.ChooseWithin", "assignkit_plugin.Chooser"} {
 		if !strings.Contains(fix, want) {
-			t.Errorf("fix = %q, want %q", fix, want)
+			t.Errorf("fix = %q, want it to name %q", fix, want)
 		}
 	}
 }

@@ -18,26 +18,43 @@ func (careless) Constraints(_ context.Context, t *strategy.Table) (strategy.Cons
 	return strategy.Constraints{Eligible: eligible}, nil
 }
 
+var withTrialMember = &strategy.Group{
+	Topics:  []strategy.Topic{{Name: "payments", Partitions: 4}},
+	Members: []strategy.Member{{ID: "a"}, {ID: "b", Labels: map[string]string{"plan": "trial"}}},
+}
+
+// The built-in groups have no label "plan", so they cannot show these faults.
 func TestLikeExercisesThePolicy(t *testing.T) {
-	like := &strategy.Group{
-		Topics:  []strategy.Topic{{Name: "payments", Partitions: 4}},
-		Members: []strategy.Member{{ID: "a"}, {ID: "b", Labels: map[string]string{"plan": "trial"}}},
-	}
+	newAssignor := always(careless{assignorFunc(good)})
+
 	virtual(t, func(t *testing.T) {
-		for i, want := range map[int]string{1: `the label "paln"`, 2: "is not eligible"} {
-			without := newChecker(Options{}, always(careless{assignorFunc(good)})).apply(rules[i])
-			with := newChecker(Options{Like: like}, always(careless{assignorFunc(good)})).apply(rules[i])
-			if len(without) > 0 || len(with) == 0 || !strings.Contains(with[0].Detail, want) {
-				t.Errorf("%s: %v without Like, and %v with it", rules[i].name, without, with)
+		for name, want := range map[string]string{"answers": `the label "paln"`, "valid": "is not eligible"} {
+			without := newChecker(Options{}, newAssignor).apply(ruleNamed(name))
+			with := newChecker(Options{Like: withTrialMember}, newAssignor).apply(ruleNamed(name))
+
+			if len(without) > 0 {
+				t.Errorf("%s: faults without Like = %v, want none", name, without)
+			}
+			if len(with) == 0 || !strings.Contains(with[0].Detail, want) {
+				t.Errorf("%s: faults with Like = %v, want %q in the first", name, with, want)
 			}
 		}
-		nothing := assignorFunc(func(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
-			table, _ := strategy.Tabulate(g)
-			return table.AssignmentWithin(table.Unowned(), strategy.Constraints{}), nil
-		})
-		faults := newChecker(Options{Like: like, Ineligible: true}, always(careless{nothing})).apply(rules[3])
-		if len(faults) == 0 || !strings.Contains(faults[0].Detail, `constraints admit member "a"`) {
-			t.Errorf("assigning nothing gives %v, want a member that is admitted", faults)
+	})
+}
+
+func TestIneligibleDoesNotExcuseWhatTheConstraintsAdmit(t *testing.T) {
+	assignNothing := assignorFunc(func(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+		table, _ := strategy.Tabulate(g)
+		return table.AssignmentWithin(table.Unowned(), strategy.Constraints{}), nil
+	})
+	options := Options{Like: withTrialMember, Ineligible: true}
+
+	virtual(t, func(t *testing.T) {
+		faults := newChecker(options, always(careless{assignNothing})).apply(ruleNamed("reasons"))
+
+		const want = `constraints admit member "a"`
+		if len(faults) == 0 || !strings.Contains(faults[0].Detail, want) {
+			t.Errorf("faults = %v, want %q in the first", faults, want)
 		}
 	})
 }

@@ -38,11 +38,11 @@ func same(newAssignor func() strategy.Assignor) variant { return either(newAssig
 
 var mistakes = []mistake{{
 	name: "has no name", make: instead(always(named{})),
-	rule: "name", says: "empty", fix: rules[0].fix,
+	rule: "name", says: "empty", fix: ruleNamed("name").fix,
 }, {
 	name: "has another name each time",
 	make: instead(func() strategy.Assignor { return named{strconv.FormatUint(rand.Uint64(), 10)} }),
-	rule: "name", says: "the name is", fix: rules[0].fix,
+	rule: "name", says: "the name is", fix: ruleNamed("name").fix,
 }, {
 	name: "cannot be made", make: instead(always(nil)),
 	rule: "name", says: "nil", fix: fixNew,
@@ -147,7 +147,7 @@ var mistakes = []mistake{{
 	rule: "valid", says: "is already assigned to", fix: violationFixes[strategy.RuleOnce],
 }, {
 	name: "assigns to a member that is not there",
-	make: after(func(_ *strategy.Group, a *strategy.Assignment) { a.Members["stranger"] = nil }),
+	make: after(addStranger),
 	rule: "valid", says: "not in the group", fix: violationFixes[strategy.RuleMember],
 }, {
 	name: "forgets members without partitions",
@@ -160,7 +160,7 @@ var mistakes = []mistake{{
 	}),
 	rule: "valid", says: "has no entry", fix: violationFixes[strategy.RuleMember],
 }, {
-	name: "ignores subscriptions", make: instead(always(assignorFunc(everybody))),
+	name: "ignores subscriptions", make: instead(always(assignorFunc(ignoringSubscriptions))),
 	rule: "valid", says: "does not subscribe", fix: violationFixes[strategy.RuleSubscription],
 }, {
 	name: "keeps claims on deleted topics",
@@ -258,7 +258,7 @@ var mistakes = []mistake{{
 	follow: func(o *Options) { o.Ineligible = true },
 	rule:   "reasons", says: "t-1", fix: fixIneligible,
 }, {
-	name: "follows the order of a map", make: instead(func() strategy.Assignor { return &turning{} }),
+	name: "follows the order of a map", make: instead(func() strategy.Assignor { return &alternating{} }),
 	rule: "deterministic", says: "asked again", fix: ruleNamed("deterministic").fix,
 }, {
 	name: "follows the order of the members",
@@ -318,7 +318,7 @@ var mistakes = []mistake{{
 	name: "has one scratch for all calls", make: instead(func() strategy.Assignor { return &scratch{} }),
 	rule: "concurrent", says: "during concurrent calls", fix: ruleNamed("concurrent").fix,
 }, {
-	name: "hangs once the context has ended", make: instead(always(assignorFunc(waits))),
+	name: "hangs once the context has ended", make: instead(always(assignorFunc(hangsIfDone))),
 	rule: "context", says: "does not return", fix: fixSlowAssign,
 }, {
 	name: "ignores the context for 11 s", options: patient, make: working(ifLarge(11 * time.Second)),
@@ -356,7 +356,7 @@ var mistakes = []mistake{{
 	rule: "context", says: "gave up", fix: fixContext,
 }, {
 	name: "claims to be cooperative",
-	make: either(always(claiming{assignorFunc(good)}), always(strategy.Cooperative(assignorFunc(good)))),
+	make: either(always(falselyCooperative{assignorFunc(good)}), always(strategy.Cooperative(assignorFunc(good)))),
 	rule: "cooperative", says: "still owned by", fix: violationFixes[strategy.RuleOwned],
 }, {
 	name: "a wrapper moves a partition after its function",
@@ -381,12 +381,14 @@ var mistakes = []mistake{{
 }, {
 	name: "never settles",
 	make: either(
-		always(strategy.Cooperative(assignorFunc(restless))),
+		always(strategy.Cooperative(assignorFunc(neverSettling))),
 		always(strategy.Cooperative(assignorFunc(good)))),
 	rule: "cooperative", says: "not settled in 3 rounds: t-0 is taken from", fix: ruleNamed("cooperative").fix,
 }, {
 	name: "withholds for ever",
-	make: either(always(claiming{assignorFunc(stubborn)}), always(strategy.Cooperative(assignorFunc(good)))),
+	make: either(
+		always(falselyCooperative{assignorFunc(withholdingForever)}),
+		always(strategy.Cooperative(assignorFunc(good)))),
 	rule: "cooperative", says: "nobody owns it", fix: violationFixes[strategy.RuleReason],
 }, {
 	name: "a function follows the generation",
@@ -398,7 +400,7 @@ var mistakes = []mistake{{
 	}),
 	rule: "cooperative", says: "not settled", fix: functionFixes["cooperative"],
 }, {
-	name: "panics on user data", make: instead(always(trusting{assignorFunc(good)})),
+	name: "panics on user data", make: instead(always(uncheckedUserData{assignorFunc(good)})),
 	rule: "userdata", says: "Assign panics", fix: ruleNamed("userdata").fix,
 }, {
 	name: "a function panics on user data",
@@ -412,7 +414,7 @@ var mistakes = []mistake{{
 }, {
 	name: "sends too much",
 	make: either(
-		always(talkative{assignorFunc(good)}),
+		always(largeUserData{assignorFunc(good)}),
 		always(sending{assignorFunc(good), func([]string) ([]byte, error) {
 			return make([]byte, 64<<10), nil
 		}})),
@@ -477,7 +479,7 @@ var mistakes = []mistake{{
 	name: "keeps the leader's constant data in a package variable", make: sharingConstant,
 	rule: "userdata", says: "one instance changes another", fix: fixSharedState,
 }, {
-	name: "explains another answer", make: instead(always(lying{assignorFunc(good)})),
+	name: "explains another answer", make: instead(always(wrongExplainer{assignorFunc(good)})),
 	rule: "explained", says: "the explanation says", fix: ruleNamed("explained").fix,
 }, {
 	name: "reads an undeclared signal",
@@ -536,7 +538,8 @@ var mistakes = []mistake{{
 	rule: "scale", note: true, says: `on orders=6, member "pod-0-new" stays idle`, fix: fixIdle,
 }}
 
-// declaring makes a variant of a function that declares its signal, or forgets to.
+// declaring makes a variant of a function that declares its signal, or forgets
+// to.
 func declaring(signal string, choose func(strategy.Choice) *strategy.Member) variant {
 	a := strategy.Choose("f", choose)
 	return either(always(a), always(strategy.WithSignals(a, signal)))
@@ -554,6 +557,7 @@ func outcome(t *testing.T, o Options, name string, newAssignor func() strategy.A
 		// Large groups take most of the time, and one of them is enough here.
 		c := newChecker(o, newAssignor)
 		c.groups = slices.DeleteFunc(c.groups, func(g testGroup) bool { return g.large() && g.name != "large 0" })
+
 		var lines []string
 		for _, f := range c.apply(ruleNamed(name)) {
 			lines = append(lines, f.Error())
@@ -562,7 +566,7 @@ func outcome(t *testing.T, o Options, name string, newAssignor func() strategy.A
 
 		var written strings.Builder
 		if err := c.writeNotes(&written); err != nil {
-			t.Error(err)
+			t.Errorf("writeNotes = %v, want no error", err)
 		}
 		notes = written.String()
 	})
