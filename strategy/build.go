@@ -84,8 +84,7 @@ func (t *Table) draft(owner []int32) (drafts []draft, changed []int32) {
 // the partitions that change owner, by partition number, up to the given limit.
 func countChanges(drafts []draft, was, now []int32, limit int) (changed []int32) {
 	// Most owners stay, so skip equal blocks, which compare fastest as arrays.
-	// That saves up to a tenth in sticky's BenchmarkGrid, and stays only
-	// because such losses add up.
+	// That saves up to a tenth in sticky's BenchmarkGrid.
 	const block = 32
 	for from := 0; from < len(now); from += block {
 		to := min(from+block, len(now))

@@ -220,8 +220,8 @@ func (t *Table) claim(member int32, disputes *disputes) {
 		}
 		rest := claimFree(t.owner[t.base[topic]:t.base[topic+1]], claim.Partitions, claimant)
 
-		// A list is untidy if it has irregular claims, or a topic that is out
-		// of order, unsubscribed or empty.
+		// Table.Assignment reuses a tidy list as it is, so anything that an
+		// assignment may not contain makes the list untidy.
 		if len(rest) > 0 || step <= 0 || claimant < 0 || len(claim.Partitions) == 0 {
 			tidy = false
 			t.contest(topic, rest, claimant, disputes)
@@ -252,7 +252,7 @@ func (t *Table) contest(topic int32, claims []int32, claimant int32, disputes *d
 // claimFree is the fast path for recording a member's claims on one topic. It
 // stops at the first partition that is out of order, out of range or already
 // owned. It returns the remaining claims. This path saves up to a tenth in
-// sticky's BenchmarkGrid, and stays only because such losses add up.
+// sticky's BenchmarkGrid.
 func claimFree(owner, claims []int32, member int32) []int32 {
 	last := int32(-1)
 	for k, p := range claims {
