@@ -17,8 +17,8 @@ type Assignment struct {
 	Unassigned []Unassigned
 	// Stopped names the objective that the assignor was optimizing when its
 	// work budget ran out. It is "" if the assignor finished. The assignment is
-	// valid either way. For another cause, the objective is followed by ": " and
-	// that cause.
+	// valid either way. For another cause, the objective is followed by ": "
+	// and that cause.
 	Stopped string
 	// UserData is sent to members along with their partitions; see [Notifier].
 	// It may be nil or omit members.
@@ -38,8 +38,9 @@ type Unassigned struct {
 	// has not been revoked yet. The field is set if that is the only reason for
 	// withholding this partition.
 	With *TopicPartition
-	// Intended says that the policy means to leave the partition unread. Hosts then
-	// do not warn of it, and do not reject an edit of the policy because of it.
+	// Intended says that the policy means to leave the partition unread. Hosts
+	// then do not warn of it, and do not reject an edit of the policy because
+	// of it.
 	Intended bool
 }
 

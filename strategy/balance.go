@@ -36,9 +36,10 @@ type Balance struct {
 	// Gradual says that the assignor limits its moves, and may need several
 	// rebalances to be even. An uneven assignment then gets no verdict.
 	Gradual bool
-	// Host names the member label that identifies a member's host. If it is set,
-	// the best assignment has even members first, and then even hosts. A member
-	// without the label is a host of its own. [BalancesTopics] ignores Host.
+	// Host names the member label that identifies a member's host. If it is
+	// set, the best assignment has even members first, and then even hosts. A
+	// member without the label is a host of its own. [BalancesTopics] ignores
+	// Host.
 	Host string
 }
 

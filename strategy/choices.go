@@ -10,8 +10,8 @@ import (
 )
 
 // maxChanges is how often one partition may change hands before its function
-// counts as unsettled. A limit on passes would not do: evening out a large group
-// can take a hundred, in each of which a few other partitions move.
+// counts as unsettled. A limit on passes would not do: evening out a large
+// group can take a hundred, in each of which a few other partitions move.
 const maxChanges = 20
 
 // choices runs the function of [Choose] on one group, and holds the owners that

@@ -138,8 +138,8 @@ func (c *choices) whyNot(id string, unit *chosenUnit) string {
 	return "was not offered"
 }
 
-// call runs the function. The error for a panic wraps a [*PanicError], and names
-// the choice and the author's line.
+// call runs the function. The error for a panic wraps a [*PanicError], and
+// names the choice and the author's line.
 func (c *choices) call(choice Choice) (_ *Member, err error) {
 	defer func() {
 		value := recover()

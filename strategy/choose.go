@@ -39,16 +39,16 @@ func Choose(name string, choose func(Choice) *Member) Assignor {
 	return Cooperative(&chooser{name: name, choose: choose})
 }
 
-// ChooseWithin is [Choose] with constraints, which a fallback keeps too. They may
-// come from a [ConstraintsFunc] or from a rules file, and do not change the
+// ChooseWithin is [Choose] with constraints, which a fallback keeps too. They
+// may come from a [ConstraintsFunc] or from a rules file, and do not change the
 // protocol name. Of a file, only eligible, together, limit and allow_unread
 // count. ChooseWithin panics if an argument is missing.
 //
-// [Choice.Members] has only members that are eligible and have room within their
-// limits. If none has room, other partitions move to make some. The function is
-// asked about each such move, with only the new owner in Members, and returning
-// nil for one cancels all. For partitions that stay together, it is asked about
-// the first, by topic and number.
+// [Choice.Members] has only members that are eligible and have room within
+// their limits. If none has room, other partitions move to make some. The
+// function is asked about each such move, with only the new owner in Members,
+// and returning nil for one cancels all. For partitions that stay together, it
+// is asked about the first, by topic and number.
 func ChooseWithin(name string, within Constrainer, choose func(Choice) *Member) Assignor {
 	if name == "" || within == nil || choose == nil {
 		panic("strategy: ChooseWithin needs a name, constraints and a function")
@@ -90,7 +90,8 @@ func (c Choice) Count(m *Member) int {
 	return c.choices.counts[member]
 }
 
-// CountInTopic is like [Choice.Count], but counts only in this partition's topic.
+// CountInTopic is like [Choice.Count], but counts only in this partition's
+// topic.
 func (c Choice) CountInTopic(m *Member) int {
 	member, found := c.choices.index(m)
 	if !found {
@@ -99,7 +100,8 @@ func (c Choice) CountInTopic(m *Member) int {
 	return c.choices.inTopic[topicMember{c.topic, member}]
 }
 
-// stoppedUnsettled is the [Assignment.Stopped] of a function that never settles.
+// stoppedUnsettled is the [Assignment.Stopped] of a function that never
+// settles.
 const stoppedUnsettled = "stickiness: the function keeps changing its own choices"
 
 type chooser struct {
@@ -202,8 +204,8 @@ func (c *chooser) Explain(ctx context.Context, g *Group, answer *Assignment, of 
 	return explanation, nil
 }
 
-// explainChoice replaces the reasons that [Derive] has inferred, where the function
-// had a say.
+// explainChoice replaces the reasons that [Derive] has inferred, where the
+// function had a say.
 func explainChoice(explanation *Explanation, name string) {
 	offered := 0
 	for i := range explanation.Members {

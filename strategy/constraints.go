@@ -30,15 +30,16 @@ func (c Constraints) IsZero() bool { return c.Eligible == nil && c.Together == n
 // constraints of its policy. [Fallback] then keeps them if the assignor fails,
 // and [Table.MeasureFor] measures within them.
 //
-// Fallback also rejects an assignment that breaks them. A Constrainer that keeps
-// them by construction can save that work with an empty method KeepsConstraints.
+// Fallback also rejects an assignment that breaks them. A Constrainer that
+// keeps them by construction can save that work with an empty method
+// KeepsConstraints.
 //
 // A [Wrapper] has the constraints of the assignor that it wraps. If it changes
 // them, or the inputs that they read, it must state its own.
 type Constrainer interface {
 	// Constraints returns the constraints for a group. The rules for Assign
-	// apply. It is also called after Assign has failed, so it should depend on as
-	// little as possible.
+	// apply. It is also called after Assign has failed, so it should depend on
+	// as little as possible.
 	Constraints(ctx context.Context, t *Table) (Constraints, error)
 }
 

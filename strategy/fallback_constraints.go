@@ -16,9 +16,9 @@ var (
 	_ optional.ConstraintKeeper                 = fallbackConstrainer{}
 )
 
-// ConstrainedBy returns a source of First's constraints that never fails, or nil
-// if First has none. If First cannot state them, that is logged, and those of
-// the first fallback that has its own apply. Without such a fallback only a
+// ConstrainedBy returns a source of First's constraints that never fails, or
+// nil if First has none. If First cannot state them, that is logged, and those
+// of the first fallback that has its own apply. Without such a fallback only a
 // partition's present owner is eligible, because any other member might break
 // the policy.
 func (f *FallbackAssignor) ConstrainedBy() Constrainer {

@@ -68,9 +68,10 @@ type PolicyMetrics struct {
 	Min  float64 `json:"min"`
 	Skew float64 `json:"skew"`
 
-	// Known is true if the assignor's own optimum is known. Otherwise Regret and
-	// RegretRatio allow no verdict, even if they are 0. With [Balance.Host], they
-	// measure the hosts' loads if the members' are optimal.
+	// Known is true if the assignor's own optimum is known. Otherwise Regret
+	// and RegretRatio allow no verdict, even if they are 0. With
+	// [Balance.Host], they measure the hosts' loads if the members' are
+	// optimal.
 	Known       bool    `json:"known"`
 	Regret      float64 `json:"regret"`
 	RegretRatio float64 `json:"regret_ratio"`

@@ -32,8 +32,8 @@ const (
 	// wait now, or 0 below two seconds. Unlike [SignalLoadBacklog], it includes
 	// bursts.
 	SignalLoadDelay = "load_delay"
-	// SignalLoadBurst is the longest delay that a member has cleared without help
-	// in the last minutes, or 0 below two seconds.
+	// SignalLoadBurst is the longest delay that a member has cleared without
+	// help in the last minutes, or 0 below two seconds.
 	SignalLoadBurst = "load_burst"
 )
 

@@ -249,7 +249,8 @@ func (s Spec) Bool(parameter string) bool { return s.values[parameter] == "true"
 
 // strategyHint suggests a registered name for an unknown strategy. Unlike
 // [hint], it also recognizes protocol names such as "cooperative-sticky", which
-// Kafka's tools show. For a strategy of this module, it says how to register it.
+// Kafka's tools show. For a strategy of this module, it says how to register
+// it.
 func strategyHint(name string) string {
 	eager := strings.TrimPrefix(name, "cooperative-")
 	if slices.Contains(Names(), eager) {

@@ -58,8 +58,8 @@ func providesOwnUnits(a Assignor) bool {
 	})
 }
 
-// placesSeparately reports whether a is a built-in assignor that never relies on
-// a join. It goes by the name, which a plugin keeps and a wrapper does not.
+// placesSeparately reports whether a is a built-in assignor that never relies
+// on a join. It goes by the name, which a plugin keeps and a wrapper does not.
 func placesSeparately(a Assignor) bool {
 	switch strings.TrimPrefix(a.Name(), cooperativePrefix) {
 	case "sticky", "constrained-sticky", lastResortName:

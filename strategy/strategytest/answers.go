@@ -79,8 +79,8 @@ func (c *checker) judge(group testGroup, got result) []problem {
 	return c.unread(group, got)
 }
 
-// holds records the problems of a result, with the circumstances of its call. It
-// reports whether there are none.
+// holds records the problems of a result, with the circumstances of its call.
+// It reports whether there are none.
 func (c *checker) holds(group testGroup, got result, circumstances string) bool {
 	problems := c.judge(group, got)
 	for _, p := range problems {

@@ -11,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// diff describes the first difference between two assignments, or returns "". It
-// ignores the order of Unassigned, and treats nil and empty lists as equal.
+// diff describes the first difference between two assignments, or returns "".
+// It ignores the order of Unassigned, and treats nil and empty lists as equal.
 func diff(a, b *strategy.Assignment) string {
 	if !maps.EqualFunc(a.Members, b.Members, partitionlist.Equal) || !equalReasons(a, b) {
 		return describeMove(a, b)

@@ -60,8 +60,8 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 	c.faultAt(start, p)
 }
 
-// stillMoving describes a partition that a valid assignment does not leave as it
-// is.
+// stillMoving describes a partition that a valid assignment does not leave as
+// it is.
 func stillMoving(g *strategy.Group, a *strategy.Assignment) string {
 	table, err := strategy.Tabulate(g)
 	if err != nil {

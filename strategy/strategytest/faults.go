@@ -57,8 +57,8 @@ func failure(method string, err error) problem {
 	return problem{kind: kind, text: method + " returns the error: " + err.Error()}
 }
 
-// violations describes an error of [strategy.Validate], with one problem for each
-// rule that is broken.
+// violations describes an error of [strategy.Validate], with one problem for
+// each rule that is broken.
 func violations(err error) []problem {
 	invalid, ok := errors.AsType[*strategy.InvalidError](err)
 	if !ok {

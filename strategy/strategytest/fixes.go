@@ -67,7 +67,8 @@ const (
 	fixNil               = "the function has returned nil, as Choice.Owner is for a new partition; "
 )
 
-// functionFixes replaces the rules' advice for the function of [strategy.Choose].
+// functionFixes replaces the rules' advice for the function of
+// [strategy.Choose].
 var functionFixes = map[string]string{
 	"answers":       "have the function return one of Choice.Members, or nil, for every Choice",
 	"deterministic": fixStatelessFunction,
@@ -79,7 +80,8 @@ var functionFixes = map[string]string{
 	"userdata": "have the function ignore a Member.UserData that does not parse",
 }
 
-// isFunction reports whether the assignor calls the function of [strategy.Choose].
+// isFunction reports whether the assignor calls the function of
+// [strategy.Choose].
 func (c *checker) isFunction() (is bool) {
 	// Other rules report a panic in Unwrap.
 	_ = guard(func() error {

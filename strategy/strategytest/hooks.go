@@ -52,7 +52,8 @@ func (h *hooks) userData(group testGroup, member *strategy.Member, circumstances
 	var p problem
 	switch {
 	case err != nil && !h.assigned && isReturned(err):
-		// It may have nothing to say yet, and the member then joins without data.
+		// It may have nothing to say yet, and the member then joins without
+		// data.
 		h.notef("before the first assignment, %s; %s", shorten(failure("UserData", err).text), fixUserDataError)
 		return nil, true
 	case err != nil && circumstances != "":

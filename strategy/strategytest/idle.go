@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// noteIdleMembers lets a member join stable groups, and notes the first in which
-// a member stays idle. That is no fault, as a policy may want standbys.
+// noteIdleMembers lets a member join stable groups, and notes the first in
+// which a member stays idle. That is no fault, as a policy may want standbys.
 func (c *checker) noteIdleMembers() {
 	if c.Like != nil && c.noteIdleAfterJoin(subscribed(c.Like), false) {
 		return

@@ -23,8 +23,8 @@ func (c *checker) checkIsolation(told *hooks) {
 	other := &hooks{checker: c, assignor: assignor}
 	observed := testGroup{"two members in one process", alike(2, 6)}
 
-	// User data may count its calls. So it must not change in the pauses between
-	// assignments, which differ in length.
+	// User data may count its calls. So it must not change in the pauses
+	// between assignments, which differ in length.
 	const trials, enough = 8, 3
 	began := time.Now()
 	var changes []string
@@ -55,8 +55,8 @@ func (c *checker) checkIsolation(told *hooks) {
 	}
 }
 
-// receiveAnother tells the instance of an assignment that differs from that of the
-// trial before, and reports whether that went well.
+// receiveAnother tells the instance of an assignment that differs from that of
+// the trial before, and reports whether that went well.
 func (h *hooks) receiveAnother(trial int32) bool {
 	group := testGroup{"two members in one process", alike(2, 2+3*trial)}
 	group.Generation += trial

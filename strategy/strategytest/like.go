@@ -68,8 +68,8 @@ func vary(model *strategy.Group, random *rand.Rand) *strategy.Group {
 	return group.Clone()
 }
 
-// checkLabels looks for labels that the assignor reads, and that no member of any
-// test group has. With Options.Like, that is a fault.
+// checkLabels looks for labels that the assignor reads, and that no member of
+// any test group has. With Options.Like, that is a fault.
 func (c *checker) checkLabels() {
 	inputs, err := ask(c, "Inputs", func() []string { return strategy.InputsOf(c.shared) })
 	if err != nil && c.Like != nil {

@@ -2,8 +2,9 @@ package strategytest
 
 import "github.com/assignkit/assignkit/strategy"
 
-// intendedOwners returns each partition's owner, or the member that it is withheld
-// for. It also reports whether each withheld partition names that member.
+// intendedOwners returns each partition's owner, or the member that it is
+// withheld for. It also reports whether each withheld partition names that
+// member.
 func intendedOwners(table *strategy.Table, a *strategy.Assignment) (owner []int32, complete bool) {
 	indexes := make(map[string]int32, len(table.Group.Members))
 	for m := range table.Group.Members {

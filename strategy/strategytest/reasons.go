@@ -24,9 +24,9 @@ func leftByPolicy(u strategy.Unassigned) bool {
 	return u.Reason == strategy.ReasonIneligible || u.Reason == strategy.ReasonLimit
 }
 
-// unread returns the problems with the partitions that the policy leaves unread.
-// The options must allow that, and the constraints or the function must explain
-// it. An assignor that has neither gets a note.
+// unread returns the problems with the partitions that the policy leaves
+// unread. The options must allow that, and the constraints or the function must
+// explain it. An assignor that has neither gets a note.
 func (c *checker) unread(group testGroup, got result) []problem {
 	first := slices.IndexFunc(got.answer.Unassigned, leftByPolicy)
 	if first < 0 {

@@ -10,9 +10,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkRestart gives static members new ids, as Kafka does when they restart. An
-// assignor may be meant for dynamic members only, so a change is a fault only
-// if Options.Like has static members.
+// checkRestart gives static members new ids, as Kafka does when they restart.
+// An assignor may be meant for dynamic members only, so a change is a fault
+// only if Options.Like has static members.
 func checkRestart(c *checker) {
 	web := alike(4, 12)
 	for m := range web.Members {
@@ -49,8 +49,8 @@ func allStatic(g *strategy.Group) *strategy.Group {
 	return g
 }
 
-// changeOnRestart describes a partition whose owner depends on the ids of static
-// members, or returns "".
+// changeOnRestart describes a partition whose owner depends on the ids of
+// static members, or returns "".
 func (c *checker) changeOnRestart(group testGroup) string {
 	isStatic := func(m strategy.Member) bool { return m.InstanceID != "" }
 	if !slices.ContainsFunc(group.Members, isStatic) || group.Check() != nil {

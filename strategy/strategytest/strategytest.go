@@ -30,28 +30,29 @@ import (
 type Options struct {
 	// Ineligible allows the assignor to leave a partition unassigned because no
 	// member is eligible. That is still a fault if its constraints admit a
-	// member, unless the function of [strategy.Choose] returned nil. An assignor
-	// without constraints or a function gets a note.
+	// member, unless the function of [strategy.Choose] returned nil. An
+	// assignor without constraints or a function gets a note.
 	Ineligible bool
-	// Limit is like Ineligible, for a partition that is unassigned because every
-	// member has reached its partition limit.
+	// Limit is like Ineligible, for a partition that is unassigned because
+	// every member has reached its partition limit.
 	Limit bool
 	// Patience is how long one call may take before it counts as hung. The
 	// default is five seconds. It includes any wait for an overlapping call.
-	// The first timeout ends the checks. Whatever the Patience, Assign must return
-	// within 10 seconds after its context has ended. The large scale-out is
-	// cancelled after 10 seconds, as in a live group, which gives only a note.
+	// The first timeout ends the checks. Whatever the Patience, Assign must
+	// return within 10 seconds after its context has ended. The large scale-out
+	// is cancelled after 10 seconds, as in a live group, which gives only a
+	// note.
 	Patience time.Duration
 	// Like is a group with the topics, labels and racks that the policy is
-	// written for. The checks also run on it, and on variations in which members
-	// are absent, copied or draining. A member with nil Topics subscribes to all.
-	// If Like is set, it is a fault to read a label that no member has; see
-	// [strategy.InputUser]. If it has static members, it is a fault to depend on
-	// their ids.
+	// written for. The checks also run on it, and on variations in which
+	// members are absent, copied or draining. A member with nil Topics
+	// subscribes to all. If Like is set, it is a fault to read a label that no
+	// member has; see [strategy.InputUser]. If it has static members, it is a
+	// fault to depend on their ids.
 	Like *strategy.Group
-	// Notes gets a line for each thing that may be a mistake but breaks no rule,
-	// after the last rule. If it is nil, Run logs the notes, and Check and Each
-	// drop them.
+	// Notes gets a line for each thing that may be a mistake but breaks no
+	// rule, after the last rule. If it is nil, Run logs the notes, and Check
+	// and Each drop them.
 	Notes io.Writer
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkUserData plays two rebalances with the assignor's own user data, and then
-// damages the data that Assign and OnAssignment get.
+// checkUserData plays two rebalances with the assignor's own user data, and
+// then damages the data that Assign and OnAssignment get.
 func checkUserData(c *checker) {
 	// Use a new instance, because OnAssignment may change the assignor's state.
 	assignor, ok := c.another()
@@ -73,8 +73,9 @@ func (h *hooks) exchange(group testGroup) bool {
 	return h.receiveCorrupt(joined, &answer)
 }
 
-// receiveCorrupt gives the first member its assignment with each kind of damaged
-// data. The leader may run another version, or a fallback that sends none.
+// receiveCorrupt gives the first member its assignment with each kind of
+// damaged data. The leader may run another version, or a fallback that sends
+// none.
 func (h *hooks) receiveCorrupt(group testGroup, answer *strategy.Assignment) bool {
 	member := &group.Members[0]
 	for _, corruption := range corruptions {
