@@ -352,7 +352,8 @@ func everyAssignment(table *Table) [][]int32 {
 	return all
 }
 
-// The lower bound for weights never exceeds the cost of an actual assignment.
+// With weights, Regret is the distance to a lower bound. So it is never less
+// than the distance to the best assignment.
 func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		g := oneTopic(rapid.Int32Range(1, 6).Draw(t, "partitions"))
@@ -369,24 +370,35 @@ func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 			g.Members = append(g.Members, m)
 		}
 		table := mustTabulate(t, g)
+		all := everyAssignment(table)
+		leastCost := math.Inf(1)
+		for _, owners := range all {
+			leastCost = min(leastCost, weightedCost(g, owners))
+		}
 
-		for _, owners := range everyAssignment(table) {
-			m := measurement{table: table, owner: owners}
-			m.count()
-			cost := 0.0
-			for i := range g.Members {
-				cost += m.load[i] * m.load[i] / float64(g.Members[i].Share())
-			}
-			if bound := m.bound(); bound > cost*(1+1e-12) {
-				t.Fatalf("bound = %v, want at most %v, the cost of %v", bound, cost, owners)
-			}
-
+		for _, owners := range all {
 			assignment := table.Assignment(owners)
-			if got := mustMeasure(t, g, &assignment); !got.Bound || got.Regret < 0 {
-				t.Fatalf("Bound, Regret of %v = %t, %v, want true and at least 0", owners, got.Bound, got.Regret)
+			m := mustMeasure(t, g, &assignment)
+
+			actual := weightedCost(g, owners) - leastCost
+			if !m.Bound || m.Regret < 0 || m.Regret < actual-1e-12*leastCost {
+				t.Fatalf("Bound, Regret of %v = %t, %v, want true and at least %v", owners, m.Bound, m.Regret, actual)
 			}
 		}
 	})
+}
+
+// weightedCost returns Σ load²/capacity for a group with one topic.
+func weightedCost(g *Group, owners []int32) (cost float64) {
+	loads := make([]float64, len(g.Members))
+	for p, m := range owners {
+		loads[m] += g.Topics[0].Weights[p]
+	}
+
+	for m, load := range loads {
+		cost += load * load / float64(g.Members[m].Share())
+	}
+	return cost
 }
 
 // Regret is 0 only for optimally balanced assignments. VoluntaryMinimum is the
