@@ -39,6 +39,25 @@ func TestCompareTopicPartitions(t *testing.T) {
 	}
 }
 
+func TestTopicPartitionsEqual(t *testing.T) {
+	orders := ordersOf(0, 1)
+	cases := map[string]struct {
+		other strategy.TopicPartitions
+		want  bool
+	}{
+		"the same":         {other: ordersOf(0, 1), want: true},
+		"another order":    {other: ordersOf(1, 0)},
+		"fewer partitions": {other: ordersOf(0)},
+		"another topic":    {other: strategy.TopicPartitions{Topic: "payments", Partitions: []int32{0, 1}}},
+	}
+
+	for name, c := range cases {
+		if got := orders.Equal(c.other); got != c.want {
+			t.Errorf("%s: %v.Equal(%v) = %t, want %t", name, orders, c.other, got, c.want)
+		}
+	}
+}
+
 func TestWithholds(t *testing.T) {
 	for reason, want := range map[strategy.Reason]bool{
 		strategy.ReasonWithheld: true,

@@ -247,6 +247,33 @@ func TestChooseShowsTheDefaultCapacity(t *testing.T) {
 	}
 }
 
+func TestChooseAsksOnceForEachPartitionOfAStableGroup(t *testing.T) {
+	calls := 0
+	a := strategy.Choose("x", func(c strategy.Choice) *strategy.Member {
+		calls++
+		return c.Owner
+	})
+	g := billing()
+	g.Members[0].Owned = []strategy.TopicPartitions{ordersOf(0, 1)}
+
+	round(t, a, g)
+
+	if calls != 3 {
+		t.Errorf("the function ran %d times, want 3", calls)
+	}
+}
+
+func TestChooseGivesADrainingMemberNothingThatAnotherTakes(t *testing.T) {
+	g := billing()
+	g.Members[0].Draining = true
+
+	_, assignment := round(t, strategy.Choose("first", firstOffered), g)
+
+	if got := assignment.Count("billing-2"); got != 3 {
+		t.Errorf("the member that stays gets %d partitions, want all 3", got)
+	}
+}
+
 func TestChooseOffersDrainingMembersLast(t *testing.T) {
 	g := billing()
 	g.Members[0].Labels = map[string]string{"topic": "orders"}

@@ -118,6 +118,38 @@ func TestChooseWithinMakesRoomIfTheFunctionAgrees(t *testing.T) {
 	}
 }
 
+// If the function were asked about these partitions, its nil would cancel the
+// move that makes room.
+func TestChooseWithinAsksOnlyAboutTheMovesThatMakeRoom(t *testing.T) {
+	g, _ := goldAndTrial()
+	g.Topics = append(g.Topics,
+		strategy.Topic{Name: "declined", Partitions: 1},
+		strategy.Topic{Name: "kept", Partitions: 1})
+	kept := []strategy.TopicPartitions{{Topic: "kept", Partitions: []int32{0}}}
+	g.Members = append(g.Members,
+		strategy.Member{ID: "idle", Topics: []string{"declined"}},
+		strategy.Member{ID: "keeper", Topics: []string{"kept"}, Owned: kept})
+	within := strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+		return strategy.Constraints{
+			Eligible: func(m, i int) bool { return t.Name(i).Topic != "payments" || t.Group.Members[m].ID == "gold" },
+			Limit:    func(int) int { return 1 },
+		}
+	})
+	choose := func(c strategy.Choice) *strategy.Member {
+		if c.Topic == "declined" || c.Topic == "kept" {
+			return c.Owner
+		}
+		return c.Members[0]
+	}
+
+	_, assignment := round(t, strategy.ChooseWithin("x", within, choose), g)
+
+	const want = "map[gold:[{payments [0]}] idle:[] keeper:[{kept [0]}] trial:[{orders [0]}]]"
+	if got := fmt.Sprint(assignment.Members); got != want {
+		t.Errorf("Members = %s, want %s", got, want)
+	}
+}
+
 func TestChooseWithinBindsTheFallback(t *testing.T) {
 	g, within := goldAndTrial()
 	a := strategy.Fallback(strategy.ChooseWithin("x", within, func(strategy.Choice) *strategy.Member { panic("bug") }))

@@ -105,6 +105,54 @@ func TestCooperativeWithholdsUnits(t *testing.T) {
 	}
 }
 
+// noUnits is an assignor that states that each partition moves alone.
+type noUnits struct{ fixed }
+
+func (noUnits) Unit(*Group, *Topic, int32) string { return "" }
+
+// renamed is a Wrapper with a name of its own.
+type renamed struct {
+	Assignor
+	name string
+}
+
+func (r renamed) Name() string     { return r.name }
+func (r renamed) Unwrap() Assignor { return r.Assignor }
+
+func TestUnitsOfAssumesAJoinUnlessTheAssignorRulesItOut(t *testing.T) {
+	cases := map[string]struct {
+		assignor Assignor
+		joined   bool // t-0 and u-0 are a unit
+	}{
+		"no stated units":               {assignor: fixed{}, joined: true},
+		"stated units":                  {assignor: noUnits{}},
+		"a wrapper with the same name":  {assignor: plainWrapper{noUnits{}}},
+		"a wrapper with its own name":   {assignor: renamed{noUnits{}, "mine"}, joined: true},
+		"sticky":                        {assignor: funcAssignor{name: "sticky"}},
+		"a user's assignor called load": {assignor: funcAssignor{name: "load"}, joined: true},
+	}
+
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			g := twoMembers()
+
+			units, err := UnitsOf(t.Context(), c.assignor, g)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			var first, second string
+			if units != nil {
+				first = units.Unit(g, &g.Topics[0], 0)
+				second = units.Unit(g, &g.Topics[1], 0)
+			}
+			if joined := first != "" && first == second; joined != c.joined {
+				t.Errorf("units of t-0 and u-0 = %q, %q, want them to be one: %t", first, second, c.joined)
+			}
+		})
+	}
+}
+
 func TestCooperativeSettlesInTwoRounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// A plan that ignores the claims moves many partitions.
@@ -179,6 +227,18 @@ func TestCooperativeSortsUnassignedAndKeepsInvalidEntries(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("Assign = %+v, want %+v", got, want)
+	}
+}
+
+// With one topic there are no units, and withholding takes a shorter path.
+func TestCooperativeKeepsInvalidEntriesOfAGroupWithOneTopic(t *testing.T) {
+	g := oneTopic(2, reader("a", "t", 0), reader("b", "t"))
+	plan := Assignment{Members: byMember{"a": {list("t", 0)}, "b": {list("s", 0), list("t", -1, 1, 2)}}}
+
+	got := mustAssign(t, Cooperative(fixed{plan}), g)
+
+	if !reflect.DeepEqual(got, plan) {
+		t.Errorf("Assign = %+v, want the plan as it is: %+v", got, plan)
 	}
 }
 

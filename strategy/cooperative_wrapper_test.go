@@ -2,6 +2,7 @@ package strategy_test
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -57,5 +58,34 @@ func TestCooperativeWithholdsForAWrapper(t *testing.T) {
 				t.Errorf("Name = %q, want %q as without Cooperative", assignor.Name(), function.Name())
 			}
 		})
+	}
+}
+
+// ownersOnly rebuilds the inner assignor's result from its owners, and so loses
+// the list of withheld partitions.
+type ownersOnly struct{ strategy.Assignor }
+
+func (w ownersOnly) Unwrap() strategy.Assignor { return w.Assignor }
+
+func (w ownersOnly) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	inner, err := w.Assignor.Assign(ctx, g)
+	if err != nil {
+		return inner, err
+	}
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		return inner, err
+	}
+	return table.Assignment(table.Owners(&inner)), nil
+}
+
+func TestCooperativeWithholdsInPlaceOfTheWrappedAssignor(t *testing.T) {
+	assignor := strategy.Cooperative(ownersOnly{strategy.Choose("first", firstOffered)})
+
+	_, assignment := round(t, assignor, billing())
+
+	want := []strategy.Unassigned{{Topic: "orders", Partition: 2, Reason: strategy.ReasonWithheld, For: "billing-1"}}
+	if !slices.Equal(assignment.Unassigned, want) {
+		t.Errorf("Unassigned = %+v, want %+v", assignment.Unassigned, want)
 	}
 }

@@ -13,6 +13,15 @@ func inRack(m Member, rack string) Member {
 	return m
 }
 
+func mustDerive(t *testing.T, g *Group, assignment *Assignment, of TopicPartition, terms Terms) Explanation {
+	t.Helper()
+	e, err := Derive(g, assignment, of, terms)
+	if err != nil {
+		t.Fatalf("Derive(%v) = %v, want no error", of, err)
+	}
+	return e
+}
+
 func mustExplain(t *testing.T, a Assignor, g *Group, assignment *Assignment, of TopicPartition) Explanation {
 	t.Helper()
 	e, err := Explain(t.Context(), a, g, assignment, of)
@@ -181,6 +190,16 @@ func TestDerive(t *testing.T) {
 			why:        "b is preferred",
 		},
 		{
+			name:       "placed in its rack, without preferences",
+			topics:     racked,
+			members:    []Member{inRack(reader("a", "t"), "x"), inRack(reader("b", "t"), "y")},
+			assignment: assigned(ofT{"a": {0}}),
+			terms:      Terms{Ties: []Objective{ObjectivePreference, ObjectiveRacks}},
+			fate:       FatePlaced,
+			decided:    ObjectiveRacks,
+			why:        "a is in the same rack as a replica",
+		},
+		{
 			name:       "disputed",
 			members:    []Member{reader("a", "t", 0), reader("b", "t", 0), reader("c", "t")},
 			assignment: assigned(ofT{"c": {0}}),
@@ -203,6 +222,17 @@ func TestDerive(t *testing.T) {
 			fate:       FateUnassigned,
 			decided:    ObjectiveLimit,
 			why:        "has reached its partition limit",
+		},
+		{
+			name:    "others are unassigned for another reason",
+			members: []Member{reader("a", "t")},
+			assignment: assigned(nil,
+				Unassigned{Topic: "t", Reason: ReasonLimit},
+				Unassigned{Topic: "t", Partition: 1, Reason: ReasonIneligible},
+				Unassigned{Topic: "u", Reason: ReasonIneligible}),
+			fate:    FateUnassigned,
+			decided: ObjectiveLimit,
+			why:     "has reached its partition limit",
 		},
 		{
 			name:       "For counts only if withheld",
@@ -253,10 +283,7 @@ func TestDerive(t *testing.T) {
 				g.Topics = c.topics
 			}
 
-			e, err := Derive(g, c.assignment, TopicPartition{"t", c.partition}, c.terms)
-			if err != nil {
-				t.Fatal(err)
-			}
+			e := mustDerive(t, g, c.assignment, TopicPartition{"t", c.partition}, c.terms)
 
 			if e.Fate != c.fate || e.Decided != c.decided {
 				t.Errorf("Fate, Decided = %s, %s, want %s, %s", e.Fate, e.Decided, c.fate, c.decided)
@@ -278,10 +305,7 @@ func TestDeriveCountsWeightsCapacitiesAndUnits(t *testing.T) {
 	// t-0 and t-2 must move together, but have different owners.
 	terms := Terms{Together: []int32{0, 2}}
 
-	e, err := Derive(g, assigned(ofT{"a": {0, 1}, "b": {2}}), TopicPartition{"t", 0}, terms)
-	if err != nil {
-		t.Fatal(err)
-	}
+	e := mustDerive(t, g, assigned(ofT{"a": {0, 1}, "b": {2}}), TopicPartition{"t", 0}, terms)
 
 	if e.Loads != "weight" || e.Weight != 5 {
 		t.Errorf(`Loads, Weight = %q, %v, want "weight", 5`, e.Loads, e.Weight)
@@ -307,6 +331,143 @@ func TestDeriveCountsWeightsCapacitiesAndUnits(t *testing.T) {
 		"and a would have weight 2 at capacity 1 instead of 6. Loads would be more even."
 	if b.Says != want {
 		t.Errorf("Says of b = %q, want %q", b.Says, want)
+	}
+}
+
+func TestDeriveDescribesADrainingOwner(t *testing.T) {
+	g := twoMembers()
+	g.Members[0].Draining = true
+	assignment := &Assignment{Members: byMember{"a": {list("t", 0, 2), list("u", 0)}, "b": {list("t", 1)}}}
+
+	e := mustDerive(t, g, assignment, TopicPartition{"t", 0}, Terms{})
+
+	a := e.Find("a")
+	if a.Partitions != 3 || a.InTopic != 2 {
+		t.Errorf("Partitions, InTopic = %d, %d, want 3, 2", a.Partitions, a.InTopic)
+	}
+	if a.Capacity != 0 || a.Ratio != 0 || a.RatioThen != 0 {
+		t.Errorf("Capacity, Ratio, RatioThen = %v, %v, %v, want 0 for each", a.Capacity, a.Ratio, a.RatioThen)
+	}
+}
+
+// A draining member is the last choice, whatever the loads.
+func TestDeriveRatesAMoveBetweenDrainingMembersAndOthers(t *testing.T) {
+	a, b := reader("a", "t"), reader("b", "t")
+	cases := map[string]struct {
+		members []Member
+		lists   ofT
+		barred  []Objective
+		want    Effect // of moving t-0 from a to b
+	}{
+		"to a fuller member that stays": {
+			members: []Member{draining(a), b},
+			lists:   ofT{"a": {0}, "b": {1, 2}},
+			want:    EffectBetter,
+		},
+		"to an idle draining member": {
+			members: []Member{a, draining(b)},
+			lists:   ofT{"a": {0, 1, 2}},
+			barred:  []Objective{ObjectiveEligibility, ""}, // or b would be no candidate
+			want:    EffectWorse,
+		},
+		"both drain, so the loads decide": {
+			members: []Member{draining(a), draining(b)},
+			lists:   ofT{"a": {0, 1, 2}},
+			want:    EffectBetter,
+		},
+	}
+
+	for name, c := range cases {
+		g := oneTopic(3, c.members...)
+
+		e := mustDerive(t, g, assigned(c.lists), TopicPartition{"t", 0}, Terms{Barred: c.barred})
+
+		if got := e.Find("b").Effect; got != c.want {
+			t.Errorf("%s: Effect = %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestDeriveNamesTheConstraintThatBarsAMember(t *testing.T) {
+	// The explanation is about t-0, which b gets. Member a has t-2 and t-3.
+	g := oneTopic(4, reader("a", "t"), reader("b", "t"))
+	assignment := assigned(ofT{"a": {2, 3}, "b": {0, 1}})
+	onlyB := func(partition int) func(m, i int) bool {
+		return func(m, i int) bool { return m == 1 || i != partition }
+	}
+	firstTwo := func(i int) string { return []string{"pair", "pair", "", ""}[i] }
+	atMost := func(n int) func(int) int { return func(int) int { return n } }
+	cases := map[string]struct {
+		within Constraints
+		want   Objective // for a
+	}{
+		"not eligible":             {within: Constraints{Eligible: onlyB(0)}, want: ObjectiveEligibility},
+		"not eligible for another": {within: Constraints{Eligible: onlyB(1)}},
+		"at its limit":             {within: Constraints{Limit: atMost(2)}, want: ObjectiveLimit},
+		"below its limit":          {within: Constraints{Limit: atMost(3)}},
+		"not eligible for the whole unit": {
+			within: Constraints{Eligible: onlyB(1), Together: firstTwo},
+			want:   ObjectiveTogether,
+		},
+		"no room for the whole unit": {
+			within: Constraints{Limit: atMost(3), Together: firstTwo},
+			want:   ObjectiveLimit,
+		},
+	}
+
+	for name, c := range cases {
+		e := mustDerive(t, g, assignment, TopicPartition{"t", 0}, Terms{Within: c.within})
+
+		if a, b := e.Find("a").Barred, e.Find("b").Barred; a != c.want || b != "" {
+			t.Errorf(`%s: Barred of a and b = %q, %q, want %q, ""`, name, a, b, c.want)
+		}
+	}
+}
+
+// ExplainingAssignor is exported, because Explain cannot read an unexported
+// embedded field.
+type ExplainingAssignor struct{ fixed }
+
+func (a ExplainingAssignor) Explain(context.Context, *Group, *Assignment, TopicPartition) (Explanation, error) {
+	return Explanation{Assignor: a.Name()}, nil
+}
+
+// embedding inherits Explain, but has its own name and assignment.
+type embedding struct {
+	ExplainingAssignor
+	name       string
+	assignment *Assignment
+}
+
+func (e embedding) Name() string                                       { return e.name }
+func (e embedding) Assign(context.Context, *Group) (Assignment, error) { return *e.assignment, nil }
+
+func TestExplainUsesEmbeddedReasonsOnlyForTheSameAssignment(t *testing.T) {
+	g := oneTopic(1, reader("a", "t"), reader("b", "t"))
+	toA, toB := assigned(ofT{"a": {0}}), assigned(ofT{"b": {0}})
+	inner := ExplainingAssignor{fixed{*toA}}
+	cases := map[string]struct {
+		name       string
+		assignment *Assignment
+		derived    bool
+		note       string // a part of the notes; "" for none
+	}{
+		"the same":           {name: inner.Name(), assignment: toA},
+		"another name":       {name: "mine", assignment: toA, note: "these are the reasons of fixed"},
+		"another assignment": {name: inner.Name(), assignment: toB, derived: true, note: "those reasons are left out"},
+	}
+
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			e := mustExplain(t, embedding{inner, c.name, c.assignment}, g, c.assignment, TopicPartition{"t", 0})
+
+			if e.Derived != c.derived {
+				t.Errorf("Derived = %t, want %t", e.Derived, c.derived)
+			}
+			if notes := strings.Join(e.Notes, "\n"); !strings.Contains(notes, c.note) || c.note == "" && notes != "" {
+				t.Errorf("Notes = %q, want %q", e.Notes, c.note)
+			}
+		})
 	}
 }
 

@@ -4,6 +4,9 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // unknownConstraints is an assignor that fails to state its constraints.
@@ -92,5 +95,82 @@ func TestFallbackEnforcesConstraints(t *testing.T) {
 				t.Errorf("the owner has %v, want %v", got, want)
 			}
 		})
+	}
+}
+
+// constraintsRecorder records the time limit of each call of Constraints.
+type constraintsRecorder struct {
+	Assignor
+	limits []time.Duration
+}
+
+func (r *constraintsRecorder) Constraints(ctx context.Context, _ *Table) (Constraints, error) {
+	deadline, _ := ctx.Deadline()
+	r.limits = append(r.limits, time.Until(deadline))
+	return Constraints{}, nil
+}
+
+func TestFallbackLimitsTheTimeForConstraintsAfterAFailure(t *testing.T) {
+	const timeout = time.Minute
+	cases := map[string]struct {
+		assign   assignFunc
+		deadline time.Duration // 0 for none
+		want     time.Duration
+	}{
+		"after an error":                    {assign: failAssign, want: timeout},
+		"no second timeout":                 {assign: waitAssign, want: time.Second},
+		"a distant deadline":                {assign: failAssign, deadline: time.Hour, want: timeout},
+		"half is left for the fallback":     {assign: failAssign, deadline: 10 * time.Second, want: 5 * time.Second},
+		"a second beyond a passed deadline": {assign: waitAssign, deadline: 10 * time.Second, want: time.Second},
+	}
+
+	for name, c := range cases {
+		tune.Bubble(t, func(t *testing.T) {
+			first := &constraintsRecorder{Assignor: funcAssignor{"first", c.assign}}
+			f := Fallback(first, funcAssignor{"second", failAssign})
+			f.Timeout = timeout
+			f.Logger = discard
+			ctx := t.Context()
+			if c.deadline > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, c.deadline)
+				defer cancel()
+			}
+
+			if _, err := f.Assign(ctx, twoMembers()); err != nil {
+				t.Fatal(err)
+			}
+
+			if want := []time.Duration{c.want}; !slices.Equal(first.limits, want) {
+				t.Errorf("%s: time limits of Constraints = %v, want %v", name, first.limits, want)
+			}
+		})
+	}
+}
+
+func TestTryWithoutAFallbackDoesNotAskForConstraints(t *testing.T) {
+	first := &constraintsRecorder{Assignor: funcAssignor{"first", failAssign}}
+	f := Fallback(first)
+	f.Logger = discard
+
+	_, err := f.Try(t.Context(), twoMembers())
+
+	if err == nil || len(first.limits) > 0 {
+		t.Errorf("Try = %v after %d calls of Constraints, want an error after none", err, len(first.limits))
+	}
+}
+
+// constraintsKeeper declares that it keeps its constraints by construction.
+type constraintsKeeper struct{ *constraintsRecorder }
+
+func (constraintsKeeper) KeepsConstraints() {}
+
+func TestFallbackTrustsAnAssignorThatKeepsItsConstraints(t *testing.T) {
+	first := &constraintsRecorder{Assignor: funcAssignor{"first", validAssign}}
+
+	mustAssign(t, Fallback(constraintsKeeper{first}), twoMembers())
+
+	if len(first.limits) > 0 {
+		t.Errorf("Constraints was called %d times, want no call", len(first.limits))
 	}
 }

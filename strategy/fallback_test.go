@@ -19,6 +19,12 @@ import (
 
 func panicAssign(context.Context, *Group) (Assignment, error) { panic("no") }
 
+// waitAssign returns when its time is up.
+func waitAssign(ctx context.Context, _ *Group) (Assignment, error) {
+	<-ctx.Done()
+	return Assignment{}, ctx.Err()
+}
+
 // recordFailures collects the failures and the log of f.
 func recordFailures(f *FallbackAssignor) (*[]Failure, *strings.Builder) {
 	var failures []Failure
@@ -39,15 +45,7 @@ func TestFallbackReportsTheCauseOfAFailure(t *testing.T) {
 	}{
 		{name: "panics", first: panicAssign, cause: CausePanic, err: &PanicError{}},
 		{name: "returns an error", first: failAssign, cause: CauseError, err: errBroken},
-		{
-			name: "stops at its deadline",
-			first: func(ctx context.Context, _ *Group) (Assignment, error) {
-				<-ctx.Done()
-				return Assignment{}, ctx.Err()
-			},
-			cause: CauseDeadline,
-			err:   context.DeadlineExceeded,
-		},
+		{name: "stops at its deadline", first: waitAssign, cause: CauseDeadline, err: context.DeadlineExceeded},
 		{
 			name: "ignores its deadline",
 			first: func(context.Context, *Group) (Assignment, error) {
@@ -220,6 +218,33 @@ func TestFallbackSharesTheRemainingTime(t *testing.T) {
 			if ctx.Err() == nil {
 				t.Errorf("the context of assignor %d is not done, want it cancelled after the call", i)
 			}
+		}
+	})
+}
+
+func TestTryReturnsAndLogsEveryFailure(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		f := Fallback(funcAssignor{"slow", waitAssign}, funcAssignor{"failing", failAssign})
+		_, log := recordFailures(f)
+		started := time.Now()
+
+		_, err := f.Try(t.Context(), twoMembers())
+
+		if took := time.Since(started); took != 5*time.Second {
+			t.Errorf("Try took %v, want the default timeout, 5s", took)
+		}
+		for _, want := range []string{"assignor slow timed out: ", "assignor failing failed: broken"} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("Try = %v, want an error with %q", err, want)
+			}
+		}
+
+		first, last, _ := strings.Cut(log.String(), "\n")
+		if want := `msg="assignor failed; trying the next"`; !strings.Contains(first, want) {
+			t.Errorf("first log line = %s, want %s", first, want)
+		}
+		if want := `msg="assignor failed"`; !strings.Contains(last, want) {
+			t.Errorf("last log line = %s, want %s", last, want)
 		}
 	})
 }

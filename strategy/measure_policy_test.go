@@ -69,3 +69,47 @@ func TestMeasureForRefusesAnInvalidBalance(t *testing.T) {
 		}
 	}
 }
+
+// Each member has a whole topic, so the totals are even and the topics are not.
+func TestMeasureForJudgesByWhatTheAssignorBalances(t *testing.T) {
+	table := mustTabulate(t, &Group{
+		Topics:  []Topic{{Name: "t", Partitions: 2}, {Name: "u", Partitions: 2}},
+		Members: []Member{reader("a", "t u"), reader("b", "t u")},
+	})
+	assignment := table.Assignment([]int32{0, 0, 1, 1})
+
+	for of, wantRegret := range map[string]bool{BalancesPartitions: false, BalancesTopics: true} {
+		balancer := fixedBalancer{balance: Balance{Of: of, Capacities: []float64{1, 1}}}
+
+		m, err := table.MeasureFor(t.Context(), balancer, &assignment)
+
+		if err != nil || (m.Policy.Regret > 0) != wantRegret {
+			t.Errorf("balancing %s: Regret, error = %v, %v, want a regret: %t", of, m.Policy.Regret, err, wantRegret)
+		}
+	}
+}
+
+func TestMeasureForCountsADrainingMemberOnlyWithALoad(t *testing.T) {
+	cases := map[string]struct {
+		second   Member
+		owners   []int32
+		max, min float64
+	}{
+		"an idle member":                {second: reader("b", "t"), owners: []int32{0, 0, 0}, max: 3},
+		"an idle draining member":       {second: draining(reader("b", "t")), owners: []int32{0, 0, 0}, max: 3, min: 3},
+		"a draining member with a load": {second: draining(reader("b", "t")), owners: []int32{0, 0, 1}, max: 2, min: 1},
+	}
+
+	for name, c := range cases {
+		table := mustTabulate(t, oneTopic(3, reader("a", "t"), c.second))
+		assignment := table.Assignment(c.owners)
+		balancer := fixedBalancer{balance: Balance{Capacities: []float64{1, 1}}}
+
+		m, err := table.MeasureFor(t.Context(), balancer, &assignment)
+
+		if err != nil || m.Policy.Max != c.max || m.Policy.Min != c.min {
+			t.Errorf("%s: Max, Min, error = %v, %v, %v, want %v, %v",
+				name, m.Policy.Max, m.Policy.Min, err, c.max, c.min)
+		}
+	}
+}

@@ -159,3 +159,31 @@ func checkClaimsAreRespected(t *testing.T, g *Group, a Assignment) {
 		}
 	}
 }
+
+func TestContextTellsOfTheCooperativeRound(t *testing.T) {
+	var isCooperative, hasPromises bool
+	inner := funcAssignor{"inner", func(ctx context.Context, g *Group) (Assignment, error) {
+		isCooperative = IsCooperative(ctx)
+		hasPromises = HasPromises(ctx)
+		return validAssign(ctx, g)
+	}}
+	plain := reader("a", "t")
+	cases := map[string]struct {
+		assignor              Assignor
+		member                Member
+		cooperative, promises bool
+	}{
+		"eager":        {assignor: inner, member: expecting(plain, 0)},
+		"first round":  {assignor: Cooperative(inner), member: plain, cooperative: true},
+		"second round": {assignor: Cooperative(inner), member: expecting(plain, 0), cooperative: true, promises: true},
+	}
+
+	for name, c := range cases {
+		mustAssign(t, c.assignor, oneTopic(1, c.member))
+
+		if isCooperative != c.cooperative || hasPromises != c.promises {
+			t.Errorf("%s: IsCooperative, HasPromises = %t, %t, want %t, %t",
+				name, isCooperative, hasPromises, c.cooperative, c.promises)
+		}
+	}
+}

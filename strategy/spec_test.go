@@ -63,6 +63,10 @@ func TestParseReadsArgumentAndParameters(t *testing.T) {
 			text: "test-spec:x",
 			want: values{argument: "x", number: 1, mode: "fast", label: "none"},
 		},
+		"a question mark in a text": {
+			text: "test-spec:x?label=inner?flag",
+			want: values{argument: "x", number: 1, mode: "fast", label: "inner?flag"},
+		},
 		"empty parameters and a leading zero": {
 			text: "test-spec:x?&number=08&&flag",
 			want: values{argument: "x", number: 8, flag: true, mode: "fast", label: "none"},
@@ -135,6 +139,8 @@ func TestParseSaysWhatIsWrong(t *testing.T) {
 			`parameter number=-1: must be an integer from 0 to 2147483647`,
 		"test-spec:x?number=4294967296": `strategy "test-spec:x?number=4294967296": ` +
 			`parameter number=4294967296: must be an integer from 0 to 2147483647`,
+		"test-spec:x?number=1?flag": `strategy "test-spec:x?number=1?flag": ` +
+			`separate parameters with "&": number=1&flag`,
 		"test-spec:x?label=%zz": `strategy "test-spec:x?label=%zz": ` +
 			`parameter label: invalid percent-encoding in "%zz"; write %25 for a percent sign`,
 		"test-spec:x?number":    `strategy "test-spec:x?number": parameter number has no value; write number=NUMBER`,

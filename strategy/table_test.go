@@ -239,6 +239,16 @@ func TestAssignmentReusesOnlyUnchangedLists(t *testing.T) {
 	}
 }
 
+func TestAssignmentReusesAnUnchangedListAmongManyMoves(t *testing.T) {
+	g := oneTopic(4, reader("a", "t", 0), reader("b", "t", 1, 2, 3), reader("c", "t"))
+
+	assignment := mustTabulate(t, g).Assignment([]int32{0, 2, 2, 2})
+
+	if &assignment.Members["a"][0] != &g.Members[0].Owned[0] {
+		t.Error("a keeps its partition and gets a copy, want its Owned list")
+	}
+}
+
 func TestAssignmentReusesOnlyValidSortedLists(t *testing.T) {
 	cases := []struct {
 		name   string
@@ -314,6 +324,21 @@ func TestTopicFindsTheIndex(t *testing.T) {
 	}
 	if got, ok := table.Topic("v"); ok {
 		t.Errorf(`Topic("v") = %d, true, want false`, got)
+	}
+}
+
+// The index hashes only a name's length and its first and last eight bytes.
+func TestTopicTellsApartNamesThatDifferInTheMiddle(t *testing.T) {
+	names := []string{"payments.eu.accepted", "payments.us.accepted"}
+	table := mustTabulate(t, &Group{Topics: []Topic{{Name: names[0]}, {Name: names[1]}}})
+
+	for want, name := range names {
+		if got, ok := table.Topic(name); got != want || !ok {
+			t.Errorf("Topic(%q) = %d, %t, want %d, true", name, got, ok, want)
+		}
+	}
+	if got, ok := table.Topic("payments.uk.accepted"); ok {
+		t.Errorf("Topic of an unknown name = %d, true, want false", got)
 	}
 }
 

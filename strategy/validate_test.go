@@ -116,6 +116,14 @@ func TestValidate(t *testing.T) {
 			want: `reason: u-0: withheld: its unit partner t-1 is not withheld from any owner`,
 		},
 		{
+			name:       "withheld with one that goes to the first member",
+			members:    byMember{"a": {list("t", 0, 1)}, "b": {list("t", 2)}},
+			protocol:   ProtocolCooperative,
+			unassigned: []Unassigned{{Topic: "u", Reason: ReasonWithheld, With: &TopicPartition{"t", 1}}},
+			want: `owned: t-1, member "a": is still owned by "b" (withhold it, as strategy.Cooperative does); ` +
+				`reason: u-0: withheld: its unit partner t-1 is not withheld from any owner`,
+		},
+		{
 			name:     "withheld with a partition of an unknown topic",
 			members:  byMember{"a": {list("t", 0)}, "b": {list("t", 1, 2)}},
 			protocol: ProtocolCooperative,
@@ -215,6 +223,13 @@ func TestValidate(t *testing.T) {
 			},
 			want: `reason: t-1: limit: a subscribed member has no partitions at all; ` +
 				`reason: t-2: limit: a subscribed member has no partitions at all`,
+		},
+		{
+			name:       "limit, and a member with nothing to wait for",
+			members:    byMember{"a": nil, "b": {list("t", 0, 1, 2)}},
+			protocol:   ProtocolCooperative,
+			unassigned: []Unassigned{{Topic: "u", Reason: ReasonLimit}},
+			want:       `reason: u-0: limit: a subscribed member has no partitions at all`,
 		},
 		{
 			name:     "limit, and a member that waits",
@@ -360,5 +375,44 @@ func TestOmittedPartitionNamesASubscriber(t *testing.T) {
 	const want = `has no owner, but "b" subscribes`
 	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("Validate = %v, want an error with %s", err, want)
+	}
+}
+
+func TestValidateConstraints(t *testing.T) {
+	table := mustTabulate(t, oneTopic(3, reader("a", "t"), reader("b", "t")))
+	assignment := assigned(ofT{"a": {0, 1}, "b": {2}})
+	cases := map[string]struct {
+		within Constraints
+		want   string // a part of the error; "" is valid
+	}{
+		"no constraints": {},
+		"all kept": {within: Constraints{
+			Eligible: func(m, i int) bool { return m == 0 || i == 2 },
+			Together: func(i int) string { return []string{"pair", "pair", ""}[i] },
+			Limit:    func(int) int { return 2 },
+		}},
+		"not eligible": {
+			within: Constraints{Eligible: func(m, _ int) bool { return m == 0 }},
+			want:   `t-2, member "b": the member is not eligible`,
+		},
+		"a split unit": {
+			within: Constraints{Together: func(int) string { return "all" }},
+			want:   `t-2, member "b": must have the same owner as t-0`,
+		},
+		"above the limit": {
+			within: Constraints{Limit: func(int) int { return 1 }},
+			want:   `member "a": has 2 partitions, and its limit is 1`,
+		},
+	}
+
+	for name, c := range cases {
+		err := table.ValidateConstraints(assignment, c.within)
+
+		if c.want == "" && err != nil {
+			t.Errorf("%s: ValidateConstraints = %v, want no error", name, err)
+		}
+		if c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			t.Errorf("%s: ValidateConstraints = %v, want an error with %s", name, err, c.want)
+		}
 	}
 }
