@@ -2,44 +2,41 @@ package strategy
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// unreadable is an assignor that fails to state its constraints.
-type unreadable struct{ does }
+// unknownConstraints is an assignor that fails to state its constraints.
+type unknownConstraints struct{ Assignor }
 
-func (unreadable) Constraints(context.Context, *Table) (Constraints, error) {
+func (unknownConstraints) Constraints(context.Context, *Table) (Constraints, error) {
 	return Constraints{}, errBroken
 }
 
 // The constraints may be the reason why the owner is releasing the partition.
 func TestUnknownConstraintsKeepAPromisedPartitionFromGoingBack(t *testing.T) {
 	topics := []string{"t"}
-	both := []TopicPartitions{{Topic: "t", Partitions: []int32{0, 1}}}
-	promised := []TopicPartitions{{Topic: "t", Partitions: []int32{1}}}
-	table, err := Tabulate(&Group{
-		Topics: []Topic{{Name: "t", Partitions: 2}},
-		Members: []Member{
-			{ID: "a", Topics: topics, Owned: both, Releasing: promised},
-			{ID: "b", Topics: topics, Expecting: promised},
-			{ID: "c", Topics: topics},
-		},
-	})
+	promised := []TopicPartitions{list("t", 1)}
+	table := mustTabulate(t, oneTopic(2,
+		Member{ID: "a", Topics: topics, Owned: []TopicPartitions{list("t", 0, 1)}, Releasing: promised},
+		Member{ID: "b", Topics: topics, Expecting: promised},
+		Member{ID: "c", Topics: topics},
+	))
+	f := Fallback(unknownConstraints{fixed{}})
+	f.Logger = discard
+
+	constraints, err := ConstraintsOf(t.Context(), f, table)
 	if err != nil {
 		t.Fatal(err)
 	}
-	f := Fallback(unreadable{does{name: "unreadable"}})
-	f.Logger = slog.New(slog.DiscardHandler)
-	c, err := ConstraintsOf(t.Context(), f, table)
-	if err != nil {
-		t.Fatal(err)
-	}
+
 	for partition, want := range [][]string{{"a"}, {"b"}} {
 		var got []string
 		for i, m := range table.Group.Members {
-			if c.Eligible(i, partition) {
+			if constraints.Eligible(i, partition) {
 				got = append(got, m.ID)
 			}
 		}
@@ -51,41 +48,129 @@ func TestUnknownConstraintsKeepAPromisedPartitionFromGoingBack(t *testing.T) {
 
 // pinning is an assignor whose constraints allow partition 0 only the first
 // member.
-type pinning struct{ answering }
+type pinning struct{ Assignor }
 
 func (pinning) Constraints(context.Context, *Table) (Constraints, error) {
 	return Constraints{Eligible: func(member, partition int) bool { return partition > 0 || member == 0 }}, nil
 }
 
 func TestFallbackEnforcesConstraints(t *testing.T) {
-	fails := answering(func(*Group) (Assignment, error) { return Assignment{}, errBroken })
-	violates := answering(func(*Group) (Assignment, error) {
-		return *gives(map[string][]int32{"a": {1}, "b": {0}}), nil
-	})
-	for name, c := range map[string]struct {
+	failing := funcAssignor{"failing", failAssign}
+	violating := fixed{*assigned(ofT{"a": {1}, "b": {0}})}
+	cases := map[string]struct {
 		fallback *FallbackAssignor
 		causes   []Cause
 		kept     []int32 // of the owner's two partitions
 	}{
-		"the first fails":        {Fallback(pinning{fails}), []Cause{CauseError}, []int32{0, 1}},
-		"the first breaks them":  {Fallback(pinning{violates}), []Cause{CauseInvalid}, []int32{0, 1}},
-		"a fallback breaks them": {Fallback(pinning{fails}, violates), []Cause{CauseError, CauseInvalid}, []int32{0}},
-	} {
-		var causes []Cause
-		c.fallback.Logger = slog.New(slog.DiscardHandler)
-		c.fallback.OnFailure = func(f Failure) { causes = append(causes, f.Cause) }
-		g := &Group{Topics: []Topic{{Name: "t", Partitions: 2}}}
-		g.Members = []Member{reads("a", "t", 0, 1), reads("b", "t")}
-		answer, err := c.fallback.Assign(t.Context(), g)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !slices.Equal(causes, c.causes) {
-			t.Errorf("%s: causes = %v, want %v", name, causes, c.causes)
-		}
-		want := []TopicPartitions{{"t", c.kept}}
-		if got := answer.Members["a"]; !slices.EqualFunc(got, want, TopicPartitions.Equal) {
-			t.Errorf("%s: the owner has %v, want %v", name, got, want)
-		}
+		"the first fails": {
+			fallback: Fallback(pinning{failing}),
+			causes:   []Cause{CauseError},
+			kept:     []int32{0, 1},
+		},
+		"the first breaks them": {
+			fallback: Fallback(pinning{violating}),
+			causes:   []Cause{CauseInvalid},
+			kept:     []int32{0, 1},
+		},
+		"a fallback breaks them, so the last resort evens out the counts": {
+			fallback: Fallback(pinning{failing}, violating),
+			causes:   []Cause{CauseError, CauseInvalid},
+			kept:     []int32{0},
+		},
+	}
+
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			var causes []Cause
+			c.fallback.Logger = discard
+			c.fallback.OnFailure = func(f Failure) { causes = append(causes, f.Cause) }
+
+			assignment := mustAssign(t, c.fallback, oneTopic(2, reader("a", "t", 0, 1), reader("b", "t")))
+
+			if !slices.Equal(causes, c.causes) {
+				t.Errorf("causes = %v, want %v", causes, c.causes)
+			}
+			want := []TopicPartitions{list("t", c.kept...)}
+			if got := assignment.Members["a"]; !slices.EqualFunc(got, want, TopicPartitions.Equal) {
+				t.Errorf("the owner has %v, want %v", got, want)
+			}
+		})
+	}
+}
+
+// constraintsRecorder records the time limit of each call of Constraints.
+type constraintsRecorder struct {
+	Assignor
+	limits []time.Duration
+}
+
+func (r *constraintsRecorder) Constraints(ctx context.Context, _ *Table) (Constraints, error) {
+	deadline, _ := ctx.Deadline()
+	r.limits = append(r.limits, time.Until(deadline))
+	return Constraints{}, nil
+}
+
+func TestFallbackLimitsTheTimeForConstraintsAfterAFailure(t *testing.T) {
+	const timeout = time.Minute
+	cases := map[string]struct {
+		assign   assignFunc
+		deadline time.Duration // 0 for none
+		want     time.Duration
+	}{
+		"after an error":                    {assign: failAssign, want: timeout},
+		"no second timeout":                 {assign: waitAssign, want: time.Second},
+		"a distant deadline":                {assign: failAssign, deadline: time.Hour, want: timeout},
+		"half is left for the fallback":     {assign: failAssign, deadline: 10 * time.Second, want: 5 * time.Second},
+		"a second beyond a passed deadline": {assign: waitAssign, deadline: 10 * time.Second, want: time.Second},
+	}
+
+	for name, c := range cases {
+		tune.Bubble(t, func(t *testing.T) {
+			first := &constraintsRecorder{Assignor: funcAssignor{"first", c.assign}}
+			f := Fallback(first, funcAssignor{"second", failAssign})
+			f.Timeout = timeout
+			f.Logger = discard
+			ctx := t.Context()
+			if c.deadline > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, c.deadline)
+				defer cancel()
+			}
+
+			if _, err := f.Assign(ctx, twoMembers()); err != nil {
+				t.Fatal(err)
+			}
+
+			if want := []time.Duration{c.want}; !slices.Equal(first.limits, want) {
+				t.Errorf("%s: time limits of Constraints = %v, want %v", name, first.limits, want)
+			}
+		})
+	}
+}
+
+func TestTryWithoutAFallbackDoesNotAskForConstraints(t *testing.T) {
+	first := &constraintsRecorder{Assignor: funcAssignor{"first", failAssign}}
+	f := Fallback(first)
+	f.Logger = discard
+
+	_, err := f.Try(t.Context(), twoMembers())
+
+	if err == nil || len(first.limits) > 0 {
+		t.Errorf("Try = %v after %d calls of Constraints, want an error after none", err, len(first.limits))
+	}
+}
+
+// constraintsKeeper declares that it keeps its constraints by construction.
+type constraintsKeeper struct{ *constraintsRecorder }
+
+func (constraintsKeeper) KeepsConstraints() {}
+
+func TestFallbackTrustsAnAssignorThatKeepsItsConstraints(t *testing.T) {
+	first := &constraintsRecorder{Assignor: funcAssignor{"first", validAssign}}
+
+	mustAssign(t, Fallback(constraintsKeeper{first}), twoMembers())
+
+	if len(first.limits) > 0 {
+		t.Errorf("Constraints was called %d times, want no call", len(first.limits))
 	}
 }
