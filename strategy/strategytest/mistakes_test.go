@@ -339,6 +339,9 @@ var mistakes = []mistake{{
 	name: "ignores the context for 2 s", make: working(ifLarge(2 * time.Second)),
 	rule: "context", note: true, says: "returns 2s after its context has ended", fix: fixContext,
 }, {
+	name: "ignores the context for 1 s", make: working(ifLarge(time.Second)),
+	rule: "context", note: true, says: "returns 1s after its context has ended", fix: fixContext,
+}, {
 	name: "returns nothing when the context ends",
 	make: instead(always(assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		a, _ := good(ctx, g)
@@ -429,6 +432,15 @@ var mistakes = []mistake{{
 		return nil, nil
 	}),
 	rule: "userdata", says: "changes the list", fix: fixHookArguments,
+}, {
+	name: "UserData panics before the first assignment",
+	make: sends(func(_ []string, bug bool) ([]byte, error) {
+		if bug {
+			panic("bug")
+		}
+		return nil, nil
+	}),
+	rule: "userdata", says: `": UserData panics: bug`, fix: fixUserDataError,
 }, {
 	name: "UserData hangs",
 	make: sends(func(_ []string, bug bool) ([]byte, error) {
@@ -525,6 +537,28 @@ var mistakes = []mistake{{
 		return nil
 	}),
 	rule: "scale", says: "members: 450; Fault.Group has the group", fix: fixAnswers,
+}, {
+	name: "fails in the second round of a scale-out",
+	make: func(bug bool) strategy.Assignor {
+		return strategy.Cooperative(before(func(_ context.Context, g *strategy.Group, bug bool) error {
+			if bug && len(g.Members) > 400 && g.Generation == 10 {
+				return errStrange
+			}
+			return nil
+		})(bug))
+	},
+	rule: "scale", says: "in round 2, Assign returns the error: strange", fix: fixAnswers,
+}, {
+	name: "leaves a member idle only in the last group tried",
+	make: func(bug bool) strategy.Assignor {
+		return dealing(func(t *strategy.Table, i int, readers []int32) int32 {
+			if bug && len(readers) == 5 && t.Len() == 12 {
+				return readers[0]
+			}
+			return readers[i%len(readers)]
+		})
+	},
+	rule: "scale", note: true, says: "with 5 members on t=12", fix: fixIdle,
 }, {
 	name: "rounds the quota up", make: quotas,
 	rule: "scale", note: true, says: "with 3 members on t=4, member", fix: fixIdle,
