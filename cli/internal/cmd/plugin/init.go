@@ -69,7 +69,8 @@ missing, run 'go mod vendor' first, which needs a path without spaces.`,
 	f.StringVar(&opts.language, "language", "go", "the plugin's `LANGUAGE`: "+strings.Join(languages(), ", "))
 	f.StringVar(&opts.dir, "dir", "", "create the project in `DIR` (default assignor-NAME)")
 	f.StringVar(&opts.replace, "replace", "", "Go only: build against the assignkit source code in `DIR`")
-	_ = cmd.RegisterFlagCompletionFunc("language", cobra.FixedCompletions(languages(), cobra.ShellCompDirectiveNoFileComp))
+	_ = cmd.RegisterFlagCompletionFunc("language",
+		cobra.FixedCompletions(languages(), cobra.ShellCompDirectiveNoFileComp))
 	return cmd
 }
 
@@ -257,7 +258,8 @@ func requiredVersion(info *debug.BuildInfo) string {
 			m = d
 		}
 	}
-	if m.Path != module || m.Replace != nil || !strings.HasPrefix(m.Version, "v") || strings.Contains(m.Version, "+dirty") {
+	if m.Path != module || m.Replace != nil || !strings.HasPrefix(m.Version, "v") ||
+		strings.Contains(m.Version, "+dirty") {
 		return ""
 	}
 	if m.Version == dryRunTag {
