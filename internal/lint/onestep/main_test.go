@@ -54,7 +54,7 @@ func TestCheckTree(t *testing.T) {
 		"p/node_modules/p.go": {Data: []byte(dense)},
 		".hidden/p.go":        {Data: []byte(dense)},
 		"dist/p.go":           {Data: []byte(dense)},
-	}, nil)
+	}, nil, nil)
 	const advice = "give each of these 3 values a line of its own; at most 2 may share one"
 	want := []string{"p/p_test.go:2:5: " + advice, "p/tagged.go:4:5: " + advice}
 	if err != nil || !slices.Equal(got, want) {
