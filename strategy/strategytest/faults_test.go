@@ -3,8 +3,8 @@ package strategytest
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -29,7 +29,7 @@ func checkerOn(options Options, a strategy.Assignor, groups ...*strategy.Group) 
 	c := newChecker(options, always(a))
 	c.groups = nil
 	for i, g := range groups {
-		c.groups = append(c.groups, testGroup{fmt.Sprint(i), g})
+		c.groups = append(c.groups, testGroup{strconv.Itoa(i), g})
 	}
 	return c
 }
@@ -130,7 +130,7 @@ func TestTrimStackCutsOnlyAtAPanic(t *testing.T) {
 }
 
 func TestPanicShowsOnlyTheAssignorsOwnCalls(t *testing.T) {
-	err := guard(func() error { return panicsWithBug() })
+	err := guard(panicsWithBug)
 
 	// Each call has a line for the function and one for the file.
 	lines := strings.Split(err.Error(), "\n")

@@ -151,12 +151,12 @@ func (d *Dispatcher) send(feed *feed, messages []sarama.ConsumerMessage, highWat
 }
 
 // adopt makes a claim end when the worker stops, which interrupts a send.
-func (parent *Dispatcher) adopt(c *claim) {
-	if parent.claim == c {
+func (d *Dispatcher) adopt(c *claim) {
+	if d.claim == c {
 		return
 	}
-	parent.claim = c
-	unwatch := context.AfterFunc(parent.worker.Reading, func() { parent.sessions.release(c.feed) })
+	d.claim = c
+	unwatch := context.AfterFunc(d.worker.Reading, func() { d.sessions.release(c.feed) })
 	context.AfterFunc(c.ctx, func() { unwatch() })
 }
 
