@@ -69,7 +69,7 @@ func TestHooksOutlastASlowRestart(t *testing.T) {
 		assignor.OnAssignment(strategy.Received{Generation: 2, Group: "600ms"})
 		wantUserData(t, assignor, "1 2")
 
-		// A new process is told the latest assignment again, and only once.
+		// A new process gets the latest assignment again, and only once.
 		kill()
 		wantUserData(t, assignor, "2")
 		wantUserData(t, assignor, "2")

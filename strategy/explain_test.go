@@ -71,7 +71,7 @@ func TestDerive(t *testing.T) {
 			why:        "though loads would be more even with b",
 		},
 		{
-			name:       "kept as nobody else may have it",
+			name:       "kept as no other member may have it",
 			members:    []Member{reader("a", "t", 0), reader("b", "u"), draining(reader("c", "t"))},
 			assignment: assigned(ofT{"a": {0}}),
 			fate:       FateKept,
@@ -79,7 +79,7 @@ func TestDerive(t *testing.T) {
 			why:        "no other member can take it (1 does not subscribe to t, 1 is draining)",
 		},
 		{
-			name:       "kept as nobody else subscribes",
+			name:       "kept as no other member subscribes",
 			members:    []Member{reader("a", "t", 0), reader("b", "u")},
 			assignment: assigned(ofT{"a": {0}}),
 			fate:       FateKept,

@@ -153,7 +153,7 @@ func TestParseSaysWhatIsWrong(t *testing.T) {
 	for spec, want := range messages {
 		_, err := Parse(spec)
 
-		if !isError[*SpecError](err) || err.Error() != want {
+		if _, ok := errors.AsType[*SpecError](err); !ok || err.Error() != want {
 			t.Errorf("Parse(%q) = %v, want the SpecError %s", spec, err, want)
 		}
 	}

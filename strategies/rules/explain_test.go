@@ -142,7 +142,7 @@ func TestExplain(t *testing.T) {
 			says:    "which is draining",
 		},
 		{
-			name:    "a step is told in the rule's own weights",
+			name:    "a step is described in the rule's own weights",
 			config:  Config{Weight: "partition.weight"},
 			topics:  weights(4.5, 3.5),
 			members: []strategy.Member{member("a", 0, 1), member("b")},

@@ -130,7 +130,11 @@ func TestTrimStackCutsOnlyAtAPanic(t *testing.T) {
 }
 
 func TestPanicShowsOnlyTheAssignorsOwnCalls(t *testing.T) {
-	err := guard(panicsWithBug)
+	// The checks call an assignor from a closure, which the stack leaves out.
+	err := guard(func() error {
+		panicsWithBug()
+		return nil
+	})
 
 	// Each call has a line for the function and one for the file.
 	lines := strings.Split(err.Error(), "\n")
@@ -139,7 +143,7 @@ func TestPanicShowsOnlyTheAssignorsOwnCalls(t *testing.T) {
 	}
 }
 
-func panicsWithBug() error { panic("bug") }
+func panicsWithBug() { panic("bug") }
 
 // funcCloser is an assignor whose Close runs a function.
 type funcCloser struct {
