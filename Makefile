@@ -4,10 +4,12 @@ PKG ?= ./strategies/sticky
 BENCH ?= Assign/half/topics=100$$
 BASE ?= origin/main
 COUNT ?= 6
-# QUICK selects the packages of the edit loop. It leaves out the simulations of
-# whole groups, the tests that wait on real time, and the kits for users' tests.
+# QUICK selects the packages of the edit loop. It leaves out the suites that
+# search for faults, the tests that wait on real time, and the kits for users'
+# tests.
 QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... | \
-	grep -vE '/(suites/.*|saramagroup|sentinel|consumertest|strategytest)$$')
+	grep -vE '/(suites/.*|saramagroup|sentinel|consumertest|strategytest)$$') \
+	$(addprefix ./consumer/internal/suites/,assignors delivery lifecycle rebalances)
 # MUTATE selects the packages of the target mutate: the core, or else PKG if it
 # was given.
 CORE = ./strategy ./strategies/range ./strategies/roundrobin ./strategies/rules ./strategies/sticky ./callbacks \
