@@ -70,6 +70,11 @@ func TestFromEnvironmentRefusesInvalidVariables(t *testing.T) {
 
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
+			// An error must not apply the valid variables either.
+			t.Setenv("ASSIGNKIT_RACK", "north")
+			t.Setenv("ASSIGNKIT_INSTANCE_ID", "pod-1")
+			t.Setenv(labels, "zone=n")
+			t.Setenv(capacity, "5")
 			t.Setenv(test.variable, test.value)
 			var cfg consumer.Config
 

@@ -243,7 +243,7 @@ func use(cfg Config) (err error) {
 }
 
 func TestSafeFoldersAreAccepted(t *testing.T) {
-	for name, arrange /*tests*/ := range map[string]func(t *testing.T, dir, path string){
+	for name, arrange := range map[string]func(t *testing.T, dir, path string){
 		"plain": func(*testing.T, string, string) {},
 		"a link within the folder": func(t *testing.T, _, path string) {
 			if err := errors.Join(os.Rename(path, path+"-1.4"), os.Symlink("assignor-sticky-1.4", path)); err != nil {

@@ -103,8 +103,8 @@ func TestMessageSizeLimit(t *testing.T) {
 		case c.says == "" && err != nil:
 			t.Errorf("%s: Assign = %v, want nil", c.name, err)
 		case c.says == "" && !bytes.Equal(answer.UserData["a"], bytes.Repeat(g.Members[0].UserData, int(c.times))):
-			t.Errorf("%s: the user data has %d bytes, want the %d sent",
-				c.name, len(answer.UserData["a"]), c.size*int(c.times))
+			t.Errorf("%s: the user data has %d bytes, want %d copies of the %d sent",
+				c.name, len(answer.UserData["a"]), c.times, c.size)
 		case c.says != "" && (!errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), c.says)):
 			t.Errorf("%s: Assign = %.300v, want ErrTooLarge with %q", c.name, err, c.says)
 		case c.says != "" && !strings.Contains(err.Error(), strconv.Itoa(most)):

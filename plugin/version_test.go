@@ -47,7 +47,6 @@ func TestReloadRefusesAnUnlockedReplacement(t *testing.T) {
 }
 
 // A start rereads the lock file, and so can upgrade a plugin without a reload.
-
 func TestUpgradeAtStartEndsARefusal(t *testing.T) {
 	cfg, catalog, assignor := upgrading(t, script{})
 	next := script{version: "2"}.put(t, cfg.Folders[0], "p")

@@ -377,6 +377,13 @@ func TestMeasureWeightsAgainstBruteForce(t *testing.T) {
 		}
 
 		for _, owners := range all {
+			// Regret is never negative, so it could hide a bound that is too high.
+			counted := measurement{table: table, owner: owners, weighted: true}
+			counted.count()
+			if bound := counted.bound(); bound > leastCost*(1+1e-12) {
+				t.Fatalf("bound = %v, want at most the least cost, %v", bound, leastCost)
+			}
+
 			assignment := table.Assignment(owners)
 			m := mustMeasure(t, g, &assignment)
 

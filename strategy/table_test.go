@@ -301,6 +301,11 @@ func TestTabulateCachesOnlyForTheTablesOwnGroup(t *testing.T) {
 	if mustTabulate(t, &changed) == table {
 		t.Error("Tabulate of a copy of table.Group is the cached table, want a new one")
 	}
+
+	changed.Members = []Member{{ID: "a", Capacity: 1}, {ID: "b", Capacity: 2}}
+	if got, want := mustTabulate(t, &changed).Shares(), []int32{1, 2}; !slices.Equal(got, want) {
+		t.Errorf("Shares of a copy with as many members = %v, want %v", got, want)
+	}
 }
 
 func TestShares(t *testing.T) {

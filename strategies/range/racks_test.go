@@ -76,7 +76,7 @@ func rackGroup(random *rand.Rand) *strategy.Group {
 	return g
 }
 
-// quota tracks how many more partitions of one topic each member eligible get.
+// quota tracks how many more partitions of one topic each member may get.
 type quota struct {
 	has         map[string]int
 	size, extra int

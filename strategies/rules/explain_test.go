@@ -15,11 +15,15 @@ func TestExplain(t *testing.T) {
 		return []strategy.Topic{{Name: "t", Partitions: int32(len(list)), Weights: list}}
 	}
 	member := func(id string, owned ...int32) strategy.Member {
-		m := strategy.Member{ID: id, Topics: []string{"t"}, Generation: 1, Rack: id}
+		m := strategy.Member{ID: id, Topics: []string{"t"}, Generation: 1}
 		m.Labels = map[string]string{"zone": id}
 		if len(owned) > 0 {
 			m.Owned = []strategy.TopicPartitions{{Topic: "t", Partitions: owned}}
 		}
+		return m
+	}
+	inOwnRack := func(m strategy.Member) strategy.Member {
+		m.Rack = m.ID
 		return m
 	}
 
@@ -170,7 +174,7 @@ func TestExplain(t *testing.T) {
 			name:    "locality",
 			config:  Config{Locality: true},
 			topics:  []strategy.Topic{{Name: "t", Partitions: 2, Racks: [][]string{{"b"}, {"a"}}}},
-			members: []strategy.Member{member("a", 0), member("b", 1)},
+			members: []strategy.Member{inOwnRack(member("a", 0)), inOwnRack(member("b", 1))},
 			decided: strategy.ObjectiveRacks,
 			says:    "t-0 moves from a to b for rack locality",
 		},
@@ -178,7 +182,7 @@ func TestExplain(t *testing.T) {
 			name:    "balance, although locality is on",
 			config:  Config{Locality: true},
 			topics:  []strategy.Topic{{Name: "t", Partitions: 2, Racks: [][]string{{"b"}, {"a"}}}},
-			members: []strategy.Member{member("a", 0, 1), member("b")},
+			members: []strategy.Member{inOwnRack(member("a", 0, 1)), inOwnRack(member("b"))},
 			decided: strategy.ObjectiveBalance,
 		},
 	}
