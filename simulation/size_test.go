@@ -36,9 +36,7 @@ func large(topics, events int) *Scenario {
 func TestResultOfALargeScenarioStaysSmall(t *testing.T) {
 	tune.Slow(t)
 	tune.NoRace(t, "it computes much, on one goroutine")
-	if testing.Short() {
-		t.Skip("takes seconds")
-	}
+
 	assignor := &timed{Assignor: newSticky(t)}
 	scenario := large(100, 20)
 	before := liveMegabytes()

@@ -109,9 +109,7 @@ func TestConsumerProtocol(t *testing.T) {
 // requests.
 func TestLarge(t *testing.T) {
 	tune.Slow(t)
-	if testing.Short() {
-		t.Skip("large")
-	}
+
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		const (
 			members    = 5000
