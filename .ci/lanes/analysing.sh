@@ -41,7 +41,7 @@ vet() {
 # modules are one workspace there, so that what they depend on is analysed once.
 lint() (
 	since=c94ea793 # the failure messages of this commit may stay as they are
-	released || since=
+	has_history || since=
 	# golangci-lint has no such rules without a dependency in go.mod.
 	# shellcheck disable=SC2046
 	go run ./internal/lint/onestep -since "$since" $([ -z "$since" ] || git ls-files -co --exclude-standard -- "${core[@]}")
@@ -59,15 +59,15 @@ lint() (
 )
 
 # width checks the Go lines of the core, and the others that were added since
-# the first release. A tab is 4 columns.
+# the commit $unlinted. A tab is 4 columns.
 # Unindented lines in tests are exempt: they are tables in raw strings.
 width() {
-	released || return 0
+	has_history || return 0
 	local empty_tree
 	empty_tree=$(git hash-object -t tree /dev/null)
 	{
 		git diff -U0 "$empty_tree" -- "${core[@]}" ':!*.pb.go'
-		git diff -M -l0 -U0 "$first_release" -- '*.go' ':!*.pb.go'
+		git diff -M -l0 -U0 "$unlinted" -- '*.go' ':!*.pb.go'
 	} | LC_ALL=C awk '
 		/^\+\+\+/ { file = substr($2, 3); next }
 		/^@@/ { split($3, at, /[+,]/); line = at[2] - 1 }
@@ -83,12 +83,12 @@ width() {
 		END { exit wide }' >&2
 }
 
-# python_lint checks the Python files added since the first release. Types are
+# python_lint checks the Python files added since the commit $unlinted. Types are
 # checked in source only.
 python_lint() {
-	released || return 0
+	has_history || return 0
 	local files=() sources=() file checkers=$cache/tools/ruff-$ruff_version-mypy-$mypy_version
-	mapfile -t files < <(git diff -M -l0 --name-only --diff-filter=A "$first_release" -- '*.py')
+	mapfile -t files < <(git diff -M -l0 --name-only --diff-filter=A "$unlinted" -- '*.py')
 	echo "${#files[@]} new Python files"
 	[ ${#files[@]} -gt 0 ] || return 0
 	if [ ! -x "$checkers/bin/mypy" ]; then

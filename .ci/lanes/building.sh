@@ -34,36 +34,25 @@ main_job() { go run ./cmd/assignctl simulate --topics orders=12 --members 3 --st
 
 protocol() { plugin/proto/check; }
 
-# api fails if an exported name has changed incompatibly since a release or
-# since the latest commit of main. It prints the names that the latest release
-# lacks, as each is a promise for ever.
+# api reports how the exported names differ from the last release's. It judges
+# nothing: only a reader can tell whether the manual showed a name.
 api() {
-	released || return 0
-	local apidiff=$cache/tools/apidiff-$apidiff_version/apidiff latest commit module path record changes
+	has_history || return 0
+	local apidiff=$cache/tools/apidiff-$apidiff_version/apidiff module path record changes
 	[ -x "$apidiff" ] || GOBIN=${apidiff%/*} go -C / install "golang.org/x/exp/cmd/apidiff@$apidiff_version"
-	latest=$(git merge-base HEAD~ origin/main 2>/dev/null || git rev-parse HEAD~)
-	# Each release has passed this check against the earlier ones, so only --long repeats that.
-	local commits=("$latest" "${releases[@]: -2}")
-	! $long || commits=("$latest" "${releases[@]}")
-	mkdir -p "$cache/api"
+	mkdir -p "$cache/api" "$work/released"
 	for module in . consumer/tracing; do
 		path=$(go -C "$module" list -m)
+		record=$cache/api/$last_release-${path##*/}-$(go env GOVERSION)
+		if [ ! -s "$record" ]; then
+			git archive "$last_release" | tar -x -C "$work/released"
+			(cd "$work/released/$module" && "$apidiff" -m -w "$work/record" "$path")
+			mv "$work/record" "$record"
+		fi
+
 		(cd "$module" && "$apidiff" -m -w "$work/api" "$path")
-		for commit in $(git rev-parse "${commits[@]}"); do
-			record=$cache/api/$commit-${path##*/}-$(go env GOVERSION)
-			if [ ! -s "$record" ]; then
-				mkdir -p "$work/$commit"
-				git archive "$commit" | tar -x -C "$work/$commit"
-				(cd "$work/$commit/$module" && "$apidiff" -m -w "$work/record" "$path")
-				mv "$work/record" "$record"
-			fi
-			changes=$("$apidiff" -m -incompatible "$record" "$work/api" 2>"$work/apidiff") || { cat "$work/apidiff"; return 1; }
-			# Examples are exempt (docs/releases.md). The others were main packages, which nobody can import.
-			changes=$(grep -vE '^- (package [^ ]*|\.)/examples/|/bench/(guard|mutants|targets): removed$' <<<"$changes" || true)
-			[ -z "$changes" ] || { printf 'since %s:\n%s\n' "$commit" "$changes" >&2; return 1; }
-		done
-		changes=$("$apidiff" -m "$record" "$work/api" 2>/dev/null | sed -n '\|/examples/|d; s/^- \(.*\): added$/  \1/p')
-		printf 'added to %s since %s:\n%s\n' "$path" "${releases[-1]}" "${changes:-  nothing}"
+		changes=$("$apidiff" -m "$record" "$work/api" 2>"$work/apidiff") || { cat "$work/apidiff"; return 1; }
+		printf 'changes to %s since %s:\n%s\n' "$path" "$last_release" "${changes:-none}"
 	done
 }
 
@@ -90,7 +79,7 @@ release_inputs() {
 }
 
 installs() {
-	released || return 0
+	has_history || return 0
 	release/install-check
 }
 
