@@ -2,6 +2,7 @@ package records
 
 import (
 	"math/bits"
+	"slices"
 	"sync"
 	"weak"
 )
@@ -74,11 +75,21 @@ func (p *Pool) Put(buffers [][]byte) {
 	defer p.mu.Unlock()
 	for _, buffer := range buffers {
 		index, size := classOf(max(cap(buffer), minPooled))
-		if size == cap(buffer) {
-			p.free[index] = append(p.free[index], weak.Make(new(buffer[:0])))
+		if size != cap(buffer) {
+			continue
 		}
+
+		// Go's allocator has some of the same sizes, so a class may get buffers
+		// that Get never asks for. Its list grows only for uncollected ones.
+		free := p.free[index]
+		if len(free) == cap(free) {
+			free = slices.DeleteFunc(free, collected)
+		}
+		p.free[index] = append(free, weak.Make(new(buffer[:0])))
 	}
 }
+
+func collected(buffer weak.Pointer[[]byte]) bool { return buffer.Value() == nil }
 
 // clone returns a copy of b, in a buffer of the pool if that has a class for
 // it.

@@ -85,6 +85,38 @@ func TestAPoolKeepsNoBufferAlive(t *testing.T) {
 	}
 }
 
+// Go's allocator has some of the pool's sizes, so Put also gets buffers of a
+// class that Get is never asked for, as with batches just below minPooled.
+func TestAPoolForgetsCollectedBuffers(t *testing.T) {
+	const rounds, batches = 8, 50
+
+	rapid.Check(t, func(t *rapid.T) {
+		size := rapid.OneOf(rapid.IntRange(800, 1100), rapid.IntRange(1, 1<<14)).Draw(t, "bytes")
+		outgrown := rapid.Bool().Draw(t, "outgrown")
+		var pool Pool
+
+		for range rounds {
+			for range batches {
+				buffer := pool.clone(make([]byte, size))
+				if outgrown {
+					buffer = append(buffer, make([]byte, size)...)
+				}
+				pool.Put([][]byte{buffer})
+			}
+			runtime.GC()
+		}
+
+		entries := 0
+		for _, free := range pool.free {
+			entries += len(free)
+		}
+		if entries > 3*batches {
+			t.Fatalf("the pool lists %d buffers, want no more than the last collections have freed, %d",
+				entries, 3*batches)
+		}
+	})
+}
+
 func TestSizeClassesCoverEverySizeOfAResponse(t *testing.T) {
 	var pool Pool
 	previous, _ := classOf(minPooled)
