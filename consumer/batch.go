@@ -73,7 +73,8 @@ func (d batchDispatcher) Dispatch(fetched *fetch.Batch) bool {
 		}
 	}
 
-	messages, memory := d.readReusing(fetched, min(limits.records(), fetched.Len()))
+	messages := d.read(fetched, min(limits.records(), fetched.Len()))
+	memory := d.newOverwriter(messages)
 	if len(messages) == 0 {
 		return true
 	}
@@ -99,7 +100,7 @@ func (d batchDispatcher) Dispatch(fetched *fetch.Batch) bool {
 // process handles a new batch, and applies the failure policy. If the first call
 // succeeds, the stopwatch keeps running. It returns false if the partition's
 // goroutine must exit.
-func (d batchDispatcher) process(messages []Message, fetched *fetch.Batch, memory *slab) bool {
+func (d batchDispatcher) process(messages []Message, fetched *fetch.Batch, memory *overwriter) bool {
 	// The handler may modify the messages, so retries need a copy.
 	backup := newCopier(len(messages))
 	defer backup.release()
@@ -118,7 +119,6 @@ func (d batchDispatcher) process(messages []Message, fetched *fetch.Batch, memor
 	err := d.enter(messages)
 	if err == nil {
 		memory.expire(0, len(messages))
-		memory.release()
 	} else {
 		// The error may refer to a message, and outlives it in events.
 		fetched.Keep()

@@ -65,6 +65,8 @@ type lease struct {
 	sink  *sink
 	epoch uint64
 	call  *pool.Call // the handler call that received the message; set only with Config.Workers
+	// reused says that the message's bytes are valid only until it is processed.
+	reused bool
 }
 
 func (l *lease) commit(ctx context.Context, next int64) error {
@@ -94,6 +96,7 @@ func (s *sink) ownPlace() Place {
 func (s *sink) sharedPlace() *Place {
 	if s.place == nil || !s.isPlace(s.place) {
 		s.place = new(s.ownPlace())
+		s.place.lease.reused = s.cfg.ReuseMessages
 	}
 	return s.place
 }
@@ -108,11 +111,7 @@ func (s *sink) isPlace(p *Place) bool {
 // read converts the next n fetched records into messages. It returns fewer if a
 // Reader's range ends among them.
 func (s *sink) read(fetched *fetch.Batch, n int) []Message {
-	return s.readInto(make([]Message, n), fetched)
-}
-
-// readInto is like read, and fills the given messages, which must be zero.
-func (s *sink) readInto(messages []Message, fetched *fetch.Batch) []Message {
+	messages := make([]Message, n)
 	place := s.sharedPlace()
 	var record fetch.Record
 	var newest int64
@@ -214,7 +213,8 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 
 	backup := newCopier(1)
 	defer backup.release()
-	messages, memory := d.readReusing(fetched, min(chunk, fetched.Len()))
+	messages := d.read(fetched, min(chunk, fetched.Len()))
+	memory := d.newOverwriter(messages)
 	if !d.intercept(messages) {
 		return !part.Stopped()
 	}
@@ -257,7 +257,6 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 		} else {
 			// The error may refer to the message, and outlives it in events.
 			fetched.Keep()
-			memory.keep()
 
 			d.watch.Stop(1)
 			original := backup.restore(saved)
@@ -270,7 +269,6 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 		part.Progress.Advance(offset + 1)
 	}
 
-	memory.release()
 	return !part.Stopped()
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"log/slog"
 	"net"
@@ -23,11 +24,28 @@ const tailPartitions = 48
 // to the handler. One operation is a batch of one record. Each response has one
 // for every partition.
 func BenchmarkTail(b *testing.B) {
-	b.Run("Run", func(b *testing.B) { benchmarkTail(b, 0) })
-	b.Run("Workers", func(b *testing.B) { benchmarkTail(b, 32) })
+	record := kmsg.Record{
+		Key: []byte("customer-1234"), Value: make([]byte, 500),
+		Headers: []kmsg.Header{{Key: "traceparent", Value: make([]byte, 55)}},
+	}
+	b.Run("Run", func(b *testing.B) { benchmarkDispatch(b, consumer.Config{}, record, 1) })
+	b.Run("Workers", func(b *testing.B) { benchmarkDispatch(b, consumer.Config{Workers: 32}, record, 1) })
 }
 
-func benchmarkTail(b *testing.B, workers int) {
+// BenchmarkReuse measures what ReuseMessages saves. One operation is a record,
+// in a batch of 400.
+func BenchmarkReuse(b *testing.B) {
+	for _, size := range []int{100, 1024} {
+		for _, reuse := range []bool{false, true} {
+			b.Run(fmt.Sprintf("bytes=%d/reuse=%v", size, reuse), func(b *testing.B) {
+				benchmarkDispatch(b, consumer.Config{ReuseMessages: reuse}, kmsg.Record{Value: make([]byte, size)}, 400)
+			})
+		}
+	}
+}
+
+// benchmarkDispatch delivers batches that have the record n times.
+func benchmarkDispatch(b *testing.B, cfg consumer.Config, record kmsg.Record, n int64) {
 	cluster, err := embedded.Start(b.Context(), embedded.Options{Brokers: 1})
 	if err != nil {
 		b.Fatal(err)
@@ -38,15 +56,17 @@ func benchmarkTail(b *testing.B, workers int) {
 		b.Fatal(err)
 	}
 
-	broker := &tailBroker{next: make(chan int64), named: map[int32]bool{}}
+	broker := &tailBroker{next: make(chan int64), named: map[int32]bool{}, record: record, records: n}
 	conf := sarama.NewConfig()
 	conf.Version = sarama.V3_1_0_0
 	conf.Net.Proxy.Enable = true
 	conf.Net.Proxy.Dialer = broker
-	c, err := consumer.New(consumer.Config{
-		Brokers: cluster.Addrs(), Group: "g", Topics: []string{"t"}, Workers: workers, Sarama: conf,
-		Logger: slog.New(slog.DiscardHandler),
-	})
+	cfg.Brokers = cluster.Addrs()
+	cfg.Group = "g"
+	cfg.Topics = []string{"t"}
+	cfg.Sarama = conf
+	cfg.Logger = slog.New(slog.DiscardHandler)
+	c, err := consumer.New(cfg)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -57,8 +77,10 @@ func benchmarkTail(b *testing.B, workers int) {
 	defer stop()
 	defer close(broker.next)
 	running.Go(func() {
-		err := c.Run(ctx, func(context.Context, *consumer.Message) error {
-			unhandled.Done()
+		err := c.Run(ctx, func(_ context.Context, m *consumer.Message) error {
+			if m.Offset%n == n-1 {
+				unhandled.Done()
+			}
 			return nil
 		})
 		if err != nil {
@@ -74,9 +96,9 @@ func benchmarkTail(b *testing.B, workers int) {
 	respond(0)
 
 	b.ReportAllocs()
-	for n := int64(0); b.Loop(); n++ {
-		if n%tailPartitions == 0 {
-			respond(1 + n/tailPartitions)
+	for i := int64(0); b.Loop(); i++ {
+		if i%(n*tailPartitions) == 0 {
+			respond(n + i/tailPartitions)
 		}
 	}
 }
@@ -84,7 +106,9 @@ func benchmarkTail(b *testing.B, workers int) {
 // A tailBroker is a dialer. Once a fetch session has all partitions, it
 // responds in the broker's place, without allocating.
 type tailBroker struct {
-	next chan int64 // the offset of the next response's records
+	next    chan int64 // the offset of the next response's records
+	record  kmsg.Record
+	records int64 // in each batch
 
 	mu       sync.Mutex
 	named    map[int32]bool
@@ -136,7 +160,7 @@ func (t *tailBroker) encode(q *kmsg.FetchRequest) {
 		p := kmsg.NewFetchResponseTopicPartition()
 		p.Partition = i
 		p.HighWatermark = offset
-		p.RecordBatches = batchOfOne(offset)
+		p.RecordBatches = t.batch(offset)
 		topic.Partitions = append(topic.Partitions, p)
 	}
 
@@ -151,15 +175,17 @@ func (t *tailBroker) encode(q *kmsg.FetchRequest) {
 	}
 }
 
-// batchOfOne returns an encoded record batch with one record.
-func batchOfOne(offset int64) []byte {
-	r := kmsg.Record{
-		Key: []byte("customer-1234"), Value: make([]byte, 500),
-		Headers: []kmsg.Header{{Key: "traceparent", Value: make([]byte, 55)}},
+// batch returns an encoded record batch.
+func (t *tailBroker) batch(offset int64) []byte {
+	batch := kmsg.RecordBatch{FirstOffset: offset, Magic: 2, ProducerID: -1, NumRecords: int32(t.records)}
+	for i := range batch.NumRecords {
+		r := t.record
+		r.OffsetDelta = i
+		r.Length = int32(len(r.AppendTo(nil)) - 1)
+		batch.Records = r.AppendTo(batch.Records)
+		batch.LastOffsetDelta = i
 	}
-	r.Length = int32(len(r.AppendTo(nil)) - 1)
 
-	batch := kmsg.RecordBatch{FirstOffset: offset, Magic: 2, ProducerID: -1, NumRecords: 1, Records: r.AppendTo(nil)}
 	raw := batch.AppendTo(nil)
 	batch.Length = int32(len(raw) - 12)
 	batch.CRC = int32(crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
@@ -185,7 +211,7 @@ func (c *tailConn) Write(request []byte) (int, error) {
 
 	copy(t.response[4:8], request[8:]) // the correlation id
 	for i := 0; i < len(t.offsets); i += 2 {
-		binary.BigEndian.PutUint64(t.response[t.offsets[i]:], uint64(offset+1))
+		binary.BigEndian.PutUint64(t.response[t.offsets[i]:], uint64(offset+t.records))
 		binary.BigEndian.PutUint64(t.response[t.offsets[i+1]:], uint64(offset))
 	}
 	c.unread.Reset(t.response)

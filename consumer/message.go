@@ -73,6 +73,7 @@ func (m *Message) Clone() *Message {
 	clone := &c.copy([]Message{*m})[0]
 	if m.Place != nil {
 		clone.Place = new(*m.Place)
+		clone.lease.reused = m.expired() // it is then too late for a copy
 	}
 	return clone
 }
@@ -128,10 +129,14 @@ func (m *Message) Offsets() (first, next int64) {
 
 // Commit commits the offset after this message, and waits for the response. See
 // [Consumer.Commit]. It fails with [Config.Workers], as earlier records may be
-// unfinished.
+// unfinished. With [Config.ReuseMessages], it fails once the handler has
+// returned, unless the message is a clone.
 func (m *Message) Commit(ctx context.Context) error {
 	if !m.leased() {
 		return ErrNotRunning
+	}
+	if m.expired() {
+		return errExpired
 	}
 	if m.hasWorkers() {
 		return errCommitWithWorkers

@@ -1,53 +1,49 @@
 package consumer
 
-import (
-	"errors"
-	"math/bits"
-	"slices"
-	"sync"
+import "errors"
 
-	"github.com/assignkit/assignkit/consumer/internal/fetch"
+// [Config.ReuseMessages] reuses the bytes of records, in package fetch. A
+// Message itself is never reused: a pointer that the application has kept would
+// then be that of another record, and no call could tell the two apart.
+
+var (
+	errReuseNeedsRun = errors.New("consumer: Config.ReuseMessages works only with Run and RunBatches, " +
+		"not with Poll or SaramaHandler")
+	errExpired = misconfigured("the message was kept after its handler returned, although Config.ReuseMessages " +
+		"is set; keep the result of Message.Clone instead")
 )
 
-var errReuseNeedsRun = errors.New("consumer: Config.ReuseMessages works only with Run and RunBatches, " +
-	"not with Poll or SaramaHandler")
-
-// A slab is the memory of the messages that one Dispatch delivers, with
-// [Config.ReuseMessages]. Its methods do nothing if it is nil.
-type slab struct {
-	pool     *sync.Pool
-	messages []Message
-	// fields has the bytes of each record as it was fetched, for [slab.expire].
-	// The application may put its own memory into a message.
-	fields [][][]byte
-	kept   bool
+// expired reports whether the bytes of m may be those of another record.
+// Whatever the application has made of them since must not be committed.
+func (m *Message) expired() bool {
+	return m.leased() && m.lease.reused && m.offset < m.lease.sink.Progress.Committable()
 }
 
-// slabs has a pool for each power of two, so that a partition with few records does
-// not hold the slab of many.
-var slabs [bits.UintSize]sync.Pool
+// An overwriter destroys the messages of one Dispatch after their handlers, so
+// that a handler that keeps one fails in its first test. Its methods do nothing
+// if it is nil.
+type overwriter struct {
+	messages []Message
+	// fetched has each message as it was fetched, and fields its bytes. The
+	// application may put its own memory into a message.
+	fetched []Message
+	fields  [][][]byte
+	place   *Place
+}
 
-// readReusing is like [sink.read], but takes the messages from a slab if the
-// configuration allows it.
-func (s *sink) readReusing(fetched *fetch.Batch, n int) ([]Message, *slab) {
-	if !s.cfg.ReuseMessages {
-		return s.read(fetched, n), nil
+// newOverwriter returns nil, except with [Config.ReuseMessages] under the race
+// detector.
+func (s *sink) newOverwriter(messages []Message) *overwriter {
+	if !raceEnabled || !s.cfg.ReuseMessages {
+		return nil
 	}
 
-	class := bits.Len(uint(n))
-	memory, ok := slabs[class].Get().(*slab)
-	if !ok {
-		memory = &slab{pool: &slabs[class]}
+	o := &overwriter{messages: messages, place: &Place{Topic: expiredText, Partition: -1, lease: s.place.lease}}
+	for i := range messages {
+		o.fetched = append(o.fetched, messages[i])
+		o.fields = append(o.fields, fieldsOf(&messages[i]))
 	}
-	memory.messages = s.readInto(slices.Grow(memory.messages, n)[:n], fetched)
-
-	if raceEnabled {
-		memory.keep() // a message that is kept must stay overwritten
-		for i := range memory.messages {
-			memory.fields = append(memory.fields, fieldsOf(&memory.messages[i]))
-		}
-	}
-	return slices.Clip(memory.messages), memory
+	return o
 }
 
 func fieldsOf(m *Message) [][]byte {
@@ -62,41 +58,19 @@ func fieldsOf(m *Message) [][]byte {
 // test can search for it.
 const expiredText = "<kept after its handler returned; see consumer.Config.ReuseMessages>"
 
-// expire overwrites the messages from index i to below j under the race detector,
-// so that a handler that keeps one fails in its first test.
-func (s *slab) expire(i, j int) {
-	if !raceEnabled || s == nil {
+// expire overwrites the messages from index i to below j.
+func (o *overwriter) expire(i, j int) {
+	if !raceEnabled || o == nil {
 		return
 	}
 
 	for ; i < j; i++ {
-		for _, field := range s.fields[i] {
+		for _, field := range o.fields[i] {
 			for at := range field {
 				field[at] = expiredText[at%len(expiredText)]
 			}
 		}
-		s.messages[i] = Message{
-			Place:  &Place{Topic: expiredText, Partition: -1},
-			Offset: none, Key: s.fields[i][0], Value: s.fields[i][1],
-		}
+		was := &o.fetched[i]
+		o.messages[i] = Message{Place: o.place, Offset: none, Key: was.Key, Value: was.Value, offset: was.offset}
 	}
-}
-
-// keep leaves the slab to the garbage collector.
-func (s *slab) keep() {
-	if s != nil {
-		s.kept = true
-	}
-}
-
-// release makes the slab available again, once its handler calls have returned.
-func (s *slab) release() {
-	if s == nil || s.kept {
-		return
-	}
-
-	// An idle slab must not keep records alive.
-	clear(s.messages)
-	s.messages = s.messages[:0]
-	s.pool.Put(s)
 }

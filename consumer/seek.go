@@ -94,6 +94,8 @@ func (m *Message) Seek(to callbacks.Start) error {
 	switch {
 	case !m.leased():
 		return ErrNotRunning
+	case m.expired():
+		return errExpired
 	case m.lease.sink.seek == nil:
 		return misconfigured("Message.Seek does not work with a Reader; set Range.From")
 	}

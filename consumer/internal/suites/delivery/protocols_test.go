@@ -83,7 +83,9 @@ var (
 		},
 		"It tests ReuseMessages in a member that keeps its partitions.": {
 			TestACloneOutlivesItsHandlerAndCommits,
+			TestAKeptReusedMessageNeverActsForAnotherRecord,
 			TestAPausedPartitionHoldsNoFinishedBuffer,
+			TestAReusedMessageCommitsInItsHandler,
 			TestAnErrorInAnEventKeepsItsReusedMessage,
 			TestAnErrorKeepsItsMessageInAFetchOfMixedCodecs,
 			TestLaterAttemptsGetTheOriginalOfAReusedMessage,

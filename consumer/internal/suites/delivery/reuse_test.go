@@ -78,7 +78,7 @@ func (r *reuseRig) start(h reusetest.Handler) *member {
 }
 
 // readElsewhere lets another group read orders, as consumers share the memory
-// of messages.
+// of their copies.
 func (r *reuseRig) readElsewhere() {
 	cfg := r.delivery.Config(config(r.cluster.Addrs(), "elsewhere", "orders"))
 	other := newMember(r.t, "elsewhere", cfg)
@@ -136,8 +136,6 @@ func TestAPausedPartitionHoldsNoFinishedBuffer(t *testing.T) {
 }
 
 func TestReuseMessagesUsesMemoryAgain(t *testing.T) {
-	tune.NoRace(t, "messages are then overwritten, and not reused")
-
 	// A collection would empty the pools.
 	percent := debug.SetGCPercent(-1)
 	t.Cleanup(func() { debug.SetGCPercent(percent) })
@@ -147,17 +145,15 @@ func TestReuseMessagesUsesMemoryAgain(t *testing.T) {
 		const records = 10 * reuseRecords
 		r.Write(at(0), 0, records)
 
-		// The maps keep all memory alive, so the allocator cannot hand out an
+		// The map keeps all memory alive, so the allocator cannot hand out an
 		// address twice.
 		const pageSize = 4 << 10
 		pages := map[uintptr][]byte{}
-		messages := map[*consumer.Message]bool{}
 		read := 0
 		m := r.start(func(_ context.Context, list []*consumer.Message) error {
 			for _, m := range list {
 				page := reflect.ValueOf(m.Value).Pointer() / pageSize
 				pages[page] = m.Value
-				messages[m] = true
 				read += len(m.Value)
 			}
 			return nil
@@ -167,9 +163,6 @@ func TestReuseMessagesUsesMemoryAgain(t *testing.T) {
 
 		if used := len(pages) * pageSize; used > read/2 {
 			t.Errorf("%d bytes of values lay in %d bytes of memory, want at most half", read, used)
-		}
-		if len(messages) >= records {
-			t.Errorf("%d messages had %d addresses, want fewer", records, len(messages))
 		}
 	})
 }
