@@ -3,7 +3,7 @@ package callbacks
 // Callbacks combines the three callbacks that a consumer calls. To implement
 // only some of them, use [Funcs]:
 //
-//	callbacks.Funcs{OnRevoke: flusher.Revoked}
+//	callbacks.Funcs{OnAssign: jobs.Assigned, OnRevoke: jobs.Revoked}
 //
 // The interface requires all three methods. If methods were looked up at run
 // time, a mistyped one would be ignored silently.

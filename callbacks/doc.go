@@ -8,7 +8,7 @@
 //		Callbacks: callbacks.Chain(
 //			callbacks.Log(nil, nil),
 //			state, // a *callbacks.PartitionState
-//			callbacks.Timeout(callbacks.Funcs{OnRevoke: flush}, 5*time.Second),
+//			callbacks.Timeout(callbacks.Funcs{OnRevoke: stop}, 5*time.Second),
 //		),
 //	})
 //
@@ -63,6 +63,9 @@
 //     be running without owning the partitions. [Timeout] enforces a limit.
 //   - Do not wait in a callback for another callback, a record or the host's
 //     shutdown. These cannot happen until the callback returns.
+//   - Save state with the offset of its next record, and start from that offset
+//     in OnAssign. Automatic commits run ahead of what OnRevoke saves, and a
+//     crash saves nothing. [PartitionState] checks this.
 //   - Treat Added and Removed as changes. [Event.Current] is the full
 //     assignment.
 //   - Expect OnRevoke or OnLost even for partitions whose OnAssign failed.

@@ -13,52 +13,43 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This example counts each partition's records, and saves the count to a table
-// on revocation. In a real program, the consumer calls the callbacks.
+// This example counts each partition's records. It saves the count with the
+// offset of the next record, where the next owner starts. In a real program, the
+// consumer calls the callbacks.
 func ExamplePartitionState() {
-	table := map[strategy.TopicPartition]int{order(1): 40}
-	state := &callbacks.PartitionState[*int]{
-		Load: func(_ context.Context, _ *callbacks.Assignment, p strategy.TopicPartition) (*int, error) {
-			n := table[p]
-			return &n, nil
+	type tally struct{ count, next int64 }
+	table := map[strategy.TopicPartition]tally{order(1): {count: 40, next: 1000}}
+	state := &callbacks.PartitionState[*tally]{
+		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*tally, error) {
+			t := table[p]
+			return &t, a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: t.next})
 		},
-		Save: func(ctx context.Context, r *callbacks.Revocation, p strategy.TopicPartition, n *int) error {
-			table[p] = *n
-			next, ok := r.Positions[p]
-			if !ok {
-				return nil // no record was handled, so keep the committed offset
-			}
-			return r.Commit(ctx, map[strategy.TopicPartition]callbacks.Offset{p: {Offset: next}})
+		Save: func(_ context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, t *tally) error {
+			table[p] = *t
+			return nil
 		},
 		Concurrency: 1, // the map is not safe for concurrent use
 	}
-	handle := func(p strategy.TopicPartition) {
-		if n, ok := state.Get(p); ok {
-			*n++
+	handle := func(p strategy.TopicPartition, offset int64) {
+		if t, ok := state.Get(p); ok {
+			t.count++
+			t.next = offset + 1
 		}
 	}
 
 	ctx := context.Background()
 	fmt.Println(state.Assigned(ctx, &callbacks.Assignment{Added: orders(0, 1)}))
-	handle(order(0))
-	handle(order(1))
-	handle(order(2)) // the member does not own this partition
-	fmt.Println(state.Revoked(ctx, &callbacks.Revocation{
-		Removed:   orders(1),
-		Positions: map[strategy.TopicPartition]int64{order(1): 1001},
-		CommitFunc: func(_ context.Context, offsets map[strategy.TopicPartition]callbacks.Offset) error {
-			fmt.Println("committed", offsets[order(1)].Offset)
-			return nil
-		},
-	}))
+	handle(order(0), 0)
+	handle(order(1), 1000)
+	handle(order(2), 0) // the member does not own this partition
+	fmt.Println(state.Revoked(ctx, &callbacks.Revocation{Removed: orders(1)}))
 	fmt.Println(state.Lost(ctx, &callbacks.Loss{Removed: orders(0), Reason: callbacks.LossExpired}))
 	fmt.Println(table)
 	// Output:
 	// <nil>
-	// committed 1001
 	// <nil>
 	// <nil>
-	// map[{orders 1}:41]
+	// map[{orders 1}:{41 1001}]
 }
 
 // Every event is logged, and an error names the callback that failed.

@@ -1,10 +1,23 @@
 package callbacks
 
-import "context"
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/assignkit/assignkit/strategy"
+)
 
 // Funcs adapts plain functions to [Callbacks]. A nil function does nothing, so
 // the zero Funcs ignores all events. See [OnAssign], [OnRevoke] and [OnLost]
-// for when each function is called. OnLost does not default to OnRevoke.
+// for when each function is called.
+//
+// If OnLost is nil, a loss goes to OnRevoke, so that it can stop what OnAssign
+// began. It must then save nothing, so its context has already ended. The cause
+// names the loss, and matches [ErrNotOwned], as does the error of Commit.
+// Positions is empty. With [LossUndrained], the partition's handler may still be
+// running. An error that wraps the context's or Commit's is expected, and is
+// dropped. Any other is reported as OnLost's.
 //
 // Several consumers can share a Funcs, but then call its functions concurrently.
 type Funcs struct {
@@ -36,12 +49,27 @@ func (f Funcs) Revoked(ctx context.Context, r *Revocation) error {
 	return f.OnRevoke(ctx, r)
 }
 
-// Lost calls f.OnLost.
+// Lost calls f.OnLost, or else f.OnRevoke with a context that has ended.
 func (f Funcs) Lost(ctx context.Context, l *Loss) error {
-	if f.OnLost == nil {
+	if f.OnLost != nil {
+		return f.OnLost(ctx, l)
+	}
+
+	cause := fmt.Errorf("partitions lost (%s): %w", l.Reason, ErrNotOwned)
+	if l.Err != nil {
+		cause = fmt.Errorf("%w: %w", cause, l.Err)
+	}
+	ended, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	cancel(cause)
+
+	err := f.Revoked(ended, &Revocation{
+		Event: l.Event, Removed: l.Removed,
+		CommitFunc: func(context.Context, map[strategy.TopicPartition]Offset) error { return cause },
+	})
+	if errors.Is(err, ErrNotOwned) || errors.Is(err, context.Canceled) {
 		return nil
 	}
-	return f.OnLost(ctx, l)
+	return err
 }
 
 func (f Funcs) preparer() OnPrepare {

@@ -10,7 +10,7 @@ import (
 )
 
 // OnRevoke is the callback for partitions that the member still owns but is
-// about to give up.
+// about to give up. A [Funcs] without OnLost also gets losses here.
 type OnRevoke interface {
 	// Revoked is called once in each rebalance that removes partitions, and at
 	// shutdown if the member owns any. It runs after the handlers of those

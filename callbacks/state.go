@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/internal/owner"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -29,6 +30,16 @@ const defaultConcurrency = 8
 // Once the context is done, the remaining partitions fail with its cause. On
 // assignment, their values are not loaded. On revocation, their values are
 // dropped instead of saved.
+//
+// # Saved state needs its offset
+//
+// Automatic commits run ahead of what Save has stored, and a crash or a loss
+// saves nothing. So store the next record's offset in the value, and pass it to
+// [Assignment.SetStart] in Load and CatchUp. With Save and automatic commits or
+// package transact, OnAssign fails with [ErrMisconfigured] if it ends without a
+// start for a partition. Any callback of a [Chain] may set the start. Seeking
+// the partition counts too, and so does pausing it in order to seek later. If
+// the value does not depend on the records, set the zero [Start].
 //
 // # Several consumers
 //
@@ -53,10 +64,9 @@ const defaultConcurrency = 8
 // So if all calls hang, the last partition moves after about twice
 // PrepareTimeout.
 type PartitionState[S any] struct {
-	// Load creates or reads the value of a partition. It may set the
-	// partition's start position, for example to an offset stored with the
-	// value. Calls for different partitions run concurrently. If Load is nil,
-	// the value is the zero S.
+	// Load creates or reads the value of a partition, and sets the partition's
+	// start to the offset that Save has stored with it. Calls for different
+	// partitions run concurrently. If Load is nil, the value is the zero S.
 	Load func(ctx context.Context, a *Assignment, p strategy.TopicPartition) (S, error)
 	// Prepare reads a partition's value before the partition moves to this
 	// member; see [OnPrepare]. To keep a partly read value when the context
@@ -64,8 +74,8 @@ type PartitionState[S any] struct {
 	// usual. Prepare may be nil.
 	Prepare func(ctx context.Context, p *Preparation) (S, error)
 	// CatchUp runs instead of Load if there is a prepared value. It applies the
-	// changes that the old owner made after Prepare, and may set the start
-	// position. If it fails, the prepared value is dropped. CatchUp is required
+	// changes that the old owner made after Prepare, and sets the start as
+	// Load does. If it fails, the prepared value is dropped. CatchUp is required
 	// if Prepare is set.
 	CatchUp func(ctx context.Context, a *Assignment, p strategy.TopicPartition, prepared S) (S, error)
 	// Save stores the value of a revoked partition, and may commit offsets. The
@@ -131,9 +141,17 @@ func (s *PartitionState[S]) Assigned(ctx context.Context, a *Assignment) error {
 		if err != nil {
 			return err
 		}
+		if s.Save != nil {
+			offsetstore.NeedStart(ctx, partition, wrapPartitionError("load", partition, errNoStart))
+		}
 		return s.keep(partition, value, caller)
 	})
 }
+
+var errNoStart = fmt.Errorf("%w: the PartitionState has Save but no start was set, so a crash or a failed Save "+
+	"would leave committed records out of the state; save the next offset with the state, and in Load and CatchUp "+
+	"call a.SetStart(p, callbacks.Start{From: callbacks.FromOffset, Offset: next}); if the state does not depend on "+
+	"the records, call a.SetStart(p, callbacks.Start{})", ErrMisconfigured)
 
 // dropLeftover drops the value of a consumer that has ended without removing it,
 // as when another callback hung. The value may be outdated, so it is not saved.

@@ -224,7 +224,9 @@ func (m *member) wireAssignments() {
 		Group: m.cfg.Group, RetryAssign: m.cfg.RetryAssign,
 		Callbacks: entering{m.cfg.Callbacks, m.cfg.Workers > 0, storeView{m}},
 		Preparer:  m.preparer(), PrepareTimeout: m.cfg.PrepareTimeout, Post: m.loop.Post,
-		SkipsEpochs:   m.cfg.brokerAssigns(),
+		SkipsEpochs: m.cfg.brokerAssigns(),
+		// A Sarama host sets CommitManual in m.cfg, and commits the marks itself.
+		AutoCommits:   m.consumer.cfg.Commits == CommitAuto || transactional,
 		RevokeTimeout: m.cfg.RevokeTimeout, RebalanceTimeout: m.cfg.RebalanceTimeout, SlowCallback: m.slowCallback(),
 		Table: m.table, Committer: m.committer, Topics: m.topics, Starts: m.starts, Problems: &m.problems,
 		Shutdown: m.shutdown, Log: m.log,

@@ -32,6 +32,7 @@ func ExampleCheckCallbacks() {
 					}
 					return nil
 				},
+				OnLost: func(context.Context, *callbacks.Loss) error { return nil },
 			},
 			State: func(p strategy.TopicPartition) (string, bool) { return "", open[p] },
 		}

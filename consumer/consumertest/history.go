@@ -11,6 +11,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -280,7 +281,7 @@ func (h *history) call(step *step) error {
 		assignment.ListOffsetsFunc = h.host.listOffsets
 		h.noteArgument(step, assignment.Event, assignment.Added, assignment.Committed)
 		err := h.callback(step, func(ctx context.Context) error {
-			return h.subject.Callbacks.Assigned(ctx, assignment)
+			return h.assigned(ctx, assignment)
 		})
 		starts := assignment.End()
 		if err == nil && step.ends == lives {
@@ -315,6 +316,19 @@ func (h *history) call(step *step) error {
 		h.noteArgument(step, loss.Event, loss.Removed, nil)
 		return h.callback(step, func(ctx context.Context) error { return h.subject.Callbacks.Lost(ctx, loss) })
 	}
+}
+
+// assigned calls OnAssign. Like a consumer, it fails if commits would pass the
+// state that the call has loaded.
+func (h *history) assigned(ctx context.Context, a *callbacks.Assignment) error {
+	if h.host.commits != consumer.CommitManual {
+		ctx = offsetstore.CollectNeeds(ctx, nil)
+	}
+
+	if err := h.subject.Callbacks.Assigned(ctx, a); err != nil {
+		return err
+	}
+	return offsetstore.CheckStarts(ctx, a.End())
 }
 
 // An argument holds a callback's argument and a copy, to detect modification.

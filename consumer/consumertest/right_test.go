@@ -226,12 +226,16 @@ func set(list []topicPartitions) map[partition]bool {
 	return m
 }
 
+func ignoreLoss(context.Context, *callbacks.Loss) error { return nil }
+
 // A bug that fails every sequence of callbacks is reported only a few times.
 // The shortest sequence is reported first.
 func TestFaultsAreFew(t *testing.T) { embeddedtest.Virtual(t, testFaultsAreFew) }
 
 func testFaultsAreFew(t *testing.T) {
-	err := consumertest.CheckCallbacks(spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) { f.OnLost = nil }))
+	err := consumertest.CheckCallbacks(spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
+		f.OnLost = ignoreLoss
+	}))
 	list := faults(err)
 	if len(list) < 2 || len(list) > 4 {
 		t.Fatalf("%d faults: %v", len(list), err)
@@ -244,4 +248,14 @@ func testFaultsAreFew(t *testing.T) {
 		!strings.HasSuffix(last, " more sequences") {
 		t.Errorf("the last is %q", last)
 	}
+}
+
+func TestSavedStateWithoutAStartIsAFault(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		err := options{Patience: embeddedtest.Patience}.Check(committing)
+
+		if err == nil || !strings.Contains(err.Error(), "has Save but no start") {
+			t.Errorf("Check() = %v, want the consumer's refusal", err)
+		}
+	})
 }

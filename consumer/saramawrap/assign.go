@@ -69,10 +69,16 @@ func (o *ownership) begin(ctx context.Context) error {
 	a.Current = o.partitions
 	offsetstore.Refuse(a, errNoReset)
 
+	if o.config.Consumer.Offsets.AutoCommit.Enable {
+		ctx = offsetstore.CollectNeeds(ctx, nil)
+	}
 	err = o.callbacks.Assigned(ctx, a)
 	starts := a.End()
 	if err == nil && a.Resets() != nil {
 		err = errNoReset
+	}
+	if err == nil {
+		err = offsetstore.CheckStarts(ctx, starts)
 	}
 	if err != nil {
 		return fmt.Errorf("saramawrap: OnAssign: %w", err)

@@ -330,8 +330,8 @@ func TestHelpersOfPackageCallbacks(t *testing.T) {
 	r := newRig(t, 2, 2)
 	var saved atomic.Int32
 	state := &callbacks.PartitionState[*int32]{
-		Load: func(context.Context, *callbacks.Assignment, strategy.TopicPartition) (*int32, error) {
-			return new(int32), nil
+		Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (*int32, error) {
+			return new(int32), a.SetStart(p, callbacks.Start{From: callbacks.FromOffset})
 		},
 		Save: func(_ context.Context, _ *callbacks.Revocation, _ strategy.TopicPartition, n *int32) error {
 			saved.Add(*n)

@@ -4,7 +4,7 @@
 //
 //	options := saramawrap.Options{
 //		Assignors: []strategy.Assignor{policy},
-//		Callbacks: callbacks.Funcs{OnAssign: load, OnRevoke: save, OnLost: drop},
+//		Callbacks: callbacks.Funcs{OnAssign: start, OnRevoke: stop},
 //	}
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //

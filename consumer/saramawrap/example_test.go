@@ -43,15 +43,15 @@ func Example() {
 		Assignors: []strategy.Assignor{strategy.Choose("modulo", modulo)},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-				fmt.Println("load state for", a.Added)
+				fmt.Println("assigned", a.Added)
 				return nil
 			},
 			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
-				fmt.Println("save state for", r.Removed)
+				fmt.Println("revoked", r.Removed)
 				return nil
 			},
 			OnLost: func(_ context.Context, l *callbacks.Loss) error {
-				fmt.Println("drop state for", l.Removed)
+				fmt.Println("lost", l.Removed)
 				return nil
 			},
 		},
@@ -71,8 +71,8 @@ func Example() {
 		}
 	}
 	// Output:
-	// load state for [{orders [0 1 2]}]
+	// assigned [{orders [0 1 2]}]
 	// Setup
 	// Cleanup
-	// save state for [{orders [0 1 2]}]
+	// revoked [{orders [0 1 2]}]
 }

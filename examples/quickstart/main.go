@@ -27,15 +27,15 @@ func consume(ctx context.Context, brokers []string) error {
 		Assignors: []strategy.Assignor{strategy.Choose("modulo", modulo)},
 		Callbacks: callbacks.Funcs{
 			OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-				fmt.Println("load state for", a.Added)
+				fmt.Println("assigned", a.Added)
 				return nil
 			},
 			OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
-				fmt.Println("save state for", r.Removed)
+				fmt.Println("revoked", r.Removed)
 				return nil
 			},
 			OnLost: func(_ context.Context, l *callbacks.Loss) error {
-				fmt.Println("drop state for", l.Removed)
+				fmt.Println("lost", l.Removed)
 				return nil
 			},
 		},

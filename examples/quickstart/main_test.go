@@ -42,7 +42,7 @@ func TestConsume(t *testing.T) {
 			cancel()
 		}
 	}
-	want := []string{"load state for [{orders [0]}]", "orders 0 0", "save state for [{orders [0]}]"}
+	want := []string{"assigned [{orders [0]}]", "orders 0 0", "revoked [{orders [0]}]"}
 	if err := <-result; err != nil || !slices.Equal(lines, want) {
 		t.Errorf("printed %q, returned %v", lines, err)
 	}

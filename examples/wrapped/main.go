@@ -12,6 +12,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -53,7 +54,9 @@ func consume(ctx context.Context, assignor strategy.Assignor) error {
 	defer cluster.Close()
 
 	fmt.Println("joining with", assignor.Name())
-	group, err := options(assignor).NewConsumerGroup(cluster.ListenAddrs(), "billing", sarama.NewConfig())
+	wrapper := options(assignor)
+	wrapper.Callbacks = callbacks.Chain(wrapper.Callbacks, tallies)
+	group, err := wrapper.NewConsumerGroup(cluster.ListenAddrs(), "billing", sarama.NewConfig())
 	if err != nil {
 		return err
 	}
@@ -82,6 +85,7 @@ func (handler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (handler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	for message := range claim.Messages() {
+		count(message)
 		session.MarkMessage(message, "")
 	}
 	return nil

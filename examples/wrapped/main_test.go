@@ -17,7 +17,7 @@ func TestReadmeShowsThisProgram(t *testing.T) {
 		}
 		return strings.ReplaceAll(string(text), "\t", "")
 	}
-	source := readUnindented("options.go") + readUnindented("main.go")
+	source := readUnindented("options.go") + readUnindented("tally.go") + readUnindented("main.go")
 	readme := readUnindented("../../README.md")
 
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(readme, -1)
@@ -39,6 +39,6 @@ func Example() {
 	}
 	// Output:
 	// joining with cooperative-modulo
-	// load state for [{orders [0 1 2]}]
-	// save state for [{orders [0 1 2]}]
+	// assigned [{orders [0 1 2]}]
+	// revoked [{orders [0 1 2]}]
 }

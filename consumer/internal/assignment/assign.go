@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -183,13 +184,27 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 
 	m.logChange(slog.LevelInfo, "partitions assigned", &a.Event, a.Added)
 	ctx, cancel := m.withCallbackDeadline(ctx, c.Deadline)
-	err := m.call("assign", a.Added, func() error { return m.opts.Callbacks.Assigned(ctx, a) })
+	err := m.call("assign", a.Added, func() error { return m.assigned(ctx, a) })
 	cancel()
 
 	if starts := a.End(); err == nil {
 		m.opts.Table.SetStarts(c.Partitions, offsets, starts, a.Resets())
 	}
 	return err
+}
+
+// assigned calls OnAssign, and fails if commits would pass the state that it
+// has loaded.
+func (m *Manager) assigned(ctx context.Context, a *callbacks.Assignment) error {
+	if m.opts.AutoCommits {
+		// A callback that loads in the background pauses now, and seeks later.
+		ctx = offsetstore.CollectNeeds(ctx, m.opts.Table.PausedOrRepositioned)
+	}
+
+	if err := m.opts.Callbacks.Assigned(ctx, a); err != nil {
+		return err
+	}
+	return offsetstore.CheckStarts(ctx, a.End())
 }
 
 // withCallbackDeadline gives a callback at least half of the rebalance timeout,

@@ -33,6 +33,7 @@ type Options struct {
 	PrepareTimeout   time.Duration
 	SkipsEpochs      bool // the group epoch advances without waiting for each member, as in KIP-848
 	Eager            bool // each rebalance revokes all partitions
+	AutoCommits      bool // offsets are committed without the application's call
 	RetryAssign      bool
 	RevokeTimeout    time.Duration
 	RebalanceTimeout time.Duration

@@ -325,6 +325,15 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	return nil
 }
 
+// PausedOrRepositioned reports whether Pause holds p, or Seek has moved it since
+// it was assigned.
+func (t *Table) PausedOrRepositioned(p strategy.TopicPartition) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	e := t.entries[p]
+	return e != nil && (e.paused || e.sought)
+}
+
 // PauseAll pauses or resumes all present and future partitions. The pauses of
 // single partitions stay.
 func (t *Table) PauseAll(paused bool) {

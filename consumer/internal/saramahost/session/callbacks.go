@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -54,6 +55,10 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 	a.failed = true // stays true if OnAssign panics
 	err := a.Callbacks.Assigned(ctx, own)
 	a.starts = own.End()
+	if err == nil {
+		// The manager checks this too, but only after the hook has begun a session.
+		err = offsetstore.CheckStarts(ctx, a.starts)
+	}
 	err = errors.Join(err, assigned.OnReset(own.Resets()))
 	for p, s := range a.starts {
 		err = errors.Join(err, assigned.SetStart(p, s))

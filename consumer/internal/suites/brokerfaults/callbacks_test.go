@@ -144,6 +144,9 @@ func TestTwoGroupsShareAPartitionState(t *testing.T) {
 	forEachGroupAndAPI(t, func(w *world, s setup) {
 		var saved atomic.Int32
 		state := &callbacks.PartitionState[int]{
+			Load: func(_ context.Context, a *callbacks.Assignment, p strategy.TopicPartition) (int, error) {
+				return 0, a.SetStart(p, callbacks.Start{})
+			},
 			Save: func(context.Context, *callbacks.Revocation, strategy.TopicPartition, int) error {
 				saved.Add(1)
 				return nil
