@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/deadletter"
@@ -29,59 +30,59 @@ const (
 const maxErrorHeader = 1024
 
 // DeadLetterTo returns a [FailurePolicy.DeadLetter] that produces failed
-// records to a topic. The produced record keeps the original key, value and
-// headers. It gets further headers such as [HeaderError], and the current time
-// as its timestamp. Set the producer's RequiredAcks to WaitForAll. Do not close
-// the producer before Run has returned. Closing can hang during an outage, and a
-// process that exits may skip it.
+// records to a topic. A Poll loop may call it too. The produced record keeps the
+// original key, value and headers. It gets further headers such as
+// [HeaderError], and the current time as its timestamp.
+//
+// The consumer or reader that delivered the message writes the record to its own
+// cluster, with its own connection settings. The function returns nil once all
+// in-sync replicas have the record (acks=all). The key's hash chooses the
+// partition, as with Sarama's default partitioner.
 //
 // The function retries through a broker outage, until its context ends or the
 // partition is revoked, lost or repositioned. If the broker rejects the record
-// itself, for example as too large, [FailurePolicy.Then] applies. It also
-// applies after a deadline that you have added to the context.
+// itself, for example as too large even when compressed, [FailurePolicy.Then]
+// applies. It also applies after a deadline that you have added to the context.
 //
 // Run ends if the topic is still missing after 20 s or at that deadline, if
 // access to it is denied, or if the record came from that same topic.
 //
-// A producer that is misconfigured or closed ends Run too.
-//
 // The write is retried while brokers throttle it or refuse authentication. A
 // write without a response is logged after 10 s, and fails Ready after 20 s.
-// That includes one that a quota holds back, as Sarama does not say why it
-// waits.
 //
-// A record that fails again gets another set of headers, so the first set is
-// its origin.
-func DeadLetterTo(producer sarama.SyncProducer, topic string) func(context.Context, *Message, error) error {
-	sender := deadletter.NewSender(producer, topic, enterCode)
+// After Run has returned, and for a message of [MessageOf], the error wraps
+// [ErrNotRunning].
+func DeadLetterTo(topic string) func(context.Context, *Message, error) error {
 	return func(ctx context.Context, msg *Message, cause error) error {
-		if producer == nil || topic == "" || topic == msg.Topic {
-			return misconfigured(fmt.Sprintf("DeadLetterTo needs a producer, and a topic other than %q", msg.Topic))
+		if !msg.leased() {
+			return fmt.Errorf("%w: %w", misconfigured("DeadLetterTo needs a delivered message, or its Clone"),
+				ErrNotRunning)
 		}
-
-		letter := deadletter.Letter{
-			Build:    func() *sarama.ProducerMessage { return deadLetterOf(msg, topic, cause) },
-			Retrying: func(error) {},
-			Obsolete: func() error { return nil },
+		if read := msg.At().Topic; topic == "" || topic == read {
+			return misconfigured(fmt.Sprintf("DeadLetterTo needs a topic other than %q", read))
 		}
-
-		// If a consumer or reader has delivered the message, report the retries
-		// there. A revocation or seek then ends them.
-		if msg.leased() {
-			source := msg.lease.sink
-			defer source.problems.Clear(msg)
-			letter.Obsolete = source.obsolete
-			letter.Retrying = func(err error) {
-				source.problems.SetFailure(msg, min(source.cfg.StuckAfter, failingTime), retryProblem{
-					err:     fmt.Errorf("consumer: %w", err),
-					failure: &HandlerError{Partition: source.At, Offset: msg.offset, Err: errors.Join(cause, err)},
-				})
-				source.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
-			}
-		}
-
-		return sender.Send(ctx, letter)
+		return msg.lease.sink.sendDeadLetter(ctx, topic, msg, cause)
 	}
+}
+
+// sendDeadLetter writes a dead letter, and reports its retries to the log and
+// to Ready.
+func (s *sink) sendDeadLetter(ctx context.Context, topic string, msg *Message, cause error) error {
+	defer s.problems.Clear(msg)
+	retrying := func(err error) {
+		s.problems.SetFailure(msg, min(s.cfg.StuckAfter, failingTime), retryProblem{
+			err:     fmt.Errorf("consumer: %w", err),
+			failure: &HandlerError{Partition: s.At, Offset: msg.offset, Err: errors.Join(cause, err)},
+		})
+		s.logRepeated(slog.LevelWarn, "producing a dead letter failed; retrying", "error", err)
+	}
+
+	if s.deadLetters.Closed() {
+		return ErrNotRunning
+	}
+	return s.deadLetters.Send(ctx, deadletter.Letter{
+		Topic: topic, Record: deadLetterOf(msg, cause), Retrying: retrying, Obsolete: s.obsolete,
+	})
 }
 
 // obsolete returns an error if the partition is repositioned or no longer read.
@@ -92,17 +93,12 @@ func (s *sink) obsolete() error {
 	return s.Reading.Err()
 }
 
-// deadLetterOf returns the record to produce for a failed message.
-func deadLetterOf(msg *Message, topic string, cause error) *sarama.ProducerMessage {
-	out := &sarama.ProducerMessage{Topic: topic}
-	if msg.Key != nil {
-		out.Key = sarama.ByteEncoder(msg.Key)
-	}
-	if msg.Value != nil {
-		out.Value = sarama.ByteEncoder(msg.Value)
-	}
+// deadLetterOf returns the record to produce for a failed message. It shares no
+// memory with the message.
+func deadLetterOf(msg *Message, cause error) kmsg.Record {
+	out := kmsg.Record{Key: bytes.Clone(msg.Key), Value: bytes.Clone(msg.Value)}
 	for _, h := range msg.Headers() {
-		out.Headers = append(out.Headers, *h)
+		out.Headers = append(out.Headers, kmsg.Header{Key: string(h.Key), Value: bytes.Clone(h.Value)})
 	}
 
 	text := fmt.Sprint(cause)
@@ -114,7 +110,7 @@ func deadLetterOf(msg *Message, topic string, cause error) *sarama.ProducerMessa
 		// Cutting the text may split a character, whose remains are dropped.
 		{HeaderError, strings.ToValidUTF8(text[:min(len(text), maxErrorHeader)], "")},
 	} {
-		out.Headers = append(out.Headers, sarama.RecordHeader{Key: []byte(h[0]), Value: []byte(h[1])})
+		out.Headers = append(out.Headers, kmsg.Header{Key: h[0], Value: []byte(h[1])})
 	}
 	return out
 }

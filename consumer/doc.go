@@ -104,8 +104,7 @@
 // A rebalance waits 10 s for metadata, and then uses its cache. A change of
 // ownership waits 2 s for a request that looks up or stores starts. On
 // REBOOTSTRAP_REQUIRED (KIP-1102), the consumer starts again from
-// [Config.Brokers]. The producers of package transact and [DeadLetterTo] do
-// not.
+// [Config.Brokers]. The producer of package transact does not.
 //
 // When a dial hangs for a second, the consumer dials again every 4 s. Each dial
 // looks the name up again, but shares a DNS lookup that still hangs. While it

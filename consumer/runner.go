@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
+	"github.com/assignkit/assignkit/consumer/internal/deadletter"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
@@ -50,6 +51,8 @@ type runner struct {
 	metadata *topics.Cache
 	fetcher  *fetch.Fetcher
 	client   *groupclient.Client // nil for a reader without a group
+
+	deadLetters *deadletter.Producer
 
 	origin      origin
 	move        atomic.Pointer[move] // set once the cluster has been replaced
@@ -94,6 +97,8 @@ func (r *runner) init(cfg *Config, deliver delivery, from origin, report func(fe
 	if err != nil {
 		return err
 	}
+
+	r.deadLetters = deadletter.New(r.conf, r.brokers)
 
 	// The queue starts a goroutine, so create it only once nothing can fail.
 	r.events = newQueue()
@@ -208,6 +213,7 @@ func (r *runner) connectFailed(err error) {
 // fetcher does not report the brokers as unreachable.
 func (r *runner) disconnect() {
 	r.fetcher.Close()
+	r.deadLetters.Close()
 	r.gate.Shut(ErrNotRunning)
 }
 

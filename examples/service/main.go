@@ -21,7 +21,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
@@ -53,21 +52,7 @@ func main() {
 }
 
 func serve(ctx context.Context, brokers []string, listener net.Listener, delay time.Duration, out io.Writer) error {
-	conf := sarama.NewConfig()
-	conf.Producer.Return.Successes = true
-	conf.Producer.RequiredAcks = sarama.WaitForAll
-
-	// With Sarama's default timeouts, a dead connection would hold up the
-	// partition for 30 s. ReadTimeout stays above Producer.Timeout (10 s).
-	conf.Net.DialTimeout = 10 * time.Second
-	conf.Net.ReadTimeout = 12 * time.Second
-
-	// The producer ends with the process, as its Close can hang during an outage.
-	producer, err := sarama.NewSyncProducer(brokers, conf)
-	if err != nil {
-		return err
-	}
-	billing := &service{producer: producer, delay: delay, out: log.New(out, "", 0)}
+	billing := &service{delay: delay, out: log.New(out, "", 0)}
 
 	collector := metrics.New(metrics.Config{Group: "billing"})
 	history := health.NewHistory(collector) // passes events on to the collector
@@ -77,7 +62,7 @@ func serve(ctx context.Context, brokers []string, listener net.Listener, delay t
 		Observer: history, Callbacks: callbacks.Funcs{OnAssign: readAllRetries},
 		CloseTimeout: time.Minute,
 	}
-	err = consumer.FromEnvironment(&cfg) // such as ASSIGNKIT_REVISION
+	err := consumer.FromEnvironment(&cfg) // such as ASSIGNKIT_REVISION
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,6 @@ import (
 	"log"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 )
@@ -21,9 +19,8 @@ const (
 // A service bills orders, and moves failed orders to the retry or dead-letter
 // topic.
 type service struct {
-	producer sarama.SyncProducer
-	delay    time.Duration // how long an order waits in the retry topic
-	out      *log.Logger
+	delay time.Duration // how long an order waits in the retry topic
+	out   *log.Logger
 }
 
 func (s *service) handle(_ context.Context, m *consumer.Message) error {
@@ -52,7 +49,7 @@ func (s *service) forward(ctx context.Context, m *consumer.Message, cause error)
 	if _, permanent := errors.AsType[*consumer.PermanentError](cause); permanent || m.Topic == retryTopic {
 		topic = deadTopic
 	}
-	if err := consumer.DeadLetterTo(s.producer, topic)(ctx, m, cause); err != nil {
+	if err := consumer.DeadLetterTo(topic)(ctx, m, cause); err != nil {
 		return err
 	}
 	s.out.Printf("moved %q to %s", m.Value, topic)

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
@@ -112,15 +110,8 @@ func TestRecipeWithOtherDeliveries(t *testing.T) {
 			t.Parallel()
 			brokers, stop := embeddedCluster()
 			defer stop()
-			conf := sarama.NewConfig()
-			conf.Producer.Return.Successes = true
-			producer, err := sarama.NewSyncProducer(brokers, conf)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer producer.Close()
 			out := make(lines, 100)
-			s := &service{producer: producer, delay: time.Second / 2, out: log.New(out, "", 0)}
+			s := &service{delay: time.Second / 2, out: log.New(out, "", 0)}
 			cfg := consumer.Config{
 				Brokers: brokers, Group: "billing", Topics: []string{ordersTopic, retryTopic}, Workers: 4,
 				Failure: consumer.FailurePolicy{Retries: 2, DeadLetter: s.forward},

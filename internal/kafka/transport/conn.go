@@ -5,8 +5,8 @@
 // once.
 //
 // The package lends each connection to Sarama for SASL authentication, and
-// updates Sarama's metric registry under Sarama's names. Only transact and
-// DeadLetterTo use Sarama's producer.
+// updates Sarama's metric registry under Sarama's names. Only transact uses
+// Sarama's producer.
 package transport
 
 import (

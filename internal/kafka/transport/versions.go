@@ -28,6 +28,7 @@ var releases = map[kmsg.Key][]release{
 		{sarama.V3_1_0_0, 13}, {sarama.V3_5_0_0, 15}, {sarama.V3_7_0_0, 16}, {sarama.V3_9_0_0, 17},
 		{sarama.V4_1_0_0, 18},
 	},
+	kmsg.Produce: {{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 8}, {sarama.V2_8_0_0, 9}},
 	kmsg.ListOffsets: {
 		{sarama.V0_11_0_0, 2}, {sarama.V2_1_0_0, 4}, {sarama.V2_2_0_0, 5}, {sarama.V2_8_0_0, 6}, {sarama.V3_0_0_0, 7},
 		{sarama.V3_5_0_0, 8}, {sarama.V3_9_0_0, 9}, {sarama.V4_0_0_0, 10}, {sarama.V4_2_0_0, 11},

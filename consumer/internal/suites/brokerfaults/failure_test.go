@@ -204,28 +204,3 @@ func TestNilPointerAsAnErrorEndsRun(t *testing.T) {
 		w.start(s).expectFailure("nil *fs.PathError")
 	})
 }
-
-// A downProducer cannot reach its brokers.
-type downProducer struct{ sarama.SyncProducer }
-
-func (downProducer) SendMessage(*sarama.ProducerMessage) (int32, int64, error) {
-	return 0, 0, sarama.ErrOutOfBrokers
-}
-
-func TestSeekEndsTheRetriesOfADeadLetter(t *testing.T) {
-	withOrders(t, 1, 3, func(w *world) {
-		var cfg consumer.Config
-		cfg.Failure.DeadLetter = consumer.DeadLetterTo(downProducer{}, "dead")
-		var done callLog
-		a := w.start(setup{config: cfg, handler: func(_ context.Context, m *consumer.Message) error {
-			done.add(m)
-			return map[int64]error{0: errPoison}[m.Offset]
-		}})
-		time.Sleep(time.Minute)
-		if !errors.Is(a.consumer.Ready(), sarama.ErrOutOfBrokers) {
-			t.Errorf("Ready returned %v", a.consumer.Ready())
-		}
-		w.must(a.consumer.Seek(at(0), offset(1)))
-		done.expect(w, 0, 1, 2)
-	})
-}

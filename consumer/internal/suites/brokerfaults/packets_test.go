@@ -259,34 +259,3 @@ func TestUnansweredRenewalBlamesNoServer(t *testing.T) {
 		}
 	})
 }
-
-// A slowProducer takes 100 s for a record.
-type slowProducer struct{ sarama.SyncProducer }
-
-func (slowProducer) SendMessage(*sarama.ProducerMessage) (int32, int64, error) {
-	time.Sleep(100 * time.Second)
-	return 0, 0, nil
-}
-
-func TestUnansweredDeadLetterIsReported(t *testing.T) {
-	withPolicy(t, 1, func(w *world, s setup) {
-		var log logText
-		s.config.Logger = log.logger()
-		s.config.Failure.DeadLetter = consumer.DeadLetterTo(slowProducer{}, "dead")
-		s.handler = func(context.Context, *consumer.Message) error { return errPoison }
-		a := w.startAndWait(s)
-		time.Sleep(20 * time.Second)
-		const want = "not acknowledged within 10s"
-		if log.count(want) != 1 {
-			w.t.Errorf("want %q once:\n%s", want, &log.text)
-		}
-		if a.consumer != nil && !strings.Contains(fmt.Sprint(a.consumer.Ready()), want) {
-			w.t.Errorf("Ready returned %v, want %q", a.consumer.Ready(), want)
-		}
-		time.Sleep(80 * time.Second)
-		w.expectCommitted(at(0), 1)
-		if a.consumer != nil {
-			w.must(a.consumer.Ready())
-		}
-	})
-}

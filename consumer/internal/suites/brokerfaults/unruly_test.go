@@ -8,25 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 )
-
-func TestDeadLetterEndsAtItsCallersDeadline(t *testing.T) {
-	withPolicy(t, 1, func(w *world, s setup) {
-		s.handler = func(context.Context, *consumer.Message) error { return errPoison }
-		s.config.Failure.DeadLetter = func(ctx context.Context, m *consumer.Message, err error) error {
-			ctx, cancel := context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			return consumer.DeadLetterTo(downProducer{}, "dead")(ctx, m, err)
-		}
-		a := w.start(s)
-		a.expectFailure("producing a dead letter")
-		w.expectWrapped(a.Result(), sarama.ErrOutOfBrokers, context.DeadlineExceeded)
-	})
-}
 
 func TestPanicInKeyBecomesADeadLetter(t *testing.T) {
 	withOrders(t, 1, 3, func(w *world) {

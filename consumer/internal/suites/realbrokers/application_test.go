@@ -4,6 +4,7 @@ package realbrokers_test
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -61,31 +62,39 @@ func kafkaPauseAndSeek(t *testing.T, c *realCluster, topic string) {
 	read.once(t, topic, c.ends(t, topic, 2))
 }
 
-func kafkaDeadLetters(t *testing.T, c *realCluster) {
-	const topic = "letters"
-	c.Create(t, topic, 1)
-	c.Create(t, "letters-dead", 1)
-	conf := sarama.NewConfig()
-	conf.Producer.Return.Successes = true
-	conf.Producer.RequiredAcks = sarama.WaitForAll
-	conf.Producer.MaxMessageBytes = 2000
-	conf.Metadata.Retry.Max = 0
-	conf.Producer.Retry.Max = 0
-	producer, err := sarama.NewSyncProducer(c.Addrs(), conf)
+// createLimited creates a topic with one partition and a max.message.bytes.
+func createLimited(t *testing.T, c *realCluster, topic, limit string) {
+	t.Helper()
+	admin, err := sarama.NewClusterAdmin(c.Addrs(), sarama.NewConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer producer.Close()
-	c.Produce(t, topic, 0, strings.Repeat("too large ", 300), "small")
+	defer admin.Close()
+
+	err = admin.CreateTopic(topic, &sarama.TopicDetail{
+		NumPartitions: 1, ReplicationFactor: 1, ConfigEntries: map[string]*string{"max.message.bytes": &limit},
+	}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func kafkaDeadLetters(t *testing.T, c *realCluster) {
+	const topic = "letters"
+	c.Create(t, topic, 1)
+	createLimited(t, c, "letters-dead", "2000")
+	noise := make([]byte, 3000)
+	rand.Read(noise)
+	c.Produce(t, topic, 0, string(noise), "small", strings.Repeat("fits when compressed ", 300))
 	reject := func(context.Context, *consumer.Message) error { return consumer.Permanent(errors.New("malformed")) }
 
 	cfg := named(c, "a", topic, topic)
-	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "no-such")
+	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo("no-such")
 	if err := start(t, "a", cfg, reject).Result(); !errors.Is(err, sarama.ErrUnknownTopicOrPartition) {
 		t.Errorf("with a missing topic, Run returned %v", err)
 	}
 
-	cfg.Failure.DeadLetter = consumer.DeadLetterTo(producer, "letters-dead")
+	cfg.Failure.DeadLetter = consumer.DeadLetterTo("letters-dead")
 	b := start(t, "b", cfg, reject)
 	c.waitCommitted(t, topic, topic, 1)
 	b.Closes()
@@ -96,11 +105,12 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	if err == nil {
 		err = reader.Run(t.Context(), func(_ context.Context, m *consumer.Message) error {
 			h := m.Headers()
-			got = append(got, fmt.Sprintf("%t %s %s %s %s", m.Key == nil, m.Value, h[0].Value, h[2].Value, h[4].Value))
+			got = append(got, fmt.Sprintf("%t %.5s %s %s %s", m.Key == nil, m.Value, h[0].Value, h[2].Value, h[4].Value))
 			return nil
 		})
 	}
-	if want := []string{"true small letters 1 malformed"}; err != nil || !slices.Equal(got, want) {
+	want := []string{"true small letters 1 malformed", "true fits  letters 2 malformed"}
+	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("read %q and %v, want %q", got, err, want)
 	}
 }
@@ -111,33 +121,14 @@ func kafkaRejectedBatch(t *testing.T, c *realCluster) {
 	const topic, records = "batched", 60
 	c.Create(t, topic, 1)
 	c.Produce(t, topic, 0, slices.Repeat([]string{strings.Repeat("x", 5000)}, records)...)
-	conf := sarama.NewConfig()
-	conf.Producer.Return.Successes = true
-	conf.Producer.RequiredAcks = sarama.WaitForAll
-	admin, err := sarama.NewClusterAdmin(c.Addrs(), conf)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer admin.Close()
-	err = admin.CreateTopic("batched-dead", &sarama.TopicDetail{
-		NumPartitions: 1, ReplicationFactor: 1, ConfigEntries: map[string]*string{"max.message.bytes": new("8000")},
-	}, false)
-	producer, producerErr := sarama.NewSyncProducer(c.Addrs(), conf)
-	if err := errors.Join(err, producerErr); err != nil {
-		t.Fatal(err)
-	}
-	defer producer.Close()
-	eventually(t, "the dead-letter topic", func() (string, bool) {
-		_, _, err := producer.SendMessage(&sarama.ProducerMessage{Topic: "batched-dead"})
-		return fmt.Sprint(err), err == nil
-	})
+	createLimited(t, c, "batched-dead", "8000")
 	cfg := named(c, "a", topic, topic)
 	cfg.Workers = 32
-	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo(producer, "batched-dead")
+	cfg.Failure.Then, cfg.Failure.DeadLetter = consumer.ThenSkip, consumer.DeadLetterTo("batched-dead")
 	a := start(t, "a", cfg, func(context.Context, *consumer.Message) error { return errors.New("malformed") })
 	c.waitCommitted(t, topic, topic, 1)
 	a.Closes()
-	if c.ends(t, "batched-dead", 1)[0] != 1+records {
-		t.Errorf("the dead-letter topic ends at %v, want %d", c.ends(t, "batched-dead", 1), 1+records)
+	if c.ends(t, "batched-dead", 1)[0] != records {
+		t.Errorf("the dead-letter topic ends at %v, want %d", c.ends(t, "batched-dead", 1), records)
 	}
 }
