@@ -8,6 +8,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
@@ -59,7 +60,7 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 		// A coordinator that is loading its groups accepts any heartbeat, but it
 		// refuses to fetch offsets. So only a heartbeat after a fetch is proof.
 		timer.Reset(limit)
-		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}})
+		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}}, false)
 		if isUnavailable(err) {
 			return asked, err
 		}
@@ -112,14 +113,20 @@ func (b brokers) committed(
 	ctx context.Context, claims map[string][]int32,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	return ask(ctx, b, func(coordinator *sarama.Broker) (map[strategy.TopicPartition]callbacks.Offset, error) {
-		return b.fetchOffsets(coordinator, claims)
+		return b.fetchOffsets(coordinator, claims, false)
 	})
 }
 
+// inTransaction stands for an offset that an open transaction may commit.
+const inTransaction = -2
+
+// fetchOffsets sends one request. If stable is true, it reports the offsets of
+// open transactions as inTransaction.
 func (b brokers) fetchOffsets(
-	coordinator *sarama.Broker, claims map[string][]int32,
+	coordinator *sarama.Broker, claims map[string][]int32, stable bool,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
 	request := sarama.NewOffsetFetchRequest(b.client.Config().Version, b.group, claims)
+	request.RequireStable = stable && request.Version >= 7 // the first with that field
 	response, err := coordinator.FetchOffset(request)
 	if err != nil {
 		return nil, err
@@ -133,10 +140,12 @@ func (b brokers) fetchOffsets(
 		switch block := response.GetBlock(p.Topic, p.Partition); {
 		case block == nil:
 			return nil, sarama.ErrIncompleteResponse
+		case stable && block.Err == sarama.ErrUnstableOffsetCommit:
+			offsets[p] = callbacks.Offset{Offset: inTransaction}
 		case block.Err != sarama.ErrNoError:
 			return nil, &callbacks.PartitionError{Op: "fetch the offset of", Partition: p, Err: block.Err}
 		case block.Offset >= 0:
-			offsets[p] = callbacks.Offset{Offset: block.Offset, Metadata: block.Metadata}
+			offsets[p] = callbacks.Offset{Offset: block.Offset, Metadata: finished.Application(block.Metadata)}
 		}
 	}
 	return offsets, nil

@@ -66,6 +66,8 @@ type group struct {
 	callbacks callbacks.Callbacks // nil if the application has none
 	log       *slog.Logger
 	failover  time.Duration
+	ends      *logEnds
+	evidence  evidence
 
 	// mustCheck makes the next check of starts wait for slow leaders.
 	mustCheck atomic.Bool
@@ -79,17 +81,27 @@ type group struct {
 }
 
 // A reconfiguredClient gives Sarama's group its own configuration, so that the
-// client's stays unchanged.
+// client's stays unchanged. It also notes where Sarama's claims begin.
 type reconfiguredClient struct {
 	sarama.Client
 	config *sarama.Config
+	ends   *logEnds
 }
 
 func (c reconfiguredClient) Config() *sarama.Config { return c.config }
 
+func (c reconfiguredClient) GetOffset(topic string, partition int32, at int64) (int64, error) {
+	offset, err := c.Client.GetOffset(topic, partition, at)
+	if err == nil && at == sarama.OffsetNewest {
+		c.ends.note(strategy.TopicPartition{Topic: topic, Partition: partition}, offset)
+	}
+	return offset, err
+}
+
 func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error) {
 	config := new(*client.Config())
-	client = reconfiguredClient{client, config}
+	ends := &logEnds{}
+	client = reconfiguredClient{client, config, ends}
 	offers, err := o.newOffers(groupID, client)
 	if err != nil {
 		return nil, err
@@ -101,7 +113,9 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 	if err != nil {
 		return nil, err
 	}
-	g := &group{ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover}
+	g := &group{
+		ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover, ends: ends,
+	}
 	g.log = cmp.Or(o.Logger, slog.Default()).With("group", groupID)
 
 	if o.Callbacks != nil {
@@ -129,6 +143,9 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 	for {
 		h := &hooks{group: g, handler: handler, ctx: ctx, end: end, running: running}
 		err := g.ConsumerGroup.Consume(ctx, topics, h)
+		if h.panicked != nil {
+			panic(h.panicked.Value)
+		}
 		if !errors.Is(err, errJoinAgain) {
 			return err
 		}

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // errReassign is the cause of a session's end. Handlers know it as a rebalance.
@@ -26,10 +28,13 @@ type hooks struct {
 	waiting   sync.WaitGroup              // for an assignor's request to end the session
 	ownership *ownership                  // nil unless the session has callbacks
 	session   sarama.ConsumerGroupSession // the handler's; nil until its Setup
+	resuming  *resumingSession            // the same, under OffsetNewest; otherwise nil
+	panicked  *strategy.PanicError        // of the handler's Setup or Cleanup
 }
 
 // Setup calls OnAssign, and then the handler's Setup.
 func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
+	own := session
 	if err := h.group.offers.accept(session); err != nil {
 		return err
 	}
@@ -43,8 +48,14 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 		session = h.ownership.marks
 	}
 
+	if h.group.brokers.client.Config().Consumer.Offsets.Initial == sarama.OffsetNewest {
+		h.resuming = newResumingSession(h.group, session, own)
+		h.resuming.rewindAdded()
+		session = h.resuming
+	}
+
 	h.session = session
-	if err := h.handler.Setup(session); err != nil {
+	if err := h.call(h.handler.Setup); err != nil {
 		return err
 	}
 
@@ -60,11 +71,28 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 	return nil
 }
 
+// call runs the handler's Setup or Cleanup. It holds a panic back for Consume
+// to repeat. Sarama would never end the session, whose heartbeats and commits
+// would go on in a program that recovers.
+func (h *hooks) call(f func(sarama.ConsumerGroupSession) error) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			h.panicked = &strategy.PanicError{Value: value, Stack: debug.Stack()}
+			h.group.log.Error("the handler panicked", "error", h.panicked, "stack", string(h.panicked.Stack))
+			err = h.panicked
+		}
+	}()
+	return f(h.session)
+}
+
 func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
 	if h.ownership != nil {
 		if readable, err := h.ownership.checkClaim(claim); !readable {
 			return err // this ends the session
 		}
+	}
+	if h.resuming != nil {
+		return h.resuming.consume(h.handler, claim)
 	}
 	return h.handler.ConsumeClaim(h.session, claim)
 }
@@ -72,10 +100,19 @@ func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.Consume
 // Cleanup calls the handler's Cleanup, and then OnRevoke or OnLost. Sarama calls it
 // after a failed Setup too.
 func (h *hooks) Cleanup(session sarama.ConsumerGroupSession) (err error) {
-	if h.session != nil {
-		err = h.handler.Cleanup(h.session)
+	if h.session != nil && h.panicked == nil {
+		err = h.call(h.handler.Cleanup)
 	}
-	if h.ownership != nil {
+	if h.resuming != nil {
+		h.resuming.store(everyTopic)
+	}
+
+	switch {
+	case h.ownership == nil:
+	case h.panicked != nil: // the handler's state may be half changed, and must not be saved
+		h.ownership.deferUnchecked()
+		h.ownership.lose(context.WithoutCancel(h.ctx), h.panicked)
+	default:
 		h.ownership.end(h.ctx, h.running)
 	}
 

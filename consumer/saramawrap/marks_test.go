@@ -30,11 +30,13 @@ func (m marker) Setup(s sarama.ConsumerGroupSession) error {
 func (marker) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 // inSession calls run with a session that has the partitions of "orders".
-func inSession(t testing.TB, o saramawrap.Options, run func(sarama.ConsumerGroupSession)) {
+func inSession(t testing.TB, o saramawrap.Options, initial int64, run func(sarama.ConsumerGroupSession)) {
 	o.Logger = slog.New(slog.DiscardHandler)
 	cluster := kfake.MustCluster(kfake.SeedTopics(16, "orders"))
 	defer cluster.Close()
-	group, err := o.NewConsumerGroup(cluster.ListenAddrs(), "billing", nil)
+	config := sarama.NewConfig()
+	config.Consumer.Offsets.Initial = initial
+	group, err := o.NewConsumerGroup(cluster.ListenAddrs(), "billing", config)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,9 +49,10 @@ func inSession(t testing.TB, o saramawrap.Options, run func(sarama.ConsumerGroup
 	}
 }
 
-// Without callbacks, nothing stands between the handler and Sarama.
+// Without callbacks and OffsetNewest, nothing stands between the handler and
+// Sarama.
 func TestHandlerGetsSaramasSession(t *testing.T) {
-	inSession(t, with(sticky.Assignor{}).Options, func(s sarama.ConsumerGroupSession) {
+	inSession(t, with(sticky.Assignor{}).Options, sarama.OffsetOldest, func(s sarama.ConsumerGroupSession) {
 		if got := reflect.TypeOf(s).Elem().PkgPath(); got != reflect.TypeFor[sarama.Config]().PkgPath() {
 			t.Errorf("the session is from package %s, want Sarama's own", got)
 		}
@@ -58,9 +61,9 @@ func TestHandlerGetsSaramasSession(t *testing.T) {
 
 // A mark is all that the wrapper sees of a record.
 func BenchmarkMarkMessage(b *testing.B) {
-	for name, cb := range map[string]callbacks.Callbacks{"Sarama": nil, "callbacks": callbacks.Funcs{}} {
+	for name, cb := range map[string]callbacks.Callbacks{"no callbacks": nil, "callbacks": callbacks.Funcs{}} {
 		b.Run(name, func(b *testing.B) {
-			inSession(b, saramawrap.Options{Callbacks: cb}, func(s sarama.ConsumerGroupSession) {
+			inSession(b, saramawrap.Options{Callbacks: cb}, sarama.OffsetNewest, func(s sarama.ConsumerGroupSession) {
 				b.ReportAllocs()
 				for m := (&sarama.ConsumerMessage{Topic: "orders"}); b.Loop(); m.Offset++ {
 					s.MarkMessage(m, "")

@@ -28,8 +28,12 @@ func (o *ownership) end(ctx, running context.Context) {
 
 	owned, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	go o.keepAlive(owned, proof.expiry, cancel)
+
+	// Sarama's last commit would come only after OnRevoke. Heartbeats queue
+	// behind a commit that hangs, so OnRevoke must begin soon.
 	if o.config.Consumer.Offsets.AutoCommit.Enable {
-		o.commitMarks(proof.expiry, func() { cancel(errCommitHangs) })
+		commitWithin(o.session, o.config.Consumer.Group.Session.Timeout/10)
 	}
 
 	switch {
@@ -42,23 +46,17 @@ func (o *ownership) end(ctx, running context.Context) {
 	}
 }
 
-var errCommitHangs = errors.New("a commit has held up the heartbeats for the session timeout")
-
-// commitMarks commits now, as Sarama's last commit would come only after OnRevoke.
-// Heartbeats queue behind a commit that hangs. So it waits only briefly, and calls
-// expire if the commit has no response by the expiry.
-func (o *ownership) commitMarks(expiry time.Time, expire func()) {
-	expiring := time.AfterFunc(time.Until(expiry), expire)
+// commitWithin has Sarama commit its marks, and waits for at most the limit.
+func commitWithin(session sarama.ConsumerGroupSession, limit time.Duration) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		defer expiring.Stop()
-		o.session.Commit()
+		session.Commit()
 	}()
 
 	select {
 	case <-done:
-	case <-time.After(o.config.Consumer.Group.Session.Timeout / 10):
+	case <-time.After(limit):
 	}
 }
 

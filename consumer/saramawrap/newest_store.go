@@ -1,0 +1,161 @@
+package saramawrap
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// logEnds remembers the ends that Sarama has looked up to open its claims. A
+// claim's high watermark cannot serve, as the first fetch moves it.
+type logEnds struct{ byPartition sync.Map }
+
+func (e *logEnds) note(p strategy.TopicPartition, offset int64) { e.byPartition.Store(p, offset) }
+
+func (e *logEnds) of(p strategy.TopicPartition) (offset int64, known bool) {
+	value, _ := e.byPartition.Load(p)
+	offset, known = value.(int64)
+	return offset, known
+}
+
+func everyTopic(string) bool { return true }
+
+// storeAndCommit stores the starts without waiting for Sarama's next commit.
+func (s *resumingSession) storeAndCommit() {
+	s.store(everyTopic)
+
+	s.mu.Lock()
+	handed := s.handed
+	s.mu.Unlock()
+	if handed {
+		commitWithin(s.own, s.patience())
+	}
+}
+
+// store stores the pending starts of the selected topics, if the program
+// resumes in them. With automatic commits, it leaves the commit to Sarama.
+func (s *resumingSession) store(selected func(topic string) bool) {
+	if len(s.storable(selected)) == 0 {
+		return
+	}
+
+	// The time includes the wait for other calls, which may each use theirs up.
+	ctx, cancel := context.WithTimeout(context.Background(), s.patience())
+	defer cancel()
+	s.storing.Lock()
+	defer s.storing.Unlock()
+
+	err := s.write(ctx, s.storable(selected))
+	if err != nil {
+		s.group.log.Warn("storing start offsets failed; the next owner may skip records", "error", err)
+	}
+}
+
+func (s *resumingSession) storable(selected func(topic string) bool) (parts []strategy.TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p := range s.claims {
+		if selected(p.Topic) && s.isStorableLocked(p) {
+			parts = append(parts, p)
+		}
+	}
+	return parts
+}
+
+// isStorableLocked reports whether a start is pending, and cannot overtake a
+// transaction. Without automatic commits, a handler may be committing one for
+// any partition whose records it is working on.
+func (s *resumingSession) isStorableLocked(p strategy.TopicPartition) bool {
+	start := s.claims[p]
+	return start.pending && (s.autoCommits() || start.halted || start.claim.HighWaterMarkOffset() <= start.offset)
+}
+
+// write stores the starts that the group's offsets have not reached.
+func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicPartition) error {
+	if len(parts) == 0 {
+		return nil
+	}
+	found, err := s.fetchTopics(ctx, parts)
+	if err != nil {
+		return err
+	}
+
+	starts := s.settle(parts, found)
+	if len(starts) == 0 {
+		return nil
+	}
+	member := callbacks.Event{Member: s.MemberID(), Generation: s.GenerationID()}
+	failed, err := s.group.brokers.commit(ctx, member, starts)
+	if err != nil {
+		return err
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p := range starts {
+		if failed[p] == nil {
+			s.claims[p].pending = false
+		}
+	}
+	return errors.Join(slices.Collect(maps.Values(failed))...)
+}
+
+// fetchTopics fetches the group's offsets of the partitions' whole topics.
+// Those of other members are a sign too.
+func (s *resumingSession) fetchTopics(
+	ctx context.Context, parts []strategy.TopicPartition,
+) (map[strategy.TopicPartition]callbacks.Offset, error) {
+	brokers := s.group.brokers
+	found, err := ask(ctx, brokers, func(c *sarama.Broker) (map[strategy.TopicPartition]callbacks.Offset, error) {
+		topics := map[string][]int32{}
+		for _, p := range parts {
+			all, err := brokers.client.Partitions(p.Topic)
+			if err != nil {
+				return nil, err
+			}
+			topics[p.Topic] = all
+		}
+		transacts := !s.autoCommits() || s.config.Consumer.IsolationLevel == sarama.ReadCommitted
+		return brokers.fetchOffsets(c, topics, transacts)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("fetching committed offsets: %w", err)
+	}
+
+	for p := range found {
+		s.group.evidence.note(p.Topic, resumes)
+	}
+	return found, nil
+}
+
+// settle decides on each start, given the group's offsets. It returns those
+// that the caller must commit.
+func (s *resumingSession) settle(
+	parts []strategy.TopicPartition, found map[strategy.TopicPartition]callbacks.Offset,
+) map[strategy.TopicPartition]callbacks.Offset {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	starts := map[strategy.TopicPartition]callbacks.Offset{}
+	for _, p := range parts {
+		start := s.claims[p]
+		switch committed := commitOf(found, p).Offset; {
+		case committed == inTransaction, !s.isStorableLocked(p), s.group.evidence.signOf(p.Topic) == noSign:
+			// It stays pending.
+		case committed >= start.offset:
+			start.pending = false
+		case s.autoCommits():
+			s.handLocked(p)
+		default:
+			starts[p] = callbacks.Offset{Offset: start.offset}
+		}
+	}
+	return starts
+}

@@ -1,0 +1,232 @@
+package saramawrap_test
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"testing"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer/saramawrap"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/faultnet"
+)
+
+type (
+	session = sarama.ConsumerGroupSession
+	message = *sarama.ConsumerMessage
+)
+
+// A newcomer is a program with OffsetNewest, Sarama's default. Its session ends
+// when it has handled one record.
+type newcomer struct {
+	*rig
+	config *sarama.Config
+	group  sarama.ConsumerGroup
+	opened sync.WaitGroup // the session's claims
+	handle func(session, message) error
+}
+
+func (r *rig) newcomer(autoCommit bool) *newcomer {
+	n := &newcomer{rig: r, config: r.config()}
+	n.config.Consumer.Offsets.Initial = sarama.OffsetNewest
+	n.config.Consumer.Offsets.AutoCommit.Enable = autoCommit
+	n.config.Consumer.Return.Errors = true
+	return n
+}
+
+func (*newcomer) Setup(session) error   { return nil }
+func (*newcomer) Cleanup(session) error { return nil }
+
+func (n *newcomer) ConsumeClaim(s session, claim sarama.ConsumerGroupClaim) error {
+	n.opened.Done()
+	if m, open := <-claim.Messages(); open {
+		return n.handle(s, m)
+	}
+	return s.Context().Err()
+}
+
+// run runs a session, in which a partition gets a record.
+func (n *newcomer) run(partition int32, handle func(session, message) error) {
+	n.Helper()
+	if n.group == nil {
+		var err error
+		options := saramawrap.Options{Logger: slog.New(slog.NewTextHandler(n.Output(), nil))}
+		n.group, err = options.NewConsumerGroup(n.addrs, n.name, n.config)
+		n.must(err)
+		n.T.Cleanup(func() { _ = n.group.Close() })
+	}
+	n.handle = handle
+	n.opened.Add(n.partitions)
+	returned := make(chan error)
+	go func() { returned <- n.group.Consume(n.Context(), []string{n.name}, n) }()
+
+	n.opened.Wait()
+	embeddedtest.Produce(n.T, n.cluster, n.name, partition, 1)
+	n.must(<-returned)
+}
+
+func (r *rig) expectCommits(want ...int64) {
+	r.Helper()
+	for partition, offset := range want {
+		if got := r.committed(int32(partition)).Offset; got != offset {
+			r.Errorf("the commit of partition %d = %d, want %d", partition, got, offset)
+		}
+	}
+}
+
+func fail(session, message) error   { return errStore }
+func ignore(session, message) error { return nil }
+
+func mark(s session, m message) error {
+	s.MarkMessage(m, "")
+	return nil
+}
+
+func TestStartsAreStoredOnEvidence(t *testing.T) {
+	interrupted := func(session, message) error { return context.Canceled }
+	for name, test := range map[string]struct {
+		manual bool
+		handle func(session, message) error
+		want   []int64
+	}{
+		"an error":              {handle: fail, want: []int64{5, 5}},
+		"an error, manual":      {handle: fail, manual: true, want: []int64{5, 5}},
+		"a mark":                {handle: mark, want: []int64{6, 5}},
+		"a mark, manual":        {handle: mark, manual: true, want: []int64{5, 5}},
+		"neither":               {handle: ignore, want: []int64{-1, -1}},
+		"neither, manual":       {handle: ignore, manual: true, want: []int64{-1, -1}},
+		"a cancellation of own": {handle: interrupted, want: []int64{5, 5}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2, 5)
+
+			r.newcomer(!test.manual).run(0, test.handle)
+
+			r.expectCommits(test.want...)
+		})
+	}
+}
+
+// A program may exit as soon as it gets the error, and crash before it commits.
+func TestStartsAreStoredBeforeTheProgramGoesOn(t *testing.T) {
+	t.Run("error", func(t *testing.T) {
+		r := newRig(t, 2, 5)
+		n := r.newcomer(true)
+		var checking sync.WaitGroup
+
+		n.run(0, func(session, message) error {
+			checking.Go(func() {
+				<-n.group.Errors()
+				r.expectCommits(5, 5)
+			})
+			return errStore
+		})
+
+		checking.Wait()
+	})
+
+	t.Run("manual mark", func(t *testing.T) {
+		r := newRig(t, 2, 5)
+		r.newcomer(false).run(0, func(s session, m message) error {
+			s.MarkMessage(m, "")
+			r.expectCommits(5, 5)
+			return nil
+		})
+	})
+}
+
+func TestStartReplacesNoTransactionsCommit(t *testing.T) {
+	for name, autoCommit := range map[string]bool{"automatic": true, "manual": false} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2, 5)
+			config := r.cluster.Config("producer")
+			config.Producer.Transaction.ID = "billing"
+			config.Producer.Idempotent = true
+			config.Producer.RequiredAcks = sarama.WaitForAll
+			config.Net.MaxOpenRequests = 1
+			producer, err := sarama.NewAsyncProducer(r.addrs, config)
+			r.must(err)
+			defer producer.Close()
+
+			r.newcomer(autoCommit).run(0, func(s session, m message) error {
+				member := sarama.NewConsumerGroupMetadata(r.name)
+				member.MemberID, member.GenerationID = s.MemberID(), s.GenerationID()
+				r.must(producer.BeginTxn())
+				r.must(producer.AddMessageToTxnWithGroupMetadata(m, member, nil))
+				r.must(producer.CommitTxn())
+				return errStore
+			})
+
+			r.expectCommits(6, 5)
+		})
+	}
+}
+
+// The member has marked nothing, but the group resumes in this topic.
+func TestQuietPartitionOfATopicWithCommits(t *testing.T) {
+	r := newRig(t, 2, 5)
+	r.commit(0, 5, "")
+
+	r.newcomer(true).run(0, ignore)
+
+	r.expectCommits(5, 5)
+}
+
+// Sarama's first fetch moves the claim's high watermark past the start.
+func TestStartIsWhereSaramaBegan(t *testing.T) {
+	r := newRig(t, 1, 5)
+	n := r.newcomer(true)
+	var once sync.Once
+	faultnet.Through(n.config).SetEdit(func(x *faultnet.Exchange) {
+		if x.Request.Key() == kmsg.ListOffsets.Int16() {
+			x.Forward()
+			once.Do(func() { embeddedtest.Produce(t, r.cluster, r.name, 0, 3) })
+		}
+	})
+
+	n.run(0, fail)
+
+	r.expectCommits(5)
+}
+
+// Sarama reads from the log's end then, and ignores marks below the commit.
+func TestMarksCountAfterACommitBeyondTheLog(t *testing.T) {
+	r := newRig(t, 1, 5)
+	r.commit(0, 100, "")
+
+	r.newcomer(true).run(0, mark)
+
+	r.expectCommits(6)
+}
+
+func TestAddedPartitionStartsAtItsBeginning(t *testing.T) {
+	for name, test := range map[string]struct {
+		first func(session, message) error
+		want  int64
+	}{
+		"the program marks":       {first: mark, want: 0},
+		"the program never marks": {first: ignore, want: 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 5)
+			n := r.newcomer(true)
+			n.run(0, test.first)
+			r.partitions = 2
+			r.must(embeddedtest.Admin(t, r.cluster).CreatePartitions(r.name, 2, nil, false))
+			embeddedtest.Produce(t, r.cluster, r.name, 1, 3)
+
+			got := int64(-1)
+			n.run(1, func(s session, m message) error {
+				got = m.Offset
+				return nil
+			})
+
+			if got != test.want {
+				t.Errorf("the first offset of the added partition = %d, want %d", got, test.want)
+			}
+		})
+	}
+}
