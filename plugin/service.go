@@ -103,7 +103,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	ctx, excuse := optional.WatchExcuse(ctx)
 	assignment, err := s.assignor.Assign(ctx, group)
 	if err != nil {
-		return nil, statusOf(err)
+		return nil, statusOf(sendDecided(ctx, group, err))
 	}
 	response, err := wire.AssignResponse(group, &assignment)
 	if err != nil {

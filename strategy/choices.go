@@ -26,6 +26,9 @@ type choices struct {
 	counts  []int // by member
 	inTopic map[topicMember]int
 
+	failure error          // the function's first
+	failed  map[int32]bool // the units that it has failed for, by their first partition
+
 	offered []int32   // the members offered in the current call, ascending
 	members []*Member // the buffer that each Choice.Members reuses
 }
@@ -45,6 +48,7 @@ func newChoices(table *Table, choose func(Choice) *Member, within Constraints) *
 		table:   table,
 		choose:  choose,
 		problem: table.problem(within),
+		failed:  map[int32]bool{},
 		indexes: make(map[string]int32, len(table.Group.Members)),
 	}
 	for m := range table.Group.Members {

@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -29,12 +30,42 @@ func (c *choices) decide(ctx context.Context, unit *chosenUnit) error {
 		}
 
 		err := c.ask(ctx, unit, before)
+		if c.hasFailed(unit) {
+			c.set(unit, before) // where a fallback will probably leave it
+			return err
+		}
 		if err != nil || unit.owner != NoOwner {
 			return err
 		}
 		unit.declined = true
 	}
 	return nil
+}
+
+func (c *choices) hasFailed(unit *chosenUnit) bool {
+	return c.failure != nil && c.failed[unit.Partitions[0]]
+}
+
+// withoutFailed returns the function's own part of an assignment with these
+// owners. It omits the units that the function has failed for, and those that
+// only a limit has left unread.
+func (c *choices) withoutFailed(owner []int32, unassigned []Unassigned) Assignment {
+	failed := map[TopicPartition]bool{}
+	for k := range c.units {
+		if !c.hasFailed(&c.units[k]) {
+			continue
+		}
+		for _, i := range c.units[k].Partitions {
+			owner[i] = NoOwner
+			failed[c.table.Name(int(i))] = true
+		}
+	}
+
+	decided := c.table.Assignment(owner)
+	decided.Unassigned = slices.DeleteFunc(unassigned, func(u Unassigned) bool {
+		return u.Reason != ReasonIneligible || failed[TopicPartition{u.Topic, u.Partition}]
+	})
+	return decided
 }
 
 // markDeclined corrects the reason of the partitions for which the function
@@ -67,13 +98,23 @@ func (c *choices) markDeclined(owner []int32, unassigned []Unassigned) bool {
 }
 
 // ask offers c.offered to the function, and gives the unit to the member that
-// it returns, if any. The unit must have no owner; before is its last one.
+// it returns, if any. The unit must have no owner; before is its last one. If
+// the function fails, ask notes that, and never asks about the unit again.
 func (c *choices) ask(ctx context.Context, unit *chosenUnit, before int32) error {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || c.hasFailed(unit) {
 		return ctx.Err()
 	}
 
-	choice := c.choice(unit, before)
+	err := c.giveToChosen(unit, c.choice(unit, before))
+	if err != nil {
+		c.failure = cmp.Or(c.failure, err)
+		c.failed[unit.Partitions[0]] = true
+	}
+	return nil
+}
+
+// giveToChosen gives a unit to the member that the function returns, if any.
+func (c *choices) giveToChosen(unit *chosenUnit, choice Choice) error {
 	chosen, err := c.call(choice)
 	if chosen == nil {
 		return err
@@ -143,7 +184,11 @@ func (c *choices) whyNot(id string, unit *chosenUnit) string {
 func (c *choices) call(choice Choice) (_ *Member, err error) {
 	defer func() {
 		value := recover()
-		if value != nil {
+		switch {
+		case value == nil:
+		case c.failure != nil:
+			err = c.failure // only the first is reported, and a stack costs time
+		default:
 			err = fmt.Errorf("the function failed at %s, for %s: %w",
 				authorsLine(), c.describe(choice), &PanicError{Value: value, Stack: debug.Stack()})
 		}

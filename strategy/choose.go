@@ -1,6 +1,7 @@
 package strategy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -22,9 +23,11 @@ import (
 // partition changes owners more than 20 times, the last choices apply and
 // [Assignment.Stopped] says so.
 //
-// If the function panics, Assign's error wraps a [*PanicError], and a fallback
-// assigns without it. Use [ChooseWithin] for a condition that must hold even
-// then.
+// If the function panics or returns a member that was not offered, it is still
+// asked about the other partitions. Assign then fails with a [*PartialError],
+// and a fallback assigns only the partitions that the function has failed for.
+// Use [ChooseWithin] for a condition that must hold for those too, or after a
+// timeout.
 //
 // Wrap the result in [WithSignals] if the function reads a signal such as lag,
 // and in [WithBalance] to have it judged.
@@ -146,11 +149,17 @@ func (c *chooser) Assign(ctx context.Context, group *Group) (Assignment, error) 
 	chosen := newChoices(table, c.choose, within)
 	owner, settled, err := chosen.plan(ctx)
 	if err != nil {
-		return Assignment{}, fmt.Errorf("%s: %w", c.name, err)
+		return Assignment{}, fmt.Errorf("%s: %w", c.name, cmp.Or(chosen.failure, err))
 	}
 
 	assignment := table.AssignmentWithin(owner, within)
 	declined := chosen.markDeclined(owner, assignment.Unassigned)
+	if chosen.failure != nil {
+		return Assignment{}, &PartialError{
+			Err:     fmt.Errorf("%s: %w", c.name, chosen.failure),
+			Decided: chosen.withoutFailed(owner, assignment.Unassigned),
+		}
+	}
 	if declined {
 		optional.NoteExcuse(ctx, optional.ExcuseDeclined)
 	}

@@ -30,7 +30,7 @@
 //   - Call its hooks: [UserDataFor], [Notify], [Close], [Recover].
 //   - List the registered ones: [Names], [Lookup].
 //   - Tell failures apart: [Failure], [InvalidError], [GroupError],
-//     [PanicError], [SpecError].
+//     [PanicError], [PartialError], [SpecError].
 //
 // # Assigning the whole group
 //

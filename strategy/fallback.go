@@ -76,6 +76,7 @@ type FallbackAssignor struct {
 // counts in its place. If the first assignor cannot state its constraints,
 // those of a fallback apply; see [FallbackAssignor.ConstrainedBy]. Asking an
 // assignor for its constraints may take up to a second beyond the deadline.
+// The decisions in the first assignor's [PartialError] count as constraints.
 //
 // The name, protocol and optional interfaces come from the first assignor. The
 // other assignors are adapted to the first one's rebalance protocol by adding
@@ -209,6 +210,9 @@ func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, 
 		// follows that must keep them.
 		if position == 0 && next != noAssignor {
 			result.within = f.constraintsAfter(ctx, table, cause)
+			if partial, ok := errors.AsType[*PartialError](err); ok {
+				result.within = partial.narrow(table, result.within)
+			}
 		}
 	}
 	return result

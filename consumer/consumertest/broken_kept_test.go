@@ -28,7 +28,7 @@ func TestKeepsTooMuch(t *testing.T) {
 			})},
 		{name: "ignores losses", rule: "gone", says: "after OnLost, state remains for orders-0",
 			make: spoiled(func(_ *counter, f *callbacks.Funcs, _ *subject) {
-				f.OnLost = nil
+				f.OnLost = ignoreLoss
 			})},
 		{name: "forgets only if there is time", rule: "gone", says: "its context has ended", options: brief, make: spoiled(func(c *counter, f *callbacks.Funcs, _ *subject) {
 			f.OnRevoke = func(ctx context.Context, r *revocation) error {

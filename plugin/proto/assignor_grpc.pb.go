@@ -72,6 +72,11 @@ type AssignorServiceClient interface {
 	//   - Under the cooperative protocol, no member gets a partition that another
 	//     member still owns. Withhold the partition for this round, and assign it
 	//     in the next round, after the previous owner has revoked it.
+	//
+	// A call that has failed for only some partitions may send the trailer
+	// "assignkit-decided-bin" with its error. The value is an AssignResponse with
+	// the final owners of the other partitions, and those that must stay unread.
+	// The host's fallback keeps them.
 	Assign(ctx context.Context, in *AssignRequest, opts ...grpc.CallOption) (*AssignResponse, error)
 	// Reports a member's assignment after every rebalance, in the order in which
 	// the member received its assignments. Each member's process calls it, but
@@ -153,6 +158,11 @@ type AssignorServiceServer interface {
 	//   - Under the cooperative protocol, no member gets a partition that another
 	//     member still owns. Withhold the partition for this round, and assign it
 	//     in the next round, after the previous owner has revoked it.
+	//
+	// A call that has failed for only some partitions may send the trailer
+	// "assignkit-decided-bin" with its error. The value is an AssignResponse with
+	// the final owners of the other partitions, and those that must stay unread.
+	// The host's fallback keeps them.
 	Assign(context.Context, *AssignRequest) (*AssignResponse, error)
 	// Reports a member's assignment after every rebalance, in the order in which
 	// the member received its assignments. Each member's process calls it, but

@@ -4,6 +4,7 @@ package python_test
 
 import (
 	_ "embed"
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"strings"
@@ -121,4 +122,46 @@ func TestEarlierTemplateStillWorks(t *testing.T) {
 	a, _ := open(t, plugin.Config{}, standalone+"\nfrom assignkit_plugin import serve\nserve(Assignor)\n")
 	checkJoin(t, a)
 	checkSettles(t, a)
+}
+
+// The group is large, as gRPC limits the size of trailers in some directions.
+func TestChooserSendsItsOtherChoicesWithAnException(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, `
+from assignkit_plugin import Chooser, serve
+
+class Assignor(Chooser):
+    name = "cooperative-test"
+
+    def choose(self, c):
+        if c.topic == "broken":
+            return c.members[len(c.members)]
+        return None if c.partition == 1 else c.members[-1]
+
+serve(Assignor)
+`)
+	control := strategy.Choose("test", func(c strategy.Choice) *strategy.Member {
+		switch {
+		case c.Topic == "broken":
+			panic("out of range")
+		case c.Partition == 1:
+			return nil
+		}
+		return c.Members[len(c.Members)-1]
+	})
+	topics := []string{"broken", "pinned"}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "broken", Partitions: 2}, {Name: "pinned", Partitions: 20000}},
+		Members: []strategy.Member{{ID: "a", Topics: topics}, {ID: "b", Topics: topics}},
+	}
+
+	_, pythonErr := assignor.Assign(t.Context(), g)
+	_, goErr := control.Assign(t.Context(), g)
+
+	var got, want *strategy.PartialError
+	if !errors.As(pythonErr, &got) || !errors.As(goErr, &want) || !strings.Contains(got.Error(), "IndexError") {
+		t.Fatalf("Assign() = %v in Python and %v in Go, want partial errors with their causes", pythonErr, goErr)
+	}
+	if got, want := assignmentText(got.Decided), assignmentText(want.Decided); got != want {
+		t.Errorf("Decided = %.200s, want %.200s", got, want)
+	}
 }

@@ -20,6 +20,8 @@ class Choices:
 
     def __init__(self, table: Table, choose: Callable[[Choice], Member | None]) -> None:
         self.owner: dict[Unit, str | None] = dict.fromkeys(table.units)
+        self.failure: Exception | None = None  # the first one of choose
+        self.failed: set[Unit] = set()
         self._table = table
         self._choose = choose
         self._counts = dict.fromkeys(table.members, 0)
@@ -42,12 +44,22 @@ class Choices:
         self._count(unit, 1)
 
     def decide(self, unit: Unit) -> bool:
-        """Has choose pick a unit's owner, and returns whether that changed."""
+        """Has choose pick a unit's owner, and returns whether that changed.
+
+        If choose fails, the unit stays where it is, and is never asked about again.
+        """
+        if unit in self.failed:
+            return False
         before = self.owner[unit]
         self.give(unit, None)  # the counts leave this unit out
-        chosen = self._ask(unit, before, draining=False)
-        if chosen is None:
-            chosen = self._ask(unit, before, draining=True)
+        try:
+            chosen = self._ask(unit, before, draining=False)
+            if chosen is None:
+                chosen = self._ask(unit, before, draining=True)
+        except (RuntimeError, TypeError, ValueError) as error:
+            self.failure = self.failure or error
+            self.failed.add(unit)
+            chosen = before
         self.give(unit, chosen)
         return chosen != before
 

@@ -23,7 +23,7 @@ class Planner:
 
     def __init__(self, table: Table, choose: Callable[[Choice], Member | None]) -> None:
         self._table = table
-        self._choices = Choices(table, choose)
+        self.choices = Choices(table, choose)
         # The units that choose has left in place since the last change. It
         # depends only on its argument, so asking again would only take time.
         self._confirmed: set[Unit] = set()
@@ -55,13 +55,13 @@ class Planner:
         """Settles from keepers. choose is known to change nothing in stable."""
         self._confirmed.clear()
         for unit in self._table.units:
-            self._choices.give(unit, _keeper(unit, keepers))
+            self.choices.give(unit, _keeper(unit, keepers))
         homeless, others = self._order()
         self._settle(homeless)
-        if self._choices.owners() == stable:
+        if self.choices.owners() == stable:
             return stable, True
         settled = self._settle(homeless + others)
-        return self._choices.owners(), settled
+        return self.choices.owners(), settled
 
     def _order(self) -> tuple[list[Unit], list[Unit]]:
         """Returns the units that need a new owner, and the others.
@@ -72,7 +72,7 @@ class Planner:
         homeless = []
         rank: dict[Unit, int] = {}
         seen: Counter[str] = Counter()
-        for unit, owner in self._choices.owner.items():
+        for unit, owner in self.choices.owner.items():
             if owner is None or (self._table.members[owner].draining and unit.candidates.staying):
                 homeless.append(unit)
             else:
@@ -88,7 +88,7 @@ class Planner:
             for unit in units:
                 if unit in self._confirmed:
                     continue
-                if self._choices.decide(unit):
+                if self.choices.decide(unit):
                     self._confirmed.clear()
                     changes[unit] += 1
                     changed = True

@@ -7,10 +7,13 @@ from collections import Counter
 
 from ._cooperative import UnitAnswer, with_promises
 from ._planner import Planner
-from ._table import Owners, Table
+from ._table import Owners, Table, Unit
 from .choice import Choice
 from .constraints import Constraints
 from .group import Answer, Group, Member
+
+# The attribute of an exception from Chooser.assign that has the choices that succeeded.
+DECIDED = "_assignkit_decided"
 
 
 class Chooser(ABC):
@@ -35,6 +38,9 @@ class Chooser(ABC):
         its own choices as the owners, until it changes nothing. If it keeps
         changing them, the last ones apply and Answer.stopped says so.
 
+        If it raises an exception, it is still asked about the other partitions.
+        The host's fallback then assigns only those that it has failed for.
+
         It must depend only on c, and must not modify the members or the group.
         """
 
@@ -46,8 +52,14 @@ class Chooser(ABC):
             raise TypeError(f"constraints must be a method that takes the group; got {constraints!r}")
         group = with_promises(group)
         table = Table(group, constraints(group))
-        owners, settled = Planner(table, self.choose).plan()
+        planner = Planner(table, self.choose)
+        owners, settled = planner.plan()
         answer = _answer(table, owners)
+        failure = planner.choices.failure
+        if failure is not None:
+            # An attribute keeps the type and the traceback of the exception.
+            vars(failure)[DECIDED] = _without(planner.choices.failed, table, answer)
+            raise failure
         if not settled:
             answer.stopped = "stickiness: the function keeps changing its own choices"
         return answer
@@ -71,6 +83,20 @@ def _answer(table: Table, owners: Owners) -> Answer:
             reason = "limit" if table.eligible[i] and i not in declined and may_be_full[topic.name] else "ineligible"
             answer.unassigned.setdefault(topic.name, {})[partition] = reason
     return answer
+
+
+def _without(failed: set[Unit], table: Table, answer: Answer) -> Answer:
+    """Omits the failed units, and those that only a limit has left unread."""
+    omitted = {(table.partitions[i][0].name, table.partitions[i][1]) for unit in failed for i in unit.partitions}
+    members = {
+        member: {topic: [p for p in numbers if (topic, p) not in omitted] for topic, numbers in owned.items()}
+        for member, owned in answer.members.items()
+    }
+    unread = {
+        topic: {p: reason for p, reason in reasons.items() if reason == "ineligible" and (topic, p) not in omitted}
+        for topic, reasons in answer.unassigned.items()
+    }
+    return Answer(members, unassigned=unread)
 
 
 def _declined(table: Table, owners: Owners) -> set[int]:

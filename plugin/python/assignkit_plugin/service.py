@@ -11,7 +11,7 @@ import grpc
 from . import assignor_pb2 as pb
 from . import columns, constraints
 from ._cooperative import UnitAnswer
-from .chooser import Chooser
+from .chooser import DECIDED, Chooser
 
 COMPRESS_ABOVE = 4 << 20
 
@@ -21,9 +21,10 @@ log = logging.getLogger("assignkit_plugin")
 class Failed(Exception):
     """A failed call, with its gRPC status code."""
 
-    def __init__(self, code: grpc.StatusCode, message: str):
+    def __init__(self, code: grpc.StatusCode, message: str, trailer: tuple[tuple[str, bytes], ...] = ()):
         super().__init__(message)
         self.code = code
+        self.trailer = trailer
 
 
 class Service:
@@ -94,7 +95,13 @@ class Service:
 
     def assign(self, request: pb.AssignRequest) -> pb.AssignResponse:
         group = columns.group(request)
-        answer = self._assign(group)
+        try:
+            answer = self._assign(group)
+        except Exception as error:
+            if not hasattr(error, DECIDED):
+                raise
+            decided = columns.response(group, getattr(error, DECIDED)).SerializeToString()
+            raise _failed(error, (("assignkit-decided-bin", decided),)) from error
         response = columns.response(group, answer, self.cooperative)
         if response.HasField("unassigned"):
             # Only a Chooser returns a UnitAnswer, and its subclass may rebuild that.
@@ -131,6 +138,7 @@ def _handler(method, request_type):
         try:
             answer = _answer(method, request)
         except Failed as error:
+            context.set_trailing_metadata(error.trailer)
             context.abort(error.code, str(error))
         if len(answer) > COMPRESS_ABOVE:
             context.set_compression(grpc.Compression.Gzip)
@@ -153,5 +161,10 @@ def _answer(method, request) -> bytes:
     except columns.Malformed as error:
         raise Failed(grpc.StatusCode.INVALID_ARGUMENT, f"invalid request: {error}") from error
     except BaseException as error:  # includes SystemExit: only the host stops the process
-        log.exception("the assignor failed")
-        raise Failed(grpc.StatusCode.INTERNAL, f"{type(error).__name__}: {error}"[:1000]) from error
+        raise _failed(error) from error
+
+
+def _failed(error: BaseException, trailer: tuple[tuple[str, bytes], ...] = ()) -> Failed:
+    """Logs the exception that is being handled, and returns the call's status."""
+    log.exception("the assignor failed")
+    return Failed(grpc.StatusCode.INTERNAL, f"{type(error).__name__}: {error}"[:1000], trailer)
