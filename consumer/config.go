@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/extension"
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,7 +26,7 @@ import (
 //   - Membership: InstanceID, LeaveOnClose, Rack, Labels, Capacity, Revision,
 //     SessionTimeout, RebalanceTimeout, HeartbeatInterval
 //   - Load and hand-over: Signals, MeasureLoad, HandOver
-//   - Offsets: Commits, CommitInterval, Start, OutOfRange
+//   - Offsets: Commits, CommitInterval, Start, OutOfRange, ReadUncommitted
 //   - Handling records: Batch, ReuseMessages, Workers, Parallel, Failure
 //   - Slow handlers, stalled fetches and shutdown: RevokeTimeout, StuckAfter,
 //     StalledAfter, LeaveWhenStuck, CloseTimeout
@@ -202,8 +203,16 @@ type Config struct {
 	// "Stored starts and added partitions" in docs/consume/manage-offsets.md.
 	Start callbacks.Start
 	// OutOfRange says where to resume when the offset to read is not in the
-	// log. With any value, the consumer reports an [OffsetOutOfRange] event.
+	// log. The default is the earliest record. With any value, the consumer
+	// reports an [OffsetOutOfRange] event.
 	OutOfRange OutOfRange
+	// ReadUncommitted delivers the records of open and aborted transactions
+	// too, as Kafka's isolation.level=read_uncommitted does. By default, only
+	// committed records are read, so a partition ends at its first open
+	// transaction: for FromLatest, for a start by time, and for lag. See
+	// [ErrOpenTransaction]. Package transact refuses the option. With package
+	// saramagroup, Sarama's Consumer.IsolationLevel decides instead.
+	ReadUncommitted bool
 
 	// --- Handling records ---
 
@@ -491,7 +500,22 @@ type OutOfRange uint8
 
 // Values of [Config.OutOfRange].
 const (
-	OutOfRangeEarliest OutOfRange = iota // resume at the earliest record, skipping none
-	OutOfRangeLatest                     // resume at the end of the log
-	OutOfRangeFail                       // end Run with an error
+	// OutOfRangeAuto is OutOfRangeEarliest, except that a [Reader] fails if
+	// records that it was asked for are deleted; see [ReaderConfig.OutOfRange].
+	OutOfRangeAuto     OutOfRange = iota
+	OutOfRangeEarliest            // resume at the earliest record, skipping none that is left
+	OutOfRangeLatest              // resume at the end of the log
+	OutOfRangeFail                // end Run with an error
 )
+
+// policy returns what the fetcher does for o.
+func (o OutOfRange) policy() fetch.OutOfRange {
+	switch o {
+	case OutOfRangeLatest:
+		return fetch.Latest
+	case OutOfRangeFail:
+		return fetch.Fail
+	default:
+		return fetch.Earliest
+	}
+}

@@ -70,6 +70,11 @@ var (
 	// wrapped in a [*ReadError]. To change the 128 MiB limit, set
 	// sarama.MaxDecompressedBatchSize.
 	ErrBatchTooLarge = fetch.ErrTooLarge
+	// ErrOpenTransaction is wrapped by the error in [ReadTrouble] and
+	// [PartitionStats] once a producer's open transaction has held a partition
+	// up for [Config.StalledAfter]. Ready does not fail, as no other member
+	// could read the partition either.
+	ErrOpenTransaction = partition.ErrOpenTransaction
 	// ErrTopicUnauthorized is reported for a topic that the Kafka user is not
 	// authorized to read or describe.
 	ErrTopicUnauthorized = topics.ErrUnauthorized

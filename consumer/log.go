@@ -3,6 +3,7 @@ package consumer
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 
@@ -152,6 +153,10 @@ func readingLine(e Event) logLine {
 	case Throttled:
 		return line(slog.LevelDebug, "fetch throttled", "broker", e.Broker, "for", e.For)
 	case ReadTrouble:
+		if errors.Is(e.Err, ErrOpenTransaction) {
+			return line(slog.LevelWarn, "partition waits for an open transaction",
+				"partition", name(e.Partition), "error", e.Err)
+		}
 		return troubleLine(e.Err, "partition fetch failed", "partition fetch recovered", "partition", name(e.Partition))
 	case LeaderMoved:
 		return line(slog.LevelInfo, "partition leader moved",

@@ -15,8 +15,8 @@ import (
 // starts and ends.
 //
 // A range ends even if its last offsets are transaction markers, aborted or
-// compacted away. With read-committed isolation, FromLatest and ToNow mean the
-// last stable offset.
+// compacted away. Unless [ReaderConfig.ReadUncommitted] is set, it waits for
+// the open transactions in it, and FromLatest begins at the first of those.
 type Range struct {
 	Topic string // required
 	// Partitions lists the partitions to read. Nil means all partitions. If
@@ -48,8 +48,8 @@ type To int
 const (
 	ToNever To = iota // keep reading new records
 	// ToNow ends the range at the log end offset that the reader finds at
-	// startup. With read-committed isolation, the range ends before the first
-	// record of any open transaction.
+	// startup. The range has every record that was committed by then, so it
+	// waits for the transactions that were open.
 	ToNow
 	// ToTimestamp ends the range at End.Time, which may be in the future. The
 	// range then ends before the first record with that timestamp or a later
@@ -59,10 +59,14 @@ const (
 	// ToOffset ends the range before End.Offset, which may be beyond the end of
 	// the log. The reader then waits for the records.
 	ToOffset
+	// ToLastStable is like ToNow, but ends the range before the first record of
+	// any open transaction. It never waits, and so leaves out the committed
+	// records after that one.
+	ToLastStable
 )
 
 func (t To) String() string {
-	names := [...]string{"never", "now", "timestamp", "offset"}
+	names := [...]string{"never", "now", "timestamp", "offset", "last stable"}
 	if t < 0 || int(t) >= len(names) {
 		return fmt.Sprintf("To(%d)", int(t))
 	}
@@ -72,7 +76,7 @@ func (t To) String() string {
 // Check rejects an invalid end, such as an offset without ToOffset.
 func (e End) Check() error {
 	switch {
-	case e.To < ToNever || e.To > ToOffset:
+	case e.To < ToNever || e.To > ToLastStable:
 		return fmt.Errorf("invalid kind of end %s", e.To)
 	case e.To != ToOffset && e.Offset != 0:
 		return fmt.Errorf("offset %d is set, but the end is %s", e.Offset, e.To)
@@ -125,7 +129,7 @@ func (r *Range) check() error {
 	case from.From == callbacks.FromTimestamp && to.To == ToTimestamp && from.Time.After(to.Time):
 		errs = append(errs, invalid(-1, fmt.Errorf("it ends at %s, before it begins at %s",
 			to.Time.Format(time.RFC3339), from.Time.Format(time.RFC3339))))
-	case from.From == callbacks.FromLatest && to.To == ToNow:
+	case from.From == callbacks.FromLatest && (to.To == ToNow || to.To == ToLastStable):
 		errs = append(errs, invalid(-1, errors.New("nothing is between the latest record and now")))
 	}
 	return errors.Join(errs...)

@@ -72,7 +72,8 @@ func NewReader(cfg ReaderConfig) (*Reader, error) {
 //     is not set.
 //   - [ErrTopicGone], if a topic is deleted or recreated. With WaitMissing, a
 //     range without an end calls OnDeleted instead, and starts over.
-//   - [ErrRange], if the range does not fit the log.
+//   - [ErrRange], if the range does not fit the log, or records of it were
+//     deleted; see [ReaderConfig.OutOfRange].
 //   - [ErrTopicUnauthorized], if ACLs deny a topic.
 //
 // Run returns a [*HandlerError] if a handler fails and Failure says to stop. If
@@ -281,9 +282,9 @@ func (r *Reader) Stats() Stats {
 
 // CaughtUp reports whether every partition has caught up. A partition has
 // caught up once the reader has handled all records that existed when reading
-// began, or has reached the end of the range. After a partition is added or a
-// topic is recreated, CaughtUp is false until the new partitions have caught up
-// too.
+// began, or has reached the end of the range. It waits for transactions that
+// were open then. After a partition is added or a topic is recreated, CaughtUp
+// is false until the new partitions have caught up too.
 func (r *Reader) CaughtUp() bool {
 	r.mu.Lock()
 	run := r.run

@@ -42,7 +42,14 @@ type ReaderConfig struct {
 	// OutOfRange says where to resume when the offset to read is not in the
 	// log. With any value, the reader reports an [OffsetOutOfRange] event. If a
 	// log is truncated before the end of a range, Run ends instead.
+	//
+	// By default, Run ends with [ErrRange] if records of a range are deleted
+	// before they are read, as by retention. Only a range that begins at the
+	// earliest record or a committed offset goes on with the records that are
+	// left. [OutOfRangeEarliest] makes every range do so.
 	OutOfRange OutOfRange
+	// ReadUncommitted works like [Config.ReadUncommitted].
+	ReadUncommitted bool
 
 	// Batch says when RunBatches delivers a batch. A range that has reached its
 	// end offset does not wait for more records.
@@ -106,7 +113,7 @@ func (c *ReaderConfig) validate() (*Config, error) {
 	// The shared settings get the same checks and defaults as a member's.
 	base := &Config{
 		Brokers: c.Brokers, Group: c.Group, Commits: c.Commits, CommitInterval: c.CommitInterval,
-		OutOfRange: c.OutOfRange, Failure: c.Failure, Batch: c.Batch,
+		OutOfRange: c.OutOfRange, ReadUncommitted: c.ReadUncommitted, Failure: c.Failure, Batch: c.Batch,
 		StuckAfter: c.StuckAfter, StalledAfter: c.StalledAfter, CloseTimeout: c.CloseTimeout,
 		TopicInterval: c.TopicInterval, PartitionBuffer: c.PartitionBuffer, Buffer: c.Buffer,
 		Observer: c.Observer, Logger: cmp.Or(c.Logger, slog.Default()), Sarama: withoutGroup(c.Sarama),

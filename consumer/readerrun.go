@@ -78,6 +78,7 @@ func newReaderRun(ctx context.Context, reader *Reader, deliver handlerDelivery, 
 
 var endKinds = map[To]ranges.EndKind{
 	ToNever: ranges.Never, ToNow: ranges.Now, ToTimestamp: ranges.AtTime, ToOffset: ranges.AtOffset,
+	ToLastStable: ranges.LastStable,
 }
 
 // wireRanges creates the set of ranges to read, and the watcher of their
@@ -85,8 +86,9 @@ var endKinds = map[To]ranges.EndKind{
 func (r *readerRun) wireRanges(reader *Reader, deliver handlerDelivery) {
 	opts := ranges.Options{
 		WaitMissing: reader.cfg.WaitMissing, ManualCommits: r.cfg.Commits == CommitManual,
-		OutOfRange: fetch.OutOfRange(r.cfg.OutOfRange), StalledAfter: r.cfg.StalledAfter,
-		Handlers: r.handlers, Reading: r.reading,
+		OutOfRange: r.cfg.OutOfRange.policy(), FailIfDeleted: r.cfg.OutOfRange == OutOfRangeAuto,
+		StalledAfter: r.cfg.StalledAfter,
+		Handlers:     r.handlers, Reading: r.reading,
 		Sarama: r.conf, Fetcher: r.fetcher, Client: r.client, Topics: r.metadata, Positions: &r.positions, Log: r.log,
 		NewDispatcher: func(p *partition.Partition) partition.Dispatcher {
 			return deliver.newDispatcher(r.newSink(reader, p))

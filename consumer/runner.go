@@ -109,6 +109,7 @@ func (r *runner) init(cfg *Config, deliver delivery, from origin, report func(fe
 	watchdog := &r.watchdog
 	watchdog.StuckAfter = cfg.StuckAfter
 	watchdog.StalledAfter = cfg.StalledAfter
+	watchdog.Trouble = r.observeTrouble
 	watchdog.Returned = func(p strategy.TopicPartition) { r.observe(HandlerReturned{Partition: p}) }
 	watchdog.Restarted = func(p strategy.TopicPartition, silence time.Duration, next int64) {
 		r.observe(FetchRestarted{Partition: p, For: silence, Next: next})
@@ -135,7 +136,7 @@ func (r *runner) fetchConfig(deliver delivery, report func(fetch.Report)) fetch.
 		PartitionBuffer: cfg.PartitionBuffer,
 		Buffer:          cfg.prefetchBuffer(deliver),
 		Reuse:           cfg.ReuseMessages,
-		OutOfRange:      fetch.OutOfRange(cfg.OutOfRange),
+		OutOfRange:      cfg.OutOfRange.policy(),
 		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace an unresponsive connection well before its partitions count
 		// as stalled.

@@ -26,7 +26,7 @@ const clientID = "assignkit"
 //   - In Metadata: RefreshFrequency (if below 10 s), Timeout, Retry.Backoff and
 //     Retry.BackoffFunc.
 //   - In Consumer: Fetch.Min, Fetch.Default, Fetch.MaxBytes, MaxWaitTime,
-//     IsolationLevel, Retry.Backoff and Interceptors.
+//     Retry.Backoff and Interceptors.
 //   - In Consumer, unless the corresponding field of [Config] is set:
 //     Group.InstanceId, Group.Session.Timeout, Group.Heartbeat.Interval,
 //     Group.Rebalance.Timeout, Group.ResetInvalidOffsets, Offsets.AutoCommit
@@ -34,9 +34,11 @@ const clientID = "assignkit"
 //
 // A field that equals Sarama's default counts as unset. So reading starts at the
 // earliest record unless [Config.Start] says otherwise, and the version is the
-// newest that the brokers support. Producer, Admin and the rest of Metadata are
-// ignored, so that one configuration can serve a whole program. Topics are never
-// created, and metadata requests are retried until they succeed.
+// newest that the brokers support. Only committed records are read, unless
+// [Config.ReadUncommitted] is set; Consumer.IsolationLevel must not contradict
+// that. Producer, Admin and the rest of Metadata are ignored, so that one
+// configuration can serve a whole program. Topics are never created, and
+// metadata requests are retried until they succeed.
 type SaramaError struct{ Fields []SaramaField }
 
 // A SaramaField is an unsupported field that a [SaramaError] reports.
@@ -87,7 +89,7 @@ func (c *Config) fromSarama() error {
 	if !conf.Consumer.Offsets.AutoCommit.Enable {
 		c.Commits = CommitManual
 	}
-	if !group.ResetInvalidOffsets && c.OutOfRange == OutOfRangeEarliest {
+	if !group.ResetInvalidOffsets && c.OutOfRange == OutOfRangeAuto {
 		c.OutOfRange = OutOfRangeFail
 	}
 	if conf.Consumer.Offsets.Initial == sarama.OffsetOldest && c.Start.From == callbacks.FromCommitted {
@@ -101,9 +103,14 @@ func (c *Config) fromSarama() error {
 		return errors.Join(checkUnsupported(&rest, defaults), c.checkDropIn(), validSarama(conf))
 	}
 
+	var contradiction error
+	if c.ReadUncommitted && conf.Consumer.IsolationLevel == sarama.ReadCommitted {
+		contradiction = errors.New("consumer: ReadUncommitted is set, " +
+			"but Sarama's Consumer.IsolationLevel is ReadCommitted; set only one")
+	}
 	unsupported := checkUnsupported(conf, defaults)
 	versionErr := checkVersion(conf, defaults) // may set the Version that validSarama checks
-	return errors.Join(unsupported, versionErr, validSarama(conf))
+	return errors.Join(contradiction, unsupported, versionErr, validSarama(conf))
 }
 
 // checkDropIn rejects the features that saramagroup's Sarama configuration
@@ -113,6 +120,9 @@ func (c *Config) checkDropIn() error {
 	switch {
 	case !conf.Version.IsAtLeast(sarama.V0_10_2_0):
 		return sarama.ConfigurationError("consumer groups require Version to be >= V0_10_2_0")
+	case c.ReadUncommitted:
+		return errors.New("consumer: ReadUncommitted does not apply to package saramagroup; " +
+			"set Sarama's Consumer.IsolationLevel")
 	case c.brokerAssigns() && !conf.ApiVersionsRequest:
 		return errors.New("consumer: the consumer group protocol needs ApiVersionsRequest and SASLHandshakeV1")
 	case c.InstanceID != "" && !conf.Version.IsAtLeast(sarama.V2_3_0_0):
@@ -208,6 +218,12 @@ func (c *Config) saramaConfig() *sarama.Config {
 
 	if c.Rack != "" {
 		conf.RackID = c.Rack
+	}
+
+	// Sarama's default level is the zero value, so it is no sign that the
+	// application wants aborted records.
+	if !c.ReadUncommitted && !c.dropIn.saramaIsolation {
+		conf.Consumer.IsolationLevel = sarama.ReadCommitted
 	}
 
 	conf.Metadata.Full = false // do not fetch metadata for all topics, as the cluster may have many

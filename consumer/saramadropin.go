@@ -32,6 +32,9 @@ type dropInRules struct {
 	// bufferFollowsFetch derives the default PartitionBuffer from the fetch
 	// size, as Sarama holds one fetch for each partition.
 	bufferFollowsFetch bool
+	// saramaIsolation leaves the isolation level to Sarama's configuration,
+	// whose default delivers aborted records.
+	saramaIsolation bool
 	// fullReadTimeout gives a request to the coordinator all of
 	// Net.ReadTimeout, even if that exceeds a third of the rebalance timeout.
 	fullReadTimeout bool
@@ -101,6 +104,7 @@ var saramaRules = dropInRules{
 	lenientConfig:      true,
 	lenientVersions:    true,
 	bufferFollowsFetch: true,
+	saramaIsolation:    true,
 	fullReadTimeout:    true,
 	outlastsDenial:     true,
 

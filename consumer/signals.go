@@ -18,7 +18,7 @@ import (
 //
 //   - [strategy.SignalLag] is the number of offsets from the committed offset to
 //     the end of the log. Without a committed offset, it counts from
-//     [Config.Start]. With read-committed isolation, open transactions do not
+//     [Config.Start]. Without ReadUncommitted, open transactions do not
 //     count.
 //   - [strategy.SignalRate] is the number of new offsets per second since the
 //     previous measurement. The first rate counts the records whose timestamps are

@@ -68,8 +68,9 @@ type PartitionStats struct {
 	Answered time.Time // Answered is the time of the last successful fetch, or zero.
 	Buffered int64     // roughly the bytes prefetched or in flight
 	// Err says why the partition makes no progress at present. It is an error
-	// of reading, or else a [*HandlerError] while a failed record is retried.
-	// With package saramagroup, the latter is a *sarama.ConsumerError.
+	// of reading, such as [ErrOpenTransaction], or else a [*HandlerError] while
+	// a failed record is retried. With package saramagroup, the latter is a
+	// *sarama.ConsumerError.
 	Err error
 	// Pending counts the records that were read for [Config.Workers] and are not
 	// finished: waiting, in a handler, or deferred. It is 0 without Workers.
@@ -90,9 +91,9 @@ type PartitionStats struct {
 //
 // The lag is an upper bound on the number of waiting records, because
 // compaction and aborted transactions leave offsets without records. A
-// partition with nothing left to read has a lag of 0. With read-committed
-// isolation, the lag excludes everything from the start of the first open
-// transaction.
+// partition with nothing left to read has a lag of 0. The lag excludes
+// everything from the start of the first open transaction, unless
+// [Config.ReadUncommitted] is set.
 func (p *PartitionStats) Lag() (offsets int64, known bool) {
 	if p.Position < 0 || p.End < 0 {
 		return 0, false
@@ -162,6 +163,9 @@ func (c *Consumer) statsOf(worker *partition.Worker) PartitionStats {
 	}
 	if ok && stats.Err == nil { // the application's own loop retries, not the failure policy
 		stats.Err = dispatcher.Failure()
+	}
+	if stats.Err == nil {
+		stats.Err = worker.OpenTransaction()
 	}
 
 	if results := c.cfg.extension.Results; results != nil {

@@ -282,7 +282,7 @@ func testLagLeavesOpenTransactionsOut(t *testing.T) {
 	read := func(client string, isolation sarama.IsolationLevel) *member {
 		cfg := config(cluster.Addrs(), client, "orders")
 		cfg.Sarama = cluster.Config(client)
-		cfg.Sarama.Consumer.IsolationLevel = isolation
+		cfg.ReadUncommitted = isolation == sarama.ReadUncommitted
 		return start(t, client, cfg, nil)
 	}
 	const partition = "partition=0 topic=orders"

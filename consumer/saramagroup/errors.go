@@ -66,6 +66,9 @@ func (e *errorChannel) close() (last error) {
 func (e *errorChannel) observe(event consumer.Event, routine func()) {
 	switch event := event.(type) {
 	case consumer.ReadTrouble:
+		if errors.Is(event.Err, consumer.ErrOpenTransaction) {
+			return // Sarama waits without an error
+		}
 		if dropin.IsRoutine(event.Err) {
 			routine()
 			return

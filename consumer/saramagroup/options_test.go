@@ -26,6 +26,7 @@ func testRefusedOptions(t *testing.T) {
 		"need the classic":           {GroupProtocol: "consumer", Assignors: []strategy.Assignor{load.Assignor{}}},
 		"invalid GroupProtocol":      {GroupProtocol: "other"},
 		"must not set":               {Configure: func(c *consumer.Config) { c.Workers = 2 }},
+		"ReadUncommitted":            {Configure: func(c *consumer.Config) { c.ReadUncommitted = true }},
 		"ReuseMessages":              {Configure: func(c *consumer.Config) { c.ReuseMessages = true }},
 		"Sarama strategy under its ": {Configure: func(c *consumer.Config) { c.Capacity = 2 }},
 	} {

@@ -114,6 +114,11 @@ func (c *Config) validate() error {
 		errs = append(errs, errors.New("transact: Consumer.ReuseMessages is not supported, "+
 			"as the producer sends a record's bytes after the handler has returned"))
 	}
+	if c.Consumer.ReadUncommitted {
+		errs = append(errs, errors.New("transact: Consumer.ReadUncommitted is not supported, "+
+			"as the results of aborted records would be committed"))
+		c.Consumer.ReadUncommitted = false // or consumer.New would blame Sarama's IsolationLevel
+	}
 	errs = append(errs, c.checkSarama())
 
 	if c.Consumer.Callbacks == nil {

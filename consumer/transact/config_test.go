@@ -22,6 +22,7 @@ func TestConfig(t *testing.T) {
 		"Interval 40s":                 func(c *transact.Config) { c.Interval = 40 * time.Second },
 		"Interval 6s":                  func(c *transact.Config) { c.Interval, c.Consumer.RebalanceTimeout = 6*time.Second, 10*time.Second },
 		"ThenSkip":                     func(c *transact.Config) { c.Consumer.Failure.Then = consumer.ThenSkip },
+		"Consumer.ReadUncommitted":     func(c *transact.Config) { c.Consumer.ReadUncommitted = true },
 		"Consumer.ReuseMessages":       func(c *transact.Config) { c.Consumer.ReuseMessages = true },
 		"DeadLetter":                   func(c *transact.Config) { c.Consumer.Failure.DeadLetter = bury },
 		"Version 2.4.0":                func(c *transact.Config) { c.Consumer.Sarama.Version = sarama.V2_4_0_0 },

@@ -87,12 +87,15 @@ func (c *counter) load(ctx context.Context, a *callbacks.Assignment, p strategy.
 
 // restore applies the changes that t lacks, up to the changelog's current end.
 func (c *counter) restore(ctx context.Context, callback string, p strategy.TopicPartition, t *tally) error {
+	from := callbacks.Start{From: callbacks.FromEarliest}
+	if t.nextChange > 0 {
+		from = callbacks.Start{From: callbacks.FromOffset, Offset: t.nextChange}
+	}
 	reader, err := consumer.NewReader(consumer.ReaderConfig{
 		Brokers: c.brokers, Logger: slog.New(slog.DiscardHandler),
 		Ranges: []consumer.Range{{
 			Topic: changelog, Partitions: []int32{p.Partition},
-			From: callbacks.Start{From: callbacks.FromOffset, Offset: t.nextChange},
-			To:   consumer.End{To: consumer.ToNow},
+			From: from, To: consumer.End{To: consumer.ToNow},
 		}},
 	})
 	if err != nil {

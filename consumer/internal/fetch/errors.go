@@ -39,6 +39,14 @@ var (
 	ErrUnauthorized = errors.New("not authorized to read the topic")
 )
 
+// A DeletedError says that the offsets from From to below LogStart were deleted
+// before they were fetched. See [Fetcher.OpenGapless].
+type DeletedError struct{ From, LogStart int64 }
+
+func (e *DeletedError) Error() string {
+	return fmt.Sprintf("offset %d was deleted, and the log begins at %d", e.From, e.LogStart)
+}
+
 // A PartitionError means that a partition cannot be read any further. It omits
 // the partition's name, which the caller already knows.
 type PartitionError struct {

@@ -73,6 +73,18 @@ func New(cfg Config) (*Fetcher, error) {
 // If start is an offset, epoch is the leader epoch of the preceding record, or
 // -1 if unknown. The fetcher uses the epoch to detect log truncation.
 func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch int32) (*Partition, error) {
+	return f.open(at, start, epoch, false)
+}
+
+// OpenGapless is like Open, but the partition fails with a [*DeletedError]
+// instead of resuming after deleted records.
+func (f *Fetcher) OpenGapless(at strategy.TopicPartition, start callbacks.Start, epoch int32) (*Partition, error) {
+	return f.open(at, start, epoch, true)
+}
+
+func (f *Fetcher) open(
+	at strategy.TopicPartition, start callbacks.Start, epoch int32, gapless bool,
+) (*Partition, error) {
 	if err := start.Check(); err != nil {
 		return nil, fmt.Errorf("fetch: %s-%d: %w", at.Topic, at.Partition, err)
 	}
@@ -81,6 +93,7 @@ func (f *Fetcher) Open(at strategy.TopicPartition, start callbacks.Start, epoch 
 	}
 
 	p := newPartition(f, at, start, epoch)
+	p.gapless = gapless
 	if f.cfg.TopicID != nil {
 		p.topicID = f.cfg.TopicID(at.Topic)
 		p.pinned = p.topicID != topicID{}

@@ -37,6 +37,7 @@ type Partition struct {
 	inSession *partitionRequest // its entry there
 
 	start      callbacks.Start
+	gapless    bool         // see [Fetcher.OpenGapless]
 	first      Position     // where reading began
 	next       Position     // next position to fetch
 	epochs     []epochStart // leader epochs of the fetched records, ascending

@@ -116,6 +116,11 @@ func (p *Partition) resume(start, end, latest Position) {
 		}
 		f.retry(p)
 		return
+	case p.gapless && report.Wanted < start.Offset:
+		report.Next = unknown
+		f.report(report)
+		p.fail(report.Wanted, &DeletedError{From: report.Wanted, LogStart: start.Offset})
+		return
 	case f.cfg.OutOfRange == Latest:
 		to = latest
 	case f.cfg.OutOfRange == Fail:

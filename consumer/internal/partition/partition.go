@@ -103,6 +103,8 @@ type Partition struct {
 	stopped     atomic.Bool  // set by StopDelivery; cheaper to check than the Reading context
 	newest      atomic.Int64 // the highest timestamp of the delivered records, or 0
 	restarted   atomic.Bool  // the watchdog closed the fetch
+
+	openTransaction atomic.Pointer[error] // set by the watchdog
 }
 
 // Init prepares a partition. The caller then sets its Dispatcher.

@@ -14,9 +14,9 @@ import (
 // DefaultStalledAfter is the default of consumer.Config.StalledAfter.
 const DefaultStalledAfter = 30 * time.Second
 
-// A Watchdog reports handlers that do not return, and restarts fetches that
-// have stalled without an error. Set its fields before Run. Its methods are
-// safe for concurrent use.
+// A Watchdog reports handlers that do not return and transactions that stay
+// open. It restarts fetches that have stalled without an error. Set its fields
+// before Run. Its methods are safe for concurrent use.
 type Watchdog struct {
 	StuckAfter, StalledAfter time.Duration
 
@@ -29,6 +29,7 @@ type Watchdog struct {
 	Stuck     func(p strategy.TopicPartition, offset int64, since time.Duration)
 	Returned  func(p strategy.TopicPartition)
 	Restarted func(p strategy.TopicPartition, silence time.Duration, next int64)
+	Trouble   func(p strategy.TopicPartition, err error) // for [ErrOpenTransaction]; nil ends it
 
 	// Only Run writes these fields. It holds mu to change what Problems reads,
 	// but not to ask a dispatcher: a probe would then wait behind busy workers.
@@ -46,6 +47,7 @@ type observation struct {
 	fetch        *fetch.Partition
 	healthySince time.Time
 	stalled      bool // the fetch was restarted, and has had no response since
+	transaction  transactionWait
 }
 
 // Run checks the partitions periodically until ctx ends.
@@ -141,6 +143,7 @@ func (w *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation)
 	}
 
 	state := current.State()
+	w.checkTransaction(now, part, &seen.transaction, &state)
 	switch {
 	case isClosed(state.Err): // the fetch is reopened when the handler returns
 		seen.healthySince = now

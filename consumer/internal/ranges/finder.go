@@ -267,7 +267,7 @@ type lookup struct {
 }
 
 // logOffsets holds a log's start and end offsets.
-type logOffsets struct{ low, high, readable int64 }
+type logOffsets struct{ low, high, latest int64 }
 
 // resolve finds the bounds of the lookup's ranges, and lets their readers
 // begin. It leaves the errors of its requests in l.failed.
@@ -275,19 +275,18 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 	// The log's ends are listed before the timestamps. If no record is that
 	// new, starting at the end then skips none that was written in between.
 	always := func(at int64) query { return func(*incarnation) (int64, bool) { return at, true } }
-	level := l.opts.Sarama.Consumer.IsolationLevel
 	low := l.offsets(ctx, sarama.ReadUncommitted, always(sarama.OffsetOldest))
 	high := l.offsets(ctx, sarama.ReadUncommitted, always(sarama.OffsetNewest))
-	readable := high
-	if level == sarama.ReadCommitted {
-		readable = l.offsets(ctx, level, always(sarama.OffsetNewest))
-	}
+	stable := l.offsets(ctx, sarama.ReadCommitted, func(inc *incarnation) (int64, bool) {
+		return sarama.OffsetNewest, inc.reader.end.Kind == LastStable || l.mayBeginAtStable(inc)
+	})
 
-	// Negative timestamps have special meanings in ListOffsets.
-	from := l.offsets(ctx, level, func(inc *incarnation) (int64, bool) {
+	// Under read_committed, a search would miss the records behind an open
+	// transaction. Negative timestamps have special meanings in ListOffsets.
+	from := l.offsets(ctx, sarama.ReadUncommitted, func(inc *incarnation) (int64, bool) {
 		return max(0, inc.from.Time.UnixMilli()), inc.from.From == callbacks.FromTimestamp
 	})
-	to := l.offsets(ctx, level, func(inc *incarnation) (int64, bool) {
+	to := l.offsets(ctx, sarama.ReadUncommitted, func(inc *incarnation) (int64, bool) {
 		end := inc.reader.end
 		return max(0, end.Time.UnixMilli()), end.Kind == AtTime && !end.Time.After(time.Now())
 	})
@@ -298,12 +297,14 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 		}
 
 		reader := inc.reader
-		span := bounds{logEnd: readable[inc], end: none, leaderEpoch: none}
+		span := bounds{logEnd: high[inc], end: none, leaderEpoch: none}
 		switch offset, asked := to[inc]; {
 		case reader.end.Kind == Now, asked && offset < 0:
 			// The offset is negative if no record is at or after the end
 			// timestamp yet.
 			span.end = span.logEnd
+		case reader.end.Kind == LastStable:
+			span.end = stable[inc]
 		case reader.end.Kind == AtOffset:
 			span.end = reader.end.Offset
 		case asked:
@@ -330,8 +331,13 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 		} else if inc.from.From == callbacks.FromTimestamp && from[inc] >= 0 {
 			span.begin = from[inc]
 		} else {
+			log := logOffsets{low: low[inc], high: high[inc], latest: high[inc]}
+			if l.mayBeginAtStable(inc) {
+				log.latest = stable[inc]
+			}
+
 			var err error
-			span.begin, err = l.begin(inc, committed, logOffsets{low[inc], high[inc], readable[inc]})
+			span.begin, err = l.begin(inc, committed, log, span.end)
 			if err != nil {
 				l.opts.Fail(err)
 				continue
@@ -349,13 +355,22 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 	}
 }
 
-// begin returns the first offset to read.
-func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffsets) (int64, error) {
+// mayBeginAtStable reports whether a range may begin at the last stable offset.
+// Beginning at the log's end would skip an open transaction's first records.
+func (l *lookup) mayBeginAtStable(inc *incarnation) bool {
+	latest := inc.from.From == callbacks.FromLatest || l.opts.OutOfRange == fetch.Latest
+	return latest && l.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
+}
+
+// begin returns the first offset to read, of a range that ends at end.
+func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffsets, end int64) (int64, error) {
 	part := inc.reader.At
 	wanted := inc.from.Offset
 	switch inc.from.From {
-	case callbacks.FromLatest, callbacks.FromTimestamp: // a timestamp gets here only if no record is at or after it
-		return log.readable, nil
+	case callbacks.FromLatest:
+		return log.latest, nil
+	case callbacks.FromTimestamp: // no record is at or after it
+		return log.high, nil
 	case callbacks.FromEarliest:
 		return log.low, nil
 	case callbacks.FromCommitted:
@@ -381,13 +396,17 @@ func (l *lookup) begin(inc *incarnation, committed committedOffsets, log logOffs
 	var err error
 	switch l.opts.OutOfRange {
 	case fetch.Latest:
-		report.Next = log.readable
+		report.Next = log.latest
 	case fetch.Fail:
 		report.Next = none
 		err = l.opts.ReadError(part, &fetch.PartitionError{
 			Offset: wanted, Err: fmt.Errorf("%w: %d to %d", fetch.ErrOutOfRange, log.low, log.high),
 		})
 	case fetch.Earliest:
+		if inc.needsAll() && (end == none || wanted < end) {
+			report.Next = none
+			err = l.opts.deletedError(part, &fetch.DeletedError{From: wanted, LogStart: log.low})
+		}
 	}
 	l.opts.StartOutOfRange(report)
 	return report.Next, err

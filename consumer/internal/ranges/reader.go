@@ -1,6 +1,7 @@
 package ranges
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -97,6 +98,14 @@ func (r *reader) reincarnate() *incarnation {
 
 func (in *incarnation) isResolved() bool { return wait.Closed(in.resolved) }
 
+// needsAll reports whether Run must fail if unread records are deleted. The
+// earliest record moves by its nature. A committed offset would make every
+// restart fail too.
+func (in *incarnation) needsAll() bool {
+	from := in.from.From
+	return in.reader.set.opts.FailIfDeleted && from != callbacks.FromEarliest && from != callbacks.FromCommitted
+}
+
 // wake makes the reader's goroutine check its state.
 func (in *incarnation) wake() {
 	in.reader.mu.Lock()
@@ -174,11 +183,15 @@ func (r *reader) read(inc *incarnation) {
 		}
 
 		batch, err := r.next(inc)
+		deleted, isDeleted := errors.AsType[*fetch.DeletedError](err)
 		switch {
 		case r.Reading.Err() != nil, r.Stopped(), inc.replaced.Load():
 			return
 		case errors.Is(err, errWoken):
 			continue
+		case isDeleted:
+			opts.Fail(opts.deletedError(r.At, deleted))
+			return
 		case err != nil:
 			opts.Fail(opts.ReadError(r.At, err))
 			return
@@ -277,9 +290,14 @@ func (r *reader) next(inc *incarnation) (*fetch.Batch, error) {
 
 		current := r.Fetch.Load()
 		if current == nil {
+			open := r.set.opts.Fetcher.Open
+			if inc.needsAll() {
+				open = r.set.opts.Fetcher.OpenGapless
+			}
+
 			var err error
 			epoch := r.Positions.EpochBefore(r.At, r.position)
-			current, err = r.set.opts.Fetcher.Open(r.At, partition.AtOffset(r.position), epoch)
+			current, err = open(r.At, partition.AtOffset(r.position), epoch)
 			if err != nil {
 				return nil, err
 			}
@@ -402,6 +420,9 @@ func (r *reader) progress() Progress {
 	if f := r.Fetch.Load(); f != nil {
 		s := f.State()
 		p.End = max(p.End, s.End)
+		if s.End < s.HighWatermark { // a transaction is open
+			p.End = s.End
+		}
 		p.Answered = s.Answered
 		p.Buffered = s.Bytes
 		if !errors.Is(s.Err, fetch.ErrClosed) {
@@ -409,6 +430,7 @@ func (r *reader) progress() Progress {
 		}
 		if !p.Done {
 			p.Oldest = f.TimeAt(p.Position)
+			p.Err = cmp.Or(p.Err, r.OpenTransaction())
 		}
 	}
 	return p

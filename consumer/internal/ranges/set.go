@@ -50,6 +50,7 @@ const (
 	Now
 	AtTime
 	AtOffset
+	LastStable
 )
 
 // Options configure a [Set].
@@ -59,6 +60,9 @@ type Options struct {
 	ManualCommits bool
 	OutOfRange    fetch.OutOfRange
 	StalledAfter  time.Duration
+	// FailIfDeleted overrides OutOfRange for deleted records, unless their range
+	// begins at the earliest record or a committed offset.
+	FailIfDeleted bool
 
 	// Handlers and Reading are the parents of each partition's contexts.
 	Handlers, Reading context.Context
@@ -240,8 +244,11 @@ func (s *Set) Problems() (errs []error) {
 		if since := inc.wanted.Load(); since != nil && !inc.isResolved() && time.Since(*since) > s.opts.StalledAfter {
 			errs = append(errs, fmt.Errorf("consumer: the start offset of %s is still unknown", partition.Name(r.At)))
 		}
-		// A log whose end was compacted away has nothing left to read.
-		if p := r.progress(); p.Err != nil && !p.Done && !errors.Is(p.Err, fetch.ErrNoRecords) {
+		// A log whose end was compacted away has nothing left to read, and an
+		// open transaction is no fault of the reader.
+		p := r.progress()
+		harmless := errors.Is(p.Err, fetch.ErrNoRecords) || errors.Is(p.Err, partition.ErrOpenTransaction)
+		if p.Err != nil && !p.Done && !harmless {
 			errs = append(errs, partition.Unreadable(r.At, p.Err))
 		}
 	}
@@ -288,6 +295,13 @@ func (s *Set) Report(report fetch.Report) (news bool) {
 
 func (o *Options) failRange(p strategy.TopicPartition, err error) {
 	o.Fail(o.RangeError(p.Topic, p.Partition, err))
+}
+
+// deletedError returns the error for a range that has lost records.
+func (o *Options) deletedError(p strategy.TopicPartition, cause *fetch.DeletedError) error {
+	return o.RangeError(p.Topic, p.Partition, fmt.Errorf(
+		"%w: %w; to read the records that are left, set ReaderConfig.OutOfRange to OutOfRangeEarliest",
+		ErrInvalid, cause))
 }
 
 // add starts to read a partition, unless it is already being read. A partition

@@ -62,12 +62,16 @@ func read(
 	conf.Consumer.IsolationLevel = level
 	from.Topic = grouplog.Topic
 	from.To = consumer.End{To: consumer.ToNow}
+	if level == sarama.ReadCommitted {
+		from.To.To = consumer.ToLastStable // a hanging transaction must not block the command that shows it
+	}
 	partition := from.Partitions[0]
 	watchdog := &reading{ended: make(chan struct{})}
 	reader, err := consumer.NewReader(consumer.ReaderConfig{
-		Brokers:  client.Addrs(),
-		Ranges:   []consumer.Range{from},
-		Observer: consumer.ObserverFunc(watchdog.observe), Logger: slog.New(slog.DiscardHandler), Sarama: &conf,
+		Brokers: client.Addrs(),
+		Ranges:  []consumer.Range{from}, ReadUncommitted: level == sarama.ReadUncommitted,
+		OutOfRange: consumer.OutOfRangeEarliest,
+		Observer:   consumer.ObserverFunc(watchdog.observe), Logger: slog.New(slog.DiscardHandler), Sarama: &conf,
 	})
 	if err != nil {
 		return Log{}, err

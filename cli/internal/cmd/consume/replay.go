@@ -120,12 +120,18 @@ func runReplay(ctx context.Context, o *options) error {
 	return r.explain(client, err)
 }
 
-// explain adds detail to err if the cause is a missing topic or ACL.
+// readerOptions replaces the library's advice by the command's.
+var readerOptions = strings.NewReplacer("set ReaderConfig.OutOfRange to OutOfRangeEarliest", "use --from earliest")
+
+// explain adds detail to err if the cause is a missing topic or ACL, or deleted
+// records.
 func (r *replay) explain(client *connect.Client, err error) error {
 	wrong, ok := errors.AsType[*consumer.RangeError](err)
 	switch {
 	case ok && wrong.Partition == -1 && errors.Is(err, consumer.ErrNoPartition):
 		return fmt.Errorf("topic %s does not exist", wrong.Topic)
+	case ok && errors.Is(err, consumer.ErrRange):
+		return errors.New(readerOptions.Replace(err.Error()))
 	case !ok || !errors.Is(err, consumer.ErrTopicUnauthorized):
 		return err
 	}

@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -24,9 +25,15 @@ func warning(event consumer.Event) string {
 	case consumer.CommitFailed:
 		return e.Err.Error()
 	case consumer.OffsetOutOfRange:
+		if e.Next < 0 {
+			return "" // the command's error says it
+		}
 		return fmt.Sprintf("%s-%d: offset %d is out of range (%d to %d); continuing at %d", e.Partition.Topic,
 			e.Partition.Partition, e.Wanted, e.Start, e.End, e.Next)
 	case consumer.ReadTrouble:
+		if errors.Is(e.Err, consumer.ErrOpenTransaction) {
+			return fmt.Sprintf("%s-%d: %v", e.Partition.Topic, e.Partition.Partition, e.Err)
+		}
 		if e.Err != nil {
 			return fmt.Sprintf("fetching %s-%d failed; retrying: %v", e.Partition.Topic, e.Partition.Partition, e.Err)
 		}

@@ -11,6 +11,8 @@ import (
 var (
 	bothProtocols = []func(*testing.T){
 		TestAHandlerThatOutlivesItsPartitionKeepsItsMessages,
+		TestAMemberReadsCommittedRecords,
+		TestAMemberReportsOnlyALongTransaction,
 		TestBatchIsDeliveredWhenFullOrDue,
 		TestBatchLimitsNeedRunBatches,
 		TestBatchSizes,

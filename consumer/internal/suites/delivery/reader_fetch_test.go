@@ -162,7 +162,9 @@ func TestReaderAppliesOutOfRangeToDeletedRecords(t *testing.T) {
 
 		// A range that is wholly deleted completes without records.
 		fromDeleted.To = apitest.ToOffset(4)
-		r := read(t, cluster, fromDeleted)
+		cfg := apitest.ReaderConfig(cluster.Addrs(), fromDeleted)
+		cfg.OutOfRange = consumer.OutOfRangeEarliest
+		r := apitest.Read(t, cfg, nil)
 		r.Completes()
 		if got := r.Of("orders-0"); len(got) > 0 {
 			t.Errorf("offsets of a deleted range = %v, want none", got)

@@ -1,11 +1,14 @@
 package delivery
 
 import (
+	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -44,7 +47,8 @@ func readIsolated(
 	t.Helper()
 	cfg := apitest.ReaderConfig(cluster.Addrs(), r)
 	cfg.Sarama = cluster.Config("test")
-	cfg.Sarama.Consumer.IsolationLevel = level
+	cfg.StalledAfter = 4 * time.Second
+	cfg.ReadUncommitted = level == sarama.ReadUncommitted
 	return apitest.Read(t, cfg, nil)
 }
 
@@ -86,11 +90,13 @@ func TestReaderReachesTheEndOfATransactionalLog(t *testing.T) {
 
 			for _, level := range []sarama.IsolationLevel{sarama.ReadUncommitted, sarama.ReadCommitted} {
 				want, wantEnd := test.all, test.logEnd
+				to := now
 				if level == sarama.ReadCommitted {
 					want, wantEnd = test.committed, test.lastStable
+					to.To = consumer.ToLastStable
 				}
 
-				r := readIsolated(t, cluster, level, consumer.Range{Topic: "orders", To: now})
+				r := readIsolated(t, cluster, level, consumer.Range{Topic: "orders", To: to})
 				r.Completes()
 
 				if got := r.Of("orders-0"); !slices.Equal(got, want) {
@@ -99,6 +105,45 @@ func TestReaderReachesTheEndOfATransactionalLog(t *testing.T) {
 				if p := r.Progress()[0]; p.Position != wantEnd || p.Last != wantEnd {
 					t.Errorf("isolation level %d: Progress() = %+v, want Position and Last %d", level, p, wantEnd)
 				}
+			}
+		})
+	}
+}
+
+// A plain record, which is committed, follows the open transaction.
+func TestReaderWaitsForAnOpenTransactionInItsRange(t *testing.T) {
+	for name, bound := range map[string]func(before, after time.Time) consumer.Range{
+		"to now": func(_, _ time.Time) consumer.Range { return consumer.Range{To: now} },
+		"between times": func(before, after time.Time) consumer.Range {
+			return consumer.Range{
+				From: callbacks.Start{From: callbacks.FromTimestamp, Time: before},
+				To:   consumer.End{To: consumer.ToTimestamp, Time: after},
+			}
+		},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+			producer := embeddedtest.Transact(t, cluster.Addrs(), cluster.Config("shop"), "a", "orders", 2)
+			time.Sleep(time.Second)
+			before := time.Now()
+			embeddedtest.Send(t, cluster.Addrs(), cluster.Config("shop"),
+				&sarama.ProducerMessage{Topic: "orders", Timestamp: before})
+			time.Sleep(time.Second)
+			wanted := bound(before, time.Now())
+			wanted.Topic = "orders"
+
+			r := readIsolated(t, cluster, sarama.ReadCommitted, wanted)
+			r.Sees("the wait", isOpenTransaction)
+			progress := r.Progress()[0]
+			ready := r.Ready()
+			if err := producer.AbortTxn(); err != nil {
+				t.Fatal(err)
+			}
+			r.Completes()
+
+			r.Wants("orders-0", 2, 3)
+			if !errors.Is(progress.Err, consumer.ErrOpenTransaction) || progress.End != 0 || ready != nil {
+				t.Errorf("Progress() = %+v, Ready() = %v, want ErrOpenTransaction, End 0 and nil", progress, ready)
 			}
 		})
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
@@ -32,9 +33,8 @@ func kafkaReader(t *testing.T, c *realCluster) {
 			t.Errorf("it tells %+v, wanted %d", p, next)
 		}
 	}
-	committed := func(cfg consumer.ReaderConfig) consumer.ReaderConfig {
-		cfg.Sarama = sarama.NewConfig()
-		cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
+	uncommitted := func(cfg consumer.ReaderConfig) consumer.ReaderConfig {
+		cfg.ReadUncommitted = true
 		return cfg
 	}
 	t.Run("transactions", func(t *testing.T) {
@@ -43,12 +43,28 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		kafkaTransact(t, c.Client, "a", 2, sarama.SyncProducer.CommitTxn)
 		ends(t, cfg, []int64{0, 1}, 3)
 		kafkaTransact(t, c.Client, "b", 2, sarama.SyncProducer.AbortTxn)
-		ends(t, cfg, []int64{0, 1, 3, 4}, 6)
-		ends(t, committed(cfg), []int64{0, 1}, 6)
-		kafkaTransact(t, c.Client, "c", 2, nil)
+		ends(t, uncommitted(cfg), []int64{0, 1, 3, 4}, 6)
+		ends(t, cfg, []int64{0, 1}, 6)
+
+		open := kafkaTransact(t, c.Client, "c", 2, nil)
 		c.Produce(t, "txn", 0, "behind it")
-		ends(t, cfg, []int64{0, 1, 3, 4, 6, 7, 8}, 9)
-		ends(t, committed(cfg), []int64{0, 1}, 6)
+		ends(t, uncommitted(cfg), []int64{0, 1, 3, 4, 6, 7, 8}, 9)
+		stable := consumer.Range{Topic: "txn", To: consumer.End{To: consumer.ToLastStable}}
+		ends(t, readerConfig(c.Addrs(), stable), []int64{0, 1}, 6)
+
+		cfg.StalledAfter = 2 * time.Second
+		waiting := read(t, cfg, nil)
+		waiting.Sees("the wait", func(e consumer.Event) bool {
+			trouble, ok := e.(consumer.ReadTrouble)
+			return ok && errors.Is(trouble.Err, consumer.ErrOpenTransaction)
+		})
+		if err := open.AbortTxn(); err != nil {
+			t.Fatal(err)
+		}
+		waiting.Completes()
+		if got, want := waiting.Of("txn-0"), []int64{0, 1, 8}; !slices.Equal(got, want) {
+			t.Errorf("offsets after the abort = %v, want %v", got, want)
+		}
 	})
 	t.Run("compaction", func(t *testing.T) {
 		c.Create(t, "cleaned", 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.001", "delete.retention.ms=0", "max.compaction.lag.ms=100")
@@ -65,7 +81,9 @@ func kafkaReader(t *testing.T, c *realCluster) {
 		var left []int64
 		embeddedtest.Eventually(t, "most records are gone", func() bool {
 			write(nil) // roll the log segment, so that earlier records can be compacted
-			r := read(t, readerConfig(c.Addrs(), consumer.Range{Topic: "cleaned", To: now}), nil)
+			// Compaction leaves the log's start alone, so offset 0 is no error.
+			whole := consumer.Range{Topic: "cleaned", From: callbacks.Start{From: callbacks.FromOffset}, To: now}
+			r := read(t, readerConfig(c.Addrs(), whole), nil)
 			r.Completes()
 			left = r.Of("cleaned-0")
 			return len(left) < 10
@@ -126,7 +144,9 @@ func kafkaReader(t *testing.T, c *realCluster) {
 // kafkaTransact writes records to the topic "txn" in a transaction. It then
 // calls the end function to commit or abort. If that function is nil, the
 // transaction stays open.
-func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, end func(sarama.SyncProducer) error) {
+func kafkaTransact(
+	t *testing.T, c *kafkatest.Client, id string, records int, end func(sarama.SyncProducer) error,
+) sarama.SyncProducer {
 	t.Helper()
 	p := c.Transactional(t, id)
 	t.Cleanup(func() { _ = p.Close() })
@@ -139,7 +159,7 @@ func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, en
 		}
 	}
 	if end == nil {
-		return
+		return p
 	}
 	before, err := c.GetOffset("txn", 0, sarama.OffsetNewest)
 	if err != nil {
@@ -152,6 +172,7 @@ func kafkaTransact(t *testing.T, c *kafkatest.Client, id string, records int, en
 		after, err := c.GetOffset("txn", 0, sarama.OffsetNewest)
 		return err == nil && after > before
 	})
+	return p
 }
 
 // kafkaReaderBrokers reads a range while the brokers are killed one after

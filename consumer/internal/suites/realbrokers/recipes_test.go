@@ -128,8 +128,6 @@ func windowRecipeWithTransact(t *testing.T, c *realCluster) {
 	topic, cfg := c.ownTopic(t, 1)
 	results := topic + "-results"
 	c.Create(t, results, 1)
-	cfg.Sarama = sarama.NewConfig()
-	cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -247,7 +245,7 @@ func listsAtItsIsolationLevel(t *testing.T, c *realCluster) {
 	}
 	for level, want := range map[sarama.IsolationLevel]int64{sarama.ReadCommitted: 5, sarama.ReadUncommitted: 6} {
 		cfg.Sarama = sarama.NewConfig()
-		cfg.Sarama.Consumer.IsolationLevel = level
+		cfg.ReadUncommitted = level == sarama.ReadUncommitted
 		cfg.Callbacks = callbacks.Funcs{OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
 			for _, end := range []callbacks.Start{{From: callbacks.FromLatest}, fromTime(time.Now().Add(time.Hour))} {
 				got, err := a.ListOffsets(ctx, end)

@@ -1,10 +1,7 @@
 package recipes
 
 import (
-	"cmp"
 	"context"
-
-	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -65,10 +62,10 @@ func KeepWindows(cfg *consumer.Config, process func(*consumer.Message, *Window) 
 		},
 	}
 	cfg.Callbacks = windows
-	conf := *cmp.Or(cfg.Sarama, sarama.NewConfig())
-	conf.Consumer.Group.ResetInvalidOffsets = true // the window may reach below the log's start
-	// With transact, also set conf.Consumer.IsolationLevel to sarama.ReadCommitted.
-	source := consumer.ReaderConfig{Brokers: cfg.Brokers, Sarama: &conf, Logger: cfg.Logger} // no Group
+	source := consumer.ReaderConfig{ // no Group
+		Brokers: cfg.Brokers, Sarama: cfg.Sarama, Logger: cfg.Logger, ReadUncommitted: cfg.ReadUncommitted,
+		OutOfRange: consumer.OutOfRangeEarliest, // the window may reach below the log's start
+	}
 	handler := func(ctx context.Context, m *consumer.Message) error {
 		w, ok := windows.Get(m.At())
 		if !ok {
