@@ -10,15 +10,21 @@ import (
 
 // A step is a decoded update or deletion.
 type step[K comparable, V any] struct {
-	key    K
-	value  V
-	delete bool
-	offset int64
+	key       K
+	value     V
+	delete    bool
+	offset    int64
+	timestamp int64 // in milliseconds since 1970
 }
 
 // handle decodes records before it locks the table, so decoders never block
 // reads.
 func (t *Table[K, V]) handle(_ context.Context, b *consumer.Batch) error {
+	// The topic may be recreated while a decoder runs.
+	t.mu.Lock()
+	t.enrol(b.Partition)
+	t.mu.Unlock()
+
 	steps := make([]step[K, V], 0, len(b.Messages))
 	for i := range b.Messages {
 		s, wanted, err := t.decode(&b.Messages[i])
@@ -39,6 +45,7 @@ func (t *Table[K, V]) handle(_ context.Context, b *consumer.Batch) error {
 // false if the record should be ignored.
 func (t *Table[K, V]) decode(m *consumer.Message) (s step[K, V], wanted bool, err error) {
 	s.offset, s.delete = m.Offset, m.Value == nil
+	s.timestamp = m.Timestamp().UnixMilli()
 	part := "key"
 	if m.Key == nil {
 		err = ErrNoKey
@@ -84,16 +91,22 @@ func (t *Table[K, V]) apply(partition int32, steps []step[K, V], next int64) (ch
 	for i := range steps {
 		s := &steps[i]
 		was, had := t.values[s.key]
+		from, wins := t.wins(partition, s, &was, had)
 		switch {
-		case s.delete && !had:
+		case !wins:
 			continue
 		case s.delete:
+			t.tombstones.add(s.key, from)
+			if !had {
+				continue
+			}
 			delete(t.values, s.key)
 		case !had && t.cfg.MaxKeys > 0 && len(t.values) >= t.cfg.MaxKeys:
 			t.next[partition] = s.offset
 			return changes, ErrFull
 		default:
-			t.values[s.key] = entry[V]{value: s.value, partition: partition}
+			t.tombstones.remove(s.key)
+			t.values[s.key] = entry[V]{value: s.value, source: from}
 		}
 		if t.cfg.OnChange != nil {
 			c := Change[K, V]{Key: s.key, Old: was.value, Had: had, New: s.value, Has: !s.delete, Partition: partition, Offset: s.offset}
@@ -105,5 +118,10 @@ func (t *Table[K, V]) apply(partition int32, steps []step[K, V], next int64) (ch
 		}
 	}
 	t.next[partition] = next
+
+	// During the initial load, a newer record may still settle a tie.
+	if t.isDone {
+		return changes, t.ambiguity()
+	}
 	return changes, nil
 }

@@ -35,6 +35,10 @@ type Config[K comparable, V any] struct {
 	// OnDecodeError is nil, Run returns a [*DecodeError].
 	OnDecodeError func(*DecodeError) error
 
+	// ReadUncommitted applies the records of open and aborted transactions too.
+	// By default, the table has only committed values.
+	ReadUncommitted bool
+
 	// MaxKeys limits the number of keys. Run returns [ErrFull] if a record
 	// would exceed it. Zero means no limit.
 	MaxKeys int
@@ -51,8 +55,7 @@ type Config[K comparable, V any] struct {
 	Observer        consumer.Observer // receives the reader's events; may be nil
 	Logger          *slog.Logger      // default slog.Default()
 	// Sarama holds the connection and fetch settings, as for a
-	// [consumer.Reader]. If the topic is written with transactions, set
-	// Consumer.IsolationLevel to [sarama.ReadCommitted]. It may be nil.
+	// [consumer.Reader]. It may be nil.
 	Sarama *sarama.Config
 }
 
@@ -73,6 +76,9 @@ var (
 	ErrSkip = errors.New("table: record skipped")
 	// ErrFull is returned by Run when the table would exceed [Config.MaxKeys].
 	ErrFull = errors.New("table: more keys than MaxKeys allows")
+	// ErrAmbiguous is wrapped by Run's error if a key's newest records are in
+	// two partitions, have the same timestamp, and differ.
+	ErrAmbiguous = errors.New("table: a key has different records with the same timestamp")
 	// ErrNoKey is the cause in a [DecodeError] for a record without a key.
 	ErrNoKey = errors.New("the record has no key")
 	// ErrNotReady is wrapped by errors from [Table.Ready] and [Table.Wait]
@@ -125,7 +131,7 @@ func (c *Config[K, V]) validate() error {
 func (c *Config[K, V]) reader(t *Table[K, V]) consumer.ReaderConfig {
 	return consumer.ReaderConfig{
 		Brokers: c.Brokers, Ranges: []consumer.Range{{Topic: c.Topic, Partitions: c.Partitions}}, WaitMissing: true,
-		OnCaughtUp: t.caughtUp, OnDeleted: t.deleted,
+		OnCaughtUp: t.caughtUp, OnDeleted: t.deleted, ReadUncommitted: c.ReadUncommitted,
 		TopicInterval: c.TopicInterval, PartitionBuffer: c.PartitionBuffer, Buffer: c.Buffer,
 		Observer: c.Observer, Logger: c.Logger, Sarama: c.Sarama,
 	}

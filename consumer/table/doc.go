@@ -13,16 +13,31 @@
 //	if err := prices.Wait(ctx); err != nil { ... }
 //	price, ok := prices.Get("apple")
 //
-// A record with a nil value (a tombstone) deletes its key. Each key should
-// appear in only one partition, as it does when producers partition by key. If
-// a key appears in several partitions, the record that is read last wins.
+// A record with a nil value (a tombstone) deletes its key. Records of aborted
+// transactions are left out.
+//
+// # Keys in several partitions
+//
+// A key changes partition if the topic grows or a producer's partitioner
+// changes. Kafka has no order between partitions, so the timestamps decide: the
+// key has the last record of the partition that has its newest timestamp. If
+// two partitions have that timestamp and their records differ, Run ends with
+// [ErrAmbiguous].
+//
+// Kafka compacts each partition by itself, and removes a tombstone after
+// delete.retention.ms. A value in another partition is then the key's only
+// record. So delete such a key in each of its partitions.
 //
 // # Memory use
 //
-// The table holds one decoded copy of every key and value, plus 45 to 60 bytes
+// The table holds one decoded copy of every key and value, plus 60 to 85 bytes
 // of overhead per key. Empty map slots can add up to the size of V per key, so
 // use a pointer for a large V. Prefetched records need additional memory, up to
 // [Config.Buffer].
+//
+// A deleted key is remembered for one to two minutes, and for as long as a
+// partition may have an older record of it that is unread. So the initial load
+// also holds each key that has a tombstone or a skipped value.
 //
 // [Config.MaxKeys] limits the number of keys. To save memory, decode only the
 // fields that you need, return [ErrSkip] for unwanted records, or read only
@@ -35,8 +50,6 @@
 // recreated, the table reads it from the beginning and is not ready until it
 // has caught up.
 //
-// A table stays ready when partitions are added. Avoid adding partitions to a
-// compacted topic, because a key's records can then end up in several
-// partitions. If reading fails or Run has returned, the table keeps its values
-// but is not ready.
+// A table stays ready when partitions are added. If reading fails or Run has
+// returned, the table keeps its values but is not ready.
 package table

@@ -1,11 +1,13 @@
 package table
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"sync"
+	"sync/atomic"
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/strategy"
@@ -16,6 +18,7 @@ import (
 type Table[K comparable, V any] struct {
 	cfg    Config[K, V]
 	reader *consumer.Reader
+	ran    atomic.Bool
 	ended  chan struct{} // closed when Run has returned
 	endErr error         // Run's result, valid once ended is closed
 
@@ -24,18 +27,32 @@ type Table[K comparable, V any] struct {
 	next   map[int32]int64
 	isDone bool          // the initial load is complete
 	done   chan struct{} // closed when isDone is set
+
+	// These order the records of a key that is in several partitions.
+	tombstones   tombstones[K]
+	ties         map[K]tie
+	failure      error         // a tie that has outlasted the initial load
+	incarnation  int           // counts the deletions of the topic
+	incarnations map[int32]int // the incarnation that each partition reads
 }
 
-// An entry is a value and its source partition.
+// An entry is a value and its source.
 type entry[V any] struct {
-	value     V
-	partition int32
+	value V
+	source
+}
+
+func newTable[K comparable, V any](cfg Config[K, V]) *Table[K, V] {
+	return &Table[K, V]{
+		cfg: cfg, ended: make(chan struct{}), done: make(chan struct{}),
+		values: map[K]entry[V]{}, next: map[int32]int64{}, ties: map[K]tie{}, incarnations: map[int32]int{},
+	}
 }
 
 // New validates cfg and returns a table. It reports all configuration errors
 // together and does not connect to the brokers.
 func New[K comparable, V any](cfg Config[K, V]) (*Table[K, V], error) {
-	t := &Table[K, V]{cfg: cfg, ended: make(chan struct{}), values: map[K]entry[V]{}, next: map[int32]int64{}, done: make(chan struct{})}
+	t := newTable(cfg)
 	err := t.cfg.validate()
 	reader, wrong := consumer.NewReader(t.cfg.reader(t))
 	err = errors.Join(err, wrong)
@@ -48,34 +65,52 @@ func New[K comparable, V any](cfg Config[K, V]) (*Table[K, V], error) {
 
 // Run reads the topic and keeps the table up to date. It returns nil when ctx
 // is done or [Table.Close] is called. Otherwise it returns a fatal error, such
-// as a [*DecodeError]. After Run returns, the table remains readable but stops
-// changing.
+// as a [*DecodeError] or [ErrAmbiguous]. After Run returns, the table remains
+// readable but stops changing.
 func (t *Table[K, V]) Run(ctx context.Context) error {
-	err := t.reader.RunBatches(ctx, t.handle)
-	if errors.Is(err, consumer.ErrRan) {
-		return err
+	if t.ran.Swap(true) {
+		return consumer.ErrRan
 	}
-	t.endErr = err
+
+	var expiring sync.WaitGroup
+	defer expiring.Wait()
+	expiring.Go(t.expireTombstones)
+
+	err := t.reader.RunBatches(ctx, t.handle)
+	t.endErr = t.withFailure(err)
 	close(t.ended)
-	return err
+	return t.endErr
+}
+
+// withFailure returns the reader's result, or else why the table has stopped
+// the reader.
+func (t *Table[K, V]) withFailure(err error) error {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return cmp.Or(err, t.failure)
 }
 
 // Close stops Run, waits for it and returns its error. Inside a handler or
 // callback of any consumer, reader or table, it returns nil without waiting.
-func (t *Table[K, V]) Close() error { return t.reader.Close() }
+func (t *Table[K, V]) Close() error { return t.withFailure(t.reader.Close()) }
 
 // Shutdown is like [Table.Close], but waits wherever it is called. If ctx ends
 // first, it returns ctx's error, and the shutdown goes on. The table's own
 // callbacks must call Stop, or they wait for themselves.
-func (t *Table[K, V]) Shutdown(ctx context.Context) error { return t.reader.Shutdown(ctx) }
+func (t *Table[K, V]) Shutdown(ctx context.Context) error {
+	return t.withFailure(t.reader.Shutdown(ctx))
+}
 
 // Stop stops Run, and does not wait for it.
 func (t *Table[K, V]) Stop() { t.reader.Stop() }
 
 // Wait blocks until the table has read up to the end offsets that it saw at
-// startup. If Run returns first, Wait returns [consumer.ErrNotRunning] joined
-// with Run's error. If ctx is done first, Wait returns an error that wraps the
-// context's cause and the error from [Table.Ready].
+// startup. It then has every value that was committed before, so it waits for
+// the transactions that were open.
+//
+// If Run returns first, Wait returns [consumer.ErrNotRunning] joined with Run's
+// error. If ctx is done first, Wait returns an error that wraps the context's
+// cause and the error from [Table.Ready].
 func (t *Table[K, V]) Wait(ctx context.Context) error {
 	t.mu.RLock()
 	done := t.done
@@ -103,7 +138,7 @@ func (t *Table[K, V]) Ready() error {
 	t.mu.RLock()
 	done := t.isDone
 	t.mu.RUnlock()
-	obstacle := t.reader.Ready()
+	obstacle := errors.Join(t.reader.Ready(), t.withFailure(nil))
 	if done && obstacle == nil {
 		return nil
 	}
@@ -115,6 +150,9 @@ func (t *Table[K, V]) Ready() error {
 		if !known {
 			unknown++
 		}
+		if obstacle == nil && errors.Is(list[i].Err, consumer.ErrOpenTransaction) {
+			obstacle = fmt.Errorf("%s-%d: %w", t.cfg.Topic, list[i].Partition.Partition, list[i].Err)
+		}
 	}
 	switch {
 	case len(list) == 0 && obstacle != nil:
@@ -124,6 +162,8 @@ func (t *Table[K, V]) Ready() error {
 	case unknown > 0:
 		return fmt.Errorf("%w: waiting for the end offsets of %d of %d partitions of %s", ErrNotReady, unknown,
 			len(list), t.cfg.Topic)
+	case left == 0:
+		return fmt.Errorf("%w: waiting for the transactions that were open in %s at startup", ErrNotReady, t.cfg.Topic)
 	}
 	return fmt.Errorf("%w: %d offsets of %s are left to read", ErrNotReady, left, t.cfg.Topic)
 }
@@ -168,15 +208,33 @@ func (t *Table[K, V]) Snapshot() Snapshot[K, V] {
 func (t *Table[K, V]) Progress() []consumer.Progress { return t.reader.Progress() }
 
 // caughtUp is called when a partition finishes its initial load.
-func (t *Table[K, V]) caughtUp(strategy.TopicPartition) {
+func (t *Table[K, V]) caughtUp(at strategy.TopicPartition) {
+	t.mu.Lock()
+	t.enrol(at.Partition)
+	t.mu.Unlock()
+	t.finishLoad()
+}
+
+// finishLoad makes the table ready if all partitions have caught up. If a key
+// is then ambiguous, it ends Run instead.
+func (t *Table[K, V]) finishLoad() {
 	if !t.reader.CaughtUp() {
 		return
 	}
+
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	if !t.isDone {
+		t.failure = cmp.Or(t.failure, t.ambiguity())
+	}
+	failure := t.failure
+	if !t.isDone && failure == nil {
 		t.isDone = true
 		close(t.done)
+	}
+	t.mu.Unlock()
+
+	if failure != nil {
+		t.reader.Stop()
 	}
 }
 
@@ -193,11 +251,19 @@ func (t *Table[K, V]) deleted(at strategy.TopicPartition) {
 		}
 	}
 	delete(t.next, at.Partition)
+	t.tombstones.removePartition(at.Partition)
+	maps.DeleteFunc(t.ties, func(_ K, tied tie) bool {
+		return tied.partition == at.Partition || tied.other == at.Partition
+	})
+	if incarnation, ok := t.incarnations[at.Partition]; ok {
+		t.incarnation = max(t.incarnation, incarnation+1)
+		delete(t.incarnations, at.Partition)
+	}
 	if t.isDone {
 		t.isDone, t.done = false, make(chan struct{})
 	}
 	t.mu.Unlock()
-	t.caughtUp(at)
+	t.finishLoad()
 	t.tell(changes)
 }
 
