@@ -9,14 +9,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// likeSticky describes an assignor as the fixture expects.
+type likeSticky struct{ strategy.Assignor }
+
+func (likeSticky) Name() string { return "sticky" }
+
 func init() {
 	faulty["partial"] = func() {
-		Serve(strategy.Choose("partial", func(c strategy.Choice) *strategy.Member {
+		Serve(likeSticky{strategy.Choose("partial", func(c strategy.Choice) *strategy.Member {
 			if c.Topic == "broken" {
 				panic("the cause")
 			}
 			return c.Members[len(c.Members)-1]
-		}))
+		})})
 	}
 }
 
