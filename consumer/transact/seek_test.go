@@ -2,7 +2,10 @@ package transact_test
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
@@ -36,6 +39,60 @@ func TestSeekIntoTheBatch(t *testing.T) {
 			waitCommitted(t, c, 1, 100)
 			b.closes()
 			once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: 100})
+		})
+	}
+}
+
+// The handler seeks past 10 records, and then fails, which discards their
+// results.
+func TestAFailedHandlersSeekSkipsNoResults(t *testing.T) {
+	errBroken := errors.New("broken")
+	for _, c := range []struct {
+		name    string
+		retries int
+		target  int64
+		stops   bool
+		err     error
+	}{
+		{name: "no retries", target: 10, err: errBroken},
+		{name: "retries", retries: -1, target: 10, err: errBroken},
+		{name: "end of the batch", retries: -1, target: 100, err: errBroken},
+		{name: "ErrRepositioned", target: 10, err: callbacks.ErrRepositioned},
+		{name: "stopping", retries: -1, target: 10, stops: true, err: context.Canceled},
+	} {
+		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
+			cluster := startCluster(t, 1, 100)
+			cfg := config(cluster, "a")
+			cfg.Consumer.Failure.Retries = c.retries
+			var s *transact.Session
+			failing := func(ctx context.Context, b *consumer.Batch, o *transact.Output) error {
+				if b.Messages[0].Offset > 0 {
+					defer s.Stop()
+					return copying(ctx, b, o)
+				}
+
+				b.Messages = b.Messages[:c.target]
+				to := callbacks.Start{From: callbacks.FromOffset, Offset: c.target}
+				if err := errors.Join(copying(ctx, b, o), b.Messages[0].Seek(to)); err != nil {
+					t.Errorf("producing and seeking = %v, want nil", err)
+				}
+				if c.stops {
+					s.Stop()
+				}
+				time.Sleep(time.Second) // time for transactions
+				return c.err
+			}
+
+			a := startWith(t, cfg, failing, func(built *transact.Session) { s = built })
+			err := a.Result()
+
+			if !c.stops && (!errors.Is(err, c.err) || !strings.Contains(err.Error(), "seek")) {
+				t.Errorf("Run() = %v, want the handler's error and the seek", err)
+			}
+			b := start(t, config(cluster, "b"), copying)
+			waitCommitted(t, cluster, 1, 100)
+			b.closes()
+			once(t, cluster.Addrs(), cluster.Config("reader"), map[int32]int{0: 100})
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"log/slog"
+	"math"
 	"sync"
 	"syscall"
 	"time"
@@ -30,7 +31,9 @@ import (
 //
 // To finish only a part of the batch, seek to the first unfinished record and
 // return the seek's error. If that is nil, the session commits that record's
-// offset with the output.
+// offset with the output. If the handler fails after [consumer.Message.Seek],
+// that seek would skip records whose output is discarded. The session then
+// undoes the seek, and Run ends.
 //
 // # Seeks
 //
@@ -243,11 +246,17 @@ func (s *Session) batches(h Handler) consumer.BatchHandler {
 		first, next := b.Offsets()
 		out := &Output{from: at, first: first, most: s.cfg.Consumer.Sarama.Producer.MaxMessageBytes}
 		defer out.end()
-		if err := h(ctx, b, out); err != nil {
-			return err
+		err = h(ctx, b, out)
+		if err == nil {
+			err = context.Cause(ctx)
 		}
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
+		if err != nil {
+			// A handler without output may mean to skip its whole batch.
+			last := next - 1
+			if messages, _ := out.end(); len(messages) > 0 {
+				last = math.MaxInt64
+			}
+			return s.table.DiscardInFlight(at, first, last, err)
 		}
 		w := s.table.Worker(at)
 		if w == nil {

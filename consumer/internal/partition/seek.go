@@ -57,8 +57,39 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	}
 	if !absorbed {
 		t.reposition(p, e, to)
+		if by != nil {
+			e.ownSeek = e.epoch
+		}
 	}
 	return finish, nil
+}
+
+// DiscardInFlight is called when the results of the records in flight, which
+// begin at offset first, are discarded because of an error. If their handler
+// has sought to an offset in (first, last], that seek would skip records
+// without results. DiscardInFlight then seeks back and ends Run, as a retry
+// cannot follow a seek. It returns the error to pass on.
+func (t *Table) DiscardInFlight(p strategy.TopicPartition, first, last int64, cause error) error {
+	t.mu.Lock()
+	e := t.entries[p]
+	var w *Worker
+	var to *callbacks.Start
+	// A seek after Stop is limited already; see [Worker.limitLateSeek].
+	if e != nil && e.worker != nil && e.ownSeek == e.epoch && e.worker.lateSeekAt.Load() == NoOffset {
+		w = e.worker
+		to = w.Target()
+	}
+	skips := to != nil && to.From == callbacks.FromOffset && first < to.Offset && to.Offset <= last
+	if skips {
+		t.reposition(p, e, AtOffset(first))
+	}
+	t.mu.Unlock()
+
+	if !skips {
+		return cause
+	}
+	return w.abandonSeek(fmt.Errorf("the handler failed after its seek to offset %d, so the results before that "+
+		"offset were discarded; seek last, and return the seek's error: %w", to.Offset, cause))
 }
 
 // takesSeeks reports whether the final commit would still see a seek. That
