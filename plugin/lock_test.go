@@ -102,7 +102,7 @@ func TestReadLockRefusesInvalidFiles(t *testing.T) {
 			want: "line 3: anchors and aliases are not supported",
 		},
 		{name: "alias", text: "version: 1\nplugins: *x\n", want: "line 2: anchors and aliases"},
-		{name: "bomb", text: bomb(), want: "anchors"},
+		{name: "bomb", text: bomb() + "plugins: []\n", want: "anchors"},
 		{
 			name: "merge",
 			text: lockText("environment: [TZ]", "<<: {user-data: true}"),

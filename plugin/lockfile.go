@@ -81,6 +81,8 @@ func checkLockFile(path string, f *os.File) error {
 
 var lockReader = strictyaml.Reader{Depth: maxLockDeep, Fail: lockError}
 
+var lockFormat = strictyaml.Format{Name: "a lock file", Keys: []string{"plugins"}, Common: []string{"version"}}
+
 func lockError(line, _ int, format string, args ...any) error {
 	if line == 0 {
 		return fmt.Errorf(format, args...)
@@ -153,6 +155,9 @@ func checkDocument(data []byte) error {
 		return errors.New("it is empty; a lock file begins with \"version: 1\"")
 	case root.Kind != yaml.MappingNode:
 		return errors.New("it is not a lock file, which begins with \"version: 1\"")
+	}
+	if err := lockReader.CheckFormat(root, lockFormat); err != nil {
+		return err
 	}
 	return checkPlain(root)
 }

@@ -23,6 +23,8 @@ const aScenario = "a scenario"
 // rulesFields are the fields with which a rules file usually begins.
 var rulesFields = []string{"name", "eligible", "weight"}
 
+const rulesHint = "; if this is a rules file, give it as the strategy rules:"
+
 // fields decodes a mapping with known keys. It calls each key's function in the
 // order of the file. Errors refer to the mapping as what.
 func (d *decoder) fields(value *node, what string, known map[string]func(v *node) error) error {
@@ -39,7 +41,7 @@ func (d *decoder) fields(value *node, what string, known map[string]func(v *node
 				hint = "; choose from " + strings.Join(names, ", ")
 			}
 			if what == aScenario && slices.Contains(rulesFields, field.key.text) {
-				hint += "; if this is a rules file, give it as the strategy rules:" + d.file
+				hint += rulesHint + d.file
 			}
 			return d.at(field.key, "%s has no field %q%s", what, clip(field.key.text), hint)
 		}

@@ -29,22 +29,18 @@ func checkRefused(t *testing.T, files []invalidFile) {
 	}
 }
 
+const expectedFields = ", and expected the fields assert, events, group, host_label, members, pods, strategy, topics"
+
 func TestReadRefusesWhatIsNoScenario(t *testing.T) {
 	checkRefused(t, []invalidFile{
 		{text: "", want: "x: is empty: a scenario needs at least the field topics"},
 		{text: "# nothing\n", want: "x: is empty: a scenario needs at least the field topics"},
 		{text: "a\x00b", want: "x: is not a text file"},
 		{text: "a\n\xffb", want: "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
-		{
-			text: "just text",
-			want: "x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, " +
-				"pods, strategy, topics, not just text",
-		},
-		{
-			text: "- a",
-			want: "x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, " +
-				"pods, strategy, topics, not a list",
-		},
+		{text: "just text", want: "x:1:1: not a scenario: found a text" + expectedFields},
+		{text: "- a", want: "x:1:1: not a scenario: found a list" + expectedFields},
+		{text: "group: g\nkey: 1", want: "x:2:1: not a scenario: found an unknown field" + expectedFields},
+		{text: "topic: {a: 1}", want: `x:1:1: a scenario has no field "topic"; did you mean "topics"?`},
 		{text: "members: 3", want: "x:1:1: there are no topics"},
 		{text: "topics: {}", want: "x:1:9: there are no topics"},
 		{text: "topics: {a: 1}\nmemers: 3", want: `x:2:1: a scenario has no field "memers"; did you mean "members"?`},
@@ -56,8 +52,8 @@ func TestReadRefusesWhatIsNoScenario(t *testing.T) {
 		{text: "topics: {a: 1}\ntopics: {b: 1}", want: "x:2:1: duplicate key \"topics\", first defined in line 1"},
 		{
 			text: "name: tiers",
-			want: `x:1:1: a scenario has no field "name"; choose from assert, events, group, host_label, ` +
-				`members, pods, strategy, topics; if this is a rules file, give it as the strategy rules:x`,
+			want: "x:1:1: not a scenario: found an unknown field" + expectedFields +
+				"; if this is a rules file, give it as the strategy rules:x",
 		},
 	})
 }
@@ -88,20 +84,16 @@ func TestReadRefusesInvalidOrUnsupportedYAML(t *testing.T) {
 		},
 		{text: "topics: {a: 1}\n---\ntopics: {a: 1}", want: "x:2:1: unexpected second YAML document"},
 		{
-			text: "a: &x 1",
+			text: "a: &x 1\ntopics: 1",
 			want: "x:1:4: anchors and aliases are not supported; quote a string that begins with * or &",
 		},
 		{text: "a: *x", want: "x:1:4: anchors and aliases are not supported; quote a string that begins with * or &"},
-		{text: "<<: {a: 1}", want: "x:1:1: merge keys are not supported in scenarios"},
-		{text: "a: !!int 1", want: "x:1:4: tags are not supported; quote a string that begins with !"},
+		{text: "<<: {a: 1}\ntopics: 1", want: "x:1:1: merge keys are not supported in scenarios"},
+		{text: "a: !!int 1\ntopics: 1", want: "x:1:4: tags are not supported; quote a string that begins with !"},
 		{text: "%YAML 1.2\n---\na: 1", want: "x:1:1: found incompatible YAML document"},
-		{text: "[a]: 1", want: "x:1:1: a key must be a string, not a list"},
-		{text: "{[a]: 1}", want: "x:1:2: a key must be a string, not a list"},
-		{
-			text: "[a b: c]",
-			want: "x:1:1: a scenario must be a mapping of assert, events, group, host_label, members, " +
-				"pods, strategy, topics, not a list",
-		},
+		{text: "[a]: 1\ntopics: 1", want: "x:1:1: a key must be a string, not a list"},
+		{text: "{[a]: 1, topics: 1}", want: "x:1:2: a key must be a string, not a list"},
+		{text: "[a b: c]", want: "x:1:1: not a scenario: found a list" + expectedFields},
 		{
 			text: "[,]",
 			want: "x:1:2: while parsing a flow node that begins in line 1, column 2: " +

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -33,12 +34,40 @@ func (s *source) parse() (*node, error) {
 	if root == nil {
 		return nil, nil
 	}
+	if err := s.checkFormat(root); err != nil {
+		return nil, err
+	}
 	return s.node(root)
+}
+
+var format = strictyaml.Format{
+	Name:   aScenario,
+	Keys:   []string{"topics", "members", "pods", "host_label", "events", "assert"},
+	Common: []string{"group", "strategy"},
+}
+
+// checkFormat refuses a file of another kind, without quoting it.
+func (s *source) checkFormat(root *yaml.Node) error {
+	if root.ShortTag() == "!!null" {
+		return nil // the decoder reports an empty file
+	}
+
+	reader := s.reader()
+	if root.Kind == yaml.MappingNode && len(root.Content) > 0 && slices.Contains(rulesFields, root.Content[0].Value) {
+		reader.Fail = func(line, column int, problem string, args ...any) error {
+			return s.fail(line, column, problem+rulesHint+"%s", append(args, s.file)...)
+		}
+	}
+	return reader.CheckFormat(root, format)
 }
 
 // blameComment replaces a YAML error if a comment has cut an assertion short.
 // In a [...] list, that also hides the closing bracket from YAML.
 func (s *source) blameComment(err error) error {
+	if !strings.Contains(s.text, "assert:") { // the file may be of another kind, so quote nothing
+		return err
+	}
+
 	for i, line := range strings.Split(s.text, "\n") {
 		code, comment, _ := strings.Cut(line, " #")
 		// In quotes, in a block and in a comment, " #" does no harm.

@@ -91,7 +91,7 @@ func TestParseAcceptsEveryKindOfScalar(t *testing.T) {
 		"true", "~", "null", "2001-01-01",
 	}
 	for _, scalar := range scalars {
-		src := &source{text: "k: " + scalar}
+		src := &source{text: "topics: " + scalar}
 
 		root, err := src.parse()
 

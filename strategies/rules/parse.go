@@ -59,6 +59,9 @@ func Parse(file string, text []byte) (*Assignor, error) {
 	if root == nil {
 		return nil, decoder.fail(1, 1, "is empty; a rules file needs at least a name")
 	}
+	if err := decoder.CheckFormat(root, decoder.format()); err != nil {
+		return nil, err
+	}
 
 	fields := map[string]func(*yaml.Node) error{
 		"name":    decoder.text(&decoder.config.Name),
@@ -95,6 +98,16 @@ type parser struct {
 	config    Config
 	positions places
 	written   map[string]expression.Written // by field
+}
+
+// format says how to recognise a rules file.
+func (p *parser) format() strictyaml.Format {
+	return strictyaml.Format{
+		Name:   "a rules file",
+		Keys:   []string{"eligible", "weight", "capacity", "prefer", "together", "limit", "allow_unread", "balance"},
+		Common: []string{"name", "wire", "options"},
+		Nested: slices.Collect(maps.Keys(p.optionFields())),
+	}
 }
 
 func (p *parser) fail(line, column int, format string, args ...any) error {

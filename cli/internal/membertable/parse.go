@@ -28,6 +28,8 @@ var reader = strictyaml.Reader{Fail: func(line, column int, format string, args 
 	return fmt.Errorf("%d:%d: %s", max(1, line), max(1, column), fmt.Sprintf(format, args...))
 }}
 
+var format = strictyaml.Format{Name: "a member table", Keys: []string{"members"}}
+
 func parse(text []byte) (*Table, error) {
 	root, err := reader.Load(text)
 	if err != nil {
@@ -37,6 +39,9 @@ func parse(text []byte) (*Table, error) {
 	root = cmp.Or(root, &yaml.Node{})
 	if root.Kind != yaml.MappingNode || len(root.Content) == 0 {
 		return nil, reader.At(root, `a member table starts with "members:"; write "members: []" for an empty one`)
+	}
+	if err := reader.CheckFormat(root, format); err != nil {
+		return nil, err
 	}
 	return t, fields(root, []string{"members"}, func(_, list *yaml.Node) error {
 		if list.Kind != yaml.SequenceNode {

@@ -92,7 +92,7 @@ func TestDecodeSharesSubscriptions(t *testing.T) {
 func TestDecodeErrors(t *testing.T) {
 	for _, test := range []struct{ line, want string }{
 		{``, `not JSON: unexpected end of JSON input (byte 0)`},
-		{`{"topics":{},"members":[]} x`, `not JSON: invalid character 'x' after top-level value (byte 28)`},
+		{`{"topics":{},"members":[]} x`, `not JSON: invalid character after top-level value (byte 28)`},
 		{`[]`, `expected an object with topics and members, not a list`},
 		{`null`, `expected an object with topics and members, not null`},
 		{`{}`, `topics: is missing`},
@@ -169,7 +169,7 @@ func TestDecodeErrors(t *testing.T) {
 		{`{"topics":{},"members":[{"id":"a","signals":{"cpu":1,"cpu":1}}]}`,
 			`members[0].signals["cpu"]: appears twice`},
 		{`{"topics":{},"members":[{"id":"a","signals":{"cpu":1e101}}]}`, `members[0].signals["cpu"]: 1e+101 is not within -1e+100..1e+100`},
-		{"{\"topics\":{},\"members\":[{\"id\":\"\xff\"}]}", `members[0].id: "\xff" is not UTF-8`},
+		{"{\"topics\":{},\"members\":[{\"id\":\"\xff\"}]}", `members[0].id: a string is not UTF-8`},
 	} {
 		g, err := Decode([]byte(test.line))
 		if err == nil {

@@ -22,7 +22,7 @@ func newReader(text []byte) (*jsonscan.Reader, error) {
 		err := json.Unmarshal(text, &raw)
 		var syntax *json.SyntaxError
 		if errors.As(err, &syntax) {
-			return nil, problem("not JSON: %s (byte %d)", syntax.Error(), syntax.Offset)
+			return nil, problem("not JSON: %s (byte %d)", jsonscan.Unquoted(syntax), syntax.Offset)
 		}
 		return nil, problem("not JSON")
 	}

@@ -134,7 +134,7 @@ func (r *Reader) ReadString() (string, error) {
 		}
 		return s, nil
 	case !valid && r.StrictUTF8:
-		return "", Errorf(offset, "%q is not UTF-8", raw)
+		return "", Errorf(offset, "a string is not UTF-8")
 	}
 	var s string
 	if err := json.Unmarshal(token, &s); err != nil {

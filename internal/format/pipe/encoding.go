@@ -20,7 +20,7 @@ func Read(in io.Reader) ([]byte, error) {
 	}
 	size := binary.BigEndian.Uint32(head[:])
 	if size > MaxMessage {
-		return nil, fmt.Errorf("%q does not start a message: as a size it exceeds %d MiB", head[:], MaxMessage>>20)
+		return nil, fmt.Errorf("the input does not start a message: as a size it exceeds %d MiB", MaxMessage>>20)
 	}
 	body := make([]byte, size)
 	_, err := io.ReadFull(in, body)

@@ -136,7 +136,7 @@ func invalid(text []byte, ended bool) *Error {
 	if !ended && column >= len(text) && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
 		return &Error{Column: column, Err: ErrCut}
 	}
-	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", syntax)}
+	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", jsonscan.Unquoted(syntax))}
 }
 
 // readHeader reads only a line's version and kind. They must be checked first,
@@ -160,15 +160,23 @@ func readHeader(text []byte, names map[string]string) (version int32, is string,
 		return err
 	})
 	switch {
+	case err != nil && !errors.Is(err, errFound) && lacksHeader(text):
+		failed = &Error{Err: errNoHeader} // err may quote a key, and the file may be of another kind
 	case err != nil && !errors.Is(err, errFound):
 		failed = withColumn(err)
 		failed.Err = fmt.Errorf("invalid trace line: %w", failed.Err)
 	case !found.Has("v") && is == kind: // a line written by hand or by another program may omit the version
 		version = Version
 	case !found.Has("v"):
-		failed = &Error{Err: errors.New(`invalid trace line: it has neither "v" nor "kind":"rebalance"`)}
+		failed = &Error{Err: errNoHeader}
 	}
 	return version, is, failed
+}
+
+// lacksHeader reports whether a line is an object that cannot be of a trace.
+func lacksHeader(text []byte) bool {
+	isObject := bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
+	return isObject && !bytes.Contains(text, []byte(`"v"`)) && !bytes.Contains(text, []byte(`"kind"`))
 }
 
 // wrongVersion returns an ErrVersion with advice for the user.
@@ -179,6 +187,8 @@ func wrongVersion(version int32) error {
 	return fmt.Errorf("%w %d (the latest supported is %d); use the release that wrote it, or a later one",
 		ErrVersion, version, Version)
 }
+
+var errNoHeader = errors.New(`invalid trace line: it has neither "v" nor "kind":"rebalance"`)
 
 // errFound stops readHeader once it has both fields.
 var errFound = errors.New("found")

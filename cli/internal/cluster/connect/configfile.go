@@ -27,6 +27,8 @@ type configFile struct {
 	dir  string // the base of relative paths
 }
 
+var configFormat = strictyaml.Format{Name: "a file of profiles", Keys: []string{"profiles"}}
+
 // readConfig reads all profiles of a file.
 func readConfig(path string) (map[string]settings, error) {
 	text, err := readSmall(path, maxConfig)
@@ -44,6 +46,10 @@ func (c *configFile) read(text []byte) (map[string]settings, error) {
 	} else if root == nil {
 		return nil, fmt.Errorf("%s: the file is empty; expected a \"profiles\" key", c.path)
 	}
+	if err := c.CheckFormat(root, configFormat); err != nil {
+		return nil, err
+	}
+
 	profiles := map[string]settings{}
 	err = c.mapping(root, "the file", keys{
 		"profiles": func(n *yaml.Node) error {

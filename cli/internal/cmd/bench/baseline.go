@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/format/jsonscan"
 )
 
 // A baseline indexes results by workload, strategy and seed.
@@ -170,7 +171,7 @@ func readBaseline(name string, in io.Reader) (*baseline, error) {
 			record
 		}
 		if err := json.Unmarshal(text, &result); err != nil {
-			return fail("not a result from bench -o json: %w", err)
+			return fail("not a result from bench -o json: %w", jsonscan.Unquoted(err))
 		}
 		if result.Workload == nil || result.Strategy == nil || result.Seed == nil || result.Total == nil {
 			return fail("not a result from bench -o json: workload, strategy, seed or total is missing")

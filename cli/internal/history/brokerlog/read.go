@@ -28,17 +28,17 @@ var ErrFormat = errors.New("not a broker log line")
 var ErrClientLog = errors.New("this is a client's log; give the server.log of the broker that coordinates the group " +
 	"(assignctl coordinator names it)")
 
-// An Error identifies a line that could not be read.
+// An Error identifies a line that could not be read. It does not quote the line,
+// as a file that is no log may hold secrets.
 type Error struct {
 	File string
 	Line int
-	Text string // the start of the line
 	Err  error
 }
 
 func (e *Error) Error() string {
-	return fmt.Sprintf("%s:%d: %v (expected a line such as %q): %q", e.File, e.Line, e.Err,
-		"[2026-12-01 03:31:49,307] INFO ...", e.Text)
+	return fmt.Sprintf("%s:%d: %v (expected a line such as %q)", e.File, e.Line, e.Err,
+		"[2026-12-01 03:31:49,307] INFO ...")
 }
 
 // Unwrap returns the cause.
@@ -100,7 +100,7 @@ func (l *Log) Read(name string, in io.Reader) error {
 	linesBefore := l.Lines
 	eventsBefore := len(l.events)
 	var (
-		formatErr  *Error // quotes the first line, in case the file is no log
+		formatErr  *Error // names the first line, in case the file is no log
 		fromBroker bool   // whether a broker wrote any line so far
 		clientLine int    // the number of the first line from a client, or 0
 		previous   string
@@ -116,7 +116,7 @@ func (l *Log) Read(name string, in io.Reader) error {
 		previous = text
 		size += len(text) + 1
 		if formatErr == nil && strings.TrimSpace(text) != "" {
-			formatErr = &Error{File: name, Line: number, Text: text[:min(len(text), 80)], Err: ErrFormat}
+			formatErr = &Error{File: name, Line: number, Err: ErrFormat}
 		}
 
 		// Cheap substring tests keep most lines from the regular expressions.

@@ -159,6 +159,18 @@ func endsInPartOfColumn(header string) bool {
 	return false
 }
 
+// kafkaFailure matches the error messages of Kafka's own tools.
+var kafkaFailure = lazy.Regexp(`^(Consumer group |(Executing )?(consumer group|topic) command )`)
+
+// commandFailure returns the error for an input that has only an error message.
+// It quotes only those of Kafka's tools, as the file may be of another kind.
+func (r *tableReader) commandFailure(message string) error {
+	if kafkaFailure().MatchString(message) {
+		return r.fail("the command failed: %s", clip(message))
+	}
+	return r.fail("found an error message, and no group or topic")
+}
+
 // remark parses a line that is a shell command, or that names a group or its
 // state. It returns false for any other line.
 func (r *tableReader) remark(line string) (bool, error) {
@@ -179,7 +191,7 @@ func (r *tableReader) remark(line string) (bool, error) {
 		return true, r.add(r.line, stateRows, layout{}, c)
 	}
 	if m := failure().FindStringSubmatch(line); m != nil && r.failure == nil {
-		r.failure = r.fail("the command failed: %s", clip(m[1]+m[2]))
+		r.failure = r.commandFailure(m[1] + m[2])
 		r.note("line %d: skipped an error message: %s", r.line, clip(m[1]+m[2]))
 	}
 	if !command().MatchString(line) {
