@@ -25,6 +25,10 @@ func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	if err != nil {
 		return settings{}, fmt.Errorf("--command-config: %w", err)
 	}
+
+	// SASL_PLAINTEXT asks for a login without TLS. PLAINTEXT does not, as it
+	// says nothing of the credentials that flags add.
+	loginWithoutTLS := strings.EqualFold(p["security.protocol"], "SASL_PLAINTEXT")
 	o.flags.override(p)
 	if warn != nil {
 		for _, warning := range p.Warnings() {
@@ -41,9 +45,9 @@ func (o *Options) readCommandConfig(warn io.Writer) (settings, error) {
 	if err != nil {
 		return settings{}, fmt.Errorf("--command-config %s: %w", o.commandConfig, err)
 	}
-	c.ClientID = cmp.Or(p["client.id"], clientID)
+	c.ClientID = cmp.Or(p["client.id"], ClientID)
 	s := settings{brokers: p.Brokers(), properties: c, mechanism: string(c.Net.SASL.Mechanism), user: c.Net.SASL.User}
-	if c.Net.TLS.Enable {
+	if c.Net.TLS.Enable || loginWithoutTLS {
 		s.tls = &c.Net.TLS.Enable
 	}
 	return s, nil
@@ -120,6 +124,14 @@ func protocolSetting(tls, sasl bool) string {
 // TLS on if it is off, or off if it is on.
 func (t *target) switchTLS(flags string) string {
 	return advice(t.tlsFile, flags, protocolSetting(!*t.tls, t.mechanism != ""))
+}
+
+// withoutTLS returns a hint that says how to turn TLS off.
+func (t *target) withoutTLS() string {
+	if t.mechanism == plain || t.mechanism == oauthBearer {
+		return t.switchTLS("use --tls=false, which sends the credentials unencrypted")
+	}
+	return t.switchTLS("remove --tls")
 }
 
 // fileLogin reports whether the SASL settings come from --command-config.

@@ -118,8 +118,7 @@ func TestCommandConfigAdvice(t *testing.T) {
 		for _, test := range []struct{ addr, text, flags, want string }{
 			{open, "security.protocol=SASL_SSL\n" + login + options, "", "set security.protocol=SASL_PLAINTEXT in "},
 			{open, "security.protocol=PLAINTEXT", "--tls", "remove --tls"},
-			{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "",
-				"security.protocol=SASL_PLAINTEXT in "},
+			{guarded, "security.protocol=SASL_PLAINTEXT\n" + login + options, "", "check the sasl.* settings of "},
 			{open, "bootstrap-server=x\nsecurity.protocol=SSL", "", "ignoring the unknown setting"},
 			{open, "security.protocl=SSL", "", "did you mean security.protocol?"},
 			{open, "security.protocol=SASL_SSL\n" + login + "\n" + options, "", "backslash"},

@@ -9,8 +9,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/scram"
 )
 
-// clientID identifies the program in brokers' logs and quotas.
-const clientID = "assignctl"
+// ClientID identifies the program in brokers' logs and quotas.
+const ClientID = "assignctl"
 
 // A refused connection is retried, because the broker may be starting.
 const (
@@ -21,7 +21,7 @@ const (
 // config returns the Sarama configuration for t. It dials through g.
 func (t *target) config(secured *tls.Config, g *gate) *sarama.Config {
 	c := sarama.NewConfig()
-	c.ClientID = clientID
+	c.ClientID = ClientID
 	if t.properties != nil {
 		c.ClientID = t.properties.ClientID
 	}

@@ -209,12 +209,15 @@ func dialFailures(t *testing.T) map[string]dialFailure {
 			"--tls-key", foreign.Key}, ErrCertificate, "rejected the client certificate in " + foreign.Cert},
 		"wants a login": {fake(t, users...), nil, ErrMechanism,
 			"requires SASL authentication with PLAIN or SCRAM-SHA-256 or SCRAM-SHA-512: add --sasl"},
-		"other mechanism": {fake(t, users...), []string{"--sasl", "OAUTHBEARER", "--sasl-token-file", token},
+		"other mechanism": {fake(t, users...),
+			[]string{"--tls=false", "--sasl", "OAUTHBEARER", "--sasl-token-file", token},
 			ErrMechanism, "does not support the SASL mechanism OAUTHBEARER, only PLAIN, SCRAM-SHA-256, " +
 				"SCRAM-SHA-512: choose one with --sasl"},
-		"wants no login": {noLogin(t), []string{"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file",
+		"wants no login": {noLogin(t), []string{"--tls=false",
+			"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file",
 			password}, ErrMechanism, "does not use SASL on this port: remove --sasl"},
-		"wrong PLAIN": {fake(t, users...), []string{"--sasl", "PLAIN", "--sasl-user", "alice",
+		"wrong PLAIN": {fake(t, users...), []string{"--tls=false",
+			"--sasl", "PLAIN", "--sasl-user", "alice",
 			"--sasl-password-file", password}, ErrCredentials, `rejected SASL authentication of "alice" with PLAIN: `},
 		"wrong SCRAM": {fake(t, users...),
 			[]string{"--sasl", "SCRAM-SHA-512", "--sasl-user", "alice", "--sasl-password-file", password},
@@ -370,8 +373,7 @@ func TestDial(t *testing.T) {
 			"any certificate": {fake(t, kfake.TLS(named)), []string{"--tls-insecure"}, "assignctl: warning: " +
 				"--tls-insecure accepts any certificate; an attacker on the network can read and change all traffic, " +
 				"including credentials\n"},
-			"PLAIN": {fake(t, users...), login("plain"),
-				"assignctl: warning: PLAIN without --tls sends the credentials unencrypted\n"},
+			"PLAIN": {fake(t, users...), append(login("plain"), "--tls=false"), ""},
 			"PLAIN, TLS": {fake(t, append(users, kfake.TLS(serverTLS(t, pair)))...),
 				append(login("PLAIN"), "--tls-ca", ca.File), ""},
 			"SCRAM-SHA-256":     {fake(t, users...), login("SCRAM-SHA-256"), ""},
@@ -460,7 +462,7 @@ func TestDialRefusedOnce(t *testing.T) {
 		password := write(t, "password", "wrong")
 		users := []kfake.Opt{kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right")}
 		_, _, err := dial(t, t.Context(), "--brokers", fake(t, users...)+","+listen(t, hang),
-			"--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
+			"--tls=false", "--sasl", "PLAIN", "--sasl-user", "alice", "--sasl-password-file", password)
 		if !errors.Is(err, ErrCredentials) || errors.Is(err, ErrSilent) {
 			t.Error(err)
 		}

@@ -49,6 +49,7 @@ func TestExpiredToken(t *testing.T) {
 		for claims, expired := range map[string]bool{`{"exp":86400.5}`: true, `{"exp":9e9}`: false, `{}`: false} {
 			token := write(t, "token", "e30."+base64.RawURLEncoding.EncodeToString([]byte(claims))+".")
 			_, _, err := dial(t, t.Context(), "--brokers", cluster.ListenAddrs()[0], "--sasl", "OAUTHBEARER",
+				"--tls=false",
 				"--sasl-token-file", token)
 			if !errors.Is(err, ErrCredentials) || strings.Contains(err.Error(), "token expired at") != expired {
 				t.Errorf("%s: %v", claims, err)

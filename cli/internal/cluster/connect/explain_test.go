@@ -24,7 +24,7 @@ func TestExplainDenied(t *testing.T) {
 				kfake.ACL{Resource: kmsg.ACLResourceTypeTopic, Name: "orders",
 					Pattern:   kmsg.ACLResourcePatternTypeLiteral,
 					Operation: kmsg.ACLOperationWrite, Allow: true}))
-		c, _, err := dial(t, t.Context(), "--brokers", addr, "--sasl", "PLAIN", "--sasl-user", "alice",
+		c, _, err := dial(t, t.Context(), "--brokers", addr, "--tls=false", "--sasl", "PLAIN", "--sasl-user", "alice",
 			"--sasl-password-file", write(t, "password", "pw"))
 		if err != nil {
 			t.Fatal(err)

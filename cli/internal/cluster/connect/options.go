@@ -123,11 +123,15 @@ func (o *Options) resolve(warn io.Writer) (*target, error) {
 		return resolved, o.flags.checkEmbedded()
 	}
 
+	tlsStated := resolved.tls != nil
 	if err := resolved.checkTLS(o.flags); err != nil {
 		return nil, err
 	}
 	if err := resolved.checkSASL(o.flags.passwordFile != ""); err != nil {
 		return nil, err
+	}
+	if !tlsStated && resolved.revealsSecret() {
+		return nil, o.unencrypted(resolved.mechanism)
 	}
 	resolved.warn(warn)
 	return resolved, nil
@@ -213,6 +217,23 @@ func (t *target) checkSASL(passwordFlag bool) error {
 	return err
 }
 
+// revealsSecret reports whether a password or token would cross the network
+// unencrypted. SCRAM and Kerberos send neither.
+func (t *target) revealsSecret() bool {
+	return !*t.tls && (t.mechanism == plain || t.mechanism == oauthBearer)
+}
+
+// unencrypted returns the error for a login that would reveal its secret,
+// although no flag or file has turned TLS off.
+func (o *Options) unencrypted(mechanism string) error {
+	inProfile := ""
+	if o.flags.mechanism == "" && o.commandConfig == "" {
+		inProfile = ` (in the profile: "tls: true" or "tls: false")`
+	}
+	return cmdutil.Usage("%s without TLS would send the credentials unencrypted; add --tls, or --tls=false to "+
+		"send them anyway%s", mechanism, inProfile)
+}
+
 func (t *target) warn(w io.Writer) {
 	if w == nil {
 		return
@@ -220,12 +241,5 @@ func (t *target) warn(w io.Writer) {
 	if *t.tls && t.tlsInsecure != nil && *t.tlsInsecure {
 		fmt.Fprintln(w, "assignctl: warning: --tls-insecure accepts any certificate; an attacker on the network can "+
 			"read and change all traffic, including credentials")
-	}
-	if !*t.tls && (t.mechanism == plain || t.mechanism == oauthBearer) {
-		how := "without --tls"
-		if t.tlsFile != "" {
-			how = "with " + protocolSetting(false, t.fileLogin()) + " in " + t.tlsFile
-		}
-		fmt.Fprintf(w, "assignctl: warning: %s %s sends the credentials unencrypted\n", t.mechanism, how)
 	}
 }

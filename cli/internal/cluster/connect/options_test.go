@@ -29,6 +29,7 @@ const profiles = `profiles:
     brokers: lab:9092
     tls: false
   login:
+    tls: false
     sasl: {mechanism: PLAIN, user: lois, password_file: secret}
 `
 

@@ -52,12 +52,12 @@ func (p *prober) explainTLS(err error) error {
 	case errors.As(err, &record) && strings.HasPrefix(string(record.RecordHeader[:]), "HTTP"):
 		return p.notKafka([]byte("HTTP/"))
 	case errors.As(err, &record), errors.Is(err, errPlain):
-		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.switchTLS("remove --tls"))
+		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.withoutTLS())
 	case p.late(err):
 		return p.silent(err, "accepted the connection but did not complete the TLS handshake within %s (--timeout); "+
 			"check that the port uses TLS")
 	case closed(err) && p.speaksPlain():
-		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.switchTLS("remove --tls"))
+		return broker(p.addr, ErrNoTLS, err, "does not use TLS: %s", p.target.withoutTLS())
 	case closed(err) && p.explainExpiry(err) != nil:
 		return p.explainExpiry(err)
 	case closed(err):

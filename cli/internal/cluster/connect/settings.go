@@ -87,7 +87,8 @@ func (s *settings) addFlags(cmd *cobra.Command) {
 	flags.Var(&value{kind: "list", set: func(text string) (err error) { s.brokers, err = addresses(text); return err }},
 		"brokers", "bootstrap brokers, `HOST:PORT`,...; \"embedded\" starts an in-process cluster with sample data "+
 			"(default $ASSIGNKIT_BROKERS)")
-	addBool(flags, &s.tls, "tls", "connect with TLS; implied by any --tls-* flag")
+	addBool(flags, &s.tls, "tls",
+		"connect with TLS; implied by any --tls-* flag; PLAIN and OAUTHBEARER need --tls or --tls=false")
 	flags.StringVar(&s.tlsCA, "tls-ca", "", "trust the CA certificates in `FILE` (PEM) instead of the system's")
 	flags.StringVar(&s.tlsCert, "tls-cert", "", "client certificate `FILE` (PEM), for mutual TLS")
 	flags.StringVar(&s.tlsKey, "tls-key", "", "private key `FILE` (PEM) for --tls-cert")

@@ -25,7 +25,7 @@ func (e *notKafkaError) tls() bool {
 
 // ask sends one request and returns the response. The caller sets deadlines.
 func ask(conn net.Conn, req kmsg.Request, number int32) (kmsg.Response, error) {
-	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID))
+	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID(ClientID))
 	if _, err := conn.Write(formatter.AppendRequest(nil, req, number)); err != nil {
 		return nil, err
 	}
