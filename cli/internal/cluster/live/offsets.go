@@ -41,13 +41,21 @@ func (s *session) committed(coordinator Broker, groups []*Result) {
 			return
 		}
 		for _, r := range batch {
-			fetched := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
-			if resp.Version >= 8 {
-				fetched, n = cmp.Or(resp.GetGroup(r.Name), fetched), len(groups)
-			}
-			r.Err = s.explain(r.Group.takeOffsets(fetched), describeGroup(r.Name))
+			r.Err = s.explain(r.Group.takeOffsets(fetchedFor(resp, r.Name)), describeGroup(r.Name))
+		}
+		if resp.Version >= 8 {
+			n = len(groups)
 		}
 	}
+}
+
+// fetchedFor returns one group's part of a response of any version.
+func fetchedFor(resp *sarama.OffsetFetchResponse, name string) *sarama.OffsetFetchResponseGroup {
+	whole := &sarama.OffsetFetchResponseGroup{Blocks: resp.Blocks, Err: resp.Err}
+	if resp.Version >= 8 {
+		return cmp.Or(resp.GetGroup(name), whole)
+	}
+	return whole
 }
 
 func (g *Group) takeOffsets(fetched *sarama.OffsetFetchResponseGroup) error {

@@ -28,6 +28,8 @@ type Options struct {
 	Meanwhile func(*Group) error
 	// Load makes Read fill in [Group.Load].
 	Load bool
+
+	atOnce bool // a group that is rebalancing is returned without a wait
 }
 
 const defaultWait = 30 * time.Second
@@ -104,7 +106,7 @@ func (s *session) describeStable(name string, options Options) (*Group, error) {
 			state = "it is being formed"
 		case err == nil && group.Type == Classic && group.ProtocolType != "" && group.ProtocolType != "consumer":
 			return nil, notConsumers(name, group.ProtocolType)
-		case err == nil && !moving(group.State):
+		case err == nil && (options.atOnce || !moving(group.State)):
 			return group, nil
 		case err == nil:
 			state = group.State

@@ -33,6 +33,7 @@ func (o *options) execute(cmd *cobra.Command) error {
 		return err
 	}
 	o.closeTimeoutGiven = cmd.Flags().Changed("close-timeout")
+	o.commitGiven = cmd.Flags().Changed("commit")
 	if err := o.check(); err != nil {
 		return err
 	}

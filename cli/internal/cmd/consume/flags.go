@@ -49,6 +49,7 @@ type options struct {
 	onPrepare, onDiscard string
 	closeTimeout         time.Duration
 	closeTimeoutGiven    bool
+	commitGiven          bool
 	prepareTimeout       time.Duration
 
 	protocol, serverAssignor string
@@ -110,7 +111,8 @@ func (o *options) addRecordFlags(f *pflag.FlagSet) {
 	f.Int64VarP(&o.count, "count", "n", 0, "exit after `N` records; 0 means no limit")
 	f.BoolVar(&o.noRecords, "no-records", false, "do not print records")
 	f.StringVar(&o.commit, "commit", commitAuto,
-		"commit `MODE`: auto, sync (after each record), async (after each record, without waiting) or none")
+		"commit `MODE`: auto, sync (after each record), async (after each record, without waiting) or none; "+
+			"required in a group that other clients use")
 }
 
 // addCallbackFlags adds the flags that set the callbacks and the timing of a

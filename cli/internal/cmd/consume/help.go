@@ -4,9 +4,17 @@ const longHelp = `Join a consumer group with any strategy, and print its records
 The command is a real member, so it takes partitions from the others. It commits
 the records that it prints, unless you pass --commit none.
 
+The exit code is 2 if other clients use the group and --commit is not given,
+because they would skip the printed records. To look at their records, use
+--partition.
+
 The exit code of a member is 0 after an interrupt or --count records. It first
 hands its partitions over and leaves the group. A second interrupt ends it at
 once.
+
+Other clients use a group if a member's client ID is not the default, or if the
+group is empty and this command has not marked all its offsets. It marks them
+when it gives partitions up, so after a kill it needs --commit too.
 
 The command reports when partitions are assigned, revoked or lost. The JSON
 formats are in docs/reference/formats.md.
@@ -50,7 +58,7 @@ version stays in use. An edited rules file needs no signal. If this member
 leads, it starts a rebalance when the new rules or plugin would move partitions.`
 
 const examples = `  assignctl consume --brokers embedded --group mine --topics orders --count 3
-  assignctl consume --brokers localhost:9092 --group billing --topics orders \
+  assignctl consume --brokers localhost:9092 --group mine --topics orders \
     --strategy 'sticky?cooperative' --on-revoke 'jq .partitions' -o json
   assignctl consume --brokers embedded --group mine --topics orders --count 1 \
     --explain moved --explain orders:3

@@ -49,6 +49,14 @@ func run(ctx context.Context, o *options) error {
 	if err != nil {
 		return err
 	}
+	member.ownGroup, err = o.checkGroup(ctx, client)
+	if err != nil {
+		return err
+	}
+	if !member.ownGroup && cfg.Sarama.ClientID == connect.ClientID {
+		cfg.Sarama.ClientID = guestClientID
+	}
+
 	member.consumer, err = consumer.New(*cfg)
 	if err != nil {
 		return cmdutil.Usage("%s", flagNames.Replace(err.Error())) // New fails only for an invalid configuration
@@ -88,6 +96,8 @@ type session struct {
 	failure  atomic.Pointer[error] // first output error
 
 	hookOutput io.Writer
+	ownGroup   bool // only this command uses the group
+	from       callbacks.Start
 
 	assignors  []strategy.Assignor
 	inputs     diagnose.Inputs
@@ -126,6 +136,11 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 	}
 	if opts.commit != commitAuto {
 		cfg.Commits = consumer.CommitManual
+	}
+	if opts.commit == commitNone {
+		// The consumer would store Config.Start, and the group would begin there.
+		s.from = from
+		cfg.Start = callbacks.Start{}
 	}
 	if err := opts.describe(cfg); err != nil {
 		return nil, err
@@ -259,12 +274,22 @@ func (s *session) handle(ctx context.Context, m *consumer.Message) error {
 // Assigned prints the event and runs its hook.
 func (s *session) Assigned(ctx context.Context, a *callbacks.Assignment) error {
 	s.keep(s.printer.event("assign", &a.Event, a.Added, ""))
+	if s.options.commit == commitNone {
+		if err := s.startUncommitted(a); err != nil {
+			return err
+		}
+	}
 	return s.hook("on-assign", s.options.onAssign).run(ctx, "assign", &a.Event, a.Added, "")
 }
 
 // Revoked prints the event and runs its hook.
 func (s *session) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	s.keep(s.printer.event("revoke", &r.Event, r.Removed, ""))
+	if s.ownGroup && s.options.commit != commitNone {
+		if err := s.markOffsets(ctx, r); err != nil {
+			s.problem(fmt.Sprintf("commit: %v", err))
+		}
+	}
 	return s.hook("on-revoke", s.options.onRevoke).run(ctx, "revoke", &r.Event, r.Removed, "")
 }
 
