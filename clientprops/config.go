@@ -36,10 +36,10 @@ func Load(path string) (brokers []string, config *sarama.Config, err error) {
 	return p.Brokers(), config, nil
 }
 
-// Config returns Sarama's defaults with the client id, TLS and SASL settings of
-// p. It reads keystores and truststores, resolving relative paths against the
-// working directory as Java does. It opens no connection: OAuth tokens are
-// fetched later, during SASL authentication.
+// Config returns Sarama's defaults with the client id, isolation level, TLS and
+// SASL settings of p. It reads keystores and truststores, resolving relative
+// paths against the working directory as Java does. It opens no connection:
+// OAuth tokens are fetched later, during SASL authentication.
 func (p Properties) Config() (*sarama.Config, error) {
 	p = p.withJavaNames()
 	if err := p.checkTypography(); err != nil {
@@ -53,6 +53,9 @@ func (p Properties) Config() (*sarama.Config, error) {
 	c := sarama.NewConfig()
 	c.ClientID = cmp.Or(p["client.id"], c.ClientID)
 	c.Net.TLS.Enable, c.Net.SASL.Enable = strings.HasSuffix(protocol, "SSL"), strings.HasPrefix(protocol, "SASL")
+	if strings.EqualFold(p["isolation.level"], "read_committed") {
+		c.Consumer.IsolationLevel = sarama.ReadCommitted // or Sarama would deliver aborted records
+	}
 	err := p.check()
 	if err == nil && c.Net.TLS.Enable {
 		c.Net.TLS.Config, err = p.tlsConfig()

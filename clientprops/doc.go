@@ -8,6 +8,10 @@
 // those of consumers and producers. A security setting that works only in Java
 // causes [ErrUnsupported]. Errors contain no passwords, keys or tokens.
 //
+// The one consumer setting that it reads is isolation.level=read_committed, for
+// Sarama's consumers and package saramagroup. Package consumer reads committed
+// records anyway, unless the program sets ReadUncommitted.
+//
 // docs/assignctl/connect.md lists the settings, and the main differences from
 // Java.
 //
