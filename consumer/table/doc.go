@@ -50,6 +50,9 @@
 // recreated, the table reads it from the beginning and is not ready until it
 // has caught up.
 //
+// Kafka does not say which keys retention has deleted, so a running table keeps
+// them. It also misses a tombstone that is removed before it is read.
+//
 // A table stays ready when partitions are added. If reading fails or Run has
 // returned, the table keeps its values but is not ready.
 package table
