@@ -49,6 +49,9 @@ import (
 // with other protocol names do not report their previous partitions.
 // Consumer.Group.Member.UserData is never sent.
 //
+// Under a protocol name of your own, the leader blocks the group's conversion to
+// KIP-848. To allow it, use [BalanceStrategyFor].
+//
 // # What the assignor does not see
 //
 // Sarama does not reveal the group's name, leader or generation, instance ids,

@@ -37,14 +37,17 @@ func TestBalanceStrategyCarriesTheAssignorsUserData(t *testing.T) {
 	members := groupMetadata{"a": {Topics: []string{"t", "u"}, UserData: fromA}, "b": {}}
 	plan := mustPlan(t, s, members, map[string][]int32{"t": {0, 1}})
 
-	// The leader replies to a, and has nothing for b.
+	// The leader replies to a. For b, it only blocks a conversion to KIP-848.
 	toA, err := s.AssignmentData("a", plan["a"], 5)
-	wantToA := encodeUserData(t, protocol.UserData{Assignor: []byte("seen t+u")})
+	reply := protocol.UserData{Conversion: protocol.ConversionUnstated}
+	wantToB := encodeUserData(t, reply)
+	reply.Assignor = []byte("seen t+u")
+	wantToA := encodeUserData(t, reply)
 	if err != nil || !slices.Equal(toA, wantToA) {
 		t.Errorf("AssignmentData(a) = %q, %v, want %q", toA, err, wantToA)
 	}
-	if toB, err := s.AssignmentData("b", plan["b"], 5); toB != nil || err != nil {
-		t.Errorf("AssignmentData(b) = %q, %v, want nil, nil", toB, err)
+	if toB, err := s.AssignmentData("b", plan["b"], 5); err != nil || !slices.Equal(toB, wantToB) {
+		t.Errorf("AssignmentData(b) = %q, %v, want %q", toB, err, wantToB)
 	}
 
 	// The assignor gets the reply, with or without an envelope around it.

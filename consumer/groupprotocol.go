@@ -57,11 +57,12 @@ type Conversion string
 // Values of [Config.Conversion].
 const (
 	// ConversionAuto lets the broker convert the group, unless the group would
-	// lose a feature. A member blocks conversion if it sets [Config.Nudge],
-	// [Config.Revision], or a [Config.Start] other than the earliest record. A
-	// static member also blocks conversion if it has Assignors, Labels or a
-	// Capacity, or is draining. To migrate such a group, first deploy
-	// ConversionAllow on all its classic members.
+	// lose a feature. A member blocks conversion if the group's assignor is not
+	// the cooperative "sticky", or has constraints. It also does if it sets
+	// [Config.Nudge], [Config.Revision], or a [Config.Start] other than the
+	// earliest record. A static member also blocks conversion if it has
+	// Assignors, Labels or a Capacity, or is draining. To migrate such a group,
+	// first deploy ConversionAllow on all its classic members.
 	ConversionAuto Conversion = "auto"
 	// ConversionAllow lets the broker convert the group, but has drawbacks. The
 	// member does not use [Nudge]. If the member is static and has Assignors,

@@ -56,7 +56,8 @@ type Options struct {
 	OnReport func(Report)
 	// Conversion controls whether the broker may convert the group to KIP-848.
 	// The values are "allow", "refuse" and the default, "auto". With "auto",
-	// static members block the conversion. With "allow", each restart of a
+	// static members block the conversion, and so does any assignor but the
+	// cooperative "sticky" without constraints. With "allow", each restart of a
 	// static member causes a rebalance.
 	Conversion string
 }

@@ -233,6 +233,11 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 		return nil
 	})
 
+	opts.guard("looking for an assignor's constraints", req.Protocol, func() error {
+		join.AssignedBy(assignor)
+		return nil
+	})
+
 	sent, hints := p.arrange(ctx, round, plan)
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
 	return result

@@ -125,6 +125,7 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 	began := time.Now()
 	var decision *policy.Decision
 	err := guard.Call(func() (err error) {
+		join.AssignedBy(&assignor)
 		decision, err = shared.Decide(ctx)
 		return err
 	})

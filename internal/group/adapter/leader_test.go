@@ -57,8 +57,10 @@ func TestResult(t *testing.T) {
 	if got := r.Warning(); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	if data, err := r.UserData(); err != nil || !bytes.HasSuffix(data["a"], []byte("x")) || data["b"] != nil {
-		t.Errorf("user data: %q, %v", data, err)
+	data, err := r.UserData()
+	toB, _, _ := protocol.DecodeUserData(data["b"])
+	if err != nil || !bytes.HasSuffix(data["a"], []byte("x")) || toB.Assignor != nil {
+		t.Errorf("UserData() = %q, %v, want the assignor's data for a only", data, err)
 	}
 }
 

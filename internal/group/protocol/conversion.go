@@ -20,8 +20,9 @@ const (
 	// [UserData.FirstAdded] and [UserData.Peers] from the assignment.
 	ConversionAllowed Conversion = 1
 	ConversionRefused Conversion = 2
-	// ConversionUnstated is the leader's reply to a static member that sent no
-	// Conversion. It shows that the leader supports the field.
+	// ConversionUnstated is the leader's reply to a member that sent no
+	// Conversion, if it is static or the group has its own assignor. It shows
+	// that the leader supports the field.
 	ConversionUnstated Conversion = 3
 	// ConversionIfPlain asks the leader to omit the checksum while the member
 	// has default settings (see [Plain]).
@@ -36,6 +37,30 @@ func Plain(m *strategy.Member) bool { return len(m.Labels) == 0 && m.Capacity <=
 // assignment of static member m.
 func (c Conversion) DropsChecksum(m *strategy.Member) bool {
 	return c == ConversionAllowed || c == ConversionIfPlain && Plain(m)
+}
+
+// AssignedBy makes [Join.EncodeAssignments] block a conversion that would replace
+// this assignor by the broker's. Only the default assignor may be replaced
+// without the members' consent.
+func (j *Join) AssignedBy(a strategy.Assignor) {
+	j.ownAssignor = j.name != CooperativeStickyName || strategy.ConstrainerOf(a) != nil
+}
+
+// staysClassic reports whether member i gets user data in order to block a
+// conversion.
+func (j *Join) staysClassic(i int) bool {
+	switch j.Conversions[i] {
+	case ConversionRefused:
+		return true
+	case ConversionAllowed:
+		return false
+	}
+
+	// A member without an envelope may be another client, if it has user data or the
+	// name is Kafka's. Sarama would send ours in its next join, instead of its own.
+	shared := slices.Contains([]string{"range", "roundrobin", CooperativeStickyName}, j.name)
+	foreign := !j.enveloped[i] && (shared || len(j.Members[i].UserData) > 0)
+	return j.ownAssignor && !foreign
 }
 
 // idleTopics returns the topics of which no partition is assigned.

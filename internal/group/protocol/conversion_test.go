@@ -10,6 +10,55 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// constrained is an assignor that states constraints.
+type constrained struct {
+	strategy.Assignor
+	strategy.ConstraintsFunc
+}
+
+func TestOwnAssignorBlocksConversion(t *testing.T) {
+	envelope := func(u UserData) []byte {
+		data, _ := u.AppendBinary(nil)
+		return data
+	}
+	ours := envelope(UserData{Follows: true})
+	plain := strategy.Choose("any", func(strategy.Choice) *strategy.Member { return nil })
+
+	for name, test := range map[string]struct {
+		protocol string
+		assignor strategy.Assignor
+		sent     []byte
+		want     bool
+	}{
+		"the default":                  {protocol: CooperativeStickyName, assignor: plain, sent: ours},
+		"the default with constraints": {protocol: CooperativeStickyName, assignor: constrained{}, sent: ours, want: true},
+		"an own name":                  {protocol: "mine", assignor: plain, sent: ours, want: true},
+		"a member without user data":   {protocol: "mine", assignor: plain, want: true},
+		"another client's user data":   {protocol: "mine", assignor: plain, sent: []byte("weight=2")},
+		"range":                        {protocol: "range", assignor: plain, sent: ours, want: true},
+		"another client's range":       {protocol: "range", assignor: plain},
+		"a member that allows it": {
+			protocol: "mine", assignor: plain, sent: envelope(UserData{Conversion: ConversionAllowed}),
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			subscription := Subscription{Version: Newest, Topics: []string{"t"}, UserData: test.sent}
+			j := DecodeJoin(test.protocol, []JoinMember{{ID: "m", Metadata: metadata(t, subscription)}})
+
+			j.AssignedBy(test.assignor)
+			out, err := j.EncodeAssignments(1, &strategy.Assignment{}, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			a, err := DecodeAssignment(out[0].Assignment)
+			if got := len(a.UserData) > 0; err != nil || got != test.want {
+				t.Errorf("DecodeAssignment() = %+v, %v, want user data: %v", a, err, test.want)
+			}
+		})
+	}
+}
+
 // User data in an assignment blocks conversion to the consumer protocol, so the
 // leader sends it only when needed.
 func TestConversion(t *testing.T) {

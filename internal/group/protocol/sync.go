@@ -25,7 +25,7 @@ type MemberAssignment struct {
 // the assignor's data from a.UserData. It is null if the member has neither. A
 // static member that sent a [UserData] also gets its [Checksum], if that fits.
 // A member that refuses [Conversion] always gets user data, and a member that
-// allows it may get no checksum.
+// allows it may get no checksum. [Join.AssignedBy] decides for the others.
 //
 // For [StickyName], the user data holds only the partitions and generation in
 // Java's format, because some clients echo it in their next join.
@@ -103,14 +103,15 @@ func (p *memberPart) measure(join *Join, i int, assignment *strategy.Assignment,
 	assignor := assignment.UserData[member.ID]
 	conversion := join.Conversions[i]
 	envelope.Checksum = join.checksums[i]
-	if envelope.Checksum != 0 || conversion == ConversionRefused {
+	classic := join.staysClassic(i)
+	if envelope.Checksum != 0 || classic {
 		envelope.Conversion = cmp.Or(conversion, ConversionUnstated)
 	}
 
 	// Non-empty user data keeps the broker from converting the group to the
 	// consumer protocol, so an envelope is sent only if it is needed.
 	switch {
-	case hinted || assignor != nil:
+	case hinted || assignor != nil || classic:
 		// There is user data anyway, so the checksum may stay.
 	case envelope.Conversion == 0:
 		return nil

@@ -206,7 +206,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
                     + "The group rebalances when the strategy works again.",
                     groupId, e.getMessage(), fallback.unowned(), fallback.placed());
             for (int i = 0; i < group.members().size(); i++) {
-                byte[] refusal = Previous.refusal(group.members().get(i).userData());
+                byte[] refusal = Previous.refusal(name(), group.members().get(i).userData());
                 shares.add(new Share(fallback.shares().get(i).partitions(), refusal));
             }
             failed = group;

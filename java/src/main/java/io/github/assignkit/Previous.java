@@ -19,11 +19,13 @@ import org.apache.kafka.common.TopicPartition;
 record Previous(int generation, List<TopicPartition> partitions) {
     /** Under this protocol name, user data has the format of StickyAssignor. */
     private static final String STICKY = "sticky";
+    private static final String COOPERATIVE_STICKY = "cooperative-sticky";
     private static final byte[] HEAD = {-1, -1, -1, -1, 'a', 'k', 'i', 't', 1};
     private static final int TAG = 7;
     private static final int EXPECTING = 8;
     private static final int CONVERSION = 17;
     private static final byte[] REFUSED = {2};
+    private static final byte[] UNSTATED = {3};
     private static final int MAX_USER_DATA = 64 << 10;
 
     /** Returns the member's user data with this previous assignment added. */
@@ -47,12 +49,18 @@ record Previous(int generation, List<TopicPartition> partitions) {
 
     /**
      * Returns user data that blocks the group's conversion to the consumer
-     * protocol. Returns null unless the member refuses conversion.
+     * protocol, or null. A member blocks it if it refuses conversion. Under an
+     * own assignor, it also does if it states nothing.
      */
-    static byte[] refusal(byte[] memberData) {
+    static byte[] refusal(String protocol, byte[] memberData) {
         try {
-            return memberData != null && Arrays.equals(readItems(ByteBuffer.wrap(memberData)).get(CONVERSION), REFUSED)
-                    ? write(Map.of(CONVERSION, REFUSED), new Output().bytes(null).toArray()) : null;
+            if (memberData == null) {
+                return null;
+            }
+            byte[] stated = readItems(ByteBuffer.wrap(memberData)).get(CONVERSION);
+            boolean blocks = stated == null ? !COOPERATIVE_STICKY.equals(protocol) : Arrays.equals(stated, REFUSED);
+            byte[] reply = stated == null ? UNSTATED : stated;
+            return blocks ? write(Map.of(CONVERSION, reply), new Output().bytes(null).toArray()) : null;
         } catch (ProtocolException e) {
             return null; // the user data is in another client's format
         }
