@@ -8,7 +8,8 @@
 //   - [Consumer.Run] joins the group and calls your handler for each record.
 //   - [Message] is the record that the handler receives.
 //   - [Consumer.CloseOn] shuts the consumer down on a signal.
-//   - [callbacks.Funcs] loads and saves state when partitions move.
+//   - [callbacks.Funcs] acts when partitions move. To keep state with its
+//     offset, use [callbacks.PartitionState].
 //
 // This example uses them together, without error handling:
 //
@@ -16,7 +17,7 @@
 //		Brokers:   []string{"localhost:9092"},
 //		Group:     "billing",
 //		Topics:    []string{"orders"},
-//		Callbacks: callbacks.Funcs{OnAssign: load, OnRevoke: save},
+//		Callbacks: callbacks.Funcs{OnAssign: start, OnRevoke: stop},
 //	})
 //	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
 //	err = c.Run(ctx, func(ctx context.Context, m *consumer.Message) error { ... })
