@@ -53,10 +53,10 @@ type SaramaGroup struct {
 // revoked and the last marked offsets are committed. Config.Callbacks are
 // called as well, before Setup and after Cleanup.
 //
-// Setup does not run for partitions that a cooperative session gains later. Any
-// state that Setup loads is therefore missing for a new partition, and stale
-// for a partition that has come back. Load such state in OnAssign. Without an
-// OnAssign, the first such partition causes a warning; see
+// A Setup that calls Claims may load state for each partition, which would be
+// missing for one that is added later. So its session ends when the member
+// gains a partition, and the next session has them all. That does not apply if
+// Config.Callbacks has an OnAssign, which can load the state instead, or after
 // [SaramaGroup.AllowLateClaims].
 //
 // Each partition's ConsumeClaim runs on its own goroutine, until the partition
@@ -116,8 +116,9 @@ func (g *SaramaGroup) BetweenSessions(f func()) *SaramaGroup {
 	return &own
 }
 
-// AllowLateClaims returns a group that logs no warning when a partition is
-// assigned after Setup. Use it if the handler can process such partitions.
+// AllowLateClaims returns a group whose cooperative session goes on when it
+// gains a partition, although Setup has called Claims. Use it if the handler can
+// process partitions that Setup has not seen.
 func (g *SaramaGroup) AllowLateClaims() *SaramaGroup {
 	own := *g
 	own.lateClaims = true
@@ -149,7 +150,7 @@ func (g *SaramaGroup) Run(ctx context.Context, c *Consumer) error {
 
 	sessions := supervisor.New(supervisor.Options{
 		Handler: g.handler, Between: *cmp.Or(g.between, new(func())),
-		WarnLate: !g.lateClaims && !hasOnAssign(cfg.Callbacks) && !isEager(cfg.Assignors),
+		Restart: !g.lateClaims && !hasOnAssign(cfg.Callbacks) && !isEager(cfg.Assignors),
 	})
 
 	// The sessions commit the marked offsets, so the member must not commit
@@ -178,7 +179,8 @@ func (m *member) sessionParts(autoCommit bool) session.Member {
 		Loop: m.loop, Table: m.table, Committer: m.committer, Shutdown: m.shutdown, Problems: &m.problems, Log: m.log,
 		Eager: isEager(cfg.Assignors), AutoCommit: autoCommit, Start: cfg.Start, BrokerAssigns: cfg.brokerAssigns(),
 		CommitInterval: cfg.CommitInterval, RevokeTimeout: cfg.RevokeTimeout, SlowCall: m.slowCallback(),
-		Enter: enterCode, CommitContext: m.assignments.CommitContext, Returned: m.watchdog.Returned,
+		Starts: m.starts,
+		Enter:  enterCode, CommitContext: m.assignments.CommitContext, Returned: m.watchdog.Returned,
 		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
 			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
 		},
@@ -229,6 +231,7 @@ func (m *member) retryClaim(ctx context.Context, key any, failure supervisor.Fai
 	}
 
 	m.recordFailed.set()
+	m.starts.Resumes(failure.Partition.Topic) // the record must come again after a restart too
 	err := &HandlerError{Partition: failure.Partition, Offset: failure.Offset, Err: failure.Err}
 	delay, again := m.retryOrStop(key, err, tries)
 	if worker := m.table.Worker(failure.Partition); worker != nil {

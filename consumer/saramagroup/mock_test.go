@@ -117,14 +117,11 @@ func TestMockBroker(t *testing.T) {
 		},
 		"oldest offset": {handlers: withoutOffset},
 		"newest offset": {func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }, withoutOffset},
-		"newest offset and no commits": {
+		"newest offset and manual commits": {
 			func(c *sarama.Config) {
 				c.Consumer.Offsets.Initial, c.Consumer.Offsets.AutoCommit.Enable = sarama.OffsetNewest, false
 			},
-			func(r *rig, h mockHandlers) {
-				withoutOffset(r, h)
-				delete(h, "OffsetCommitRequest")
-			},
+			withoutOffset,
 		},
 		"leader": {handlers: func(r *rig, h mockHandlers) {
 			protocol := "range" // a leader must have offered the protocol

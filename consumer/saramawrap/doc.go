@@ -12,6 +12,10 @@
 // nil. The wrapper ends a session too, to apply an edited policy, an assignor that
 // works again, or a static member's new labels.
 //
+// Under sarama.OffsetNewest, the wrapper commits where partitions without a
+// commit have started, once the handler marks an offset or fails. A restart then
+// skips no records.
+//
 // # Callbacks
 //
 // In each session that has partitions, OnAssign runs before Setup, and OnRevoke or
@@ -20,11 +24,11 @@
 //
 //   - 1. OnLost runs only after the claims and Cleanup have returned. The
 //     partitions of a deleted topic get OnRevoke.
-//   - 2. A loss or a shutdown does not end a callback's context. If Sarama's
-//     heartbeats fail, they do not resume before the next session. If that happens
-//     or the last commit hangs, OnRevoke's context ends by the session timeout.
-//   - 3. Errors of OnRevoke and OnLost go to the logger. A panic in the handler
-//     ends the process, as in Sarama.
+//   - 2. A shutdown does not end a callback's context, and a loss ends only that
+//     of OnRevoke.
+//   - 3. Errors of OnRevoke and OnLost go to the logger. A panic in ConsumeClaim
+//     ends the process, as in Sarama. One in Setup or Cleanup leads to OnLost,
+//     and then leaves Consume.
 //   - 4. No partition is retained in a rebalance.
 //   - 6. Every session has its callbacks, even if no partition moves. If OnAssign
 //     fails, the handler is not called, and Consume returns the error.

@@ -11,7 +11,7 @@
 //   - A transaction that asks the member for its offsets waits for the write.
 //   - An application that has done neither may commit in transactions that the
 //     member does not see. It must have got no record yet, and gets none during
-//     the write.
+//     the write. Or it must have stopped work on them ([Guard.Suspend]).
 package commitguard
 
 import (
@@ -41,6 +41,8 @@ type state struct {
 	changed Moment // the application's last action
 	writing bool
 	pending int // ordinary commits without a response
+	// suspended counts the calls of Suspend that have not been ended.
+	suspended int
 
 	delivered   bool // the application has got records; tracked only without trust
 	transaction bool // a transaction has asked for the offset
@@ -96,7 +98,7 @@ func (g *Guard) BeginWrite(p strategy.TopicPartition, fetchedAfter Moment) bool 
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	s := g.stateLocked(p)
-	holdsRecords := s.delivered && !g.trusted.Load()
+	holdsRecords := s.delivered && s.suspended == 0 && !g.trusted.Load()
 	if s.writing || s.pending > 0 || s.changed > fetchedAfter || holdsRecords || s.transaction {
 		return false
 	}
@@ -173,6 +175,27 @@ func (g *Guard) BeginDelivery(ctx context.Context, p strategy.TopicPartition) bo
 		s.delivered = true
 		return !s.writing
 	})
+}
+
+// Suspend records that the application commits no transaction for the records
+// that it holds of the partitions, until resume is called.
+func (g *Guard) Suspend(parts []strategy.TopicPartition) (resume func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	var states []*state
+	for _, p := range parts {
+		s := g.changeLocked(p) // an earlier fetch may have missed a transaction
+		s.suspended++
+		states = append(states, s)
+	}
+
+	return func() {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		for _, s := range states {
+			s.suspended--
+		}
+	}
 }
 
 // Release records that the application has given a partition up.

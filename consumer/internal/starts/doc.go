@@ -26,7 +26,9 @@
 //
 // An application that commits by itself may never commit, and then expects the
 // configured start after each restart. That start is therefore due only once
-// the application has committed an offset of the topic.
+// the application has committed an offset of the topic, or has shown in another
+// way that it resumes ([Tracker.Resumes]). Other members learn that from the
+// stored starts.
 //
 // A member that stands in for Sarama's consumer group differs in two ways; see
 // [Options.NoGuessing] and [Options.ReaderFindsEnd].

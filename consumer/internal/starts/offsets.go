@@ -142,6 +142,7 @@ func (t *topic) note(
 				stored(part)
 			}
 			t.stored[number] = true
+			t.resumes = t.resumes || number < firstAdded // its owner has had a reason to store it
 			t.written[number] = wire.Offset{
 				Offset: offset.Offset, LeaderEpoch: offset.LeaderEpoch, Metadata: offset.Metadata,
 			}
@@ -156,6 +157,22 @@ func (t *topic) noteCommit(partition int32) {
 	t.offsets = commits
 	t.stored[partition] = true
 	delete(t.resolved, partition)
+}
+
+// Resumes records that the application wants to resume in a topic, although it
+// may have committed nothing yet. The topic's starts are then due.
+func (t *Tracker) Resumes(name string) {
+	if !t.Active() {
+		return
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s := t.topicLocked(name)
+	news := t.opts.Manual && !s.resumes && s.offsets != commits
+	s.resumes = true
+	if news {
+		t.opts.Topics.RefreshSoon() // a refresh ends with Flush
+	}
 }
 
 // Committed records an ordinary commit of the member.

@@ -50,6 +50,18 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) er
 	return t.storeOwned(ctx, f, parts)
 }
 
+// FlushDue is like Flush, but sends nothing unless a start is due. Until it
+// returns, the application commits no transaction for the idle partitions. A
+// start that is not stored stays due.
+func (t *Tracker) FlushDue(ctx context.Context, parts, idle []strategy.TopicPartition) {
+	due := t.Due(parts)
+	if len(due) == 0 {
+		return
+	}
+	defer t.opts.Guard.Suspend(idle)()
+	_ = t.Flush(ctx, due) // a revocation reports what stays unstored
+}
+
 // StoredStart returns the last start that the member has stored or found for a
 // partition. A commit may have replaced it.
 func (t *Tracker) StoredStart(p strategy.TopicPartition) (o wire.Offset, ok bool) {

@@ -18,6 +18,7 @@ type topic struct {
 	firstKnown int32 // the first partition that any member has named as added
 	state      state
 	offsets    offsetKind
+	resumes    bool // see [Tracker.Resumes]
 
 	unstartedAt time.Time // when the member first found a partition without an offset
 	warnedOfAge bool

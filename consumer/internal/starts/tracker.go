@@ -123,7 +123,7 @@ func (t *Tracker) topicLocked(name string) *topic {
 
 // storesLocked reports whether a partition's start is to be stored.
 func (t *Tracker) storesLocked(s *topic, partition int32) bool {
-	return !t.opts.Manual || s.offsets == commits || s.isAdded(partition)
+	return !t.opts.Manual || s.offsets == commits || s.resumes || s.isAdded(partition)
 }
 
 // leftToReader reports whether a partition's reader resolves its start. The

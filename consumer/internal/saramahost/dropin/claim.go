@@ -117,6 +117,9 @@ func (c *claim) consume() {
 	err := sessions.member.Enter(func() error { return session.handler.ConsumeClaim(session, c) })
 
 	panicked := isPanic(err)
+	if panicked || err != nil && !echoesEnd(session.Context(), err) {
+		c.storeAfterFailure()
+	}
 	if err != nil {
 		sessions.Report(partitionError(c.feed.At, err))
 	}

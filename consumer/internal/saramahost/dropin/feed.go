@@ -33,6 +33,8 @@ type feed struct {
 	// stopped is after the last record that it received. Else both are -1.
 	began, stopped int64
 
+	firstMark sync.Once
+
 	reader atomic.Pointer[claim] // the claim whose ConsumeClaim is running, or nil
 	// buffer belongs to the latest reader. The records that it has not received
 	// count as lag until the next reader begins.

@@ -113,6 +113,7 @@ func (s *groupSession) run() {
 		defer cancel()
 		parent.commitFinally(ctx, s.claimed())
 	}
+	s.storeStarts(parent.member.Shutdown.Callbacks, func(*feed) bool { return true })
 }
 
 func (s *groupSession) startClaims() {
@@ -183,6 +184,7 @@ func (s *groupSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {
 
 func (s *groupSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
 	if f := s.feed(topic, partition); f != nil {
+		f.firstMark.Do(func() { s.beforeFirstMark(f) })
 		f.raise(s, offset, metadata)
 	}
 }

@@ -98,7 +98,8 @@ type Sessions struct {
 	resubscribeBy time.Time
 	replanned     session.Identity // an id that must change first, likewise
 	joining       *joining         // set while Consume waits to call Setup
-	// committing holds the topics for which the group is known to commit.
+	// committing holds the topics in which the program is known to resume: the
+	// group commits, or the handler has marked or failed.
 	committing map[string]bool
 	// carried holds where partitions without a commit stopped at the last eager
 	// revocation.

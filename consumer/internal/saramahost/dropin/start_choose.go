@@ -50,9 +50,8 @@ func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
 
 // resumeLocked returns where a partition without a commit goes on, or -1 if its
 // Start says so. Sarama would look up the log's end again, and skip what was
-// written between two sessions. An application that commits offsets of the
-// topic gets its unmarked records again. One that never commits gets no record
-// twice.
+// written between two sessions. An application that resumes in the topic gets
+// its unmarked records again. Any other gets no record twice.
 func (f *feed) resumeLocked(commits bool) int64 {
 	switch {
 	case f.Start.From != callbacks.FromLatest:

@@ -18,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,6 +36,7 @@ type Loop interface {
 type Member struct {
 	Loop      Loop
 	Table     *partition.Table
+	Starts    *starts.Tracker
 	Committer *commit.Committer
 	Shutdown  *shutdown.State
 	Problems  *readiness.Problems

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -42,7 +43,8 @@ func New(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispat
 	m.Member = session.Member{
 		Loop: m, Table: table, Committer: commit.New(m.Commits, table, reporter, r.Shutdown, false),
 		Shutdown: r.Shutdown, Problems: &r.Problems, Log: r.Log,
-		Eager: true, AutoCommit: true, Start: callbacks.Start{From: callbacks.FromEarliest},
+		Starts: starts.New(starts.Options{Start: callbacks.Start{From: callbacks.FromEarliest}}),
+		Eager:  true, AutoCommit: true, Start: callbacks.Start{From: callbacks.FromEarliest},
 		CommitInterval: time.Hour, RevokeTimeout: time.Minute, SlowCall: time.Minute,
 		Enter:         func(f func() error) error { return f() },
 		CommitContext: func(ctx context.Context) (context.Context, func()) { return ctx, func() {} },

@@ -5,9 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
-	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -106,6 +107,9 @@ func (s *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) ch
 	defer s.mu.Unlock()
 	defer s.changed.Notify()
 	current := s.session
+	if current != nil && current.setupSawClaims && s.opts.Restart {
+		current.end(sarama.ErrRebalanceInProgress)
+	}
 	if current != nil && current.over.Err() != nil {
 		current = nil
 	}
@@ -126,14 +130,6 @@ func (s *Supervisor) addFeeds(a *callbacks.Assignment, starts session.Starts) ch
 	current.ending = false
 	current.listClaimsLocked()
 	current.startClaimsLocked()
-
-	if s.opts.WarnLate {
-		s.warning.Do(func() {
-			s.member.Log.Warn("partitions arrived after Setup; their state may be missing or stale",
-				"partitions", partition.Ranges(a.Added),
-				"fix", "use package saramagroup, load the state in OnAssign, or call AllowLateClaims")
-		})
-	}
 	return nil
 }
 

@@ -34,6 +34,8 @@ type groupSession struct {
 	ending  bool // the session ends once it has no claims
 	awaited bool // a rebalance callback is waiting for Cleanup to return
 	running int  // number of claims that are still running
+	// setupSawClaims is true if Claims was called before Setup had returned.
+	setupSawClaims bool
 
 	// Only the session's goroutine uses these fields until s.done is closed.
 	interrupted bool // the context ended during Setup
@@ -63,6 +65,14 @@ func (s *groupSession) listClaimsLocked() {
 		}
 	}
 	s.SetClaims(list)
+}
+
+// Claims returns the claimed partitions of each topic.
+func (s *groupSession) Claims() map[string][]int32 {
+	s.parent.mu.Lock()
+	defer s.parent.mu.Unlock()
+	s.setupSawClaims = s.setupSawClaims || !s.open
+	return s.View.Claims()
 }
 
 // Commit commits the marked offsets, and waits for the response. In Cleanup and

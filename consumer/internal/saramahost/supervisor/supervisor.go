@@ -40,9 +40,9 @@ const none = partition.NoOffset
 type Options struct {
 	Handler sarama.ConsumerGroupHandler
 	Between func() // runs between two sessions; may be nil
-	// WarnLate enables a one-time warning when a partition is assigned after
-	// Setup.
-	WarnLate bool
+	// Restart ends a session that gains a partition, if its Setup has asked for
+	// the partitions.
+	Restart bool
 }
 
 // A Member holds the parts of a group member that a [Supervisor] uses.
@@ -84,7 +84,6 @@ type Supervisor struct {
 	opts    Options
 	member  Member // set by Bind, before any session can begin
 	changed wait.Signal
-	warning sync.Once
 
 	mu        sync.Mutex
 	began     bool             // the handler has had a session

@@ -14,7 +14,6 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -446,36 +445,17 @@ func TestSaramaHandlerWithASlowSetup(t *testing.T) {
 	})
 }
 
-func TestSaramaHandlerWarns(t *testing.T) {
-	onAssign := callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error { return nil }}
-	for name, c := range map[string]struct {
-		config       consumer.Config
-		allow        bool
-		late, unused int
-	}{
-		"plain":    {late: 1, unused: 1},
-		"allowed":  {allow: true, unused: 1},
-		"OnAssign": {config: consumer.Config{Callbacks: onAssign}, unused: 1},
-		"eager":    {config: consumer.Config{Assignors: []strategy.Assignor{roundrobin.Assignor{}}}},
-	} {
+func TestSaramaHandlerWarnsOfAnUnusedStrategy(t *testing.T) {
+	eager := consumer.Config{Assignors: []strategy.Assignor{roundrobin.Assignor{}}}
+	for want, config := range []consumer.Config{eager, {}} {
 		simulate(t, sim.Options{}, func(w *world) {
 			w.CreateTopic(orders, 2)
 			p := &saramaProgram{}
-			g := consumer.SaramaHandler(p)
-			if c.allow {
-				g = g.AllowLateClaims().BetweenSessions(nil)
-			}
-			handlerOn(w, p, c.config, g)
-			for range 2 {
-				other := &saramaProgram{}
-				member, _ := handlerOn(w, other, c.config, consumer.SaramaHandler(other))
-				time.Sleep(20 * time.Second)
-				w.must(member.Close())
-			}
+			handlerOn(w, p, config, consumer.SaramaHandler(p))
 			time.Sleep(10 * time.Second)
-			log := p.log.logged()
-			if strings.Count(log, "arrived after Setup") != c.late || strings.Count(log, "strategy range") != c.unused {
-				t.Errorf("%s: %s", name, log)
+
+			if log := p.log.logged(); strings.Count(log, "strategy range") != want {
+				t.Errorf("log = %s, want %d warnings of the strategy", log, want)
 			}
 		})
 	}

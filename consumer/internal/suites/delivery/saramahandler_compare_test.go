@@ -13,6 +13,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
@@ -137,7 +138,8 @@ func (g *comparedGroup) newConsumer(conf *sarama.Config, h *scriptedHandler) (ru
 	}
 
 	run = func() error {
-		return consumer.SaramaHandler(h).BetweenSessions(h.betweenSessions).Run(context.WithoutCancel(g.t.Context()), c)
+		group := consumer.SaramaHandler(h).AllowLateClaims() // as Sarama's cooperative sessions do
+		return group.BetweenSessions(h.betweenSessions).Run(context.WithoutCancel(g.t.Context()), c)
 	}
 	return run, func() { _ = c.Close() } // run returns the same error
 }
@@ -196,7 +198,7 @@ func (g *comparedGroup) committed() string {
 		g.t.Fatal(err)
 	}
 	block := resp.GetBlock("orders", 0)
-	return strings.TrimSpace(fmt.Sprintf("%d %s", block.Offset, block.Metadata))
+	return strings.TrimSpace(fmt.Sprintf("%d %s", block.Offset, finished.Application(block.Metadata)))
 }
 
 // forEachImplementation runs a test on both implementations, eager and
