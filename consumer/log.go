@@ -148,8 +148,7 @@ func readingLine(e Event) logLine {
 			"partition", name(e.Partition), "wanted", e.Wanted, "start", e.Start, "end", e.End, "next", e.Next)
 	case LogTruncated:
 		return line(slog.LevelWarn, "log truncated",
-			"partition", name(e.Partition), "wanted", e.Wanted, "diverged", e.Diverged, "next", e.Next,
-			"cause", "an unclean leader election, or a commit with a false leader epoch, as Sarama writes them")
+			"partition", name(e.Partition), "wanted", e.Wanted, "diverged", e.Diverged, "next", e.Next)
 	case Throttled:
 		return line(slog.LevelDebug, "fetch throttled", "broker", e.Broker, "for", e.For)
 	case ReadTrouble:

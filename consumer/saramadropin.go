@@ -50,9 +50,9 @@ type dropInRules struct {
 	// readerFindsEnd leaves the lookup of a log's end to the partition's
 	// reader.
 	readerFindsEnd bool
-	// saramaEpochs checks no committed leader epoch, and adds none to an offset
-	// that has none. Sarama repeats the epoch that it found in all its commits,
-	// which later looks like a truncation.
+	// saramaEpochs commits no leader epoch, and clears those that it finds.
+	// Sarama repeats the epoch that it found in all its commits, which later
+	// looks like a truncation.
 	saramaEpochs bool
 	// exactCommits commits the marked offsets as they are, even negative ones,
 	// and skips no gap in the log.

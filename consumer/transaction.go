@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
+	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
@@ -89,6 +90,7 @@ func (t *txnOffsets) fill(m *member, offsets commit.Offsets) error {
 		}
 
 		admitted = append(admitted, p)
+		checked = leaderepoch.Tag(checked)
 		t.offsets[p.Topic] = append(t.offsets[p.Topic], &sarama.PartitionOffsetMetadata{
 			Partition: p.Partition, Offset: checked.Offset, LeaderEpoch: checked.LeaderEpoch,
 			Metadata: &checked.Metadata,

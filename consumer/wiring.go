@@ -172,14 +172,15 @@ func (m *member) wirePlanner() {
 // watchdog at them.
 func (m *member) wirePartitions() {
 	m.positions.ExactCommits = m.cfg.dropIn.exactCommits
-	m.positions.SaramaEpochs = m.cfg.dropIn.saramaEpochs
+	m.positions.NoEpochs = m.cfg.dropIn.saramaEpochs
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
 		Marks: m.usesMarks(), OutlastsDenial: m.cfg.dropIn.outlastsDenial,
 		Transactional: m.transactional(),
 		Fetcher:       m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, Guard: &m.commitGuard,
-		Meter: m.load.meter, Shutdown: m.shutdown, Log: m.log,
+		ClearEpoch: func(p strategy.TopicPartition) { m.committer.RenewOnce(p) },
+		Meter:      m.load.meter, Shutdown: m.shutdown, Log: m.log,
 		NewDispatcher: func(w *partition.Worker) partition.Dispatcher { return m.delivery.dispatcher(m.newSink(w), w) },
 		CallReset: func(w *partition.Worker, f callbacks.ResetFunc, r callbacks.Reset) bool {
 			return m.newSink(w).callReset(f, r)

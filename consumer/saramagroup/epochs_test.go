@@ -9,8 +9,6 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/strategy"
@@ -77,16 +75,12 @@ var waysToCommit = map[string]func(r *simulation) *handler{
 	},
 }
 
-// Sarama repeats the epoch of the commit that it found. So a commit has none if
-// that one had none. Otherwise it has the true one.
-func TestACommitHasAnEpochOnlyIfTheGroupHasOne(t *testing.T) {
-	tests := map[string]struct {
-		found fakecluster.Offset
-		want  int32
-	}{
-		"no commit": {fakecluster.Offset{Offset: -1}, noEpoch},
-		"no epoch":  {fakecluster.Offset{Offset: 5, Epoch: noEpoch}, noEpoch},
-		"an epoch":  {fakecluster.Offset{Offset: 5, Epoch: 0}, 1},
+// Sarama repeats the epoch of the commit that it found, so a commit has none.
+func TestACommitHasNoEpoch(t *testing.T) {
+	tests := map[string]struct{ found fakecluster.Offset }{
+		"no commit": {fakecluster.Offset{Offset: -1}},
+		"no epoch":  {fakecluster.Offset{Offset: 5, Epoch: noEpoch}},
+		"an epoch":  {fakecluster.Offset{Offset: 12, Epoch: 1}},
 	}
 	for name, test := range tests {
 		for way, newHandler := range waysToCommit {
@@ -102,7 +96,7 @@ func TestACommitHasAnEpochOnlyIfTheGroupHasOne(t *testing.T) {
 					r.await(h, "done", 1)
 					r.must(g.Close())
 
-					r.expectCommit(15, test.want)
+					r.expectCommit(15, noEpoch)
 				})
 			})
 		}
@@ -162,49 +156,28 @@ func TestACommitAfterAStoredStartWithAnEpoch(t *testing.T) {
 		r.await(h, "done", 1)
 		r.must(g.Close())
 
-		r.expectCommit(15, 1)
+		r.expectCommit(15, noEpoch)
 	})
 }
 
-// Sarama leaves the commit of a quiet partition as it is.
-func TestARenewalKeepsTheEpoch(t *testing.T) {
-	for _, epoch := range []int32{noEpoch, 1} {
-		embeddedtest.RunVirtual(t, fmt.Sprint("epoch ", epoch), func(t *testing.T) {
-			r := newSimulation(t, saramagroup.Options{GroupProtocol: consumer.GroupProtocolConsumer}, 1)
-			r.produceTwoEpochs()
-			r.setCommit(20, epoch)
+// After a rollback, Sarama would repeat the epoch of a quiet partition too.
+func TestAQuietPartitionsEpochIsCleared(t *testing.T) {
+	for _, runs := range []time.Duration{time.Second, 5 * time.Minute} {
+		t.Run(runs.String(), func(t *testing.T) {
+			inEveryMode(t, 1, func(r *simulation) {
+				r.produceTwoEpochs()
+				r.setCommit(20, 1)
 
-			h := &handler{}
-			g := r.start("a", h)
-			r.await(h, "claim", 1)
-			time.Sleep(time.Minute)
-			r.must(g.Close())
+				h := &handler{}
+				g := r.start("a", h)
+				r.await(h, "claim", 1)
+				time.Sleep(runs)
+				r.must(g.Close())
 
-			r.fake.ExpireOffsets(r.name, time.Minute) // only a renewed offset stays
-			r.expectCommit(20, epoch)
+				r.expectCommit(20, noEpoch)
+			})
 		})
 	}
-}
-
-// This follows "False leader epochs" in docs/migrate/from-sarama.md.
-func TestAClearedEpochStaysCleared(t *testing.T) {
-	inEveryMode(t, 1, func(r *simulation) {
-		r.produceTwoEpochs()
-		r.setCommit(15, 0) // a false epoch, which must not move the start
-
-		h := readThen(func(s session) { s.MarkOffset(r.name, 0, 20, "") })
-		read := h.consume
-		h.consume = func(s session, c claim) error {
-			s.ResetOffset(c.Topic(), c.Partition(), c.InitialOffset(), "")
-			s.Commit()
-			return read(s, c)
-		}
-		g := r.start("a", h)
-		r.await(h, "done", 1)
-		r.must(g.Close())
-
-		r.expectCommit(20, noEpoch)
-	})
 }
 
 func TestAFalseEpochRepeatsNoRecord(t *testing.T) {

@@ -103,8 +103,10 @@ func TestGuides(t *testing.T) {
 		"sarama": {"sarama_after.go", "sarama_probes.go", "sarama_strategy.go"}, "franz-go": nil,
 	} {
 		var shown, programs []byte
-		end := map[string]string{"sarama": "## False leader epochs", "franz-go": "## Using only the assignors"}
-		migration, _, _ := strings.Cut(guide(t, client), end[client])
+		migration := guide(t, client)
+		if client == "franz-go" {
+			migration, _, _ = strings.Cut(migration, "## Using only the assignors")
+		}
 		for _, block := range regexp.MustCompile("(?s)```go(\n.*?)```").FindAllStringSubmatch(migration, -1) {
 			shown = append(shown, block[1]...)
 		}

@@ -42,6 +42,10 @@ func (r *Renewer) takeDue(unanswered int, last bool) offsetrule.Due {
 	return r.schedule.Step(time.Now(), commit)
 }
 
+// RenewOnce has a partition's offset committed again within minutes, or when
+// it is revoked. Any goroutine may call it.
+func (c *Committer) RenewOnce(p strategy.TopicPartition) { c.Renewer.noteStart(p) }
+
 // renewals returns the unchanged offsets to add to the workers' commit.
 func (c *Committer) renewals(workers []*partition.Worker, last bool) []wire.Offset {
 	due := c.Renewer.takeDue(c.loop.Unanswered(), last)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -47,12 +48,13 @@ type StandaloneOptions struct {
 // concurrent use.
 type Standalone struct {
 	StandaloneOptions
-	busy chan struct{} // a lock, held while a commit is built and sent
+	busy   chan struct{} // a lock, held while a commit is built and sent
+	tagger leaderepoch.Tagger
 }
 
 // NewStandalone returns a committer. Call Run to start automatic commits.
 func NewStandalone(opts StandaloneOptions) *Standalone {
-	return &Standalone{opts, make(chan struct{}, 1)}
+	return &Standalone{StandaloneOptions: opts, busy: make(chan struct{}, 1)}
 }
 
 // Commit commits the application's offsets, and waits for the response.
@@ -150,10 +152,12 @@ func (s *Standalone) send(ctx context.Context, list []wire.Offset, failed Failur
 	}
 
 	defer s.pending()()
-	codes, err := s.Client.CommitOutside(ctx, list)
+	tagged, note := s.tagger.Tag(list)
+	codes, err := s.Client.CommitOutside(ctx, tagged)
 	if err != nil {
 		return fmt.Errorf("consumer: %w", err)
 	}
+	note(codes)
 
 	for i, o := range list {
 		p, err := s.Partitions.Get(o.TopicPartition), outsiderError(codes[i])

@@ -66,8 +66,19 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 	if count == 0 {
 		return application, complete
 	}
+	return seal(data) + application, complete
+}
+
+// Empty returns commit metadata that lists no records beyond an offset, in any
+// topic.
+func Empty(offset int64) string {
+	return seal(binary.AppendUvarint(make([]byte, idBytes), uint64(offset)))
+}
+
+// seal adds the checksum, and returns the envelope.
+func seal(data []byte) string {
 	data = binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data))
-	return prefix + base64.RawURLEncoding.EncodeToString(data) + ";" + application, complete
+	return prefix + base64.RawURLEncoding.EncodeToString(data) + ";"
 }
 
 // Application returns the application's part of commit metadata.

@@ -35,9 +35,15 @@ func (l *Loop) SendCommit(offsets []wire.Offset, o wire.CommitOptions, done func
 func (l *Loop) Unanswered() int { return l.Status().Unanswered }
 
 func (l *Loop) sendCommit(in membership.Commit, done func([]wire.Code)) {
+	tagged, note := l.tagger.Tag(in.Offsets)
+	in.Offsets = tagged
+
 	l.lastCommitID++
 	in.ID = l.lastCommitID
-	l.commits[in.ID] = done
+	l.commits[in.ID] = func(codes []wire.Code) {
+		note(codes)
+		done(codes)
+	}
 	l.step(in)
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/leader"
+	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
@@ -124,6 +125,7 @@ type Loop struct {
 
 	commits      map[uint64]func([]wire.Code)
 	lastCommitID uint64
+	tagger       leaderepoch.Tagger
 	lastUserData atomic.Uint64          // counts the assignments and subscriptions that outdate user data
 	awaitNotify  atomic.Pointer[func()] // waits for the assignor's latest OnAssignment hook
 

@@ -25,18 +25,16 @@ type Positions struct {
 	// ExactCommits commits offsets as they are: it skips no gap, and accepts a
 	// negative offset, which stands for no offset. Set it before the first use.
 	ExactCommits bool
-	// SaramaEpochs suits a group in which Sarama commits too, now or after a
+	// NoEpochs suits a group in which Sarama commits too, now or after a
 	// rollback. Sarama repeats the leader epoch that it found in all its
-	// commits, which later looks like a truncation. So committed epochs are not
-	// checked, and a commit has one only while the group's offset has one. Set
-	// it before the first use.
-	SaramaEpochs bool
+	// commits, which later looks like a truncation. So commits have no epoch,
+	// and committed ones are not checked. Set it before the first use.
+	NoEpochs bool
 
 	mu       sync.Mutex
 	parts    map[strategy.TopicPartition]*position
 	topicIDs map[strategy.TopicPartition][16]byte
-	lookUp   func(topic string) [16]byte      // takes the topic cache's lock
-	hasEpoch map[strategy.TopicPartition]bool // see SaramaEpochs
+	lookUp   func(topic string) [16]byte // takes the topic cache's lock
 }
 
 // A position describes one partition. Offsets are NoOffset if unknown.
@@ -122,38 +120,7 @@ func (ps *Positions) forget(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		delete(ps.parts, p)
 		delete(ps.topicIDs, p)
-		delete(ps.hasEpoch, p)
 	}
-}
-
-// setHasEpoch records whether the offset that a partition's new owner has found
-// has a leader epoch.
-func (ps *Positions) setHasEpoch(p strategy.TopicPartition, has bool) {
-	if !ps.SaramaEpochs {
-		return
-	}
-
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if ps.hasEpoch == nil {
-		ps.hasEpoch = map[strategy.TopicPartition]bool{}
-	}
-	ps.hasEpoch[p] = has
-}
-
-// epochToCommit applies SaramaEpochs to the leader epoch of a commit.
-func (ps *Positions) epochToCommit(p strategy.TopicPartition, epoch int32) int32 {
-	if !ps.SaramaEpochs {
-		return epoch
-	}
-
-	ps.mu.Lock()
-	defer ps.mu.Unlock()
-	if epoch == NoOffset || !ps.hasEpoch[p] {
-		delete(ps.hasEpoch, p) // a cleared epoch stays cleared
-		return NoOffset
-	}
-	return epoch
 }
 
 // setFloor makes Admit reject commits below offset. NoOffset removes the limit.
@@ -259,7 +226,9 @@ func (ps *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (w
 		}
 	})
 
-	o.LeaderEpoch = ps.epochToCommit(p, o.LeaderEpoch)
+	if ps.NoEpochs {
+		o.LeaderEpoch = NoOffset
+	}
 	return o, err
 }
 

@@ -87,7 +87,7 @@ func (pf *prefetcher) open(parts []strategy.TopicPartition) {
 		if open || !pf.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue
 		}
-		next := prefetch{start: start, leaderEpoch: r.epochToCheck(), topicID: pf.opts.Topics.ID(p.Topic)}
+		next := prefetch{start: start, leaderEpoch: r.leaderEpoch, topicID: pf.opts.Topics.ID(p.Topic)}
 		next.Partition, err = pf.opts.Fetcher.Open(p, start, next.leaderEpoch)
 		if err == nil {
 			pf.fetches[p] = next

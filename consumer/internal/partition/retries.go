@@ -131,7 +131,6 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending b
 		why := r.opts.whyUnknown(w.At, offsets)
 		if why == nil {
 			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
-			r.opts.Positions.setHasEpoch(w.At, offsets.hasEpoch[w.At])
 			w.resolved <- r.opts.startOf(w.At, offsets)
 		} else if before := w.refusal.Load(); before != nil { // nil means that a seek has ended the wait
 			w.refusal.CompareAndSwap(before, &why)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -16,20 +15,13 @@ import (
 // startOf returns where a partition starts unless the application sets a start.
 func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedStart {
 	if c, ok := offsets.Committed[p]; ok {
-		start := Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata, unchecked: o.doubtsEpoch(c)}
-		return resolvedStart{Start: start, leaderEpoch: c.LeaderEpoch, ignoresEpoch: o.Positions.SaramaEpochs}
+		start := Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata}
+		return resolvedStart{Start: start, leaderEpoch: c.LeaderEpoch}
 	}
 	if s, ok := offsets.Starts[p]; ok {
 		return resolvedStart{Start: Start{Start: s.Start, byDefault: true}, leaderEpoch: s.LeaderEpoch}
 	}
 	return resolvedStart{Start: Start{Start: o.Starts.Default(p)}, leaderEpoch: NoOffset}
-}
-
-// doubtsEpoch reports whether a commit may be one of Sarama's AddMessageToTxn,
-// which gives every record leader epoch 0. After a change of leader, that looks
-// like a truncation. Only package transact can tell its own commits from those.
-func (o *Options) doubtsEpoch(c groupclient.Offset) bool {
-	return o.Transactional && c.LeaderEpoch == 0 && !commitguard.IsMark(c.Metadata)
 }
 
 // whyUnknown returns why a partition's start is not known yet, or nil.
@@ -81,14 +73,5 @@ func (o *Options) skipsUnfinished(p strategy.TopicPartition, set callbacks.Start
 // A resolvedStart is a start position with the leader epoch that precedes it.
 type resolvedStart struct {
 	Start
-	leaderEpoch  int32
-	ignoresEpoch bool // see [Positions.SaramaEpochs]
-}
-
-// epochToCheck returns the epoch with which to look for a truncation, or -1.
-func (r resolvedStart) epochToCheck() int32 {
-	if r.unchecked || r.ignoresEpoch {
-		return NoOffset
-	}
-	return r.leaderEpoch
+	leaderEpoch int32
 }

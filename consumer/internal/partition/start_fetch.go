@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -24,8 +25,6 @@ type Offsets struct {
 	Refused       map[strategy.TopicPartition]error
 	Pending       map[strategy.TopicPartition]error // partitions whose offsets must be fetched again
 	starts.Result                                   // the default starts of the others, if known
-
-	hasEpoch map[strategy.TopicPartition]bool // the group's offset or stored start has a leader epoch
 }
 
 // FetchOffsets fetches committed offsets, and retries until ctx ends. It waits
@@ -61,15 +60,27 @@ func (o *Options) fetchOffsets(
 
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
-	offsets.hasEpoch = map[strategy.TopicPartition]bool{}
 	for p, offset := range committed {
-		offsets.hasEpoch[p] = offset.LeaderEpoch >= 0
+		offset.LeaderEpoch = o.trustedEpoch(offset)
+		if o.Positions.NoEpochs && offset.LeaderEpoch != leaderepoch.None {
+			offset.LeaderEpoch = leaderepoch.None
+			o.ClearEpoch(p)
+		}
+		committed[p] = offset
+
 		if start, ok := starts.Stored(offset); ok {
 			offsets.Starts[p] = start
 			delete(committed, p)
 		}
 	}
 	return offsets, err
+}
+
+func (o *Options) trustedEpoch(c groupclient.Offset) int32 {
+	if o.Transactional {
+		return leaderepoch.TrustedInTransactions(c.LeaderEpoch, c.Metadata)
+	}
+	return leaderepoch.Trusted(c.LeaderEpoch, c.Metadata)
 }
 
 // Postpone discards what is known of a partition, so that it is fetched again.

@@ -15,7 +15,6 @@ import (
 func (t *Table) Track(parts []strategy.TopicPartition, offsets Offsets) {
 	for _, p := range parts {
 		t.opts.Positions.TrackTopic(p, t.opts.Topics.ID)
-		t.opts.Positions.setHasEpoch(p, offsets.hasEpoch[p])
 		if _, ok := offsets.Committed[p]; ok {
 			t.opts.beginAt(p, t.opts.startOf(p, offsets))
 		} else {
@@ -57,8 +56,6 @@ func (t *Table) SetStarts(
 			entry.refusal = nil
 			if set[part] != AtOffset(committed.Offset) { // keep the leader epoch only at the committed offset
 				t.opts.Positions.Begin(part, NoOffset, NoOffset)
-			} else {
-				entry.start.unchecked = ok && t.opts.doubtsEpoch(committed)
 			}
 			continue
 		}
@@ -85,7 +82,7 @@ func (t *Table) SetStarts(
 // beginAt tracks a partition's position from its start.
 func (o *Options) beginAt(p strategy.TopicPartition, r resolvedStart) {
 	if r.From == callbacks.FromOffset {
-		o.Positions.Begin(p, r.Offset, r.epochToCheck())
+		o.Positions.Begin(p, r.Offset, r.leaderEpoch)
 	} else {
 		o.Positions.Begin(p, NoOffset, NoOffset)
 	}
@@ -146,14 +143,9 @@ func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
 		return
 	}
 
-	opts := &w.table.opts
 	w.reviewed = b.Len() > 0 || !w.start.byDefault
-	switch {
-	case w.start.unchecked && b.LeaderEpoch > 0:
-		opts.Log.Warn("another client has committed leader epoch 0; resuming without a check for log truncation",
-			"partition", Name(w.At), "offset", w.start.Offset)
-	case w.start.byDefault && b.Len() > 0:
-		opts.Starts.WarnOfAge(w.At, f.TimeAt(w.start.Offset))
+	if w.start.byDefault && b.Len() > 0 {
+		w.table.opts.Starts.WarnOfAge(w.At, f.TimeAt(w.start.Offset))
 	}
 }
 

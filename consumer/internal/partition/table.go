@@ -32,6 +32,9 @@ type Options struct {
 	// OutlastsDenial counts an offset fetch that is not authorized against its
 	// partitions, so that it does not end Run.
 	OutlastsDenial bool
+	// ClearEpoch has a partition's offset committed again, because it has a
+	// leader epoch in spite of [Positions.NoEpochs]. It must not block.
+	ClearEpoch func(strategy.TopicPartition)
 	// RetryInterval is the time between retries of a rejected offset fetch.
 	RetryInterval time.Duration
 

@@ -68,7 +68,6 @@ type Start struct {
 	first    bool   // the application has set the start, and the group has no offset
 
 	byDefault bool // neither a commit nor the application has set the start
-	unchecked bool // the start is a committed offset whose epoch is ignored; see [Options.doubtsEpoch]
 }
 
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {

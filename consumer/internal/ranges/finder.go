@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/leaderepoch"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
@@ -322,7 +323,7 @@ func (l *lookup) resolve(ctx context.Context, committed committedOffsets) {
 			continue
 		}
 
-		if o, ok := committed[reader.At]; ok && o.LeaderEpoch != none {
+		if o, ok := committed[reader.At]; ok && leaderepoch.Trusted(o.LeaderEpoch, o.Metadata) != none {
 			// The fetcher validates this offset, because it can find where a
 			// truncated log diverges.
 			span.begin = o.Offset

@@ -190,12 +190,7 @@ func TestTransactKeepsAnOffsetWithAFalseEpoch(t *testing.T) {
 					old := w.Produce(at(0), 45)
 					w.SetCommittedEpoch(group, at(0), sim.Offset{Offset: 50}, "")
 					for range 2 { // the first one's renewal must not make the commit its own
-						var log logText
-						cfg := consumer.Config{GroupProtocol: protocol, Logger: log.logger()}
-						w.startAndWait(setup{api: viaTransact, config: cfg}).stop()
-						if n := log.count("leader epoch 0"); n != elections {
-							t.Errorf("%d warnings, want %d:\n%s", n, elections, &log.text)
-						}
+						w.startAndWait(setup{api: viaTransact, config: consumer.Config{GroupProtocol: protocol}}).stop()
 					}
 					w.expectSkipped(old)
 				})

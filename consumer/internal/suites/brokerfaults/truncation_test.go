@@ -14,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/finished"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -346,5 +347,45 @@ func TestMarkSkipsAheadAfterATruncation(t *testing.T) {
 		skip.Store(true)
 		w.Produce(at(0), 1)
 		w.expectCommitted(at(0), 35)
+	})
+}
+
+// Sarama's AddMessageToTxn commits leader epoch 0 for any record.
+func TestFalseEpochRepeatsNoRecord(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 1)
+			old := w.Produce(at(0), 10)
+			w.Elect(at(0), 1)
+			old = append(old, w.Produce(at(0), 90)...)
+			w.SetCommittedEpoch(group, at(0), sim.Offset{Offset: 100}, "")
+
+			first := w.start(setup{api: via})
+			time.Sleep(2 * time.Hour) // its renewals must not make the epoch its own
+			first.stop()
+			w.start(setup{api: via})
+
+			w.expectHandled(10*time.Second, w.Produce(at(0), 5))
+			w.expectSkipped(old)
+		})
+	})
+}
+
+// Metadata returns a commit's metadata, unless that is only the tag of its
+// leader epoch.
+func (w *world) Metadata(group string, p strategy.TopicPartition) string {
+	metadata := w.Cluster.Metadata(group, p)
+	if metadata == finished.Empty(w.Committed(group, p).Offset) {
+		return ""
+	}
+	return metadata
+}
+
+func TestCommitsGoOnIfTheBrokerRefusesTheEpochsTag(t *testing.T) {
+	forEach(t, allAPIs, func(t *testing.T, via api) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.SetMaxMetadata(4)
+			readHundred(w, setup{api: via})
+		})
 	})
 }

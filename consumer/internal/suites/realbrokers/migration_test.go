@@ -280,18 +280,15 @@ func (g *migration) drains() {
 	g.settle(other)
 }
 
-// TestKafkaFalseEpochs follows "False leader epochs" in
-// docs/migrate/from-sarama.md. Each group commits the end of a log with the
-// epoch of its first records.
+// TestKafkaFalseEpochs has Sarama commit the end of a log with the epoch of its
+// first records, in each of its ways.
 func TestKafkaFalseEpochs(t *testing.T) {
 	c := startKafka(t, kafkatest.Config{})
 	c.Create(t, epochTopic, 1)
 	c.produce(t, epochTopic, 0, firstEpochEnd)
-	for _, way := range []string{"control", "reset", "recommit"} {
-		first := start(t, way, c.config("rollback-"+way, epochTopic), nil) // the first migration
-		first.WaitRecords(firstEpochEnd)
-		first.Closes()
-	}
+	first := start(t, "rollback", c.config("rollback", epochTopic), nil) // the first migration
+	first.WaitRecords(firstEpochEnd)
+	first.Closes()
 	c.Stop(0) // a clean restart raises the leader epoch
 	c.Restart(0)
 	c.Client = c.Cluster.Client()
@@ -301,38 +298,23 @@ func TestKafkaFalseEpochs(t *testing.T) {
 	causes := map[string]func(*testing.T, *realCluster, string){
 		"rollback": commitByMarks, "transaction": commitByTransaction, "admin": commitByAdmin,
 	}
-	reset := []string{"--reset-offsets", "--all-topics", "--to-current", "--execute"}
-	for cause, commit := range causes {
-		for _, way := range []string{"control", "reset", "recommit"} {
-			group := cause + "-" + way
-			c.coordinator(t, group)
-			commit(t, c, group)
-			c.waitCommitted(t, group, epochTopic, 1)
-		}
-		recommit(t, c, cause+"-recommit")
-		reset = append(reset, "--group", cause+"-reset")
+	for group, commit := range causes {
+		c.coordinator(t, group)
+		commit(t, c, group)
+		c.waitCommitted(t, group, epochTopic, 1)
 	}
 	c.produce(t, epochTopic, 0, 1) // the only record that no group has processed
-	out, err := c.ConsumerGroups(t.Context(), reset...)
-	if err != nil {
-		t.Fatalf("kafka-consumer-groups: %v, want nil; output: %s", err, out)
-	}
 
-	for cause := range causes {
-		for way, offset := range map[string]int64{
-			"control": firstEpochEnd, "reset": falseCommit, "recommit": falseCommit,
-		} {
-			group := cause + "-" + way
-			t.Run(group, func(t *testing.T) {
-				m := start(t, group, c.config(group, epochTopic), nil)
-				m.WaitRecords(1)
-				got := m.Handled()[0]
-				want := recordName(epochTopic, 0, offset)
-				if got != want {
-					t.Errorf("first record = %s, want %s", got, want)
-				}
-			})
-		}
+	for group := range causes {
+		t.Run(group, func(t *testing.T) {
+			m := start(t, group, c.config(group, epochTopic), nil)
+			m.WaitRecords(1)
+			got := m.Handled()[0]
+			want := recordName(epochTopic, 0, falseCommit)
+			if got != want {
+				t.Errorf("first record = %s, want %s", got, want)
+			}
+		})
 	}
 	t.Run("transact", func(t *testing.T) { transactAfterSarama(t, c) })
 }
@@ -458,27 +440,6 @@ func commitByAdmin(t *testing.T, c *realCluster, group string) {
 		response, err := c.Admin.AlterConsumerGroupOffsets(group, offsets, nil)
 		return fmt.Sprint(response, err), err == nil && errors.Is(response.Errors[epochTopic][0], sarama.ErrNoError)
 	})
-}
-
-// recommit runs one session of saramagroup with the lines that the page shows.
-// The partition gets no record meanwhile.
-func recommit(t *testing.T, c *realCluster, group string) {
-	g, err := saramagroup.NewConsumerGroup(c.Addrs(), group, sarama.NewConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer g.Close()
-	handler := func(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-		if claim.InitialOffset() >= 0 {
-			session.ResetOffset(claim.Topic(), claim.Partition(), claim.InitialOffset(), "")
-			session.Commit()
-		}
-		return nil
-	}
-	err = g.Consume(t.Context(), []string{epochTopic}, consumeClaimFunc(handler))
-	if err != nil {
-		t.Fatalf("Consume: %v, want nil", err)
-	}
 }
 
 // transactAfterSarama checks that transact repeats no record that Sarama's
