@@ -46,6 +46,8 @@ type options struct {
 	noRecords  bool
 	measure    bool
 
+	readUncommitted bool
+
 	onPrepare, onDiscard string
 	closeTimeout         time.Duration
 	closeTimeoutGiven    bool
@@ -109,6 +111,7 @@ func (o *options) addRecordFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.to, "to", "", "with --partition: stop before `END`, which is an offset, a timestamp, an age or "+
 		"\"now\" (default: never stop)")
 	f.Int64VarP(&o.count, "count", "n", 0, "exit after `N` records; 0 means no limit")
+	f.BoolVar(&o.readUncommitted, "read-uncommitted", false, "also read the records of open and aborted transactions")
 	f.BoolVar(&o.noRecords, "no-records", false, "do not print records")
 	f.StringVar(&o.commit, "commit", commitAuto,
 		"commit `MODE`: auto, sync (after each record), async (after each record, without waiting) or none; "+

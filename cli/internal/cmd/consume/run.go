@@ -129,6 +129,7 @@ func (s *session) config(client *connect.Client) (*consumer.Config, error) {
 		Conversion:     consumer.Conversion(opts.conversion),
 		HandOver:       consumer.HandOver{After: opts.handOverAfter},
 		SessionTimeout: opts.session, HeartbeatInterval: opts.heartbeat, Start: from, CloseTimeout: opts.closeTimeout,
+		ReadUncommitted: opts.readUncommitted,
 		// The handler fails only while the command is stopping. Retry forever,
 		// so that the record never counts as processed.
 		Failure:  consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},
