@@ -224,7 +224,8 @@ type Config struct {
 	// returns, and [Message.Clone] copies one that must stay. An asynchronous
 	// producer needs such a copy. An error that the handler returns may still refer
 	// to its message. Under the race detector, each record is overwritten after its
-	// handler has succeeded, so that tests show a mistake.
+	// handler has succeeded, so that tests show a mistake. Commit and Seek of a
+	// message that was kept always fail.
 	//
 	// It works only with Run and RunBatches, and not with Workers. Memory that
 	// waits for reuse is garbage to the collector, so it adds nothing to Buffer.

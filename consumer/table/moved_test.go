@@ -22,7 +22,9 @@ func (s *shop) writeTo(partition int32, at time.Time, texts ...string) {
 	var messages []*sarama.ProducerMessage
 	for _, text := range texts {
 		key, value, ok := strings.Cut(text, "=")
-		m := &sarama.ProducerMessage{Topic: "prices", Partition: partition, Key: sarama.StringEncoder(key), Timestamp: at}
+		m := &sarama.ProducerMessage{
+			Topic: "prices", Partition: partition, Key: sarama.StringEncoder(key), Timestamp: at,
+		}
 		if ok {
 			m.Value = sarama.StringEncoder(value)
 		}
@@ -108,7 +110,7 @@ func TestRecordsOfOneTimeInTwoPartitions(t *testing.T) {
 		{name: "value and tombstone", first: "apple=1", second: "apple"},
 		{name: "values are equal", first: "apple=1", second: "apple=1", want: map[string]int{"apple": 1}},
 		{name: "tombstones", first: "apple", second: "apple", want: map[string]int{}},
-		{name: "written again", first: "apple=1", second: "apple=2", later: "apple=3", want: map[string]int{"apple": 3}},
+		{name: "settled", first: "apple=1", second: "apple=2", later: "apple=3", want: map[string]int{"apple": 3}},
 	} {
 		for _, loaded := range []bool{false, true} {
 			if loaded && c.later != "" {

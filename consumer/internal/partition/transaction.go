@@ -33,7 +33,7 @@ func (w *Watchdog) checkTransaction(now time.Time, p *Partition, wait *transacti
 	if !withheld || state.Bytes > 0 || state.End != wait.offset {
 		*wait = transactionWait{offset: state.End}
 		reported := p.openTransaction.Swap(nil) != nil
-		if reported && state.Err == nil { // a fetch error has its own recovery
+		if reported && (state.Err == nil || isClosed(state.Err)) { // a failed fetch reports its own recovery
 			w.Trouble(p.At, nil)
 		}
 		return

@@ -69,7 +69,8 @@ func (o *options) checkReplay(changed func(string) bool) error {
 // reader returns the reader's configuration.
 func (o *options) reader(brokers []string, now time.Time) consumer.ReaderConfig {
 	cfg := consumer.ReaderConfig{
-		Brokers: brokers, CloseTimeout: leaving, Logger: slog.New(slog.DiscardHandler), ReadUncommitted: o.readUncommitted,
+		Brokers: brokers, CloseTimeout: leaving, Logger: slog.New(slog.DiscardHandler),
+		ReadUncommitted: o.readUncommitted,
 		// The handler fails only while the command is stopping. Retry forever,
 		// so that the record never counts as processed.
 		Failure: consumer.FailurePolicy{Retries: -1, Backoff: time.Millisecond, MaxBackoff: time.Second},

@@ -27,11 +27,12 @@ func TestAKeptReusedMessageNeverActsForAnotherRecord(t *testing.T) {
 			}
 
 			batch := consumer.Batch{Messages: []consumer.Message{*kept}}
+			nowhere := callbacks.Start{From: callbacks.FromCommitted} // so that no seek moves the partition
 			for call, err := range map[string]error{
 				"Commit()":         kept.Commit(ctx),
 				"Clone().Commit()": kept.Clone().Commit(ctx),
 				"Batch.Commit()":   batch.Commit(ctx),
-				"Seek()":           kept.Seek(callbacks.Start{From: callbacks.FromCommitted}), // never moves the partition
+				"Seek()":           kept.Seek(nowhere),
 			} {
 				if !strings.Contains(fmt.Sprint(err), "ReuseMessages") {
 					wrong[call] = err
