@@ -44,7 +44,7 @@ func (l *loader) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGr
 	return nil
 }
 
-// The second member takes over the first one's partition, while it reads its own.
+// The second member gains the first one's partition while it reads its own.
 func TestSetupSeesEveryPartition(t *testing.T) {
 	onAssign := callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error { return nil }}
 	for name, test := range map[string]struct {
