@@ -14,6 +14,10 @@ import (
 // so it suits readiness probes. Outside Run it returns [ErrNotRunning],
 // together with any error that ended Run.
 //
+// An error or panic of application code may quote a record. So the text has only
+// its kind, such as its type, and the log has the rest. The result still wraps
+// the error.
+//
 // These reasons count at once:
 //
 //   - The member is shutting down, which includes the hand-over.
@@ -47,7 +51,7 @@ import (
 func (c *Consumer) Ready() error {
 	m, err := c.running()
 	if err != nil {
-		err = c.endedBy()
+		err = c.notRunning()
 	} else {
 		err = errors.Join(m.trialProblem(), m.ready())
 	}
@@ -56,6 +60,18 @@ func (c *Consumer) Ready() error {
 		return errors.Join(err, failure)
 	}
 	return err
+}
+
+// notRunning returns the reason for not being ready outside Run.
+func (c *Consumer) notRunning() error {
+	c.mu.Lock()
+	ended := c.endErr
+	c.mu.Unlock()
+
+	if ended == nil {
+		return ErrNotRunning
+	}
+	return fmt.Errorf("%w: %w", ErrNotRunning, redactResult(ended))
 }
 
 // writeError returns what prevents the handlers' results from being committed.
@@ -97,7 +113,8 @@ func (m *member) ready() error {
 // Ready returns nil if the reader is running and can make progress on all of
 // its ranges. Otherwise it returns an error that lists every reason. Ready does
 // not block, so it suits readiness probes. Outside Run it returns
-// [ErrNotRunning], together with any error that ended Run.
+// [ErrNotRunning], together with any error that ended Run. As with
+// [Consumer.Ready], the text quotes no error of application code.
 func (r *Reader) Ready() error {
 	r.mu.Lock()
 	run := r.run
@@ -107,9 +124,9 @@ func (r *Reader) Ready() error {
 
 	switch {
 	case !running:
-		return errors.Join(ErrNotRunning, ended)
+		return errors.Join(ErrNotRunning, redactResult(ended))
 	case run.reading.Err() != nil:
-		return errors.Join(errors.New("consumer: the reader is shutting down"), run.firstFailure())
+		return errors.Join(errors.New("consumer: the reader is shutting down"), redactResult(run.firstFailure()))
 	case !run.ranges.Started():
 		return errors.New("consumer: the reader has not reached a broker yet")
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/strategy"
@@ -46,7 +47,7 @@ func (r *rebalanceReporter) began(rebalance *loop.Rebalance) {
 func (r *rebalanceReporter) callbackReturned(e CallbackReturned) {
 	call := trace.Callback{Callback: e.Callback, Partitions: e.Partitions, MS: trace.Milliseconds(e.Took)}
 	if e.Err != nil {
-		call.Error = e.Err.Error()
+		call.Error = readiness.Redact(e.Err).Error() // it may quote a record
 	}
 
 	r.mu.Lock()

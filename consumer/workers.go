@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/pool"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 )
 
@@ -337,7 +338,8 @@ func (j *job) setProblem(err error) {
 		// a problem that was set after that.
 		j.failing[j] = !j.Paused()
 		j.problems.SetFailure(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
-			err:     fmt.Errorf("consumer: retrying without success: handling %s: %w", name(j.At), err),
+			err: fmt.Errorf("consumer: retrying without success: handling %s: %w",
+				name(j.At), readiness.Redact(err)),
 			failure: j.handlerError(err, j.original),
 		})
 		if !j.failing[j] {

@@ -10,8 +10,9 @@
 //	mux.Handle("GET /status", health.Status(c, history))
 //
 // The handlers send no request to a broker. They do not authenticate, and they
-// show topic names and the errors of your record handlers. Serve them on a
-// private port.
+// show the names of the group and its topics. For an error or panic of a handler,
+// callback or plugin, they show only where it happened, and its kind. Its text
+// may quote a record, so it goes to the log.
 //
 // [Status] lists the fields of its JSON response.
 //

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"time"
@@ -45,7 +46,11 @@ type withDatabase struct {
 func (s withDatabase) Ready() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
 	defer cancel()
-	return errors.Join(s.Source.Ready(), s.ping(ctx))
+	if err := s.ping(ctx); err != nil {
+		slog.Warn("pinging the database failed", "error", err) // the probe would show its text to anyone
+		return errors.Join(s.Source.Ready(), errors.New("the database does not respond"))
+	}
+	return s.Source.Ready()
 }
 
 // A member that pauses without a failed record stays ready, unless the probe
@@ -57,7 +62,7 @@ func ExampleReady() {
 	if err != nil {
 		panic(err)
 	}
-	ping := func(context.Context) error { return errors.New("the database is down") }
+	ping := func(context.Context) error { return errors.New("connection refused") }
 	probe := health.Ready(withDatabase{c, ping})
 
 	response := httptest.NewRecorder()
@@ -65,5 +70,5 @@ func ExampleReady() {
 	fmt.Print(response.Code, " ", response.Body)
 	// Output:
 	// 503 consumer: not running
-	// the database is down
+	// the database does not respond
 }

@@ -66,7 +66,7 @@ func TestProbesFollowAMember(t *testing.T) {
 		expect("after the outage", 200, 200)
 		embeddedtest.Produce(t, cluster, "orders", 0, 1)
 		expect("after a failure", 503, 503)
-		if _, body := get(health.Live(c), ""); !strings.Contains(body, "no disk") {
+		if _, body := get(health.Live(c), ""); !strings.Contains(body, "handling orders-0 at offset 0") {
 			t.Errorf("liveness does not say why: %s", body)
 		}
 	})

@@ -3,12 +3,16 @@ package health
 import (
 	_ "embed"
 	"encoding/json"
+	"errors"
 	"html/template"
 	"net/http"
 	"strings"
 	"sync"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 )
 
@@ -34,7 +38,7 @@ var page = sync.OnceValue(func() *template.Template { return template.Must(templ
 //   - "revision", "deploy": The member's revision, and for whom it waits in a
 //     rolling deploy. Both are omitted if empty.
 //   - "policy": Only with rules or a plugin: "version", and any "decided" and
-//     "error", as in [consumer.PolicyStats].
+//     "error", as in [consumer.PolicyStats]. The log has the error's text.
 //   - "ready", "problems": Whether [Ready] succeeds, and the reasons if not.
 //   - "owned": The owned partitions, as {topic: [n]}.
 //   - "partitions": The partitions being read: "topic", "partition", "position",
@@ -94,7 +98,7 @@ func newPolicy(stats *consumer.PolicyStats) *policy {
 	}
 	p := &policy{Version: stats.Version, Decided: stats.Decided}
 	if stats.Err != nil {
-		p.Error = stats.Err.Error()
+		p.Error = readiness.Redact(stats.Err).Error() // a plugin may say anything
 	}
 	return p
 }
@@ -136,11 +140,26 @@ func newStatus(source Source, h *History) *status {
 			row.Lag = &lag
 		}
 		if p.Err != nil {
-			row.Error = p.Err.Error()
+			row.Error = partitionProblem(p.Err)
 		}
 		s.Partitions = append(s.Partitions, row)
 	}
 	return s
+}
+
+// partitionProblem describes a partition's error without the text of a handler.
+func partitionProblem(err error) string {
+	if failure, ok := errors.AsType[*consumer.HandlerError](err); ok {
+		shown := *failure
+		shown.Err = readiness.Redact(failure.Err)
+		return shown.Error()
+	}
+	if failure, ok := errors.AsType[*sarama.ConsumerError](err); ok {
+		shown := *failure
+		shown.Err = readiness.Redact(failure.Err)
+		return shown.Error()
+	}
+	return err.Error()
 }
 
 func known(offset int64) *int64 {

@@ -3,6 +3,7 @@ package metrics
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
@@ -113,7 +115,10 @@ func (m *Collector) Collect(out chan<- prometheus.Metric) {
 	if c != nil {
 		var stats consumer.Stats
 		if err := guard.Call(func() error { stats = c.Stats(); return nil }); err != nil {
-			out <- prometheus.NewInvalidMetric(m.gauges.state, fmt.Errorf("metrics: reading Stats failed: %w", err))
+			// The scrape's response has the error, and a panic's value may be anything.
+			slog.Error("reading Stats for metrics failed", "group", m.cfg.Group, "error", err)
+			err = fmt.Errorf("metrics: reading Stats failed: %w", readiness.Redact(err))
+			out <- prometheus.NewInvalidMetric(m.gauges.state, err)
 			return
 		}
 		states := memberStates

@@ -99,7 +99,7 @@ func TestStatusShowsAFailingHandler(t *testing.T) {
 		shown := func() bool {
 			page := httptest.NewRecorder()
 			health.Status(g, nil).ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/", nil))
-			return strings.Contains(page.Body.String(), "the database is down")
+			return strings.Contains(page.Body.String(), "/0: error (see the log)")
 		}
 		time.Sleep(15 * time.Second)
 		r.equal("error shown while the handler fails", shown(), true)

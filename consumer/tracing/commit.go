@@ -43,6 +43,8 @@ func (t *Tracer) commit(e *consumer.CommitReturned) {
 		attrs = append(attrs, partitionID(partitions[0]), committedKey.Int64(e.Offsets[partitions[0]].Offset))
 	}
 	_, span := t.tracer.Start(e.Context, name, trace.WithSpanKind(trace.SpanKindClient), trace.WithTimestamp(e.Began), trace.WithAttributes(attrs...), t.common)
-	setError(span, e.Err)
+	if e.Err != nil {
+		setError(span, e.Err, e.Err.Error())
+	}
 	span.End(trace.WithTimestamp(e.Began.Add(e.Took)))
 }

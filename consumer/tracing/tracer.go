@@ -2,7 +2,6 @@ package tracing
 
 import (
 	"context"
-	"fmt"
 
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
@@ -80,7 +79,8 @@ type Config struct {
 //   - For commits of one partition: messaging.destination.partition.id,
 //     assignkit.commit.offset (the next offset to read).
 //   - For failures: error.type (the error's Go type, or panic), and an error
-//     status with the message.
+//     status. Only a commit's status has the message, as that of a handler or
+//     callback may quote a record.
 //
 // The Prometheus labels group, client, topic and partition correspond to
 // messaging.consumer.group.name, messaging.client.id,
@@ -137,18 +137,18 @@ func (t *Tracer) within(ctx context.Context, name string, f func(context.Context
 		defer span.End()
 		if v := recover(); v != nil {
 			span.SetAttributes(semconv.ErrorTypeKey.String("panic"))
-			span.SetStatus(codes.Error, fmt.Sprint(v))
+			span.SetStatus(codes.Error, "")
 			panic(v)
 		}
 	}()
 	err := f(ctx)
-	setError(span, err)
+	if err != nil {
+		setError(span, err, "")
+	}
 	return err
 }
 
-func setError(span trace.Span, err error) {
-	if err != nil {
-		span.SetAttributes(semconv.ErrorType(err))
-		span.SetStatus(codes.Error, err.Error())
-	}
+func setError(span trace.Span, err error, description string) {
+	span.SetAttributes(semconv.ErrorType(err))
+	span.SetStatus(codes.Error, description)
 }

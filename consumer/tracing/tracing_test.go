@@ -80,7 +80,7 @@ func testRetries(t *testing.T) {
 		return nil
 	})
 	spans := r.await(3, "process orders")
-	for i, want := range []sdktrace.Status{{Code: codes.Error, Description: "declined"}, {Code: codes.Error, Description: "broken"}, {}} {
+	for i, want := range []sdktrace.Status{{Code: codes.Error}, {Code: codes.Error}, {}} {
 		check(t, spans[i], trace.SpanKindConsumer, remote(1), "error.type="+[]string{"*errors.errorString", "panic", ""}[i])
 		if spans[i].Status != want {
 			t.Errorf("attempt %d: status %v, want %v", i+1, spans[i].Status, want)

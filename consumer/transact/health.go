@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -64,16 +67,31 @@ func (g guard) WriteError() error {
 	defer q.mu.Unlock()
 	switch waited := time.Since(q.moved).Round(time.Millisecond); {
 	case q.err != nil:
-		return q.err
+		return withoutPartitioner(q.err)
 	case !slices.ContainsFunc(q.inFlight, q.canCommit):
 		return nil
 	case q.lastErr != nil && waited > grace:
-		return fmt.Errorf("transact: nothing committed for %v: %w", waited, q.lastErr)
+		return fmt.Errorf("transact: nothing committed for %v: %w", waited, withoutPartitioner(q.lastErr))
 	case waited > g.cfg.stalledAfter():
 		return fmt.Errorf("transact: nothing committed for %v: a transaction for topics %v is waiting for brokers",
 			waited, slices.Sorted(maps.Keys(firstByTopic(q.inFlight))))
 	}
 	return nil
+}
+
+// withoutPartitioner redacts a write's error, unless it is known to come from
+// Sarama, a broker or the network. The application's partitioner may quote a key.
+func withoutPartitioner(err error) error {
+	failure, ok := errors.AsType[*ProduceError](err)
+	_, byBroker := errors.AsType[sarama.KError](err)
+	_, byNetwork := errors.AsType[*net.OpError](err)
+	if !ok || byBroker || byNetwork || transport.KindOf(err) != transport.Other {
+		return err
+	}
+
+	shown := *failure
+	shown.Err = readiness.Redact(failure.Err)
+	return &shown
 }
 
 // FirstUncommitted returns the first input offset whose output is not committed

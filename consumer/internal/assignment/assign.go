@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
@@ -135,7 +136,7 @@ func (m *Manager) assign(ctx context.Context, t task, offsets partition.Offsets)
 	if !m.opts.RetryAssign || ctx.Err() != nil || errors.Is(err, callbacks.ErrMisconfigured) {
 		return fmt.Errorf("consumer: OnAssign: %w", err)
 	}
-	err = fmt.Errorf("consumer: OnAssign failed and is retried: %w", err)
+	err = fmt.Errorf("consumer: OnAssign failed and is retried: %w", readiness.Redact(err))
 	for _, p := range t.Partitions {
 		m.opts.Problems.SetFailure(waitKey(p), 0, err)
 	}

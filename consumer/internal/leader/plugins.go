@@ -60,7 +60,8 @@ func (p *Planner) startPlugins(
 		return
 	}
 
-	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: %w", err)
+	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: "+
+		"a plugin cannot start: %w", readiness.Redact(err))
 	for stalls := policy.ReportStartFailure(ctx, p.opts.Log, a, err); stalls; {
 		problems.Set(key, 0, failure)
 		select {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 )
 
@@ -36,7 +37,7 @@ func (s *Supervisor) supervise() {
 		default:
 			failures++
 			m.Log.Error("Setup failed; retrying", "error", err)
-			clearProblem := m.Problems.During(0, err)
+			clearProblem := m.Problems.During(0, fmt.Errorf("consumer: Setup is retried: %w", readiness.Redact(err)))
 			wait.Sleep(m.Shutdown.Handlers, wait.Backoff(retryFirst, retryMost, failures))
 			clearProblem()
 		}

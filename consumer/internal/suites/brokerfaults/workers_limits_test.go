@@ -3,6 +3,7 @@ package brokerfaults_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -153,8 +154,8 @@ func TestOutageIsProbed(t *testing.T) {
 		time.Sleep(time.Minute)
 		text, lines := fmt.Sprint(a.consumer.Ready()), log.count("handler failed")
 		t.Logf("%d calls, %d log lines, %d bytes from Ready", calls.Load(), lines, len(text))
-		if calls.Load() > 500 || lines > 20 || len(text) > 8000 || !strings.Contains(text, errSink.Error()) {
-			t.Errorf("Ready returned %.200s", text)
+		if calls.Load() > 500 || lines > 20 || len(text) > 8000 || !errors.Is(a.consumer.Ready(), errSink) {
+			t.Errorf("Ready returned %.200s, want a short text that wraps the cause", text)
 		}
 		repaired.Store(true)
 		time.Sleep(2 * time.Second)

@@ -201,7 +201,7 @@ var obstacles = map[string]struct {
 		place: func(o *obstacle) {
 			o.handle = func(context.Context, *consumer.Message) error { return o.fail(errors.New("database down")) }
 		},
-		reasons: []string{"orders-0 at offset 0: database down"},
+		reasons: []string{"orders-0 at offset 0: "},
 	},
 	"handler hangs": {
 		place: func(o *obstacle) {
@@ -293,7 +293,7 @@ func TestNotReadyWhileOnAssignFails(t *testing.T) {
 
 		m := start(t, "a", cfg, nil)
 
-		o.expectUnreadyUntilRemoved(m.Ready, "OnAssign", "no state")
+		o.expectUnreadyUntilRemoved(m.Ready, "OnAssign failed and is retried")
 	})
 }
 
