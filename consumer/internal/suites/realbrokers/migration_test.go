@@ -33,6 +33,7 @@ func TestKafkaMigration(t *testing.T) {
 		"surge":   func(g *migration) { g.rollsBothWays(false, true) },
 		"static":  func(g *migration) { g.rollsBothWays(true, false) },
 		"refused": (*migration).refuses,
+		"own":     (*migration).keepsItsOwnAssignor,
 		"lagging": func(g *migration) { g.lagsAtDowngrade(nil, false) },
 		"eager":   func(g *migration) { g.lagsAtDowngrade([]strategy.Assignor{roundrobin.Assignor{}}, false) },
 		"closing": func(g *migration) { g.lagsAtDowngrade(nil, true) },
@@ -180,6 +181,32 @@ func (g *migration) refuses() {
 	}
 	follower.Closes()
 	g.settle(leader, g.start(consumer.GroupProtocolConsumer, nil))
+}
+
+// keepsItsOwnAssignor checks that an own assignor blocks conversion until all
+// members allow it.
+func (g *migration) keepsItsOwnAssignor() {
+	modulo := strategy.Choose("modulo", func(c strategy.Choice) *strategy.Member {
+		return c.Members[int(c.Partition)%len(c.Members)]
+	})
+	startOwn := func(conversion consumer.Conversion) *member {
+		return g.start(consumer.GroupProtocolClassic, func(cfg *consumer.Config) {
+			cfg.Assignors = []strategy.Assignor{modulo}
+			cfg.Conversion = conversion
+		})
+	}
+	leader := startOwn(consumer.ConversionAuto)
+	g.settle(leader)
+
+	if err := g.start(consumer.GroupProtocolConsumer, nil).Result(); !errors.Is(err, consumer.ErrConversionRefused) {
+		g.t.Errorf("the newcomer's Run() = %v, want ErrConversionRefused", err)
+	}
+
+	allowing := startOwn(consumer.ConversionAllow)
+	g.settle(leader, allowing)
+	leader.Closes()
+	g.settle(allowing, g.start(consumer.GroupProtocolConsumer, nil))
+	g.awaitAssigner(allowing, true)
 }
 
 // convertsInLargeCluster has members whose pattern makes them list so many
