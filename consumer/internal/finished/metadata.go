@@ -66,20 +66,12 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 	if count == 0 {
 		return application, complete
 	}
-	return seal(data) + application, complete
-}
-
-// Empty returns commit metadata that lists no records beyond an offset, in any
-// topic.
-func Empty(offset int64) string {
-	return seal(binary.AppendUvarint(make([]byte, idBytes), uint64(offset)))
-}
-
-// seal adds the checksum, and returns the envelope.
-func seal(data []byte) string {
 	data = binary.BigEndian.AppendUint32(data, crc32.ChecksumIEEE(data))
-	return prefix + base64.RawURLEncoding.EncodeToString(data) + ";"
+	return prefix + base64.RawURLEncoding.EncodeToString(data) + ";" + application, complete
 }
+
+// Empty is commit metadata that lists no records. Applications do not see it.
+const Empty = prefix + ";"
 
 // Application returns the application's part of commit metadata.
 func Application(metadata string) string { return metadata[len(envelope.FindString(metadata)):] }
@@ -89,7 +81,7 @@ func Application(metadata string) string { return metadata[len(envelope.FindStri
 // another offset or topic.
 func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
 	match := envelope.FindStringSubmatch(metadata)
-	if match == nil {
+	if match == nil || metadata == Empty {
 		return nil, nil
 	}
 	if match[1] != version {

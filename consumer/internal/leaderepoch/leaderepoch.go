@@ -49,7 +49,7 @@ func TrustedInTransactions(epoch int32, metadata string) int32 {
 // The tag is an empty list of finished records, which no application sees.
 func Tag(o wire.Offset) wire.Offset {
 	if needsTag(o) {
-		o.Metadata = finished.Empty(o.Offset)
+		o.Metadata = finished.Empty
 	}
 	return o
 }

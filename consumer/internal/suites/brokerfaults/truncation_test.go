@@ -375,7 +375,7 @@ func TestFalseEpochRepeatsNoRecord(t *testing.T) {
 // leader epoch.
 func (w *world) Metadata(group string, p strategy.TopicPartition) string {
 	metadata := w.Cluster.Metadata(group, p)
-	if metadata == finished.Empty(w.Committed(group, p).Offset) {
+	if metadata == finished.Empty {
 		return ""
 	}
 	return metadata
