@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
@@ -32,14 +31,10 @@ type sink struct {
 	commit func(ctx context.Context, offsets commit.Offsets, epoch uint64) error
 	// seek seeks for the handler of the record at offset. It is nil in a Reader.
 	seek func(to callbacks.Start, offset int64, epoch uint64) error
-	// ownedAfter reports whether the coordinator has confirmed the partition's
-	// ownership after a time. It is nil in a Reader.
-	ownedAfter func(time.Time) bool
 
-	fencedAt time.Time        // when a store first reported a later claim
-	place    *Place           // shared by the messages delivered since the last seek
-	watch    *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
-	turn     process.Turn     // of the partition's goroutine
+	place *Place           // shared by the messages delivered since the last seek
+	watch *meter.Stopwatch // times handler calls on the partition's goroutine; nil if load is not measured
+	turn  process.Turn     // of the partition's goroutine
 }
 
 func (s *sink) Idle()                 { s.turn.Reset() }

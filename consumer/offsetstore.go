@@ -2,37 +2,62 @@ package consumer
 
 import (
 	"context"
+	"fmt"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/offsetstore"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A storeView is the [offsetstore.Consumer] through which package sqlstate sees a
 // member.
 type storeView struct{ member *member }
 
-func (v storeView) CheckSeek(ctx context.Context, s offsetstore.Span) (int64, error) {
+func (v storeView) OneByOne() bool {
+	properties := v.member.delivery.properties()
+	return !properties.batches && !properties.polled && !properties.marks
+}
+
+func (v storeView) Delivery(p strategy.TopicPartition) uint64 {
+	worker := v.member.table.Worker(p)
+	if worker == nil {
+		return 0
+	}
+	return worker.SeekEpoch.Load() + worker.Dispatcher.Oldest().Attempt
+}
+
+func (v storeView) CheckSeek(ctx context.Context, s offsetstore.Span) error {
 	return v.member.table.CheckInFlight(ctx, s.Partition, s.First, s.Next)
 }
 
 func (v storeView) Fail(err error) { v.member.fail(err) }
 
-func (v storeView) WatchPoll(check offsetstore.ReleaseCheck) (held []offsetstore.Span) {
+// Fenced ends the consumer if it is the partition's rightful owner, because only
+// a new OnAssign can end that fencing.
+func (v storeView) Fenced(p strategy.TopicPartition, since time.Time, err error) {
+	// The other process gets failingTime to rejoin, which may move the
+	// partition. A former owner is fenced too, so the coordinator must also
+	// have confirmed this member's ownership since the fencing began.
+	worker := v.member.table.Worker(p)
+	if time.Since(since) < failingTime || !v.member.loop.ConfirmedAfter(since) || worker == nil || worker.Stopped() {
+		return
+	}
+
+	v.member.fail(fmt.Errorf("consumer: this member owns %s, but another process claimed it later, "+
+		"perhaps after a pause in OnAssign; restart this member to claim it again: %w", name(p), err))
+}
+
+func (v storeView) WatchPoll(check offsetstore.ReleaseCheck) {
 	polled, polls := v.member.delivery.(*poller)
 	if !polls {
-		return nil
+		return
 	}
 
 	polled.mu.Lock()
 	defer polled.mu.Unlock()
-	if polled.inPollLocked() || len(polled.held) == 0 {
-		return nil
+	if !polled.inPollLocked() && len(polled.held) > 0 {
+		polled.releaseCheck = check
 	}
-
-	polled.releaseCheck = check
-	for _, o := range polled.held {
-		held = append(held, o.heldSpan())
-	}
-	return held
 }
 
 func (o *offer) heldSpan() offsetstore.Span {
@@ -44,9 +69,13 @@ func (o *offer) heldSpan() offsetstore.Span {
 // refused a transaction, so that rolled-back records are not taken for
 // processed. A check is set only while records are held.
 func (p *poller) checkReleaseLocked(processed bool) bool {
-	// The application holds a Poll's records until it polls again or gives them
-	// back, and the check fails if going on would skip unstored ones. After a
-	// seek, its target decides what is read, so leave that partition out.
+	check := p.releaseCheck
+	p.releaseCheck = nil
+	if !processed {
+		return false
+	}
+
+	// After a seek, its target decides what is read, so leave that partition out.
 	var held []offsetstore.Span
 	for _, o := range p.held {
 		if !o.Repositioned() {
@@ -54,10 +83,9 @@ func (p *poller) checkReleaseLocked(processed bool) bool {
 		}
 	}
 
-	err := p.releaseCheck(held, processed)
-	p.releaseCheck = nil
+	err := check(held)
 	if err == nil {
-		return processed
+		return true
 	}
 
 	// Any partition's fail ends the whole consumer. It gets its own goroutine,

@@ -340,7 +340,6 @@ func (m *member) fetchReported(report fetch.Report) {
 func (m *member) newSink(worker *partition.Worker) *sink {
 	return &sink{
 		Partition: &worker.Partition, runner: &m.runner, watch: worker.Account.Stopwatch(), seek: m.seekFor(worker),
-		ownedAfter: func(t time.Time) bool { return m.loop.ConfirmedAfter(t) && !worker.Stopped() },
 		commit: func(ctx context.Context, offsets commit.Offsets, epoch uint64) error {
 			// The application may keep a message, and commit it after the
 			// partition has moved or Run has ended.

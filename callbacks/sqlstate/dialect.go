@@ -26,8 +26,6 @@ type syntax struct {
 	lockRow string // SELECT suffix that waits for writers of the selected rows
 	exists  string // query for a table by name; %s is "schema." or empty
 	quoted  bool   // the query above needs a quoted, schema-qualified table name
-	// utcNow is an expression for [claimTime.utc]. Its text sorts by time.
-	utcNow string
 	// inProcess is true if the database runs in this process. The store then
 	// caches prepared statements, and avoids the cost of making them
 	// cancellable.
@@ -43,7 +41,6 @@ var syntaxes = map[Dialect]syntax{
 		storage: " WITH (fillfactor = 50)", // leaves room for updates that touch no index
 		lock:    "SELECT pg_advisory_xact_lock(7103394514920512)",
 		lockRow: " FOR UPDATE",
-		utcNow:  `to_char(CURRENT_TIMESTAMP AT TIME ZONE 'UTC', 'YYYY-MM-DD"T"HH24:MI:SS.US"Z"')`,
 		// The verb %.0s discards the schema prefix, as the name includes it.
 		exists: "SELECT to_regclass($1) IS NOT NULL%.0s", quoted: true,
 		isConflict: func(err error) bool {
@@ -54,7 +51,7 @@ var syntaxes = map[Dialect]syntax{
 		},
 	},
 	SQLite: {
-		mark: "?", bytes: "BLOB", inProcess: true, utcNow: "''",
+		mark: "?", bytes: "BLOB", inProcess: true,
 		exists: "SELECT count(*) FROM %ssqlite_master WHERE type = 'table' AND name = ?1",
 		isConflict: func(err error) bool {
 			var coded interface{ Code() int } // errors from modernc.org/sqlite have this method
@@ -100,10 +97,10 @@ type statements struct {
 	schema, table     string // the names from Config, without quotes
 	offsets, version  string // quoted table names
 	stored, withState string // statements that update the offset, without and with the state
-	current           string // reads a row's epoch and offset
-	rewind, erase     string // set or remove the offset, whatever its value
+	erase             string // removes the offset
 	locked            string // reads a row once its writers have finished
-	reclaim           string // restores a claim that the database has lost
+	restore           string // adds a row that the database has lost
+	positions         string // lists a group's offsets
 	sources           string // lists the topic and member columns of a group's offsets
 }
 
@@ -121,27 +118,20 @@ func newStatements(dialect syntax, schema, table string) *statements {
 	claimedRow := row + queries.with(" AND epoch = #4")
 	update := "UPDATE " + queries.offsets + " SET "
 
-	// The stored offset must lie between the expected offset (#7) and the first
-	// record (#6). If it is lower, the database has lost writes. If it is
-	// higher, the records are already stored.
-	inSequence := queries.with(" AND coalesce(next_offset, -1) BETWEEN #7 AND #6")
+	// The stored offset must be the one that the member has left (#6).
+	unchanged := queries.with(" AND coalesce(next_offset, -1) = #6")
 	setOffset := update + queries.with("next_offset = #5, stored_at = CURRENT_TIMESTAMP")
-	queries.stored = setOffset + claimedRow + inSequence
-	queries.withState = setOffset + queries.with(", state = #8") + claimedRow + inSequence
-	queries.rewind = setOffset + claimedRow
+	queries.stored = setOffset + claimedRow + unchanged
+	queries.withState = setOffset + queries.with(", state = #7") + claimedRow + unchanged
 	queries.erase = update + "next_offset = NULL" + claimedRow
 
-	queries.current = "SELECT epoch, next_offset FROM " + queries.offsets + row
-	queries.locked = "SELECT epoch, coalesce(next_offset, -1), state, member, CAST(claimed_at AS TEXT) FROM " +
-		queries.offsets + row + dialect.lockRow
+	queries.locked = "SELECT epoch, coalesce(next_offset, -1), state FROM " + queries.offsets + row + dialect.lockRow
+	queries.positions = "SELECT topic, kafka_partition, coalesce(next_offset, 0) FROM " + queries.offsets +
+		queries.with(" WHERE consumer_group = #1")
 	queries.sources = "SELECT DISTINCT topic, member FROM " + queries.offsets +
 		queries.with(" WHERE consumer_group = #1 AND next_offset > 0")
-
-	// Restoring a claim never lowers an epoch, and leaves the offset of an
-	// existing row unchanged.
-	queries.reclaim = "INSERT INTO " + queries.offsets + claimColumns +
-		queries.with("(#1, #2, #3, #4, nullif(CAST(#5 AS BIGINT), -1), #6, #7, CURRENT_TIMESTAMP)") +
-		onClaimed + "member = excluded.member, epoch = excluded.epoch WHERE o.epoch < excluded.epoch"
+	queries.restore = "INSERT INTO " + queries.offsets + claimColumns +
+		queries.with("(#1, #2, #3, 1, #4, #5, 0, CURRENT_TIMESTAMP) ON CONFLICT DO NOTHING")
 	return queries
 }
 
@@ -157,42 +147,11 @@ const (
 // with converts the placeholders #1, #2, ... to the dialect's form.
 func (s *statements) with(text string) string { return strings.ReplaceAll(text, "#", s.mark) }
 
-// storedAll returns a statement that writes n partitions' offsets in one round
-// trip and returns the updated partitions. The first parameter is the group.
-// Six parameters follow for each partition: topic, partition number, epoch,
-// next offset, first offset and expected offset. Rows are locked in parameter
-// order.
-func (s *statements) storedAll(n int) string {
-	var query strings.Builder
-	query.WriteString("WITH given (n, t, p, e, next, first, expected) AS (VALUES ")
-	for i := range n {
-		if i > 0 {
-			query.WriteString(", ")
-		}
-		param := func(j int) string { return s.mark + strconv.Itoa(2+6*i+j) }
-		fmt.Fprintf(&query, "(%d, CAST(%s AS TEXT), CAST(%s AS INTEGER), CAST(%s AS BIGINT)",
-			i, param(0), param(1), param(2))
-		fmt.Fprintf(&query, ", CAST(%s AS BIGINT), CAST(%s AS BIGINT), CAST(%s AS BIGINT))",
-			param(3), param(4), param(5))
-	}
-
-	// An UPDATE cannot choose the order of its locks, so a SELECT takes them
-	// first. Its conditions are those of the statement for one partition.
-	query.WriteString("), mine AS (SELECT t, p, next FROM given JOIN " + s.offsets + " AS o" +
-		" ON o.consumer_group = " + s.mark + "1 AND o.topic = t AND o.kafka_partition = p" +
-		" WHERE o.epoch = e AND coalesce(o.next_offset, -1) BETWEEN expected AND first ORDER BY n FOR UPDATE OF o)" +
-		" UPDATE " + s.offsets + " AS o SET next_offset = next, stored_at = CURRENT_TIMESTAMP FROM mine" +
-		" WHERE o.consumer_group = " + s.mark + "1 AND o.topic = t AND o.kafka_partition = p" +
-		" RETURNING topic, kafka_partition")
-	return query.String()
-}
-
 // claim returns the statement that claims n partitions, and returns their rows.
 // It uses the offset and member of its parameters only for new rows.
 func (s *statements) claim(n int) string {
 	return s.upsert(n) + "epoch = o.epoch + 1" +
-		" RETURNING topic, kafka_partition, epoch, coalesce(next_offset, -1), state, member," +
-		" CAST(claimed_at AS TEXT), " + s.utcNow
+		" RETURNING topic, kafka_partition, epoch, coalesce(next_offset, -1), state, member"
 }
 
 // adopt returns the statement that writes the offset and member of n claimed

@@ -5,67 +5,94 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 
-	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/callbacks"
 )
 
 // Do runs f in a new transaction, stores the offset that follows the given
-// records, and commits. If f or any other step fails, Do rolls back and returns
-// the error. Retry the call, or let the consumer's FailurePolicy retry it. If
-// an earlier commit of the same records seemed to fail but succeeded, Do
-// detects that and returns nil.
+// records, and commits. f must write the results of exactly these records, and
+// must not commit or roll back. If f panics, the transaction is rolled back and
+// the panic propagates. Pass the handler's context, which is cancelled when the
+// partition is lost. Calls for one partition run one after another.
 //
-// Do repositions the consumer and fails in two cases: the earlier commit stored
-// only some of the records, or the database has lost earlier records. It also
-// fails if a seek delivers the records again. The error is a [StoredError] or a
-// [BehindError], and wraps callbacks.ErrRepositioned. No retry can succeed, so a
-// Poll loop must call GiveBack and poll again. For the batches that it has stored
-// before that GiveBack, Do then returns nil without calling f.
+// After an error, return it from the handler, or call GiveBack in a Poll loop.
+// The records then come again. If the member has stored them after all, as
+// when only the commit's response was lost, Do returns nil without calling f.
 //
-// f must not commit or roll back the transaction. If f panics, the transaction
-// is rolled back and the panic propagates.
+// # Seeks
 //
-// The rules for seeks at [Member.Tx] apply to Do too.
+// Do rolls back a batch or message that a seek delivers again. Its error wraps
+// [callbacks.ErrRepositioned], as it does after the member's own seeks. Run and
+// RunBatches log it and continue, regardless of the failure policy. If a Poll
+// loop goes on without storing its other batches, the consumer ends.
+//
+// The consumer also ends if the seek leads between the stored offset and the
+// end of the records. To finish only a part of a batch, store it as a [Span],
+// and then seek to the rest and return the seek's error.
+//
+// A seek back does not process stored records again; [Member.Rewind] does.
 func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error) error {
-	return m.do(ctx, done, m.store.sql.stored, func(tx *sql.Tx, c *claim) ([]byte, error) {
-		state := m.stateOf(c)
-		err := f(tx)
-		return state, err
-	})
+	return m.do(ctx, done, false, func(tx *sql.Tx, state []byte) ([]byte, error) { return state, f(tx) })
 }
 
 // DoState is like [Member.Do], but also updates the partition's state. f
 // receives a copy of the stored state and returns the new state, which is
 // copied and stored with the offset. Nil means no state.
+//
+// Compute the new state from f's argument. A state that you keep in memory does
+// not follow a commit that fails or is lost.
 func (m *Member) DoState(ctx context.Context, done Records, f func(tx *sql.Tx, state []byte) ([]byte, error)) error {
-	return m.do(ctx, done, m.store.sql.withState, func(tx *sql.Tx, c *claim) ([]byte, error) {
-		state, err := f(tx, bytes.Clone(m.readState(c)))
+	return m.do(ctx, done, true, func(tx *sql.Tx, state []byte) ([]byte, error) {
+		state, err := f(tx, bytes.Clone(state))
 		return bytes.Clone(state), err
 	})
 }
 
-// do calls f, which returns the new state, and runs the statement that stores
-// the offset. The partition's epoch is read before f is called. So a handler
-// that outlives a revocation is fenced, even if its member gets the partition
-// back.
-func (m *Member) do(ctx context.Context, done Records, query string, f func(*sql.Tx, *claim) ([]byte, error)) error {
-	writes, err := m.prepare(nil, []Records{done}, query == m.store.sql.withState)
+// A step writes the results of records, and returns the new state.
+type step func(tx *sql.Tx, state []byte) ([]byte, error)
+
+// do implements Do and DoState. It takes the claim before f is called. So a
+// handler that outlives a revocation is fenced, even if its member gets the
+// partition back.
+func (m *Member) do(ctx context.Context, done Records, withState bool, f step) error {
+	update, held, err := m.writeOf(ctx, done)
 	if err != nil {
 		return err
 	}
-	update := &writes[0]
+	if err := held.lock(ctx); err != nil {
+		return err
+	}
+	defer held.unlock()
 
-	// An earlier commit that seemed to fail may have stored these records.
-	if stored, err := m.resolve(ctx, update); stored || err != nil {
-		return m.guardPoll(ctx, nil, writes, err)
+	held.hasSpans = held.hasSpans || update.chosen
+	stored, err := m.admit(ctx, held, update)
+	if err == nil && !stored {
+		err = m.commit(ctx, held, update, withState, f)
+	}
+
+	if err == nil {
+		held.accepted = update
+	}
+	if held.consumer != nil && errors.Is(err, callbacks.ErrRepositioned) {
+		held.consumer.WatchPoll(m.checkRelease)
+	}
+	return err
+}
+
+// commit stores f's results and the offset in one transaction.
+func (m *Member) commit(ctx context.Context, held *claim, update *write, withState bool, f step) error {
+	query := m.store.sql.stored
+	if withState {
+		query = m.store.sql.withState
 	}
 
 	// Prepare the statement before BeginTx, which may take the pool's only
 	// connection.
 	statement, err := m.store.cachedStatement(ctx, query)
 	if err != nil {
-		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(update.Partition), err)
+		return fmt.Errorf("sqlstate: preparing to store the offset of %s: %w", name(held.partition), err)
 	}
 	tx, err := m.store.db.BeginTx(ctx, nil)
 	if err != nil {
@@ -73,34 +100,73 @@ func (m *Member) do(ctx context.Context, done Records, query string, f func(*sql
 	}
 	defer func() { _ = tx.Rollback() }() // needed only if f panics
 
-	update.state, err = f(tx, update.claim)
+	update.state, err = f(tx, held.state)
+	if err == nil {
+		err = m.checkSeek(ctx, held, update)
+	}
 	if err != nil {
 		return rollBack(tx, err)
 	}
 
-	run := newRunner(tx, query)
-	if statement != nil {
-		run = tx.StmtContext(ctx, statement).ExecContext
+	// The row is locked only now, so a process that pauses in f does not hold
+	// up the next owner.
+	args := held.updateArgs(update.Next)
+	if withState {
+		args = append(args, update.state)
 	}
-	if err := m.write(ctx, tx, run, update); err != nil {
-		return m.reject(ctx, tx, writes, err)
+	matched, err := m.store.updateRow(ctx, tx, statement, query, args)
+	if err != nil {
+		return rollBack(tx, fmt.Errorf("sqlstate: storing offset %d of %s: %w", update.Next, name(held.partition), err))
+	}
+	if !matched {
+		return m.reject(ctx, tx, held, update)
 	}
 
-	// Note the write first: a commit that reports an error may still succeed,
-	// and the next call must then check the row.
-	m.noteWrite(update, nil)
 	if err := tx.Commit(); err != nil {
+		held.unconfirmed = update
 		return fmt.Errorf("sqlstate: committing the transaction for %s up to offset %d: %w",
-			name(update.Partition), update.Next, err)
+			name(held.partition), update.Next, err)
+	}
+	held.confirm(update)
+	return nil
+}
+
+// updateArgs returns the parameters of a statement that stores the offset next,
+// provided that the row equals the claim's copy.
+func (c *claim) updateArgs(next int64) []any {
+	return []any{c.group, c.partition.Topic, c.partition.Partition, c.epoch, next, c.next.Load()}
+}
+
+// updateRow runs the prepared statement, or the query if that is nil. It reports
+// whether a row matched.
+func (s *Store) updateRow(ctx context.Context, tx *sql.Tx, prepared *sql.Stmt, query string, args []any) (bool, error) {
+	if prepared == nil {
+		return anyRowMatched(tx.ExecContext(ctx, query, args...))
 	}
 
-	// The commit is confirmed, so no write is pending any more.
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	update.claim.Next = update.Next
-	update.claim.State = update.state
-	update.claim.progress = progress{floor: update.Next}
-	return nil
+	// The database is in this process, so avoid the cost of a cancellable
+	// statement. The commit still fails if ctx has ended.
+	return anyRowMatched(tx.StmtContext(ctx, prepared).ExecContext(context.WithoutCancel(ctx), args...))
+}
+
+// anyRowMatched takes the results of ExecContext, and reports whether the
+// statement changed a row.
+func anyRowMatched(result sql.Result, err error) (bool, error) {
+	if err != nil {
+		return false, err
+	}
+	rows, err := result.RowsAffected()
+	return rows > 0, err
+}
+
+// reject rolls back a transaction whose row has changed, and returns the reason.
+func (m *Member) reject(ctx context.Context, tx *sql.Tx, held *claim, update *write) error {
+	// The pool may have only one connection, so end the transaction first.
+	changed := rollBack(tx, fmt.Errorf("sqlstate: the row of %s changed during the transaction", name(held.partition)))
+	if err := m.refresh(ctx, held, update); err != nil {
+		return err
+	}
+	return changed
 }
 
 // A Codec converts states of type S to and from bytes. The zero Codec uses
@@ -139,17 +205,6 @@ func (c Codec[S]) Do(ctx context.Context, m *Member, done Records, f func(tx *sq
 		}
 		return c.encode(state)
 	})
-}
-
-// Load decodes and returns the state of a partition, or the zero S if none is
-// stored. It returns a [*FencedError] if the member does not own the partition.
-func (c Codec[S]) Load(m *Member, p strategy.TopicPartition) (S, error) {
-	_, held, err := m.claimOf(p)
-	if err != nil {
-		var none S
-		return none, err
-	}
-	return c.decode(m.readState(held))
 }
 
 func (c Codec[S]) decode(data []byte) (state S, err error) {

@@ -23,6 +23,19 @@
 //		return member.Do(ctx, b, func(tx *sql.Tx) error { return insert(ctx, tx, b.Messages) })
 //	})
 //
+// # The rule
+//
+// A transaction commits only if it continues the partition's row exactly where
+// the member has left it. Otherwise nothing is stored, and reading goes on at the
+// stored offset: the member seeks there, or the consumer ends with an error.
+//
+// To enforce that, the member must see everything that the row depends on:
+//
+//   - It begins and commits each transaction itself, in [Member.Do].
+//   - Each call names all of its [Records].
+//   - The state is read and changed only inside the transaction, in
+//     [Member.DoState] or [Codec.Do].
+//
 // # Guarantees
 //
 //   - A batch's results and the offset after it are stored together or not at
@@ -36,12 +49,13 @@
 //     generation and the member id are stored for information only. They are
 //     never compared, because a group that was empty for a while restarts at
 //     generation 1.
-//   - Stored offsets never decrease, except through [Member.Rewind]. Records
-//     that are already stored are rejected with a [*StoredError]. So it is safe
-//     to retry a batch after a commit whose outcome is unknown.
-//   - If the database loses commits, as in a failover, the next write for the
-//     partition detects it. The consumer reads the lost records again; see
-//     [BehindError]. Under a Sarama handler, only Do and DoState detect it.
+//   - Stored offsets never decrease, except through [Member.Rewind] or a log
+//     truncation. Records that are stored never reach your function again. So it
+//     is safe to retry a batch after a commit whose outcome is unknown.
+//   - If the database loses commits, as in a failover, the lost records are read
+//     again; see [BehindError]. The partition's next write detects the loss. For
+//     idle partitions, the member reads its group's offsets every 30 s. If the
+//     claim is lost too, the consumer ends, and a restart reads the records.
 //   - A claim stores the ids of the topic and its cluster. A topic that was
 //     recreated in the same cluster starts at offset 0, and keeps its state. In
 //     another cluster, a partition resumes if the group's offset there equals
@@ -61,7 +75,7 @@
 // This package includes no driver. Use any database/sql driver for PostgreSQL
 // (12 or later) or SQLite (3.35 or later). Any isolation level works: on a
 // conflicting write, either the epoch check fails or the database rejects the
-// statement.
+// statement. To choose one, begin your function with SET TRANSACTION.
 //
 // In PostgreSQL, a process that pauses inside a transaction holds its locks
 // until it resumes or its connection closes. The partition's next owner has to
@@ -85,11 +99,8 @@
 //
 // # Seeks and special cases
 //
-// Pass all the records whose results a transaction has, not only the last one.
-// A Poll loop must call GiveBack after [callbacks.ErrRepositioned]. [Member.Tx]
-// explains both rules. If you keep state in memory, reload it after that error;
-// see [Member.TxState]. [Member] covers truncated logs, recreated topics and
-// skipped records.
+// [Member.Do] covers seeks and Poll loops, and [Span] covers Sarama handlers.
+// [Member] covers truncated logs, recreated topics and skipped records.
 //
 // # Moving to a mirror
 //
@@ -129,6 +140,6 @@
 // under new offsets. The store cannot tell those from new records.
 //
 // A partition also resumes if its topic has kept its id. If the mirror ends
-// before the stored offset, the handler fails with a [*StoredError]. Restart
+// before the stored offset, Run ends with a [*StoredError]. Restart
 // once the mirror has caught up.
 package sqlstate

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -18,10 +17,9 @@ var ErrFenced = errors.New("sqlstate: the partition belongs to another member")
 //
 // The consumer stops the partition as soon as it learns of the change, and the
 // new owner processes the records. A process that was paused in OnAssign can
-// also claim a partition after its rightful owner. That owner's Run then ends,
-// after about 10 s if it retries, and a restart claims the partition again. If
-// the error lasts in a Poll loop or a Sarama handler, or the row is gone,
-// restart the member yourself.
+// also claim a partition after its rightful owner. That owner's consumer then
+// ends, after about 10 s if it retries, and a restart claims the partition again.
+// The consumer ends at once if the database has lost its claim.
 type FencedError struct {
 	Partition strategy.TopicPartition
 	Epoch     int64 // the epoch of this member's claim; 0 if it has none
@@ -34,9 +32,13 @@ func (e *FencedError) Error() string {
 	case e.Epoch == 0:
 		return fmt.Sprintf("sqlstate: this member does not own %s: it was never assigned, or was revoked or lost",
 			partition)
-	case e.Current == 0:
-		return fmt.Sprintf("sqlstate: the row for %s, which this member claimed with epoch %d, no longer exists",
+	case e.Current == 0 && e.Epoch > 1:
+		return fmt.Sprintf("sqlstate: the row for %s, which this member claimed with epoch %d, no longer exists; "+
+			"first reset the group's offset in Kafka to the first record without results, as a new row copies it",
 			partition, e.Epoch)
+	case e.Current < e.Epoch:
+		return fmt.Sprintf("sqlstate: the database lost the claim on %s: the stored epoch is %d, this member has %d",
+			partition, e.Current, e.Epoch)
 	}
 	return fmt.Sprintf("sqlstate: %s was claimed by another member: the stored epoch is %d, this member has %d",
 		partition, e.Current, e.Epoch)
@@ -45,13 +47,16 @@ func (e *FencedError) Error() string {
 // Is reports whether target is [ErrFenced] or [callbacks.ErrNotOwned]. The consumer
 // therefore never skips or dead-letters the record.
 func (e *FencedError) Is(target error) bool {
-	// Only a higher epoch proves that another process has claimed the
-	// partition.
-	if target == offsetstore.ErrSuperseded {
-		return e.Current > e.Epoch
-	}
 	return target == ErrFenced || target == callbacks.ErrNotOwned
 }
+
+// An unskippable error is not the records' fault. It matches ErrNotOwned, so that
+// no failure policy skips or dead-letters them.
+type unskippable struct{ error }
+
+func (e unskippable) Unwrap() error { return e.error }
+
+func (unskippable) Is(target error) bool { return target == callbacks.ErrNotOwned }
 
 // misconfigured returns an error that wraps [callbacks.ErrMisconfigured], so
 // that the consumer stops instead of retrying.
@@ -59,20 +64,18 @@ func misconfigured(format string, args ...any) error {
 	return fmt.Errorf("sqlstate: %w: %w", callbacks.ErrMisconfigured, fmt.Errorf(format, args...))
 }
 
-var errUnordered = misconfigured("the store needs records in offset order; remove Config.Workers")
+var (
+	errUnordered = misconfigured("the store needs records in offset order; remove Config.Workers")
+	errMessage   = misconfigured("a message does not say which records a transaction has, except under Run; " +
+		"pass the *consumer.Batch, or a sqlstate.Span from the first record to the one after the last")
+)
 
-// A StoredError rejects records that come before the stored offset, because
-// their results would be applied twice. The transaction was rolled back.
+// A StoredError rejects records that begin before the stored offset, because
+// their results would be applied twice. Nothing was stored.
 //
-// The records may have been stored by a commit that seemed to fail. In that
-// case the member moves the consumer to Stored, and the error wraps
-// [callbacks.ErrRepositioned]. The error also occurs when a partition is read
-// again, because its offset was out of range or the application repositioned
-// the consumer. To reprocess records on purpose, call [Member.Rewind].
-//
-// The error for records that a seek delivers again wraps a StoredError too, as
-// a Poll loop must treat both alike. Those records are not stored, and the field
-// Stored is where reading continues.
+// If the member has moved the consumer to Stored, the error wraps
+// [callbacks.ErrRepositioned]; see [Span] for the other case. To process records
+// again on purpose, call [Member.Rewind].
 type StoredError struct {
 	Partition   strategy.TopicPartition
 	First, Next int64 // the offset range of the rejected records
@@ -80,44 +83,27 @@ type StoredError struct {
 }
 
 func (e *StoredError) Error() string {
-	return fmt.Sprintf("sqlstate: records %d to %d of %s were already processed: the next offset is %d; call "+
-		"Member.Rewind to process them again, or restart once the log has reached that offset",
+	return fmt.Sprintf("sqlstate: records %d to %d of %s begin before the stored offset %d",
 		e.First, e.Next-1, name(e.Partition), e.Stored)
 }
 
-// A BehindError rejects records because earlier records are missing from the
-// database. Either the stored offset has decreased, or the database has lost
-// the member's claim. This can happen after a failover to a lagging replica, or
-// after a backup is restored. The transaction was rolled back.
+// A BehindError rejects records because the results of earlier ones are missing
+// from the database. This can happen after a failover to a lagging replica, or
+// after a backup is restored. Nothing was stored.
 //
-// The member has reloaded its [Claim] from the database. If the member has also
-// moved the consumer back to the stored offset, the error wraps
-// [callbacks.ErrRepositioned]. If the error does not wrap ErrRepositioned, seek
-// to the offset in the Stored field, or restart the consumer. Later records are
-// rejected until the lost records are delivered again. If Kafka no longer has
-// the lost records, pass the Expected field to [Member.Rewind].
+// If the member has moved the consumer back to Stored, the error wraps
+// [callbacks.ErrRepositioned]. See [Span] for the other case. The consumer ends if
+// later records arrive before the missing ones, as when Kafka has deleted those.
 type BehindError struct {
 	Partition strategy.TopicPartition
 	Stored    int64 // the offset in the database, -1 if there is none
-	Expected  int64 // the offset that the member had stored
+	Expected  int64 // the offset after the missing records
 }
 
 func (e *BehindError) Error() string {
-	return fmt.Sprintf("sqlstate: the database lost writes for %s: the stored offset is %d, expected %d; "+
-		"the partition must be read again from the stored offset", name(e.Partition), e.Stored, e.Expected)
+	return fmt.Sprintf("sqlstate: the stored offset of %s is %d instead of %d, so those records must be read again",
+		name(e.Partition), e.Stored, e.Expected)
 }
-
-// A readError means that a claim could not be brought up to date with its row.
-type readError struct {
-	partition strategy.TopicPartition
-	cause     error
-}
-
-func (e *readError) Error() string {
-	return fmt.Sprintf("sqlstate: reading the offset of %s: %v", name(e.partition), e.cause)
-}
-
-func (e *readError) Unwrap() error { return e.cause }
 
 // missing is reported as the schema version if the tables do not exist.
 const missing = -1

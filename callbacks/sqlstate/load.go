@@ -3,6 +3,7 @@ package sqlstate
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -57,8 +58,11 @@ func (m *Member) Assigned(ctx context.Context, assignment *callbacks.Assignment)
 		return fmt.Errorf("sqlstate: claiming %d partitions of group %s: %w", len(added), assignment.Group, err)
 	}
 
+	if err := m.store.pinStarts(ctx, assignment, claims); err != nil {
+		return err
+	}
 	for _, p := range added {
-		if err := assignment.SetStart(p, m.store.start(claims[p].Next)); err != nil {
+		if err := assignment.SetStart(p, m.store.start(claims[p].next.Load())); err != nil {
 			return fmt.Errorf("sqlstate: %w", err)
 		}
 	}
@@ -76,37 +80,42 @@ func (m *Member) Assigned(ctx context.Context, assignment *callbacks.Assignment)
 	for p, c := range claims {
 		m.claims[p] = c
 	}
+	m.scheduleIdleCheck()
 	return nil
 }
 
-// reset lowers a stored offset after the log was truncated, so that the new
-// records do not count as already stored. If the consumer moved back for
-// another reason, the stored offset stays unchanged. Any stored records that
-// are delivered again are then rejected with a [StoredError].
-func (m *Member) reset(ctx context.Context, reset callbacks.Reset) error {
-	partition := reset.Partition
-	if !reset.Diverged || !m.store.keeps(partition.Topic) {
+// pinStarts stores the offset that Config.Start stands for, where the row has
+// none. The log's end moves on, so the next owner would skip records.
+func (s *Store) pinStarts(
+	ctx context.Context, assignment *callbacks.Assignment, claims map[strategy.TopicPartition]*claim,
+) error {
+	if from := s.cfg.Start.From; from != callbacks.FromLatest && from != callbacks.FromTimestamp {
 		return nil
 	}
 
-	group, held, err := m.claimOf(partition)
-	if err != nil {
-		return err
-	}
+	lookUp := sync.OnceValues(func() (map[strategy.TopicPartition]int64, error) {
+		return assignment.ListOffsets(ctx, s.cfg.Start)
+	})
+	for partition, held := range claims {
+		if held.next.Load() >= 0 {
+			continue
+		}
 
-	var epoch int64
-	var stored sql.NullInt64
-	row := m.store.db.QueryRowContext(ctx, m.store.sql.current, group, partition.Topic, partition.Partition)
-	if err := row.Scan(&epoch, &stored); err != nil {
-		return fmt.Errorf("sqlstate: reading the offset of %s: %w", name(partition), err)
-	}
+		offsets, err := lookUp()
+		offset, found := offsets[partition]
+		if errors.Is(err, errors.ErrUnsupported) { // a host without a log, as in a test
+			return nil
+		}
+		if !found {
+			return fmt.Errorf("sqlstate: looking up Config.Start of %s: %w", name(partition), err)
+		}
 
-	// Nothing changes unless the truncation reached stored records. With
-	// another epoch, go on to Rewind, which reports that the member is fenced.
-	if epoch == held.Epoch && stored.Int64 <= reset.Next {
-		return nil
+		if err := s.setOffset(ctx, held, row{next: -1, state: held.state}, offset); err != nil {
+			return err
+		}
+		held.origin = offset
 	}
-	return m.Rewind(ctx, partition, reset.Next)
+	return nil
 }
 
 // start returns the start position for a stored offset, which is -1 if missing.
@@ -162,8 +171,8 @@ func (s *Store) claim(
 	for _, partition := range partitions {
 		claimed := claims[partition]
 		err = s.checkClaim(assignment, partition, claimed)
-		if err == nil && claimed.Epoch == 1 {
-			err = s.checkNewRow(assignment, partition, claimed.Next, foreignTopics)
+		if err == nil && claimed.epoch == 1 {
+			err = s.checkNewRow(assignment, partition, claimed.origin, foreignTopics)
 		}
 		if err != nil {
 			return err
@@ -172,16 +181,16 @@ func (s *Store) claim(
 		// The row still names the cluster and topic that its offset refers to.
 		// Compare them with the assigned ones before replacing them.
 		previous := parseSource(claimed.member)
-		claimed.Next, err = s.resumeAt(assignment, partition, previous, claimed.Next)
+		claimed.origin, err = s.resumeAt(assignment, partition, previous, claimed.origin)
 		if err != nil {
 			return err
 		}
 		current := assignedSource(assignment, partition.Topic).completedBy(previous)
-		claimed.member = current.memberColumn(claimed.claimedAt.appendTo(assignment.Member))
-		claimed.floor = claimed.Next
-		claimed.origin = claimed.Next
+		claimed.member = current.memberColumn(assignment.Member)
+		claimed.next.Store(claimed.origin)
+		claimed.since = claimed.origin
 
-		next := sql.NullInt64{Int64: claimed.Next, Valid: claimed.Next >= 0}
+		next := sql.NullInt64{Int64: claimed.origin, Valid: claimed.origin >= 0}
 		args = append(args, partition.Topic, partition.Partition, next, claimed.member)
 	}
 
@@ -213,18 +222,16 @@ func (s *Store) fence(
 	defer func() { _ = rows.Close() }() // rows.Err reports errors
 
 	for rows.Next() {
-		var partition strategy.TopicPartition
 		claimed := &claim{
-			claimant: owner.Of(ctx, assignment.Group), generation: assignment.Generation, seek: assignment.SeekFunc,
-			consumer: offsetstore.ConsumerOf(ctx, assignment),
+			group: assignment.Group, claimant: owner.Of(ctx, assignment.Group), seek: assignment.SeekFunc,
+			consumer: offsetstore.ConsumerOf(ctx, assignment), turn: make(chan struct{}, 1),
 		}
-		err := rows.Scan(&partition.Topic, &partition.Partition,
-			&claimed.Epoch, &claimed.Next, &claimed.State, &claimed.member,
-			&claimed.claimedAt.local, &claimed.claimedAt.utc)
+		err := rows.Scan(&claimed.partition.Topic, &claimed.partition.Partition,
+			&claimed.epoch, &claimed.origin, &claimed.state, &claimed.member)
 		if err != nil {
 			return err
 		}
-		claims[partition] = claimed
+		claims[claimed.partition] = claimed
 	}
 	return rows.Err()
 }
@@ -235,7 +242,7 @@ func (s *Store) checkClaim(assignment *callbacks.Assignment, p strategy.TopicPar
 	switch {
 	case claimed == nil:
 		return fmt.Errorf("the database returned no row for %s", name(p))
-	case claimed.Epoch > 1 || s.cfg.Start.From != callbacks.FromCommitted:
+	case claimed.epoch > 1 || s.cfg.Start.From != callbacks.FromCommitted:
 		// Kafka's offset does not matter.
 	case assignment.Committed == nil:
 		return fmt.Errorf("%s is new to the store, and its committed offset in Kafka is unknown: set Config.Start",

@@ -26,34 +26,22 @@ import (
 //   - Run ends with [callbacks.ErrMisconfigured] if the consumer has Workers,
 //     lacks the Member in its Callbacks, or writes a topic outside
 //     [Config.Topics]. Package saramawrap refuses a Member likewise.
-//   - If saving state at a revocation fails, the next owner processes the
-//     records again.
 //   - If the log is truncated at a known offset, the stored offset moves back
 //     to it. Results and state are kept.
 //   - Noticing a recreated topic needs Kafka 2.8 and a stored topic id. The ids
 //     are in the column "member". To keep offsets when you switch to a copy of
 //     a topic, stop the group and set that column to the empty string. If a row
 //     has a topic id but no cluster id, a new topic id ends Run too.
-//   - If the database loses a claim, its member restores it, unless another
-//     member has claimed the row since. In PostgreSQL, the column "member" has
-//     each claim's time in UTC for that. A row without it is compared by
-//     claimed_at, which is right only if both sessions had the same time zone.
-//   - Only Do and Tx store offsets. So a dead-lettered or skipped record is
+//   - Only Do and DoState store offsets. So a dead-lettered or skipped record is
 //     redelivered when its partition moves, unless a later record was stored.
 //     To prevent that, call Do in DeadLetter too.
-//   - Tx seeks and returns a *StoredError if any record is already stored, so
-//     call it before inserts with a unique constraint. If you roll back records
-//     and skip them, they look like lost commits and are delivered once more.
-//   - If you pass a Span by value with state, sqlstate does not seek after lost
-//     commits, because your state may be in memory. Reload the state and seek,
-//     or restart. With other records, also a *Span, it seeks, and you must
-//     reload the state; see [Member.TxState].
 type Member struct {
 	store *Store
 
-	mu     sync.RWMutex
-	group  string
-	claims map[strategy.TopicPartition]*claim
+	mu         sync.RWMutex
+	group      string
+	claims     map[strategy.TopicPartition]*claim
+	checksIdle bool // the timer of idle.go is running
 }
 
 var _ callbacks.Callbacks = (*Member)(nil)
@@ -65,16 +53,13 @@ type Claim struct {
 	// systems.
 	Epoch int64
 	// Next is the offset of the next record to process, or -1 if the store has
-	// none. It is read at assignment and updated by [Member.Do]. It lags behind
-	// Tx and TxState, whose commits the member does not see.
+	// none. It is read at assignment and updated by [Member.Do]. After a commit
+	// that returned an error, it lags until the next call of Do.
 	Next int64
-	// State is the stored state, or nil if there is none. It is read and
-	// updated like Next. It must not be modified.
-	State []byte
 }
 
 // Claim returns the member's claim on a partition, and reports whether it has
-// one. A call counts as reloading the state; see [Member.TxState].
+// one.
 func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
@@ -82,16 +67,13 @@ func (m *Member) Claim(p strategy.TopicPartition) (Claim, bool) {
 	if c == nil {
 		return Claim{}, false
 	}
-
-	c.stateUnread.Store(false)
-	return c.Claim, true
+	return Claim{Epoch: c.epoch, Next: c.next.Load()}, true
 }
 
-// claimOf returns the group and the claim of a partition. It fails if the
-// member has no such claim.
-func (m *Member) claimOf(partition strategy.TopicPartition) (group string, held *claim, err error) {
+// claimOf returns the claim of a partition, and fails if there is none.
+func (m *Member) claimOf(partition strategy.TopicPartition) (*claim, error) {
 	if !m.store.keeps(partition.Topic) {
-		return "", nil, misconfigured("the store does not manage topic %s; Config.Topics is %q",
+		return nil, misconfigured("the store does not manage topic %s; Config.Topics is %q",
 			partition.Topic, m.store.cfg.Topics)
 	}
 
@@ -100,15 +82,15 @@ func (m *Member) claimOf(partition strategy.TopicPartition) (group string, held 
 
 	// The map is nil until the first successful claim.
 	if m.claims == nil {
-		return "", nil, misconfigured("the member was never assigned a partition; pass it to Config.Callbacks: %w",
+		return nil, misconfigured("the member was never assigned a partition; pass it to Config.Callbacks: %w",
 			&FencedError{Partition: partition})
 	}
 
-	held = m.claims[partition]
+	held := m.claims[partition]
 	if held == nil {
-		return "", nil, &FencedError{Partition: partition}
+		return nil, &FencedError{Partition: partition}
 	}
-	return m.group, held, nil
+	return held, nil
 }
 
 // Revoked drops the claims on the revoked partitions, so later writes for them
@@ -131,7 +113,7 @@ func (m *Member) Lost(ctx context.Context, loss *callbacks.Loss) error {
 	err := m.store.transact(ctx, func(tx *sql.Tx) error {
 		for p := range callbacks.Each(loss.Removed) {
 			if c := dropped[p]; c != nil {
-				if _, err := tx.ExecContext(ctx, m.store.sql.erase, group, p.Topic, p.Partition, c.Epoch); err != nil {
+				if _, err := tx.ExecContext(ctx, m.store.sql.erase, group, p.Topic, p.Partition, c.epoch); err != nil {
 					return &callbacks.PartitionError{Op: "remove the offset of", Partition: p, Err: err}
 				}
 			}
@@ -164,50 +146,89 @@ func (m *Member) drop(
 }
 
 // Rewind sets the stored offset of a partition, even to a lower value, so that
-// records can be processed again. Rewind does not move the consumer. The
-// consumer reads from the new offset only after you call Seek, or at its next
-// assignment. Outside a handler, call Pause, Seek, Rewind and Resume in that
-// order, so that a batch in flight cannot undo the change. A loop that gathers
-// several Polls must drop the partition's earlier batches itself: they are no
-// longer in flight, so storing them would undo it.
+// records can be processed again. It keeps the results and the state.
+//
+// Rewind does not move the consumer, so call Seek too. Outside a handler, call
+// Pause, Seek, Rewind and Resume in that order. Until earlier records arrive, a
+// call of Do for records after the old offset ends the consumer, as it would undo
+// the change. Rewind returns a [*BehindError] if the database has lost records
+// before next.
 func (m *Member) Rewind(ctx context.Context, partition strategy.TopicPartition, next int64) error {
-	group, held, err := m.claimOf(partition)
-	if err == nil && next < 0 {
-		err = fmt.Errorf("sqlstate: cannot rewind %s to negative offset %d", name(partition), next)
+	held, err := m.claimOf(partition)
+	if err != nil {
+		return err
 	}
+	if next < 0 {
+		return fmt.Errorf("sqlstate: cannot rewind %s to negative offset %d", name(partition), next)
+	}
+
+	if err := held.lock(ctx); err != nil {
+		return err
+	}
+	defer held.unlock()
+
+	stored, err := m.store.readRow(ctx, held)
+	if err != nil {
+		return err
+	}
+	if stored.next < min(next, held.next.Load()) { // the new offset would skip lost records
+		return m.reconcile(held, stored, true)
+	}
+	return m.store.setOffset(ctx, held, stored, next)
+}
+
+// reset lowers a stored offset after the log was truncated, so that the new
+// records do not count as already stored. If the consumer moved back for
+// another reason, records before the stored offset may be old or new.
+func (m *Member) reset(ctx context.Context, reset callbacks.Reset) error {
+	if !m.store.keeps(reset.Partition.Topic) {
+		return nil
+	}
+	held, err := m.claimOf(reset.Partition)
 	if err != nil {
 		return err
 	}
 
-	// The update matches no row if the member's epoch is no longer the stored
-	// one.
-	err = m.store.transact(ctx, func(tx *sql.Tx) error {
-		updated, err := rowsAffected(tx.ExecContext(ctx, m.store.sql.rewind,
-			group, partition.Topic, partition.Partition, held.Epoch, next))
-		if err == nil && updated == 0 {
-			err = m.store.explainRejection(ctx, tx, &write{Span: Span{Partition: partition}, group: group, claim: held})
-		}
+	if err := held.lock(ctx); err != nil {
 		return err
-	})
-	if err != nil {
-		if errors.Is(err, ErrFenced) {
-			return err
-		}
-		return fmt.Errorf("sqlstate: rewinding %s to %d: %w", name(partition), next, err)
+	}
+	defer held.unlock()
+
+	if !reset.Diverged {
+		held.logShrank = true
+		return nil
 	}
 
-	// Forget earlier writes, or the next one would take the lower offset for
-	// lost commits.
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	held.Next = next
-	held.progress = progress{floor: next}
+	// Nothing changes unless the truncation reached stored records.
+	stored, err := m.store.readRow(ctx, held)
+	if err != nil || stored.next < reset.Next {
+		return err
+	}
+	if err := m.store.setOffset(ctx, held, stored, reset.Next); err != nil {
+		return err
+	}
+	held.missing = 0 // the truncated records never come again
 	return nil
 }
 
-// stateOf returns a claim's state. The caller must not modify it.
-func (m *Member) stateOf(c *claim) []byte {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return c.State
+// setOffset replaces the offset of a row that was just read. The caller must
+// have the claim's turn.
+func (s *Store) setOffset(ctx context.Context, held *claim, stored row, next int64) error {
+	var matched bool
+	partition := held.partition
+	err := s.transact(ctx, func(tx *sql.Tx) (err error) {
+		matched, err = anyRowMatched(tx.ExecContext(ctx, s.sql.stored,
+			held.group, partition.Topic, partition.Partition, held.epoch, next, stored.next))
+		return err
+	})
+	if err == nil && !matched {
+		err = errors.New("the row changed meanwhile")
+	}
+	if err != nil {
+		return fmt.Errorf("sqlstate: setting the offset of %s to %d: %w", name(partition), next, err)
+	}
+
+	held.restart(next, stored.state)
+	held.logShrank = false
+	return nil
 }

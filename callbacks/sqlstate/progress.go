@@ -1,8 +1,10 @@
 package sqlstate
 
 import (
-	"database/sql"
+	"context"
+	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/offsetstore"
@@ -11,156 +13,107 @@ import (
 )
 
 // A claim is a member's ownership of a partition, from assignment until
-// revocation or loss. The member's mutex guards the fields origin, progress,
-// Next and State. The other fields, except stateUnread, do not change.
+// revocation or loss. It has a copy of the row, on which each write depends.
 type claim struct {
-	Claim
-	progress
-	origin int64 // the offset at which this owner began storing; -1 while unknown
-	// stateUnread is true from a seek by the member until the application reads
-	// State. Any state in its memory does not match the records that follow.
-	stateUnread atomic.Bool
+	group     string
+	partition strategy.TopicPartition
+	epoch     int64
+	origin    int64 // the row's offset at the assignment
+	member    string
+	claimant  owner.ID
+	seek      func(strategy.TopicPartition, callbacks.Start) error // may be nil
+	consumer  offsetstore.Consumer                                 // may be nil
 
-	claimant   owner.ID
-	member     string
-	generation int32
-	claimedAt  claimTime
-	seek       func(strategy.TopicPartition, callbacks.Start) error // may be nil
-	consumer   offsetstore.Consumer                                 // may be nil
-}
+	// turn is held by the call that is using the row. It guards all fields
+	// below, but next may be read without it.
+	turn  chan struct{}
+	next  atomic.Int64 // the row's offset; -1 if it has none
+	state []byte       // the row's state
 
-// progress tracks what a partition's stored offset should be. Kafka's offsets
-// can have gaps, so a gap after the stored offset does not by itself prove that
-// a write was lost.
-type progress struct {
-	floor   int64  // the highest offset known to be committed; -1 if none
-	pending *write // the last write, if its outcome is still unknown
-	// tx is the application's transaction that contains the pending write. It
-	// is nil if Member.Do made the write.
-	tx        *sql.Tx
-	recovered Span // records stored by a commit that seemed to fail, or stored and given back
-	// missing is the offset up to which the database lost writes. It is reset
-	// to 0 once the lost records are redelivered.
+	// since begins the records that this claim has stored without a gap. They
+	// end at next.
+	since int64
+	// unconfirmed is a write whose commit returned an error, or nil. Only the
+	// row shows what became of it.
+	unconfirmed *write
+	// accepted is the last write for which Do returned nil, or nil.
+	accepted *write
+	// missing ends the records that lack results, because the row has lost them
+	// or a write was refused. It is 0 once they are delivered again.
 	missing int64
-	// undone has the records of earlier Polls that a seek has rolled back, until the
-	// current Poll is released.
-	undone Span
-	reread int64 // the Expected offset of the last BehindError
+	// hasSpans is true once the application has passed a Span.
+	hasSpans bool
+	// warned is true while the application must go to the stored offset itself.
+	warned bool
+	// logShrank is true if the log was found to end before the row's offset.
+	logShrank bool
+	fencedAt  time.Time // when a write first found a later claim
+	failure   error     // why the claim allows no more writes, or nil
 }
 
-// A write is one update of a partition's stored offset, which moves it past a
-// range of records.
+// A write moves a partition's stored offset past a range of records.
 type write struct {
 	Span
-	group     string
-	claim     *claim
-	expected  int64 // the stored offset must be at least this
-	state     []byte
-	withState bool
-	// inMemory is true if the application may hold state in memory. Reading
-	// records again would then apply them to that state twice.
-	inMemory bool
-	// chosen is true if the application has chosen the offsets, by passing a Span.
-	chosen bool
-	// txFirst is the partition's first offset in the transaction. A rollback undoes
-	// all records from there on.
-	txFirst int64
-	// rolledBack is true if a seek has refused a later write of the transaction.
-	// The member's mutex guards it.
-	rolledBack bool
+	// chosen is true if the application has chosen the range, by passing a
+	// Span. What it has gathered would get records twice after a seek.
+	chosen   bool
+	delivery uint64 // see [offsetstore.Consumer.Delivery]
+	state    []byte
 }
 
-// prepare returns an offset update for each range of records. The updates are
-// sorted in the order in which rows must be locked. tx is nil for Do.
-func (m *Member) prepare(tx *sql.Tx, done []Records, withState bool) ([]write, error) {
-	writes, err := writesOf(done)
-	if err != nil {
-		return nil, err
+// lock waits for the claim's turn. The caller must call unlock unless it fails.
+func (c *claim) lock(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("sqlstate: waiting to write %s: %w", name(c.partition), ctx.Err())
 	}
 
-	for i := range writes {
-		update := &writes[i]
-		update.withState = withState
-		if withState {
-			// A Span suggests that the application has built up the state in
-			// memory. A *Span does not count, because its callers may rely on
-			// the seek to recover; TxState makes sure that they reload. A write
-			// with state has only one range.
-			_, update.inMemory = done[0].(Span)
-		}
-
-		update.group, update.claim, err = m.claimOf(update.Partition)
-		if err != nil {
-			return nil, err
-		}
-		m.expect(update)
-
-		// The writes are sorted, so a partition's first one has its lowest
-		// offset.
-		if i > 0 && writes[i-1].Partition == update.Partition {
-			update.txFirst = writes[i-1].txFirst
-		} else {
-			update.txFirst = m.firstIn(tx, update)
-		}
+	select {
+	case c.turn <- struct{}{}:
+	case <-ctx.Done():
+		return fmt.Errorf("sqlstate: waiting to write %s: %w", name(c.partition), ctx.Err())
 	}
-	return writes, nil
+
+	if c.failure != nil {
+		defer c.unlock()
+		return c.failure
+	}
+	return nil
 }
 
-// firstIn returns the first offset of w's partition in tx, where earlier calls
-// may have stored some.
-func (m *Member) firstIn(tx *sql.Tx, w *write) int64 {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	if tx != nil && tx == w.claim.tx {
-		return w.claim.pending.First
+func (c *claim) unlock() { <-c.turn }
+
+// confirm updates the copy of the row after a write was committed.
+func (c *claim) confirm(update *write) {
+	if update.First > c.next.Load() {
+		c.since = update.First
 	}
-	return w.First
+	c.next.Store(update.Next)
+	c.state = update.state
+	c.unconfirmed = nil
+	c.logShrank = false
 }
 
-// expect sets update.expected. The write is rejected if the stored offset is
-// below that value.
-func (m *Member) expect(update *write) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	// Stop waiting for lost records once they are delivered again.
-	held := update.claim
-	if update.First < held.missing {
-		held.missing = 0
+// restart updates the copy of the row after its offset has moved other than by a
+// write. If it moved back, the records in between must be delivered again.
+func (c *claim) restart(next int64, state []byte) {
+	c.missing = max(c.missing, c.next.Load())
+	if c.missing <= next {
+		c.missing = 0
 	}
 
-	update.expected = held.floor
-	switch {
-	case held.missing > 0:
-		// Later records must fail, or they would skip the lost ones.
-		update.expected = held.missing
-	case held.tx != nil && held.seek != nil && update.First >= held.pending.Next && held.pending.Next != held.reread:
-		// The application has moved on to later records, so assume that it
-		// committed the previous write. If it rolled back on purpose, the
-		// rolled-back records are delivered one more time.
-		update.expected = held.pending.Next
-	}
+	c.next.Store(next)
+	c.state = state
+	c.since = next
+	c.unconfirmed = nil
+	c.accepted = nil
 }
 
-// noteWrite records an offset update that is not committed yet. tx is nil if
-// [Member.Do] made the update.
-func (m *Member) noteWrite(update *write, tx *sql.Tx) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	held := update.claim
-	if held.origin < 0 {
-		held.origin = update.First
+// fail refuses all further writes, and ends the consumer. The next assignment
+// starts at the row, whatever the application has in memory.
+func (c *claim) fail(cause error) error {
+	c.failure = unskippable{fmt.Errorf("%w; a restart continues at the stored offset", cause)}
+	if c.consumer != nil {
+		c.consumer.Fail(c.failure)
 	}
-
-	if tx != nil && tx == held.tx {
-		update.First = held.pending.First // writes in one transaction succeed or fail together
-	} else {
-		// The statement matched the row, which confirms the expected offset.
-		held.floor = update.expected
-	}
-
-	held.pending = update
-	held.tx = tx
-	held.recovered = Span{}
+	return c.failure
 }

@@ -1,14 +1,16 @@
 package sqlstate
 
 import (
-	"cmp"
-	"slices"
+	"context"
 
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Records is a range of processed records from one partition: a
-// *consumer.Batch, a *consumer.Message, or a [Span].
+// Records names all the records whose results a transaction has. It is a
+// *consumer.Batch, a [Span], or the *consumer.Message of a handler under Run or
+// of DeadLetter. Any other message is refused with callbacks.ErrMisconfigured,
+// because it may stand for the records before it too.
 type Records interface {
 	At() strategy.TopicPartition
 	// Offsets returns the offset of the first record and the offset after the
@@ -17,8 +19,14 @@ type Records interface {
 }
 
 // A Span is the records of a partition from offset First up to, but not
-// including, Next. For example, it can cover the records processed since the
-// state was last saved.
+// including, Next. Use it in a Sarama handler, for a part of a batch, and for
+// records that you have gathered from several deliveries.
+//
+// A Span is stored even after a seek. The member never moves the consumer for a
+// Span, because what you have gathered would get records twice. After a
+// [StoredError] or a [BehindError], drop it and go on at the error's offset Stored,
+// with Seek or in a new Sarama claim. If you retry or go on elsewhere, the
+// consumer ends, and a restart does that for you.
 type Span struct {
 	Partition   strategy.TopicPartition
 	First, Next int64
@@ -30,32 +38,40 @@ func (s Span) At() strategy.TopicPartition { return s.Partition }
 // Offsets returns First and Next.
 func (s Span) Offsets() (first, next int64) { return s.First, s.Next }
 
-// writesOf converts record ranges to sorted writes. Claiming partitions locks rows
-// in the same order, which avoids deadlocks.
-func writesOf(done []Records) ([]write, error) {
-	writes := make([]write, len(done))
-	for i, records := range done {
-		if records == nil {
-			return nil, misconfigured("no records were given")
-		}
+// A message is a *consumer.Message, which this package cannot import.
+type message interface{ Attempt() int }
 
-		first, next := records.Offsets()
-		writes[i].Span = Span{Partition: records.At(), First: first, Next: next}
-		switch records.(type) {
-		case Span, *Span:
-			writes[i].chosen = true
-		}
+// writeOf checks records, and returns their write and their partition's claim.
+func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, error) {
+	if done == nil {
+		return nil, nil, misconfigured("no records were given")
+	}
 
-		if first == -1 && next == -1 { // a consumer with Config.Workers reports these offsets
-			return nil, errUnordered
-		}
-		if first < 0 || next < first {
-			return nil, misconfigured("invalid offset range %d to %d for %s", first, next-1, name(records.At()))
+	first, next := done.Offsets()
+	if first == -1 && next == -1 { // a consumer with Config.Workers reports these offsets
+		return nil, nil, errUnordered
+	}
+	if first < 0 || next < first {
+		return nil, nil, misconfigured("invalid offset range %d to %d for %s", first, next-1, name(done.At()))
+	}
+
+	held, err := m.claimOf(done.At())
+	if err != nil {
+		return nil, nil, err
+	}
+
+	update := &write{Span: Span{Partition: held.partition, First: first, Next: next}}
+	switch done.(type) {
+	case Span, *Span:
+		update.chosen = true
+	case message:
+		if held.consumer != nil && !held.consumer.OneByOne() && !offsetstore.InDeadLetter(ctx) {
+			return nil, nil, errMessage
 		}
 	}
 
-	slices.SortStableFunc(writes, func(a, b write) int {
-		return cmp.Or(a.Partition.Compare(b.Partition), cmp.Compare(a.First, b.First))
-	})
-	return writes, nil
+	if held.consumer != nil {
+		update.delivery = held.consumer.Delivery(held.partition)
+	}
+	return update, held, nil
 }

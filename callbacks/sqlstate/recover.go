@@ -1,3 +1,5 @@
+// This file decides what happens if records do not continue the row.
+
 package sqlstate
 
 import (
@@ -5,237 +7,204 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 )
 
-// resolve checks whether an earlier commit by Do succeeded despite an error,
-// and reports whether that commit stored all of the update's records. Call
-// resolve before the function that the application passed to Do. That function
-// needs the current state, and could violate unique constraints by inserting
-// records again.
-func (m *Member) resolve(ctx context.Context, update *write) (stored bool, err error) {
-	// Do clears its pending write after a successful commit. If one is left,
-	// only the row can show what became of it.
-	held := update.claim
-	m.mu.RLock()
-	outcomeUnknown := held.pending != nil && held.tx == nil
-	m.mu.RUnlock()
-	if outcomeUnknown {
-		if err := m.reload(ctx, update); err != nil {
+// admit compares records with the claim's copy of the row. It reports whether
+// they are stored already, and fails unless they are stored or come next. It
+// runs before the application's function, which could violate a unique
+// constraint by inserting records again.
+func (m *Member) admit(ctx context.Context, held *claim, update *write) (stored bool, err error) {
+	if held.unconfirmed != nil {
+		if err := m.refresh(ctx, held, update); err != nil {
 			return false, err
 		}
-		m.expect(update)
 	}
 
-	// The recovered records may return in several batches, so remember them
-	// until the last one.
-	m.mu.Lock()
-	recovered := held.recovered
-	overlaps := recovered.overlaps(update.Span)
-	if overlaps && update.Next == recovered.Next {
-		held.recovered = Span{}
-	}
-	m.mu.Unlock()
-
-	if !overlaps || update.Next <= recovered.Next {
-		return overlaps, nil
+	next := held.next.Load()
+	if update.First < next {
+		return true, m.admitAgain(held, update)
 	}
 
-	// Only some of the records are stored, and Do cannot process a part of
-	// them.
-	err = m.skipStored(update, recovered.Next)
-	return false, err
+	// Offsets have gaps, so only the claim knows that these records would skip
+	// lost ones. Kafka may have deleted those, so another seek could loop.
+	if held.missing > 0 && update.First >= held.missing {
+		if err := m.checkSeek(ctx, held, update); err != nil {
+			return false, err
+		}
+		return false, held.fail(&BehindError{Partition: held.partition, Stored: next, Expected: held.missing})
+	}
+
+	held.missing = 0
+	held.warned = false
+	return false, nil
 }
 
-// overlaps reports whether the other span's first offset lies within s.
-func (s Span) overlaps(other Span) bool { return s.First <= other.First && other.First < s.Next }
+// admitAgain judges records that begin before the stored offset. It returns nil
+// if the claim has stored all of them, and they were delivered again.
+func (m *Member) admitAgain(held *claim, update *write) error {
+	next := held.next.Load()
+	refusal := &StoredError{Partition: held.partition, First: update.First, Next: update.Next, Stored: next}
 
-// reject rolls back a transaction whose offsets were not stored, and returns the
-// error for the application.
-func (m *Member) reject(ctx context.Context, tx *sql.Tx, writes []write, cause error) error {
-	err := rollBack(tx, cause)
-
-	// A seek says nothing about the rows, so there is no need to reload them.
-	if _, bySeek := errors.AsType[*seekError](cause); !bySeek {
-		err = m.recover(ctx, writes, err)
+	switch last := held.accepted; {
+	case last != nil && last.delivery == update.delivery && update.First < last.Next:
+		// This call has other results than the earlier one, which would be lost.
+		return held.fail(fmt.Errorf("%w; call Do once for each record, in offset order", refusal))
+	case held.logShrank:
+		return held.fail(fmt.Errorf("%w, but the log ended before it, so these records may be new; "+
+			"wait for the log to reach that offset, or lower next_offset", refusal))
+	case update.Next > next:
+		held.missing = max(held.missing, update.Next)
+		return m.reposition(held, refusal, !update.chosen)
+	case update.First < held.since:
+		return m.reposition(held, refusal, !update.chosen)
 	}
-	return m.guardPoll(ctx, tx, writes, err)
+	return nil
 }
 
-// recover handles a rejected transaction. It seeks past records that are
-// already stored, or back to records that the database lost. The transaction
-// must have ended, because the pool may have only one connection.
-func (m *Member) recover(ctx context.Context, writes []write, refusal error) error {
-	// A higher epoch means that another member has taken over, which is final.
-	// A lower one may mean that the database has lost this member's claim.
-	_, stored := errors.AsType[*StoredError](refusal)
-	_, behind := errors.AsType[*BehindError](refusal)
-	fenced, _ := errors.AsType[*FencedError](refusal)
-	if !stored && !behind && (fenced == nil || fenced.Current > fenced.Epoch) {
-		return refusal
-	}
-
-	// The refusal names one partition, but a commit that was lost or seemed to
-	// fail may affect all. Check each once, by its first write.
-	var errs []error
-	for i := range writes {
-		update := &writes[i]
-		if i > 0 && update.claim == writes[i-1].claim {
-			continue
-		}
-
-		err := m.reload(ctx, update)
-		if _, unread := errors.AsType[*readError](err); unread && update.withState {
-			return err // after the refusal, the application would load an outdated state
-		}
-
-		m.mu.RLock()
-		recovered := update.claim.recovered
-		m.mu.RUnlock()
-		if err == nil && recovered.overlaps(update.Span) {
-			err = m.skipStored(update, recovered.Next)
-		}
-		errs = append(errs, err)
-	}
-
-	// The original error stands unless the consumer was moved.
-	if err := errors.Join(errs...); errors.Is(err, callbacks.ErrRepositioned) {
+// refresh reads the row for a write, and reconciles the claim with it.
+func (m *Member) refresh(ctx context.Context, held *claim, update *write) error {
+	stored, err := m.store.readRow(ctx, held)
+	if err != nil {
 		return err
 	}
-	return refusal
+	return m.reconcile(held, stored, !update.chosen)
 }
 
-// A row is a partition's row in the offsets table. Its epoch is 0 if the row
-// does not exist.
+// reconcile brings a claim up to date with its row. It fails unless the row is
+// as the claim's writes have left it.
+func (m *Member) reconcile(held *claim, stored row, maySeek bool) error {
+	switch expected := held.next.Load(); {
+	case held.unconfirmed != nil && stored.next == held.unconfirmed.Next && stored.next != expected:
+		held.confirm(held.unconfirmed)
+		return nil
+	case stored.next == expected:
+		held.state = stored.state // a write of no records changes only the state
+		held.unconfirmed = nil
+		return nil
+	case stored.next < expected:
+		held.restart(stored.next, stored.state)
+		behind := &BehindError{Partition: held.partition, Stored: stored.next, Expected: expected}
+		return m.reposition(held, behind, maySeek)
+	default:
+		// The database has lost a Rewind, or has given the epoch out twice.
+		return held.fail(fmt.Errorf("sqlstate: the stored offset of %s is %d, but this member left it at %d",
+			name(held.partition), stored.next, expected))
+	}
+}
+
+// A row is what the offsets table has for a partition.
 type row struct {
-	epoch, next int64
-	state       []byte
-	claimedAt   claimTime
+	epoch int64 // 0 if the row is missing
+	next  int64 // -1 if there is no offset
+	state []byte
 }
 
-// readRow waits for any commit in flight, and reads the row of a write's
-// partition. A missing row leaves r unchanged.
-func (s *Store) readRow(ctx context.Context, tx *sql.Tx, update *write, r *row) error {
-	found := tx.QueryRowContext(ctx, s.sql.locked, update.group, update.Partition.Topic, update.Partition.Partition)
-
-	var member string
-	err := found.Scan(&r.epoch, &r.next, &r.state, &member, &r.claimedAt.local)
-	if errors.Is(err, sql.ErrNoRows) {
-		return nil
-	}
-
-	r.claimedAt.utc = parseUTC(member)
-	return err
-}
-
-// reload brings a claim up to date with its row. If the database has lost
-// writes, it repositions the consumer and returns a [*BehindError].
-func (m *Member) reload(ctx context.Context, update *write) error {
-	held := update.claim
-	m.mu.RLock()
-	origin := held.origin
-	m.mu.RUnlock()
-
-	stored, reclaimed, err := m.store.lockRow(ctx, update, origin)
-	if err != nil {
-		return &readError{update.Partition, err}
-	}
-	if stored.epoch != held.Epoch {
-		return &FencedError{Partition: update.Partition, Epoch: held.Epoch, Current: stored.epoch}
-	}
-
-	behind := reclaimed || stored.next < update.expected
-	m.mu.Lock()
-	alreadyReported := held.missing > 0 && stored.next == held.floor
-	held.Next = stored.next
-	held.State = stored.state
-	switch {
-	case behind:
-		// Fall back to what the database has, and wait for the lost records.
-		held.progress = progress{floor: stored.next, reread: update.expected}
-		if stored.next < update.expected {
-			held.missing = update.expected
-		}
-	case held.pending != nil && stored.next == held.pending.Next:
-		// The write whose outcome was unknown has been committed.
-		held.progress = progress{floor: stored.next, recovered: held.pending.Span}
-	}
-	m.mu.Unlock()
-
-	if !behind {
-		return nil
-	}
-	refusal := &BehindError{Partition: update.Partition, Stored: stored.next, Expected: update.expected}
-	if alreadyReported {
-		return refusal // Kafka may have deleted the lost records, so seeking again could loop forever
-	}
-
-	start := m.store.start(stored.next)
-	if stored.next < 0 && held.Epoch == 1 {
-		// Return to the offset at which this owner began. Config.Start might
-		// now resolve to a later offset.
-		start = m.store.start(origin)
-	}
-	return m.reposition(update, start, refusal)
-}
-
-// lockRow waits for any commit in flight and reads the partition's row. It
-// restores a claim that the database has lost, unless another member has
-// claimed the row since. Only the partition's first owner can restore a missing
-// row, because no other member knows its initial offset.
-func (s *Store) lockRow(ctx context.Context, update *write, origin int64) (stored row, reclaimed bool, err error) {
-	held := update.claim
-	partition := update.Partition
-	err = s.transact(ctx, func(tx *sql.Tx) error {
-		// The transaction may be a retry. If the row is missing, readRow leaves
-		// these values unchanged.
-		stored = row{next: origin}
-		reclaimed = false
-		if err := s.readRow(ctx, tx, update, &stored); err != nil {
+// readRow waits for any commit in flight, and reads a claim's row. It fails
+// unless the row has the claim's epoch.
+func (s *Store) readRow(ctx context.Context, held *claim) (row, error) {
+	var stored row
+	partition := held.partition
+	err := s.transact(ctx, func(tx *sql.Tx) error {
+		stored = row{next: -1}
+		found := tx.QueryRowContext(ctx, s.sql.locked, held.group, partition.Topic, partition.Partition)
+		err := found.Scan(&stored.epoch, &stored.next, &stored.state)
+		if !errors.Is(err, sql.ErrNoRows) {
 			return err
 		}
-
-		// After lost writes, a later claim can have a lower epoch, so compare
-		// the times too. Without seek, lost records cannot be read again.
-		claimLost := stored.epoch < held.Epoch
-		claimedSince := stored.claimedAt.after(held.claimedAt)
-		rowMissing := stored.claimedAt.local == ""
-		if !claimLost || claimedSince || held.seek == nil || rowMissing && held.Epoch > 1 {
+		if held.epoch > 1 {
 			return nil
 		}
 
-		updated, err := rowsAffected(tx.ExecContext(ctx, s.sql.reclaim,
-			update.group, partition.Topic, partition.Partition, held.Epoch, stored.next, held.member, held.generation))
-		reclaimed = updated == 1
-		if reclaimed {
-			stored.epoch = held.Epoch
-		}
+		// Without a row, the next claim would copy Kafka's offset, which is past
+		// the lost results. Only the first owner knows the initial offset.
+		origin := sql.NullInt64{Int64: held.origin, Valid: held.origin >= 0}
+		_, err = tx.ExecContext(ctx, s.sql.restore,
+			held.group, partition.Topic, partition.Partition, origin, held.member)
 		return err
 	})
-	return stored, reclaimed, err
+	if err != nil {
+		return stored, fmt.Errorf("sqlstate: reading the offset of %s: %w", name(partition), err)
+	}
+	return stored, held.checkEpoch(stored.epoch)
 }
 
-// skipStored moves the consumer past records that are stored.
-func (m *Member) skipStored(w *write, stored int64) error {
-	refusal := &StoredError{Partition: w.Partition, First: w.First, Next: w.Next, Stored: stored}
-	return m.reposition(w, m.store.start(stored), refusal)
-}
-
-// reposition moves the consumer if that is possible and safe. It always returns
-// an error that matches the reason argument. After a seek, the error also wraps
-// ErrRepositioned, or the seek's error if the seek failed.
-func (m *Member) reposition(update *write, to callbacks.Start, reason error) error {
-	// A write under an earlier claim must not move the partition's present
-	// reader. State in memory would get the records twice.
-	if _, current, _ := m.claimOf(update.Partition); current != update.claim || current.seek == nil || update.inMemory {
-		return reason
+// checkEpoch returns an error unless the row's epoch is the claim's.
+func (c *claim) checkEpoch(stored int64) error {
+	if stored == c.epoch {
+		return nil
 	}
 
-	// This comes first, as records may arrive before the seek returns.
-	update.claim.stateUnread.Store(true)
-	if err := update.claim.seek(update.Partition, to); err != nil {
-		return errors.Join(reason, err)
+	// The lost claim may have changed the offset, as for a recreated topic. A
+	// new claim checks all of that again.
+	fenced := &FencedError{Partition: c.partition, Epoch: c.epoch, Current: stored}
+	if stored < c.epoch {
+		return c.fail(fenced)
+	}
+
+	// A former owner soon learns of its loss, but the rightful one never would.
+	if c.fencedAt.IsZero() {
+		c.fencedAt = time.Now()
+	}
+	if c.consumer != nil {
+		c.consumer.Fenced(c.partition, c.fencedAt, fenced)
+	}
+	return fenced
+}
+
+// reposition moves the consumer to the stored offset. If it cannot, the
+// application gets one chance to go there. It returns an error that wraps reason.
+func (m *Member) reposition(held *claim, reason error, maySeek bool) error {
+	// A write under an earlier claim must not move the partition's next reader.
+	if current, _ := m.claimOf(held.partition); current != held {
+		return &FencedError{Partition: held.partition}
+	}
+
+	if held.seek == nil || !maySeek {
+		if held.warned {
+			return held.fail(reason)
+		}
+		held.warned = true
+		return unskippable{reason}
+	}
+
+	err := held.seek(held.partition, m.store.start(held.next.Load()))
+	if err != nil {
+		return unskippable{errors.Join(reason, err)}
 	}
 	return fmt.Errorf("%w (%w)", reason, callbacks.ErrRepositioned)
+}
+
+// checkSeek refuses records that a seek delivers again. It checks from the
+// stored offset on, because the transaction may have the results of any record
+// since. A Span is stored as it is.
+func (m *Member) checkSeek(ctx context.Context, held *claim, update *write) error {
+	if held.consumer == nil || update.chosen {
+		return nil
+	}
+
+	first := m.store.start(held.next.Load()).Offset
+	err := held.consumer.CheckSeek(ctx, offsetstore.Span{Partition: held.partition, First: first, Next: update.Next})
+	if err != nil {
+		return fmt.Errorf("sqlstate: records %d to %d of %s were not stored: %w",
+			update.First, update.Next-1, name(held.partition), err)
+	}
+	return nil
+}
+
+// checkRelease is the [offsetstore.ReleaseCheck] of a Poll in which Do has
+// returned ErrRepositioned. That error looks harmless, but a loop that polls
+// again at once would skip the other partitions' batches.
+func (m *Member) checkRelease(polled []offsetstore.Span) error {
+	for _, batch := range polled {
+		if held, owned := m.Claim(batch.Partition); owned && held.Next < batch.Next {
+			return fmt.Errorf("sqlstate: the Poll loop went on without storing records %d to %d of %s; "+
+				"call GiveBack after callbacks.ErrRepositioned",
+				max(batch.First, held.Next), batch.Next-1, name(batch.Partition))
+		}
+	}
+	return nil
 }

@@ -31,8 +31,9 @@ type Config struct {
 	// for it. With the zero Start, the partition's first assignment copies
 	// Kafka's committed offset into the store. If Kafka has no committed
 	// offset, reading begins at the earliest record. Later assignments ignore
-	// Kafka's offset, because it may be ahead of the stored results. The
-	// consumer's own Config.Start applies only to topics outside the store.
+	// Kafka's offset, because it may be ahead of the stored results. The first
+	// assignment also stores the offset of a start at the log's end or at a time.
+	// The consumer's own Config.Start applies only to topics outside the store.
 	Start callbacks.Start
 }
 

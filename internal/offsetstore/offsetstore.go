@@ -4,14 +4,10 @@ package offsetstore
 
 import (
 	"context"
-	"errors"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// ErrSuperseded matches the error of a write that a store rejects, because another
-// process has claimed the partition since OnAssign.
-var ErrSuperseded = errors.New("another process has claimed the partition")
 
 // A Span has the fields of sqlstate.Span.
 type Span struct {
@@ -21,14 +17,22 @@ type Span struct {
 
 // A Consumer tells a store about the records in flight.
 type Consumer interface {
-	// CheckSeek returns an error if a seek delivers any of the records again, and
-	// the offset of the next record to process. Their results and offset must then
-	// not be stored. If that is only some of them, CheckSeek also ends Run.
-	CheckSeek(ctx context.Context, s Span) (resume int64, err error)
-	// WatchPoll returns the records that the application holds from Poll. If there
-	// are any, it has check called once, when the application releases them.
-	WatchPoll(check ReleaseCheck) []Span
+	// OneByOne reports whether each call of the handler gets one record.
+	OneByOne() bool
+	// Delivery returns a number that changes whenever records of the partition
+	// may be delivered again: at a retry, a seek or a Poll.
+	Delivery(p strategy.TopicPartition) uint64
+	// CheckSeek returns an error if a seek delivers any of the records again.
+	// Their results and offset must then not be stored. If that is only some of
+	// them, CheckSeek also ends Run.
+	CheckSeek(ctx context.Context, s Span) error
+	// WatchPoll has check called before the records that the application holds
+	// from Poll count as processed. It does nothing if there are none.
+	WatchPoll(check ReleaseCheck)
 
+	// Fenced reports a write that a later claim has fenced since the given time.
+	// It ends the consumer if that claim is not the rightful owner's.
+	Fenced(p strategy.TopicPartition, since time.Time, err error)
 	// Fail ends the consumer with err.
 	Fail(err error)
 }
@@ -36,7 +40,18 @@ type Consumer interface {
 // A ReleaseCheck gets the records of a Poll, without those of repositioned
 // partitions. An error leaves them unprocessed, and ends the consumer. The check
 // must not block or call the consumer.
-type ReleaseCheck func(held []Span, processed bool) error
+type ReleaseCheck func(held []Span) error
+
+type deadLetterKey struct{}
+
+// ForDeadLetter marks the context of DeadLetter, which gets one record under
+// every delivery.
+func ForDeadLetter(ctx context.Context) context.Context {
+	return context.WithValue(ctx, deadLetterKey{}, true)
+}
+
+// InDeadLetter reports whether ctx stems from [ForDeadLetter].
+func InDeadLetter(ctx context.Context) bool { return ctx.Value(deadLetterKey{}) != nil }
 
 // A Slot holds a Consumer. callbacks.Assignment embeds one, which exports no name.
 type Slot struct {

@@ -2,6 +2,7 @@ package databases
 
 import (
 	"database/sql"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"strconv"
@@ -19,7 +20,7 @@ import (
 func TestMemberFollowsTheCallbackRules(t *testing.T) {
 	dir := t.TempDir()
 	var number atomic.Int64
-	newMember := func(t *testing.T) (member *sqlstate.Member, closePool func() error) {
+	newMember := func(t *testing.T) (*sqlstate.Member, *sql.DB) {
 		const options = "?_txlock=immediate&_pragma=busy_timeout(20000)" +
 			"&_pragma=synchronous(OFF)&_pragma=journal_mode(MEMORY)"
 		file := filepath.Join(dir, strconv.FormatInt(number.Add(1), 10))
@@ -33,18 +34,18 @@ func TestMemberFollowsTheCallbackRules(t *testing.T) {
 		if err := store.Create(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		return store.Member(), pool.Close
+		return store.Member(), pool
 	}
 
 	t.Run("state stored with each record", func(t *testing.T) {
 		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
-			m, closePool := newMember(t)
+			m, pool := newMember(t)
 			var counter sqlstate.Codec[int]
 			return consumertest.Subject{
-				Callbacks: m, Close: closePool,
+				Callbacks: m, Close: pool.Close,
 				State: func(p strategy.TopicPartition) (string, bool) {
-					n, err := counter.Load(m, p)
-					return strconv.Itoa(n), err == nil
+					_, owned := m.Claim(p)
+					return strconv.FormatInt(storedCount(t, pool, p), 10), owned
 				},
 				Handle: func(p strategy.TopicPartition, offset int64) error {
 					record := sqlstate.Span{Partition: p, First: offset, Next: offset + 1}
@@ -59,16 +60,16 @@ func TestMemberFollowsTheCallbackRules(t *testing.T) {
 
 	t.Run("state saved on revocation", func(t *testing.T) {
 		consumertest.TestCallbacks(t, func(*consumertest.Host) consumertest.Subject {
-			m, closePool := newMember(t)
+			m, pool := newMember(t)
 			state := sums(m)
 			return consumertest.Subject{
-				Callbacks: callbacks.Chain(m, state), Close: closePool,
+				Callbacks: callbacks.Chain(m, state), Close: pool.Close,
 				State: func(p strategy.TopicPartition) (string, bool) {
 					s, ok := state.Get(p)
 					if !ok {
 						return "", false
 					}
-					return strconv.FormatInt(s.N, 10), true
+					return strconv.FormatInt(storedCount(t, pool, p)+s.N, 10), true
 				},
 				Handle: func(p strategy.TopicPartition, offset int64) error {
 					s, ok := state.Get(p)
@@ -81,4 +82,15 @@ func TestMemberFollowsTheCallbackRules(t *testing.T) {
 			}
 		})
 	})
+}
+
+// storedCount returns the count in a partition's row, or 0 without a row.
+func storedCount(t *testing.T, pool *sql.DB, p strategy.TopicPartition) int64 {
+	var state []byte
+	row := pool.QueryRow("SELECT state FROM assignkit_offsets WHERE topic = ? AND kafka_partition = ?",
+		p.Topic, p.Partition)
+	if err := row.Scan(&state); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		t.Errorf("reading the state = %v, want no error", err)
+	}
+	return parseCount(state)
 }

@@ -31,7 +31,7 @@ func TestClaimStartsAtTheStoredOffsetOrElseKafkas(t *testing.T) {
 		wantStart(t, starts, 0, earliest)
 		wantStart(t, starts, 1, fromOffset(7))
 		wantStart(t, starts, 449, fromOffset(0))
-		if c, ok := first.Claim(orders(0)); !ok || c.Epoch != 1 || c.Next != -1 || c.State != nil {
+		if c, ok := first.Claim(orders(0)); !ok || c.Epoch != 1 || c.Next != -1 {
 			t.Errorf("the first Claim = %+v, %t, want epoch 1, Next -1 and no state", c, ok)
 		}
 
@@ -164,9 +164,10 @@ func TestDeletedTopicLosesItsOffset(t *testing.T) {
 
 		wantStart(t, starts, 0, earliest)
 		wantStart(t, starts, 1, fromOffset(5))
-		if c, _ := m.Claim(orders(0)); c.Epoch != 2 || string(c.State) != "kept" {
-			t.Errorf("Claim = %+v, want epoch 2 and the state kept", c)
+		if c, _ := m.Claim(orders(0)); c.Epoch != 2 {
+			t.Errorf("Claim = %+v, want epoch 2", c)
 		}
+		db.wantState(t, "kept")
 
 		// A fenced member must not remove the offset.
 		other := store.Member()
@@ -181,10 +182,9 @@ func TestDeletedTopicLosesItsOffset(t *testing.T) {
 func TestBlockedClaimEndsWithItsContext(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, db *database) {
 		store := db.store(t, sqlstate.Config{})
-		old := store.Member()
-		assign(t, old, orders(0))
-		tx := begin(t, db.DB, nil)
-		if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
+		assign(t, store.Member(), orders(0))
+		tx := begin(t, db.DB)
+		if _, err := tx.Exec("UPDATE assignkit_offsets SET next_offset = 5"); err != nil {
 			t.Fatal(err)
 		}
 
@@ -263,24 +263,10 @@ func TestMemberRefusesBadArguments(t *testing.T) {
 		if err := m.Do(t.Context(), records, nothing); err == nil {
 			t.Errorf("Do(%s) = nil, want an error", name)
 		}
-		tx := begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, records); err == nil {
-			t.Errorf("Tx(%s) = nil, want an error", name)
-		}
-		wantRolledBack(t, tx)
 	}
 
-	if err := m.Tx(t.Context(), nil, span(0, 0, 1)); err == nil {
-		t.Error("Tx without a transaction = nil, want an error")
-	}
-	if err := m.TxState(t.Context(), nil, span(0, 0, 1), nil); err == nil {
-		t.Error("TxState without a transaction = nil, want an error")
-	}
 	if err := m.Rewind(t.Context(), orders(0), -1); err == nil {
 		t.Error("Rewind(-1) = nil, want an error")
-	}
-	if _, err := (sqlstate.Codec[int]{}).Load(m, orders(9)); !errors.Is(err, sqlstate.ErrFenced) {
-		t.Errorf("Load of an unclaimed partition = %v, want ErrFenced", err)
 	}
 }
 
@@ -303,4 +289,25 @@ func TestNewRefusesBadConfigs(t *testing.T) {
 	if _, err := sqlstate.New(nil, sqlstate.Config{Dialect: sqlstate.SQLite}); err == nil {
 		t.Error("New without a database succeeded, want an error")
 	}
+}
+
+// The log's end moves on, but a later owner must start where the first did.
+func TestFirstClaimPinsAStartAtTheEnd(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, db *database) {
+		store := db.store(t, sqlstate.Config{Start: callbacks.Start{From: callbacks.FromLatest}})
+		for _, end := range []int64{40, 50} {
+			a := assignment(orders(0))
+			a.ListOffsetsFunc = func(
+				context.Context, []strategy.TopicPartition, callbacks.Start,
+			) (map[strategy.TopicPartition]int64, error) {
+				return map[strategy.TopicPartition]int64{orders(0): end}, nil
+			}
+
+			if err := store.Member().Assigned(t.Context(), a); err != nil {
+				t.Fatal(err)
+			}
+
+			wantStart(t, a.End(), 0, fromOffset(40))
+		}
+	})
 }

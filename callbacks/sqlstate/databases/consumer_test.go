@@ -67,9 +67,25 @@ func config(t *testing.T, c *embedded.Cluster, m *sqlstate.Member, topics ...str
 	}
 }
 
+func newConsumer(t *testing.T, cfg consumer.Config) *consumer.Consumer {
+	t.Helper()
+	c, err := consumer.New(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// patient returns a context that ends a consumer which should have ended itself.
+func patient(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), embeddedtest.Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
 func TestConsumerProtocol(t *testing.T) {
 	embeddedtest.Rerun(t, TestStoredOffsetsWinOverKafkas, TestPartitionsMoveBetweenConsumersOfOneProcess,
-		TestTopicRecreatedWhileStopped, TestSeededSeeks, TestReplayInAPollLoop, TestSeekIntoATransactionOfMessages)
+		TestTopicRecreatedWhileStopped)
 }
 
 // inserting is a handler that writes a result for each record.
@@ -466,38 +482,5 @@ func TestPartitionsMoveBetweenConsumersOfOneProcess(t *testing.T) {
 
 		stops[2]()
 		db.wantEachOnce(t, 500)
-	})
-}
-
-// A member that freezes in OnAssign can claim a partition after its next owner.
-// That owner must end, and a restart must go on without a loss or a repeat.
-func TestLateClaimStopsTheOwner(t *testing.T) {
-	t.Parallel()
-	eachDatabase(t, func(t *testing.T, db *database) {
-		t.Parallel()
-		db.createResults(t)
-		store := db.store(t, sqlstate.Config{})
-		c := cluster(t, "orders")
-		m := store.Member()
-		cfg := config(t, c, m, "orders")
-		cfg.Failure.MaxBackoff = time.Second
-		owner := newConsumer(t, cfg)
-		defer owner.Close()
-		ended := make(chan error, 1)
-		go func() { ended <- owner.RunBatches(t.Context(), inserting(m)) }()
-		await(t, func() bool { return db.number(t, countResults) == 200 })
-
-		assign(t, store.Member(), orders(0))
-		if err := c.Produce(t.Context(), "orders", 0, 100); err != nil {
-			t.Fatal(err)
-		}
-		await(t, func() bool { return len(ended) > 0 })
-		if err := <-ended; !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("Run = %v, want ErrFenced", err)
-		}
-
-		m = store.Member()
-		run(t, db, config(t, c, m, "orders"), inserting(m), 300)
-		db.wantEachOnce(t, 300)
 	})
 }

@@ -25,9 +25,23 @@ type faulty struct {
 	dsn         string
 	unavailable atomic.Bool  // every call fails
 	losing      atomic.Bool  // the next commit succeeds, but returns errLost
-	failing     atomic.Bool  // the next commit rolls back, and returns errLost
 	refused     atomic.Int64 // calls rejected during an outage
+	// draw is called before each commit, unless it is nil. Set it while the pool
+	// is idle.
+	draw func() fault
 }
+
+// A fault is what happens to a commit.
+type fault int
+
+const (
+	noFault fault = iota
+	failedCommit
+	lostResponse
+)
+
+// noFaults is a context key that exempts a transaction from failed commits.
+type noFaults struct{}
 
 // faulty opens another connection pool, with fault injection.
 func (db *database) faulty(t *testing.T) (*sql.DB, *faulty) {
@@ -76,6 +90,9 @@ func (c *faultyConn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx
 		return nil, err
 	}
 	tx, err := c.Conn.(driver.ConnBeginTx).BeginTx(ctx, o)
+	if ctx.Value(noFaults{}) != nil {
+		return tx, err
+	}
 	return &faultyTx{tx, c.faults}, err
 }
 
@@ -85,61 +102,19 @@ type faultyTx struct {
 }
 
 func (tx *faultyTx) Commit() error {
-	if tx.faults.failing.Swap(false) {
+	drawn := noFault
+	if tx.faults.draw != nil {
+		drawn = tx.faults.draw()
+	}
+
+	if drawn == failedCommit {
 		return errors.Join(errLost, tx.Rollback())
 	}
 	err := tx.Tx.Commit()
-	if err == nil && tx.faults.losing.Swap(false) {
+	if err == nil && (drawn == lostResponse || tx.faults.losing.Swap(false)) {
 		return errLost
 	}
 	return err
-}
-
-// The commit succeeds but reports an error, and the application tries again.
-func TestRetryAfterALostResponseWritesNothingTwice(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, db *database) {
-		db.createResults(t)
-		db.store(t, sqlstate.Config{})
-		pool, faults := db.faulty(t)
-		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		assign(t, m, orders(0))
-		add := func(tx *sql.Tx, s *int) error {
-			*s++
-			return insert(tx, "orders-0", 0)
-		}
-		counter := sqlstate.Codec[int]{}
-
-		for i := range int64(3) {
-			faults.losing.Store(true)
-			if err := counter.Do(t.Context(), m, span(0, i, i+1), add); !errors.Is(err, errLost) {
-				t.Fatalf("Do = %v, want errLost", err)
-			}
-			if err := counter.Do(t.Context(), m, span(0, i, i+1), add); err != nil {
-				t.Errorf("the retry of Do = %v, want no error", err)
-			}
-		}
-
-		// A longer batch is no retry.
-		faults.losing.Store(true)
-		if err := m.Do(t.Context(), span(0, 3, 5), nothing); !errors.Is(err, errLost) {
-			t.Fatalf("Do = %v, want errLost", err)
-		}
-		if err := m.Do(t.Context(), span(0, 3, 6), nothing); err == nil {
-			t.Error("Do with stored records and a new one = nil, want an error")
-		}
-
-		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("Load = %d, %v, want 3", s, err)
-		}
-		db.wantNumber(t, countResults, 3)
-
-		// A new claim reads the same from the database.
-		m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
-		wantStart(t, assign(t, m, orders(0)), 0, fromOffset(5))
-		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("Load after a new claim = %d, %v, want 3", s, err)
-		}
-	})
 }
 
 // Retrying after a lost commit response must not violate a unique constraint.
@@ -171,9 +146,7 @@ func TestRetryAfterALostResponseSkipsTheFunction(t *testing.T) {
 			}
 		}
 
-		if s, err := counter.Load(m, orders(0)); err != nil || s != 3 {
-			t.Errorf("Load = %d, %v, want 3", s, err)
-		}
+		db.wantState(t, "3")
 
 		// Another member claims the partition before the batch is retried.
 		faults.losing.Store(true)
@@ -184,66 +157,6 @@ func TestRetryAfterALostResponseSkipsTheFunction(t *testing.T) {
 		if err := m.Do(t.Context(), span(0, 3, 4), nothing); !errors.Is(err, sqlstate.ErrFenced) {
 			t.Errorf("the retry after another member's claim = %v, want ErrFenced", err)
 		}
-	})
-}
-
-func TestFailedCommitLeavesTheClaimUnchanged(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, db *database) {
-		db.createResults(t)
-		db.store(t, sqlstate.Config{})
-		pool, faults := db.faulty(t)
-		m := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-		assign(t, m, orders(0))
-		do := func(first int64) error {
-			return m.DoState(t.Context(), span(0, first, first+1), func(tx *sql.Tx, old []byte) ([]byte, error) {
-				return append(old, 'x'), insert(tx, "orders-0", first)
-			})
-		}
-
-		if err := do(0); err != nil {
-			t.Fatal(err)
-		}
-
-		for range 2 {
-			faults.failing.Store(true)
-			if err := do(1); !errors.Is(err, errLost) {
-				t.Fatalf("DoState = %v, want errLost", err)
-			}
-			if c, ok := m.Claim(orders(0)); !ok || c.Next != 1 || string(c.State) != "x" {
-				t.Errorf("Claim after a failed commit = %+v, %t, want Next 1 and state x", c, ok)
-			}
-		}
-
-		if err := do(1); err != nil {
-			t.Errorf("the retry of DoState = %v, want no error", err)
-		}
-		if c, _ := m.Claim(orders(0)); c.Next != 2 || string(c.State) != "xx" {
-			t.Errorf("Claim after the retry = %+v, want Next 2 and state xx", c)
-		}
-		db.wantNumber(t, countResults, 2)
-	})
-}
-
-func TestTxStateRollsBackStoredRecords(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, db *database) {
-		db.createResults(t)
-		m := db.store(t, sqlstate.Config{}).Member()
-		assign(t, m, orders(0))
-		if err := m.Do(t.Context(), span(0, 0, 3), nothing); err != nil {
-			t.Fatal(err)
-		}
-		tx := begin(t, db.DB, nil)
-		if err := insert(tx, "orders-0", 1); err != nil {
-			t.Fatal(err)
-		}
-
-		err := m.TxState(t.Context(), tx, span(0, 1, 2), []byte("x"))
-
-		if e, ok := errors.AsType[*sqlstate.StoredError](err); !ok || e.Stored != 3 {
-			t.Errorf("TxState = %v, want a StoredError with Stored 3", err)
-		}
-		wantRolledBack(t, tx)
-		db.wantNumber(t, countResults, 0)
 	})
 }
 
@@ -349,14 +262,13 @@ func TestCallbacksDuringADatabaseOutage(t *testing.T) {
 		if err := app.Assigned(t.Context(), assignment(orders(0))); err != nil {
 			t.Fatal(err)
 		}
-		sum, _ = state.Get(orders(0))
-		if sum.N != 5 || sum.next != 5 {
-			t.Errorf("the loaded state = %+v, want 5 records up to offset 5", sum)
-		}
+		db.wantState(t, "5")
+		db.wantNumber(t, sumOffsets, 5)
 	})
 }
 
-// A total is state that is kept in memory, and saved on revocation.
+// A total is what a partition has counted since its assignment. It is added to
+// the state on revocation.
 type total struct {
 	N           int64
 	first, next int64
@@ -370,17 +282,16 @@ func (s *total) add(first, next int64) {
 	s.next = next
 }
 
-// sums returns callbacks that load and save a record count for each of the
-// member's partitions.
+// sums returns callbacks that keep a total for each of the member's partitions.
 func sums(m *sqlstate.Member) *callbacks.PartitionState[*total] {
-	var codec sqlstate.Codec[total]
+	var codec sqlstate.Codec[int64]
 	return &callbacks.PartitionState[*total]{
 		Load: func(_ context.Context, _ *callbacks.Assignment, p strategy.TopicPartition) (*total, error) {
-			claim, _ := m.Claim(p)
-			s, err := codec.Load(m, p)
-			s.first = claim.Next
-			s.next = claim.Next
-			return &s, err
+			claim, owned := m.Claim(p)
+			if !owned {
+				return nil, sqlstate.ErrFenced
+			}
+			return &total{first: claim.Next, next: claim.Next}, nil
 		},
 		Save: func(ctx context.Context, _ *callbacks.Revocation, p strategy.TopicPartition, s *total) error {
 			if s.next < 0 {
@@ -388,8 +299,8 @@ func sums(m *sqlstate.Member) *callbacks.PartitionState[*total] {
 			}
 
 			counted := sqlstate.Span{Partition: p, First: s.first, Next: s.next}
-			return codec.Do(ctx, m, counted, func(_ *sql.Tx, stored *total) error {
-				*stored = *s
+			return codec.Do(ctx, m, counted, func(_ *sql.Tx, stored *int64) error {
+				*stored += s.N
 				return nil
 			})
 		},

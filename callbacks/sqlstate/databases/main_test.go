@@ -169,6 +169,16 @@ func (db *database) wantNumber(t *testing.T, query string, want int64) {
 	}
 }
 
+// wantState checks the stored state of orders-0.
+func (db *database) wantState(t *testing.T, want string) {
+	t.Helper()
+	var got []byte
+	err := db.QueryRow("SELECT state FROM assignkit_offsets WHERE kafka_partition = 0").Scan(&got)
+	if err != nil || string(got) != want {
+		t.Errorf("the stored state = %q, %v, want %q", got, err, want)
+	}
+}
+
 func orders(n int32) strategy.TopicPartition {
 	return strategy.TopicPartition{Topic: "orders", Partition: n}
 }
@@ -198,14 +208,6 @@ func wantStart(t *testing.T, starts startMap, partition int32, want callbacks.St
 	}
 }
 
-// wantRolledBack checks that a refused transaction cannot be committed.
-func wantRolledBack(t *testing.T, tx *sql.Tx) {
-	t.Helper()
-	if tx.Commit() == nil {
-		t.Error("Commit = nil, want an error because the transaction was rolled back")
-	}
-}
-
 // assign assigns partitions to a member, and returns their start positions.
 func assign(t *testing.T, m *sqlstate.Member, parts ...strategy.TopicPartition) startMap {
 	t.Helper()
@@ -227,9 +229,9 @@ func fromOffset(n int64) callbacks.Start {
 }
 
 // begin begins a transaction, which is rolled back when the test ends.
-func begin(t *testing.T, pool *sql.DB, o *sql.TxOptions) *sql.Tx {
+func begin(t *testing.T, pool *sql.DB) *sql.Tx {
 	t.Helper()
-	tx, err := pool.BeginTx(t.Context(), o)
+	tx, err := pool.BeginTx(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

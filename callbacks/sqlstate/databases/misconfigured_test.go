@@ -2,6 +2,7 @@ package databases
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -69,6 +70,29 @@ func TestSortedBatchStoresItsEnd(t *testing.T) {
 
 	run(t, db, config(t, c, m, "orders"), func(ctx context.Context, b *consumer.Batch) error {
 		slices.Reverse(b.Messages)
+		return inserting(m)(ctx, b)
+	}, 200)
+
+	db.wantEachOnce(t, 200)
+}
+
+// DeadLetter gets a single message even from a batch.
+func TestDeadLetterMayStoreItsMessage(t *testing.T) {
+	db := openSQLite(t)
+	db.createResults(t)
+	m := db.store(t, sqlstate.Config{}).Member()
+	cfg := config(t, cluster(t, "orders"), m, "orders")
+	cfg.Failure = consumer.FailurePolicy{}
+	cfg.Failure.DeadLetter = func(ctx context.Context, record *consumer.Message, _ error) error {
+		return m.Do(ctx, record, func(tx *sql.Tx) error {
+			return insert(tx, fmt.Sprint("orders-", record.Partition), record.Offset)
+		})
+	}
+
+	run(t, db, cfg, func(ctx context.Context, b *consumer.Batch) error {
+		if first, next := b.Offsets(); first <= 50 && 50 < next {
+			return errors.New("a bad record")
+		}
 		return inserting(m)(ctx, b)
 	}, 200)
 

@@ -19,17 +19,15 @@ import (
 
 // A batchShape describes one transaction.
 type batchShape struct {
-	rows       int
-	perInsert  int // rows in one statement
-	partitions int
+	rows      int
+	perInsert int // rows in one statement
 }
 
 var batchShapes = []batchShape{
-	{rows: 100, perInsert: 1, partitions: 1},
-	{rows: 100, perInsert: 100, partitions: 1},
-	{rows: 500, perInsert: 1, partitions: 1},
-	{rows: 500, perInsert: 500, partitions: 1},
-	{rows: 500, perInsert: 500, partitions: 10},
+	{rows: 100, perInsert: 1},
+	{rows: 100, perInsert: 100},
+	{rows: 500, perInsert: 1},
+	{rows: 500, perInsert: 500},
 }
 
 // BenchmarkOffsets measures the cost of storing offsets in a batch's
@@ -71,17 +69,16 @@ func benchmarkOffsets(b *testing.B, db *database, versionQuery string) {
 
 	w := newBatchWriter(b, db)
 	for _, shape := range batchShapes {
-		name := fmt.Sprintf("rows=%d/per-insert=%d/partitions=%d", shape.rows, shape.perInsert, shape.partitions)
+		name := fmt.Sprintf("rows=%d/per-insert=%d", shape.rows, shape.perInsert)
 		b.Run(name, func(b *testing.B) { w.compare(b, shape) })
 	}
 }
 
-// A batchWriter inserts batches of rows as the owner of ten partitions.
+// A batchWriter inserts batches of rows as the owner of orders-0.
 type batchWriter struct {
-	db         *database
-	member     *sqlstate.Member
-	partitions []strategy.TopicPartition
-	next       int64
+	db     *database
+	member *sqlstate.Member
+	next   int64
 }
 
 func newBatchWriter(b *testing.B, db *database) *batchWriter {
@@ -89,11 +86,7 @@ func newBatchWriter(b *testing.B, db *database) *batchWriter {
 	noError(b, err)
 
 	w := &batchWriter{db: db, member: db.store(b, sqlstate.Config{}).Member()}
-	for n := range int32(10) {
-		w.partitions = append(w.partitions, strategy.TopicPartition{Topic: "orders", Partition: n})
-	}
-
-	list := strategy.ByTopic(w.partitions)
+	list := strategy.ByTopic([]strategy.TopicPartition{orders(0)})
 	noError(b, w.member.Assigned(b.Context(), &callbacks.Assignment{
 		Event: callbacks.Event{Group: "measure", Member: "m", Generation: 1, Current: list},
 		Added: list, Committed: map[strategy.TopicPartition]callbacks.Offset{},
@@ -172,21 +165,14 @@ func (w *batchWriter) transact(b *testing.B, shape batchShape, insert *sql.Stmt,
 		return nil
 	}
 
-	if withOffsets && shape.partitions == 1 {
-		noError(b, w.member.Do(ctx, sqlstate.Span{Partition: w.partitions[0], First: first, Next: w.next}, work))
+	if withOffsets {
+		noError(b, w.member.Do(ctx, span(0, first, w.next), work))
 		return
 	}
 
 	tx, err := w.db.BeginTx(ctx, nil)
 	noError(b, err)
 	noError(b, work(tx))
-	if withOffsets {
-		var done []sqlstate.Records
-		for _, p := range w.partitions[:shape.partitions] {
-			done = append(done, sqlstate.Span{Partition: p, First: first, Next: w.next})
-		}
-		noError(b, w.member.Tx(ctx, tx, done...))
-	}
 	noError(b, tx.Commit())
 }
 

@@ -3,7 +3,6 @@ package databases
 import (
 	"database/sql"
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -30,18 +29,11 @@ func TestFormerOwnerCannotWrite(t *testing.T) {
 		assign(t, old, orders(0))
 		assign(t, owner, orders(0))
 
-		tx := begin(t, db.DB, nil)
-		if err := insert(tx, "orders-0", 0); err != nil {
-			t.Fatal(err)
-		}
-		err := old.Tx(t.Context(), tx, span(0, 0, 5))
+		err := old.Do(t.Context(), span(0, 0, 5), func(tx *sql.Tx) error { return insert(tx, "orders-0", 1) })
 		wantFenced(t, err, sqlstate.FencedError{Partition: orders(0), Epoch: 1, Current: 2})
-		wantRolledBack(t, tx)
 
 		for method, err := range map[string]error{
-			"Do":      old.Do(t.Context(), span(0, 0, 5), func(tx *sql.Tx) error { return insert(tx, "orders-0", 1) }),
 			"DoState": old.DoState(t.Context(), span(0, 0, 5), keep("old")),
-			"TxState": txState(t, db, old),
 			"Rewind":  old.Rewind(t.Context(), orders(0), 0),
 		} {
 			if !errors.Is(err, sqlstate.ErrFenced) {
@@ -78,48 +70,32 @@ func wantFenced(t *testing.T, err error, want sqlstate.FencedError) {
 	}
 }
 
-func wantStored(t *testing.T, err error, want sqlstate.StoredError) {
-	t.Helper()
-	if got, ok := errors.AsType[*sqlstate.StoredError](err); !ok || *got != want {
-		t.Errorf("the write returned %v, want the StoredError %+v", err, want)
-	}
-}
-
-func txState(t *testing.T, db *database, m *sqlstate.Member) error {
-	t.Helper()
-	tx := begin(t, db.DB, nil)
-	defer tx.Rollback()
-	return m.TxState(t.Context(), tx, span(0, 0, 5), []byte("old"))
-}
-
-// A claim waits for the old owner's open transaction, and sees its result.
+// A claim waits for the old owner's commit, and sees its result.
 func TestClaimWaitsForAnOpenTransaction(t *testing.T) {
 	tests := map[string]struct {
-		finish func(*sql.Tx) error
+		commit fault
 		want   callbacks.Start
 	}{
-		"committed":   {finish: (*sql.Tx).Commit, want: fromOffset(5)},
-		"rolled back": {finish: (*sql.Tx).Rollback, want: earliest},
+		"committed":   {commit: noFault, want: fromOffset(5)},
+		"rolled back": {commit: failedCommit, want: earliest},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			eachDatabase(t, func(t *testing.T, db *database) {
-				store := db.store(t, sqlstate.Config{})
-				old := store.Member()
+				owner := db.store(t, sqlstate.Config{}).Member()
+				pool, faults := db.faulty(t)
+				old := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
 				assign(t, old, orders(0))
-				tx := begin(t, db.DB, nil)
-				if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
-					t.Fatal(err)
-				}
 
-				owner := store.Member()
 				a := assignment(orders(0))
 				claimed := make(chan error, 1)
-				go func() { claimed <- owner.Assigned(t.Context(), a) }()
-				db.awaitLock(t)
-				if err := test.finish(tx); err != nil {
-					t.Fatal(err)
+				faults.draw = func() fault {
+					faults.draw = nil
+					go func() { claimed <- owner.Assigned(t.Context(), a) }()
+					db.awaitLock(t)
+					return test.commit
 				}
+				t.Log(old.Do(t.Context(), span(0, 0, 5), nothing))
 				if err := <-claimed; err != nil {
 					t.Fatal(err)
 				}
@@ -155,51 +131,45 @@ func await(t *testing.T, condition func() bool) {
 // claims the partition.
 func TestFencingHoldsAtEveryIsolationLevel(t *testing.T) {
 	eachDatabase(t, func(t *testing.T, db *database) {
-		db.createResults(t)
-		levels := []sql.IsolationLevel{sql.LevelDefault}
-		pool := db.DB
+		// In SQLite, transactions then begin without a write lock.
+		lazy := *db
+		lazy.dsn = strings.ReplaceAll(db.dsn, "_txlock=immediate&", "")
+		beginnings := []string{"SELECT 1"}
 		if db.dialect == sqlstate.PostgreSQL {
-			levels = append(levels, sql.LevelReadCommitted, sql.LevelRepeatableRead, sql.LevelSerializable)
-		} else {
-			// Transactions then begin without a write lock.
-			lazy := *db
-			lazy.dsn = strings.ReplaceAll(db.dsn, "_txlock=immediate&", "")
-			pool = lazy.connect(t)
+			const set = "SET TRANSACTION ISOLATION LEVEL "
+			beginnings = []string{set + "READ COMMITTED", set + "REPEATABLE READ", set + "SERIALIZABLE"}
 		}
 		store := db.store(t, sqlstate.Config{})
 
-		for _, level := range levels {
-			old, owner := store.Member(), store.Member()
+		for _, beginning := range beginnings {
+			old := storeOf(t, lazy.connect(t), db.dialect, sqlstate.Config{}).Member()
 			assign(t, old, orders(0))
-			tx := begin(t, pool, &sql.TxOptions{Isolation: level})
-			var n int64
-			if err := tx.QueryRow("SELECT count(*) FROM assignkit_offsets").Scan(&n); err != nil {
-				t.Fatal(err)
-			}
 
-			assign(t, owner, orders(0))
-			err := old.Tx(t.Context(), tx, span(0, 0, 5))
-			t.Logf("%v: %v", level, err)
+			err := old.Do(t.Context(), span(0, 0, 5), func(tx *sql.Tx) error {
+				if _, err := tx.Exec(beginning + "; SELECT count(*) FROM assignkit_offsets"); err != nil {
+					t.Fatal(err)
+				}
+				assign(t, store.Member(), orders(0))
+				return nil
+			})
 
-			if err == nil || tx.Commit() == nil {
-				t.Errorf("%v: the old owner's Tx = %v, want an error and a rollback", level, err)
+			if err == nil {
+				t.Errorf("%s: the old owner's Do = nil, want an error", beginning)
 			}
-			if c, _ := owner.Claim(orders(0)); c.Next != -1 {
-				t.Errorf("%v: the owner's Claim = %+v, want Next -1", level, c)
-			}
+			db.wantNumber(t, sumOffsets, 0)
 		}
 	})
 }
 
-// The old owner locks two partitions' rows in reverse order while the new owner
-// is claiming them.
+// Another transaction locks two partitions' rows in reverse order while the new
+// owner is claiming them.
 func TestClaimSurvivesADeadlock(t *testing.T) {
 	db := openPostgreSQL(t)
 	store := db.store(t, sqlstate.Config{})
-	old := store.Member()
-	assign(t, old, orders(0), orders(1))
-	tx := begin(t, db.DB, nil)
-	if err := old.Tx(t.Context(), tx, span(1, 0, 5)); err != nil {
+	assign(t, store.Member(), orders(0), orders(1))
+	const update = "UPDATE assignkit_offsets SET next_offset = 5 WHERE kafka_partition = $1"
+	tx := begin(t, db.DB)
+	if _, err := tx.Exec(update, 1); err != nil {
 		t.Fatal(err)
 	}
 
@@ -208,11 +178,9 @@ func TestClaimSurvivesADeadlock(t *testing.T) {
 	result := make(chan error, 1)
 	go func() { result <- owner.Assigned(t.Context(), a) }()
 	db.awaitLock(t)
-	err := old.Tx(t.Context(), tx, span(0, 0, 5)) // this write and the new owner's claim wait for each other
-	if err == nil {
-		err = tx.Commit()
-	}
-	t.Logf("the old owner: %v", err)
+	_, err := tx.Exec(update, 0) // this write and the new owner's claim wait for each other
+	err = errors.Join(err, tx.Commit())
+	t.Logf("the other transaction: %v", err)
 
 	if failed := <-result; failed != nil {
 		t.Fatalf("the new owner's Assigned = %v, want no error", failed)
@@ -226,186 +194,6 @@ func TestClaimSurvivesADeadlock(t *testing.T) {
 	starts := a.End()
 	wantStart(t, starts, 0, want)
 	wantStart(t, starts, 1, want)
-}
-
-func TestTxStoresUnsortedRecordsAllOrNone(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, db *database) {
-		store := db.store(t, sqlstate.Config{})
-		m, other := store.Member(), store.Member()
-		assign(t, m, orders(0), orders(1))
-
-		tx := begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, span(1, 5, 9), span(0, 0, 3), span(1, 0, 5)); err != nil {
-			t.Fatal(err)
-		}
-		if err := tx.Commit(); err != nil {
-			t.Fatal(err)
-		}
-
-		assign(t, other, orders(1))
-		tx = begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, span(1, 9, 10), span(0, 3, 4)); !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("Tx with another member's partition = %v, want ErrFenced", err)
-		}
-		wantRolledBack(t, tx)
-
-		starts := assign(t, store.Member(), orders(0), orders(1))
-		wantStart(t, starts, 0, fromOffset(3))
-		wantStart(t, starts, 1, fromOffset(9))
-	})
-}
-
-// The offsets of so many partitions need several statements. If one partition
-// is rejected, no offset is stored.
-func TestTxStoresManyPartitionsAllOrNone(t *testing.T) {
-	const many = 250
-	eachDatabase(t, func(t *testing.T, db *database) {
-		store := db.store(t, sqlstate.Config{})
-		m := store.Member()
-		var parts []strategy.TopicPartition
-		for n := range int32(many) {
-			parts = append(parts, orders(n))
-		}
-		assign(t, m, parts...)
-
-		// all returns the same offset range for every partition. The last
-		// argument overrides one partition's range.
-		all := func(first, next int64, but sqlstate.Span) (list []sqlstate.Records) {
-			for n := range int32(many) {
-				if n == but.Partition.Partition {
-					list = append(list, but)
-				} else {
-					list = append(list, span(n, first, next))
-				}
-			}
-			return list
-		}
-
-		tx := begin(t, db.DB, nil)
-		if err := m.Tx(t.Context(), tx, all(0, 5, span(249, 0, 6))...); err != nil {
-			t.Fatal(err)
-		}
-		if err := tx.Commit(); err != nil {
-			t.Fatal(err)
-		}
-		db.wantNumber(t, sumOffsets, 5*many+1)
-
-		// The first, a middle or the last partition repeats stored records.
-		for _, partition := range []int32{0, 120, 249} {
-			for _, next := range []int64{5, 9} { // the batch ends at or after the stored offset
-				stored := db.number(t,
-					fmt.Sprint("SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = ", partition))
-				repeated := span(partition, 4, max(next, stored))
-				tx := begin(t, db.DB, nil)
-
-				err := m.Tx(t.Context(), tx, all(6, 9, repeated)...)
-
-				wantStored(t, err, sqlstate.StoredError{
-					Partition: orders(partition), First: 4, Next: repeated.Next, Stored: stored,
-				})
-				wantRolledBack(t, tx)
-			}
-		}
-
-		// Another member has claimed one partition.
-		assign(t, store.Member(), orders(220))
-		tx = begin(t, db.DB, nil)
-		err := m.Tx(t.Context(), tx, all(6, 9, span(0, 6, 9))...)
-		wantFenced(t, err, sqlstate.FencedError{Partition: orders(220), Epoch: 1, Current: 2})
-		wantRolledBack(t, tx)
-
-		db.wantNumber(t, sumOffsets, 5*many+1)
-	})
-}
-
-// A member stores three partitions while another transaction locks the second,
-// with or without changing its owner.
-func TestTxLocksRowsInPartitionOrder(t *testing.T) {
-	db := openPostgreSQL(t)
-	store := db.store(t, sqlstate.Config{})
-	for _, taken := range []bool{true, false} {
-		old := store.Member()
-		assign(t, old, orders(0), orders(1), orders(2))
-		other := begin(t, db.DB, nil)
-		text := "UPDATE assignkit_offsets SET member = 'x' WHERE kafka_partition = 1"
-		if taken {
-			text = "UPDATE assignkit_offsets SET epoch = epoch + 1 WHERE kafka_partition = 1"
-		}
-		if _, err := other.Exec(text); err != nil {
-			t.Fatal(err)
-		}
-
-		// Claims lock rows in partition order. So must Tx, or they would
-		// deadlock.
-		tx := begin(t, db.DB, nil)
-		result := make(chan error, 1)
-		go func() { result <- old.Tx(t.Context(), tx, span(0, 10, 15), span(1, 10, 15), span(2, 10, 15)) }()
-		db.awaitLock(t)
-		const lastIsFree = "SELECT count(*) FROM" +
-			" (SELECT 1 FROM assignkit_offsets WHERE kafka_partition = 2 FOR UPDATE SKIP LOCKED) AS free"
-		db.wantNumber(t, lastIsFree, 1)
-
-		if err := other.Commit(); err != nil {
-			t.Fatal(err)
-		}
-		err := <-result
-		if err == nil {
-			err = tx.Commit()
-		}
-		if taken && !errors.Is(err, sqlstate.ErrFenced) {
-			t.Errorf("Tx after the epoch changed = %v, want ErrFenced", err)
-		}
-		if !taken && err != nil {
-			t.Errorf("Tx and Commit in the same epoch = %v, want no error", err)
-		}
-	}
-
-	db.wantNumber(t, sumOffsets, 3*15)
-}
-
-func TestStoredRecordsAreRefusedUntilARewind(t *testing.T) {
-	eachDatabase(t, func(t *testing.T, db *database) {
-		db.createResults(t)
-		m := db.store(t, sqlstate.Config{}).Member()
-		assign(t, m, orders(0))
-		work := func(tx *sql.Tx) error { return insert(tx, "orders-0", 0) }
-		if err := m.Do(t.Context(), span(0, 0, 5), work); err != nil {
-			t.Fatal(err)
-		}
-
-		for _, repeated := range []sqlstate.Span{span(0, 0, 5), span(0, 4, 6), span(0, 0, 1)} {
-			err := m.Do(t.Context(), repeated, work)
-			want := sqlstate.StoredError{Partition: orders(0), First: repeated.First, Next: repeated.Next, Stored: 5}
-			wantStored(t, err, want)
-		}
-
-		if err := m.Do(t.Context(), span(0, 8, 9), work); err != nil { // Kafka's offsets may have gaps
-			t.Errorf("Do after a gap = %v, want no error", err)
-		}
-
-		if err := m.Rewind(t.Context(), orders(0), 2); err != nil {
-			t.Fatal(err)
-		}
-		if err := m.Do(t.Context(), span(0, 2, 3), work); err != nil {
-			t.Errorf("Do after Rewind = %v, want no error", err)
-		}
-
-		db.wantNumber(t, countResults, 3)
-	})
-}
-
-func TestFailedTxNamesItsFirstPartition(t *testing.T) {
-	db := openPostgreSQL(t)
-	m := db.store(t, sqlstate.Config{}).Member()
-	assign(t, m, orders(0), orders(1))
-	tx := begin(t, db.DB, &sql.TxOptions{ReadOnly: true})
-
-	err := m.Tx(t.Context(), tx, span(1, 0, 5), span(0, 0, 5))
-
-	const want = "2 partitions, starting with orders-0"
-	if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "rolling back") {
-		t.Errorf("Tx = %v, want an error with %q and no failed rollback", err, want)
-	}
 }
 
 func TestFailedTransactionStoresNothing(t *testing.T) {
@@ -446,9 +234,7 @@ func TestFailedTransactionStoresNothing(t *testing.T) {
 		}()
 
 		db.wantNumber(t, countResults, 0)
-		if s, err := counter.Load(m, orders(0)); err != nil || s["a"] != 1 {
-			t.Errorf("Load = %v, %v, want the first state, map[a:1]", s, err)
-		}
+		db.wantState(t, `{"a":1}`)
 
 		// The state cannot be decoded.
 		if err := m.DoState(t.Context(), span(0, 5, 6), keep("{")); err != nil {
@@ -467,32 +253,6 @@ func TestFailedTransactionStoresNothing(t *testing.T) {
 		if err := m.Do(t.Context(), span(0, 7, 8), nothing); err != nil {
 			t.Fatal(err)
 		}
-		m.Lost(t.Context(), loss(callbacks.LossExpired, orders(0)))
-		assign(t, m, orders(0))
-		if c, _ := m.Claim(orders(0)); c.State != nil || c.Next != 8 {
-			t.Errorf("Claim = %+v, want Next 8 and no state", c)
-		}
+		db.wantNumber(t, "SELECT next_offset FROM assignkit_offsets WHERE state IS NULL", 8)
 	})
-}
-
-// The database aborts a stalled process's transaction, which frees its row.
-func TestClaimProceedsAfterAnIdleTransactionTimesOut(t *testing.T) {
-	db := openPostgreSQL(t)
-	store := db.store(t, sqlstate.Config{})
-	pool := db.connect(t)
-	old := storeOf(t, pool, db.dialect, sqlstate.Config{}).Member()
-	assign(t, old, orders(0))
-	tx := begin(t, pool, nil)
-	if err := old.Tx(t.Context(), tx, span(0, 0, 5)); err != nil {
-		t.Fatal(err)
-	}
-	// Set the timeout last, so that it cannot abort the steps above.
-	if _, err := tx.ExecContext(t.Context(), "SET LOCAL idle_in_transaction_session_timeout = '100ms'"); err != nil {
-		t.Fatal(err)
-	}
-
-	starts := assign(t, store.Member(), orders(0))
-
-	wantStart(t, starts, 0, earliest)
-	wantRolledBack(t, tx)
 }

@@ -81,21 +81,19 @@ func (w *Worker) abandonSeek(cause error) error {
 // CheckInFlight returns an error if a seek delivers any of the records from
 // first to next again. If that is only some of them, it also ends Run: their
 // results may or may not cover the rest, so any stored offset could skip or
-// repeat records. The offset is that of the next record to process.
-func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) (int64, error) {
+// repeat records.
+func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, first, next int64) error {
 	w := t.Worker(p)
 	if w == nil {
-		return next, nil
+		return nil
 	}
 	switch to, err := w.LimitInFlight(ctx, next); {
-	case err != nil:
-		return first, err
-	case to == next:
-		return next, nil
-	case to <= first:
-		return to, callbacks.ErrRepositioned
+	case err != nil, to == next:
+		return err
+	case to <= max(first, w.knownLogStart()):
+		return callbacks.ErrRepositioned
 	default:
-		return first, w.abandonSeek(fmt.Errorf("a seek to offset %d splits the batch that is being stored; "+
+		return w.abandonSeek(fmt.Errorf("a seek to offset %d splits the records that are being stored; "+
 			"store the finished records as a sqlstate.Span, and then seek", to))
 	}
 }
