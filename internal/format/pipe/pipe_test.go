@@ -97,7 +97,8 @@ func TestTruncated(t *testing.T) {
 			t.Errorf("a request of %d bytes was accepted", n)
 		}
 	}
-	if _, err := Read(strings.NewReader("hello\n")); err == nil || !strings.Contains(err.Error(), "does not start a message") {
+	_, err := Read(strings.NewReader("hello\n"))
+	if err == nil || !strings.Contains(err.Error(), "does not start a message") {
 		t.Errorf("Read of text: %v", err)
 	}
 }

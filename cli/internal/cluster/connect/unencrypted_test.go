@@ -29,8 +29,10 @@ func TestSecretsAreSentUnencryptedOnlyOnRequest(t *testing.T) {
 		"profile and flag": {profile: plainProfile, flags: "--tls=false", want: "TLS false"},
 		"profile unused":   {profile: plainProfile, flags: "--brokers embedded", want: "embedded"},
 
-		"SASL_PLAINTEXT":           {properties: "security.protocol=SASL_PLAINTEXT" + plainLogin, want: "TLS false"},
-		"sasl_plaintext and flags": {properties: "security.protocol=sasl_plaintext", flags: tokenFlags, want: "TLS false"},
+		"SASL_PLAINTEXT": {properties: "security.protocol=SASL_PLAINTEXT" + plainLogin, want: "TLS false"},
+		"sasl_plaintext and flags": {
+			properties: "security.protocol=sasl_plaintext", flags: tokenFlags, want: "TLS false",
+		},
 		"SASL_PLAINTEXT and --tls": {
 			properties: "security.protocol=SASL_PLAINTEXT" + plainLogin, flags: "--tls-server-name k", want: "TLS true",
 		},

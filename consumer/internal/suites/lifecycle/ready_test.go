@@ -201,7 +201,7 @@ var obstacles = map[string]struct {
 		place: func(o *obstacle) {
 			o.handle = func(context.Context, *consumer.Message) error { return o.fail(errors.New("database down")) }
 		},
-		reasons: []string{"orders-0 at offset 0: "},
+		reasons: []string{"orders-0 at offset 0: error (see the log)"},
 	},
 	"handler hangs": {
 		place: func(o *obstacle) {

@@ -105,7 +105,8 @@ func kafkaDeadLetters(t *testing.T, c *realCluster) {
 	if err == nil {
 		err = reader.Run(t.Context(), func(_ context.Context, m *consumer.Message) error {
 			h := m.Headers()
-			got = append(got, fmt.Sprintf("%t %.5s %s %s %s", m.Key == nil, m.Value, h[0].Value, h[2].Value, h[4].Value))
+			got = append(got, fmt.Sprintf("%t %.5s %s %s %s",
+				m.Key == nil, m.Value, h[0].Value, h[2].Value, h[4].Value))
 			return nil
 		})
 	}
