@@ -239,13 +239,13 @@ func TestDeadLetterRetriesOnlyTransientErrors(t *testing.T) {
 	for name, test := range tests {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster, cfg := startDeadCluster(t, 1)
-			fault := cluster.Fake().Fault(kfake.Fault{Keys: produceKeys, Err: test.err, Count: failures})
+			fault := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: produceKeys, Err: test.err, Count: failures})
 
 			a := start(t, "a", cfg, rejectAll)
 			time.Sleep(time.Minute)
 			err := a.CloseResult()
 
-			if got := int(fault.Hits()); got != test.wantHits {
+			if got := fault.Hits(); got != test.wantHits {
 				t.Errorf("%d requests failed, want %d", got, test.wantHits)
 			}
 			if got, want := errors.Is(err, sarama.KError(test.err.Code)), test.wantHits < failures; got != want {
