@@ -136,7 +136,7 @@ func (r *runner) fetchConfig(deliver delivery, report func(fetch.Report)) fetch.
 		PartitionBuffer: cfg.PartitionBuffer,
 		Buffer:          cfg.prefetchBuffer(deliver),
 		Reuse:           cfg.ReuseMessages,
-		OutOfRange:      cfg.OutOfRange.policy(),
+		OutOfRange:      cfg.outOfRangePolicy(),
 		ReplicaRefresh:  cfg.TopicInterval,
 		// Replace an unresponsive connection well before its partitions count
 		// as stalled.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer/internal/fetch"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
@@ -50,6 +51,9 @@ type dropInRules struct {
 	// readerFindsEnd leaves the lookup of a log's end to the partition's
 	// reader.
 	readerFindsEnd bool
+	// skipsBeyondEnd makes OutOfRangeAuto go to the log's end for an offset
+	// beyond it, under OffsetNewest. Programs for Sarama skip records that way.
+	skipsBeyondEnd bool
 	// saramaEpochs commits no leader epoch, and clears those that it finds.
 	// Sarama repeats the epoch that it found in all its commits, which later
 	// looks like a truncation.
@@ -110,6 +114,7 @@ var saramaRules = dropInRules{
 
 	noGuessing:        true,
 	readerFindsEnd:    true,
+	skipsBeyondEnd:    true,
 	saramaEpochs:      true,
 	exactCommits:      true,
 	singleAttempt:     true,
@@ -125,6 +130,15 @@ var saramaRules = dropInRules{
 
 	noEagerWarning: true,
 	saramaAdvice:   true,
+}
+
+// outOfRangePolicy returns what the fetcher does for c.OutOfRange.
+func (c *Config) outOfRangePolicy() fetch.OutOfRange {
+	if c.dropIn.skipsBeyondEnd && c.OutOfRange == OutOfRangeAuto &&
+		c.Sarama.Consumer.Offsets.Initial == sarama.OffsetNewest {
+		return fetch.Nearest
+	}
+	return c.OutOfRange.policy()
 }
 
 // runDropIn runs a member of package saramagroup.

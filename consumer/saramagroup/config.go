@@ -43,9 +43,6 @@ func translate(target *consumer.Config, config *sarama.Config) (ignored []string
 
 	if offsets.Initial == sarama.OffsetNewest {
 		target.Start.From = callbacks.FromLatest
-		if group.ResetInvalidOffsets {
-			target.OutOfRange = consumer.OutOfRangeLatest
-		}
 	}
 
 	// These settings are applied elsewhere, or tune parts of Sarama that this

@@ -89,7 +89,7 @@ func (h *seededHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Con
 	}
 	initial, from := c.InitialOffset(), int64(0)
 	moved := h.move != "" && p == h.first() && h.sessions.Load() == 1
-	if !moved && h.run.mayStartEarlier(p) {
+	if !moved && h.run.mayStartEarlier(p) || h.run.mayStartAtLogStart(p, initial) {
 		initial, from = sarama.OffsetNewest, h.run.cluster.end(p)
 	}
 	h.run.note(subject, "InitialOffset %d", initial)

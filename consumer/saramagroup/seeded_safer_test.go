@@ -55,8 +55,16 @@ func (r *seededRun) mayStartEarlier(p seededPartition) bool {
 	return !r.has("oldest") && r.known[p] && (offset < 0 || p.outOfRange(offset))
 }
 
-// Row "With OffsetNewest": the start of such a partition may be committed. It
-// counts as no commit, and so does a negative commit that it may replace.
+// Row "Retention has passed a commit": the claim begins at the log's start,
+// where Sarama's begins at its end. The handler ignores the records between.
+func (r *seededRun) mayStartAtLogStart(p seededPartition, initial int64) bool {
+	offset, _ := r.cluster.committed(p)
+	return r.options != nil && !r.has("oldest") && initial == sarama.OffsetOldest && 0 <= offset && offset < p.start
+}
+
+// Row "With OffsetNewest": the start of a partition without a commit may be
+// committed. It counts as no commit, and so does a negative commit that it may
+// replace.
 func (s *seededScript) mayBeStoredStart(offset int64, metadata string) bool {
 	return !s.has("oldest") && (offset < 0 || strings.HasPrefix(metadata, "assignkit:"))
 }

@@ -14,7 +14,8 @@
 //
 // Under sarama.OffsetNewest, the wrapper commits where partitions without a
 // commit have started, once the handler marks an offset or fails. A restart then
-// skips no records.
+// skips no records. A commit that retention has passed resumes at the log's
+// start.
 //
 // # Callbacks
 //

@@ -66,10 +66,10 @@ type group struct {
 	callbacks callbacks.Callbacks // nil if the application has none
 	log       *slog.Logger
 	failover  time.Duration
-	ends      *logEnds
+	lookups   *lookups
 	evidence  evidence
 
-	// mustCheck makes the next check of starts wait for slow leaders.
+	// mustCheck makes a session check its offsets before its claims open.
 	mustCheck atomic.Bool
 	// deferred has the starts that the last session could not apply. Sarama's lock
 	// guards it.
@@ -84,24 +84,24 @@ type group struct {
 // client's stays unchanged. It also notes where Sarama's claims begin.
 type reconfiguredClient struct {
 	sarama.Client
-	config *sarama.Config
-	ends   *logEnds
+	config  *sarama.Config
+	lookups *lookups
 }
 
 func (c reconfiguredClient) Config() *sarama.Config { return c.config }
 
 func (c reconfiguredClient) GetOffset(topic string, partition int32, at int64) (int64, error) {
 	offset, err := c.Client.GetOffset(topic, partition, at)
-	if err == nil && at == sarama.OffsetNewest {
-		c.ends.note(strategy.TopicPartition{Topic: topic, Partition: partition}, offset)
+	if err == nil {
+		c.lookups.note(strategy.TopicPartition{Topic: topic, Partition: partition}, at, offset)
 	}
 	return offset, err
 }
 
 func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error) {
 	config := new(*client.Config())
-	ends := &logEnds{}
-	client = reconfiguredClient{client, config, ends}
+	seen := &lookups{logs: map[strategy.TopicPartition]logRange{}}
+	client = reconfiguredClient{client, config, seen}
 	offers, err := o.newOffers(groupID, client)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,8 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 		return nil, err
 	}
 	g := &group{
-		ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover, ends: ends,
+		ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover,
+		lookups: seen,
 	}
 	g.log = cmp.Or(o.Logger, slog.Default()).With("group", groupID)
 

@@ -50,6 +50,9 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 
 	if h.group.brokers.client.Config().Consumer.Offsets.Initial == sarama.OffsetNewest {
 		h.resuming = newResumingSession(h.group, session, own)
+		if h.ownership != nil {
+			h.resuming.noteAssigned(h.ownership.starts)
+		}
 		h.resuming.rewindAdded()
 		session = h.resuming
 	}
@@ -57,6 +60,9 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 	h.session = session
 	if err := h.call(h.handler.Setup); err != nil {
 		return err
+	}
+	if h.resuming != nil {
+		h.resuming.endSetup()
 	}
 
 	// Ending a session any sooner would make Consume return an error, or leave out
@@ -85,12 +91,18 @@ func (h *hooks) call(f func(sarama.ConsumerGroupSession) error) (err error) {
 	return f(h.session)
 }
 
-func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	if h.ownership != nil {
-		if readable, err := h.ownership.checkClaim(claim); !readable {
-			return err // this ends the session
-		}
+func (h *hooks) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) (err error) {
+	readable := true
+	if h.resuming != nil {
+		readable, err = h.resuming.checkClaim(claim)
 	}
+	if h.ownership != nil && err == nil {
+		h.ownership.noteChecked(strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()})
+	}
+	if !readable {
+		return err // this ends the session
+	}
+
 	if h.resuming != nil {
 		return h.resuming.consume(h.handler, claim)
 	}

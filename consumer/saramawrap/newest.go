@@ -3,7 +3,9 @@ package saramawrap
 import (
 	"context"
 	"errors"
+	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -21,6 +23,7 @@ type resumingSession struct {
 	group                       *group
 	config                      *sarama.Config
 	claims                      map[strategy.TopicPartition]*claimStart // the map does not change
+	setUp                       atomic.Bool                             // the handler's Setup has returned
 
 	// storing keeps the handler's commits from falling between the fetch and
 	// the write of a start. It is taken before mu.
@@ -34,6 +37,7 @@ type claimStart struct {
 	firstMark sync.Once
 
 	// The session's mu guards these fields.
+	moves   clamp                     // before the claims opened
 	claim   sarama.ConsumerGroupClaim // nil unless it has begun at the log's end
 	offset  int64                     // of that end
 	pending bool                      // the offset may still have to be stored
@@ -46,9 +50,12 @@ func newResumingSession(g *group, session, own sarama.ConsumerGroupSession) *res
 		ConsumerGroupSession: session, own: own, group: g, config: g.brokers.client.Config(),
 		claims: map[strategy.TopicPartition]*claimStart{},
 	}
+	g.lookups.clear()
+
+	unmoved := clamp{low: -1, high: math.MaxInt64}
 	for topic, partitions := range own.Claims() {
 		for _, partition := range partitions {
-			s.claims[strategy.TopicPartition{Topic: topic, Partition: partition}] = &claimStart{}
+			s.claims[strategy.TopicPartition{Topic: topic, Partition: partition}] = &claimStart{moves: unmoved}
 		}
 	}
 	return s
@@ -70,6 +77,7 @@ func (s *resumingSession) rewindAdded() {
 		for _, partition := range claimed {
 			if partition >= first && s.group.evidence.signOf(topic) != noSign {
 				s.own.MarkOffset(topic, partition, 0, "")
+				s.noteMove(strategy.TopicPartition{Topic: topic, Partition: partition}, clamp.mark, 0)
 				rewound = true
 			}
 		}
@@ -121,7 +129,8 @@ func (s *resumingSession) noteStart(p strategy.TopicPartition, claim sarama.Cons
 	defer s.mu.Unlock()
 	start := s.claims[p]
 	start.claim = claim
-	start.offset, start.pending = s.group.ends.of(p)
+	start.offset = s.group.lookups.of(p).end
+	start.pending = true
 	if s.autoCommits() && s.group.evidence.signOf(p.Topic) == marks {
 		s.handLocked(p)
 	}
@@ -153,6 +162,7 @@ func (s *resumingSession) MarkOffset(topic string, partition int32, offset int64
 	if start := s.claims[p]; start != nil {
 		start.firstMark.Do(func() { s.beforeFirstMark(p, offset, metadata) })
 	}
+	s.noteMove(p, clamp.mark, offset)
 	s.ConsumerGroupSession.MarkOffset(topic, partition, offset, metadata)
 }
 
@@ -188,8 +198,11 @@ func (s *resumingSession) beforeFirstMark(p strategy.TopicPartition, offset int6
 
 // ResetOffset drops a start that the handler goes back from.
 func (s *resumingSession) ResetOffset(topic string, partition int32, offset int64, metadata string) {
+	p := strategy.TopicPartition{Topic: topic, Partition: partition}
+	s.noteMove(p, clamp.reset, offset)
+
 	s.mu.Lock()
-	start := s.claims[strategy.TopicPartition{Topic: topic, Partition: partition}]
+	start := s.claims[p]
 	if start != nil && offset < start.offset {
 		start.pending = false
 	}

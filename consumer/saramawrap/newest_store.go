@@ -14,16 +14,43 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// logEnds remembers the ends that Sarama has looked up to open its claims. A
+// lookups remembers what Sarama has looked up to open a session's claims. A
 // claim's high watermark cannot serve, as the first fetch moves it.
-type logEnds struct{ byPartition sync.Map }
+type lookups struct {
+	mu   sync.Mutex
+	logs map[strategy.TopicPartition]logRange
+}
 
-func (e *logEnds) note(p strategy.TopicPartition, offset int64) { e.byPartition.Store(p, offset) }
+// A logRange is the result of a partition's last lookup.
+type logRange struct {
+	start, end int64
+	count      int // of lookups; each asks for the end, and then for the start
+}
 
-func (e *logEnds) of(p strategy.TopicPartition) (offset int64, known bool) {
-	value, _ := e.byPartition.Load(p)
-	offset, known = value.(int64)
-	return offset, known
+func (l *lookups) clear() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	clear(l.logs)
+}
+
+func (l *lookups) note(p strategy.TopicPartition, at, offset int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	log := l.logs[p]
+	switch at {
+	case sarama.OffsetNewest:
+		log.end = offset
+	case sarama.OffsetOldest:
+		log.start = offset
+		log.count++
+	}
+	l.logs[p] = log
+}
+
+func (l *lookups) of(p strategy.TopicPartition) logRange {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.logs[p]
 }
 
 func everyTopic(string) bool { return true }

@@ -3,7 +3,6 @@ package saramawrap
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -49,12 +48,10 @@ func (o *ownership) raiseToLogStarts(
 func (o *ownership) listLogStarts(
 	ctx context.Context, partitions []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]int64, error) {
-	led := slices.DeleteFunc(partitions, func(p strategy.TopicPartition) bool {
-		return o.brokers.client.PartitionNotReadable(p.Topic, p.Partition)
-	})
+	led := o.brokers.withLeaders(partitions)
 
 	// Without ResetInvalidOffsets, a claim before the log never opens.
-	if o.mustCheck.Swap(false) || !o.config.Consumer.Group.ResetInvalidOffsets {
+	if !o.config.Consumer.Group.ResetInvalidOffsets {
 		return o.brokers.listOffsets(ctx, led, earliest)
 	}
 
@@ -63,30 +60,11 @@ func (o *ownership) listLogStarts(
 	return o.brokers.listOnce(ctx, led, earliest)
 }
 
-// checkClaim reports whether the handler may read a claim. It may not if Sarama has
-// replaced the start with the log's end. A claim cannot seek, so checkClaim then
-// moves the mark into the log, for the next session.
-func (o *ownership) checkClaim(claim sarama.ConsumerGroupClaim) (readable bool, err error) {
-	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
-	start := o.starts[p]
-	skips := claim.InitialOffset() == sarama.OffsetNewest && start.Offset < claim.HighWaterMarkOffset()
-	if !skips || !o.isAtStart(p) {
-		o.noteChecked(p)
-		return true, nil
-	}
-	o.mustCheck.Store(true) // or a leader that is always slow would end every session
-
-	ctx, cancel := context.WithTimeout(context.Background(), o.config.Consumer.Group.Session.Timeout)
-	defer cancel()
-	logStarts, err := o.brokers.listOffsets(ctx, []strategy.TopicPartition{p}, earliest)
-	if err != nil {
-		return false, fmt.Errorf("saramawrap: the start %d is out of range: %w", start.Offset, err)
-	}
-
-	start.Offset = o.raise(p, start.Offset, logStarts[p])
-	o.marks.moveTo(p, start)
-	o.noteChecked(p)
-	return false, nil
+// withLeaders removes the partitions that have no leader.
+func (b brokers) withLeaders(partitions []strategy.TopicPartition) []strategy.TopicPartition {
+	return slices.DeleteFunc(partitions, func(p strategy.TopicPartition) bool {
+		return b.client.PartitionNotReadable(p.Topic, p.Partition)
+	})
 }
 
 // isAtStart reports whether a partition's mark is still the start from OnAssign.
@@ -96,9 +74,9 @@ func (o *ownership) isAtStart(p strategy.TopicPartition) bool {
 }
 
 // raise returns the later offset, and warns if that is the log's start.
-func (o *ownership) raise(p strategy.TopicPartition, start, logStart int64) int64 {
+func (g *group) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	if start < logStart {
-		o.log.Warn("a start is before the log; reading from the log's start",
+		g.log.Warn("a start is before the log; reading from the log's start",
 			"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
 	}
 	return max(start, logStart)

@@ -3,6 +3,8 @@ package saramawrap_test
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -265,5 +267,147 @@ func TestLookupWaitsForALeader(t *testing.T) {
 	a.expectSteps("assign setup")
 	if got := a.Handled()[0]; got != "orders-0@3" {
 		t.Errorf("the first record is %s, want orders-0@3", got)
+	}
+}
+
+// withDefaults has Sarama's Offsets.Initial, and no callbacks.
+func withDefaults(autoCommit bool) setup {
+	return setup{unwatched: true, adjust: func(c *sarama.Config) {
+		c.Consumer.Offsets.Initial = sarama.OffsetNewest
+		c.Consumer.Offsets.AutoCommit.Enable = autoCommit
+	}}
+}
+
+// inEveryKind runs a test with and without callbacks and automatic commits.
+func inEveryKind(t *testing.T, test func(*testing.T, setup)) {
+	for _, autoCommit := range []bool{true, false} {
+		for _, unwatched := range []bool{true, false} {
+			s := withDefaults(autoCommit)
+			s.unwatched = unwatched
+			t.Run(fmt.Sprintf("AutoCommit %t, callbacks %t", autoCommit, !unwatched), func(t *testing.T) { test(t, s) })
+		}
+	}
+}
+
+func (a *app) expectRecords(want ...string) {
+	a.T.Helper()
+	a.WaitRecords(len(want))
+	a.expectNoErrors()
+	if got := slices.Compact(slices.Sorted(slices.Values(a.Handled()))); !slices.Equal(got, want) {
+		a.T.Errorf("got the records %q, want %q", got, want)
+	}
+}
+
+func TestCommitsBeforeTheLogEndOneSession(t *testing.T) {
+	inEveryKind(t, func(t *testing.T, s setup) {
+		r := newRig(t, 3, 10)
+		for partition := range int32(3) {
+			r.commit(partition, 3, "")
+			r.must(r.cluster.Fake().DeleteRecords(r.name, partition, 9))
+		}
+
+		a := r.start("a", s)
+
+		a.expectRecords("orders-0@9", "orders-1@9", "orders-2@9")
+		sessions := strings.Count(a.steps(), "setup")
+		if warnings := a.logs.Count("before the log"); sessions != 2 || warnings < 3 {
+			t.Errorf("got %d sessions and %d warnings, want 2 and one for each partition", sessions, warnings)
+		}
+	})
+}
+
+func TestEverySetupMovesBeforeTheLog(t *testing.T) {
+	for name, commit := range map[string]int64{"no commit": -1, "commit at the end": 10} {
+		t.Run(name, func(t *testing.T) {
+			inEveryKind(t, func(t *testing.T, s setup) {
+				r := newRig(t, 1, 10)
+				r.commit(0, commit, "")
+				r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+				s.setup = func(s session) error {
+					s.MarkOffset(r.name, 0, 5, "")
+					s.ResetOffset(r.name, 0, 5, "")
+					return nil
+				}
+
+				r.start("a", s).expectRecords("orders-0@8", "orders-0@9")
+			})
+		})
+	}
+}
+
+func TestRetentionOvertakesAClaim(t *testing.T) {
+	inEveryKind(t, func(t *testing.T, s setup) {
+		r := newRig(t, 1, 3)
+		r.commit(0, 3, "")
+		fetch := r.newGate()
+		a := r.start("a", through(s, func(x *faultnet.Exchange) {
+			if x.Request.Key() == kmsg.Fetch.Int16() {
+				fetch.pass()
+			}
+		}))
+
+		<-fetch.reached
+		embeddedtest.Produce(t, r.cluster, r.name, 0, 7)
+		r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+		fetch.open()
+
+		a.expectRecords("orders-0@8", "orders-0@9")
+	})
+}
+
+func TestClaimsThatStayAtTheEnd(t *testing.T) {
+	for name, test := range map[string]struct {
+		commit, logStart int64
+		setup            func(session)
+		fetches          int32 // of the group's offsets, with Sarama's own
+	}{
+		"no commit":             {commit: -1, logStart: 8, fetches: 1},
+		"commit beyond the end": {commit: 50, logStart: 8, fetches: 2},
+		"empty log":             {commit: 3, logStart: 10, fetches: 2},
+		"mark beyond the end": {
+			commit: 3, logStart: 8, fetches: 2, setup: func(s session) { s.MarkOffset("orders", 0, 50, "") },
+		},
+		"OffsetNewest in Setup": {
+			commit: 3, logStart: 8, fetches: 1,
+			setup: func(s session) { s.ResetOffset("orders", 0, sarama.OffsetNewest, "") },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 1, 10)
+			r.commit(0, test.commit, "")
+			r.must(r.cluster.Fake().DeleteRecords(r.name, 0, test.logStart))
+
+			var fetches, lookups atomic.Int32
+			s := through(withDefaults(true), func(x *faultnet.Exchange) {
+				switch kmsg.Key(x.Request.Key()) {
+				case kmsg.OffsetFetch:
+					fetches.Add(1)
+				case kmsg.ListOffsets:
+					lookups.Add(1)
+				}
+			})
+			s.setup = func(s session) error {
+				if test.setup != nil {
+					test.setup(s)
+				}
+				return nil
+			}
+			opened := r.newGate()
+			s.claim = func() error {
+				opened.reach()
+				return nil
+			}
+
+			a := r.start("a", s)
+			<-opened.reached
+			embeddedtest.Produce(t, r.cluster, r.name, 0, 1)
+
+			a.expectRecords("orders-0@10")
+			a.expectSteps("setup")
+			if fetches.Load() != test.fetches || lookups.Load() != 2*test.fetches {
+				t.Errorf("got %d OffsetFetch and %d ListOffsets requests, want %d and Sarama's %d",
+					fetches.Load(), lookups.Load(), test.fetches, 2*test.fetches)
+			}
+		})
 	}
 }

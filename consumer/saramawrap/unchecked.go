@@ -6,7 +6,7 @@ import (
 )
 
 // An uncheckedStart may be before the log, as its leader has not responded. Sarama
-// commits it all the same, and a later session without a start would skip the
+// commits it all the same, and another client could then fail or skip the
 // backlog. So it is taken back when its session ends, and applied in the next.
 type uncheckedStart struct {
 	start  int64

@@ -73,6 +73,7 @@ type OutOfRange uint8
 const (
 	Earliest OutOfRange = iota
 	Latest
+	Nearest // Earliest for an offset before the log, and otherwise Latest
 	Fail
 )
 

@@ -121,7 +121,7 @@ func (p *Partition) resume(start, end, latest Position) {
 		f.report(report)
 		p.fail(report.Wanted, &DeletedError{From: report.Wanted, LogStart: start.Offset})
 		return
-	case f.cfg.OutOfRange == Latest:
+	case f.cfg.OutOfRange == Latest, f.cfg.OutOfRange == Nearest && report.Wanted > end.Offset:
 		to = latest
 	case f.cfg.OutOfRange == Fail:
 		report.Next = unknown

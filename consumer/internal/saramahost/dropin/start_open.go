@@ -93,7 +93,11 @@ func (c *claim) checkRange() error {
 		return sarama.ErrOffsetOutOfRange
 	}
 
-	c.initial = opts.Config.Consumer.Offsets.Initial
+	if c.began < start {
+		c.session.parent.member.Log.Error("offset out of range", "partition", partition.Name(c.feed.At),
+			"wanted", c.began, "start", start, "end", end, "next", start)
+	}
+	c.initial = c.resetTo(end)
 	c.began = start
 	if c.initial == sarama.OffsetNewest {
 		c.began = end
@@ -103,6 +107,15 @@ func (c *claim) checkRange() error {
 	defer c.feed.sending.Unlock()
 	c.feed.seekSending(partition.AtOffset(c.began))
 	return nil
+}
+
+// resetTo returns the end of the log that replaces a start that is out of
+// range. A start that retention has passed skips no record that is left.
+func (c *claim) resetTo(end int64) int64 {
+	if c.began < end {
+		return sarama.OffsetOldest
+	}
+	return c.session.parent.opts.Config.Consumer.Offsets.Initial
 }
 
 // lookUp finds one end of the log, with the retries of a claim in Sarama.

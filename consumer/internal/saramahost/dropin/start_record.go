@@ -15,7 +15,7 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 		c.began = to.Offset
 	}
 	if state.Rejected == c.began && c.began != none {
-		c.initial = c.session.parent.opts.Config.Consumer.Offsets.Initial
+		c.initial = c.resetTo(state.End)
 	}
 
 	f.Lock()

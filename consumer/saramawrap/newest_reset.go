@@ -1,0 +1,132 @@
+package saramawrap
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A clamp is the combined effect of marks and resets on an unknown commit.
+type clamp struct{ low, high int64 }
+
+func (c clamp) mark(offset int64) clamp  { return clamp{max(c.low, offset), max(c.high, offset)} }
+func (c clamp) reset(offset int64) clamp { return clamp{min(c.low, offset), min(c.high, offset)} }
+func (c clamp) apply(commit int64) int64 { return min(max(commit, c.low), c.high) }
+
+// noteMove notes a mark or a reset, if it precedes the claims.
+func (s *resumingSession) noteMove(p strategy.TopicPartition, move func(clamp, int64) clamp, offset int64) {
+	if s.setUp.Load() {
+		return
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if start := s.claims[p]; start != nil {
+		start.moves = move(start.moves, offset)
+	}
+}
+
+// noteAssigned notes the starts that OnAssign has set.
+func (s *resumingSession) noteAssigned(starts map[strategy.TopicPartition]callbacks.Offset) {
+	for p, start := range starts {
+		s.noteMove(p, clamp.mark, start.Offset)
+		s.noteMove(p, clamp.reset, start.Offset)
+	}
+}
+
+// fetchWanted returns the offsets at which Sarama tries to open the claims. It
+// leaves out those that start at Offsets.Initial.
+func (s *resumingSession) fetchWanted(
+	ctx context.Context, claims map[string][]int32,
+) (map[strategy.TopicPartition]callbacks.Offset, error) {
+	committed, err := s.group.brokers.committed(ctx, claims)
+	if err != nil {
+		return nil, fmt.Errorf("fetching committed offsets: %w", err)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	wanted := map[strategy.TopicPartition]callbacks.Offset{}
+	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
+		found := commitOf(committed, p)
+		found.Offset = s.claims[p].moves.apply(found.Offset)
+		if found.Offset >= 0 {
+			wanted[p] = found
+		}
+	}
+	return wanted, nil
+}
+
+// checkClaim reports whether the handler may read a claim. It may not if Sarama
+// has skipped records by replacing the claim's offset with the log's end. A
+// claim cannot seek, so checkClaim then moves the mark into the log, for the
+// next session.
+func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable bool, err error) {
+	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
+	log := s.group.lookups.of(p)
+
+	// Sarama looks the log up a second time if it finds the offset out of range.
+	if claim.InitialOffset() != sarama.OffsetNewest || log.count < 2 {
+		return true, nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), s.config.Consumer.Group.Session.Timeout)
+	defer cancel()
+	offsets, err := s.fetchWanted(ctx, map[string][]int32{p.Topic: {p.Partition}})
+	if err != nil {
+		return false, fmt.Errorf("saramawrap: checking an offset that is out of range: %w", err)
+	}
+
+	wanted, ok := offsets[p]
+	if !ok || s.group.raise(p, wanted.Offset, log.start) >= log.end {
+		return true, nil
+	}
+	s.own.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
+	s.group.mustCheck.Store(true)
+	return false, nil
+}
+
+// endSetup raises the offsets that are before their logs, if an earlier session
+// had one. The mark from checkClaim is not enough: it may never be committed,
+// Setup may undo it, and each further partition would end another session.
+func (s *resumingSession) endSetup() {
+	s.setUp.Store(true)
+	if !s.group.mustCheck.Load() || len(s.claims) == 0 {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(s.Context(), s.config.Consumer.Group.Session.Timeout)
+	defer cancel()
+	brokers := s.group.brokers
+	wanted, fetchErr := s.fetchWanted(ctx, s.own.Claims())
+	logStarts, listErr := brokers.listOffsets(ctx, brokers.withLeaders(slices.Collect(maps.Keys(wanted))), earliest)
+	err := cmp.Or(fetchErr, listErr)
+	if err != nil {
+		s.group.log.Warn("checking starts against the log failed; their claims will check them", "error", err)
+	}
+
+	raised := false
+	for p, logStart := range logStarts {
+		if s.group.raise(p, wanted[p].Offset, logStart) > wanted[p].Offset {
+			s.own.MarkOffset(p.Topic, p.Partition, logStart, wanted[p].Metadata)
+			raised = true
+		}
+	}
+
+	// The check goes on while it finds any, or two members that do not commit
+	// would end each other's sessions for ever.
+	s.group.mustCheck.Store(raised || err != nil)
+
+	// A later commit of the marks could undo that of a transaction.
+	if raised && s.autoCommits() {
+		commitWithin(s.own, s.patience())
+	}
+}
