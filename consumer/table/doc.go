@@ -37,11 +37,12 @@
 //
 // A deleted key is remembered for one to two minutes, and for as long as a
 // partition may have an older record of it that is unread. So the initial load
-// also holds each key that has a tombstone or a skipped value.
+// also holds each key that has a tombstone or a skipped value, which MaxKeys
+// does not count.
 //
 // [Config.MaxKeys] limits the number of keys. To save memory, decode only the
-// fields that you need, return [ErrSkip] for unwanted records, or read only
-// some [Config.Partitions].
+// fields that you need, return [ErrSkip] from [Config.Key] for unwanted keys,
+// or read only some [Config.Partitions].
 //
 // # Topic changes
 //
