@@ -52,11 +52,13 @@ func TestAFailedHandlersSeekSkipsNoResults(t *testing.T) {
 		retries int
 		target  int64
 		stops   bool
+		direct  bool // the handler calls Consumer.Seek
 		err     error
 	}{
 		{name: "no retries", target: 10, err: errBroken},
 		{name: "retries", retries: -1, target: 10, err: errBroken},
 		{name: "end of the batch", retries: -1, target: 100, err: errBroken},
+		{name: "Consumer.Seek", retries: -1, target: 10, direct: true, err: errBroken},
 		{name: "ErrRepositioned", target: 10, err: callbacks.ErrRepositioned},
 		{name: "stopping", retries: -1, target: 10, stops: true, err: context.Canceled},
 	} {
@@ -73,7 +75,11 @@ func TestAFailedHandlersSeekSkipsNoResults(t *testing.T) {
 
 				b.Messages = b.Messages[:c.target]
 				to := callbacks.Start{From: callbacks.FromOffset, Offset: c.target}
-				if err := errors.Join(copying(ctx, b, o), b.Messages[0].Seek(to)); err != nil {
+				seek := b.Messages[0].Seek
+				if c.direct {
+					seek = func(to callbacks.Start) error { return s.Consumer().Seek(b.At(), to) }
+				}
+				if err := errors.Join(copying(ctx, b, o), seek(to)); err != nil {
 					t.Errorf("producing and seeking = %v, want nil", err)
 				}
 				if c.stops {
@@ -95,4 +101,33 @@ func TestAFailedHandlersSeekSkipsNoResults(t *testing.T) {
 			once(t, cluster.Addrs(), cluster.Config("reader"), map[int32]int{0: 100})
 		})
 	}
+}
+
+func TestAnOperatorsSeekSkipsTheRecordsOfAFailingHandler(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, 1, 100)
+		cfg := config(c, "a")
+		cfg.Consumer.Failure.Retries = -1
+		entered, sought := make(chan struct{}), make(chan struct{})
+		poisoned := func(ctx context.Context, b *consumer.Batch, o *transact.Output) error {
+			if b.Messages[0].Offset > 0 {
+				return copying(ctx, b, o)
+			}
+			close(entered)
+			<-sought
+			return errors.New("broken")
+		}
+		a := start(t, cfg, poisoned)
+		<-entered
+
+		at := a.Consumer().Stats().Partitions[0].Partition
+		err := a.Consumer().Seek(at, callbacks.Start{From: callbacks.FromOffset, Offset: 10})
+		close(sought)
+
+		if err != nil {
+			t.Fatalf("Seek() = %v, want nil", err)
+		}
+		waitCommitted(t, c, 1, 100)
+		a.closes()
+	})
 }

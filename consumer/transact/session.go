@@ -31,9 +31,10 @@ import (
 //
 // To finish only a part of the batch, seek to the first unfinished record and
 // return the seek's error. If that is nil, the session commits that record's
-// offset with the output. If the handler fails after [consumer.Message.Seek],
-// that seek would skip records whose output is discarded. The session then
-// undoes the seek, and Run ends.
+// offset with the output. If the handler fails after its seek, that seek would
+// skip records whose output is discarded. The session then undoes the seek, and
+// Run ends. A [consumer.Consumer.Seek] on another goroutine counts as an
+// operator's, and stands.
 //
 // # Seeks
 //

@@ -5,6 +5,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/fetch"
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -57,8 +58,9 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	}
 	if !absorbed {
 		t.reposition(p, e, to)
-		if by != nil {
-			e.ownSeek = e.epoch
+		e.seekEpoch, e.seeker = e.epoch, ""
+		if by == nil {
+			e.seeker = process.GoroutineID()
 		}
 	}
 	return finish, nil
@@ -68,14 +70,15 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 // begin at offset first, are discarded because of an error. If their handler
 // has sought to an offset in (first, last], that seek would skip records
 // without results. DiscardInFlight then seeks back and ends Run, as a retry
-// cannot follow a seek. It returns the error to pass on.
+// cannot follow a seek. It returns the error to pass on. Call it on the
+// handler's goroutine.
 func (t *Table) DiscardInFlight(p strategy.TopicPartition, first, last int64, cause error) error {
 	t.mu.Lock()
 	e := t.entries[p]
 	var w *Worker
 	var to *callbacks.Start
 	// A seek after Stop is limited already; see [Worker.limitLateSeek].
-	if e != nil && e.worker != nil && e.ownSeek == e.epoch && e.worker.lateSeekAt.Load() == NoOffset {
+	if e != nil && e.worker != nil && e.soughtByHandler() && e.worker.lateSeekAt.Load() == NoOffset {
 		w = e.worker
 		to = w.Target()
 	}
@@ -90,6 +93,12 @@ func (t *Table) DiscardInFlight(p strategy.TopicPartition, first, last int64, ca
 	}
 	return w.abandonSeek(fmt.Errorf("the handler failed after its seek to offset %d, so the results before that "+
 		"offset were discarded; seek last, and return the seek's error: %w", to.Offset, cause))
+}
+
+// soughtByHandler reports whether the handler, and no operator, was the last to
+// reposition the partition. Call it on the handler's goroutine, with Table.mu.
+func (e *entry) soughtByHandler() bool {
+	return e.seekEpoch == e.epoch && (e.seeker == "" || e.seeker == process.GoroutineID())
 }
 
 // takesSeeks reports whether the final commit would still see a seek. That

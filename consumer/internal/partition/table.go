@@ -85,7 +85,8 @@ type entry struct {
 	// These fields are kept after the member loses the partition.
 	epoch     uint64  // how often the partition was repositioned
 	rewind    bool    // the next commit may lower the offset
-	ownSeek   uint64  // the epoch that a handler's latest seek began, or 0
+	seekEpoch uint64  // the epoch that the latest seek began, or 0
+	seeker    string  // the goroutine of that seek; empty for a message's
 	abandoned *Worker // an earlier worker whose handler has not returned
 }
 

@@ -124,7 +124,7 @@ func (p *Pool) wake() {
 }
 
 func (p *Pool) work() {
-	self := goroutineID()
+	self := process.GoroutineID()
 	var turn process.Turn
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,13 +1,12 @@
 package pool
 
 import (
-	"bytes"
 	"container/heap"
 	"math"
-	"runtime"
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 )
 
@@ -58,7 +57,7 @@ type jump struct{ from, to int64 }
 // A handler may seek from another goroutine, so a seek to a delivered,
 // unfinished record is attributed to that record's handler.
 func (q *Queue) Seek(seek Seek) SeekResult {
-	self := goroutineID()
+	self := process.GoroutineID()
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	defer q.pool.wake()
@@ -269,12 +268,4 @@ func (q *Queue) find(offset int64) *task {
 		}
 	}
 	return nil
-}
-
-// goroutineID identifies the calling goroutine. Consumer.Seek takes no context,
-// so this id is the only way to find out which record's handler called Seek.
-func goroutineID() string {
-	var trace [32]byte // begins with "goroutine 17 ["
-	id, _, _ := bytes.Cut(trace[:runtime.Stack(trace[:], false)], []byte("["))
-	return string(id)
 }
