@@ -82,7 +82,9 @@ var programs = map[string]program{
 		return a
 	},
 	"ConsumeClaim": runsSarama(func(fail failing) sarama.ConsumerGroupHandler { return apitest.ClaimFunc(fail.claim) }),
-	"Setup":        runsSarama(func(fail failing) sarama.ConsumerGroupHandler { return failingSetup{fail.claim, fail} }),
+	"Setup": runsSarama(func(fail failing) sarama.ConsumerGroupHandler {
+		return failingSetup{fail.claim, fail}
+	}),
 	"Reader": func(t *testing.T, cfg consumer.Config, fail failing) health.Source {
 		reader := apitest.ReaderConfig(cfg.Brokers, consumer.Range{Topic: "orders"})
 		reader.Failure = cfg.Failure

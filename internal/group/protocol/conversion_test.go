@@ -30,13 +30,15 @@ func TestOwnAssignorBlocksConversion(t *testing.T) {
 		sent     []byte
 		want     bool
 	}{
-		"the default":                  {protocol: CooperativeStickyName, assignor: plain, sent: ours},
-		"the default with constraints": {protocol: CooperativeStickyName, assignor: constrained{}, sent: ours, want: true},
-		"an own name":                  {protocol: "mine", assignor: plain, sent: ours, want: true},
-		"a member without user data":   {protocol: "mine", assignor: plain, want: true},
-		"another client's user data":   {protocol: "mine", assignor: plain, sent: []byte("weight=2")},
-		"range":                        {protocol: "range", assignor: plain, sent: ours, want: true},
-		"another client's range":       {protocol: "range", assignor: plain},
+		"the default":                {protocol: CooperativeStickyName, assignor: plain, sent: ours},
+		"an own name":                {protocol: "mine", assignor: plain, sent: ours, want: true},
+		"a member without user data": {protocol: "mine", assignor: plain, want: true},
+		"another client's user data": {protocol: "mine", assignor: plain, sent: []byte("weight=2")},
+		"range":                      {protocol: "range", assignor: plain, sent: ours, want: true},
+		"another client's range":     {protocol: "range", assignor: plain},
+		"the default with constraints": {
+			protocol: CooperativeStickyName, assignor: constrained{}, sent: ours, want: true,
+		},
 		"a member that allows it": {
 			protocol: "mine", assignor: plain, sent: envelope(UserData{Conversion: ConversionAllowed}),
 		},
