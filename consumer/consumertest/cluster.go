@@ -15,6 +15,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	metadata "github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -235,7 +236,8 @@ func (c *Cluster) Produce(t testing.TB, records ...Record) {
 }
 
 // Committed returns a group's committed offsets. Each is the offset of the next
-// record to read. To wait for a commit, use [Cluster.Wait].
+// record to read, with the application's own metadata. To wait for a commit,
+// use [Cluster.Wait].
 func (c *Cluster) Committed(t testing.TB, group string) map[strategy.TopicPartition]callbacks.Offset {
 	t.Helper()
 	committed := map[strategy.TopicPartition]callbacks.Offset{}
@@ -245,7 +247,8 @@ func (c *Cluster) Committed(t testing.TB, group string) map[strategy.TopicPartit
 	}
 	for topic, partitions := range info.Commits {
 		for p, commit := range partitions {
-			committed[strategy.TopicPartition{Topic: topic, Partition: p}] = callbacks.Offset{Offset: commit.Offset, Metadata: commit.Metadata}
+			at := strategy.TopicPartition{Topic: topic, Partition: p}
+			committed[at] = callbacks.Offset{Offset: commit.Offset, Metadata: metadata.Application(commit.Metadata)}
 		}
 	}
 	return committed

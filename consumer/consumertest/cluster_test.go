@@ -336,6 +336,22 @@ func testSlow(t *testing.T) {
 	c.Join(t)
 }
 
+func TestCommitted(t *testing.T) { embeddedtest.Virtual(t, testCommitted) }
+
+// The consumer tags this commit, as its leader epoch is 0.
+func testCommitted(t *testing.T) {
+	c := cluster(t, 1)
+	run(t, c.Prepare(billing(t)))
+	at := partition{Topic: "orders"}
+
+	c.Produce(t, consumertest.Record{Topic: "orders"})
+	c.Wait(t, "it is committed", func() bool { return c.Committed(t, "billing")[at].Offset == 1 })
+
+	if got := c.Committed(t, "billing")[at].Metadata; got != "" {
+		t.Errorf("the commit's metadata = %q, want none", got)
+	}
+}
+
 func TestGrow(t *testing.T) { embeddedtest.Virtual(t, testGrow) }
 
 func testGrow(t *testing.T) {
