@@ -55,7 +55,8 @@ type SaramaGroup struct {
 //
 // A Setup that calls Claims may load state for each partition, which would be
 // missing for one that is added later. So its session ends when the member
-// gains a partition, and the next session has them all. That does not apply if
+// gains a partition, and the next session has them all. Each resumes at its
+// mark, or else at its commit, or else where it began. The session goes on if
 // Config.Callbacks has an OnAssign, which can load the state instead, or after
 // [SaramaGroup.AllowLateClaims].
 //

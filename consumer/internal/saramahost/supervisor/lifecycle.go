@@ -137,6 +137,9 @@ func (s *Supervisor) finish(session *groupSession) (awaited bool) {
 func (s *groupSession) run(before func()) error {
 	parent := s.parent
 	go s.interruptSetup()
+	if err := s.resumeAtCommits(); err != nil {
+		return err
+	}
 
 	err := parent.member.Call("Setup", func() error {
 		if before != nil {

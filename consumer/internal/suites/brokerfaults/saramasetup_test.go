@@ -109,3 +109,47 @@ func TestSaramaHandlersFailedFirstRecordComesAgain(t *testing.T) {
 		w.expectCommitted(at(0), 5)
 	})
 }
+
+// A transactor commits each record as AddMessageToTxn does, and marks nothing.
+type transactor struct {
+	loader
+	world *world
+}
+
+func (h *transactor) ConsumeClaim(_ sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	for m := range c.Messages() {
+		h.records.Add(1)
+		h.world.SetCommitted(group, at(int(m.Partition)), m.Offset+1, "")
+	}
+	return nil
+}
+
+func TestNextSessionResumesAtATransactionsCommit(t *testing.T) {
+	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
+		simulate(t, sim.Options{}, func(w *world) {
+			w.CreateTopic(orders, 2)
+			config := consumer.Config{GroupProtocol: protocol, Commits: consumer.CommitManual}
+			staying, other := &transactor{world: w}, &transactor{world: w}
+			staying.loads = true
+			handlerOn(w, &saramaProgram{}, config, consumer.SaramaHandler(staying))
+
+			for range 2 {
+				time.Sleep(20 * time.Second)
+				leaving, _ := handlerOn(w, &saramaProgram{}, config, consumer.SaramaHandler(other))
+				time.Sleep(20 * time.Second)
+				w.produceAll(2, 100)
+				time.Sleep(20 * time.Second)
+				w.must(leaving.Close())
+			}
+			w.produceAll(2, 100)
+			time.Sleep(time.Minute)
+
+			if got := staying.setups.Load(); got < 3 {
+				t.Errorf("the member has had %d sessions, want at least 3", got)
+			}
+			if got := staying.records.Load() + other.records.Load(); got != 600 {
+				t.Errorf("%d records were handled, want 600", got)
+			}
+		})
+	})
+}
