@@ -21,8 +21,8 @@
 // A key changes partition if the topic grows or a producer's partitioner
 // changes. Kafka has no order between partitions, so the timestamps decide: the
 // key has the last record of the partition that has its newest timestamp. If
-// two partitions have that timestamp and their records differ, Run ends with
-// [ErrAmbiguous].
+// two partitions have that timestamp and their last records differ, Run ends
+// with [ErrAmbiguous].
 //
 // Kafka compacts each partition by itself, and removes a tombstone after
 // delete.retention.ms. A value in another partition is then the key's only

@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 	"reflect"
+	"slices"
 )
 
 // A source says which partition decides a key, and why.
@@ -14,9 +15,14 @@ type source struct {
 }
 
 // A tie is a record that conflicts with another partition's at the same time.
-type tie struct {
+type tie[K comparable, V any] struct {
 	partition, other int32
-	offset           int64
+	record           step[K, V]
+}
+
+// agrees reports whether a step leaves its key with a value, or without one.
+func (s *step[K, V]) agrees(value V, has bool) bool {
+	return s.delete != has && (s.delete || reflect.DeepEqual(s.value, value))
 }
 
 // wins reports whether a step replaces what the table has for its key, and
@@ -34,6 +40,7 @@ func (t *Table[K, V]) wins(partition int32, s *step[K, V], was *entry[V], had bo
 		return next, true
 	case last.partition == partition:
 		next.timestamp = max(next.timestamp, last.timestamp)
+		t.settle(s.key, func(tied tie[K, V]) bool { return tied.record.agrees(s.value, !s.delete) })
 	case t.incarnations[partition] != t.incarnations[last.partition]:
 		// One of the two is still finishing a topic that was deleted.
 		delete(t.ties, s.key)
@@ -41,8 +48,9 @@ func (t *Table[K, V]) wins(partition int32, s *step[K, V], was *entry[V], had bo
 	case next.timestamp < last.timestamp:
 		return last, false
 	case next.timestamp == last.timestamp:
-		if agree := s.delete != had && (s.delete || reflect.DeepEqual(s.value, was.value)); !agree {
-			t.ties[s.key] = tie{partition: partition, other: last.partition, offset: s.offset}
+		t.settle(s.key, func(tied tie[K, V]) bool { return tied.partition == partition })
+		if !s.agrees(was.value, had) {
+			t.ties[s.key] = append(t.ties[s.key], tie[K, V]{partition: partition, other: last.partition, record: *s})
 		}
 		return last, false
 	}
@@ -53,13 +61,27 @@ func (t *Table[K, V]) wins(partition int32, s *step[K, V], was *entry[V], had bo
 	return next, true
 }
 
+// settle removes those ties of a key that are over. The caller must hold t.mu.
+func (t *Table[K, V]) settle(key K, isOver func(tie[K, V]) bool) {
+	ties, ok := t.ties[key]
+	if !ok {
+		return
+	}
+
+	t.ties[key] = slices.DeleteFunc(ties, isOver)
+	if len(t.ties[key]) == 0 {
+		delete(t.ties, key)
+	}
+}
+
 // ambiguity returns an error for a tie that no newer record has settled, or
 // nil. It does not quote the key, which may be secret. The caller must hold
 // t.mu.
 func (t *Table[K, V]) ambiguity() error {
-	for _, tied := range t.ties {
+	for _, ties := range t.ties {
+		tied := &ties[0]
 		return fmt.Errorf("%w: the record at offset %d of %s-%d conflicts with one in partition %d; "+
-			"write its key again", ErrAmbiguous, tied.offset, t.cfg.Topic, tied.partition, tied.other)
+			"write its key again", ErrAmbiguous, tied.record.offset, t.cfg.Topic, tied.partition, tied.other)
 	}
 	return nil
 }

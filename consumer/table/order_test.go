@@ -54,3 +54,50 @@ func TestTheOrderOfReadingPartitionsDoesNotMatter(t *testing.T) {
 		}
 	})
 }
+
+// applyInAnyOrder applies the partitions' records in a random interleaving.
+func applyInAnyOrder(t *rapid.T, logs [][]step[int, int]) *Table[int, int] {
+	var turns []int
+	for partition, log := range logs {
+		turns = append(turns, slices.Repeat([]int{partition}, len(log))...)
+	}
+
+	table := newTable(Config[int, int]{})
+	for _, partition := range rapid.Permutation(turns).Draw(t, "turns") {
+		if _, err := table.apply(int32(partition), logs[partition][:1], 0); err != nil {
+			t.Fatalf("apply() = %v, want nil", err)
+		}
+		logs[partition] = logs[partition][1:]
+	}
+	return table
+}
+
+// A producer may write a key twice in one millisecond, and send the second
+// record, such as a tombstone, to every partition.
+func TestPartitionsWhoseLastRecordsAgreeDoNotTie(t *testing.T) {
+	records := rapid.Custom(func(t *rapid.T) step[int, int] {
+		return step[int, int]{value: rapid.IntRange(0, 2).Draw(t, "value"), delete: rapid.Bool().Draw(t, "tombstone")}
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		last := records.Draw(t, "last")
+		logs := make([][]step[int, int], 3)
+		for i := range logs {
+			logs[i] = append(rapid.SliceOfN(records, 0, 3).Draw(t, "earlier"), last)
+		}
+
+		table := applyInAnyOrder(t, logs)
+		got, has := table.Get(0)
+		if err := table.ambiguity(); err != nil || has == last.delete || has && got != last.value {
+			t.Fatalf("Get() = %v, %v, with the error %v, want the record %+v and no error", got, has, err, last)
+		}
+	})
+}
+
+func TestAThirdPartitionThatAgreesSettlesNoTie(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		table := applyInAnyOrder(t, [][]step[int, int]{{{value: 1}}, {{value: 2}}, {{value: 1}}})
+		if table.ambiguity() == nil {
+			t.Fatal("ambiguity() = nil, want an error")
+		}
+	})
+}

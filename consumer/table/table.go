@@ -30,7 +30,7 @@ type Table[K comparable, V any] struct {
 
 	// These order the records of a key that is in several partitions.
 	tombstones   tombstones[K]
-	ties         map[K]tie
+	ties         map[K][]tie[K, V]
 	failure      error         // a tie that has outlasted the initial load
 	incarnation  int           // counts the deletions of the topic
 	incarnations map[int32]int // the incarnation that each partition reads
@@ -45,7 +45,7 @@ type entry[V any] struct {
 func newTable[K comparable, V any](cfg Config[K, V]) *Table[K, V] {
 	return &Table[K, V]{
 		cfg: cfg, ended: make(chan struct{}), done: make(chan struct{}),
-		values: map[K]entry[V]{}, next: map[int32]int64{}, ties: map[K]tie{}, incarnations: map[int32]int{},
+		values: map[K]entry[V]{}, next: map[int32]int64{}, ties: map[K][]tie[K, V]{}, incarnations: map[int32]int{},
 	}
 }
 
@@ -252,9 +252,9 @@ func (t *Table[K, V]) deleted(at strategy.TopicPartition) {
 	}
 	delete(t.next, at.Partition)
 	t.tombstones.removePartition(at.Partition)
-	maps.DeleteFunc(t.ties, func(_ K, tied tie) bool {
-		return tied.partition == at.Partition || tied.other == at.Partition
-	})
+	for key := range t.ties {
+		t.settle(key, func(tied tie[K, V]) bool { return tied.partition == at.Partition || tied.other == at.Partition })
+	}
 	if incarnation, ok := t.incarnations[at.Partition]; ok {
 		t.incarnation = max(t.incarnation, incarnation+1)
 		delete(t.incarnations, at.Partition)
