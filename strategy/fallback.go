@@ -76,7 +76,9 @@ type FallbackAssignor struct {
 // counts in its place. If the first assignor cannot state its constraints,
 // those of a fallback apply; see [FallbackAssignor.ConstrainedBy]. Asking an
 // assignor for its constraints may take up to a second beyond the deadline.
-// The decisions in the first assignor's [PartialError] count as constraints.
+// The decisions in the first assignor's [PartialError] count as constraints. If
+// a fallback breaks only those, the other partitions still go to members that
+// its own constraints make eligible.
 //
 // The name, protocol and optional interfaces come from the first assignor. The
 // other assignors are adapted to the first one's rebalance protocol by adding
@@ -163,6 +165,8 @@ type chainResult struct {
 // try runs the assignors on the group until one succeeds. If the last assignor
 // fails, its [Failure.Next] is set to afterLast.
 func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, afterLast string) (result chainResult) {
+	var stated Constraints    // by First, once it has failed
+	var partial *PartialError // of First, until a fallback has narrowed it
 	assignors := f.assignors()
 	for position, assignor := range assignors {
 		started := time.Now()
@@ -175,6 +179,14 @@ func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, 
 				return chainResult{answer: answer, by: assignor}
 			}
 			cause = CauseInvalid
+
+			// This fallback would have assigned but for First's decisions. So it
+			// still says who may read the other partitions.
+			if partial != nil && table.ValidateConstraints(&answer, stated) == nil {
+				own, _, _ := f.askConstraints(ctx, assignor, table) // zero after an error
+				result.within = partial.narrow(table, stated, own)
+				partial = nil
+			}
 		}
 
 		// The last resort stands in for a fallback that breaks the constraints,
@@ -209,9 +221,10 @@ func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, 
 		// Asking for the constraints takes time, so do it only if something
 		// follows that must keep them.
 		if position == 0 && next != noAssignor {
-			result.within = f.constraintsAfter(ctx, table, cause)
-			if partial, ok := errors.AsType[*PartialError](err); ok {
-				result.within = partial.narrow(table, result.within)
+			stated = f.constraintsAfter(ctx, table, cause)
+			result.within = stated
+			if errors.As(err, &partial) {
+				result.within = partial.narrow(table, stated, Constraints{})
 			}
 		}
 	}

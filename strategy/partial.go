@@ -19,8 +19,9 @@ func (e *PartialError) Unwrap() error { return e.Err }
 
 // narrow returns constraints that also keep the decided partitions as they are.
 // It ignores an owner that within or the subscriptions exclude, because a
-// wrapper may have shown the assignor another group.
-func (e *PartialError) narrow(table *Table, within Constraints) Constraints {
+// wrapper may have shown the assignor another group. The owner of any other
+// partition must be eligible under fallback too.
+func (e *PartialError) narrow(table *Table, within, fallback Constraints) Constraints {
 	eligible := func(member, partition int) bool {
 		return within.Eligible == nil || within.Eligible(member, partition)
 	}
@@ -47,7 +48,7 @@ func (e *PartialError) narrow(table *Table, within Constraints) Constraints {
 		if owner, ok := decided[partition]; ok {
 			return member == owner
 		}
-		return eligible(member, partition)
+		return eligible(member, partition) && (fallback.Eligible == nil || fallback.Eligible(member, partition))
 	}
 	return narrowed
 }

@@ -1,6 +1,7 @@
 package strategy_test
 
 import (
+	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"testing"
@@ -103,5 +104,33 @@ func TestFallbackDecidesAllIfTheFunctionFailsForAll(t *testing.T) {
 	}
 	if len(failures) != 1 || failures[0].Cause != strategy.CausePanic {
 		t.Errorf("failures = %+v, want only the panic", failures)
+	}
+}
+
+// The fallback breaks the function's choices for topic b, so the last resort
+// assigns topic a.
+func TestFailedPartitionsKeepToTheFallbacksEligibleMembers(t *testing.T) {
+	topics := []string{"a", "b"}
+	g := &strategy.Group{
+		Topics:  []strategy.Topic{{Name: "a", Partitions: 4}, {Name: "b", Partitions: 4}},
+		Members: []strategy.Member{{ID: "first", Topics: topics}, {ID: "last", Topics: topics}},
+	}
+	function := strategy.Choose("pinned", func(c strategy.Choice) *strategy.Member {
+		if c.Topic == "a" {
+			return panics()
+		}
+		return c.Members[int(c.Partition)%2]
+	})
+	onlyLast := strategy.ConstraintsFunc(func(table *strategy.Table) strategy.Constraints {
+		return strategy.Constraints{Eligible: func(m, _ int) bool { return table.Group.Members[m].ID == "last" }}
+	})
+	chain := strategy.Fallback(function, strategy.ChooseWithin("safe", onlyLast, fewest))
+	chain.Logger = slog.New(slog.DiscardHandler)
+
+	assignment, err := chain.Assign(t.Context(), g)
+
+	want := "map[first:[{b [0 2]}] last:[{a [0 1 2 3]} {b [1 3]}]]"
+	if got := fmt.Sprint(assignment.Members); err != nil || got != want {
+		t.Errorf("Assign() = %s, %v, want %s", got, err, want)
 	}
 }
