@@ -29,9 +29,15 @@ type Offset struct {
 // has already returned. If a partition fails with ctx's error, its offset may
 // or may not have been committed.
 func (r *Revocation) Commit(ctx context.Context, offsets map[strategy.TopicPartition]Offset) error {
+	failed := make(map[strategy.TopicPartition]error)
+	if r.lost != nil && len(offsets) == 0 { // success would suggest that it is safe to save
+		for partition := range Each(r.Removed) {
+			failed[partition] = r.lost
+		}
+	}
+
 	// An invalid offset fails only its own partition.
 	owned := set(r.Removed, r.Current)
-	failed := make(map[strategy.TopicPartition]error)
 	valid := make(map[strategy.TopicPartition]Offset, len(offsets))
 	for partition, offset := range offsets {
 		switch {

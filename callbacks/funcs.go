@@ -63,7 +63,7 @@ func (f Funcs) Lost(ctx context.Context, l *Loss) error {
 	cancel(cause)
 
 	err := f.Revoked(ended, &Revocation{
-		Event: l.Event, Removed: l.Removed,
+		Event: l.Event, Removed: l.Removed, lost: cause,
 		CommitFunc: func(context.Context, map[strategy.TopicPartition]Offset) error { return cause },
 	})
 	if errors.Is(err, ErrNotOwned) || errors.Is(err, context.Canceled) {

@@ -42,6 +42,23 @@ func TestLossGoesToOnRevokeWithAnEndedContext(t *testing.T) {
 	}
 }
 
+// Positions is empty after a loss, and OnRevoke may save once it has committed
+// those.
+func TestLossFailsAnEmptyCommit(t *testing.T) {
+	var got error
+	inner := callbacks.Funcs{OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
+		got = r.Commit(ctx, nil)
+		return got
+	}}
+	cb := callbacks.Funcs{OnRevoke: callbacks.Chain(inner).Revoked}
+
+	err := cb.Lost(t.Context(), &callbacks.Loss{Removed: orders(1)})
+
+	if !errors.Is(got, callbacks.ErrNotOwned) || err != nil {
+		t.Errorf("Commit() = %v and Lost() = %v, want ErrNotOwned and nil", got, err)
+	}
+}
+
 func TestLossReportsOnlyUnexpectedErrorsOfOnRevoke(t *testing.T) {
 	for name, tc := range map[string]struct {
 		fail func(context.Context) error

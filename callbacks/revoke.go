@@ -54,6 +54,8 @@ type Revocation struct {
 	// [errors.ErrUnsupported].
 	CommitFunc func(context.Context, map[strategy.TopicPartition]Offset) error
 
+	lost error // the cause, if this stands for a loss; see [Funcs]
+
 	mu    sync.Mutex
 	ended bool
 }
@@ -78,7 +80,7 @@ func (r *Revocation) isEnded() bool {
 func (r *Revocation) child() *Revocation {
 	return &Revocation{
 		Event: r.clone(), Removed: partitionlist.Clone(r.Removed), Positions: maps.Clone(r.Positions),
-		CommitFunc: r.send,
+		CommitFunc: r.send, lost: r.lost,
 	}
 }
 
