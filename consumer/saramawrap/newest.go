@@ -44,6 +44,10 @@ type claimStart struct {
 	halted  bool                      // ConsumeClaim has returned, or waits in its first mark
 }
 
+// hasRecords reports whether the handler may have got a record. The start must
+// be pending.
+func (c *claimStart) hasRecords() bool { return c.claim.HighWaterMarkOffset() > c.offset }
+
 // newResumingSession wraps the handler's session. own is the one from Sarama.
 func newResumingSession(g *group, session, own sarama.ConsumerGroupSession) *resumingSession {
 	s := &resumingSession{
@@ -180,16 +184,17 @@ func (s *resumingSession) beforeFirstMark(p strategy.TopicPartition, offset int6
 	first := s.group.evidence.signOf(p.Topic) != marks
 	s.group.evidence.note(p.Topic, marks)
 	if first && s.autoCommits() {
-		for other := range s.claims {
-			if other.Topic == p.Topic {
+		for other, begun := range s.claims {
+			if other.Topic == p.Topic && begun.pending && (other == p || !begun.hasRecords()) {
 				s.handLocked(other)
 			}
 		}
 	}
 	s.mu.Unlock()
 
-	// The handler's own first commit may be far off.
-	if !s.autoCommits() {
+	// A transaction may have committed the other partitions, so store checks
+	// them. Without automatic commits, the handler's first one may be far off.
+	if first || !s.autoCommits() {
 		s.setHalted(p, true)
 		s.store(func(topic string) bool { return topic == p.Topic })
 		s.setHalted(p, wasHalted)

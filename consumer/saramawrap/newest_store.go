@@ -102,7 +102,7 @@ func (s *resumingSession) storable(selected func(topic string) bool) (parts []st
 // any partition whose records it is working on.
 func (s *resumingSession) isStorableLocked(p strategy.TopicPartition) bool {
 	start := s.claims[p]
-	return start.pending && (s.autoCommits() || start.halted || start.claim.HighWaterMarkOffset() <= start.offset)
+	return start.pending && (s.autoCommits() || start.halted || !start.hasRecords())
 }
 
 // write stores the starts that the group's offsets have not reached.

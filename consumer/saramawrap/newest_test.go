@@ -138,31 +138,57 @@ func TestStartsAreStoredBeforeTheProgramGoesOn(t *testing.T) {
 	})
 }
 
+func (r *rig) commitInTransaction(s session, m message) {
+	config := r.cluster.Config("producer")
+	config.Producer.Transaction.ID = "billing"
+	config.Producer.Idempotent = true
+	config.Producer.RequiredAcks = sarama.WaitForAll
+	config.Net.MaxOpenRequests = 1
+	producer, err := sarama.NewAsyncProducer(r.addrs, config)
+	r.must(err)
+	defer producer.Close()
+
+	member := sarama.NewConsumerGroupMetadata(r.name)
+	member.MemberID, member.GenerationID = s.MemberID(), s.GenerationID()
+	r.must(producer.BeginTxn())
+	r.must(producer.AddMessageToTxnWithGroupMetadata(m, member, nil))
+	r.must(producer.CommitTxn())
+}
+
 func TestStartReplacesNoTransactionsCommit(t *testing.T) {
 	for name, autoCommit := range map[string]bool{"automatic": true, "manual": false} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 2, 5)
-			config := r.cluster.Config("producer")
-			config.Producer.Transaction.ID = "billing"
-			config.Producer.Idempotent = true
-			config.Producer.RequiredAcks = sarama.WaitForAll
-			config.Net.MaxOpenRequests = 1
-			producer, err := sarama.NewAsyncProducer(r.addrs, config)
-			r.must(err)
-			defer producer.Close()
 
 			r.newcomer(autoCommit).run(0, func(s session, m message) error {
-				member := sarama.NewConsumerGroupMetadata(r.name)
-				member.MemberID, member.GenerationID = s.MemberID(), s.GenerationID()
-				r.must(producer.BeginTxn())
-				r.must(producer.AddMessageToTxnWithGroupMetadata(m, member, nil))
-				r.must(producer.CommitTxn())
+				r.commitInTransaction(s, m)
 				return errStore
 			})
 
 			r.expectCommits(6, 5)
 		})
 	}
+}
+
+// The handler commits one partition in transactions. Later it marks a record of
+// another, which it has left out.
+func TestFirstMarkReplacesNoTransactionsCommit(t *testing.T) {
+	r := newRig(t, 2, 5)
+	n := r.newcomer(true)
+	marked := r.newGate()
+
+	n.run(0, func(s session, m message) error {
+		if m.Partition == 1 {
+			defer marked.open()
+			return mark(s, m)
+		}
+		r.commitInTransaction(s, m)
+		embeddedtest.Produce(t, r.cluster, r.name, 1, 1)
+		marked.pass()
+		return nil
+	})
+
+	r.expectCommits(6, 6)
 }
 
 // The member has marked nothing, but the group resumes in this topic.
