@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -22,6 +23,9 @@ import (
 
 const (
 	leastWait, mostWait = 100 * time.Millisecond, 10 * time.Second
+	// mostLeaderWait replaces mostWait while a leader is gone. Kafka elects
+	// another after about 10 s, and a full wait could double that.
+	mostLeaderWait = 2 * time.Second
 	// missingTime is how long brokers may deny that the topic exists. One that
 	// has just started knows no topics.
 	missingTime = 20 * time.Second
@@ -77,7 +81,7 @@ func (p *Producer) Send(ctx context.Context, letter Letter) error {
 		}
 
 		letter.Retrying(failure)
-		if err := backOff(ctx, letter, attempt); err != nil {
+		if err := backOff(ctx, letter, retryDelay(failure, attempt)); err != nil {
 			return interrupted(failure, err)
 		}
 	}
@@ -99,9 +103,18 @@ func interrupted(failure, reason error) error {
 	return errors.Join(failure, reason)
 }
 
+// retryDelay returns the wait after a failed attempt.
+func retryDelay(failure error, attempt int) time.Duration {
+	_, unreachable := errors.AsType[*net.OpError](failure)
+	if kind := transport.KindOf(failure); unreachable || kind == transport.Leaderless || kind == transport.Moved {
+		return wait.Backoff(leastWait, mostLeaderWait, attempt)
+	}
+	return wait.Backoff(leastWait, mostWait, attempt)
+}
+
 // backOff waits before the next attempt. It returns an error if there is none.
-func backOff(ctx context.Context, l Letter, attempt int) (err error) {
-	delay, cancel := context.WithTimeout(ctx, wait.Backoff(leastWait, mostWait, attempt))
+func backOff(ctx context.Context, l Letter, d time.Duration) (err error) {
+	delay, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 
 	wait.Until(delay, func() bool {

@@ -216,6 +216,27 @@ func TestDeadLettersFollowTheirLeader(t *testing.T) {
 	})
 }
 
+func TestDeadLetterIsWrittenSoonAfterAnElection(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster, cfg := startDeadCluster(t, 1)
+		elected := time.Now().Add(13 * time.Second)
+		embeddedtest.Control(t, cluster.Fake(), kmsg.Produce, func(r kmsg.Request) (kmsg.Response, error, bool) {
+			cluster.Fake().KeepControl()
+			response := r.ResponseKind().(*kmsg.ProduceResponse)
+			response.Topics = []kmsg.ProduceResponseTopic{{
+				Topic:      "dead",
+				Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotLeaderForPartition.Code}},
+			}}
+			return response, nil, time.Now().Before(elected)
+		})
+
+		start(t, "a", cfg, rejectAll)
+		time.Sleep(time.Until(elected) + 3*time.Second)
+
+		expectDead(t, cluster, "0")
+	})
+}
+
 func TestDeadLetterRetriesOnlyTransientErrors(t *testing.T) {
 	const failures = 4
 	tests := map[string]struct {

@@ -24,6 +24,7 @@ var (
 		TestConcurrentPollIsRefused,
 		TestDeadLetterEndsAtItsCallersDeadline,
 		TestDeadLetterIsAcknowledgedByAllReplicas,
+		TestDeadLetterIsWrittenSoonAfterAnElection,
 		TestDeadLetterKeepsTheRecord,
 		TestDeadLetterNeedsARunningSourceAndAnotherTopic,
 		TestDeadLetterRetriesOnlyTransientErrors,
