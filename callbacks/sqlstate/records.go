@@ -10,7 +10,8 @@ import (
 // Records names all the records whose results a transaction has. It is a
 // *consumer.Batch, a [Span], or the *consumer.Message of a handler under Run or
 // of DeadLetter. Any other message is refused with callbacks.ErrMisconfigured,
-// because it may stand for the records before it too.
+// because it may stand for the records before it too. A type of your own counts
+// as a Span.
 type Records interface {
 	At() strategy.TopicPartition
 	// Offsets returns the offset of the first record and the offset after the
@@ -25,8 +26,9 @@ type Records interface {
 // A Span is stored even after a seek. The member never moves the consumer for a
 // Span, because what you have gathered would get records twice. After a
 // [StoredError] or a [BehindError], drop it and go on at the error's offset Stored,
-// with Seek or in a new Sarama claim. If you retry or go on elsewhere, the
-// consumer ends, and a restart does that for you.
+// with Seek or in a new Sarama claim. Begin the next Span at Stored, even if that
+// offset has no record. If you retry or go on elsewhere, the consumer ends, and a
+// restart does that for you.
 type Span struct {
 	Partition   strategy.TopicPartition
 	First, Next int64
@@ -40,6 +42,9 @@ func (s Span) Offsets() (first, next int64) { return s.First, s.Next }
 
 // A message is a *consumer.Message, which this package cannot import.
 type message interface{ Attempt() int }
+
+// A delivered is a message or a *consumer.Batch.
+type delivered interface{ Commit(context.Context) error }
 
 // writeOf checks records, and returns their write and their partition's claim.
 func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, error) {
@@ -62,12 +67,14 @@ func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, err
 
 	update := &write{Span: Span{Partition: held.partition, First: first, Next: next}}
 	switch done.(type) {
-	case Span, *Span:
-		update.chosen = true
 	case message:
 		if held.consumer != nil && !held.consumer.OneByOne() && !offsetstore.InDeadLetter(ctx) {
+			held.consumer.Fail(errMessage) // a Poll loop would retry forever
 			return nil, nil, errMessage
 		}
+	case delivered:
+	default:
+		update.chosen = true
 	}
 
 	if held.consumer != nil {

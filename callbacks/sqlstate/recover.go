@@ -31,7 +31,10 @@ func (m *Member) admit(ctx context.Context, held *claim, update *write) (stored 
 
 	// Offsets have gaps, so only the claim knows that these records would skip
 	// lost ones. Kafka may have deleted those, so another seek could loop.
-	if held.missing > 0 && update.First >= held.missing {
+	// Without the member's own seek, reading may have resumed anywhere, as at a
+	// batch's start or a Sarama mark. So no gap is accepted then.
+	resumedLater := held.warned && update.First > max(next, 0)
+	if held.missing > 0 && (update.First >= held.missing || resumedLater) {
 		if err := m.checkSeek(ctx, held, update); err != nil {
 			return false, err
 		}

@@ -35,14 +35,18 @@ var programs = []program{
 	{name: "Run/gathered Span", run: (*instance).runGathering, spans: true},
 	{name: "RunBatches/Batch", run: inBatches((*instance).storeBatch)},
 	{name: "RunBatches/part as Span", run: inBatches((*instance).storePart), spans: true},
+	{name: "RunBatches/Span for each record", run: inBatches((*instance).storeOneByOne), spans: true},
 	{name: "RunBatches/last Message", run: inBatches((*instance).storeLast), refused: true},
 	{name: "Poll/Batch", run: inPolls((*instance).storeBatch, false)},
 	{name: "Poll/Batch without GiveBack", run: inPolls((*instance).storeBatch, true)},
 	{name: "Poll/part as Span", run: inPolls((*instance).storePart, false), spans: true},
+	{name: "Poll/Span for each record", run: inPolls((*instance).storeOneByOne, false), spans: true},
 	{name: "Poll/last Message", run: inPolls((*instance).storeLast, false), refused: true},
 	{name: "SaramaHandler/Span", run: inSaramaHandler(claimHandler{}), spans: true},
 	{name: "SaramaHandler/Span with ResetOffset", run: inSaramaHandler(claimHandler{resets: true})},
 	{name: "SaramaHandler/Span ignoring refusals", run: inSaramaHandler(claimHandler{ignores: true}), spans: true},
+	{name: "SaramaHandler/Span with few marks", run: inSaramaHandler(claimHandler{marksRarely: true}), spans: true},
+	{name: "SaramaHandler/own type", run: inSaramaHandler(claimHandler{ownType: true}), spans: true},
 	{name: "SaramaHandler/last Message", run: inSaramaHandler(claimHandler{lastMessage: true}), refused: true},
 	{name: "saramagroup/Span", run: inGroup(newSaramaGroup), spans: true},
 	{name: "saramawrap/Span", run: inGroup(newWrappedGroup), refused: true},
@@ -113,6 +117,13 @@ func (p *instance) storeLast(ctx context.Context, b *consumer.Batch) error {
 	return p.store(ctx, &b.Messages[len(b.Messages)-1], first, next)
 }
 
+func (p *instance) storeOneByOne(ctx context.Context, b *consumer.Batch) (err error) {
+	for offset, next := b.Offsets(); offset < next && err == nil; offset++ {
+		err = p.store(ctx, span(b.Partition, offset, offset+1), offset, offset+1)
+	}
+	return err
+}
+
 // storePart finishes some records, and seeks to the rest.
 func (p *instance) storePart(ctx context.Context, b *consumer.Batch) error {
 	first, next := b.Offsets()
@@ -153,9 +164,6 @@ func inPolls(store batchStore, careless bool) func(*instance, context.Context) e
 			if err != nil && (!careless || !errors.Is(err, callbacks.ErrRepositioned)) {
 				p.consumer.GiveBack()
 				time.Sleep(backoff)
-			}
-			if errors.Is(err, callbacks.ErrMisconfigured) {
-				return errors.Join(err, p.consumer.Close())
 			}
 		}
 	}
@@ -203,6 +211,8 @@ type claimHandler struct {
 	lastMessage bool // it passes the last one instead of a Span
 	resets      bool // it goes to the stored offset after a refusal
 	ignores     bool // it goes on after a refusal, if there are more records
+	marksRarely bool // a new claim begins before its last Span
+	ownType     bool // it passes a type that embeds the Span
 }
 
 func (claimHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
@@ -224,6 +234,9 @@ func (h claimHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sa
 		if h.lastMessage {
 			done = consumer.MessageOf(m)
 		}
+		if h.ownType {
+			done = struct{ sqlstate.Span }{span(m.Partition, first, next)}
+		}
 		err := h.store(session.Context(), done, first, next)
 		stored, refused := storedOffset(err)
 		if refused && h.resets {
@@ -235,7 +248,9 @@ func (h claimHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sa
 			return err
 		}
 
-		session.MarkMessage(m, "")
+		if !h.marksRarely || h.draw(3) == 0 {
+			session.MarkMessage(m, "")
+		}
 		first = -1
 	}
 	return nil

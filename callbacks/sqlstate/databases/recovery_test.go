@@ -203,3 +203,26 @@ func TestCreateOnReadOnlyConnection(t *testing.T) {
 		}
 	})
 }
+
+// A retried batch, or a Sarama mark, may begin among the lost records.
+func TestSpanAmongLostRecordsIsRefused(t *testing.T) {
+	for first, wantNext := range map[int64]int64{5: 6, 10: 5} {
+		db := openSQLite(t)
+		m := db.store(t, sqlstate.Config{}).Member()
+		assign(t, m, orders(0))
+		if err := m.Do(t.Context(), span(0, 0, 15), nothing); err != nil {
+			t.Fatal(err)
+		}
+		db.exec(t, "UPDATE assignkit_offsets SET next_offset = 5")
+		if err := m.Do(t.Context(), span(0, 15, 16), nothing); err == nil {
+			t.Fatal("Do after lost commits = nil, want a BehindError")
+		}
+
+		err := m.Do(t.Context(), span(0, first, first+1), nothing)
+
+		if (err == nil) != (first == 5) {
+			t.Errorf("Do from offset %d = %v, want an error unless that is the stored offset", first, err)
+		}
+		db.wantNumber(t, sumOffsets, wantNext)
+	}
+}
