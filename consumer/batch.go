@@ -143,7 +143,7 @@ func (d batchDispatcher) begin(messages []Message) bool {
 }
 
 func (d batchDispatcher) advance(messages []Message) {
-	d.Progress.Advance(messages[len(messages)-1].offset + 1)
+	d.finish(messages[0].offset, messages[len(messages)-1].offset+1)
 }
 
 // call passes failed records to the handler again. Load measurement includes

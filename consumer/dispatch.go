@@ -261,7 +261,7 @@ func (d recordDispatcher) Dispatch(fetched *fetch.Batch) bool {
 			}
 		}
 
-		part.Progress.Advance(offset + 1)
+		d.finish(offset, offset+1)
 	}
 
 	return !part.Stopped()

@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/offsetstore"
@@ -12,6 +13,47 @@ import (
 // A storeView is the [offsetstore.Consumer] through which package sqlstate sees a
 // member.
 type storeView struct{ member *member }
+
+func (v storeView) Register(s offsetstore.Store) {
+	v.member.storesMu.Lock()
+	defer v.member.storesMu.Unlock()
+	if stores := v.member.registeredStores(); !slices.Contains(stores, s) {
+		v.member.stores.Store(new(append(slices.Clone(stores), s)))
+	}
+}
+
+func (r *runner) registeredStores() []offsetstore.Store {
+	if stores := r.stores.Load(); stores != nil {
+		return *stores
+	}
+	return nil
+}
+
+// finish marks a delivery's records as processed. Under Run, it is called for
+// every record.
+func (s *sink) finish(first, next int64) {
+	s.Progress.Advance(next)
+	if s.stores.Load() != nil {
+		s.notifyStores(first, next)
+	}
+}
+
+func (s *sink) notifyStores(first, next int64) {
+	if s.Repositioned() || s.Stopped() {
+		return
+	}
+	for _, store := range s.registeredStores() {
+		store.Processed(offsetstore.Span{Partition: s.At, First: first, Next: next}, s.SeekEpoch.Load())
+	}
+}
+
+func (v storeView) SeekEpoch(p strategy.TopicPartition) uint64 {
+	worker := v.member.table.Worker(p)
+	if worker == nil {
+		return 0
+	}
+	return worker.SeekEpoch.Load()
+}
 
 func (v storeView) OneByOne() bool {
 	properties := v.member.delivery.properties()

@@ -306,7 +306,7 @@ func (p *poller) releaseLocked(processed bool) {
 		offered.Progress.Idle()
 		switch {
 		case processed:
-			offered.Progress.Advance(held[len(held)-1].offset + 1)
+			offered.finish(held[0].offset, held[len(held)-1].offset+1)
 			offered.recordHandled.set()
 		case !offered.withdrawn && !offered.Repositioned():
 			// These are new copies, because held's memory returns to its pool

@@ -24,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -53,6 +54,9 @@ type runner struct {
 	client   *groupclient.Client // nil for a reader without a group
 
 	deadLetters *deadletter.Producer
+
+	storesMu sync.Mutex // held to change stores
+	stores   atomic.Pointer[[]offsetstore.Store]
 
 	origin      origin
 	move        atomic.Pointer[move] // set once the cluster has been replaced

@@ -32,6 +32,11 @@ import (
 // end of the records. To finish only a part of a batch, store it as a [Span],
 // and then seek to the rest and return the seek's error.
 //
+// A handler may filter records out by returning nil without calling Do. That
+// looks the same as gathering them for a later call. So the consumer ends if a
+// seek repeats such records before the next batch or message is stored. To avoid
+// that, call Do for every delivery.
+//
 // A seek back does not process stored records again; [Member.Rewind] does.
 func (m *Member) Do(ctx context.Context, done Records, f func(tx *sql.Tx) error) error {
 	return m.do(ctx, done, false, func(tx *sql.Tx, state []byte) ([]byte, error) { return state, f(tx) })
@@ -67,6 +72,7 @@ func (m *Member) do(ctx context.Context, done Records, withState bool, f step) e
 	defer held.unlock()
 
 	held.hasSpans = held.hasSpans || update.chosen
+	held.unnamed.noteCall(update)
 	stored, err := m.admit(ctx, held, update)
 	if err == nil && !stored {
 		err = m.commit(ctx, held, update, withState, f)
@@ -74,6 +80,7 @@ func (m *Member) do(ctx context.Context, done Records, withState bool, f step) e
 
 	if err == nil {
 		held.accepted = update
+		held.unnamed.forget()
 	}
 	if held.consumer != nil && errors.Is(err, callbacks.ErrRepositioned) {
 		held.consumer.WatchPoll(m.checkRelease)

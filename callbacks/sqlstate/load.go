@@ -70,6 +70,10 @@ func (m *Member) Assigned(ctx context.Context, assignment *callbacks.Assignment)
 		return fmt.Errorf("sqlstate: %w", err)
 	}
 
+	if consumer := offsetstore.ConsumerOf(ctx, assignment); consumer != nil {
+		consumer.Register(watcher{m})
+	}
+
 	// Publish the claims last, so that no write is possible after a failure.
 	m.mu.Lock()
 	defer m.mu.Unlock()

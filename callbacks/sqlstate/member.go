@@ -199,7 +199,9 @@ func (m *Member) reset(ctx context.Context, reset callbacks.Reset) error {
 		return nil
 	}
 
-	// Nothing changes unless the truncation reached stored records.
+	held.unnamed.forget() // their offsets now belong to other records
+
+	// The row changes only if the truncation reached stored records.
 	stored, err := m.store.readRow(ctx, held)
 	if err != nil || stored.next < reset.Next {
 		return err

@@ -23,6 +23,7 @@ type claim struct {
 	claimant  owner.ID
 	seek      func(strategy.TopicPartition, callbacks.Start) error // may be nil
 	consumer  offsetstore.Consumer                                 // may be nil
+	unnamed   unnamedRecords
 
 	// turn is held by the call that is using the row. It guards all fields
 	// below, but next may be read without it.
@@ -58,7 +59,9 @@ type write struct {
 	// Span. What it has gathered would get records twice after a seek.
 	chosen   bool
 	delivery uint64 // see [offsetstore.Consumer.Delivery]
-	state    []byte
+	// seekEpoch is [offsetstore.Consumer.SeekEpoch] at the call.
+	seekEpoch uint64
+	state     []byte
 }
 
 // lock waits for the claim's turn. The caller must call unlock unless it fails.

@@ -29,6 +29,9 @@ type Records interface {
 // with Seek or in a new Sarama claim. Begin the next Span at Stored, even if that
 // offset has no record. If you retry or go on elsewhere, the consumer ends, and a
 // restart does that for you.
+//
+// When you seek, drop what you have gathered too. The member cannot check that,
+// because it gets the same Span either way.
 type Span struct {
 	Partition   strategy.TopicPartition
 	First, Next int64
@@ -79,6 +82,7 @@ func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, err
 
 	if held.consumer != nil {
 		update.delivery = held.consumer.Delivery(held.partition)
+		update.seekEpoch = held.consumer.SeekEpoch(held.partition)
 	}
 	return update, held, nil
 }

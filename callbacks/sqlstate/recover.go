@@ -41,6 +41,10 @@ func (m *Member) admit(ctx context.Context, held *claim, update *write) (stored 
 		return false, held.fail(&BehindError{Partition: held.partition, Stored: next, Expected: held.missing})
 	}
 
+	if err := held.unnamed.check(update, next); err != nil {
+		return false, held.fail(err)
+	}
+
 	held.missing = 0
 	held.warned = false
 	return false, nil

@@ -15,8 +15,22 @@ type Span struct {
 	First, Next int64
 }
 
+// A Store is what a consumer sees of a store. It must be comparable. Its methods
+// must not block or call the consumer.
+type Store interface {
+	// Processed reports a delivery that a handler or a Poll loop has finished,
+	// unless a seek or a revocation began meanwhile.
+	Processed(records Span, seekEpoch uint64)
+}
+
 // A Consumer tells a store about the records in flight.
 type Consumer interface {
+	// Register adds a store, unless the consumer has it already.
+	Register(s Store)
+
+	// SeekEpoch returns a number that changes when the partition's reading has
+	// moved.
+	SeekEpoch(p strategy.TopicPartition) uint64
 	// OneByOne reports whether each call of the handler gets one record.
 	OneByOne() bool
 	// Delivery returns a number that changes whenever records of the partition

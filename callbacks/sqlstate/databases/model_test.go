@@ -342,6 +342,8 @@ func (w *world) mayEnd(err error) bool {
 		return w.call == viaDo // a Rewind or its response was lost
 	case strings.Contains(text, "call Do once"):
 		return false
+	case strings.Contains(text, "finished without Do"):
+		return w.program.filters || w.program.gathers
 	case strings.HasPrefix(w.program.name, "saramagroup") && errors.Is(err, errLost):
 		return true // OnAssign has failed, and this host has no RetryAssign
 	case strings.Contains(text, "the partition is idle"):

@@ -26,6 +26,8 @@ type program struct {
 	spans bool
 	// filters is true if it stores nothing for some records.
 	filters bool
+	// gathers is true if it passes only the last of the records that it stores.
+	gathers bool
 	// refused is true if it cannot be safe, and must end before its first write.
 	refused bool
 }
@@ -33,6 +35,7 @@ type program struct {
 var programs = []program{
 	{name: "Run/Message", run: (*instance).runMessages, filters: true},
 	{name: "Run/gathered Span", run: (*instance).runGathering, spans: true},
+	{name: "Run/gathered last Message", run: (*instance).runGatheringMessages, gathers: true},
 	{name: "RunBatches/Batch", run: inBatches((*instance).storeBatch)},
 	{name: "RunBatches/part as Span", run: inBatches((*instance).storePart), spans: true},
 	{name: "RunBatches/Span for each record", run: inBatches((*instance).storeOneByOne), spans: true},
@@ -77,13 +80,7 @@ func (p *instance) runMessages(ctx context.Context) error {
 // error, and forgets them only when their partition is assigned.
 func (p *instance) runGathering(ctx context.Context) error {
 	var gathered [modelPartitions][]int64
-	forget := func(_ context.Context, a *callbacks.Assignment) error {
-		for partition := range callbacks.Each(a.Added) {
-			gathered[partition.Partition] = nil
-		}
-		return nil
-	}
-	p.config.Callbacks = callbacks.Chain(p.member, callbacks.Funcs{OnAssign: forget})
+	p.forgetOnAssign(&gathered)
 	p.neverSeeks = true
 
 	ctx = p.start(ctx)
@@ -102,6 +99,43 @@ func (p *instance) runGathering(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// runGatheringMessages stores three records at a time, and passes the last one.
+// It sometimes seeks back, and keeps what it has gathered.
+func (p *instance) runGatheringMessages(ctx context.Context) error {
+	var gathered [modelPartitions][]int64
+	p.forgetOnAssign(&gathered)
+	p.neverSeeks = true
+
+	ctx = p.start(ctx)
+	return p.consumer.Run(ctx, func(ctx context.Context, m *consumer.Message) error {
+		if p.drawFault(1, 12) == 1 {
+			return m.Seek(fromOffset(max(0, m.Offset-p.draw(5))))
+		}
+
+		offsets := append(slices.Clone(gathered[m.Partition]), m.Offset)
+		if len(offsets) < 3 && m.Offset+1 < p.produced[m.Partition].Load() {
+			gathered[m.Partition] = offsets
+			return nil
+		}
+
+		err := p.storeEach(ctx, m, offsets)
+		if err == nil {
+			gathered[m.Partition] = nil
+		}
+		return err
+	})
+}
+
+func (p *instance) forgetOnAssign(gathered *[modelPartitions][]int64) {
+	forget := func(_ context.Context, a *callbacks.Assignment) error {
+		for partition := range callbacks.Each(a.Added) {
+			gathered[partition.Partition] = nil
+		}
+		return nil
+	}
+	p.config.Callbacks = callbacks.Chain(p.member, callbacks.Funcs{OnAssign: forget})
 }
 
 // A batchStore stores the results of a batch.
@@ -248,7 +282,7 @@ func (h claimHandler) ConsumeClaim(session sarama.ConsumerGroupSession, claim sa
 			return err
 		}
 
-		if !h.marksRarely || h.draw(3) == 0 {
+		if !h.marksRarely || h.drawFault(2, 3) == 0 {
 			session.MarkMessage(m, "")
 		}
 		first = -1

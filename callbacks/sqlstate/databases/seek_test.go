@@ -2,6 +2,7 @@ package databases
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"strings"
@@ -96,6 +97,59 @@ func TestRecordInFlightUndoesNoRewind(t *testing.T) {
 				t.Errorf("Run = %v and Do = %v, want %v, which ends Run only without a seek", err, late, test.want)
 			}
 			db.wantNumber(t, "SELECT next_offset FROM assignkit_offsets WHERE kafka_partition = 0", 0)
+		})
+	}
+}
+
+// The handler gathers five batches of one record, and passes the last one.
+func TestSeekRepeatsNoGatheredBatch(t *testing.T) {
+	for name, test := range map[string]struct {
+		at, to int64
+		ends   bool
+	}{
+		"before the stored offset":    {at: 10, to: 8, ends: true},
+		"into the gathered records":   {at: 12, to: 11, ends: true},
+		"to the last gathered record": {at: 14, to: 13, ends: true},
+		"to the record in flight":     {at: 12, to: 12},
+	} {
+		t.Run(name, func(t *testing.T) {
+			db := openSQLite(t)
+			db.createResults(t)
+			m := db.store(t, sqlstate.Config{}).Member()
+			cfg := config(t, cluster(t, "orders"), m, "orders")
+			cfg.Batch.MaxRecords = 1
+			c := newConsumer(t, cfg)
+
+			var gathered []int64
+			sought := false
+			err := c.RunBatches(patient(t), func(ctx context.Context, b *consumer.Batch) error {
+				record := &b.Messages[0]
+				switch {
+				case b.Partition != 0:
+					return nil
+				case record.Offset == test.at && !sought:
+					sought = true
+					return record.Seek(fromOffset(test.to))
+				case record.Offset == 99:
+					defer c.Stop()
+				}
+
+				if gathered = append(gathered, record.Offset); len(gathered) < 5 {
+					return nil
+				}
+				defer func() { gathered = nil }()
+				return m.Do(ctx, b, func(tx *sql.Tx) (err error) {
+					for _, offset := range gathered {
+						err = errors.Join(err, insert(tx, "orders-0", offset))
+					}
+					return err
+				})
+			})
+
+			if ended := strings.Contains(fmt.Sprint(err), "finished without Do"); ended != test.ends {
+				t.Errorf("RunBatches = %v, want an error for the gathered records: %t", err, test.ends)
+			}
+			db.wantEachOnce(t, db.number(t, sumOffsets))
 		})
 	}
 }
