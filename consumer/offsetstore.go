@@ -29,6 +29,11 @@ func (r *runner) registeredStores() []offsetstore.Store {
 	return nil
 }
 
+// inStore reports whether a store has a row for the partition.
+func (r *runner) inStore(p strategy.TopicPartition) bool {
+	return slices.ContainsFunc(r.registeredStores(), func(s offsetstore.Store) bool { return s.HasClaimed(p) })
+}
+
 // finish marks a delivery's records as processed. Under Run, it is called for
 // every record.
 func (s *sink) finish(first, next int64) {

@@ -82,7 +82,7 @@ func (m *member) wireLoop() {
 	m.loop = loop.New(loop.Options{
 		Started: m.started, CommitInterval: m.cfg.CommitInterval, RebalanceTimeout: m.cfg.RebalanceTimeout,
 		AlwaysLeave: m.cfg.LeaveOnClose == LeaveAlways, NeverLeave: m.cfg.LeaveOnClose == LeaveNever,
-		RetryAssign: m.cfg.RetryAssign, Problems: &m.problems, Shutdown: m.shutdown, Log: m.log,
+		RetryAssign: m.cfg.RetryAssign, Problems: &m.problems, Shutdown: m.shutdown, Log: m.log, InStore: m.inStore,
 		Events: loop.Events{
 			RebalanceBegan:   m.rebalances.began,
 			RebalanceEnded:   m.rebalances.ended,

@@ -72,7 +72,6 @@ func (m *Member) do(ctx context.Context, done Records, withState bool, f step) e
 	defer held.unlock()
 
 	held.hasSpans = held.hasSpans || update.chosen
-	held.unnamed.noteCall(update)
 	stored, err := m.admit(ctx, held, update)
 	if err == nil && !stored {
 		err = m.commit(ctx, held, update, withState, f)
@@ -80,7 +79,7 @@ func (m *Member) do(ctx context.Context, done Records, withState bool, f step) e
 
 	if err == nil {
 		held.accepted = update
-		held.unnamed.forget()
+		held.unnamed.restart(position{update.seekEpoch, update.Next})
 	}
 	if held.consumer != nil && errors.Is(err, callbacks.ErrRepositioned) {
 		held.consumer.WatchPoll(m.checkRelease)

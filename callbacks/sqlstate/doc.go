@@ -55,7 +55,8 @@
 //   - If the database loses commits, as in a failover, the lost records are read
 //     again; see [BehindError]. The partition's next write detects the loss. For
 //     idle partitions, the member reads its group's offsets every 30 s. If the
-//     claim is lost too, the consumer ends, and a restart reads the records.
+//     claim is lost too, the consumer ends, and a restart reads the records. If
+//     the whole row is lost, see "Lost rows".
 //   - A claim stores the ids of the topic and its cluster. A topic that was
 //     recreated in the same cluster starts at offset 0, and keeps its state. In
 //     another cluster, a partition resumes if the group's offset there equals
@@ -69,6 +70,21 @@
 // is reported and does not affect the store. With CommitManual, nothing is
 // committed to Kafka automatically. [Config.Topics] restricts the store to some
 // topics; the others use Kafka's offsets.
+//
+// # Lost rows
+//
+// A new row copies Kafka's offset. But a database can lose a whole row with its
+// results, as when a backup from before the first claim is restored. The row's
+// first owner restores it, if it still has the partition. For other cases, the
+// consumer tags its commits to Kafka, and Run ends if a partition has a tagged
+// offset but no row. That also happens after a move to an empty table.
+//
+// Stop the group, and set its offsets to the first records without results, with
+// kafka-consumer-groups --reset-offsets. That removes the tag; --to-current does
+// nothing else. [Config.Start] overrides the check too.
+//
+// A commit with metadata of your own has no tag, as other tools may read that
+// metadata. A new row then starts at that commit.
 //
 // # Databases
 //

@@ -9,17 +9,17 @@ import (
 	"github.com/assignkit/assignkit/internal/offsetstore"
 )
 
-// unnamedRecords are those that the application has finished without passing
-// them to Do. It has either filtered them out, or gathered them for a later
+// unnamedRecords are those that the application has finished without a
+// successful Do. It has either filtered them out, or gathered them for a later
 // call. That makes no difference, unless a seek delivers some of them twice.
 //
 // It has its own lock, as a handler may finish while another goroutine writes.
 type unnamedRecords struct {
 	mu sync.Mutex
-	// named ends the records that calls of Do have named.
+	// named ends the records for which Do last returned nil.
 	named position
-	// The unnamed records since Do last returned nil lie from first to end, which
-	// is zero if there are none.
+	// The unnamed records since then lie from first to end, which is zero if
+	// there are none.
 	first    int64
 	end      position
 	repeated bool // a seek has led back among or before them
@@ -31,13 +31,13 @@ type position struct {
 	next      int64
 }
 
-// noteCall records a call of Do.
-func (u *unnamedRecords) noteCall(update *write) {
+// restart forgets the unnamed records, which the application no longer holds.
+func (u *unnamedRecords) restart(named position) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.named.seekEpoch != update.seekEpoch || u.named.next < update.Next {
-		u.named = position{update.seekEpoch, update.Next}
-	}
+	u.named = named
+	u.end = position{}
+	u.repeated = false
 }
 
 // noteProcessed records that the application has finished a delivery.
@@ -55,14 +55,6 @@ func (u *unnamedRecords) noteProcessed(records offsetstore.Span, seekEpoch uint6
 	u.end = position{seekEpoch, records.Next}
 }
 
-// forget is called when the application holds no gathered records.
-func (u *unnamedRecords) forget() {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.end = position{}
-	u.repeated = false
-}
-
 // check fails if a write may have the results of a record that is stored, that
 // came twice, or that will come again. A Span says itself what it has.
 func (u *unnamedRecords) check(update *write, stored int64) error {
@@ -78,17 +70,4 @@ func (u *unnamedRecords) check(update *write, stored int64) error {
 	}
 	return fmt.Errorf("sqlstate: records of %s that the handler finished without Do could count twice, as after "+
 		"a seek back; call Do for filtered records too, and pass gathered ones as a Span", name(update.Partition))
-}
-
-// A watcher is a Member as an [offsetstore.Store].
-type watcher struct{ *Member }
-
-func (w watcher) Processed(records offsetstore.Span, seekEpoch uint64) {
-	w.mu.RLock()
-	held := w.claims[records.Partition]
-	w.mu.RUnlock()
-
-	if held != nil {
-		held.unnamed.noteProcessed(records, seekEpoch)
-	}
 }

@@ -80,9 +80,11 @@ func (m *Member) Assigned(ctx context.Context, assignment *callbacks.Assignment)
 	m.group = assignment.Group
 	if m.claims == nil {
 		m.claims = map[strategy.TopicPartition]*claim{}
+		m.everClaimed = map[strategy.TopicPartition]bool{}
 	}
 	for p, c := range claims {
 		m.claims[p] = c
+		m.everClaimed[p] = true
 	}
 	m.scheduleIdleCheck()
 	return nil
@@ -178,6 +180,9 @@ func (s *Store) claim(
 		if err == nil && claimed.epoch == 1 {
 			err = s.checkNewRow(assignment, partition, claimed.origin, foreignTopics)
 		}
+		if err == nil && claimed.epoch == 1 {
+			err = checkLostRow(assignment, partition, claimed.origin)
+		}
 		if err != nil {
 			return err
 		}
@@ -256,4 +261,15 @@ func (s *Store) checkClaim(assignment *callbacks.Assignment, p strategy.TopicPar
 			name(p), assignment.Refused[p])
 	}
 	return nil
+}
+
+// checkLostRow fails if a new row has copied an offset, next, that was committed
+// under an earlier row. The results before it may be lost with that row.
+func checkLostRow(assignment *callbacks.Assignment, p strategy.TopicPartition, next int64) error {
+	if next <= 0 || !offsetstore.ExpectsRow(assignment, p) {
+		return nil
+	}
+	return misconfigured("%s has no row, but the group committed offset %d while it had one, so the database may "+
+		"have lost results; stop the group, and reset its offset in Kafka to the first record without results, "+
+		"even if that is %[2]d", name(p), next)
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/internal/owner"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -42,6 +43,8 @@ type Member struct {
 	group      string
 	claims     map[strategy.TopicPartition]*claim
 	checksIdle bool // the timer of idle.go is running
+	// everClaimed outlasts the claims, as a commit may follow OnRevoke.
+	everClaimed map[strategy.TopicPartition]bool
 }
 
 var _ callbacks.Callbacks = (*Member)(nil)
@@ -199,7 +202,7 @@ func (m *Member) reset(ctx context.Context, reset callbacks.Reset) error {
 		return nil
 	}
 
-	held.unnamed.forget() // their offsets now belong to other records
+	held.unnamed.restart(position{}) // their offsets now belong to other records
 
 	// The row changes only if the truncation reached stored records.
 	stored, err := m.store.readRow(ctx, held)
@@ -233,4 +236,23 @@ func (s *Store) setOffset(ctx context.Context, held *claim, stored row, next int
 	held.restart(next, stored.state)
 	held.logShrank = false
 	return nil
+}
+
+// A watcher is a Member as an [offsetstore.Store].
+type watcher struct{ *Member }
+
+func (w watcher) Processed(records offsetstore.Span, seekEpoch uint64) {
+	w.mu.RLock()
+	held := w.claims[records.Partition]
+	w.mu.RUnlock()
+
+	if held != nil {
+		held.unnamed.noteProcessed(records, seekEpoch)
+	}
+}
+
+func (w watcher) HasClaimed(p strategy.TopicPartition) bool {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	return w.everClaimed[p]
 }

@@ -21,6 +21,9 @@ type Store interface {
 	// Processed reports a delivery that a handler or a Poll loop has finished,
 	// unless a seek or a revocation began meanwhile.
 	Processed(records Span, seekEpoch uint64)
+	// HasClaimed reports whether the store has ever claimed the partition's row.
+	// The consumer tags such a partition's commits; see [ExpectRow].
+	HasClaimed(p strategy.TopicPartition) bool
 }
 
 // A Consumer tells a store about the records in flight.
@@ -71,6 +74,7 @@ func InDeadLetter(ctx context.Context) bool { return ctx.Value(deadLetterKey{}) 
 type Slot struct {
 	consumer Consumer
 	refusal  error
+	rows     map[strategy.TopicPartition]bool
 }
 
 func (s *Slot) slot() *Slot { return s }
@@ -91,6 +95,19 @@ func Refuse(a assignment, err error) { a.slot().refusal = err }
 
 // RefusalOf returns the error that was passed to [Refuse], or nil.
 func RefusalOf(a assignment) error { return a.slot().refusal }
+
+// ExpectRow notes that a partition's committed offset has a store's tag, so a
+// row has existed for it.
+func ExpectRow(a assignment, p strategy.TopicPartition) {
+	slot := a.slot()
+	if slot.rows == nil {
+		slot.rows = map[strategy.TopicPartition]bool{}
+	}
+	slot.rows[p] = true
+}
+
+// ExpectsRow reports whether [ExpectRow] was called for the partition.
+func ExpectsRow(a assignment, p strategy.TopicPartition) bool { return a.slot().rows[p] }
 
 // ConsumerOf returns the consumer that has called OnAssign, or nil.
 func ConsumerOf(ctx context.Context, a assignment) Consumer {

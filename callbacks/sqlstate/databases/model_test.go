@@ -130,7 +130,7 @@ func (w *world) play() {
 		return
 	}
 
-	// A row that is lost after its first owner has gone cannot be recovered, so
+	// A row that is lost after its first owner has gone needs an operator, so
 	// the first backup follows the first claims.
 	stops := []func(){w.supervise()}
 	w.produceToAll()

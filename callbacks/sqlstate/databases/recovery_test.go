@@ -6,6 +6,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/callbacks/sqlstate"
@@ -225,4 +228,38 @@ func TestSpanAmongLostRecordsIsRefused(t *testing.T) {
 		}
 		db.wantNumber(t, sumOffsets, wantNext)
 	}
+}
+
+// Only Kafka's commit shows that the row has existed.
+func TestRowLostAfterItsOwnerEndsRun(t *testing.T) {
+	db := openSQLite(t)
+	db.createResults(t)
+	store := db.store(t, sqlstate.Config{})
+	c := cluster(t, "orders")
+	m := store.Member()
+	run(t, db, config(t, c, m, "orders"), inserting(m), 200)
+	db.exec(t, "DELETE FROM results; DELETE FROM assignkit_offsets")
+	produceToBoth(t, c, "orders", 1)
+
+	for range 2 { // a restart changes nothing
+		m = store.Member()
+		cfg := config(t, c, m, "orders")
+		cfg.Callbacks = callbacks.Chain(callbacks.Timeout(m, time.Minute))
+		client := newConsumer(t, cfg)
+		err := client.RunBatches(patient(t), func(context.Context, *consumer.Batch) error {
+			client.Stop()
+			return nil
+		})
+		if !errors.Is(err, callbacks.ErrMisconfigured) || !strings.Contains(err.Error(), "has no row") {
+			t.Fatalf("RunBatches = %v, want ErrMisconfigured for the lost row", err)
+		}
+	}
+
+	offsets := map[string]map[int32]sarama.OffsetAndMetadata{"orders": {0: {LeaderEpoch: -1}, 1: {LeaderEpoch: -1}}}
+	if _, err := admin(t, c).AlterConsumerGroupOffsets("test", offsets, nil); err != nil {
+		t.Fatal(err)
+	}
+	m = store.Member()
+	run(t, db, config(t, c, m, "orders"), inserting(m), 202)
+	db.wantEachOnce(t, 202)
 }

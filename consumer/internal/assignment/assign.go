@@ -175,6 +175,9 @@ func (m *Manager) callAssign(ctx context.Context, c Change, offsets partition.Of
 	for _, p := range c.Partitions {
 		if o, ok := offsets.Committed[p]; ok {
 			a.Committed[p] = callbacks.Offset{Offset: o.Offset, Metadata: finished.Application(o.Metadata)}
+			if o.Metadata == finished.InStore {
+				offsetstore.ExpectRow(a, p)
+			}
 		} else if why := offsets.Refused[p]; why != nil {
 			a.Refused[p] = why
 		}

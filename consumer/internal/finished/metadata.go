@@ -73,6 +73,10 @@ func (s Set) Encode(application string, limit int) (metadata string, complete bo
 // Empty is commit metadata that lists no records. Applications do not see it.
 const Empty = prefix + ";"
 
+// InStore is like [Empty], and says that package sqlstate has a row for the
+// partition. The format must stay compatible.
+const InStore = prefix + "sql;"
+
 // Application returns the application's part of commit metadata.
 func Application(metadata string) string { return metadata[len(envelope.FindString(metadata)):] }
 
@@ -81,7 +85,7 @@ func Application(metadata string) string { return metadata[len(envelope.FindStri
 // another offset or topic.
 func Decode(metadata string, topicID [16]byte, offset int64) ([]Range, error) {
 	match := envelope.FindStringSubmatch(metadata)
-	if match == nil || metadata == Empty {
+	if match == nil || metadata == Empty || metadata == InStore {
 		return nil, nil
 	}
 	if match[1] != version {

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // None stands for no leader epoch.
@@ -57,26 +58,41 @@ func Tag(o wire.Offset) wire.Offset {
 // A Tagger tags a member's commits, until the broker's
 // offset.metadata.max.bytes proves too low for that. The zero value is ready to
 // use. It is safe for concurrent use.
-type Tagger struct{ refused atomic.Bool }
+type Tagger struct {
+	// InStore reports whether a partition's commits get [finished.InStore], which
+	// serves as the epoch's tag too. It may be nil.
+	InStore func(strategy.TopicPartition) bool
+
+	refused atomic.Bool
+}
 
 // Tag returns the offsets to send, and does not change list. Call note with
 // their error codes.
 func (t *Tagger) Tag(list []wire.Offset) (tagged []wire.Offset, note func([]wire.Code)) {
-	if t.refused.Load() || !slices.ContainsFunc(list, needsTag) {
+	if t.refused.Load() || !slices.ContainsFunc(list, t.changes) {
 		return list, func([]wire.Code) {}
 	}
 
 	tagged = make([]wire.Offset, len(list))
 	for i, o := range list {
+		if t.needsStoreTag(o) {
+			o.Metadata = finished.InStore
+		}
 		tagged[i] = Tag(o)
 	}
 	return tagged, func(codes []wire.Code) {
 		for i, code := range codes {
-			if sarama.KError(code) == sarama.ErrOffsetMetadataTooLarge && needsTag(list[i]) {
+			if sarama.KError(code) == sarama.ErrOffsetMetadataTooLarge && tagged[i].Metadata != list[i].Metadata {
 				t.refused.Store(true)
 			}
 		}
 	}
+}
+
+func (t *Tagger) changes(o wire.Offset) bool { return needsTag(o) || t.needsStoreTag(o) }
+
+func (t *Tagger) needsStoreTag(o wire.Offset) bool {
+	return o.Offset >= 0 && o.Metadata == "" && t.InStore != nil && t.InStore(o.TopicPartition)
 }
 
 func needsTag(o wire.Offset) bool {

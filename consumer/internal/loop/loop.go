@@ -51,6 +51,8 @@ type Options struct {
 	AlwaysLeave, NeverLeave bool
 	// RetryAssign keeps a failed OnAssign from ending Run.
 	RetryAssign bool
+	// InStore is [leaderepoch.Tagger.InStore].
+	InStore func(strategy.TopicPartition) bool
 
 	Problems *readiness.Problems
 	Shutdown *shutdown.State
@@ -146,7 +148,7 @@ type Loop struct {
 func New(opts Options) *Loop {
 	l := &Loop{
 		opts: opts, inbox: make(chan func(), 64), done: make(chan struct{}),
-		commits: map[uint64]func([]wire.Code){},
+		commits: map[uint64]func([]wire.Code){}, tagger: leaderepoch.Tagger{InStore: opts.InStore},
 	}
 	l.stopping, l.stop = context.WithCancel(context.Background())
 	l.status.Store(&membership.Status{Generation: strategy.NoGeneration})
