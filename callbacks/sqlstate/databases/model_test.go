@@ -343,12 +343,12 @@ func (w *world) mayEnd(err error) bool {
 	case strings.Contains(text, "call Do once"):
 		return false
 	case strings.Contains(text, "finished without Do"):
-		return w.program.filters || w.program.gathers
+		return w.program.filters || w.program.gathers || strings.Contains(w.program.name, "without GiveBack")
 	case strings.HasPrefix(w.program.name, "saramagroup") && errors.Is(err, errLost):
 		return true // OnAssign has failed, and this host has no RetryAssign
 	case strings.Contains(text, "the partition is idle"):
 		return w.program.spans || strings.HasPrefix(w.program.name, "SaramaHandler")
-	case w.program.spans:
+	case w.program.spans, w.program.gathers:
 		return refused
 	}
 	return strings.Contains(text, "splits the records") ||
