@@ -29,12 +29,11 @@ type Config struct {
 	Topics []string
 	// Start is where reading of a partition begins if the store has no offset
 	// for it. With the zero Start, the partition's first assignment copies
-	// Kafka's committed offset into the store; see "Lost rows" in the package
-	// comment for an exception. If Kafka has no committed offset, reading
-	// begins at the earliest record. Later assignments ignore Kafka's offset,
-	// because it may be ahead of the stored results. The first assignment also
-	// stores the offset of a start at the log's end or at a time. The
-	// consumer's own Config.Start applies only to topics outside the store.
+	// Kafka's committed offset into the store. If Kafka has no committed
+	// offset, reading begins at the earliest record. Later assignments ignore
+	// Kafka's offset, because it may be ahead of the stored results. The first
+	// assignment also stores the offset of a start at the log's end or at a time.
+	// The consumer's own Config.Start applies only to topics outside the store.
 	Start callbacks.Start
 }
 

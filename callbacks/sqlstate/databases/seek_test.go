@@ -134,7 +134,8 @@ func TestSeekRepeatsNoGatheredBatch(t *testing.T) {
 					defer c.Stop()
 				}
 
-				if gathered = append(gathered, record.Offset); len(gathered) < 5 {
+				gathered = append(gathered, record.Offset)
+				if len(gathered) < 5 {
 					return nil
 				}
 				defer func() { gathered = nil }()
