@@ -149,6 +149,29 @@ func TestOutOfRange(t *testing.T) {
 	}
 }
 
+func TestGaplessFailsOnDeletedRecords(t *testing.T) {
+	embeddedtest.Virtual(t, testGaplessFailsOnDeletedRecords)
+}
+
+func testGaplessFailsOnDeletedRecords(t *testing.T) {
+	c := cluster(t, 1, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{10}})
+	if err := c.Fake().DeleteRecords("orders", 0, 5); err != nil {
+		t.Fatal(err)
+	}
+	s := embeddedFetcher(t, c, fetch.Config{OutOfRange: fetch.Earliest})
+
+	p, err := s.OpenGapless(at("orders", 0), from(2), -1)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	err = ends(t, p)
+	want := fetch.DeletedError{From: 2, LogStart: 5}
+	if got, ok := errors.AsType[*fetch.DeletedError](err); !ok || *got != want {
+		t.Errorf("the partition ends with %v, want %v", err, &want)
+	}
+}
+
 // A broker briefly returns OFFSET_OUT_OF_RANGE for a valid offset, as a new
 // leader may while it catches up.
 func TestOutOfRangeForAMoment(t *testing.T) { embeddedtest.Virtual(t, testOutOfRangeForAMoment) }

@@ -260,7 +260,8 @@ func TestDeadLetterRetriesOnlyTransientErrors(t *testing.T) {
 	for name, test := range tests {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster, cfg := startDeadCluster(t, 1)
-			fault := embeddedtest.Inject(t, cluster.Fake(), kfake.Fault{Keys: produceKeys, Err: test.err, Count: failures})
+			refusal := kfake.Fault{Keys: produceKeys, Err: test.err, Count: failures}
+			fault := embeddedtest.Inject(t, cluster.Fake(), refusal)
 
 			a := start(t, "a", cfg, rejectAll)
 			time.Sleep(time.Minute)
