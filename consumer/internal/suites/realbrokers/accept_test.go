@@ -230,7 +230,7 @@ func count(t *testing.T, c *realCluster, topic string) (n int) {
 	return n
 }
 
-// transactions checks that a read-committed consumer skips aborted records. Its
+// transactions checks that a consumer skips aborted records by default. Its
 // committed offset must reach the log's end, although the log ends in a
 // transaction marker.
 func transactions(t *testing.T, c *realCluster) {
@@ -265,11 +265,12 @@ func transactions(t *testing.T, c *realCluster) {
 	write(5, false)
 	write(5, true)
 	write(3, false)
-	cfg := named(c, "committed", "transactions-committed", topic)
-	cfg.Sarama.Consumer.IsolationLevel = sarama.ReadCommitted
+
 	var all seen
-	m := start(t, "committed", cfg, all.handle)
-	everything := start(t, "everything", named(c, "everything", "transactions-all", topic), nil)
+	m := start(t, "committed", named(c, "committed", "transactions-committed", topic), all.handle)
+	cfg := named(c, "everything", "transactions-all", topic)
+	cfg.ReadUncommitted = true
+	everything := start(t, "everything", cfg, nil)
 	c.waitCommitted(t, "transactions-committed", topic, 1)
 	c.waitCommitted(t, "transactions-all", topic, 1)
 	var want []string
