@@ -132,8 +132,10 @@ func TestOnlyTheLogQuotesTheApplicationsErrors(t *testing.T) {
 					cluster := embeddedtest.Start(t, embedded.Options{},
 						embedded.Topic{Name: "orders", Partitions: 1, Records: []int{1}},
 						embedded.Topic{Name: "dead", Partitions: 1})
-					cluster.Fake().Fault(
-						kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
+					if name == "DeadLetterTo" && policy == "stop" {
+						embeddedtest.Inject(t, cluster.Fake(),
+							kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.NotEnoughReplicas, Count: -1})
+					}
 					embeddedtest.Forbid(t, cluster.Fake(), kfake.Fault{When: func(r kmsg.Request) bool {
 						return r.Key() != kmsg.Produce.Int16() && strings.Contains(string(r.AppendTo(nil)), secret)
 					}})

@@ -20,7 +20,7 @@ func (s *groupSession) resumeAtCommits() error {
 		parts := slices.SortedFunc(maps.Keys(feeds), strategy.TopicPartition.Compare)
 		offsets, err := s.parent.member.Table.FetchOffsets(ctx, parts, partition.PendingInterval)
 		if ctx.Err() != nil {
-			return nil // the session gets no records, and the next one fetches again
+			return nil //nolint:nilerr // the session gets no records, and the next one fetches again
 		}
 		if err != nil {
 			return fmt.Errorf("fetching committed offsets: %w", err)
