@@ -30,7 +30,8 @@ clients_inputs() {
 	go_files bench/rebalance .
 }
 
-databases() { (cd callbacks/sqlstate/databases && gotest -bench . -benchtime 2x ./...); }
+# With --long, the model of sqlstate plays nearly 2,000 cases.
+databases() { (cd callbacks/sqlstate/databases && gotest -timeout 40m -bench . -benchtime 2x ./...); }
 
 pages() { (cd cli/internal/report/page/browser && gotest "$short" ./...); }
 
