@@ -67,14 +67,15 @@ const (
 //	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
 //	25   policy     int16 length | version
 //	26   released   as previous, and in its place; see [Previous.Released]
+//	27   siblings   for each: int16 length | member id | as previous
 //
 // In tags 19 and 20, the uint8 fields after the size are left out if only zeros
 // remain.
 //
 // Decoders ignore unknown tags, extra bytes after a value, and bytes after the
 // assignor's part. Fields can therefore be added in all three places without a
-// new version. The values for labels and peers cannot be extended, because
-// decoders read them to the end.
+// new version. The values for labels, peers and siblings cannot be extended,
+// because decoders read them to the end.
 type UserData struct {
 	// Members send the following fields in subscriptions.
 	Labels    map[string]string          // the member's labels, which the assignor reads
@@ -85,6 +86,9 @@ type UserData struct {
 	Expecting []strategy.TopicPartitions // incoming partitions that the member is prefetching
 	Follows   bool                       // the member rejoins at the time announced in a FollowUp
 	Started   time.Time                  // the member's start time by its own clock, in whole ms; optional
+
+	// Siblings overrides Previous, which serves older leaders.
+	Siblings []Sibling
 
 	Nudge netip.AddrPort // address for rebalance notifications; optional
 
@@ -178,6 +182,7 @@ const (
 	tagBaselines   = 24
 	tagPolicy      = 25
 	tagReleased    = 26
+	tagSiblings    = 27
 )
 
 // AppendBinary appends u's deterministic encoding to b. On failure it returns b
@@ -200,6 +205,7 @@ type userDataSizes struct {
 	preparation                                        []byte // the encoded Preparation and Postponed fields
 	succession                                         []byte // the encoded Rollout and Succession fields
 	topics                                             []byte // the encoded Watched and Baselines fields
+	siblings                                           []byte // the encoded Siblings field
 	framework, assignor                                int
 }
 
@@ -300,8 +306,12 @@ func (u *UserData) measure() (sizes userDataSizes, err error) {
 	if err != nil {
 		return sizes, err
 	}
+	sizes.siblings, err = u.encodeSiblings()
+	if err != nil {
+		return sizes, err
+	}
 	sizes.topics = u.encodeTopics()
-	sizes.framework += len(sizes.preparation) + len(sizes.succession) + len(sizes.topics)
+	sizes.framework += len(sizes.preparation) + len(sizes.succession) + len(sizes.siblings) + len(sizes.topics)
 
 	sizes.assignor = len(u.Assignor)
 	if all := sizes.all(); all > MaxUserData {
@@ -461,6 +471,7 @@ func (u *UserData) append(dst []byte, sizes userDataSizes) []byte {
 	if u.Previous != nil && u.Previous.Released {
 		previous(tagReleased)
 	}
+	dst = append(dst, sizes.siblings...)
 
 	return appendBytes(dst, u.Assignor)
 }

@@ -107,6 +107,8 @@ func (u *UserData) item(tag uint8, value *reader, shared *pool) {
 		generation := value.int32("previous")
 		partitions := value.partitions("previous", shared)
 		u.Previous = &Previous{Generation: generation, Partitions: partitions, Released: tag == tagReleased}
+	case tagSiblings:
+		u.Siblings = value.siblings(shared)
 	case tagExpecting:
 		u.Expecting = value.partitions("expecting", shared)
 	case tagFollows:
