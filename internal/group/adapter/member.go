@@ -21,11 +21,17 @@ func (h *Host) description() *protocol.UserData {
 // UserData returns the user data for the member's next subscription. It logs
 // and omits any part that cannot be encoded.
 func (h *Host) UserData(topics []string) []byte {
+	h.mu.Lock()
+	last := h.previous
+	h.mu.Unlock()
+	return h.userData(topics, last)
+}
+
+func (h *Host) userData(topics []string, last protocol.Previous) []byte {
 	h.watch.Load().Joining()
 	topics = slices.Sorted(slices.Values(topics))
 
 	h.mu.Lock()
-	last := h.previous
 	h.topics = topics
 	h.mu.Unlock()
 
@@ -146,7 +152,9 @@ func (h *Host) OnAssignment(generation int32, topics map[string][]int32, userDat
 	r := strategy.Received{Generation: generation, Partitions: partitionlist.FromMap(topics)}
 	if c := h.client.Load(); c != nil {
 		r.Group = c.Group
-		r.Member, r.Generation = c.Member()
+		if c.Member != nil {
+			r.Member, r.Generation = c.Member()
+		}
 	}
 
 	var err error
