@@ -68,7 +68,7 @@ func BalanceStrategy(a strategy.Assignor) sarama.BalanceStrategy {
 	}
 
 	host.StartPlugins()
-	return &balance.Strategy{Host: host}
+	return &balance.Strategy{Host: host, Cooperative: host.Cooperative()}
 }
 
 // saramaFix is the advice that is logged when the group needs a rebalance. A
@@ -131,5 +131,7 @@ func BalanceStrategyFor(a strategy.Assignor, opts BalanceOptions) (sarama.Balanc
 	}
 
 	host.StartPlugins()
-	return &balance.Strategy{Host: host, Client: opts.Client, Group: opts.Group, Timeout: opts.Timeout}, nil
+	return &balance.Strategy{
+		Host: host, Client: opts.Client, Group: opts.Group, Timeout: opts.Timeout, Cooperative: host.Cooperative(),
+	}, nil
 }

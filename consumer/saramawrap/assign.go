@@ -18,7 +18,7 @@ var errNoReset = fmt.Errorf("%w: sqlstate and OnReset do not work with saramawra
 
 // An ownership runs the callbacks of one session.
 type ownership struct {
-	*group
+	*member
 	config     *sarama.Config
 	session    sarama.ConsumerGroupSession
 	partitions []strategy.TopicPartitions
@@ -31,9 +31,9 @@ type ownership struct {
 	unchecked map[strategy.TopicPartition]uncheckedStart // until their claims open
 }
 
-func newOwnership(g *group, session sarama.ConsumerGroupSession, partitions []strategy.TopicPartitions) *ownership {
+func newOwnership(m *member, session sarama.ConsumerGroupSession, partitions []strategy.TopicPartitions) *ownership {
 	o := &ownership{
-		group: g, config: g.brokers.client.Config(), session: session, partitions: partitions,
+		member: m, config: m.brokers.client.Config(), session: session, partitions: partitions,
 		endedAt: make(chan time.Time, 1),
 	}
 	context.AfterFunc(session.Context(), func() { o.endedAt <- time.Now() })

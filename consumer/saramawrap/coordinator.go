@@ -18,6 +18,7 @@ import (
 type brokers struct {
 	client sarama.Client
 	group  string
+	apart  bool // Sarama's group does not use the client, or refresh its metadata
 }
 
 // ask sends a request to the coordinator, and follows it if it has moved.
@@ -85,6 +86,22 @@ func (b brokers) hasMovedOn(e callbacks.Event) bool {
 		balance.Reconnect(b.client, coordinator)
 	}
 	return code == sarama.ErrRebalanceInProgress || lossReason(code) != callbacks.LossFailed
+}
+
+// groupState returns the state of the group, such as "Stable".
+func (b brokers) groupState(ctx context.Context) (string, error) {
+	return ask(ctx, b, func(coordinator *sarama.Broker) (string, error) {
+		response, err := coordinator.DescribeGroups(&sarama.DescribeGroupsRequest{Groups: []string{b.group}})
+		switch {
+		case err != nil:
+			return "", err
+		case len(response.Groups) != 1:
+			return "", sarama.ErrIncompleteResponse
+		case response.Groups[0].ErrorCode != 0:
+			return "", sarama.KError(response.Groups[0].ErrorCode)
+		}
+		return response.Groups[0].State, nil
+	})
 }
 
 func (b brokers) heartbeat(coordinator *sarama.Broker, e callbacks.Event) error {

@@ -97,6 +97,8 @@ func (p *play) member(name string) setup {
 		s.Bridge = p.options.bridge
 	}
 
+	s.attached = p.wrapped && p.options.attached
+
 	s.cleanup = func(session sarama.ConsumerGroupSession) {
 		if p.options.manual {
 			session.Commit()
@@ -284,7 +286,11 @@ func (p *play) countRecords() map[cost]int {
 
 // expectHits keeps a moment from testing nothing.
 func (p *play) expectHits() {
-	if !p.wrapped || p.options.name != "all" {
+	everything := "all"
+	if p.moment.name == "before a lone join" {
+		everything = "attached all"
+	}
+	if !p.wrapped || p.options.name != everything {
 		return
 	}
 

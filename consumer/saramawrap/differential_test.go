@@ -38,6 +38,7 @@ type optionSet struct {
 	starts    startKind
 	static    bool
 	manual    bool // commits in Cleanup, without AutoCommit
+	attached  bool // Attach and Wrap replace the constructor
 }
 
 // A startKind says how a member resumes from the state that OnRevoke has saved.
@@ -56,6 +57,9 @@ var optionSets = []optionSet{
 	{name: "starts by offset", callbacks: true, starts: byOffset},
 	{name: "starts by time", callbacks: true, starts: byTime},
 	{name: "all", assignors: true, bridge: true, callbacks: true, starts: byOffset, static: true},
+	{name: "attached assignors", attached: true, assignors: true},
+	{name: "attached callbacks", attached: true, callbacks: true, starts: byTime},
+	{name: "attached all", attached: true, assignors: true, bridge: true, callbacks: true, starts: byOffset, static: true},
 }
 
 // A moment is a part of a session's life, in which the fault applies.
@@ -110,6 +114,10 @@ var (
 		},
 		{name: "join", trigger: rebalance, opens: inConsume, requests: joining},
 		{name: "lone join", trigger: handlerFailure, opens: inConsume, requests: joining},
+		{
+			name: "before a lone join", trigger: handlerFailure, opens: inConsume,
+			requests: []kmsg.Key{kmsg.DescribeGroups},
+		},
 		{
 			name: "planning", trigger: rebalance, opens: inConsume,
 			after:    []kmsg.Key{kmsg.JoinGroup, kmsg.Metadata},

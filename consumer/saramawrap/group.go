@@ -4,21 +4,17 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/owner"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // NewConsumerGroup replaces [sarama.NewConsumerGroup]. The group uses a copy of
-// config, so later changes to its fields have no effect. It fails if the
-// configured strategies are cooperative.
+// config, so later changes to its fields have no effect.
 func (o Options) NewConsumerGroup(addrs []string, groupID string, config *sarama.Config) (sarama.ConsumerGroup, error) {
 	if config == nil {
 		config = sarama.NewConfig()
@@ -61,21 +57,14 @@ func (o Options) NewConsumerGroupFromClient(groupID string, client sarama.Client
 // A group is Sarama's group, with hooks around each session.
 type group struct {
 	sarama.ConsumerGroup
-	brokers   brokers
-	offers    *offers
-	callbacks callbacks.Callbacks // nil if the application has none
-	log       *slog.Logger
-	failover  time.Duration
-	lookups   *lookups
-	evidence  evidence
+	*member
+	offers   *offers
+	lookups  *lookups
+	evidence evidence
 
 	// mustCheck makes a session check its offsets before its claims open.
 	mustCheck atomic.Bool
-	// deferred has the starts that the last session could not apply. Sarama's lock
-	// guards it.
-	deferred map[strategy.TopicPartition]uncheckedStart
 
-	open        context.Context // ends when Close is called
 	markClosed  context.CancelFunc
 	closeClient func() error // nil if the client is the caller's
 }
@@ -106,28 +95,19 @@ func (o *Options) newGroup(groupID string, client sarama.Client) (*group, error)
 	if err != nil {
 		return nil, err
 	}
-	config.Consumer.Group.Rebalance.Strategy = nil // it would override the list
-	config.Consumer.Group.Rebalance.GroupStrategies = offers.strategies
+	setStrategies(config, offers.strategies)
 
 	inner, err := sarama.NewConsumerGroupFromClient(groupID, client)
 	if err != nil {
 		return nil, err
 	}
+	open, markClosed := context.WithCancel(context.Background())
 	g := &group{
-		ConsumerGroup: inner, brokers: brokers{client, groupID}, offers: offers, failover: defaultFailover,
-		lookups: seen,
-	}
-	g.log = cmp.Or(o.Logger, slog.Default()).With("group", groupID)
-
-	if o.Callbacks != nil {
-		// Timeout contains panics, enforces deadlines, and keeps the calls in order.
-		g.callbacks = callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger)
-	}
-	if callbacks.PreparerOf(o.Callbacks) != nil {
-		g.log.Warn("OnPrepare will not be called", "fix", "use package saramagroup with HandOver")
+		ConsumerGroup: inner, member: o.newMember(open, offers.brokers), offers: offers, lookups: seen,
+		markClosed: markClosed,
 	}
 
-	g.open, g.markClosed = context.WithCancel(context.Background())
+	o.warnOfOnPrepare(groupID)
 	offers.start(g.open)
 	return g, nil
 }
@@ -153,16 +133,6 @@ func (g *group) Consume(ctx context.Context, topics []string, handler sarama.Con
 		if running.Err() != nil {
 			return nil // as Sarama does for a session that has begun
 		}
-	}
-}
-
-// untilClosed returns a context that Close ends too.
-func (g *group) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(g.open, cancel)
-	return ctx, func() {
-		stop()
-		cancel()
 	}
 }
 

@@ -41,14 +41,16 @@ func (h *hooks) Setup(session sarama.ConsumerGroupSession) error {
 	h.accepted = true
 
 	if partitions := partitionlist.FromMap(session.Claims()); len(partitions) > 0 && h.group.callbacks != nil {
-		h.ownership = newOwnership(h.group, session, partitions)
+		h.ownership = newOwnership(h.group.member, session, partitions)
 		if err := h.ownership.begin(h.ctx); err != nil {
 			return err
 		}
 		session = h.ownership.marks
 	}
 
-	if h.group.brokers.client.Config().Consumer.Offsets.Initial == sarama.OffsetNewest {
+	// A cooperative session's claims change, which a resumingSession cannot follow.
+	initial := h.group.brokers.client.Config().Consumer.Offsets.Initial
+	if initial == sarama.OffsetNewest && !h.group.offers.cooperative {
 		h.resuming = newResumingSession(h.group, session, own)
 		if h.ownership != nil {
 			h.resuming.noteAssigned(h.ownership.starts)

@@ -1,10 +1,8 @@
 package saramawrap
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/IBM/sarama"
@@ -12,8 +10,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/group/adapter"
-	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // errJoinAgain ends a session that the application does not see.
@@ -22,11 +18,12 @@ var errJoinAgain = errors.New("saramawrap: joining again")
 // offers holds the strategies that a member offers in JoinGroup. Except for the
 // channel, only Sarama's Consume uses it, under Sarama's lock.
 type offers struct {
-	strategies []sarama.BalanceStrategy
-	assignors  []*eagerStrategy
-	brokers    brokers
-	static     bool
-	rebalance  chan struct{} // holds an assignor's request for a rebalance
+	strategies  []sarama.BalanceStrategy
+	assignors   []*memberStrategy
+	brokers     brokers
+	static      bool
+	cooperative bool
+	rebalance   chan struct{} // holds an assignor's request for a rebalance
 
 	// The latest join.
 	led     bool
@@ -41,58 +38,41 @@ type offers struct {
 func (o *Options) newOffers(groupID string, client sarama.Client) (*offers, error) {
 	config := client.Config()
 	all := &offers{
-		brokers: brokers{client, groupID}, static: config.Consumer.Group.InstanceId != "",
-		rebalance: make(chan struct{}, 1),
+		brokers: brokers{client: client, group: groupID}, static: config.Consumer.Group.InstanceId != "",
+		cooperative: isCooperative(config), rebalance: make(chan struct{}, 1),
 	}
 	if len(o.Assignors) == 0 {
 		all.strategies = balance.Configured(config)
 		return all, nil
 	}
 
-	for _, a := range o.Assignors {
-		host, err := o.newHost(a, config)
-		if err != nil {
-			return nil, fmt.Errorf("saramawrap: %w", err)
-		}
-		hosted := &balance.Strategy{Host: host, Client: client, Group: groupID, GroupsClient: true}
-		s := &eagerStrategy{Strategy: hosted, offers: all}
+	hosted, err := o.newStrategies(all.brokers)
+	if err != nil {
+		return nil, err
+	}
+	for _, h := range hosted {
+		s := &memberStrategy{Strategy: h, offers: all}
 		all.assignors = append(all.assignors, s)
 		all.strategies = append(all.strategies, s)
 	}
 
-	for _, s := range balance.Configured(config) {
-		sameName := func(other sarama.BalanceStrategy) bool { return other.Name() == s.Name() }
-		if o.Bridge && !slices.ContainsFunc(all.strategies, sameName) {
-			static := config.Consumer.Group.Member.UserData
-			all.strategies = append(all.strategies, &bridgedStrategy{BalanceStrategy: s, static: static})
-		}
+	for _, b := range o.bridges(config, all.strategies) {
+		all.strategies = append(all.strategies, &memberBridge{bridge: b})
 	}
 	return all, nil
-}
-
-func (o *Options) newHost(a strategy.Assignor, config *sarama.Config) (*adapter.Host, error) {
-	options := adapter.Options{
-		Labels: o.Labels, Capacity: o.Capacity, Rack: o.Rack, Logger: o.Logger, Eager: true,
-	}
-	if a.Name() != protocol.StickyName { // its user data has no room for a rack
-		options.Rack = cmp.Or(o.Rack, config.RackID)
-	}
-
-	host, err := adapter.New(a, options)
-	if errors.Is(err, adapter.ErrSticky) && o.Rack != "" {
-		return nil, fmt.Errorf("%w; Rack does not work with it either", err)
-	}
-	return host, err
 }
 
 // start starts the plugins, and watches the policies until ctx ends.
 func (o *offers) start(ctx context.Context) {
 	for _, s := range o.assignors {
 		s.Host.StartPlugins()
-		s.Host.Attach(&adapter.Client{
+		client := &adapter.Client{
 			Context: ctx, Group: s.Group, Static: o.static, Describe: s.Describe, Rebalance: o.requestRebalance,
-			Member: func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() },
-		})
+		}
+		if !o.cooperative {
+			client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
+		}
+		s.Host.Attach(client)
 	}
 }
 
@@ -122,7 +102,8 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 }
 
 // endedAlone notes a session that a handler, the caller or a fault has ended.
-func (o *offers) endedAlone() { o.alone = !o.led }
+// A cooperative member's user data names no assignment, so it needs no repeat.
+func (o *offers) endedAlone() { o.alone = !o.led && !o.cooperative }
 
 // beforeJoin decides whether a follower repeats its last join. A new one names the
 // latest assignment. Sticky assignors need that in a rebalance, but in a stable
@@ -137,8 +118,8 @@ func (o *offers) beforeJoin() {
 	o.alone = o.repeating // Sarama may retry the join
 }
 
-// An eagerStrategy runs an assignor under the eager protocol.
-type eagerStrategy struct {
+// A memberStrategy runs an assignor for one member.
+type memberStrategy struct {
 	*balance.Strategy
 	offers *offers
 
@@ -147,12 +128,8 @@ type eagerStrategy struct {
 	sent   []byte
 }
 
-func (*eagerStrategy) SupportedProtocols() []sarama.RebalanceProtocol {
-	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
-}
-
 // SubscriptionUserData precedes each join.
-func (s *eagerStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
+func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	if s == s.offers.assignors[0] {
 		s.offers.beforeJoin()
 	}
@@ -171,7 +148,7 @@ func (s *eagerStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	return s.sent, nil
 }
 
-func (s *eagerStrategy) Plan(
+func (s *memberStrategy) Plan(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, error) {
 	s.offers.led = true
@@ -179,7 +156,11 @@ func (s *eagerStrategy) Plan(
 }
 
 // OnAssignment leaves the assignment to Setup, where the member id is known and
-// heartbeats cover a slow hook.
-func (s *eagerStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
+// heartbeats cover a slow hook. A cooperative rebalance has no Setup.
+func (s *memberStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	s.offers.deliver = func() { s.Strategy.OnAssignment(a, generation) }
+	if s.Cooperative {
+		s.offers.deliver()
+		s.offers.deliver = func() {}
+	}
 }

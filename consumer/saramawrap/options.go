@@ -8,22 +8,24 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // Options add assignkit's features to Sarama's group. The zero value adds none.
 type Options struct {
-	// Assignors replace the configured strategies, in order of preference. Each
-	// keeps its name, and runs eagerly even if it is cooperative. One that fails or
-	// takes over 5 s is replaced as in [strategy.Fallback]. The caller closes them.
+	// Assignors replace the configured strategies, in order of preference. They
+	// keep the protocol of those strategies: under eager ones, a cooperative assignor
+	// runs eagerly, and under cooperative ones, an eager assignor runs inside
+	// [strategy.Cooperative]. One that fails or takes over 5 s is replaced as in
+	// [strategy.Fallback]. The caller closes them.
 	Assignors []strategy.Assignor
 	// Bridge makes the member offer the configured Sarama strategies too, so that
 	// it can share a group with members that use them. Set it for one deploy when
 	// you add or remove Assignors.
 	Bridge bool
 	// Callbacks are called in each session that has partitions. OnAssign runs
-	// before the handler's Setup, and OnRevoke or OnLost after its Cleanup.
+	// before the handler's Setup, and OnRevoke or OnLost after its Cleanup. They
+	// are refused if the configured strategies are cooperative.
 	Callbacks callbacks.Callbacks
 
 	// Labels describe this member to the leader's assignor.
@@ -40,14 +42,13 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-var errCooperative = errors.New("saramawrap: the configured strategies are cooperative, " +
-	"but the wrapper ends the session at each rebalance; use package saramagroup")
+var errCooperative = errors.New("saramawrap: Callbacks need eager strategies, but the configured ones are " +
+	"cooperative; remove Callbacks, configure an eager strategy, or use package saramagroup")
 
-// check rejects options that would have no effect, or would change the sessions
-// that the handler expects.
+// check rejects options that would have no effect.
 func (o *Options) check(config *sarama.Config) error {
-	configured := balance.Configured(config)
-	if len(configured) > 0 && balance.AllSupport(configured, sarama.RebalanceProtocolCooperative) {
+	// Sarama tells a handler nothing of a cooperative rebalance.
+	if o.Callbacks != nil && isCooperative(config) {
 		return errCooperative
 	}
 	if len(o.Assignors) == 0 && (o.Bridge || len(o.Labels) > 0 || o.Capacity != 0 || o.Rack != "") {
@@ -55,7 +56,7 @@ func (o *Options) check(config *sarama.Config) error {
 	}
 
 	seen := map[string]bool{}
-	for i, a := range o.Assignors {
+	for i, a := range o.assignorsFor(config) {
 		if a == nil {
 			return fmt.Errorf("saramawrap: Assignors[%d] is nil; check the error of what created it", i)
 		}

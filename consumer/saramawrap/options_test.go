@@ -11,7 +11,6 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -29,14 +28,15 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 		configured sarama.BalanceStrategy // in Sarama's Config
 		want       string
 	}{
-		"Sarama's cooperative strategy": {
-			options:    options{Assignors: one},
+		"callbacks with a cooperative strategy": {
+			options:    options{Assignors: one, Callbacks: callbacks.Funcs{}},
 			configured: sarama.NewBalanceStrategyCooperativeSticky(),
-			want:       "use package saramagroup",
+			want:       "Callbacks need eager strategies",
 		},
-		"a cooperative assignor as the strategy": {
-			configured: consumer.BalanceStrategy(strategy.Cooperative(roundrobin.Assignor{})),
-			want:       "use package saramagroup",
+		"the same name once cooperative": {
+			options:    options{Assignors: append(one, strategy.Cooperative(one[0]))},
+			configured: sarama.NewBalanceStrategyCooperativeSticky(),
+			want:       "two assignors have the name",
 		},
 		"only Bridge":       {options: options{Bridge: true}, want: "need Assignors"},
 		"only Labels":       {options: options{Labels: map[string]string{"tier": "gold"}}, want: "need Assignors"},
@@ -59,6 +59,7 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 		results := map[string]error{}
 		_, results["NewConsumerGroup"] = test.options.NewConsumerGroup(r.addrs, r.name, config)
 		_, results["NewConsumerGroupFromClient"] = test.options.NewConsumerGroupFromClient(r.name, client)
+		_, results["Attach"] = test.options.Attach(r.addrs, r.name, config)
 
 		for constructor, err := range results {
 			if err == nil || !strings.Contains(err.Error(), test.want) {

@@ -72,3 +72,24 @@ func TestPanicGetsOnLost(t *testing.T) {
 		})
 	}
 }
+
+func TestPanicOfAWrappedHandlerGetsOnLost(t *testing.T) {
+	for _, call := range []string{"Setup", "Cleanup"} {
+		t.Run(call, func(t *testing.T) {
+			r := newRig(t, 1, 0)
+			a := &app{Member: membertest.New(t, "a")}
+			options := saramawrap.Options{Callbacks: a.WatchCallbacks(nil), Logger: slog.New(slog.DiscardHandler)}
+			group, err := attachAndOpen(options)(r.addrs, r.name, r.config())
+			r.must(err)
+			defer group.Close()
+
+			defer func() {
+				if got := recover(); got != any(errStore) {
+					t.Errorf("Consume panicked with %v, want the handler's value", got)
+				}
+				a.expectSteps("assign lost(failed)")
+			}()
+			r.must(group.Consume(t.Context(), []string{r.name}, &breaker{in: call}))
+		})
+	}
+}

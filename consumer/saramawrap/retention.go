@@ -48,6 +48,9 @@ func (o *ownership) raiseToLogStarts(
 func (o *ownership) listLogStarts(
 	ctx context.Context, partitions []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]int64, error) {
+	if o.brokers.apart {
+		o.refreshLeaders(ctx)
+	}
 	led := o.brokers.withLeaders(partitions)
 
 	// Without ResetInvalidOffsets, a claim before the log never opens.
@@ -58,6 +61,17 @@ func (o *ownership) listLogStarts(
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	return o.brokers.listOnce(ctx, led, earliest)
+}
+
+// refreshLeaders does what Consume does for the group's own client. After a
+// failure, the starts stay unchecked.
+func (o *ownership) refreshLeaders(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	topics := slices.Collect(maps.Keys(o.session.Claims()))
+	_, _ = retry(ctx, o.config, func() (_ struct{}, repeat bool, _ error) {
+		return struct{}{}, false, o.brokers.client.RefreshMetadata(topics...)
+	})
 }
 
 // withLeaders removes the partitions that have no leader.
@@ -74,9 +88,9 @@ func (o *ownership) isAtStart(p strategy.TopicPartition) bool {
 }
 
 // raise returns the later offset, and warns if that is the log's start.
-func (g *group) raise(p strategy.TopicPartition, start, logStart int64) int64 {
+func (m *member) raise(p strategy.TopicPartition, start, logStart int64) int64 {
 	if start < logStart {
-		g.log.Warn("a start is before the log; reading from the log's start",
+		m.log.Warn("a start is before the log; reading from the log's start",
 			"topic", p.Topic, "partition", p.Partition, "start", start, "offset", logStart)
 	}
 	return max(start, logStart)

@@ -79,17 +79,19 @@ func TestStartBeforeTheLog(t *testing.T) {
 
 // The leader is back when Sarama asks it.
 func TestUncheckedStartBeforeTheLog(t *testing.T) {
-	r := newRig(t, 1, 10)
-	r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
-	away := r.removeLeader(0)
+	inBothWays(t, 1, func(r *rig) {
+		embeddedtest.Produce(r.T, r.cluster, r.name, 0, 10)
+		r.must(r.cluster.Fake().DeleteRecords(r.name, 0, 8))
+		away := r.removeLeader(0)
 
-	s := onlyAtFirst(startingAt(5))
-	s.setup = func(sarama.ConsumerGroupSession) error {
-		away.Remove()
-		return nil
-	}
+		s := onlyAtFirst(startingAt(5))
+		s.setup = func(sarama.ConsumerGroupSession) error {
+			away.Remove()
+			return nil
+		}
 
-	r.start("a", s).expectLogStart()
+		r.start("a", s).expectLogStart()
+	})
 }
 
 // Sarama commits a start at once, and would skip the backlog from there.

@@ -41,6 +41,7 @@ type rig struct {
 	addrs      []string
 	partitions int
 	cluster    *embedded.Cluster // nil for real brokers
+	attached   bool              // every setup is
 
 	mu      sync.Mutex
 	handled map[string]int // by "partition@offset"
@@ -119,6 +120,8 @@ type setup struct {
 	claim  func() error // its error ends a claim at its start
 	once   bool         // call Consume only once
 
+	attached bool // Attach and Wrap replace the wrapper's constructor
+
 	cleanup   func(sarama.ConsumerGroupSession)
 	consume   func()        // precedes each call of Consume
 	topic     string        // replaces the rig's
@@ -164,6 +167,9 @@ func (r *rig) start(name string, s setup) *app {
 	s.Logger = slog.New(slog.NewTextHandler(&a.logs, nil))
 	if !s.unwatched {
 		s.Callbacks = a.WatchCallbacks(s.Callbacks)
+	}
+	if s.open == nil && (s.attached || r.attached) {
+		s.open = attachAndOpen(s.Options)
 	}
 	if s.open == nil {
 		s.open = s.NewConsumerGroup

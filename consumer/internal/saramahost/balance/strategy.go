@@ -30,8 +30,11 @@ type Strategy struct {
 	// refreshed the coordinator and the topics before Plan. If a second refresh
 	// failed, Sarama would close the connection that it needs for SyncGroup.
 	GroupsClient bool
+	// Cooperative offers the cooperative protocol, which the assignor must support.
+	Cooperative bool
 
 	mu   sync.Mutex
+	last *adapter.Result
 	sent map[string][]byte // the user data of the last assignment, keyed by member ID
 }
 
@@ -45,11 +48,10 @@ var (
 // Name returns the assignor's name on the wire.
 func (s *Strategy) Name() string { return s.Host.Name() }
 
-// SupportedProtocols includes the cooperative protocol if the assignor supports
-// it. A cooperative assignor also works in an eager group, so a group can
-// switch protocols in a rolling deploy.
+// SupportedProtocols always includes the eager protocol, under which a
+// cooperative assignor works too.
 func (s *Strategy) SupportedProtocols() []sarama.RebalanceProtocol {
-	if s.Host.Cooperative() {
+	if s.Cooperative {
 		return []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager}
 	}
 	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
@@ -79,6 +81,7 @@ func (s *Strategy) Plan(
 	sent, err := result.UserData()
 	s.Host.Skipped("assignment", err)
 	s.mu.Lock()
+	s.last = result
 	s.sent = sent
 	s.mu.Unlock()
 
@@ -99,6 +102,19 @@ func (s *Strategy) Plan(
 		}
 	}
 	return plan, nil
+}
+
+// SetLeads tells the host whether its last plan is in effect; see
+// [adapter.Host.SetLead].
+func (s *Strategy) SetLeads(leads bool) {
+	s.mu.Lock()
+	last := s.last
+	s.mu.Unlock()
+
+	if !leads {
+		last = nil
+	}
+	s.Host.SetLead(last)
 }
 
 // decode re-encodes the metadata that Sarama has parsed, because

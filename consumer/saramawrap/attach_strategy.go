@@ -1,0 +1,181 @@
+package saramawrap
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+)
+
+// errEcho makes Sarama send the user data of the member's own last assignment.
+var errEcho = errors.New("saramawrap: several members have these topics, and each sends back what it has got")
+
+// A sharedStrategy runs an assignor for all members of an attachment.
+//
+// Members with the same topics send the same user data, which lists the last
+// assignments of them all. A follower that joins a stable group again sends the
+// data of its last join, because other data would cause a rebalance.
+type sharedStrategy struct {
+	*balance.Strategy
+	attachment *Attachment
+
+	mu     sync.Mutex
+	joins  map[string]*sharedJoin // by topicsKey
+	joined bool                   // the host has seen a join since its last plan
+
+	// The last plan, and its generation once Sarama has named that.
+	plan       sarama.BalanceStrategyPlan
+	generation int32
+}
+
+// A sharedJoin is the last join of the members with the same topics.
+type sharedJoin struct {
+	data     []byte
+	assigned int  // the roster's count at the time
+	repeated bool // it had the data of the join before
+	mixed    bool // the members have sent different data
+}
+
+func topicsKey(topics []string) string {
+	return strings.Join(slices.Sorted(slices.Values(topics)), " ")
+}
+
+// SubscriptionUserData precedes each join.
+func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
+	s.attachment.usage.joined.reach()
+	roster := &s.attachment.roster
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	// Sarama itself reports what a cooperative member owns.
+	if s.Cooperative {
+		s.joined = true
+		roster.noteServed()
+		return s.Host.UserData(topics), nil
+	}
+
+	now := roster.standing()
+	last := s.joins[topicsKey(topics)]
+	pending := last != nil && last.assigned == now.assigned
+	switch {
+	case last == nil:
+	case pending && !last.repeated: // a retry, or another member in this rebalance
+		return last.data, nil
+	case !last.mixed && !now.ending && s.attachment.isStable():
+		last.assigned = now.assigned
+		last.repeated = true
+		return last.data, nil
+	}
+
+	roster.noteServed()
+	data, err := s.newUserData(topics)
+	if err != nil {
+		delete(s.joins, topicsKey(topics))
+		return nil, err
+	}
+	mixed := pending && !bytes.Equal(data, last.data)
+	s.joins[topicsKey(topics)] = &sharedJoin{data: data, assigned: now.assigned, mixed: mixed}
+	return data, nil
+}
+
+// newUserData returns user data that names the latest assignments.
+func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
+	var siblings []protocol.Sibling
+	for _, got := range s.attachment.roster.last(s.Name(), topics) {
+		siblings = append(siblings, got.Sibling)
+	}
+
+	s.joined = true
+	data := s.Host.SharedUserData(topics, siblings)
+	if s.Name() == protocol.StickyName && len(siblings) > 1 { // its format has room for one
+		return nil, errEcho
+	}
+	return data, nil
+}
+
+// isStable reports whether the coordinator soon says that the group is stable.
+// The member sends no heartbeats meanwhile.
+func (a *Attachment) isStable() bool {
+	ctx, cancel := context.WithTimeout(a.open, a.brokers.client.Config().Consumer.Group.Session.Timeout/10)
+	defer cancel()
+	state, err := a.brokers.groupState(ctx)
+	return err == nil && state == "Stable"
+}
+
+func (s *sharedStrategy) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	plan, err := s.Strategy.Plan(s.withLatestData(members), topics)
+	s.plan = plan
+	s.joined = false
+	return plan, err
+}
+
+// withLatestData updates the user data that the attachment's own members have
+// repeated. A leader repeats it too, but its join always causes a rebalance.
+func (s *sharedStrategy) withLatestData(
+	members map[string]sarama.ConsumerGroupMemberMetadata,
+) map[string]sarama.ConsumerGroupMemberMetadata {
+	members = maps.Clone(members)
+	for id, m := range members {
+		last := s.joins[topicsKey(m.Topics)]
+		if last == nil || !last.repeated && !last.mixed {
+			continue
+		}
+		isOwn := slices.ContainsFunc(s.attachment.roster.last(s.Name(), m.Topics), func(got receipt) bool {
+			return got.Member == id
+		})
+		if !isOwn {
+			continue
+		}
+
+		if data, err := s.newUserData(m.Topics); err == nil {
+			m.UserData = data
+			members[id] = m
+		}
+	}
+	return members
+}
+
+func (s *sharedStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.generation = generation
+	return s.Strategy.AssignmentData(member, topics, generation)
+}
+
+func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	roster := &s.attachment.roster
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	got := newReceipt(s.Name(), a, generation)
+	if generation != s.generation {
+		s.plan = nil
+	}
+	got.follows = s.plan == nil
+	for id, claims := range s.plan {
+		if got.is(generation, claims) {
+			got.Member = id
+		}
+	}
+	roster.noteAssignment(got)
+	s.Strategy.OnAssignment(a, generation)
+
+	// The host takes each join for the end of its lead, and sees no repeated one.
+	if s.plan == nil || s.joined {
+		s.SetLeads(s.plan != nil)
+	}
+	s.joined = false
+}

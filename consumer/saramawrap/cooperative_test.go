@@ -1,0 +1,101 @@
+package saramawrap_test
+
+import (
+	"testing"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// cooperatively gives a member a cooperative configuration, with Sarama's
+// default for the first offset.
+func cooperatively(s setup) setup {
+	s.unwatched = true
+	s.adjust = func(c *sarama.Config) {
+		c.Consumer.Offsets.Initial = sarama.OffsetNewest
+		c.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+	}
+	return s
+}
+
+// inBothWays runs a test for the constructor and for an attachment.
+func inBothWays(t *testing.T, partitions int, test func(r *rig)) {
+	t.Parallel()
+	for name, attached := range map[string]bool{"constructor": false, "attachment": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, partitions, 0)
+			r.attached = attached
+			test(r)
+		})
+	}
+}
+
+func TestCooperativeConfigurationStaysCooperative(t *testing.T) {
+	for _, assignor := range []strategy.Assignor{cooperativeSticky, roundrobin.Assignor{}} {
+		t.Run(assignor.Name(), func(t *testing.T) {
+			inBothWays(t, 4, func(r *rig) {
+				for p := range int32(4) {
+					r.commit(p, 0, "")
+				}
+				s := cooperatively(with(assignor))
+				a := r.start("a", s)
+				r.settle(a)
+
+				// The newcomer gets its partitions in a second rebalance.
+				b := r.start("b", s)
+				embeddedtest.Eventually(r, "the newcomer has partitions", func() bool {
+					claims, _ := r.assignmentOf([]*app{a, b})
+					return len(claims["b"]) == 2
+				})
+				claims, generation := r.settle(a, b)
+				embeddedtest.Produce(r.T, r.cluster, r.name, claims["b"][0], 1)
+				b.WaitRecords(1)
+
+				if generation != 3 {
+					r.Errorf("the generation = %d, want 3", generation)
+				}
+				a.expectSteps("setup")
+				b.expectSteps("setup")
+			})
+		})
+	}
+}
+
+func TestCooperativeGroupAppliesAnEdit(t *testing.T) {
+	inBothWays(t, 2, func(r *rig) {
+		p := r.newPolicy(goldFirst)
+		a := r.start("a", cooperatively(p.member("gold")))
+		a.waitFor("setup")
+		b := r.start("b", cooperatively(p.member("silver")))
+		r.await(assignment{"a": {0}, "b": {1}}, a, b)
+
+		p.write(silverFirst)
+
+		r.await(assignment{"a": {1}, "b": {0}}, a, b)
+		a.expectSteps("setup cleanup setup")
+		b.expectSteps("setup")
+	})
+}
+
+func TestCooperativeBridge(t *testing.T) {
+	inBothWays(t, 2, func(r *rig) {
+		plain := cooperatively(setup{open: sarama.NewConsumerGroup})
+		a := r.start("a", plain)
+		r.settle(a)
+		bridge := cooperatively(with(roundrobin.Assignor{}))
+		bridge.Bridge = true
+
+		b := r.start("b", bridge)
+		embeddedtest.Eventually(r, "the newcomer has a partition", func() bool {
+			claims, _ := r.assignmentOf([]*app{a, b})
+			return len(claims["b"]) == 1
+		})
+		a.stop()
+
+		r.await(assignment{"b": {0, 1}}, b)
+		b.expectSteps("setup")
+	})
+}

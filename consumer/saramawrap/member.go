@@ -1,0 +1,53 @@
+package saramawrap
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A member holds what the callbacks of one member's sessions share. The
+// sessions run one after another.
+type member struct {
+	brokers   brokers
+	callbacks callbacks.Callbacks // nil if the application has none
+	log       *slog.Logger
+	failover  time.Duration
+	open      context.Context // ends when Close is called
+
+	// deferred has the starts that the last session could not apply.
+	deferred map[strategy.TopicPartition]uncheckedStart
+}
+
+func (o *Options) newMember(open context.Context, b brokers) *member {
+	m := &member{brokers: b, log: o.logger(b.group), failover: defaultFailover, open: open}
+	if o.Callbacks != nil {
+		// Timeout contains panics, enforces deadlines, and keeps the calls in order.
+		m.callbacks = callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger)
+	}
+	return m
+}
+
+func (o *Options) logger(groupID string) *slog.Logger {
+	return cmp.Or(o.Logger, slog.Default()).With("group", groupID)
+}
+
+func (o *Options) warnOfOnPrepare(groupID string) {
+	if callbacks.PreparerOf(o.Callbacks) != nil {
+		o.logger(groupID).Warn("OnPrepare will not be called", "fix", "use package saramagroup with HandOver")
+	}
+}
+
+// untilClosed returns a context that Close ends too.
+func (m *member) untilClosed(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(m.open, cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
