@@ -89,7 +89,9 @@ func (o *Options) checkAttach(groupID string, config *sarama.Config) error {
 
 // offer starts the assignors, and returns the strategies that the members offer.
 func (a *Attachment) offer(hosted []*balance.Strategy) (offered []sarama.BalanceStrategy) {
+	config := a.brokers.client.Config()
 	for _, s := range hosted {
+		s.Timeout = min(adapter.DefaultTimeout, config.Consumer.Group.Session.Timeout/4) // no heartbeats cover a lookup
 		s.Host.StartPlugins()
 		s.Host.Attach(&adapter.Client{
 			Context: a.open, Group: s.Group, Static: a.isStatic(), Describe: s.Describe, Rebalance: a.requestRebalance,
@@ -97,7 +99,7 @@ func (a *Attachment) offer(hosted []*balance.Strategy) (offered []sarama.Balance
 		offered = append(offered, &sharedStrategy{Strategy: s, attachment: a, joins: map[string]*sharedJoin{}})
 	}
 
-	for _, b := range a.options.bridges(a.brokers.client.Config(), offered) {
+	for _, b := range a.options.bridges(config, offered) {
 		offered = append(offered, sharedBridge{bridge: b, roster: &a.roster})
 	}
 	return offered

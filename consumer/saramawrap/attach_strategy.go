@@ -41,6 +41,7 @@ type sharedJoin struct {
 	data     []byte
 	assigned int  // the roster's count at the time
 	repeated bool // it had the data of the join before
+	planned  bool // a member has led a rebalance since
 	mixed    bool // the members have sent different data
 }
 
@@ -67,11 +68,12 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	pending := last != nil && last.assigned == now.assigned
 	switch {
 	case last == nil:
-	case pending && !last.repeated: // a retry, or another member in this rebalance
+	case pending && (!last.repeated || last.planned): // a retry, or another member in this rebalance
 		return last.data, nil
-	case !last.mixed && !now.ending && s.attachment.isStable():
+	case !last.mixed && !now.ending && s.attachment.mayBeStable():
 		last.assigned = now.assigned
 		last.repeated = true
+		last.planned = false
 		return last.data, nil
 	}
 
@@ -101,13 +103,17 @@ func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 	return data, nil
 }
 
-// isStable reports whether the coordinator soon says that the group is stable.
-// The member sends no heartbeats meanwhile.
-func (a *Attachment) isStable() bool {
+// mayBeStable reports false if the coordinator soon says that the group is not
+// stable. The member sends no heartbeats meanwhile.
+func (a *Attachment) mayBeStable() bool {
 	ctx, cancel := context.WithTimeout(a.open, a.brokers.client.Config().Consumer.Group.Session.Timeout/10)
 	defer cancel()
 	state, err := a.brokers.groupState(ctx)
-	return err == nil && state == "Stable"
+	if err != nil {
+		a.log.Warn("describing the group failed; joining with the earlier user data", "error", err)
+		return true
+	}
+	return state == "Stable"
 }
 
 func (s *sharedStrategy) Plan(
@@ -119,6 +125,9 @@ func (s *sharedStrategy) Plan(
 	plan, err := s.Strategy.Plan(s.withLatestData(members), topics)
 	s.plan = plan
 	s.joined = false
+	for _, last := range s.joins {
+		last.planned = true
+	}
 	return plan, err
 }
 
