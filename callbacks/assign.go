@@ -23,7 +23,7 @@ import (
 // Seek return ErrNotOwned. If it moves away first, no callback names it.
 //
 // In an eager group, the member first revokes its other partitions, and then
-// assigns all of them in one call. A SaramaHandler begins a new session. The
+// assigns all of them in one call. A Sarama handler gets a new session. The
 // group does not rebalance.
 type OnAssign interface {
 	// Assigned is called once in each rebalance that adds partitions. The group

@@ -79,7 +79,7 @@ func batched(cfg *consumer.Config) {
 
 func graceful(ctx context.Context, c *consumer.Consumer, handle consumer.Handler) error {
 	ctx = c.CloseOn(signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM))
-	return c.Run(ctx, handle) // or RunBatches, SaramaHandler(h).Run, or a Poll loop
+	return c.Run(ctx, handle) // or RunBatches, or a Poll loop
 }
 
 func pattern(cfg *consumer.Config) {

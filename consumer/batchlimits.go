@@ -9,7 +9,7 @@ import (
 // BatchLimits controls when RunBatches delivers a partition's batch. A batch is
 // delivered when it has MaxRecords records, or when its first record has waited
 // for MaxWait. With the zero value, a batch has up to 400 records of one fetch
-// response. Run, Poll and [SaramaHandler] fail unless BatchLimits is zero.
+// response. Run and Poll fail unless BatchLimits is zero.
 //
 // A batch is delivered early if it fills PartitionBuffer or if Buffer is full.
 // It is also delivered before the consumer handles a log truncation. Records

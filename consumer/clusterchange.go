@@ -111,19 +111,13 @@ func (m *member) awaitApplication(ctx context.Context) {
 
 // replace makes a new member the running one. It returns nil during shutdown.
 func (c *Consumer) replace(ctx context.Context, old *member, from origin) (*member, error) {
-	cfg := *old.cfg
-	deliver := old.delivery
-	if renew := deliver.properties().renew; renew != nil {
-		deliver, cfg.Callbacks = renew(c.cfg.Callbacks)
-	}
-
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing || wait.Closed(ctx.Done()) {
 		return nil, nil
 	}
 
-	next, err := newMember(ctx, c, &cfg, deliver, from)
+	next, err := newMember(ctx, c, old.cfg, old.delivery, from)
 	if err != nil {
 		return nil, err
 	}

@@ -355,8 +355,7 @@ type Config struct {
 	// If the field is nil, Sarama's defaults apply, with the newest version.
 	Sarama *sarama.Config
 
-	defaultAssignors bool // Assignors was nil
-	ownAssignors     bool // the caller has set Assignors
+	ownAssignors bool // the caller has set Assignors
 
 	lowMemoryLimit int64 // the memory limit, if Buffer was unset and the limit is too low for 256 MiB
 	usesLoad       bool  // an assignor uses a load signal

@@ -183,8 +183,7 @@ func (c *Consumer) Stop() {
 //   - Even after the longest hand-over, handlers have a sixth of CloseTimeout.
 //     With a Revision, they have an eighteenth.
 //   - If several callbacks remove the partitions, each but the last gets half
-//     of the time that is left. With [SaramaHandler], Cleanup uses the time of
-//     OnRevoke.
+//     of the time that is left.
 //   - If all brokers become unreachable during the hand-over, the member tries
 //     them for a sixth of CloseTimeout. It then calls OnRevoke without a last
 //     commit, or OnLost if its short session has ended.

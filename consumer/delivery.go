@@ -3,7 +3,6 @@ package consumer
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 )
@@ -40,9 +39,6 @@ type deliveryProperties struct {
 
 	// outcome is groupclient.Config.Outcome. It may be nil.
 	outcome func(kmsg.Key, error)
-	// renew is set if the delivery can serve only one member. It returns the
-	// next member's delivery, and wraps the application's callbacks for it.
-	renew func(callbacks.Callbacks) (delivery, callbacks.Callbacks)
 }
 
 // deliveryDefaults has defaults for all methods of [delivery] but dispatcher.

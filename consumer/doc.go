@@ -49,7 +49,7 @@
 //   - Read settings from environment variables: [FromEnvironment].
 //   - Read without a group: [Reader].
 //   - Keep code written for Sarama: package consumer/saramagroup,
-//     [SaramaHandler], [BalanceStrategy].
+//     [BalanceStrategy].
 //   - Test an application: package consumer/consumertest.
 //
 // # Goroutines

@@ -113,9 +113,8 @@ func (m *member) run(ctx context.Context) error {
 	refusal := m.explainRefusal(ctx, result.Refusal)
 
 	// Ending the delivery frees the workers that wait for polled records, so it
-	// must precede AwaitWorkers. OnPrepare, OnDiscard and a SaramaHandler's
-	// Cleanup get until the shutdown deadline, so wait for them before Release
-	// cancels them.
+	// must precede AwaitWorkers. OnPrepare and OnDiscard get until the shutdown
+	// deadline, so wait for them before Release cancels them.
 	deliveryErr := m.delivery.end(m)
 	prepareErr := m.assignments.AwaitPreparations()
 	ended := errors.Join(deliveryErr, prepareErr)
@@ -213,9 +212,6 @@ func (m *member) slowCallback() time.Duration { return min(m.cfg.StuckAfter, m.c
 
 // transactional reports whether package transact commits the offsets.
 func (m *member) transactional() bool { return m.cfg.extension.Results != nil }
-
-// usesMarks reports whether a Sarama session decides what is committed.
-func (m *member) usesMarks() bool { return m.delivery.properties().marks }
 
 func (m *member) stuckError(p strategy.TopicPartition, offset int64, since time.Duration) *StuckError {
 	return &StuckError{Partition: p, Offset: offset, For: since, polled: m.delivery.properties().polled}

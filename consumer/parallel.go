@@ -52,8 +52,7 @@ type Parallel struct {
 const defaultMaxPending = 1000
 
 var (
-	errWorkersNeedRun = errors.New("consumer: Config.Workers works only with Run, " +
-		"not with batches, Poll or SaramaHandler")
+	errWorkersNeedRun    = errors.New("consumer: Config.Workers works only with Run, not with batches or Poll")
 	errCommitWithWorkers = misconfigured("Message.Commit does not work with Config.Workers, " +
 		"as earlier records may be unfinished; use Defer to say when a record is finished")
 	errDeferWithoutWorkers = misconfigured("Message.Defer works only in a handler of Run with Config.Workers")

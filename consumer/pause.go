@@ -8,8 +8,8 @@ import "github.com/assignkit/assignkit/strategy"
 // rebalances.
 //
 // After Pause has returned, neither a handler nor a new Poll gets records of
-// these partitions. Sarama's ConsumeClaim may get one more record. You can
-// pause a partition in OnAssign, before its first record.
+// these partitions. You can pause a partition in OnAssign, before its first
+// record.
 //
 // A pause lasts until [Consumer.Resume], or until the partition is revoked or
 // lost. In an eager group, every rebalance therefore ends the pause. Pausing

@@ -34,8 +34,8 @@ import (
 //
 //   - The coordinator does not respond. That counts about 5 s after the next
 //     heartbeat, or 20 s or more into a JoinGroup request.
-//   - A handler, [DeadLetterTo], OnReset or ConsumeClaim has kept failing for
-//     10 s, or StuckAfter if that is shorter.
+//   - A handler, [DeadLetterTo] or OnReset has kept failing for 10 s, or
+//     StuckAfter if that is shorter.
 //   - A paused record failed that long ago, and the revision is unproven. If
 //     the partition moves, the member stays unready until it resumes or handles
 //     a record.

@@ -7,9 +7,8 @@ import "errors"
 // then be that of another record, and no call could tell the two apart.
 
 var (
-	errReuseNeedsRun = errors.New("consumer: Config.ReuseMessages works only with Run and RunBatches, " +
-		"not with Poll or SaramaHandler")
-	errExpired = misconfigured("the message was kept after its handler returned, although Config.ReuseMessages " +
+	errReuseNeedsRun = errors.New("consumer: Config.ReuseMessages works only with Run and RunBatches, not with Poll")
+	errExpired       = misconfigured("the message was kept after its handler returned, although Config.ReuseMessages " +
 		"is set; keep the result of Message.Clone instead")
 )
 

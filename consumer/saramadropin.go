@@ -3,6 +3,7 @@ package consumer
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -10,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // dropInRules lists where a member of package saramagroup differs from other
@@ -165,10 +166,21 @@ func (d dropInDelivery) properties() deliveryProperties {
 func (d dropInDelivery) isInUse() bool { return d.InSession() }
 
 func (d dropInDelivery) bind(m *member) {
+	cfg := m.cfg
 	d.Bind(dropin.Member{
-		Member: m.sessionParts(d.autoCommit), Quit: m.loop.Quit, GiveUp: m.loop.GiveUp, Began: m.starts.Began,
-		SetSeeds: m.brokers.SetSeeds, TopicProblems: m.topics.Problems, ChannelRecords: m.cfg.channelRecords(),
-		Leads: func() bool { return m.loop.Status().Leader },
+		Loop: m.loop, Table: m.table, Starts: m.starts, Committer: m.committer, Shutdown: m.shutdown,
+		Problems: &m.problems, Log: m.log,
+
+		Eager: isEager(cfg.Assignors), BrokerAssigns: cfg.brokerAssigns(), AutoCommit: d.autoCommit, Start: cfg.Start,
+		CommitInterval: cfg.CommitInterval, RevokeTimeout: cfg.RevokeTimeout, SlowCall: m.slowCallback(),
+		ChannelRecords: cfg.channelRecords(),
+
+		Enter: enterCode, CommitContext: m.assignments.CommitContext, Returned: m.watchdog.Returned,
+		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
+			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
+		},
+		Quit: m.loop.Quit, GiveUp: m.loop.GiveUp, Began: m.starts.Began, SetSeeds: m.brokers.SetSeeds,
+		TopicProblems: m.topics.Problems, Leads: func() bool { return m.loop.Status().Leader },
 	})
 }
 
@@ -197,7 +209,9 @@ func (d dropInDelivery) dispatcher(s *sink, w *partition.Worker) partition.Dispa
 func (d dropInDelivery) rebalanceBegan() { d.Rebalancing() }
 
 func (d dropInDelivery) rebalanceEnded(e *loop.Rebalance) {
-	d.Rebalanced(session.Identity{MemberID: e.MemberID, Generation: e.Generation}, e.Topics, assignedNothing(e))
+	// Setup waits for partitions that are being handed over.
+	nothing := len(e.Assigned) == 0 && !e.Expecting
+	d.Rebalanced(dropin.Identity{MemberID: e.MemberID, Generation: e.Generation}, e.Topics, nothing)
 }
 
 func (dropInDelivery) late(e HandlerCancelled) Event { return e }

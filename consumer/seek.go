@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/assignkit/assignkit/callbacks"
@@ -30,7 +29,7 @@ import (
 // works until the partition's records in flight are finished. After that, or if
 // the partition is not owned, the error is a [*callbacks.PartitionError] with
 // [ErrNotOwned]. A lost partition has no last commit, and so forgets a recent
-// seek. With [SaramaHandler], use the session's ResetOffset instead.
+// seek.
 //
 // # Targets with Workers
 //
@@ -118,9 +117,6 @@ func (m *member) seek(p strategy.TopicPartition, to callbacks.Start, by *partiti
 	if to.From == callbacks.FromCommitted {
 		return fmt.Errorf("consumer: seeking in %s: FromCommitted is not allowed; "+
 			"use an offset, a time, the earliest or the latest", name(p))
-	}
-	if m.usesMarks() {
-		return errors.New("consumer: Seek does not work with SaramaHandler; use the session's ResetOffset")
 	}
 
 	return m.table.SeekBy(p, to, by)

@@ -97,8 +97,7 @@ func (c *Config) defaultHeartbeat() time.Duration {
 
 // checkAssignors sets the default of Assignors, and validates the list.
 func (c *Config) checkAssignors() error {
-	c.defaultAssignors = c.Assignors == nil
-	if c.defaultAssignors {
+	if c.Assignors == nil {
 		c.Assignors = []strategy.Assignor{strategy.Cooperative(sticky.Assignor{})}
 	}
 

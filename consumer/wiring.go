@@ -175,7 +175,7 @@ func (m *member) wirePartitions() {
 	m.positions.NoEpochs = m.cfg.dropIn.saramaEpochs
 	m.table = partition.NewTable(partition.Options{
 		Group: m.cfg.Group, ManualCommits: m.cfg.Commits == CommitManual, RetryInterval: m.cfg.TopicInterval,
-		Marks: m.usesMarks(), OutlastsDenial: m.cfg.dropIn.outlastsDenial,
+		Marks: m.delivery.properties().marks, OutlastsDenial: m.cfg.dropIn.outlastsDenial,
 		Transactional: m.transactional(),
 		Fetcher:       m.fetcher, Client: m.client, Topics: m.topics, Positions: &m.positions,
 		Starts: m.starts, Guard: &m.commitGuard,

@@ -34,7 +34,6 @@ var modes = []mode{
 	{name: "workers", parallel: 4, workers: true, postpones: true, consume: consumeRecords},
 	{name: "batches", parallel: 1, consume: consumeBatches},
 	{name: "poll", parallel: 1, consume: consumePolls},
-	{name: "sarama", parallel: 1, consume: consumeClaims},
 	{name: "drop-in", parallel: 1},
 }
 
@@ -64,10 +63,6 @@ func consumePolls(ctx context.Context, c *consumer.Consumer, h handler) error {
 			}
 		}
 	}
-}
-
-func consumeClaims(ctx context.Context, c *consumer.Consumer, h handler) error {
-	return consumer.SaramaHandler(h).Run(ctx, c)
 }
 
 func (h handler) batch(ctx context.Context, b *consumer.Batch) error {

@@ -44,7 +44,7 @@ func TestLoadRelievesLastingSkew(t *testing.T) {
 
 func TestLoadLeavesEvenTrafficAlone(t *testing.T) {
 	for _, c := range []struct{ workload, mode string }{
-		{"noise", "one-slot"}, {"keyless", "one-slot"}, {"minutely", "poll"}, {"stalls", "sarama"},
+		{"noise", "one-slot"}, {"keyless", "one-slot"}, {"minutely", "poll"}, {"stalls", "drop-in"},
 		{"delayed", "workers"}, {"shared", "one-slot"},
 	} {
 		t.Run(c.workload+"/"+c.mode, func(t *testing.T) {

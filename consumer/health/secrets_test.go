@@ -35,14 +35,6 @@ func (f failing) handle(context.Context, *consumer.Message) error       { return
 func (f failing) handleBatch(context.Context, *consumer.Batch) error    { return f() }
 func (f failing) assign(context.Context, *callbacks.Assignment) error   { return f() }
 func (f failing) store(context.Context, *consumer.Message, error) error { return f() }
-func (f failing) claim(context.Context) error                           { return f() }
-
-type failingSetup struct {
-	apitest.ClaimFunc
-	fail failing
-}
-
-func (s failingSetup) Setup(sarama.ConsumerGroupSession) error { return s.fail() }
 
 // A program starts something that reads "orders", and in which fail is called.
 type program func(t *testing.T, cfg consumer.Config, fail failing) health.Source
@@ -54,14 +46,6 @@ func runs(change func(*consumer.Config, failing)) program {
 		change(&cfg, fail)
 		a := apitest.New(t, "a", cfg)
 		a.StartHandler(fail.handle)
-		return a
-	}
-}
-
-func runsSarama(handler func(failing) sarama.ConsumerGroupHandler) program {
-	return func(t *testing.T, cfg consumer.Config, fail failing) health.Source {
-		a := apitest.New(t, "a", cfg)
-		a.Start(func(ctx context.Context) error { return consumer.SaramaHandler(handler(fail)).Run(ctx, a.Consumer) })
 		return a
 	}
 }
@@ -81,10 +65,6 @@ var programs = map[string]program{
 		a.Start(func(ctx context.Context) error { return a.RunBatches(ctx, fail.handleBatch) })
 		return a
 	},
-	"ConsumeClaim": runsSarama(func(fail failing) sarama.ConsumerGroupHandler { return apitest.ClaimFunc(fail.claim) }),
-	"Setup": runsSarama(func(fail failing) sarama.ConsumerGroupHandler {
-		return failingSetup{fail.claim, fail}
-	}),
 	"Reader": func(t *testing.T, cfg consumer.Config, fail failing) health.Source {
 		reader := apitest.ReaderConfig(cfg.Brokers, consumer.Range{Topic: "orders"})
 		reader.Failure = cfg.Failure

@@ -1,7 +1,6 @@
 package saramagroup_test
 
 import (
-	"context"
 	"log/slog"
 	"strings"
 	"testing"
@@ -10,9 +9,6 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/saramagroup"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/faultnet"
 )
@@ -120,26 +116,4 @@ func TestAProgramCanSkipToTheEnd(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestSaramaHandlerResumesAtTheLogsStart(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		r := newSimulation(t, saramagroup.Options{}, 1)
-		retained := r.passCommit()
-		c, err := consumer.New(consumer.Config{
-			Brokers: r.addrs, Group: r.name, Topics: []string{r.name}, Sarama: r.newConfig(),
-			Logger: slog.New(slog.DiscardHandler),
-		})
-		r.must(err)
-
-		var seen tally
-		ctx, cancel := context.WithCancel(r.Context())
-		defer cancel()
-		result := make(chan error, 1)
-		go func() { result <- consumer.SaramaHandler(seen.marking(0)).Run(ctx, c) }()
-
-		r.expectOnce(&seen, retained)
-		cancel()
-		r.must(<-result)
-	})
 }

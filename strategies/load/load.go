@@ -66,8 +66,6 @@ import (
 //     Message.Defer does not count.
 //   - Poll: the time until the next Poll or Processed, divided among the
 //     partitions.
-//   - SaramaHandler: from taking a record until marking it, or until taking the
-//     next.
 //   - saramagroup: from putting a record into Messages until all records there
 //     are marked.
 //

@@ -347,7 +347,7 @@ func (w *world) mayEnd(err error) bool {
 	case strings.HasPrefix(w.program.name, "saramagroup") && errors.Is(err, errLost):
 		return true // OnAssign has failed, and this host has no RetryAssign
 	case strings.Contains(text, "the partition is idle"):
-		return w.program.spans || strings.HasPrefix(w.program.name, "SaramaHandler")
+		return w.program.spans || strings.HasPrefix(w.program.name, "saramagroup")
 	case w.program.spans, w.program.gathers:
 		return refused
 	}

@@ -45,14 +45,13 @@ var programs = []program{
 	{name: "Poll/part as Span", run: inPolls((*instance).storePart, false), spans: true},
 	{name: "Poll/Span for each record", run: inPolls((*instance).storeOneByOne, false), spans: true},
 	{name: "Poll/last Message", run: inPolls((*instance).storeLast, false), refused: true},
-	{name: "SaramaHandler/Span", run: inSaramaHandler(claimHandler{}), spans: true},
-	{name: "SaramaHandler/Span with ResetOffset", run: inSaramaHandler(claimHandler{resets: true})},
-	{name: "SaramaHandler/Span ignoring refusals", run: inSaramaHandler(claimHandler{ignores: true}), spans: true},
-	{name: "SaramaHandler/Span with few marks", run: inSaramaHandler(claimHandler{marksRarely: true}), spans: true},
-	{name: "SaramaHandler/own type", run: inSaramaHandler(claimHandler{ownType: true}), spans: true},
-	{name: "SaramaHandler/last Message", run: inSaramaHandler(claimHandler{lastMessage: true}), refused: true},
-	{name: "saramagroup/Span", run: inGroup(newSaramaGroup), spans: true},
-	{name: "saramawrap/Span", run: inGroup(newWrappedGroup), refused: true},
+	{name: "saramagroup/Span", run: inSaramaGroup(claimHandler{}), spans: true},
+	{name: "saramagroup/Span with ResetOffset", run: inSaramaGroup(claimHandler{resets: true})},
+	{name: "saramagroup/Span ignoring refusals", run: inSaramaGroup(claimHandler{ignores: true}), spans: true},
+	{name: "saramagroup/Span with few marks", run: inSaramaGroup(claimHandler{marksRarely: true}), spans: true},
+	{name: "saramagroup/own type", run: inSaramaGroup(claimHandler{ownType: true}), spans: true},
+	{name: "saramagroup/last Message", run: inSaramaGroup(claimHandler{lastMessage: true}), refused: true},
+	{name: "saramawrap/Span", run: inGroup(newWrappedGroup, claimHandler{}), refused: true},
 }
 
 // start makes the process's consumer, which stops when ctx ends.
@@ -203,14 +202,8 @@ func inPolls(store batchStore, careless bool) func(*instance, context.Context) e
 	}
 }
 
-func inSaramaHandler(style claimHandler) func(*instance, context.Context) error {
-	return func(p *instance, ctx context.Context) error {
-		p.neverSeeks = true
-		ctx = p.start(ctx)
-		handler := style
-		handler.instance = p
-		return consumer.SaramaHandler(handler).Run(ctx, p.consumer)
-	}
+func inSaramaGroup(style claimHandler) func(*instance, context.Context) error {
+	return inGroup(newSaramaGroup, style)
 }
 
 func newSaramaGroup(cfg consumer.Config) (sarama.ConsumerGroup, error) {
@@ -223,7 +216,9 @@ func newWrappedGroup(cfg consumer.Config) (sarama.ConsumerGroup, error) {
 	return options.NewConsumerGroup(cfg.Brokers, cfg.Group, cfg.Sarama)
 }
 
-func inGroup(newGroup func(consumer.Config) (sarama.ConsumerGroup, error)) func(*instance, context.Context) error {
+func inGroup(
+	newGroup func(consumer.Config) (sarama.ConsumerGroup, error), style claimHandler,
+) func(*instance, context.Context) error {
 	return func(p *instance, ctx context.Context) error {
 		p.neverSeeks = true
 		p.config.Sarama.Consumer.Group.Heartbeat.Interval = p.config.HeartbeatInterval
@@ -232,8 +227,10 @@ func inGroup(newGroup func(consumer.Config) (sarama.ConsumerGroup, error)) func(
 			return err
 		}
 
+		handler := style
+		handler.instance = p
 		for err == nil && ctx.Err() == nil {
-			err = group.Consume(ctx, p.config.Topics, claimHandler{instance: p})
+			err = group.Consume(ctx, p.config.Topics, handler)
 		}
 		return errors.Join(err, group.Close())
 	}

@@ -2,82 +2,109 @@ package apitest
 
 import (
 	"context"
-	"sync/atomic"
+	"errors"
 	"testing"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
 
-// SaramaApp runs a Sarama handler in a member, and records its calls.
-type SaramaApp struct {
-	*App
-	// Accept handles each message. If it is nil, every message is marked.
-	Accept    func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim, *sarama.ConsumerMessage) error
-	OnSetup   func(sarama.ConsumerGroupSession) error
-	OnCleanup func(sarama.ConsumerGroupSession) error
-	Claims    atomic.Int32 // running ConsumeClaim calls
+// NewSaramaGroup returns a group of package saramagroup whose member has the
+// settings of cfg, apart from Failure. It changes cfg.Sarama to match cfg.Start.
+func NewSaramaGroup(cfg consumer.Config) (saramagroup.Group, error) {
+	conf := cfg.Sarama
+	conf.Consumer.Offsets.Initial = sarama.OffsetOldest
+	if cfg.Start.From == callbacks.FromLatest {
+		conf.Consumer.Offsets.Initial = sarama.OffsetNewest
+	}
+
+	// A refresh in the background could wait for a mutex of Sarama's client,
+	// which stops virtual time.
+	conf.Metadata.Full = false
+	conf.Metadata.RefreshFrequency = 0
+
+	configure := func(c *consumer.Config) {
+		translated := c.Sarama
+		*c = cfg
+		c.Sarama = translated
+		c.Brokers = nil
+		c.Topics = nil
+		c.Failure = consumer.FailurePolicy{}
+	}
+	options := saramagroup.Options{HandOver: true, GroupProtocol: cfg.GroupProtocol, Configure: configure}
+	group, err := options.NewConsumerGroup(cfg.Brokers, cfg.Group, conf)
+	if err != nil {
+		return nil, err
+	}
+	return group.(saramagroup.Group), nil
 }
 
-// Setup implements [sarama.ConsumerGroupHandler].
-func (a *SaramaApp) Setup(s sarama.ConsumerGroupSession) error {
-	a.Notef("setup %d", len(s.Claims()["orders"]))
-	if a.OnSetup != nil {
-		return a.OnSetup(s)
+// Consume is the loop of a Sarama program. It closes the group when ctx ends or
+// a session fails.
+func Consume(ctx context.Context, group sarama.ConsumerGroup, topics []string, h sarama.ConsumerGroupHandler) error {
+	var err error
+	for err == nil && ctx.Err() == nil {
+		err = group.Consume(ctx, topics, h)
 	}
+	if errors.Is(err, sarama.ErrClosedConsumerGroup) {
+		return nil // a second Close would wait for a mutex
+	}
+	if errors.Is(err, context.Canceled) {
+		err = nil
+	}
+	return errors.Join(err, group.Close())
+}
+
+// A SaramaApp is a Sarama program on package saramagroup. It records its calls,
+// and marks every record.
+type SaramaApp struct {
+	saramagroup.Group
+	*membertest.Member
+}
+
+// StartSarama runs a SaramaApp until the test ends.
+func StartSarama(t *testing.T, name string, cfg consumer.Config) *SaramaApp {
+	t.Helper()
+	if cfg.Sarama == nil {
+		cfg.Sarama = embeddedtest.ConfigFor(cfg.Brokers)
+	}
+	m := membertest.New(t, name)
+	group, err := NewSaramaGroup(m.Watch(cfg))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	a := &SaramaApp{Group: group, Member: m}
+	a.Start(func(ctx context.Context) error { return Consume(ctx, group, cfg.Topics, a) })
+	return a
+}
+
+// Setup notes how many partitions the session claims.
+func (a *SaramaApp) Setup(s sarama.ConsumerGroupSession) error {
+	claimed := 0
+	for _, partitions := range s.Claims() {
+		claimed += len(partitions)
+	}
+	a.Notef("setup %d", claimed)
 	return nil
 }
 
 // Cleanup implements [sarama.ConsumerGroupHandler].
-func (a *SaramaApp) Cleanup(s sarama.ConsumerGroupSession) error {
-	if n := a.Claims.Load(); n != 0 {
-		a.T.Errorf("%d claims run during Cleanup, want none", n)
-	}
-	if s.Context().Err() == nil {
-		a.T.Error("the session's context is live during Cleanup, want it cancelled")
-	}
+func (*SaramaApp) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-	a.Notef("cleanup %d", len(s.Claims()["orders"]))
-	if a.OnCleanup != nil {
-		return a.OnCleanup(s)
+// ConsumeClaim notes the claim's initial offset and its records.
+func (a *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	a.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
+	for r := range c.Messages() {
+		s.MarkMessage(r, "")
+		a.NoteRecord(r.Topic, r.Partition, r.Offset)
 	}
 	return nil
-}
-
-// ConsumeClaim implements [sarama.ConsumerGroupHandler].
-func (a *SaramaApp) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	a.Claims.Add(1)
-	defer a.Claims.Add(-1)
-	a.Notef("claim %s-%d from %d", c.Topic(), c.Partition(), c.InitialOffset())
-
-	for {
-		select {
-		case r, ok := <-c.Messages():
-			if !ok {
-				return nil
-			}
-			if a.Accept == nil {
-				s.MarkMessage(r, "")
-			} else if err := a.Accept(s, c, r); err != nil {
-				return err
-			}
-			a.NoteRecord(r.Topic, r.Partition, r.Offset)
-		case <-s.Context().Done():
-			return nil
-		}
-	}
-}
-
-// StartSarama runs the consumer until the test ends.
-func (a *SaramaApp) StartSarama() {
-	a.Start(func(ctx context.Context) error { return consumer.SaramaHandler(a).Run(ctx, a.Consumer) })
-}
-
-// NewSarama is [NewMember] for a Sarama handler.
-func NewSarama(t *testing.T, name string, cfg consumer.Config) *SaramaApp {
-	t.Helper()
-	return &SaramaApp{App: NewMember(t, name, cfg)}
 }
 
 // A ClaimFunc is a Sarama handler that calls a function for each record.

@@ -291,7 +291,7 @@ func (m *Manager) callLost(
 	}
 
 	if reason != callbacks.LossDeleted {
-		m.opts.Committer.Lost(workers, LossError(reason))
+		m.opts.Committer.Lost(workers, lossError(reason))
 	} else {
 		m.opts.Committer.Deleted(parts)
 	}
@@ -304,7 +304,7 @@ func (m *Manager) callLost(
 	if reason == callbacks.LossDeleted {
 		m.noteDeleted(generation, parts, workers)
 	} else {
-		m.reportStarts(parts, LossError(reason))
+		m.reportStarts(parts, lossError(reason))
 	}
 
 	loss := &callbacks.Loss{Event: m.event(generation), Removed: strategy.ByTopic(parts), Reason: reason, Err: cause}
@@ -320,8 +320,8 @@ func (m *Manager) callLost(
 		func(ctx context.Context) error { return m.opts.Callbacks.Lost(ctx, loss) })
 }
 
-// LossError says why the offset of a lost partition was not committed.
-func LossError(reason callbacks.LossReason) error {
+// lossError says why the offset of a lost partition was not committed.
+func lossError(reason callbacks.LossReason) error {
 	return fmt.Errorf("lost (%s): %w", reason, callbacks.ErrNotOwned)
 }
 

@@ -84,15 +84,9 @@ func (l *lastCommits) needless(c partition.Commit) bool {
 		(l.manual || c.Offset.Offset == c.Worker.Committed.Load() && finished.Application(c.Metadata) == c.Metadata)
 }
 
-// Unsent records that shutdown gives up a partition without committing an
-// offset. Before shutdown it does nothing.
-func (c *Committer) Unsent(p strategy.TopicPartition, o callbacks.Offset, cause error) {
-	c.last.unsent(wire.Offset{TopicPartition: p, Offset: o.Offset, Metadata: o.Metadata}, cause)
-}
-
-// Lost is like Unsent, for the offsets that workers have processed but not
-// committed. Call it from a callback's goroutine, before the table removes the
-// partitions.
+// Lost records that shutdown gives up offsets that workers have processed but
+// not committed. Before shutdown it does nothing. Call it from a callback's
+// goroutine, before the table removes the partitions.
 func (c *Committer) Lost(workers []*partition.Worker, cause error) {
 	if !c.last.shutdown.HasBegun() {
 		return

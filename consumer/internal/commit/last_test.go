@@ -32,7 +32,6 @@ func TestResultOfShutdown(t *testing.T) {
 	type step func(member)
 	stores := func(offset int64) step { return func(m member) { m.commit(offset, wire.None) } }
 	fails := func(offset int64) step { return func(m member) { m.commit(offset, denied) } }
-	unsent := func(m member) { m.Unsent(p0, callbacks.Offset{Offset: 5}, errDenied) }
 	rewind := func(m member) { m.table.Rewind(p0) }
 	disown := func(m member) { m.held.Lost = both }
 	lose := func(m member) { m.Lost(m.table.Workers()[:1], errDenied) }
@@ -57,8 +56,6 @@ func TestResultOfShutdown(t *testing.T) {
 		"a seek replaces the failure":  {[]step{fails(7), rewind, stores(5)}, nil},
 		"a repetition fails":           {[]step{stores(7), fails(7)}, nil},
 		"a later commit fails":         {[]step{stores(5), fails(7)}, errDenied},
-		"not sent":                     {[]step{unsent}, errDenied},
-		"not sent again":               {[]step{stores(5), unsent}, nil},
 		"not owned":                    {[]step{disown, fails(7)}, nil},
 		"lost before its commit":       {[]step{disown, autoFails}, errDenied},
 		"lost with processed records":  {[]step{stores(5), lose}, errDenied},

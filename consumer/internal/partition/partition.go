@@ -54,15 +54,6 @@ type BufferedDispatcher interface {
 	ReadFailed(error) (handled bool)
 }
 
-// A MarkedDispatcher does not advance [Progress], because the application marks
-// the processed offsets itself.
-type MarkedDispatcher interface {
-	// Delivered returns the offset after the last record that the application
-	// has received, or where a later seek or truncation has led. It returns
-	// NoOffset if that is unknown, and must not block.
-	Delivered() int64
-}
-
 // A Call identifies a call of the application's code.
 type Call struct {
 	Offset  int64  // NoOffset if no call is in flight

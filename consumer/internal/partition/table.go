@@ -388,9 +388,6 @@ func (e *entry) position() int64 {
 	switch {
 	case e.worker != nil:
 		next := e.worker.Progress.Delivered()
-		if marked, ok := e.worker.Dispatcher.(MarkedDispatcher); ok && e.worker.Stopped() {
-			next = marked.Delivered()
-		}
 		if next != NoOffset && !e.worker.Repositioned() {
 			return next
 		}

@@ -385,9 +385,6 @@ func (w *Worker) Stats() Stats {
 	if w.buffered != nil {
 		offered, buffered = w.buffered.Position()
 	}
-	if marked, ok := w.Dispatcher.(MarkedDispatcher); ok && offered == NoOffset {
-		offered = marked.Delivered()
-	}
 
 	// The sources of the position follow in order of preference.
 	switch first, known := w.first.Load().Start(); {

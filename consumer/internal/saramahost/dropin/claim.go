@@ -56,15 +56,15 @@ func (s *groupSession) newClaim(f *feed) *claim {
 	return c
 }
 
-func (c *claim) Topic() string        { return c.feed.At.Topic }
-func (c *claim) Partition() int32     { return c.feed.At.Partition }
+func (c *claim) Topic() string        { return c.feed.at.Topic }
+func (c *claim) Partition() int32     { return c.feed.at.Partition }
 func (c *claim) InitialOffset() int64 { return c.initial }
 
 // HighWaterMarkOffset returns the log's end. As in Sarama, that is at least the
 // end when the claim began, so a fetch from before then does not suffice.
 func (c *claim) HighWaterMarkOffset() int64 {
 	if c.endIsStale.Load() {
-		end, err := c.session.parent.opts.GetOffset(c.ctx, c.feed.At, sarama.OffsetNewest)
+		end, err := c.session.parent.opts.GetOffset(c.ctx, c.feed.at, sarama.OffsetNewest)
 		if err == nil { // the fetch reports any trouble with the leader
 			c.noteHighWater(end)
 		}
@@ -121,13 +121,13 @@ func (c *claim) consume() {
 		c.storeAfterFailure()
 	}
 	if err != nil {
-		sessions.Report(partitionError(c.feed.At, err))
+		sessions.Report(partitionError(c.feed.at, err))
 	}
 	if err != nil && c.ctx.Err() == nil {
-		c.feed.noteFailure(partitionError(c.feed.At, err))
+		c.feed.noteFailure(partitionError(c.feed.at, err))
 	}
 	if panicked || c.ctx.Err() == nil {
-		session.End(sarama.ErrSessionConsumeClaimExited)
+		session.end(sarama.ErrSessionConsumeClaimExited)
 	}
 
 	// The last record that the handler received is certain only once no send is
@@ -146,6 +146,6 @@ func (c *claim) consume() {
 
 // fail reports why the partition cannot be read, and ends the session.
 func (c *claim) fail(err error) {
-	c.session.parent.Report(partitionError(c.feed.At, err))
-	c.session.End(sarama.ErrSessionConsumeClaimExited)
+	c.session.parent.Report(partitionError(c.feed.at, err))
+	c.session.end(sarama.ErrSessionConsumeClaimExited)
 }

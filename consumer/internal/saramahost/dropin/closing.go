@@ -63,7 +63,7 @@ func (c *claim) closeMessages(ctx context.Context) {
 
 	marking, cancel := context.WithTimeout(ctx, drainTime)
 	defer cancel()
-	wait.Until(marking, func() bool { return c.buffer.covers(c.feed.Marked().Offset, c.buffer.received()) })
+	wait.Until(marking, func() bool { return c.buffer.covers(c.feed.marked().Offset, c.buffer.received()) })
 	wait.Sleep(ctx, afterLastMark)
 }
 

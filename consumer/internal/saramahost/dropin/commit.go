@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -88,26 +87,85 @@ func (s *Sessions) commit(ctx context.Context, feeds []*feed, retriable func(err
 // before it was sent, attempt makes a new one.
 func (s *Sessions) attempt(ctx context.Context, feeds []*feed) commit.Failures {
 	var dirty []*feed
-	var shared []*session.Feed
 	for _, f := range feeds {
-		if f.Marked().Dirty {
+		if f.marked().Dirty {
 			dirty = append(dirty, f)
-			shared = append(shared, f.Feed)
 		}
 	}
 
-	failed := s.member.Commit(ctx, shared)
+	failed := s.member.commitMarks(ctx, dirty)
 	for slices.ContainsFunc(slices.Collect(maps.Values(failed)), isSeeked) {
-		failed = s.member.Commit(ctx, shared)
+		failed = s.member.commitMarks(ctx, dirty)
 	}
 
 	for _, f := range dirty {
-		s.noteCommit(f, failed[f.At] == nil && ctx.Err() == nil)
+		s.noteCommit(f, failed[f.at] == nil && ctx.Err() == nil)
 	}
 	return failed
 }
 
 func isSeeked(err error) bool { return errors.Is(err, partition.ErrSeeked) }
+
+// commitMarks commits the feeds' dirty marks, and returns the partitions that
+// failed. It reports those failures to the member's observer, except for
+// [partition.ErrSeeked], which another commit mends. If ctx or the member ends
+// first, the result is empty and the marks stay dirty.
+func (m *Member) commitMarks(ctx context.Context, feeds []*feed) commit.Failures {
+	offsets, epochs := m.dirtyMarks(feeds)
+	if len(offsets) == 0 {
+		return nil
+	}
+
+	err := m.Committer.CommitInEpochs(ctx, offsets, epochs)
+	var failed commit.Failures
+	if partial, ok := errors.AsType[*callbacks.CommitError](err); ok {
+		failed = partial.Failed
+	} else if err != nil {
+		if ctx.Err() == nil {
+			m.Log.Error("marks were not committed", "error", err)
+		}
+		return nil
+	}
+
+	for _, f := range feeds {
+		if o, sent := offsets[f.at]; sent && failed[f.at] == nil {
+			f.markClean(o)
+		}
+	}
+
+	reported := maps.Clone(failed)
+	for p, err := range failed {
+		if errors.Is(err, partition.ErrSeeked) {
+			delete(reported, p)
+		}
+	}
+	m.Committer.ReportFailures(reported)
+	return failed
+}
+
+// dirtyMarks returns the offsets to commit. It reads each seek epoch under the
+// feed's lock, so that a later ResetOffset invalidates the commit.
+func (m *Member) dirtyMarks(feeds []*feed) (commit.Offsets, partition.Epochs) {
+	offsets, epochs := commit.Offsets{}, partition.Epochs{}
+	for _, f := range feeds {
+		f.Lock()
+		if f.mark.Dirty {
+			offsets[f.at] = f.mark.Commit()
+			epochs[f.at] = m.Table.Epoch(f.at)
+		}
+		f.Unlock()
+	}
+	return offsets, epochs
+}
+
+// markClean records a commit, unless the mark has changed since.
+func (f *feed) markClean(o callbacks.Offset) {
+	f.Lock()
+	defer f.Unlock()
+	if f.mark.Commit() == o {
+		f.mark.Dirty = false
+	}
+}
 
 // noteCommit records that the application has tried to commit a feed's mark.
 func (s *Sessions) noteCommit(f *feed, stored bool) {
@@ -115,8 +173,8 @@ func (s *Sessions) noteCommit(f *feed, stored bool) {
 	defer s.mu.Unlock()
 	f.Lock()
 	defer f.Unlock()
-	if f.Mark.Offset >= 0 {
-		s.committing[f.At.Topic] = true
+	if f.mark.Offset >= 0 {
+		s.committing[f.at.Topic] = true
 	}
 	f.replaced = f.replaced || stored
 	if stored && f.marker != nil { // after a truncation, the commit may be from before it

@@ -124,7 +124,7 @@ func (s *Sessions) begin(
 
 		// A session that a rebalance has ended is replaced. One that the caller
 		// has cancelled still goes to the handler.
-		usable := refreshing.Err() == nil && (!session.Ended() || ctx.Err() != nil)
+		usable := refreshing.Err() == nil && (!session.ended() || ctx.Err() != nil)
 		unwatch()
 		overtake()
 		if usable {
@@ -196,4 +196,4 @@ func (s *Sessions) Replanning(patience time.Duration) {
 
 // wants reports whether Consume was called for a partition's topic. The member
 // holds other partitions until the rebalance that follows a change of topics.
-func (s *groupSession) wants(f *feed) bool { return slices.Contains(s.topics, f.At.Topic) }
+func (s *groupSession) wants(f *feed) bool { return slices.Contains(s.topics, f.at.Topic) }

@@ -186,7 +186,7 @@ func (d *Dispatcher) checkFetch(c *claim) {
 	c.noteHighWater(state.End)
 	if state.Rejected != none && state.Rejected != c.rejected {
 		c.rejected = state.Rejected
-		d.sessions.Report(partitionError(c.feed.At, sarama.ErrOffsetOutOfRange))
+		d.sessions.Report(partitionError(c.feed.at, sarama.ErrOffsetOutOfRange))
 	}
 }
 

@@ -15,7 +15,7 @@ type failure struct {
 
 // noteFailure records an error of ConsumeClaim for [Dispatcher.Failure].
 func (f *feed) noteFailure(err error) {
-	f.failure.Store(&failure{err: err, at: time.Now(), marked: f.Marked().Offset})
+	f.failure.Store(&failure{err: err, at: time.Now(), marked: f.marked().Offset})
 }
 
 // Failure returns the latest error of the partition's ConsumeClaim. It returns
@@ -26,7 +26,7 @@ func (d *Dispatcher) Failure() error {
 		return nil
 	}
 	last := f.failure.Load()
-	if last == nil || f.Marked().Offset > last.marked || time.Since(last.at) > failureLifetime {
+	if last == nil || f.marked().Offset > last.marked || time.Since(last.at) > failureLifetime {
 		return nil
 	}
 	return last.err

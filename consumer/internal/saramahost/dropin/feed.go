@@ -5,12 +5,13 @@ import (
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A feed holds a partition's state for as long as the member owns it.
+// Code that holds the feed's lock may call the partition table.
 type feed struct {
-	*session.Feed
+	at     strategy.TopicPartition
 	member *Member
 
 	// Sessions.mu guards these fields.
@@ -20,16 +21,19 @@ type feed struct {
 	stale   bool          // the next session must fetch the committed offset
 
 	// The feed's own lock guards these fields.
-	marker    *groupSession // the session that may change the mark, or nil
-	committed int64         // the committed offset when Start was chosen, or -1
-	initial   int64         // InitialOffset if no offset is marked
-	byDefault bool          // neither a commit nor the application has chosen Start
-	replaced  bool          // a commit or ResetOffset has replaced Start
+	sync.Mutex
+	mark      markedOffset
+	start     callbacks.Start // the position to read from if no offset is marked
+	marker    *groupSession   // the session that may change the mark, or nil
+	committed int64           // the committed offset when start was chosen, or -1
+	initial   int64           // InitialOffset if no offset is marked
+	byDefault bool            // neither a commit nor the application has chosen start
+	replaced  bool            // a commit or ResetOffset has replaced start
 	// truncatedAt is where the log was truncated, or -1. It replaces the
 	// committed offset until the next commit.
 	truncatedAt int64
 	outdated    int64 // the committed offset that was first fetched after the truncation, or -1
-	// If Start is the log's end, began is where the latest claim began, and
+	// If start is the log's end, began is where the latest claim began, and
 	// stopped is after the last record that it received. Else both are -1.
 	began, stopped int64
 
@@ -47,11 +51,19 @@ type feed struct {
 	position callbacks.Start // of the next record to send; zero until the first claim has opened
 }
 
-func (s *Sessions) newFeed(shared *session.Feed, committed int64) *feed {
+// newFeed returns the feed of a partition without a commit.
+func (s *Sessions) newFeed(p strategy.TopicPartition, start callbacks.Start) *feed {
 	return &feed{
-		Feed: shared, member: &s.member, committed: committed, initial: session.InitialOffset(shared.Start),
+		at: p, member: &s.member, mark: markAt(start), start: start, committed: none, initial: initialOffset(start),
 		truncatedAt: none, outdated: none, began: none, stopped: none,
 	}
+}
+
+// marked returns the feed's mark. It takes the lock.
+func (f *feed) marked() markedOffset {
+	f.Lock()
+	defer f.Unlock()
+	return f.mark
 }
 
 func (f *feed) allowMarks(s *groupSession) {
@@ -66,15 +78,15 @@ func (f *feed) dropMarks() {
 	f.Lock()
 	defer f.Unlock()
 	f.marker = nil
-	f.Mark.Dirty = false
+	f.mark.Dirty = false
 }
 
 // raise applies a session's MarkOffset.
 func (f *feed) raise(s *groupSession, offset int64, metadata string) {
 	c := f.reader.Load()
 	f.Lock()
-	before := f.Mark
-	raised := f.marker == s && f.Mark.Raise(offset, metadata)
+	before := f.mark
+	raised := f.marker == s && f.mark.Raise(offset, metadata)
 	if !raised || c == nil {
 		f.Unlock()
 		return
@@ -96,7 +108,7 @@ func (f *feed) raise(s *groupSession, offset int64, metadata string) {
 func (f *feed) lower(s *groupSession, offset int64, metadata string) {
 	f.Lock()
 	defer f.Unlock()
-	lowered := f.marker == s && f.Mark.Lower(offset, metadata)
+	lowered := f.marker == s && f.mark.Lower(offset, metadata)
 	if !lowered {
 		return
 	}
@@ -105,14 +117,14 @@ func (f *feed) lower(s *groupSession, offset int64, metadata string) {
 	if offset < 0 { // Sarama uses Offsets.Initial for a negative offset
 		f.startOverLocked()
 	}
-	f.member.Table.Rewind(f.At)
+	f.member.Table.Rewind(f.at)
 }
 
 // startOverLocked forgets where the partition began, as if the group had never
 // committed an offset.
 func (f *feed) startOverLocked() {
-	f.Start = f.member.Start
-	f.initial = session.InitialOffset(f.Start)
+	f.start = f.member.Start
+	f.initial = initialOffset(f.start)
 	f.committed = none
 	f.byDefault = false
 	f.began, f.stopped = none, none
@@ -120,15 +132,15 @@ func (f *feed) startOverLocked() {
 
 // restore undoes the marks since an earlier one, and ignores the session's
 // further marks. The undone marks may have been committed already.
-func (f *feed) restore(earlier session.Mark) {
+func (f *feed) restore(earlier markedOffset) {
 	f.Lock()
 	defer f.Unlock()
 	f.marker = nil
-	if f.Mark.Offset == earlier.Offset {
+	if f.mark.Offset == earlier.Offset {
 		return
 	}
 
-	f.Mark = earlier
-	f.Mark.Dirty = earlier.Offset >= 0
-	f.member.Table.Rewind(f.At)
+	f.mark = earlier
+	f.mark.Dirty = earlier.Offset >= 0
+	f.member.Table.Rewind(f.at)
 }

@@ -50,7 +50,7 @@ func (s *Sessions) await(ctx context.Context, session *groupSession, feeds []*fe
 			s.reportStuck(c, time.Since(began))
 		}
 	}
-	if !late && session.Ended() {
+	if !late && session.ended() {
 		late = !inTime(session.done)
 	}
 	if !late {
@@ -60,7 +60,7 @@ func (s *Sessions) await(ctx context.Context, session *groupSession, feeds []*fe
 	// After a loss, the session ends with the cause of that loss, and no
 	// rebalance timeout is reported.
 	if lost || assignment.WasLost(ctx) {
-		session.End(s.cause())
+		session.end(s.cause())
 		s.giveUpOn(session, "a session is slow to end after a loss")
 		return
 	}
@@ -84,10 +84,10 @@ func (s *Sessions) reportStuck(c *claim, after time.Duration) {
 		offset = none
 	}
 
-	s.member.Stuck(c.feed.At, offset, after)
+	s.member.Stuck(c.feed.at, offset, after)
 	go func() {
 		<-c.finished
-		s.member.Returned(c.feed.At)
+		s.member.Returned(c.feed.at)
 	}()
 }
 
@@ -116,9 +116,9 @@ func (s *Sessions) timeOut(session *groupSession) {
 		return
 	}
 
-	session.timedOut.Store(!session.Ended())
+	session.timedOut.Store(!session.ended())
 	s.Report(sarama.ErrRebalanceTimedOut)
-	session.End(sarama.ErrRebalanceTimedOut)
+	session.end(sarama.ErrRebalanceTimedOut)
 	s.giveUpOn(session, "a session did not end within the rebalance timeout")
 }
 

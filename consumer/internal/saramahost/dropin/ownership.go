@@ -7,16 +7,9 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// Callbacks chains the application's callbacks with the callbacks that manage
-// sessions.
-func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
-	return s.member.Callbacks(app, session.Hooks{Assigned: s.assigned, Revoked: s.revoked, Lost: s.lost})
-}
 
 // Rebalancing is called when a rebalance begins, and does not block. It ends
 // the session of a member that gives up all partitions, even if it has none.
@@ -27,17 +20,17 @@ func (s *Sessions) Rebalancing() {
 	if s.member.Eager || !s.member.InGroup() {
 		s.ready = false
 		if session != nil {
-			session.End(s.cause())
+			session.end(s.cause())
 		}
 	}
-	if session != nil && session.Ended() {
+	if session != nil && session.ended() {
 		s.hurryLocked(session)
 	}
 }
 
 // Rebalanced is called when a rebalance has ended, and does not block. If
 // nothing is true, the member has no partitions and expects none.
-func (s *Sessions) Rebalanced(id session.Identity, topics []string, nothing bool) {
+func (s *Sessions) Rebalanced(id Identity, topics []string, nothing bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.id = id
@@ -54,7 +47,7 @@ func (s *Sessions) feedOf(p strategy.TopicPartition) *feed {
 }
 
 // assigned adds partitions to the current session, or keeps them for the next.
-func (s *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts session.Starts) error {
+func (s *Sessions) assigned(a *callbacks.Assignment, starts map[strategy.TopicPartition]callbacks.Start) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var added []*feed
@@ -66,16 +59,16 @@ func (s *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts s
 	}
 
 	s.ready = true
-	s.id = session.Identity{MemberID: a.Member, Generation: a.Generation}
+	s.id = Identity{MemberID: a.Member, Generation: a.Generation}
 	s.changed.Notify()
 
 	current := s.session
 	if current != nil && (s.opts.Restart || refused) {
-		current.End(sarama.ErrRebalanceInProgress)
+		current.end(sarama.ErrRebalanceInProgress)
 	}
 	switch {
 	case current == nil:
-	case current.Ended():
+	case current.ended():
 		s.hurryLocked(current)
 	default:
 		for _, f := range added {
@@ -88,13 +81,17 @@ func (s *Sessions) assigned(_ context.Context, a *callbacks.Assignment, starts s
 }
 
 func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignment, set callbacks.Start) *feed {
-	committed := int64(none)
-	if o, ok := a.Committed[p]; ok {
-		committed = o.Offset
+	committed, hasCommit := a.Committed[p]
+	from := s.member.Table.ChooseStart(p, set, committed.Offset, hasCommit)
+	f := s.newFeed(p, from.Start)
+	if from.Resumed {
+		f.mark.Metadata = committed.Metadata
+	}
+	if hasCommit {
+		f.committed = committed.Offset
 		s.committing[p.Topic] = true
 	}
-	f := s.newFeed(s.member.NewFeed(p, a, set), committed)
-	f.byDefault = committed == none && set.From == callbacks.FromCommitted
+	f.byDefault = f.committed == none && set.From == callbacks.FromCommitted
 	f.stale = f.byDefault && a.Refused[p] != nil
 
 	// In the very next generation, no other member has had the partition.
@@ -113,7 +110,7 @@ func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 func (s *Sessions) revoked(ctx context.Context, r *callbacks.Revocation) error {
 	m := &s.member
 	session, leaving := s.releaseAll(r.Removed, false)
-	finishing := session != nil && session.Ended()
+	finishing := session != nil && session.ended()
 
 	if session != nil {
 		s.await(ctx, session, leaving, false)
@@ -180,8 +177,8 @@ func (s *Sessions) release(f *feed) {
 // ends first, so that the handler finds its context ended.
 func (s *Sessions) releaseLocked(f *feed, lost bool) {
 	f.leaving = true
-	if f.session != nil && (lost || s.opts.Restart || s.member.RevokesAll()) && s.feeds[f.At] == f {
-		f.session.End(s.cause())
+	if f.session != nil && (lost || s.opts.Restart || s.member.revokesAll()) && s.feeds[f.at] == f {
+		f.session.end(s.cause())
 	}
 	if f.claim != nil {
 		f.claim.cancel()
@@ -201,18 +198,18 @@ func (s *Sessions) forget(feeds []*feed, keep bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, f := range feeds {
-		delete(s.feeds, f.At)
+		delete(s.feeds, f.at)
 		f.Lock()
 		f.marker = nil
-		f.Mark.Dirty = false
-		resume := f.resumeLocked(s.committing[f.At.Topic])
+		f.mark.Dirty = false
+		resume := f.resumeLocked(s.committing[f.at.Topic])
 		f.Unlock()
 		if keep && resume != none {
-			s.carried[f.At] = carry{resume, s.id.Generation}
+			s.carried[f.at] = carry{resume, s.id.Generation}
 		}
 	}
 
-	if session := s.session; session != nil && !session.Ended() { // an ending session keeps its claims for Cleanup
+	if session := s.session; session != nil && !session.ended() { // an ending session keeps its claims for Cleanup
 		session.claimLocked()
 	}
 	s.changed.Notify()

@@ -44,14 +44,14 @@ func (s *Sessions) applyPause(f *feed) {
 // applyPauseLocked lets the worker deliver only while a claim wants records.
 // The worker then acts on no offset that Setup may still replace.
 func (s *Sessions) applyPauseLocked(f *feed) {
-	if s.feeds[f.At] != f {
+	if s.feeds[f.at] != f {
 		return
 	}
-	_, paused := s.opts.Group.paused.Load(f.At)
+	_, paused := s.opts.Group.paused.Load(f.at)
 	c := f.reader.Load()
 	unread := c == nil || c.ctx.Err() != nil
 	// Pause fails only if the member no longer owns the partition.
-	_ = s.member.Table.Pause([]strategy.TopicPartition{f.At}, paused || unread)
+	_ = s.member.Table.Pause([]strategy.TopicPartition{f.at}, paused || unread)
 }
 
 // Paused reports whether the application has paused the partition. Its worker

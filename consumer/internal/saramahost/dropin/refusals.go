@@ -125,7 +125,7 @@ func (s *Sessions) judgeLocked(key kmsg.Key, err error) {
 			return
 		}
 		if !isRetriable(err) {
-			s.session.End(err)
+			s.session.end(err)
 		}
 		s.Report(err)
 	}

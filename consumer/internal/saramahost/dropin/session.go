@@ -10,7 +10,6 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
@@ -18,10 +17,13 @@ import (
 
 // A groupSession is a sarama.ConsumerGroupSession.
 type groupSession struct {
-	*session.View
 	parent  *Sessions
 	handler sarama.ConsumerGroupHandler
 	topics  []string
+
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	id     atomic.Pointer[Identity]
 
 	// feeds holds the claimed partitions. The map is replaced, never changed,
 	// so that marking an offset takes no lock that all claims share.
@@ -44,11 +46,24 @@ type groupSession struct {
 }
 
 func (s *Sessions) newSessionLocked(ctx context.Context, topics []string, h sarama.ConsumerGroupHandler) *groupSession {
-	return &groupSession{
-		View: session.NewView(ctx, &s.member.Member, s.id), parent: s, handler: h, topics: topics,
+	session := &groupSession{
+		parent: s, handler: h, topics: topics,
 		broken: make(chan struct{}), overdue: make(chan struct{}), done: make(chan struct{}),
 	}
+	session.ctx, session.cancel = context.WithCancelCause(ctx)
+	session.id.Store(new(s.id))
+	session.identity() // the member may have a later generation already
+	return session
 }
+
+// end cancels the session's context. Its identity no longer changes.
+func (s *groupSession) end(cause error) {
+	s.identity()
+	s.cancel(cause)
+}
+
+// ended reports whether the session's context has ended.
+func (s *groupSession) ended() bool { return s.ctx.Err() != nil }
 
 // claimLocked brings the session's partitions in line with the member's. After
 // Setup, it also starts the claims that are missing.
@@ -71,7 +86,6 @@ func (s *groupSession) claimLocked() {
 	}
 
 	s.feeds.Store(&feeds)
-	s.SetClaims(slices.Collect(maps.Keys(feeds)))
 	for _, f := range added {
 		f.claim = s.newClaim(f)
 		s.claiming.Go(f.claim.run)
@@ -92,7 +106,7 @@ func (s *groupSession) run() {
 		<-s.Context().Done()
 	}
 
-	s.End(nil)
+	s.end(nil)
 	parent.mu.Lock() // no claim starts after this
 	running := wait.Done(&s.claiming)
 	parent.mu.Unlock()
@@ -120,19 +134,19 @@ func (s *groupSession) startClaims() {
 	s.parent.mu.Lock()
 	defer s.parent.mu.Unlock()
 	s.open = true
-	if !s.Ended() {
+	if !s.ended() {
 		s.claimLocked()
 	}
 }
 
 // call runs Setup or Cleanup. After a panic, it undoes the call's marks.
 func (s *groupSession) call(name string, f func(sarama.ConsumerGroupSession) error) error {
-	before := map[*feed]session.Mark{}
+	before := map[*feed]markedOffset{}
 	for _, f := range s.claimed() {
-		before[f] = f.Marked()
+		before[f] = f.marked()
 	}
 
-	err := s.parent.member.Call(name, func() error { return f(s) })
+	err := s.parent.member.call(name, func() error { return f(s) })
 	if isPanic(err) {
 		for f, mark := range before {
 			f.restore(mark)
@@ -166,7 +180,7 @@ func (s *groupSession) finish() {
 	parent := s.parent
 	parent.mu.Lock()
 	defer parent.mu.Unlock()
-	s.End(nil)
+	s.end(nil)
 	for _, f := range s.claimed() {
 		f.dropMarks()
 	}
@@ -176,6 +190,16 @@ func (s *groupSession) finish() {
 
 func (s *groupSession) feed(topic string, partition int32) *feed {
 	return (*s.feeds.Load())[strategy.TopicPartition{Topic: topic, Partition: partition}]
+}
+
+func (s *groupSession) Context() context.Context { return s.ctx }
+
+func (s *groupSession) Claims() map[string][]int32 {
+	claims := map[string][]int32{}
+	for _, p := range slices.SortedFunc(maps.Keys(*s.feeds.Load()), strategy.TopicPartition.Compare) {
+		claims[p.Topic] = append(claims[p.Topic], p.Partition)
+	}
+	return claims
 }
 
 func (s *groupSession) MarkMessage(m *sarama.ConsumerMessage, metadata string) {

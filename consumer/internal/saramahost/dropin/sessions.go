@@ -28,7 +28,6 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -55,21 +54,6 @@ type Group struct {
 	abandoned *groupSession // only the caller of Consume uses it
 }
 
-// A Member holds the parts of a group member that [Sessions] use.
-type Member struct {
-	session.Member
-
-	Quit   func(reason string) // leaves the group at once, even as a static member
-	GiveUp func(patient bool)  // ends a shutdown that only waits for an unreachable coordinator
-	// Began records where the log ended when a claim resolved its start.
-	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
-	SetSeeds      func(addrs []string)
-	TopicProblems func() []error
-	Leads         func() bool // reports whether the member is its group's leader
-	// ChannelRecords is divided among the claims' channels. 0 means no limit.
-	ChannelRecords int
-}
-
 // Sessions runs the sessions of one member.
 type Sessions struct {
 	opts     Options
@@ -87,17 +71,17 @@ type Sessions struct {
 
 	mu      sync.Mutex
 	bound   bool
-	ready   bool             // a session may begin
-	idle    bool             // the last rebalance has assigned nothing
-	id      session.Identity // for the next session
-	session *groupSession    // nil between sessions
+	ready   bool          // a session may begin
+	idle    bool          // the last rebalance has assigned nothing
+	id      Identity      // for the next session
+	session *groupSession // nil between sessions
 	feeds   map[strategy.TopicPartition]*feed
 	// assignedFor holds the topics of the last rebalance. After a change of
 	// topics, the next session waits until they match, or until resubscribeBy.
 	assignedFor   []string
 	resubscribeBy time.Time
-	replanned     session.Identity // an id that must change first, likewise
-	joining       *joining         // set while Consume waits to call Setup
+	replanned     Identity // an id that must change first, likewise
+	joining       *joining // set while Consume waits to call Setup
 	// committing holds the topics in which the program is known to resume: the
 	// group commits, or the handler has marked or failed.
 	committing map[string]bool
@@ -163,7 +147,7 @@ func (s *Sessions) MemberID() string {
 func (s *Sessions) InSession() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.session != nil && s.session.open && !s.session.Ended()
+	return s.session != nil && s.session.open && !s.session.ended()
 }
 
 // End ends the last session, once the member has left its group.
@@ -171,7 +155,7 @@ func (s *Sessions) End() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.session != nil {
-		s.session.End(s.cause())
+		s.session.end(s.cause())
 	}
 }
 

@@ -2,6 +2,7 @@ package dropin
 
 import (
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -10,8 +11,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/sessiontest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
@@ -22,13 +23,13 @@ func TestLifeCycle(t *testing.T) {
 			r.Fail(err)
 			return true
 		}})
-		m := sessiontest.New(r, func(w *partition.Worker) partition.Dispatcher { return d.Dispatcher(w, nil, nil) })
-		d.Bind(Member{Member: m.Member, Quit: func(reason string) { r.Notef("quit: %s", reason) }})
+		m := newTestMember(r, func(w *partition.Worker) partition.Dispatcher { return d.Dispatcher(w, nil, nil) })
+		d.Bind(m.Member)
 		hooks := d.Callbacks(callbacks.Funcs{
 			OnAssign: noting[callbacks.Assignment](r, "OnAssign"),
 			OnRevoke: noting[callbacks.Revocation](r, "OnRevoke"),
 		})
-		h := sessiontest.Handler{Journal: r.Journal}
+		h := journalHandler{Journal: r.Journal}
 		h.Consume = func(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
 			for message := range c.Messages() {
 				s.MarkMessage(message, "")
@@ -61,5 +62,16 @@ func noting[T any](r *parttest.Rig, name string) func(context.Context, *T) error
 	return func(context.Context, *T) error {
 		r.Notef("%s", name)
 		return nil
+	}
+}
+
+func TestClaimsAreSorted(t *testing.T) {
+	var s groupSession
+	s.feeds.Store(&map[strategy.TopicPartition]*feed{parttest.At(2): nil, p0: nil, p1: nil})
+
+	got := s.Claims()[parttest.Topic]
+
+	if want := []int32{0, 1, 2}; !slices.Equal(got, want) {
+		t.Errorf("Claims() = %v, want %v", got, want)
 	}
 }

@@ -18,16 +18,16 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 	if f.position.From == callbacks.FromCommitted && current != nil {
 		f.position = openedAt
 		if f.byDefault { // the worker knows whether the group has stored a start
-			f.Start = openedAt
+			f.start = openedAt
 		}
 	}
 
-	to := f.Start
+	to := f.start
 	c.initial = f.initial
 	switch resume := f.resumeLocked(commits); {
-	case f.Mark.Moved && f.Mark.Offset >= 0:
-		to = partition.AtOffset(f.Mark.Offset)
-		c.initial = f.Mark.Offset
+	case f.mark.Moved && f.mark.Offset >= 0:
+		to = partition.AtOffset(f.mark.Offset)
+		c.initial = f.mark.Offset
 	case resume != none:
 		to = partition.AtOffset(resume)
 	}
@@ -43,7 +43,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 // seekSending repositions the partition. The caller must hold f.sending.
 func (f *feed) seekSending(to callbacks.Start) {
 	f.position = to
-	_ = f.member.Table.Seek(f.At, to) // Seek fails only for a stopped worker, whose claim is about to end
+	_ = f.member.Table.Seek(f.at, to) // Seek fails only for a stopped worker, whose claim is about to end
 }
 
 func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
@@ -54,7 +54,7 @@ func hasFailed(s fetch.State) bool { return s.Err != nil || s.Rejected != none }
 // its unmarked records again. Any other gets no record twice.
 func (f *feed) resumeLocked(commits bool) int64 {
 	switch {
-	case f.Start.From != callbacks.FromLatest:
+	case f.start.From != callbacks.FromLatest:
 		return none
 	case commits:
 		return f.began

@@ -5,7 +5,6 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/finished"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -37,7 +36,7 @@ func (s *groupSession) staleFeeds() (stale []strategy.TopicPartition) {
 	defer s.parent.mu.Unlock()
 	for _, f := range s.claimed() {
 		if f.stale {
-			stale = append(stale, f.At)
+			stale = append(stale, f.at)
 		}
 		f.stale = true
 	}
@@ -66,24 +65,24 @@ func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.
 func (f *feed) adopt(offsets partition.Offsets) {
 	f.Lock()
 	defer f.Unlock()
-	o, ok := offsets.Committed[f.At]
+	o, ok := offsets.Committed[f.at]
 	metadata := finished.Application(o.Metadata)
 	outdated := ok && f.predatesTruncationLocked(o.Offset)
 
 	if outdated {
-		f.Mark = session.Mark{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
+		f.mark = markedOffset{Offset: f.truncatedAt, Metadata: metadata, Moved: true, Dirty: true}
 		return
 	}
 	if ok && (f.replaced || o.Offset != f.committed) { // a transaction commits unseen
-		f.Mark = session.Mark{Offset: o.Offset, Metadata: metadata, Moved: true}
+		f.mark = markedOffset{Offset: o.Offset, Metadata: metadata, Moved: true}
 		return
 	}
 
 	if !ok && f.committed != none {
 		f.startOverLocked()
 	}
-	if stored, ok := offsets.Starts[f.At]; ok {
-		f.Start = stored.Start
+	if stored, ok := offsets.Starts[f.at]; ok {
+		f.start = stored.Start
 	}
-	f.Mark = session.Mark{Offset: max(none, f.initial), Metadata: metadata}
+	f.mark = markedOffset{Offset: max(none, f.initial), Metadata: metadata}
 }

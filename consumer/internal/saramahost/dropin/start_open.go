@@ -21,7 +21,7 @@ func (c *claim) open() error {
 	var current *fetch.Partition
 	var openedAt callbacks.Start
 	fetching := func() bool {
-		worker = sessions.member.Table.Worker(feed.At)
+		worker = sessions.member.Table.Worker(feed.at)
 		if worker != nil {
 			current, openedAt = worker.CurrentFetch()
 		}
@@ -29,11 +29,11 @@ func (c *claim) open() error {
 	}
 
 	// With a mark, the worker need not have found its own start.
-	ready := wait.Until(c.ctx, func() bool { return fetching() || worker != nil && feed.Marked().Moved })
+	ready := wait.Until(c.ctx, func() bool { return fetching() || worker != nil && feed.marked().Moved })
 	if !ready || wait.Closed(c.ctx.Done()) {
 		return nil
 	}
-	start := c.seek(current, openedAt, sessions.commits(feed.At.Topic))
+	start := c.seek(current, openedAt, sessions.commits(feed.at.Topic))
 
 	var state fetch.State
 	var first fetch.Position
@@ -94,7 +94,7 @@ func (c *claim) checkRange() error {
 	}
 
 	if c.began < start {
-		c.session.parent.member.Log.Error("offset out of range", "partition", partition.Name(c.feed.At),
+		c.session.parent.member.Log.Error("offset out of range", "partition", partition.Name(c.feed.at),
 			"wanted", c.began, "start", start, "end", end, "next", start)
 	}
 	c.initial = c.resetTo(end)
@@ -123,7 +123,7 @@ func (c *claim) lookUp(which int64) (int64, error) {
 	opts := &c.session.parent.opts
 	retries := opts.Config.Metadata.Retry.Max
 	for n := 0; ; n++ {
-		offset, err := opts.GetOffset(c.ctx, c.feed.At, which)
+		offset, err := opts.GetOffset(c.ctx, c.feed.at, which)
 		if !IsRoutine(err) || n == retries {
 			return offset, err
 		}

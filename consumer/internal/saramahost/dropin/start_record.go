@@ -19,7 +19,7 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 	}
 
 	f.Lock()
-	atLatest := f.Start.From == callbacks.FromLatest && f.Mark.Offset < 0
+	atLatest := f.start.From == callbacks.FromLatest && f.mark.Offset < 0
 	if atLatest {
 		f.began, f.stopped = c.began, c.began
 	}
@@ -32,7 +32,7 @@ func (c *claim) noteStart(to callbacks.Start, first fetch.Position, state fetch.
 	if first.Offset == c.began {
 		epoch = first.Epoch
 	}
-	f.member.Began(f.At, c.began, epoch)
+	f.member.Began(f.at, c.began, epoch)
 }
 
 // noteStop records how far the handler has read. The claim's last record must

@@ -31,7 +31,7 @@ func (s *groupSession) beforeFirstMark(f *feed) {
 	if member.AutoCommit {
 		member.Table.TrustCommits() // the mark's commit is about to follow
 	}
-	s.parent.noteResumes(f.At.Topic)
+	s.parent.noteResumes(f.at.Topic)
 
 	if !member.AutoCommit { // the handler's own first commit may be far off
 		s.storeStarts(s.Context(), func(other *feed) bool { return other == f })
@@ -42,7 +42,7 @@ func (s *groupSession) beforeFirstMark(f *feed) {
 // the program may exit.
 func (c *claim) storeAfterFailure() {
 	sessions := c.session.parent
-	sessions.noteResumes(c.feed.At.Topic)
+	sessions.noteResumes(c.feed.at.Topic)
 
 	// Without automatic commits, other claims may be committing transactions.
 	c.session.storeStarts(c.ctx, func(f *feed) bool { return f == c.feed || sessions.member.AutoCommit })
@@ -63,9 +63,9 @@ func (s *groupSession) storeStarts(ctx context.Context, idle func(*feed) bool) {
 		if f.leaving {
 			continue
 		}
-		parts = append(parts, f.At)
+		parts = append(parts, f.at)
 		if idle(f) {
-			idleParts = append(idleParts, f.At)
+			idleParts = append(idleParts, f.at)
 		}
 	}
 	s.parent.mu.Unlock()

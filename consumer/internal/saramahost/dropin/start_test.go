@@ -13,14 +13,13 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/sessiontest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A starter is an eager member whose OnAssign sets the start of partition 0.
 type starter struct {
-	*sessiontest.Member
+	*testMember
 	rig      *parttest.Rig
 	sessions *Sessions
 	hooks    callbacks.Callbacks
@@ -37,16 +36,12 @@ func newStarter(r *parttest.Rig, start callbacks.Start) *starter {
 			return 0, errors.New("unexpected offset lookup")
 		},
 	})
-	m := sessiontest.New(r, func(w *partition.Worker) partition.Dispatcher { return d.Dispatcher(w, nil, nil) })
-	d.Bind(Member{
-		Member: m.Member,
-		Quit:   func(reason string) { r.Notef("quit: %s", reason) },
-		Began:  func(strategy.TopicPartition, int64, int32) {},
-	})
+	m := newTestMember(r, func(w *partition.Worker) partition.Dispatcher { return d.Dispatcher(w, nil, nil) })
+	d.Bind(m.Member)
 	hooks := d.Callbacks(callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 		return a.SetStart(parttest.At(0), start)
 	}})
-	return &starter{Member: m, rig: r, sessions: d, hooks: hooks}
+	return &starter{testMember: m, rig: r, sessions: d, hooks: hooks}
 }
 
 // assign gives the member the partition. It sets no OnReset function, which the
@@ -65,7 +60,7 @@ func (s *starter) assign() {
 // It returns the offsets that the handler received.
 func (s *starter) consume() (offsets []int64) {
 	r := s.rig
-	h := sessiontest.Handler{Journal: r.Journal}
+	h := journalHandler{Journal: r.Journal}
 	h.Consume = func(_ sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
 		for message := range c.Messages() {
 			offsets = append(offsets, message.Offset)

@@ -22,7 +22,7 @@ func (s *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
 	defer feed.sending.Unlock()
 	feed.Lock()
 	defer feed.Unlock()
-	if w := s.member.Table.Worker(feed.At); w == nil || w.Repositioned() {
+	if w := s.member.Table.Worker(feed.at); w == nil || w.Repositioned() {
 		return nil // the new fetch detects the truncation again, if it matters there
 	}
 
@@ -34,12 +34,12 @@ func (s *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
 
 	claim := feed.reader.Load()
 	sent := claim != nil && claim.buffer.sent.Load() > 0
-	wasDirty := feed.Mark.Dirty
-	feed.Mark.Truncate(reset.Next)
+	wasDirty := feed.mark.Dirty
+	feed.mark.Truncate(reset.Next)
 	if !sent && !reset.Diverged {
 		// The claim began beyond the log's end. As in Sarama, that alone
 		// commits nothing.
-		feed.Mark.Dirty = wasDirty
+		feed.mark.Dirty = wasDirty
 		return nil
 	}
 

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,14 +19,14 @@ func TestATruncationReplacesOnlyTheOldCommit(t *testing.T) {
 		{[]int64{10, 30}, []int64{10, 30}},
 	} {
 		p := parttest.At(0)
-		f := New(Options{}).newFeed(&session.Feed{At: p}, none)
+		f := New(Options{}).newFeed(p, callbacks.Start{})
 		f.truncatedAt = 10
 		var starts []int64
 		for _, offset := range test.committed {
 			var o groupclient.Offset
 			o.Offset = offset
 			f.adopt(partition.Offsets{Committed: map[strategy.TopicPartition]groupclient.Offset{p: o}})
-			starts = append(starts, f.Mark.Offset)
+			starts = append(starts, f.mark.Offset)
 		}
 		if !slices.Equal(starts, test.want) {
 			t.Errorf("with the commits %v, sessions start at %v, want %v", test.committed, starts, test.want)

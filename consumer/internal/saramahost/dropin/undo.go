@@ -1,7 +1,5 @@
 package dropin
 
-import "github.com/assignkit/assignkit/consumer/internal/saramahost/session"
-
 // An undo remembers a partition's mark as it was when the handler received its
 // last record. If the handler then panics, the later marks may come from
 // deferred calls, and cover records that were not processed.
@@ -9,7 +7,7 @@ import "github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 // A receive from a channel cannot be observed, and the count of received
 // records may be one too low. When in doubt, an undo keeps the older mark.
 type undo struct {
-	mark     session.Mark
+	mark     markedOffset
 	received int64 // the count of received records when mark was taken
 	latest   int64 // the count at the latest mark
 	used     bool  // there has been a mark
@@ -20,7 +18,7 @@ type undo struct {
 
 // note is called for each mark, with the previous one. The parameter caughtUp
 // is true if the new mark covers all received records.
-func (u *undo) note(previous session.Mark, received int64, caughtUp bool) {
+func (u *undo) note(previous markedOffset, received int64, caughtUp bool) {
 	first := !u.used || received != u.latest && !u.continues(received)
 	u.used = true
 	u.latest = received
@@ -40,12 +38,12 @@ func (c *claim) undoMarks() {
 	f := c.feed
 	last, received := c.buffer.last()
 	f.Lock()
-	to := f.Mark
+	to := f.mark
 	inBatch := c.undo.continues(c.buffer.received()) && c.undo.mark.Offset < to.Offset
 	if received && (to.Offset > last || inBatch) {
 		to = c.undo.mark
 		if to.Offset < 0 || to.Offset > last {
-			to = session.Mark{Offset: c.began, Moved: true}
+			to = markedOffset{Offset: c.began, Moved: true}
 		}
 	}
 	f.Unlock()

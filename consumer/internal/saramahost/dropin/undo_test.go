@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/sessiontest"
 )
 
 // In a script, "r" receives the next record, "m" marks the next unmarked one,
@@ -13,7 +11,7 @@ import (
 // lags by one from then on, as during a send. The handler then panics.
 func TestUndoMarks(t *testing.T) {
 	parttest.Run(t, func(r *parttest.Rig) {
-		member := &Member{Member: sessiontest.New(r, nil).Member}
+		member := &newTestMember(r, nil).Member
 		for script, want := range map[string]int64{
 			"r":          none,
 			"rm":         0,
@@ -30,8 +28,7 @@ func TestUndoMarks(t *testing.T) {
 			"rmlrmrmrm":  3,
 		} {
 			s := &groupSession{}
-			shared := &session.Feed{At: parttest.At(0), Mark: session.Mark{Offset: none}}
-			f := &feed{Feed: shared, member: member, marker: s}
+			f := &feed{at: parttest.At(0), mark: markedOffset{Offset: none}, member: member, marker: s}
 			c := &claim{feed: f, buffer: newBuffer(10)}
 			f.reader.Store(c)
 			for offset := range int64(10) {
@@ -44,7 +41,7 @@ func TestUndoMarks(t *testing.T) {
 				case 'l':
 					c.buffer.sent.Add(-1)
 				case 'm':
-					f.raise(s, max(0, f.Mark.Offset)+1, "")
+					f.raise(s, max(0, f.mark.Offset)+1, "")
 				case 'M':
 					f.raise(s, c.buffer.received(), "")
 				}
@@ -52,8 +49,8 @@ func TestUndoMarks(t *testing.T) {
 			c.buffer.sent.Store(10)
 			c.undoMarks()
 			f.raise(s, 10, "") // later marks are ignored
-			if f.Mark.Offset != want {
-				r.T.Errorf("%s: the mark is %d, want %d", script, f.Mark.Offset, want)
+			if f.mark.Offset != want {
+				r.T.Errorf("%s: the mark is %d, want %d", script, f.mark.Offset, want)
 			}
 		}
 	})

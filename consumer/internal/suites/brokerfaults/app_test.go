@@ -17,6 +17,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/consumer/transact"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
@@ -30,7 +31,7 @@ const (
 	viaRun      api = "Run"
 	viaBatch    api = "RunBatches"
 	viaPoll     api = "Poll"
-	viaSarama   api = "SaramaHandler"
+	viaSarama   api = "saramagroup"
 	viaTransact api = "transact"
 	viaReader   api = "Reader"
 )
@@ -45,6 +46,7 @@ type setup struct {
 	maxWait time.Duration   // fetch.max.wait.ms
 	handle  func(*consumer.Message)
 	handler consumer.Handler                  // used instead of the handle field; must count records itself
+	claims  sarama.ConsumerGroupHandler       // replaces the app as the handler of saramagroup
 	serve   func(context.Context, *app) error // runs the consumer, in place of the handlers above
 	wired   func(*sim.Client)                 // called before the first request
 	adjust  func(*sarama.Config)              // may replace the dialer
@@ -66,9 +68,10 @@ type app struct {
 	*membertest.Member
 	world    *world
 	network  *sim.Client
-	consumer *consumer.Consumer // nil for a Reader
+	consumer *consumer.Consumer // nil for a Reader and for saramagroup
 	session  *transact.Session  // nil for other APIs
 	close    func() error
+	ready    func() error
 	polled   atomic.Bool // the last Poll has returned
 
 	mu     sync.Mutex
@@ -137,10 +140,14 @@ func (a *app) build() (run func(context.Context) error, err error) {
 		return a.buildReader(&cfg)
 	}
 	cfg.Callbacks = callbacks.Chain(callbacks.Funcs{OnLost: a.lost}, cfg.Callbacks)
+	if a.api == viaSarama {
+		return a.buildSaramaGroup(cfg)
+	}
 	if err := a.newConsumer(cfg); err != nil {
 		return nil, err
 	}
 	a.close = a.consumer.Close
+	a.ready = a.consumer.Ready
 	if a.built != nil {
 		a.built(a.consumer)
 	}
@@ -155,8 +162,6 @@ func (a *app) build() (run func(context.Context) error, err error) {
 	case viaPoll:
 		a.close = func() error { a.consumer.Stop(); return nil }
 		return a.poll, nil
-	case viaSarama:
-		return func(ctx context.Context) error { return consumer.SaramaHandler(a).Run(ctx, a.consumer) }, nil
 	}
 	return func(ctx context.Context) error { return a.consumer.Run(ctx, a.process) }, nil
 }
@@ -181,6 +186,19 @@ func (a *app) transact(ctx context.Context, h consumer.BatchHandler) error {
 	return a.session.Run(ctx, func(ctx context.Context, b *consumer.Batch, _ *transact.Output) error {
 		return h(ctx, b)
 	})
+}
+
+func (a *app) buildSaramaGroup(cfg consumer.Config) (run func(context.Context) error, err error) {
+	g, err := apitest.NewSaramaGroup(cfg)
+	if err != nil {
+		return nil, err
+	}
+	a.close = g.Close
+	a.ready = g.Ready
+	if a.claims == nil {
+		a.claims = a
+	}
+	return func(ctx context.Context) error { return apitest.Consume(ctx, g, cfg.Topics, a.claims) }, nil
 }
 
 func (a *app) buildReader(cfg *consumer.Config) (run func(context.Context) error, err error) {

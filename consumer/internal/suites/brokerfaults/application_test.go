@@ -258,10 +258,7 @@ func TestGoexitEndsRun(t *testing.T) {
 		"interceptor of RunBatches": {config: intercepted, api: viaBatch},
 		"interceptor of Poll":       {config: intercepted, api: viaPoll},
 		"interceptor of Sarama":     {config: intercepted, api: viaSarama},
-		"ConsumeClaim": {
-			api: viaSarama, handle: func(*consumer.Message) { runtime.Goexit() },
-			config: consumer.Config{Failure: consumer.FailurePolicy{Retries: -1}},
-		},
+		"ConsumeClaim":              {api: viaSarama, handle: func(*consumer.Message) { runtime.Goexit() }},
 	} {
 		t.Run(name, func(t *testing.T) { withOrders(t, 1, 3, func(w *world) { w.start(s).expectFailure(exited) }) })
 	}

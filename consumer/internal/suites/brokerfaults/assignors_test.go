@@ -75,7 +75,7 @@ func (h *holders) expect(w *world, partitions, members int) {
 func TestJoinStaysTogether(t *testing.T) {
 	tune.Slow(t)
 	eager := rangeassign.Assignor{}
-	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, viaTransact}, func(t *testing.T, via api) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll, viaTransact}, func(t *testing.T, via api) {
 		for _, a := range []strategy.Assignor{eager, strategy.Cooperative(eager)} {
 			for _, warmUp := range []time.Duration{0, 5 * time.Second} {
 				simulate(t, sim.Options{}, func(w *world) { joinWithNewTopic(w, via, a, warmUp) })

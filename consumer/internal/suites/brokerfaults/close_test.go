@@ -312,31 +312,6 @@ func TestCancelledHandlerIsNoFailure(t *testing.T) {
 	})
 }
 
-func TestCloseReturnsAFailedCleanup(t *testing.T) {
-	for name, partitions := range map[string]int{"with claims": 2, "idle": 0} {
-		t.Run(name, func(t *testing.T) {
-			simulate(t, sim.Options{}, func(w *world) {
-				w.CreateTopic(orders, partitions)
-				s := (&service{api: viaSarama, cleanup: func() error { return errDiskFull }}).start(w)
-				time.Sleep(10 * time.Second)
-				w.expectWrapped(s.shutDown(), errDiskFull)
-			})
-		})
-	}
-}
-
-func TestCloseReturnsMarksBehindASlowCleanup(t *testing.T) {
-	simulate(t, sim.Options{}, func(w *world) {
-		w.CreateTopic(orders, 2)
-		s := &service{api: viaSarama, config: consumer.Config{CommitInterval: time.Hour}}
-		s.cleanup = func() error { time.Sleep(time.Minute); return nil }
-		s.startAndHandle(w)
-		w.expectUncommitted(s.Close(), 2, consumer.ErrUnclean)
-		s.expectLeft()
-		time.Sleep(time.Minute)
-	})
-}
-
 func TestUnansweredCommitLeavesTimeForOnRevoke(t *testing.T) {
 	forEachService(t, func(w *world, s *service) {
 		left := make(chan time.Duration, 2)

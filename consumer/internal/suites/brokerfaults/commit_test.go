@@ -10,7 +10,6 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
-	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -89,7 +88,7 @@ func TestCommitFromBeforeTruncationIsRefused(t *testing.T) {
 }
 
 func TestManualCommitsPassATrailingMarker(t *testing.T) {
-	forEach(t, allAPIs, func(t *testing.T, via api) {
+	forEach(t, nativeAPIs, func(t *testing.T, via api) {
 		simulate(t, sim.Options{}, func(w *world) {
 			w.CreateTopic(orders, 1)
 			w.Produce(at(0), 10)
@@ -144,26 +143,4 @@ func TestReaderKeepsIdleOffsetsAlive(t *testing.T) {
 			}
 		})
 	}
-}
-
-// A stuck claim keeps its session alive through an eager rebalance.
-func TestSessionCommitsAfterOutlivingARevocation(t *testing.T) {
-	withOrders(t, 2, 1, func(w *world) {
-		release := make(chan struct{})
-		w.startAndWait(setup{
-			api:    viaSarama,
-			config: consumer.Config{Commits: consumer.CommitManual, Assignors: []strategy.Assignor{sticky.Assignor{}}},
-			handle: func(m *consumer.Message) {
-				if m.Partition == 0 {
-					<-release
-				}
-			},
-		})
-		w.AddPartitions(orders, 1)
-		time.Sleep(2 * time.Minute)
-		close(release)
-		w.produceAll(2, 1)
-		w.expectCommitted(at(0), 2)
-		w.expectCommitted(at(1), 2)
-	})
 }

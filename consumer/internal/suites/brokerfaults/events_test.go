@@ -45,7 +45,7 @@ func TestCleanElectionIsNoTruncation(t *testing.T) {
 }
 
 func TestTruncationEndsRunWithOutOfRangeFail(t *testing.T) {
-	forEach(t, allAPIs, func(t *testing.T, via api) {
+	forEach(t, nativeAPIs, func(t *testing.T, via api) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
 			s := setup{api: via, config: consumer.Config{OutOfRange: consumer.OutOfRangeFail}}
 			expectEnd := func(a *app) {

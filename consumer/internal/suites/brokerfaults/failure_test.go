@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -122,38 +120,6 @@ func TestNotBeforeInThePastBacksOff(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		if calls.Load() < 10 || calls.Load() > 101 {
 			w.t.Errorf("%d calls in 10 s", calls.Load())
-		}
-	})
-}
-
-// A claimFunc is a Sarama handler.
-type claimFunc func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim) error
-
-func (claimFunc) Setup(sarama.ConsumerGroupSession) error   { return nil }
-func (claimFunc) Cleanup(sarama.ConsumerGroupSession) error { return nil }
-
-func (f claimFunc) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	return f(s, c)
-}
-
-func TestConsumeClaimSaysWhatFollowsItsError(t *testing.T) {
-	withOrders(t, 1, 1, func(w *world) {
-		handler := claimFunc(func(_ sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-			<-c.Messages()
-			if time.Since(w.began) < 30*time.Second {
-				return consumer.NotBefore(time.Now().Add(5 * time.Second))
-			}
-			return consumer.Permanent(errPoison)
-		})
-		a := w.start(setup{
-			config: consumer.Config{Failure: consumer.FailurePolicy{Retries: 1}},
-			serve: func(ctx context.Context, a *app) error {
-				return consumer.SaramaHandler(handler).Run(ctx, a.consumer)
-			},
-		})
-		a.expectFailure(errPoison.Error())
-		if failed := eventsOf[consumer.HandlerFailed](a); len(failed) != 1 {
-			t.Errorf("got the failures %v, want one", failed)
 		}
 	})
 }

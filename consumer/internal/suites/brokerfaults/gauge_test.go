@@ -112,7 +112,7 @@ func TestFailuresAndDelaysAreMeasured(t *testing.T) {
 		"retries":   {func() error { return errors.New("refused") }, true},
 		"NotBefore": {func() error { return consumer.NotBefore(time.Now().Add(time.Hour)) }, false},
 	} {
-		for _, via := range []api{viaRun, viaBatch, viaSarama, "Workers"} {
+		for _, via := range []api{viaRun, viaBatch, "Workers"} {
 			t.Run(name+"/"+string(via), func(t *testing.T) {
 				simulate(t, sim.Options{}, func(w *world) {
 					w.CreateTopic(orders, 1)
@@ -215,41 +215,24 @@ func TestLoadOfHandlersThatOmitMarks(t *testing.T) {
 		"every tenth": {func(offset int64) bool { return offset%10 == 9 }, 0.7, true},
 		"none":        {func(int64) bool { return false }, 0, true},
 	} {
-		for host, start := range map[string]func(*world, marker) func() consumer.Stats{
-			"SaramaHandler": startSupervised, "saramagroup": startDropIn,
-		} {
-			t.Run(name+"/"+host, func(t *testing.T) {
-				tune.Sample(t)
-				simulate(t, sim.Options{}, func(w *world) {
-					w.CreateTopic(orders, 1)
-					stats := start(w, c.marks)
-					time.Sleep(10 * time.Second)
-					for range 1500 {
-						w.Produce(at(0), 1)
-						time.Sleep(100 * time.Millisecond)
-					}
-					l := stats().Load
-					w.expectNear("the utilisation", l.Utilisation, c.utilisation)
-					if l.Partitions[0].Unmeasured != c.unmeasured || w.report(0).Unmeasured != c.unmeasured {
-						t.Errorf("%+v", l)
-					}
-				})
+		t.Run(name, func(t *testing.T) {
+			tune.Sample(t)
+			simulate(t, sim.Options{}, func(w *world) {
+				w.CreateTopic(orders, 1)
+				stats := startDropIn(w, c.marks)
+				time.Sleep(10 * time.Second)
+				for range 1500 {
+					w.Produce(at(0), 1)
+					time.Sleep(100 * time.Millisecond)
+				}
+				l := stats().Load
+				w.expectNear("the utilisation", l.Utilisation, c.utilisation)
+				if l.Partitions[0].Unmeasured != c.unmeasured || w.report(0).Unmeasured != c.unmeasured {
+					t.Errorf("%+v", l)
+				}
 			})
-		}
+		})
 	}
-}
-
-func startSupervised(w *world, h marker) func() consumer.Stats {
-	c, err := consumer.New(consumer.Config{
-		Brokers: []string{sim.Bootstrap}, Group: group, Topics: []string{orders}, MeasureLoad: true,
-		Sarama: saramaConfig(w.NewClient("service")), Logger: slog.New(slog.DiscardHandler),
-	})
-	if err != nil {
-		w.t.Fatal(err)
-	}
-	w.t.Cleanup(func() { _ = c.Close() })
-	go func() { _ = consumer.SaramaHandler(h).Run(context.Background(), c) }()
-	return c.Stats
 }
 
 func startDropIn(w *world, h marker) func() consumer.Stats {

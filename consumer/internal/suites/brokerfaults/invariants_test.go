@@ -134,7 +134,7 @@ func (r *run) settle() {
 	r.endFaults(time.Now().Add(time.Hour))
 	r.leaving.Wait()
 	r.stalls = nil
-	if r.commitsItself() || r.API == viaTransact {
+	if r.Manual || r.API == viaTransact {
 		// These applications commit only when they handle a record.
 		for _, p := range slices.DeleteFunc(r.partitions(), r.isQuiet) {
 			r.Produce(p, 1)

@@ -13,7 +13,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -187,7 +190,7 @@ func TestRefusedLoadReportsAreLogged(t *testing.T) {
 // reports.
 func TestLoadBalancesAndOutlivesItsLeader(t *testing.T) {
 	tune.Slow(t)
-	for _, via := range []api{viaRun, viaBatch, viaPoll, viaSarama} {
+	for _, via := range []api{viaRun, viaBatch, viaPoll} {
 		for _, a := range []strategy.Assignor{strategy.Cooperative(load.Assignor{}), load.Assignor{}} {
 			t.Run(fmt.Sprint(via, "/", a.Name()), func(t *testing.T) {
 				simulate(t, sim.Options{}, func(w *world) { balanceLoad(w, via, a) })
@@ -303,13 +306,17 @@ func TestANewLeaderHasRates(t *testing.T) {
 	})
 }
 
-func TestLagOfASaramaHandler(t *testing.T) {
+func TestSaramaGroupCountsItsChannelAsLag(t *testing.T) {
 	simulate(t, sim.Options{}, func(w *world) {
 		w.CreateTopic(orders, 1)
 		w.Produce(at(0), 1000)
-		s := (&service{api: viaSarama, handle: oneAtATime(nil)}).start(w)
+		p := &saramaProgram{handle: func(*sarama.ConsumerMessage) error {
+			time.Sleep(recordCost)
+			return nil
+		}}
+		p.open(w, saramagroup.Options{}, nil).loop()
 		time.Sleep(8 * time.Second)
-		lag, _ := s.Stats().Partitions[0].Lag()
+		lag, _ := p.ConsumerGroup.(saramagroup.Group).Stats().Partitions[0].Lag()
 		w.expectNear("the lag", float64(lag), 500)
 	})
 }

@@ -72,7 +72,7 @@ func forEachDelivery(t *testing.T, test func(t *testing.T, s setup)) {
 	t.Run("Reader", func(t *testing.T) { test(t, setup{api: viaReader}) })
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		config := consumer.Config{GroupProtocol: protocol, MeasureLoad: true}
-		forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama}, func(t *testing.T, via api) {
+		forEach(t, consumerAPIs, func(t *testing.T, via api) {
 			test(t, setup{api: via, config: config})
 		})
 		config.Workers, config.InstanceID = 4, "pod"
@@ -293,21 +293,6 @@ func TestOutageAfterMoveDoesNotEndRun(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		w.other.Isolate(0, false)
 		w.expectHandled(moveLimit, w.foreign(orders))
-	})
-}
-
-func TestMoveCallsBetweenSessions(t *testing.T) {
-	simulate(t, sim.Options{}, func(w *world) {
-		var calls atomic.Int32
-		readThree(w, setup{serve: func(ctx context.Context, a *app) error {
-			return consumer.SaramaHandler(a).BetweenSessions(func() { calls.Add(1) }).Run(ctx, a.consumer)
-		}})
-		w.neighbour(sim.Options{})
-		w.Misroute(true, w.addrs()...)
-		w.expectHandled(moveLimit, w.foreign(orders))
-		if n := calls.Load(); n != 1 {
-			w.t.Errorf("%d calls between two sessions", n)
-		}
 	})
 }
 

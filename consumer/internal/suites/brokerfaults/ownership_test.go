@@ -20,7 +20,7 @@ import (
 var europe = strategy.TopicPartition{Topic: "orders-eu"}
 
 func TestCanaryLeavesABacklogToItsOwner(t *testing.T) {
-	forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
+	forEach(t, append(consumerAPIs, viaTransact), func(t *testing.T, via api) {
 		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 			simulate(t, sim.Options{ConsumerAssignor: "sticky"}, func(w *world) {
 				w.CreateTopic(orders, 1)

@@ -70,7 +70,7 @@ func TestOldTopicThatSeemsNewIsLogged(t *testing.T) {
 	tune.Slow(t)
 	for age, want := range map[time.Duration]int{time.Minute: 0, 24 * time.Hour: 1} {
 		t.Run(age.String(), func(t *testing.T) {
-			withHistory(t, append(memberAPIs, viaTransact), func(w *world, s setup) {
+			withHistory(t, append(consumerAPIs, viaTransact), func(w *world, s setup) {
 				for broker := range int32(3) {
 					w.FreezeMetadata(broker)
 				}

@@ -22,7 +22,7 @@ func forEachGroupAndAPI(t *testing.T, test func(w *world, s setup)) {
 		"consumer":    {GroupProtocol: consumer.GroupProtocolConsumer},
 	}
 	for _, kind := range slices.Sorted(maps.Keys(groups)) {
-		for _, via := range []api{viaRun, viaBatch, viaPoll, viaSarama, viaTransact, "Workers"} {
+		for _, via := range []api{viaRun, viaBatch, viaPoll, viaTransact, "Workers"} {
 			t.Run(kind+"/"+string(via), func(t *testing.T) {
 				tune.Sample(t)
 				s := setup{api: via, config: groups[kind]}
@@ -92,9 +92,6 @@ func TestPauseAllBeforeRunKeepsSinglePauses(t *testing.T) {
 func TestPausedMemberStoresItsStart(t *testing.T) {
 	forEachGroupAndAPI(t, func(w *world, s setup) {
 		s.config.Start = latest
-		if s.api == viaSarama { // it stores starts only in a topic that has a commit
-			w.SetCommitted(group, at(0), 0, "")
-		}
 		paused := s
 		paused.built = (*consumer.Consumer).PauseAll
 		a := w.start(paused)

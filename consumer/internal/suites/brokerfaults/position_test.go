@@ -1,15 +1,11 @@
 package brokerfaults_test
 
 import (
-	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/IBM/sarama"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -20,7 +16,7 @@ import (
 // An application that stored a position past that record would lose it.
 func TestPausedPositionPassesNoRecord(t *testing.T) {
 	tune.Slow(t)
-	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, viaTransact, "workers"}, func(t *testing.T, via api) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll, viaTransact, "workers"}, func(t *testing.T, via api) {
 		withOrders(t, 1, 10, func(w *world) {
 			s := setup{api: via}
 			if via == "workers" {
@@ -52,40 +48,8 @@ func TestPausedPositionPassesNoRecord(t *testing.T) {
 	})
 }
 
-// A rewinder receives ten records, and has the next call begin at offset 2. It
-// pauses the partition while that offset is being fetched.
-type rewinder struct{ *app }
-
-func (r rewinder) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for m := range claim.Messages() {
-		session.MarkMessage(m, "")
-		if m.Offset == 9 {
-			session.ResetOffset(orders, 0, 2, "")
-			r.network.Delay(kmsg.Fetch, 3*time.Second)
-			time.AfterFunc(2*time.Second, func() { r.world.must(r.consumer.Pause(at(0))) })
-			return nil
-		}
-	}
-	return nil
-}
-
-func TestPausedPositionFollowsResetOffset(t *testing.T) {
-	withOrders(t, 1, 10, func(w *world) {
-		s := setup{serve: func(ctx context.Context, a *app) error {
-			return consumer.SaramaHandler(rewinder{a}).Run(ctx, a.consumer)
-		}}
-		s.config.Failure.Retries = 1 // a call that returns early has failed
-		a := w.start(s)
-		time.Sleep(30 * time.Second)
-		got, err := a.consumer.Position(at(0))
-		if got != 2 || err != nil {
-			t.Errorf("Position = %d, %v; want 2", got, err)
-		}
-	})
-}
-
 func TestPausedPositionFollowsTruncation(t *testing.T) {
-	forEach(t, memberAPIs, func(t *testing.T, via api) {
+	forEach(t, consumerAPIs, func(t *testing.T, via api) {
 		simulate(t, sim.Options{}, func(w *world) {
 			a := readHundred(w, setup{api: via})
 			w.ElectUnclean(at(0), 1, 60, 0)

@@ -166,7 +166,7 @@ func TestRecordsWrittenOnceReadyAreRead(t *testing.T) {
 	withHistory(t, memberAPIs, func(w *world, s setup) {
 		s.config.Commits = consumer.CommitManual
 		s.wired = func(c *sim.Client) { c.Delay(kmsg.ListOffsets, lookup) }
-		w.within(5*time.Second, w.start(s).consumer.Ready)
+		w.within(5*time.Second, w.start(s).ready)
 		w.expectHandled(10*time.Second, w.produceAll(2, 1))
 	})
 	t.Run("saramagroup", func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 // even offsets.
 func withDeliveries(t *testing.T, recipe func(w *world, s setup, start func(setup, func(*consumer.Message)) *app)) {
 	for name, s := range map[string]setup{
-		"Run": {}, "RunBatches": {api: viaBatch}, "Poll": {api: viaPoll}, "SaramaHandler": {api: viaSarama},
+		"Run": {}, "RunBatches": {api: viaBatch}, "Poll": {api: viaPoll},
 		"Workers": {config: keyed(4, 2)}, "Defer": {config: keyed(4, 2)},
 	} {
 		for _, s.config.GroupProtocol = range []consumer.GroupProtocol{"classic", "consumer"} {

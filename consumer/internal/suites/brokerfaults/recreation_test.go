@@ -117,7 +117,7 @@ func TestRenewalSkipsNothingOfRecreatedTopic(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			forEach(t, append(memberAPIs, viaTransact), func(t *testing.T, via api) {
+			forEach(t, append(consumerAPIs, viaTransact), func(t *testing.T, via api) {
 				forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 					simulate(t, sim.Options{Brokers: 1, OffsetsByName: true}, func(w *world) {
 						w.CreateTopic(orders, 1)

@@ -390,8 +390,8 @@ func TestRenewalHidesNoTruncation(t *testing.T) {
 	tune.Slow(t)
 	for how, apis := range map[string][]api{
 		"own offset":       {viaRun, viaBatch, viaSarama, viaTransact},
-		"inherited offset": {viaRun, viaBatch, viaSarama, viaTransact},
-		"after a seek":     {viaRun, viaBatch, viaTransact}, // SaramaHandler has no Seek
+		"inherited offset": {viaRun, viaBatch, viaTransact}, // saramagroup commits no epoch
+		"after a seek":     {viaRun, viaBatch, viaTransact}, // saramagroup has no Seek
 	} {
 		t.Run(how, func(t *testing.T) {
 			forEach(t, apis, func(t *testing.T, via api) {

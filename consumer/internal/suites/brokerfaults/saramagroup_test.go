@@ -19,7 +19,6 @@ import (
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/load"
-	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -389,74 +388,12 @@ func TestSaramaGroupBalancesLoad(t *testing.T) {
 	})
 }
 
-// handlerOn runs a program under SaramaHandler.
-func handlerOn(
-	w *world, p *saramaProgram, config consumer.Config, g *consumer.SaramaGroup,
-) (*consumer.Consumer, <-chan error) {
-	p.world = w
-	config.Brokers = []string{sim.Bootstrap}
-	config.Group = group
-	config.Topics = []string{orders}
-	config.Sarama, config.Logger = saramaConfig(w.NewClient("handler")), slog.New(slog.NewTextHandler(&p.log, nil))
-	c, err := consumer.New(config)
-	w.must(err)
-	result := make(chan error, 1)
-	go func() { result <- g.Run(context.Background(), c) }()
-	w.t.Cleanup(func() { _ = c.Close() })
-	return c, result
-}
+// A claimFunc is a Sarama handler.
+type claimFunc func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim) error
 
-func TestSaramaHandlerWithASlowSetup(t *testing.T) {
-	forEachMembership(t, func(t *testing.T, config consumer.Config) {
-		for _, how := range []string{"succeeds", "fails", "is retried", "watches its context", "hangs"} {
-			simulate(t, sim.Options{}, func(w *world) {
-				w.CreateTopic(orders, 2)
-				calls, p := 0, &saramaProgram{}
-				p.setup = func(s sarama.ConsumerGroupSession) error {
-					calls++
-					if how == "watches its context" {
-						<-s.Context().Done()
-						return s.Context().Err()
-					}
-					time.Sleep(2 * time.Minute)
-					if how == "fails" || how == "is retried" && calls == 1 {
-						return errSink
-					}
-					return nil
-				}
-				config.RetryAssign = how == "is retried"
-				c, result := handlerOn(w, p, config, consumer.SaramaHandler(p))
-				ids := w.produceAll(2, 1)
-				switch how {
-				case "succeeds", "is retried":
-					w.expectHandled(5*time.Minute, ids)
-					w.must(c.Close())
-				case "fails":
-					w.expectWrapped(<-result, errSink)
-				default:
-					time.Sleep(10 * time.Second)
-					began, err := time.Now(), c.Close()
-					if took := time.Since(began); took > 3*time.Second || (err != nil) != (how == "hangs") {
-						t.Errorf("Setup %s: Close returned %v after %v", how, err, took)
-					}
-				}
-			})
-		}
-	})
-}
+func (claimFunc) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (claimFunc) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
-func TestSaramaHandlerWarnsOfAnUnusedStrategy(t *testing.T) {
-	eager := consumer.Config{Assignors: []strategy.Assignor{roundrobin.Assignor{}}}
-	for want, config := range []consumer.Config{eager, {}} {
-		simulate(t, sim.Options{}, func(w *world) {
-			w.CreateTopic(orders, 2)
-			p := &saramaProgram{}
-			handlerOn(w, p, config, consumer.SaramaHandler(p))
-			time.Sleep(10 * time.Second)
-
-			if log := p.log.logged(); strings.Count(log, "strategy range") != want {
-				t.Errorf("log = %s, want %d warnings of the strategy", log, want)
-			}
-		})
-	}
+func (f claimFunc) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+	return f(s, c)
 }

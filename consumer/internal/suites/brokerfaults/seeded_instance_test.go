@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -34,7 +32,7 @@ type instance struct {
 
 	lock   sync.Mutex
 	owned  map[strategy.TopicPartition]bool
-	marked map[strategy.TopicPartition]int64 // offsets that a Sarama or transact handler has finished
+	marked map[strategy.TopicPartition]int64 // offsets that a transact handler has finished
 	last   map[strategy.TopicPartition]int64 // offsets that shutdown must commit
 }
 
@@ -128,8 +126,6 @@ func (i *instance) serve(ctx context.Context, a *app) error {
 		return i.client.RunBatches(ctx, i.handleBatch)
 	case viaTransact:
 		return a.transact(ctx, i.handleBatch)
-	case viaSarama:
-		return consumer.SaramaHandler(i).Run(ctx, i.client)
 	case viaPoll:
 		return i.poll(ctx)
 	}
@@ -206,26 +202,6 @@ func idsOf(records []record) (ids []sim.RecordID) {
 		ids = append(ids, r.id)
 	}
 	return ids
-}
-
-func (i *instance) Setup(sarama.ConsumerGroupSession) error   { return nil }
-func (i *instance) Cleanup(sarama.ConsumerGroupSession) error { return nil }
-
-func (i *instance) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for m := range claim.Messages() {
-		own := consumer.MessageOf(m)
-		r := recordsOf(*own)[0]
-		i.change(own)
-		if err := i.process(session.Context(), []record{r}, nil); err != nil {
-			return err
-		}
-		session.MarkMessage(m, "")
-		i.mark(r)
-		if i.Manual {
-			session.Commit()
-		}
-	}
-	return nil
 }
 
 func (i *instance) change(m *consumer.Message) {
@@ -328,7 +304,7 @@ func (i *instance) act(ctx context.Context, r record, leading, alone bool) (done
 	case h == fails, h == panics, h == exits:
 		if h == exits || i.Policy == stopping {
 			i.doomed.Store(true)
-			i.mustReport.Store(ctx.Err() == nil && (h == exits || i.API != viaSarama))
+			i.mustReport.Store(ctx.Err() == nil)
 		}
 		i.note("offset %d of %s %s", r.offset, name(r.partition), h)
 		misbehave(h)
@@ -447,15 +423,7 @@ func (i *instance) assigned(ctx context.Context, a *callbacks.Assignment) error 
 		i.owned[p] = true
 		delete(i.marked, p)
 	}
-	if i.API != viaSarama {
-		return nil
-	}
-	return a.OnReset(func(_ context.Context, r callbacks.Reset) error { // a truncation lowers the mark
-		i.lock.Lock()
-		defer i.lock.Unlock()
-		delete(i.marked, r.Partition)
-		return nil
-	})
+	return nil
 }
 
 func (i *instance) revoked(ctx context.Context, r *callbacks.Revocation) error {

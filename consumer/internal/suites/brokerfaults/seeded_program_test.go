@@ -88,7 +88,7 @@ func newProgramRun(seed int) *run {
 	r.program = p
 	r.settings = settings{
 		Quiet: r.oneIn(2), Manual: r.oneIn(3), Eager: r.oneIn(4), NoHandOver: r.oneIn(5),
-		API: pick(r, viaRun, viaBatch, viaPoll, viaSarama, viaTransact), Work: pick(r, 0, 20*time.Millisecond),
+		API: pick(r, viaRun, viaBatch, viaPoll, viaBatch, viaTransact), Work: pick(r, 0, 20*time.Millisecond),
 		From: pick(r, callbacks.FromEarliest, callbacks.FromEarliest, callbacks.FromLatest, callbacks.FromLatest,
 			callbacks.FromOffset, callbacks.FromTimestamp),
 	}
@@ -109,7 +109,7 @@ func newProgramRun(seed int) *run {
 	r.SlowStart = pick(r, 0, 0, 8*time.Second, 40*time.Second)
 	p.Policy = pick(r, stopping, retrying, retrying, skipping, deadLettering, sorting)
 	r.Manual = r.Manual && r.API != viaTransact
-	if r.API == viaPoll || (r.API == viaSarama || r.API == viaTransact) && p.Policy != stopping {
+	if r.API == viaPoll || r.API == viaTransact && p.Policy != stopping {
 		p.Policy = retrying
 	}
 	p.Prepare = pick(r, "", "", "returns", hangs, fails, panics, exits)
@@ -120,7 +120,7 @@ func newProgramRun(seed int) *run {
 
 func (p *program) drawHabits() {
 	handler := p.API == viaRun || p.API == viaBatch || p.API == viaTransact
-	mayMove := p.API != viaSarama && p.API != viaTransact // they commit by marks, or whole batches
+	mayMove := p.API != viaTransact // it commits whole batches
 	givesUp := p.Policy == skipping || p.Policy == deadLettering
 	mayFail := p.Policy != stopping || !p.Clean
 	for _, h := range []struct {
@@ -325,7 +325,7 @@ func (r *run) pauseAll() {
 
 func (r *run) rewind() {
 	p, back := pick(r, r.partitions()...), r.random.Int64N(10)
-	if m := r.ownerOf(p); m != nil && r.API != viaSarama {
+	if m := r.ownerOf(p); m != nil {
 		if to := r.Committed(group, p).Offset - back; to >= 0 {
 			r.note("%s seeks %s back to %d", m.Name, name(p), to)
 			m.consumer.Seek(p, offset(to))

@@ -48,9 +48,6 @@ func (r *run) isQuiet(p strategy.TopicPartition) bool {
 	return r.Quiet && p == r.quiet && len(records) == history && records[history-1] <= r.skipped
 }
 
-// commitsItself reports whether the application decides what is committed.
-func (r *run) commitsItself() bool { return r.Manual || r.API == viaSarama }
-
 // awaitStarts waits until the group must have stored its starts.
 func (r *run) awaitStarts() {
 	if r.SlowStart > 0 {
@@ -62,7 +59,7 @@ func (r *run) awaitStarts() {
 		return
 	}
 	r.pass(10 * time.Second)
-	if r.commitsItself() { // starts are stored once the application has committed
+	if r.Manual { // starts are stored once the application has committed
 		r.settle()
 		r.pass(2 * topicInterval)
 	}

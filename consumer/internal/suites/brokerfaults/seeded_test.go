@@ -127,7 +127,7 @@ func newRun(seed int) *run {
 	r.settings = settings{
 		Kafka24: r.oneIn(4), Manual: r.oneIn(3), Eager: r.oneIn(3), NoHandOver: r.oneIn(4),
 		From: pick(r, callbacks.FromLatest, callbacks.FromEarliest, callbacks.FromEarliest),
-		API:  pick(r, viaRun, viaRun, viaPoll, viaSarama),
+		API:  pick(r, viaRun, viaRun, viaPoll, viaPoll),
 		Rack: pick(r, "", "", sim.Rack(1)),
 		Work: pick(r, 0, 0, 20*time.Millisecond),
 	}
@@ -138,7 +138,7 @@ func newRun(seed int) *run {
 	}
 	r.ByName, r.Load = seed%5 < 2, seed%7 < 2
 	r.Revisions = seed%2 == 0
-	r.LateCommits = r.oneIn(2) && r.API != viaSarama
+	r.LateCommits = r.oneIn(2)
 	// Each seed omits about half of the actions. The same fault then often
 	// occurs several times in a row, and other faults are less likely to hide
 	// its effect.

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
@@ -34,7 +32,6 @@ type service struct {
 	handle consumer.Handler // may be nil
 	// batchSlot, if not nil, is a semaphore that is held for each batch.
 	batchSlot chan struct{}
-	cleanup   func() error // runs as the Sarama handler's Cleanup; may be nil
 
 	world   *world
 	network *sim.Client
@@ -64,7 +61,7 @@ func forEachMembership(t *testing.T, test func(t *testing.T, cfg consumer.Config
 // gives up partitions.
 func forEachService(t *testing.T, test func(w *world, s *service)) {
 	forEachMembership(t, func(t *testing.T, cfg consumer.Config) {
-		forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "Workers"}, func(t *testing.T, via api) {
+		forEach(t, []api{viaRun, viaBatch, viaPoll, "Workers"}, func(t *testing.T, via api) {
 			tune.Sample(t)
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 2)
@@ -122,8 +119,6 @@ func (s *service) run(ctx context.Context) error {
 	switch s.api {
 	case viaBatch:
 		return s.RunBatches(ctx, s.processBatch)
-	case viaSarama:
-		return consumer.SaramaHandler(s).Run(ctx, s.Consumer)
 	case viaPoll:
 		for {
 			batches, err := s.Poll(ctx, 100)
@@ -155,25 +150,6 @@ func (s *service) processBatch(ctx context.Context, b *consumer.Batch) (err erro
 		err = errors.Join(err, s.process(ctx, &b.Messages[i]))
 	}
 	return err
-}
-
-func (s *service) Setup(sarama.ConsumerGroupSession) error { return nil }
-
-func (s *service) Cleanup(sarama.ConsumerGroupSession) error {
-	if s.cleanup == nil {
-		return nil
-	}
-	return s.cleanup()
-}
-
-func (s *service) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {
-	for m := range claim.Messages() {
-		if err := s.process(session.Context(), consumer.MessageOf(m)); err != nil {
-			return err
-		}
-		session.MarkMessage(m, "")
-	}
-	return nil
 }
 
 func (s *service) count(ctx context.Context, n int) {

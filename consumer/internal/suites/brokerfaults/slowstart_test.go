@@ -185,7 +185,7 @@ func commitOne(w *world, s *setup) *app {
 }
 
 func TestStartIsStoredAfterAShortFailure(t *testing.T) {
-	withHistory(t, memberAPIs, func(w *world, s setup) {
+	withHistory(t, consumerAPIs, func(w *world, s setup) {
 		s.config.HandOver.Off = true
 		a := commitOne(w, &s)
 		failOffsetFetch(0, 3*time.Second)(a.network)
@@ -195,7 +195,7 @@ func TestStartIsStoredAfterAShortFailure(t *testing.T) {
 }
 
 func TestUnstoredStartIsAFailedCommit(t *testing.T) {
-	withHistory(t, memberAPIs, func(w *world, s setup) {
+	withHistory(t, consumerAPIs, func(w *world, s setup) {
 		s.config.HandOver.Off = true
 		a := commitOne(w, &s)
 		a.network.FailOffsetFetch(true)
@@ -224,7 +224,7 @@ func TestStartIsStoredWhileRecordsAreHeld(t *testing.T) {
 }
 
 func TestNoOnAssignForADeletedTopic(t *testing.T) {
-	forEach(t, memberAPIs, func(t *testing.T, via api) {
+	forEach(t, consumerAPIs, func(t *testing.T, via api) {
 		simulate(t, sim.Options{OffsetsByName: true}, func(w *world) {
 			w.CreateTopic(orders, 2)
 			leader := w.startAndWait(setup{api: via})
@@ -261,7 +261,7 @@ func TestSetStartReplacesNoTransaction(t *testing.T) {
 }
 
 func TestRetentionPassesAStoredStart(t *testing.T) {
-	withHistory(t, memberAPIs, func(w *world, s setup) {
+	withHistory(t, consumerAPIs, func(w *world, s setup) {
 		growAndWrite(w)
 		for p := 2; p < 6; p++ {
 			w.SetCommitted(group, at(p), 0, "assignkit:first-added=2")

@@ -15,7 +15,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var memberAPIs = []api{viaRun, viaBatch, viaPoll, viaSarama}
+var (
+	memberAPIs = []api{viaRun, viaBatch, viaPoll, viaSarama}
+	// consumerAPIs are those in which the application has a Consumer.
+	consumerAPIs = []api{viaRun, viaBatch, viaPoll}
+)
 
 // withHistory runs a test for each API and protocol. Members start at the
 // latest offset of two partitions, whose 100 records each they must not handle.
@@ -114,7 +118,7 @@ func TestQuietPartitionKeepsItsStart(t *testing.T) {
 
 func TestProgramThatNeverCommits(t *testing.T) {
 	tune.Slow(t)
-	withHistory(t, memberAPIs, func(w *world, s setup) {
+	withHistory(t, consumerAPIs, func(w *world, s setup) {
 		s.config.Commits, s.noCommits = consumer.CommitManual, true
 		a := w.startAndWait(s)
 		w.expectHandled(time.Second, w.produceAll(2, 5))
@@ -124,7 +128,7 @@ func TestProgramThatNeverCommits(t *testing.T) {
 		w.startAndWait(s)
 		second := w.start(s)
 		time.Sleep(10 * time.Second)
-		w.must(second.consumer.Ready())
+		w.must(second.ready())
 		w.expectHandled(time.Second, w.produceAll(2, 5))
 		w.expectSkipped(missed)
 		w.expectNoRepeats()
@@ -242,11 +246,11 @@ func TestUnresolvedStartHoldsUpNoOther(t *testing.T) {
 		a := w.start(s)
 		time.Sleep(15 * time.Second)
 		w.expectHandled(time.Second, w.Produce(at(0), 5))
-		if a.consumer.Ready() == nil {
+		if a.ready() == nil {
 			w.t.Error("the member is ready without the start of orders-1")
 		}
 		w.Isolate(1, false)
-		w.within(15*time.Second, a.consumer.Ready)
+		w.within(15*time.Second, a.ready)
 		w.expectHandled(time.Second, w.Produce(at(1), 5))
 	})
 }

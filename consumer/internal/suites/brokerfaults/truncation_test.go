@@ -19,7 +19,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var allAPIs = []api{viaRun, viaBatch, viaPoll, viaSarama, viaReader}
+var (
+	allAPIs = []api{viaRun, viaBatch, viaPoll, viaSarama, viaReader}
+	// nativeAPIs leaves out saramagroup, which follows Sarama: it commits marks
+	// as they are, without an epoch, and outlasts an offset that is out of range.
+	nativeAPIs = []api{viaRun, viaBatch, viaPoll, viaReader}
+)
 
 // readHundred starts an application and has it commit 100 records of orders-0.
 func readHundred(w *world, s setup) *app {
@@ -61,7 +66,7 @@ func TestTruncationWhileABatchWaits(t *testing.T) {
 }
 
 func TestTruncationWhileStopped(t *testing.T) {
-	forEach(t, allAPIs, func(t *testing.T, via api) {
+	forEach(t, nativeAPIs, func(t *testing.T, via api) {
 		onBothVersions(t, sim.Options{}, func(w *world) {
 			readHundred(w, setup{api: via}).stop()
 			ids := w.ElectUnclean(at(0), 1, 60, 70)
@@ -74,7 +79,7 @@ func TestTruncationWhileStopped(t *testing.T) {
 }
 
 // The member reads no record from which to learn the leader epoch, so its
-// commit must carry the epoch from ListOffsets. The test omits SaramaHandler,
+// commit must carry the epoch from ListOffsets. The test omits saramagroup,
 // which commits only marked offsets.
 func TestTruncationAfterStartAtLatest(t *testing.T) {
 	forEach(t, []api{viaRun, viaPoll, viaReader}, func(t *testing.T, via api) {
@@ -118,7 +123,7 @@ func TestSmallTruncationRepeatsNothing(t *testing.T) {
 // The log grows back to the committed offset. The member must commit that
 // offset again, with the new leader epoch.
 func TestTruncatedLogRegrowsToTheCommit(t *testing.T) {
-	forEach(t, allAPIs, func(t *testing.T, via api) {
+	forEach(t, nativeAPIs, func(t *testing.T, via api) {
 		simulate(t, sim.Options{}, func(w *world) {
 			readHundred(w, setup{api: via})
 			w.expectHandled(10*time.Second, w.ElectUnclean(at(0), 1, 60, 40))
@@ -156,7 +161,7 @@ func TestCommitsFollowShorterLog(t *testing.T) {
 }
 
 func TestOnResetComesBetweenOldAndNewRecords(t *testing.T) {
-	forEach(t, []api{viaRun, viaPoll, viaSarama}, func(t *testing.T, via api) {
+	forEach(t, []api{viaRun, viaPoll}, func(t *testing.T, via api) {
 		simulate(t, sim.Options{}, func(w *world) {
 			var mu sync.Mutex
 			var seen []string
@@ -268,7 +273,7 @@ func TestPollReturnsWhileOnResetRuns(t *testing.T) {
 // A seek discards the fetch that detected the truncation, so the next fetch
 // must detect the truncation again.
 func TestTruncationBeforeASeek(t *testing.T) {
-	forEach(t, []api{viaRun, viaBatch, viaPoll, viaSarama, "workers"}, func(t *testing.T, via api) {
+	forEach(t, []api{viaRun, viaBatch, viaPoll, "workers"}, func(t *testing.T, via api) {
 		forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 			simulate(t, sim.Options{}, func(w *world) {
 				w.CreateTopic(orders, 1)
@@ -283,13 +288,7 @@ func TestTruncationBeforeASeek(t *testing.T) {
 						return
 					}
 					<-elected
-					if via == viaSarama {
-						panic("the retry seeks to the mark")
-					}
 					w.must(c.Seek(at(0), callbacks.Start{From: callbacks.FromOffset, Offset: 80}))
-				}
-				if via == viaSarama {
-					s.config.Failure.Retries = -1
 				}
 				if via == "workers" {
 					s.api, s.config.Workers = viaRun, 4
@@ -338,9 +337,7 @@ func TestMarkSkipsAheadAfterATruncation(t *testing.T) {
 			}
 			return nil
 		})
-		w.start(setup{serve: func(ctx context.Context, a *app) error {
-			return consumer.SaramaHandler(handler).Run(ctx, a.consumer)
-		}})
+		w.start(setup{api: viaSarama, claims: handler})
 		w.expectCommitted(at(0), 20)
 		w.ElectUnclean(at(0), 1, 10, 20)
 		w.expectCommitted(at(0), 30)

@@ -288,10 +288,9 @@ func TestBatchLimitsNeedRunBatches(t *testing.T) {
 
 		_, pollErr := newMember(t, "a", cfg).Poll(t.Context(), 1)
 		runErr := start(t, "b", cfg, nil).Result()
-		saramaErr := consumer.SaramaHandler(apitest.ClaimFunc(nil)).Run(t.Context(), newMember(t, "c", cfg).Consumer)
 
 		const want = "applies only to RunBatches"
-		for call, err := range map[string]error{"Poll": pollErr, "Run": runErr, "SaramaHandler.Run": saramaErr} {
+		for call, err := range map[string]error{"Poll": pollErr, "Run": runErr} {
 			if !errorContains(err, want) {
 				t.Errorf("%s() = %v, want an error with %q", call, err, want)
 			}

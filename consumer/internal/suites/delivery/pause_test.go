@@ -220,34 +220,6 @@ func TestPauseInOnAssignHoldsTheFirstRecord(t *testing.T) {
 	})
 }
 
-func TestPauseHoldsTheRecordsOfASaramaHandler(t *testing.T) {
-	embeddedtest.Virtual(t, func(t *testing.T) {
-		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1, Records: []int{5}})
-		cfg := config(cluster.Addrs(), "g", "orders")
-		cfg.Sarama = embeddedtest.NewConfig()
-		a := apitest.NewSarama(t, "a", cfg)
-		a.StartSarama()
-		a.WaitRecords(5)
-
-		if err := a.Pause(at(0)); err != nil {
-			t.Fatal(err)
-		}
-		embeddedtest.Produce(t, cluster, "orders", 0, 5)
-		a.Polls("the prefetch of the new records", func() bool { return a.Stats().Partitions[0].End == 10 })
-		time.Sleep(50 * time.Millisecond) // time for a record to be delivered by mistake
-
-		if got := a.Handled(); len(got) != 5 {
-			t.Errorf("handled %q, want only the first 5 records", got)
-		}
-
-		if err := a.Resume(at(0)); err != nil {
-			t.Fatal(err)
-		}
-		a.WaitRecords(10)
-		apitest.InOrder(t, a.Handled())
-	})
-}
-
 // A blockingLog blocks the event loop at the first log line that contains a
 // text.
 type blockingLog struct {

@@ -623,7 +623,6 @@ func TestOtherDeliveriesRefuseReuseMessages(t *testing.T) {
 			_, err := c.Poll(ctx, 1)
 			return err
 		}},
-		{name: "SaramaHandler", run: consumer.SaramaHandler(struct{ sarama.ConsumerGroupHandler }{}).Run},
 	} {
 		embeddedtest.RunVirtual(t, c.name, func(t *testing.T) {
 			cfg := config([]string{embeddedtest.Nobody(t)}, "g", "orders")

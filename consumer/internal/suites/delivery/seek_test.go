@@ -116,14 +116,6 @@ func TestSeekRefusesInvalidCalls(t *testing.T) {
 				t.Errorf("Seek(%s) succeeded, want an error", name)
 			}
 		}
-
-		// A Sarama handler must use its session instead.
-		b := apitest.NewSarama(t, "b", config(cluster.Addrs(), "other", "orders"))
-		b.StartSarama()
-		b.WaitOwned(1)
-		if err := b.Seek(at(0), apitest.FromOffset(0)); !errorContains(err, "ResetOffset") {
-			t.Errorf("Seek() with a Sarama handler = %v, want an error that names ResetOffset", err)
-		}
 	})
 }
 

@@ -53,10 +53,9 @@ func TestWorkersNeedRun(t *testing.T) {
 
 		_, pollErr := c.Poll(t.Context(), 1)
 		batchErr := c.RunBatches(t.Context(), func(context.Context, *consumer.Batch) error { return nil })
-		saramaErr := consumer.SaramaHandler(struct{ sarama.ConsumerGroupHandler }{}).Run(t.Context(), c)
 
 		const want = "Workers works only with Run"
-		results := map[string]error{"Poll": pollErr, "RunBatches": batchErr, "SaramaHandler.Run": saramaErr}
+		results := map[string]error{"Poll": pollErr, "RunBatches": batchErr}
 		for call, err := range results {
 			if !errorContains(err, want) {
 				t.Errorf("%s() = %v, want an error with %q", call, err, want)

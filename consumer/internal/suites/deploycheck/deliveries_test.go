@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/saramagroup"
 )
 
-var deliveries = []string{"Run", "Workers", "RunBatches", "Poll", "SaramaHandler", "saramagroup"}
+var deliveries = []string{"Run", "Workers", "RunBatches", "Poll", "saramagroup"}
 
 // open sets p.stop and p.ready, and returns the function that consumes.
 func (p *pod) open(cfg consumer.Config) func(context.Context) error {
@@ -40,8 +40,6 @@ func (p *pod) open(cfg consumer.Config) func(context.Context) error {
 		polling, cancel := context.WithCancel(p.w.t.Context())
 		p.stop = cancel
 		return func(context.Context) error { return p.poll(polling) }
-	case "SaramaHandler":
-		return func(ctx context.Context) error { return consumer.SaramaHandler(p).Run(ctx, c) }
 	}
 	handle := func(ctx context.Context, m *consumer.Message) error { return p.handle(ctx, m.Value) }
 	return func(ctx context.Context) error { return c.Run(ctx, handle) }
@@ -103,9 +101,7 @@ func (p *pod) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.ConsumerG
 		if err != nil {
 			return err
 		}
-		if !p.w.neverMarks {
-			s.MarkMessage(m, "")
-		}
+		s.MarkMessage(m, "")
 	}
 	return nil
 }

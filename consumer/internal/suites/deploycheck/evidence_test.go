@@ -14,7 +14,7 @@ import (
 )
 
 // failingDeliveries are those that report a failed record.
-var failingDeliveries = []string{"Run", "Workers", "Defer", "RunBatches", "SaramaHandler"}
+var failingDeliveries = []string{"Run", "Workers", "Defer", "RunBatches"}
 
 // A step is what an image does first with each record.
 type step func(context.Context) error
@@ -194,16 +194,6 @@ func TestOnAssignRecoversWithoutARecord(t *testing.T) {
 			c.runFor(100 * time.Millisecond)
 		}
 		w.locked(func() { w.outage = false })
-		c.finish()
-		w.expectHandBacks(1)
-	})
-}
-
-func TestHandlerThatNeverMarksRecovers(t *testing.T) {
-	eachRollout(t, []string{"SaramaHandler"}, func(w *world) {
-		w.neverMarks = true
-		c := w.deploy(image{}, image{fault: failsAtFirst})
-		w.locked(func() { w.brokenUntil = time.Now().Add(time.Minute) })
 		c.finish()
 		w.expectHandBacks(1)
 	})

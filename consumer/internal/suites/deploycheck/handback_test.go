@@ -69,7 +69,7 @@ func (w *world) handBacks() (n int) {
 func drawRetrying(seed uint64) badDeploy {
 	b := drawBadDeploy(seed)
 	b.fault = ""
-	b.delivery = []string{"Run", "Workers", "RunBatches", "SaramaHandler"}[seed%4]
+	b.delivery = []string{"Run", "Workers", "RunBatches"}[seed%3]
 	b.configure = retryForEver
 	return b
 }

@@ -70,7 +70,7 @@ func TestAgeRisesWhileRecordsWait(t *testing.T) {
 func TestAgeOfABacklog(t *testing.T) {
 	delayed := func(w *world) { w.work = func(int32) time.Duration { return 2 * time.Minute } }
 	behind := func(w *world) { w.work = func(int32) time.Duration { return 3 * time.Second / 2 } }
-	eachRollout(t, []string{"Workers", "Defer", "Run", "RunBatches", "SaramaHandler", "Poll"}, func(w *world) {
+	eachRollout(t, []string{"Workers", "Defer", "Run", "RunBatches", "Poll"}, func(w *world) {
 		slowDown := behind
 		if w.delivery == "Defer" {
 			slowDown = delayed

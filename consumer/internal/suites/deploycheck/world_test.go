@@ -52,7 +52,6 @@ type service struct {
 	warmUp, close time.Duration
 	spec          string // "" for sticky
 	delivery      string // one of deliveries; "" for Run
-	neverMarks    bool   // for a Sarama handler
 	configure     func(*consumer.Config)
 	brokers       fakecluster.Options
 }

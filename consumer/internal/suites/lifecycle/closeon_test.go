@@ -30,7 +30,7 @@ func runPolling(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) 
 
 func TestCloseOnLetsHandlersFinish(t *testing.T) {
 	type key struct{}
-	apis := map[string]runFunc{"Run": runRecords, "RunBatches": runBatches, "Sarama": runSarama, "Poll": runPolling}
+	apis := map[string]runFunc{"Run": runRecords, "RunBatches": runBatches, "Poll": runPolling}
 
 	for name, run := range apis {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {

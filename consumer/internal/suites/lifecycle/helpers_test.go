@@ -23,10 +23,6 @@ func runBatches(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) 
 	return c.RunBatches(ctx, func(ctx context.Context, _ *consumer.Batch) error { return f(ctx) })
 }
 
-func runSarama(ctx context.Context, c *consumer.Consumer, f apitest.ClaimFunc) error {
-	return consumer.SaramaHandler(f).Run(ctx, c)
-}
-
 // handlerAPIs lists the ways to receive records in a handler.
 var handlerAPIs = []struct {
 	name    string
@@ -36,7 +32,6 @@ var handlerAPIs = []struct {
 	{name: "Run", run: runRecords},
 	{name: "Workers", workers: 2, run: runRecords},
 	{name: "RunBatches", run: runBatches},
-	{name: "Sarama", run: runSarama},
 }
 
 // acceptRecord is a handler that does nothing.

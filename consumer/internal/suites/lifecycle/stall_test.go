@@ -26,12 +26,18 @@ func stallConfig(cluster *embedded.Cluster) (consumer.Config, *faultnet.Proxy) {
 
 // A broker stops responding, but its connections stay open.
 func TestStalledFetchIsRestarted(t *testing.T) {
-	apis := map[string]func(*testing.T, consumer.Config) *member{
-		"Run": func(t *testing.T, cfg consumer.Config) *member { return start(t, "a", cfg, nil) },
-		"Sarama": func(t *testing.T, cfg consumer.Config) *member {
-			m := apitest.NewSarama(t, "a", cfg)
-			m.StartSarama()
-			return m.App
+	type client interface {
+		Ready() error
+		Close() error
+	}
+	apis := map[string]func(*testing.T, consumer.Config) (*membertest.Member, client){
+		"Run": func(t *testing.T, cfg consumer.Config) (*membertest.Member, client) {
+			m := start(t, "a", cfg, nil)
+			return m.Member, m
+		},
+		"saramagroup": func(t *testing.T, cfg consumer.Config) (*membertest.Member, client) {
+			m := apitest.StartSarama(t, "a", cfg)
+			return m.Member, m
 		},
 	}
 
@@ -39,7 +45,7 @@ func TestStalledFetchIsRestarted(t *testing.T) {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
 			cfg, proxy := stallConfig(cluster)
-			a := startMember(t, cfg)
+			a, c := startMember(t, cfg)
 			a.WaitRecords(10)
 
 			proxy.Mute(false) // new connections still work
@@ -53,9 +59,11 @@ func TestStalledFetchIsRestarted(t *testing.T) {
 				r, ok := e.(consumer.FetchRestarted)
 				return ok && r.Partition.Topic == "orders" && r.Next == 5 && r.For >= cfg.StalledAfter
 			})
-			a.BecomesReady()
+			embeddedtest.Eventually(t, "the member is ready", func() bool { return c.Ready() == nil })
 
-			a.Closes()
+			if err := c.Close(); err != nil {
+				t.Errorf("Close() = %v, want nil", err)
+			}
 			if n := len(a.Handled()); n != 20 {
 				t.Errorf("%d records were handled, want 20", n)
 			}

@@ -68,40 +68,13 @@ func inBothProtocols(t *testing.T, test func(*testing.T, *embedded.Cluster, cons
 	}
 }
 
-// A heldHandler expects every claim to start at offset 3 or later.
-type heldHandler struct {
-	*member
-	setups chan int // receives how many partitions each session claims
-}
-
-func (h heldHandler) Setup(s sarama.ConsumerGroupSession) error {
-	h.setups <- len(s.Claims()["held"]) + len(s.Claims()["other"])
-	s.MarkOffset("held", 0, 1, "") // ignored, as it is below the committed offset
-	return nil
-}
-
-func (heldHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
-
-func (h heldHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
-	if got := c.InitialOffset(); got < 3 {
-		h.T.Errorf("%s-%d: InitialOffset = %d, want at least 3", c.Topic(), c.Partition(), got)
-	}
-
-	for r := range c.Messages() {
-		h.NoteRecord(r.Topic, r.Partition, r.Offset)
-		s.MarkMessage(r, "")
-	}
-	return nil
-}
-
 // startVia is like [start], but receives records through the named API, such as
-// "Poll". For "SaramaHandler", setups receives the size of each session.
-func startVia(t *testing.T, api string, cfg consumer.Config) (m *member, setups chan int) {
+// "Poll".
+func startVia(t *testing.T, api string, cfg consumer.Config) *member {
 	if api == "Workers" {
 		cfg.Workers = 2
 	}
-	m = newMember(t, api, cfg)
-	setups = make(chan int, 10)
+	m := newMember(t, api, cfg)
 
 	switch api {
 	case "RunBatches":
@@ -113,10 +86,6 @@ func startVia(t *testing.T, api string, cfg consumer.Config) (m *member, setups 
 				}
 				return nil
 			})
-		})
-	case "SaramaHandler":
-		m.Go(func(ctx context.Context) error {
-			return consumer.SaramaHandler(heldHandler{member: m, setups: setups}).Run(ctx, m.Consumer)
 		})
 	case "Poll":
 		m.Go(func(ctx context.Context) error {
@@ -133,7 +102,7 @@ func startVia(t *testing.T, api string, cfg consumer.Config) (m *member, setups 
 	}
 
 	t.Cleanup(func() { _ = m.Close() })
-	return m, setups
+	return m
 }
 
 // startReader runs a reader in the group of cfg. The member never runs: it only
@@ -165,14 +134,14 @@ func requireOffsets(t *testing.T) callbacks.Callbacks {
 
 func TestPendingOffsetDelaysOnlyItsPartition(t *testing.T) {
 	tune.Slow(t)
-	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler"} {
+	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers"} {
 		t.Run(api, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 				cfg.Callbacks = requireOffsets(t)
 				cfg.TopicInterval = 0
 				transaction := holdOffset(t, cluster)
 
-				m, _ := startVia(t, api, cfg)
+				m := startVia(t, api, cfg)
 				m.WaitRecords(2)
 				apitest.ExpectPending(t, m.Ready)
 
@@ -239,20 +208,16 @@ func TestPendingOffsetRestartsAnEagerSession(t *testing.T) {
 		cluster, cfg := heldGroup(t)
 		cfg.Assignors = []strategy.Assignor{roundrobin.Assignor{}}
 		transaction := holdOffset(t, cluster)
-		m, setups := startVia(t, "SaramaHandler", cfg)
+		m := apitest.StartSarama(t, "a", cfg)
 		m.WaitRecords(2)
 
 		transaction.Remove()
 		apitest.TakesAtMost(t, time.Second, "starting", func() { m.WaitRecords(3) })
-		m.Closes()
 
 		apitest.ExpectRecords(t, m, "held-0@3", "held-1@3", "other-0@3")
-		var sizes []int
-		for range len(setups) {
-			sizes = append(sizes, <-setups)
-		}
-		if want := []int{2, 3}; !slices.Equal(sizes, want) {
-			t.Errorf("partitions per session = %v, want %v; callbacks %q", sizes, want, m.Noted())
+		setups := slices.DeleteFunc(m.Noted(), func(call string) bool { return !strings.HasPrefix(call, "setup") })
+		if want := []string{"setup 2", "setup 3"}; !slices.Equal(setups, want) {
+			t.Errorf("calls = %q, want the sessions %q", m.Noted(), want)
 		}
 	})
 }
@@ -482,7 +447,7 @@ func omitOffset(c *embedded.Cluster) (restore func()) {
 
 func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
 	tune.Slow(t)
-	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers", "SaramaHandler", "Reader"} {
+	for _, api := range []string{"Run", "RunBatches", "Poll", "Workers", "Reader"} {
 		t.Run(api, func(t *testing.T) {
 			inBothProtocols(t, func(t *testing.T, cluster *embedded.Cluster, cfg consumer.Config) {
 				restore := omitOffset(cluster)
@@ -492,7 +457,7 @@ func TestOmittedOffsetDelaysOnlyItsPartition(t *testing.T) {
 					client, m = startReader(t, cfg, consumer.Range{Topic: "held"})
 				} else {
 					cfg.Topics = []string{"held"}
-					m, _ = startVia(t, api, cfg)
+					m = startVia(t, api, cfg)
 					client = m
 				}
 

@@ -421,12 +421,12 @@ func TestMoveIsBoundedWhenPrepareHangs(t *testing.T) {
 	}
 }
 
-func TestSaramaHandlerPrepares(t *testing.T) {
+func TestSaramaGroupPrepares(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		_, cfg, _ := startOldOwner(t)
 		cfg, calls := withPrepare(cfg, prepareFor(time.Second))
 
-		apitest.NewSarama(t, "b", cfg).StartSarama()
+		apitest.StartSarama(t, "b", cfg)
 
 		calls.await(t, 2, "prepare", "done", "assign")
 	})

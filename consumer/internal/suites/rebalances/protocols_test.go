@@ -75,7 +75,7 @@ var (
 		TestRestartedStaticMemberKeepsItsPartitions,
 		TestRevocationDuringABatchSkipsAndRepeatsNoRecord,
 		TestRevocationOvertakesFailingAssignment,
-		TestSaramaHandlerPrepares,
+		TestSaramaGroupPrepares,
 		TestShutdownAbandonsABlockedOnRevoke,
 		TestSlowOffsetFetchOutlastsRebalanceTimeout,
 		TestSlowOnRevokeDelaysOnlyItsOwnPartitions,

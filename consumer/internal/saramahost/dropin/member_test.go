@@ -1,6 +1,4 @@
-// Package sessiontest gives the tests of sessions a member whose rebalances the
-// test performs. It builds on package parttest.
-package sessiontest
+package dropin
 
 import (
 	"context"
@@ -12,23 +10,22 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/parttest"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/session"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Member is an eager member with automatic commits, but only when a session
+// A testMember is an eager member with automatic commits, but only when a session
 // ends or a partition is revoked. The journal shows its commits.
-type Member struct {
-	session.Member
+type testMember struct {
+	Member
 	Commits    *parttest.Loop
 	Generation int32
 
 	rig *parttest.Rig
 }
 
-// New returns a member without partitions.
-func New(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispatcher) *Member {
+// newTestMember returns a member without partitions.
+func newTestMember(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispatcher) *testMember {
 	options := r.TableOptions()
 	options.ManualCommits = true
 	options.NewDispatcher = newDispatcher
@@ -39,8 +36,8 @@ func New(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispat
 		Failed: func(err *callbacks.CommitError) { r.Notef("reported %d", len(err.Failed)) },
 	}
 
-	m := &Member{Commits: &parttest.Loop{Journal: r.Journal}, Generation: 1, rig: r}
-	m.Member = session.Member{
+	m := &testMember{Commits: &parttest.Loop{Journal: r.Journal}, Generation: 1, rig: r}
+	m.Member = Member{
 		Loop: m, Table: table, Committer: commit.New(m.Commits, table, reporter, r.Shutdown, false),
 		Shutdown: r.Shutdown, Problems: &r.Problems, Log: r.Log,
 		Starts: starts.New(starts.Options{Start: callbacks.Start{From: callbacks.FromEarliest}}),
@@ -50,24 +47,26 @@ func New(r *parttest.Rig, newDispatcher func(*partition.Worker) partition.Dispat
 		CommitContext: func(ctx context.Context) (context.Context, func()) { return ctx, func() {} },
 		Stuck:         func(p strategy.TopicPartition, _ int64, _ time.Duration) { r.Notef("stuck %d", p.Partition) },
 		Returned:      func(strategy.TopicPartition) {},
+		Quit:          func(reason string) { r.Notef("quit: %s", reason) },
+		Began:         func(strategy.TopicPartition, int64, int32) {},
 	}
 	return m
 }
 
-// Identity implements [session.Loop].
-func (m *Member) Identity() (memberID string, generation int32) { return "member", m.Generation }
+// Identity implements [Loop].
+func (m *testMember) Identity() (memberID string, generation int32) { return "member", m.Generation }
 
-// LossReason implements [session.Loop].
-func (*Member) LossReason() callbacks.LossReason { return callbacks.LossExpired }
+// LossReason implements [Loop].
+func (*testMember) LossReason() callbacks.LossReason { return callbacks.LossExpired }
 
-// AwaitNotify implements [session.Loop].
-func (*Member) AwaitNotify() {}
+// AwaitNotify implements [Loop].
+func (*testMember) AwaitNotify() {}
 
-// SessionCause implements [session.Loop].
-func (*Member) SessionCause() error { return sarama.ErrRebalanceInProgress }
+// SessionCause implements [Loop].
+func (*testMember) SessionCause() error { return sarama.ErrRebalanceInProgress }
 
 // Assign gives the member a partition without a commit, and starts its worker.
-func (m *Member) Assign(c callbacks.Callbacks, p strategy.TopicPartition) {
+func (m *testMember) Assign(c callbacks.Callbacks, p strategy.TopicPartition) {
 	parts := []strategy.TopicPartition{p}
 	m.Table.Track(parts, partition.Offsets{})
 	m.Table.Add(parts)
@@ -79,7 +78,7 @@ func (m *Member) Assign(c callbacks.Callbacks, p strategy.TopicPartition) {
 }
 
 // Revoke stops a partition's worker, and takes the partition from the member.
-func (m *Member) Revoke(c callbacks.Callbacks, p strategy.TopicPartition) {
+func (m *testMember) Revoke(c callbacks.Callbacks, p strategy.TopicPartition) {
 	ctx, cancel := context.WithTimeout(m.Shutdown.Callbacks, m.RevokeTimeout)
 	defer cancel()
 	w := m.Table.Worker(p)
@@ -89,7 +88,7 @@ func (m *Member) Revoke(c callbacks.Callbacks, p strategy.TopicPartition) {
 	m.Table.Remove([]strategy.TopicPartition{p})
 }
 
-func (m *Member) event() callbacks.Event {
+func (m *testMember) event() callbacks.Event {
 	return callbacks.Event{Group: parttest.Group, Member: "member", Generation: m.Generation}
 }
 
@@ -97,26 +96,26 @@ func listed(p strategy.TopicPartition) []strategy.TopicPartitions {
 	return []strategy.TopicPartitions{{Topic: p.Topic, Partitions: []int32{p.Partition}}}
 }
 
-// A Handler writes its calls to the journal.
-type Handler struct {
+// A journalHandler writes its calls to the journal.
+type journalHandler struct {
 	*parttest.Journal
 	Consume func(sarama.ConsumerGroupSession, sarama.ConsumerGroupClaim) error
 }
 
 // Setup notes the session's claims.
-func (h Handler) Setup(s sarama.ConsumerGroupSession) error {
+func (h journalHandler) Setup(s sarama.ConsumerGroupSession) error {
 	h.Notef("setup %v", s.Claims()[parttest.Topic])
 	return nil
 }
 
 // ConsumeClaim notes the claim's initial offset, and calls h.Consume.
-func (h Handler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
+func (h journalHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.ConsumerGroupClaim) error {
 	h.Notef("claim from %d", c.InitialOffset())
 	return h.Consume(s, c)
 }
 
 // Cleanup notes the session's claims.
-func (h Handler) Cleanup(s sarama.ConsumerGroupSession) error {
+func (h journalHandler) Cleanup(s sarama.ConsumerGroupSession) error {
 	h.Notef("cleanup %v", s.Claims()[parttest.Topic])
 	return nil
 }

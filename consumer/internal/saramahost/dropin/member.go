@@ -1,11 +1,4 @@
-// Package session holds what the two hosts of a sarama.ConsumerGroupHandler
-// share. Package supervisor runs sessions for consumer.SaramaHandler, and
-// package dropin runs them for saramagroup.
-//
-// A [Feed] holds a partition's [Mark] while the member owns the partition. A
-// session lasts from Setup to Cleanup, and its [View] is what the handler can
-// read of it.
-package session
+package dropin
 
 import (
 	"context"
@@ -32,7 +25,7 @@ type Loop interface {
 	SessionCause() error
 }
 
-// A Member holds the parts of a group member that sessions use.
+// A Member holds the parts of a group member that [Sessions] use.
 type Member struct {
 	Loop      Loop
 	Table     *partition.Table
@@ -51,12 +44,22 @@ type Member struct {
 	// SlowCall is how long Setup or Cleanup may run before the readiness check
 	// fails.
 	SlowCall time.Duration
+	// ChannelRecords is divided among the claims' channels. 0 means no limit.
+	ChannelRecords int
 
 	Enter func(func() error) error // calls the application's code
 	// CommitContext limits a commit so that OnRevoke still has time to run.
 	CommitContext func(context.Context) (ctx context.Context, done func())
 	Stuck         func(p strategy.TopicPartition, offset int64, after time.Duration)
 	Returned      func(strategy.TopicPartition) // called when a stuck ConsumeClaim returns
+
+	Quit   func(reason string) // leaves the group at once, even as a static member
+	GiveUp func(patient bool)  // ends a shutdown that only waits for an unreachable coordinator
+	// Began records where the log ended when a claim resolved its start.
+	Began         func(p strategy.TopicPartition, offset int64, leaderEpoch int32)
+	SetSeeds      func(addrs []string)
+	TopicProblems func() []error
+	Leads         func() bool // reports whether the member is its group's leader
 }
 
 // InGroup reports whether the member has a generation.
@@ -65,12 +68,12 @@ func (m *Member) InGroup() bool {
 	return generation != strategy.NoGeneration
 }
 
-// RevokesAll reports whether a revocation that begins now takes all partitions.
-func (m *Member) RevokesAll() bool { return m.Eager || m.Shutdown.HasBegun() || !m.InGroup() }
+// revokesAll reports whether a revocation that begins now takes all partitions.
+func (m *Member) revokesAll() bool { return m.Eager || m.Shutdown.HasBegun() || !m.InGroup() }
 
-// Call runs Setup or Cleanup. If the call takes too long, the readiness check
+// call runs Setup or Cleanup. If the call takes too long, the readiness check
 // fails until it returns.
-func (m *Member) Call(name string, f func() error) error {
+func (m *Member) call(name string, f func() error) error {
 	m.Loop.AwaitNotify() // without partitions, no callback has waited for it
 	returned := m.Problems.During(m.SlowCall, fmt.Errorf("consumer: %s has not returned", name))
 	defer returned()

@@ -1,4 +1,4 @@
-package session
+package dropin
 
 import (
 	"context"
@@ -10,21 +10,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Starts holds the start positions that the application's OnAssign has set.
-type Starts = map[strategy.TopicPartition]callbacks.Start
-
-// Hooks are the callbacks that manage sessions.
-type Hooks struct {
-	Assigned func(context.Context, *callbacks.Assignment, Starts) error
-	Revoked  func(context.Context, *callbacks.Revocation) error
-	Lost     func(context.Context, *callbacks.Loss) error
-}
-
-// Callbacks chains the application's callbacks with the hooks. OnAssign runs
-// before its hook, which is skipped if OnAssign fails. OnRevoke and OnLost run
-// after their hooks. The fields of m may be set later, before the first call.
-func (m *Member) Callbacks(app callbacks.Callbacks, hooks Hooks) callbacks.Callbacks {
-	first := &application{Callbacks: app, member: m}
+// Callbacks chains the application's callbacks with those that manage sessions.
+// OnAssign runs first, and a session gets no partition for which it has failed.
+// OnRevoke and OnLost run last. Callbacks may be called before Bind.
+func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
+	first := &application{Callbacks: app, member: &s.member}
 	assigned := func(ctx context.Context, a *callbacks.Assignment) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -32,9 +22,9 @@ func (m *Member) Callbacks(app callbacks.Callbacks, hooks Hooks) callbacks.Callb
 		if first.failed {
 			return nil // the partitions will be revoked
 		}
-		return hooks.Assigned(ctx, a, first.starts)
+		return s.assigned(a, first.starts)
 	}
-	return callbacks.Chain(first, callbacks.Funcs{OnAssign: assigned, OnRevoke: hooks.Revoked, OnLost: hooks.Lost})
+	return callbacks.Chain(first, callbacks.Funcs{OnAssign: assigned, OnRevoke: s.revoked, OnLost: s.lost})
 }
 
 // application wraps the application's callbacks. It saves the start positions
@@ -42,7 +32,7 @@ func (m *Member) Callbacks(app callbacks.Callbacks, hooks Hooks) callbacks.Callb
 type application struct {
 	callbacks.Callbacks
 	member *Member
-	starts Starts
+	starts map[strategy.TopicPartition]callbacks.Start
 	failed bool
 }
 
@@ -56,7 +46,7 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 	err := a.Callbacks.Assigned(ctx, own)
 	a.starts = own.End()
 	if err == nil {
-		// The manager checks this too, but only after the hook has begun a session.
+		// The manager checks this too, but only after a session has got the partitions.
 		err = offsetstore.CheckStarts(ctx, a.starts)
 	}
 	err = errors.Join(err, assigned.OnReset(own.Resets()))

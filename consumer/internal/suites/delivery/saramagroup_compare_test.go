@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -12,17 +14,20 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/finished"
+	"github.com/assignkit/assignkit/consumer/saramagroup"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	rangeassign "github.com/assignkit/assignkit/strategies/range"
-	"github.com/assignkit/assignkit/strategy"
 )
 
-// These tests run the same handlers on Sarama's ConsumerGroup and on a
-// Consumer. The topic has one partition with 10 records, and the group has
+// These tests run the same handlers on Sarama's ConsumerGroup and on
+// saramagroup. The topic has one partition with 10 records, and the group has
 // committed offset 4.
+
+type (
+	session = sarama.ConsumerGroupSession
+	claim   = sarama.ConsumerGroupClaim
+)
 
 // A scriptedHandler is a Sarama handler that records its calls. If its consume
 // field is nil, ConsumeClaim only waits for the claim to end.
@@ -80,11 +85,37 @@ func (h *scriptedHandler) ConsumeClaim(s session, c claim) error {
 	return nil
 }
 
+// firstMember gives every partition to the member whose id sorts first.
+type firstMember struct{ cooperative bool }
+
+func (firstMember) Name() string { return "first" }
+
+func (s firstMember) SupportedProtocols() []sarama.RebalanceProtocol {
+	if s.cooperative {
+		return []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative}
+	}
+	return []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
+}
+
+func (s firstMember) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	first := slices.Min(slices.Collect(maps.Keys(members)))
+	for id, m := range members {
+		if s.cooperative && id != first && len(m.OwnedPartitions) > 0 {
+			return sarama.BalanceStrategyPlan{}, nil // the owner must revoke first
+		}
+	}
+	return sarama.BalanceStrategyPlan{first: topics}, nil
+}
+
+func (firstMember) AssignmentData(string, map[string][]int32, int32) ([]byte, error) { return nil, nil }
+
 // A comparedGroup is a group whose members all use one implementation.
 type comparedGroup struct {
 	t             *testing.T
 	cluster       *embedded.Cluster
-	usesSarama    bool // Sarama's ConsumerGroup instead of a Consumer
+	usesSarama    bool // Sarama's ConsumerGroup instead of saramagroup
 	cooperative   bool
 	manualCommits bool
 }
@@ -99,20 +130,9 @@ func (g *comparedGroup) saramaConfig(id string) *sarama.Config {
 	return conf
 }
 
-func (g *comparedGroup) assignor() strategy.Assignor {
-	if g.cooperative {
-		return strategy.Cooperative(rangeassign.Assignor{})
-	}
-	return rangeassign.Assignor{}
-}
-
-// join starts a member. The range assignor orders the members by the given id.
+// join starts a member. The strategy orders the members by the given id.
 func (g *comparedGroup) join(id string, h *scriptedHandler) (leave func()) {
-	build := g.newConsumer
-	if g.usesSarama {
-		build = g.newSaramaGroup
-	}
-	run, stop := build(g.saramaConfig(id), h)
+	run, stop := g.newMember(g.saramaConfig(id), h)
 
 	result := make(chan error, 1)
 	go func() { result <- run() }()
@@ -127,26 +147,13 @@ func (g *comparedGroup) join(id string, h *scriptedHandler) (leave func()) {
 	return leave
 }
 
-func (g *comparedGroup) newConsumer(conf *sarama.Config, h *scriptedHandler) (run func() error, stop func()) {
-	cfg := config(g.cluster.Addrs(), "g", "orders")
-	cfg.Sarama = conf
-	cfg.CommitInterval = time.Hour
-	cfg.Assignors = []strategy.Assignor{g.assignor()}
-	c, err := consumer.New(cfg)
-	if err != nil {
-		g.t.Fatal(err)
+func (g *comparedGroup) newMember(conf *sarama.Config, h *scriptedHandler) (run func() error, stop func()) {
+	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{firstMember{cooperative: g.cooperative}}
+	newGroup := saramagroup.Options{Logger: slog.New(slog.DiscardHandler)}.NewConsumerGroup
+	if g.usesSarama {
+		newGroup = sarama.NewConsumerGroup
 	}
-
-	run = func() error {
-		group := consumer.SaramaHandler(h).AllowLateClaims() // as Sarama's cooperative sessions do
-		return group.BetweenSessions(h.betweenSessions).Run(context.WithoutCancel(g.t.Context()), c)
-	}
-	return run, func() { _ = c.Close() } // run returns the same error
-}
-
-func (g *comparedGroup) newSaramaGroup(conf *sarama.Config, h *scriptedHandler) (run func() error, stop func()) {
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{consumer.BalanceStrategy(g.assignor())}
-	group, err := sarama.NewConsumerGroup(g.cluster.Addrs(), "g", conf)
+	group, err := newGroup(g.cluster.Addrs(), "g", conf)
 	if err != nil {
 		g.t.Fatal(err)
 	}
@@ -205,10 +212,10 @@ func (g *comparedGroup) committed() string {
 // cooperative.
 func forEachImplementation(t *testing.T, test func(*testing.T, *comparedGroup)) {
 	groups := map[string]*comparedGroup{
-		"Sarama eager":         {usesSarama: true},
-		"Sarama cooperative":   {usesSarama: true, cooperative: true},
-		"Consumer eager":       {},
-		"Consumer cooperative": {cooperative: true},
+		"Sarama eager":            {usesSarama: true},
+		"Sarama cooperative":      {usesSarama: true, cooperative: true},
+		"saramagroup eager":       {},
+		"saramagroup cooperative": {cooperative: true},
 	}
 
 	for name, g := range groups {
@@ -257,7 +264,7 @@ func onAnotherGoroutine(step func(session)) func(session) {
 	}
 }
 
-func TestSaramaHandlerCommitsAsSaramaDoes(t *testing.T) {
+func TestSaramaGroupCommitsAsSaramaDoes(t *testing.T) {
 	t.Parallel()
 	commit := session.Commit
 	tests := map[string]struct {
@@ -349,7 +356,7 @@ func TestSaramaHandlerCommitsAsSaramaDoes(t *testing.T) {
 	}
 }
 
-func TestSaramaHandlerRebalancesAsSaramaDoes(t *testing.T) {
+func TestSaramaGroupRebalancesAsSaramaDoes(t *testing.T) {
 	t.Parallel()
 	forEachImplementation(t, func(t *testing.T, g *comparedGroup) {
 		// As in Sarama's example, each Setup closes a channel that is replaced
@@ -369,9 +376,8 @@ func TestSaramaHandlerRebalancesAsSaramaDoes(t *testing.T) {
 			sessions = append(sessions, s)
 		}
 
-		// In a cooperative group, Sarama calls Setup before the partition is
-		// assigned. SaramaHandler delays Setup until the partition arrives.
-		wantEmptySetup := g.cooperative && g.usesSarama
+		// In a cooperative group, Setup runs before the partition is assigned.
+		wantEmptySetup := g.cooperative
 		newcomer := &scriptedHandler{}
 		if wantEmptySetup {
 			// Keep the owner from starting the second rebalance round before
@@ -410,7 +416,7 @@ func TestSaramaHandlerRebalancesAsSaramaDoes(t *testing.T) {
 	})
 }
 
-func TestSaramaHandlerOfAnIdleMemberGetsASessionAsInSarama(t *testing.T) {
+func TestSaramaGroupGivesAnIdleMemberASessionAsSaramaDoes(t *testing.T) {
 	t.Parallel()
 	forEachImplementation(t, func(t *testing.T, g *comparedGroup) {
 		busy, idle := &scriptedHandler{}, &scriptedHandler{}
