@@ -180,9 +180,6 @@ func (s *Store) claim(
 		if err == nil && claimed.epoch == 1 {
 			err = s.checkNewRow(assignment, partition, claimed.origin, foreignTopics)
 		}
-		if err == nil && claimed.epoch == 1 {
-			err = checkLostRow(assignment, partition, claimed.origin)
-		}
 		if err != nil {
 			return err
 		}
@@ -261,6 +258,19 @@ func (s *Store) checkClaim(assignment *callbacks.Assignment, p strategy.TopicPar
 			name(p), assignment.Refused[p])
 	}
 	return nil
+}
+
+// checkNewRow fails if a new row must not begin at next, the offset that it got
+// from Kafka.
+func (s *Store) checkNewRow(
+	assignment *callbacks.Assignment, partition strategy.TopicPartition, next int64,
+	foreignTopics func() (map[string]string, error),
+) error {
+	err := s.checkMirror(assignment, partition, next, foreignTopics)
+	if err != nil {
+		return err
+	}
+	return checkLostRow(assignment, partition, next)
 }
 
 // checkLostRow fails if a new row has copied an offset, next, that was committed

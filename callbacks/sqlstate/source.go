@@ -135,9 +135,9 @@ func (s *Store) foreignTopics(
 	return foreign, rows.Err()
 }
 
-// checkNewRow fails if a partition that is new to the store may hold records that
+// checkMirror fails if a partition that is new to the store may hold records that
 // were stored under another name. next is the offset that its row got from Kafka.
-func (s *Store) checkNewRow(
+func (s *Store) checkMirror(
 	assignment *callbacks.Assignment, partition strategy.TopicPartition, next int64,
 	foreignTopics func() (map[string]string, error),
 ) error {
