@@ -360,9 +360,13 @@ type Config struct {
 	lowMemoryLimit int64 // the memory limit, if Buffer was unset and the limit is too low for 256 MiB
 	usesLoad       bool  // an assignor uses a load signal
 
-	extension extension.Options // set for packages saramagroup and transact
-	dropIn    dropInRules       // set for package saramagroup
+	extensionSlot                   // filled by extension.New
+	extension     extension.Options // set for packages saramagroup and transact
+	dropIn        dropInRules       // set for package saramagroup
 }
+
+// An extensionSlot carries the options of saramagroup and transact to [New].
+type extensionSlot = extension.ConfigSlot
 
 // HandOver configures how partitions move between members with only a short
 // pause in processing. The leader announces a move one rebalance round before

@@ -14,7 +14,8 @@ import (
 // A Consumer is one member of a group. Make it with [New], and run it once: with
 // Run, RunBatches or [Consumer.Poll]. Its methods are safe for concurrent use.
 type Consumer struct {
-	cfg Config
+	cfg          Config
+	sessionsSlot // set for package saramagroup
 
 	mu        sync.Mutex
 	member    *member // set while the consumer runs
@@ -28,20 +29,17 @@ type Consumer struct {
 	endErr    error         // Run's result
 }
 
+// A sessionsSlot lets package saramagroup run a consumer.
+type sessionsSlot = extension.RunSlot
+
 // New validates the configuration and reports all errors in it. It does not
 // connect yet.
 func New(cfg Config) (*Consumer, error) {
 	c := &Consumer{cfg: cfg, ended: make(chan struct{})}
-
-	// Packages saramagroup and transact pass their private options in
-	// Callbacks.
-	if extended, ok := cfg.Callbacks.(*extension.Extension); ok {
-		c.cfg.Callbacks = extended.Callbacks
-		c.cfg.extension = extended.Options
-		extended.RunSessions = c.runDropIn
-		if extended.DropIn {
-			c.cfg.dropIn = saramaRules
-		}
+	c.cfg.extension = extension.OptionsIn(cfg.extensionSlot)
+	if c.cfg.extension.DropIn {
+		c.cfg.dropIn = saramaRules
+		c.sessionsSlot = extension.NewRunSlot(c.runDropIn)
 	}
 
 	if err := c.cfg.validate(); err != nil {

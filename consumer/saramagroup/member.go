@@ -27,7 +27,6 @@ const (
 // A member holds a consumer for the duration of its Run call.
 type member struct {
 	consumer      *consumer.Consumer
-	extension     *extension.Extension
 	sessions      *dropin.Sessions
 	brokerAssigns bool
 	topics        []string
@@ -92,18 +91,16 @@ func (g *group) join(topics []string) error {
 
 // newMember returns a member whose consumer follows Sarama's rules.
 func newMember(config consumer.Config) (*member, error) {
-	e := &extension.Extension{Callbacks: config.Callbacks, Options: extension.Options{DropIn: true}}
-	config.Callbacks = e
-	c, err := consumer.New(config)
+	c, err := extension.New(consumer.New, config, extension.Options{DropIn: true})
 	if err != nil {
 		return nil, err
 	}
-	return &member{consumer: c, extension: e, topics: config.Topics}, nil
+	return &member{consumer: c, topics: config.Topics}, nil
 }
 
 // run runs a member until it ends.
 func (g *group) run(m *member, config *consumer.Config) {
-	err := m.extension.RunSessions(m.running, m.sessions)
+	err := extension.RunSessions(m.running, m.consumer, m.sessions)
 	if err == nil {
 		return
 	}

@@ -89,8 +89,8 @@ func New(cfg Config) (*Session, error) {
 	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
 	inner := cfg.Consumer
 	g := newGuard(s)
-	inner.Callbacks = &extension.Extension{Callbacks: g, Options: extension.Options{Results: g}}
-	c, consumerErr := consumer.New(inner)
+	inner.Callbacks = g
+	c, consumerErr := extension.New(consumer.New, inner, extension.Options{Results: g})
 	if err := errors.Join(err, consumerErr); err != nil {
 		return nil, err
 	}

@@ -1,28 +1,38 @@
 // Package extension is how packages saramagroup and transact get what the
 // public API of package consumer does not offer.
+//
+// Package consumer imports this one, so [New] and [RunSessions] cannot name its
+// types. They reach them through slots that those types embed. A slot has only
+// private fields and methods, and so adds no name to the public API.
 package extension
 
 import (
-	"context"
-
-	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
-	"github.com/assignkit/assignkit/consumer/internal/saramahost/dropin"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An Extension is passed to consumer.New as Config.Callbacks, so that it needs
-// no public name. New takes it apart. Each one serves one consumer.
-type Extension struct {
-	callbacks.Callbacks // the consumer's callbacks; may be nil
-	Options
-
-	// RunSessions is set by consumer.New. It takes the place of Consumer.Run
-	// for a consumer with DropIn.
-	RunSessions func(context.Context, *dropin.Sessions) error
+// New is consumer.New with options. Pass that function as newConsumer.
+func New[Config, Consumer any, P configPointer[Config]](
+	newConsumer func(Config) (Consumer, error), cfg Config, opts Options,
+) (Consumer, error) {
+	P(&cfg).configSlot().opts = opts
+	return newConsumer(cfg)
 }
+
+// A ConfigSlot is embedded in consumer.Config, and holds the options.
+type ConfigSlot struct{ opts Options }
+
+func (s *ConfigSlot) configSlot() *ConfigSlot { return s }
+
+type configPointer[Config any] interface {
+	*Config
+	configSlot() *ConfigSlot
+}
+
+// OptionsIn returns the options that [New] has put into a slot.
+func OptionsIn(s ConfigSlot) Options { return s.opts }
 
 // Options change a consumer. The zero value changes nothing.
 type Options struct {
