@@ -48,8 +48,8 @@
 //   - Set TLS and SASL: [Config.Sarama].
 //   - Read settings from environment variables: [FromEnvironment].
 //   - Read without a group: [Reader].
-//   - Keep code written for Sarama: package consumer/saramagroup,
-//     [BalanceStrategy].
+//   - Keep code written for Sarama: packages consumer/saramagroup and
+//     consumer/saramawrap.
 //   - Test an application: package consumer/consumertest.
 //
 // # Goroutines

@@ -75,7 +75,7 @@ const (
 	// ConversionRefuse keeps the group classic while this member is in it. A
 	// member that uses the consumer protocol fails to join. If that member is a
 	// [Consumer], its error is [ErrConversionRefused]. The group's leader must
-	// be a Consumer, or use a [BalanceStrategy] or package franzbalancer. The
+	// be a Consumer, or use package saramawrap or franzbalancer. The
 	// leader must also run an assignkit version that supports Conversion. The
 	// leader's own setting does not matter. ConversionRefuse does not undo a
 	// conversion.

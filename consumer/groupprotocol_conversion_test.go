@@ -4,8 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -56,28 +54,5 @@ func TestConversionSetting(t *testing.T) {
 				t.Errorf("statedConversion() = %v, want %v", got, test.want)
 			}
 		})
-	}
-}
-
-// The broker does not convert a group in which an assignment has user data. So
-// a Sarama leader sends some to a member that refuses, and none to the others.
-func TestBalanceStrategyKeepsARefusalToConvert(t *testing.T) {
-	members := map[string]sarama.ConsumerGroupMemberMetadata{}
-	for _, setting := range []Conversion{ConversionAllow, ConversionRefuse} {
-		data, _ := (&protocol.UserData{Conversion: conversions[setting]}).AppendBinary(nil)
-		members[string(setting)] = sarama.ConsumerGroupMemberMetadata{Topics: []string{"t"}, UserData: data}
-	}
-	s := BalanceStrategy(strategy.Cooperative(sticky.Assignor{}))
-
-	plan, err := s.Plan(members, map[string][]int32{"t": {0, 1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	if data, err := s.AssignmentData("allow", plan["allow"], 1); err != nil || len(data) > 0 {
-		t.Errorf("AssignmentData(allow) = %x, %v, want no user data", data, err)
-	}
-	if data, err := s.AssignmentData("refuse", plan["refuse"], 1); err != nil || len(data) == 0 {
-		t.Errorf("AssignmentData(refuse) = %x, %v, want some user data", data, err)
 	}
 }

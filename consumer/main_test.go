@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
@@ -16,11 +15,8 @@ func TestMain(m *testing.M) {
 	embeddedtest.Main(m)
 }
 
-// Short names for the helpers that most tests use.
-var (
-	config       = membertest.Config
-	startCluster = apitest.StartCluster
-)
+// config is a short name for the helper that most tests use.
+var config = membertest.Config
 
 // mentions reports whether err is an error whose message contains part.
 func mentions(err error, part string) bool { return err != nil && strings.Contains(err.Error(), part) }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/franzbalancer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/partitionlist"
@@ -149,18 +150,18 @@ func (f *fleet) joinOurs(m member) {
 // joinSarama starts a Sarama member. Its consumer group creates its own client,
 // as it does in the Watermill library.
 func (f *fleet) joinSarama(m member) {
-	metadata, err := sarama.NewClient(f.addrs, sarama.NewConfig())
-	f.must(err)
-	f.t.Cleanup(func() { _ = metadata.Close() })
-	s, err := consumer.BalanceStrategyFor(m.assignor, consumer.BalanceOptions{
-		Labels: m.labels, Capacity: m.capacity, Rack: m.rack, Client: metadata, Logger: quiet,
-	})
-	f.must(err)
 	conf := sarama.NewConfig()
 	conf.Version = sarama.V3_2_0_0
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{s}
+	if strategy.ProtocolOf(m.assignor) == strategy.ProtocolCooperative {
+		conf.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+	}
 	conf.Consumer.Group.Heartbeat.Interval, conf.Consumer.Group.Rebalance.Retry.Backoff = heartbeat, heartbeat
 	conf.Consumer.MaxWaitTime, conf.Consumer.Offsets.AutoCommit.Enable = heartbeat, false
+	attachment, err := saramawrap.Options{
+		Assignors: []strategy.Assignor{m.assignor}, Labels: m.labels, Capacity: m.capacity, Rack: m.rack, Logger: quiet,
+	}.Attach(f.addrs, "g", conf)
+	f.must(err)
+	f.t.Cleanup(func() { _ = attachment.Close() })
 	group, err := sarama.NewConsumerGroup(f.addrs, "g", conf)
 	f.must(err)
 	f.run(func(ctx context.Context) error {

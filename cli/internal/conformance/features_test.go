@@ -62,8 +62,11 @@ var (
 	classicOnly = map[string]string{"Broker": "-", "simulate": "-"}
 	liveOnly    = map[string]string{"simulate": "-"}
 	// The wrapper has no option Conversion.
-	withConversion = map[string]string{wrapper: "no", "Broker": "-", "simulate": "-"}
+	withConversion = map[string]string{wrapper: "no", "Sarama": "no", "Broker": "-", "simulate": "-"}
 )
+
+// delayed is in the warning of a host that cannot start a rebalance.
+const delayed = "the next rebalance"
 
 var features = []feature{
 	variable("member.id", ` != ""`, ""),
@@ -135,7 +138,7 @@ var features = []feature{
 	},
 	{
 		name: "`cooperative`, `Protocoler`", test: offers("range?cooperative", "cooperative-range"),
-		except: map[string]string{wrapper: "runs eagerly", "Broker": "-", "simulate": "-"},
+		except: classicOnly,
 	},
 	{name: "staying sticky beside an eager assignor", except: classicOnly, test: func(c *cell) string {
 		c.besideEager = true
@@ -157,12 +160,12 @@ var features = []feature{
 	{name: "A static member restarts with other labels", except: classicOnly, test: func(c *cell) string {
 		c.start(c.rules(`(member.labels.tier == "gold" || partition.number == 0)`))
 		c.stop()
-		if c.last().generation != 1 || c.logged("other labels") {
+		if c.last().generation != 1 || c.logged(delayed) {
 			c.Error("a first start counted as a change")
 		}
 		c.tier = "silver"
 		c.start(c.spec)
-		return c.outcome("other labels", c.owns(1))
+		return c.outcome(delayed, c.owns(1))
 	}},
 	{name: "Reloading rules", except: liveOnly, test: func(c *cell) string {
 		c.start(c.rules("true"))
@@ -176,13 +179,13 @@ var features = []feature{
 	{
 		name: "A rebalance when the policy changes",
 		except: map[string]string{
-			"Sarama": "no", "Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
+			"Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
 		},
 		external: map[string]externalTest{"Java": {"yes", fleetTests + "java_test.go", "testEdit"}},
 		test: func(c *cell) string {
 			c.start(c.rules("partition.number == 0"))
 			c.rules("true")
-			return c.outcome("", c.owns(byPolicy))
+			return c.outcome(delayed, c.owns(byPolicy))
 		},
 	},
 	{name: "`Constrainer`: a fallback keeps the constraints", test: func(c *cell) string {
@@ -213,7 +216,7 @@ var features = []feature{
 			c.start(c.probe() + "?broken")
 			c.await(c.owns(partitions))
 			fmt.Fprintln(c, "mended")
-			return c.outcome("stays until the next rebalance", c.owns(byPolicy))
+			return c.outcome(delayed, c.owns(byPolicy))
 		},
 	},
 }

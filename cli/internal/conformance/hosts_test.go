@@ -9,6 +9,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -116,41 +117,48 @@ func (c *cell) startFollower() {
 	c.Cleanup(client.Close)
 }
 
+// startSarama stands for a library without a hook for its handler.
 func startSarama(c *cell) {
-	metadata, err := sarama.NewClient(c.brokers(), sarama.NewConfig())
+	conf := c.saramaConfig()
+	attachment, err := c.wrapperOptions().Attach(c.brokers(), "g", conf)
 	c.must(err)
-	c.Cleanup(func() { metadata.Close() })
-	s, err := consumer.BalanceStrategyFor(c.assignor(), consumer.BalanceOptions{
-		Group: "g", Client: metadata, Rack: rack, Labels: c.labels(), Capacity: 2,
-		Conversion: consumer.Conversion(c.conversion), Logger: c.logger(), Timeout: patience,
-	})
-	c.must(err)
-	conf := saramaConfig()
-	g := &conf.Consumer.Group
-	g.Rebalance.GroupStrategies = []sarama.BalanceStrategy{s}
-	if c.besideEager {
-		g.Rebalance.GroupStrategies = append(g.Rebalance.GroupStrategies, sarama.NewBalanceStrategyRange())
-	}
 	group, err := sarama.NewConsumerGroup(c.brokers(), "g", conf)
 	c.must(err)
-	c.consume(group)
+	c.consume(attachedGroup{group, attachment})
+}
+
+// An attachedGroup closes its attachment too.
+type attachedGroup struct {
+	sarama.ConsumerGroup
+	attachment *saramawrap.Attachment
+}
+
+func (g attachedGroup) Close() error {
+	defer g.attachment.Close()
+	return g.ConsumerGroup.Close()
 }
 
 func startWrapper(c *cell) {
-	options := saramawrap.Options{
-		Assignors: []strategy.Assignor{c.assignor()}, Bridge: c.besideEager,
-		Rack: rack, Labels: c.labels(), Capacity: 2, Logger: c.logger(),
-	}
-	group, err := options.NewConsumerGroup(c.brokers(), "g", saramaConfig())
+	group, err := c.wrapperOptions().NewConsumerGroup(c.brokers(), "g", c.saramaConfig())
 	c.must(err)
 	c.consume(group)
 }
 
-func saramaConfig() *sarama.Config {
+func (c *cell) wrapperOptions() saramawrap.Options {
+	return saramawrap.Options{
+		Assignors: []strategy.Assignor{c.assignor()}, Bridge: c.besideEager,
+		Rack: rack, Labels: c.labels(), Capacity: 2, Logger: c.logger(),
+	}
+}
+
+func (c *cell) saramaConfig() *sarama.Config {
 	conf := sarama.NewConfig()
 	conf.Version, conf.Consumer.MaxWaitTime = sarama.V3_2_0_0, time.Millisecond
 	conf.Consumer.Group.InstanceId = "i"
 	conf.Consumer.Group.Heartbeat.Interval = heartbeat
+	if strings.HasSuffix(c.spec, "?cooperative") && !c.besideEager {
+		conf.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+	}
 	return conf
 }
 

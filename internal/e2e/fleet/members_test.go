@@ -19,6 +19,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/franzbalancer"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -119,16 +120,19 @@ func saramaConfig(m member) *sarama.Config {
 }
 
 func runSarama(ctx context.Context, g *group, m member) error {
-	balance, err := consumer.BalanceStrategyFor(g.assignor,
-		consumer.BalanceOptions{Labels: m.labels(), Capacity: m.capacity})
-	if err != nil {
-		return err
-	}
 	conf := saramaConfig(m)
 	conf.Consumer.Group.Heartbeat.Interval = heartbeat
 	// Consume ends if too many rebalances in a row interrupt its SyncGroup.
 	conf.Consumer.Group.Rebalance.Retry.Max, conf.Consumer.Group.Rebalance.Retry.Backoff = 100, heartbeat/4
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{balance}
+	if strategy.ProtocolOf(g.assignor) == strategy.ProtocolCooperative {
+		conf.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
+	}
+	options := saramawrap.Options{Assignors: []strategy.Assignor{g.assignor}, Labels: m.labels(), Capacity: m.capacity}
+	attachment, err := options.Attach(g.cluster.Addrs(), g.name, conf)
+	if err != nil {
+		return err
+	}
+	defer attachment.Close()
 	client, err := sarama.NewConsumerGroup(g.cluster.Addrs(), g.name, conf)
 	if err != nil {
 		return err

@@ -72,7 +72,7 @@ func (s *Strategy) Plan(
 	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: list}
 	result, err := s.Host.Assign(context.Background(), join, round)
 	if err != nil {
-		return nil, fmt.Errorf("consumer: %w", err)
+		return nil, fmt.Errorf("saramawrap: %w", err)
 	}
 	assignment := result.Assignment
 
@@ -139,7 +139,7 @@ func (s *Strategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata)
 
 		member, err := adapter.JoinMember(id, instances[id], said)
 		if err != nil {
-			return nil, fmt.Errorf("consumer: %w", err)
+			return nil, fmt.Errorf("saramawrap: %w", err)
 		}
 		list = append(list, member)
 	}

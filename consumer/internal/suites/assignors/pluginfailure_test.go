@@ -11,6 +11,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/saramawrap"
 	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
@@ -72,13 +73,11 @@ func TestUnassignedWarningNamesTheFailure(t *testing.T) {
 		warning.wantPluginFailure(t)
 	})
 
-	t.Run("BalanceStrategyFor", func(t *testing.T) {
+	t.Run("saramawrap", func(t *testing.T) {
 		var warning unassignedWarning
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 2})
 		logger := slog.New(slog.NewTextHandler(&warning, nil))
-		balancer, err := consumer.BalanceStrategyFor(deadPlugin{}, consumer.BalanceOptions{Logger: logger})
-		if err != nil {
-			t.Fatal(err)
-		}
+		balancer := attachedStrategy(t, cluster, deadPlugin{}, logger)
 
 		members := map[string]sarama.ConsumerGroupMemberMetadata{"a": {Topics: []string{"orders"}}}
 		if _, err := balancer.Plan(members, map[string][]int32{"orders": {0, 1}}); err != nil {
@@ -87,4 +86,19 @@ func TestUnassignedWarningNamesTheFailure(t *testing.T) {
 
 		warning.wantPluginFailure(t)
 	})
+}
+
+// attachedStrategy returns the strategy that Sarama would call for an assignor.
+func attachedStrategy(
+	t *testing.T, cluster *embedded.Cluster, a strategy.Assignor, logger *slog.Logger,
+) sarama.BalanceStrategy {
+	t.Helper()
+	conf := cluster.Config("library")
+	attachment, err := saramawrap.Options{Assignors: []strategy.Assignor{a}, Logger: logger}.
+		Attach(cluster.Addrs(), "g", conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { attachment.Close() })
+	return conf.Consumer.Group.Rebalance.GroupStrategies[0]
 }

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/optional"
@@ -227,10 +227,7 @@ func TestUserDataOfASlowPlugin(t *testing.T) {
 	})
 
 	embeddedtest.RunVirtual(t, "under Sarama", func(t *testing.T) {
-		balancer, err := consumer.BalanceStrategyFor(newSlowPlugin(), consumer.BalanceOptions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		balancer := attachedStrategy(t, startCluster(t), newSlowPlugin(), slog.New(slog.DiscardHandler))
 
 		data := apitest.SubscriptionUserData(t, balancer, "orders")
 

@@ -59,7 +59,7 @@ var hosts = []host{
 	{name: "Consumer", start: startConsumer, fixesJoin: true},
 	{name: "saramagroup", start: startSaramaGroup, fixesJoin: true},
 	{name: "franz-go", start: startFranz},
-	{name: "Sarama", start: startSarama, realTime: true},
+	{name: "attached", start: startAttached, realTime: true},
 	{name: "saramawrap", start: startWrapper, realTime: true},
 }
 
@@ -110,13 +110,13 @@ func startFranz(t *testing.T, p pod) func() {
 	})
 }
 
-func startSarama(t *testing.T, p pod) func() {
-	balance, err := consumer.BalanceStrategyFor(p.assignor,
-		consumer.BalanceOptions{Labels: p.labels(), Logger: quiet, Timeout: 5 * time.Second / speedUp})
-	must(t, err)
-
+func startAttached(t *testing.T, p pod) func() {
+	options := saramawrap.Options{Assignors: []strategy.Assignor{p.assignor}, Labels: p.labels(), Logger: quiet}
 	conf := saramaConfig()
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{balance}
+	attachment, err := options.Attach(p.brokers, group, conf)
+	must(t, err)
+	t.Cleanup(func() { attachment.Close() })
+
 	member, err := sarama.NewConsumerGroup(p.brokers, group, conf)
 	must(t, err)
 	return consume(t, member)

@@ -1,9 +1,8 @@
-package consumer_test
+package balance_test
 
 import (
 	"context"
 	"errors"
-	"log"
 	"log/slog"
 	"reflect"
 	"testing"
@@ -11,26 +10,16 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
+	"github.com/assignkit/assignkit/internal/group/adapter"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// captureDefaultLog collects the default logger's output until the test ends.
-func captureDefaultLog(t *testing.T) *apitest.Log {
-	logger := slog.Default()
-	writer := log.Writer()
-	flags := log.Flags()
-	t.Cleanup(func() {
-		slog.SetDefault(logger)
-		log.SetOutput(writer) // SetDefault does not restore the writer
-		log.SetFlags(flags)
-	})
-
+// logging returns options whose logger writes to a new log.
+func logging() (adapter.Options, *apitest.Log) {
 	logged := &apitest.Log{}
-	slog.SetDefault(slog.New(slog.NewTextHandler(logged, nil)))
-	return logged
+	return adapter.Options{Logger: slog.New(slog.NewTextHandler(logged, nil))}, logged
 }
 
 func wantLogged(t *testing.T, logged *apitest.Log, want string) {
@@ -41,7 +30,7 @@ func wantLogged(t *testing.T, logged *apitest.Log, want string) {
 }
 
 // A misbehaving assignor must not stop the group.
-func TestBalanceStrategyFallsBack(t *testing.T) {
+func TestStrategyFallsBack(t *testing.T) {
 	forever := make(chan struct{})
 	defer close(forever)
 	tests := map[strategy.Cause]assignFunc{
@@ -62,7 +51,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 
 	for cause, assign := range tests {
 		t.Run(string(cause), func(t *testing.T) {
-			logged := captureDefaultLog(t)
+			options, logged := logging()
 			var failures []strategy.Failure
 			chain := strategy.Fallback(stubAssignor{Assignor: rangeNamed("bad"), assign: assign})
 			chain.OnFailure = func(f strategy.Failure) { failures = append(failures, f) }
@@ -71,7 +60,7 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 			}
 			members := groupMetadata{"a": {Topics: []string{"t"}}, "b": {Topics: []string{"t"}}, "c": {}}
 
-			got := mustPlan(t, consumer.BalanceStrategy(chain), members, map[string][]int32{"t": {0, 1}})
+			got := mustPlan(t, newStrategy(t, chain, options), members, map[string][]int32{"t": {0, 1}})
 
 			want := sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}, "c": {}}
 			if !reflect.DeepEqual(got, want) {
@@ -86,12 +75,12 @@ func TestBalanceStrategyFallsBack(t *testing.T) {
 }
 
 // The assignor claims to be cooperative, but moves an owned partition at once.
-func TestBalanceStrategyFallsBackOnAMoveWithoutRevocation(t *testing.T) {
-	logged := captureDefaultLog(t)
-	s := consumer.BalanceStrategy(stubAssignor{
+func TestStrategyFallsBackOnAMoveWithoutRevocation(t *testing.T) {
+	options, logged := logging()
+	s := newStrategy(t, stubAssignor{
 		Assignor: strategy.Cooperative(rangeNamed("bad")),
 		assign:   rangeassign.Assignor{}.Assign,
-	})
+	}, options)
 	owned := []*sarama.OwnedPartition{{Topic: "t", Partitions: []int32{0, 1}}}
 	members := groupMetadata{
 		"a": {Version: 1, Topics: []string{"t"}, OwnedPartitions: owned},
@@ -106,48 +95,10 @@ func TestBalanceStrategyFallsBackOnAMoveWithoutRevocation(t *testing.T) {
 	wantLogged(t, logged, "cause=invalid")
 }
 
-func TestBalanceStrategyGroupSurvivesPanics(t *testing.T) {
-	assignors := map[string]strategy.Assignor{
-		"eager":       rangeNamed("bad"),
-		"cooperative": strategy.Cooperative(rangeNamed("bad")),
-	}
-
-	for name, assignor := range assignors {
-		t.Run(name, func(t *testing.T) {
-			logged := captureDefaultLog(t)
-			panics := stubAssignor{
-				Assignor:     assignor,
-				assign:       func(context.Context, *strategy.Group) (strategy.Assignment, error) { panic("assign") },
-				userData:     func([]string) ([]byte, error) { panic("user data") },
-				onAssignment: func(strategy.Received) { panic("received") },
-			}
-			group := newSaramaGroup(t, startBrokers(t))
-			a := group.join("a", consumer.BalanceStrategy(panics))
-			group.waitShares(12)
-
-			// In a cooperative group b gets nothing yet, because the
-			// last-resort assignor moves no owned partition.
-			group.join("b", consumer.BalanceStrategy(panics))
-			if name == "eager" {
-				group.waitShares(6, 6)
-			}
-
-			a.leave()
-			if got := group.waitShares(12); len(got["b"]) != 12 {
-				t.Errorf("after a has left, the members hold %v, want all 12 partitions at b", got)
-			}
-
-			wantLogged(t, logged, "cause=panic")
-			wantLogged(t, logged, "in=UserData")
-			wantLogged(t, logged, "in=OnAssignment")
-		})
-	}
-}
-
 // Plain Sarama members report no announced moves, so only the leader can
 // complete an assignment that the assignor would not repeat.
-func TestBalanceStrategyCompletesItsFirstPlan(t *testing.T) {
-	logged := captureDefaultLog(t)
+func TestStrategyCompletesItsFirstPlan(t *testing.T) {
+	options, logged := logging()
 	calls := 0
 	drainInTurn := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		g = g.Clone()
@@ -155,7 +106,7 @@ func TestBalanceStrategyCompletesItsFirstPlan(t *testing.T) {
 		calls++
 		return rangeassign.Assignor{}.Assign(ctx, g)
 	}
-	s := consumer.BalanceStrategy(strategy.Cooperative(stubAssignor{Assignor: rangeNamed("mine"), assign: drainInTurn}))
+	s := newStrategy(t, strategy.Cooperative(stubAssignor{Assignor: rangeNamed("mine"), assign: drainInTurn}), options)
 
 	// The assignor empties a in the first round, and would empty b next.
 	plan := sarama.BalanceStrategyPlan{"a": {"t": {0}}, "b": {"t": {1}}}

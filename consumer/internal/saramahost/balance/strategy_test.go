@@ -1,42 +1,28 @@
-package consumer_test
+package balance_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math"
-	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/IBM/sarama"
 	"pgregory.net/rapid"
 
-	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// A program that uses Sarama's ConsumerGroup keeps its partitions through
-// rebalances.
-func ExampleBalanceStrategy() {
-	config := sarama.NewConfig()
-	config.Version = sarama.V3_2_0_0
-	config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{
-		consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{})),
-	}
-
-	// group, err := sarama.NewConsumerGroup(brokers, "billing", config)
-	fmt.Println(config.Consumer.Group.Rebalance.GroupStrategies[0].Name(), config.Validate())
-	// Output: cooperative-sticky <nil>
-}
 
 type (
 	memberMetadata = sarama.ConsumerGroupMemberMetadata
@@ -77,6 +63,17 @@ func (a stubAssignor) OnAssignment(r strategy.Received) {
 // rangeNamed returns a range assignor under another name.
 func rangeNamed(name string) strategy.Assignor { return rangeassign.Assignor{Wire: name} }
 
+// newStrategy returns a strategy without a client.
+func newStrategy(t interface{ Fatal(...any) }, a strategy.Assignor, options adapter.Options) *balance.Strategy {
+	host, err := adapter.New(a, options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &balance.Strategy{Host: host, Cooperative: host.Cooperative()}
+}
+
+var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler)}
+
 // mustPlan calls Plan, and fails the test on an error.
 func mustPlan(
 	t *testing.T, s sarama.BalanceStrategy, members groupMetadata, topics map[string][]int32,
@@ -103,66 +100,6 @@ func encodeUserData(t *testing.T, u protocol.UserData) []byte {
 func notifyAssigned(s sarama.BalanceStrategy, generation int32, topics map[string][]int32, userData []byte) {
 	assignment := &sarama.ConsumerGroupMemberAssignment{Topics: topics, UserData: userData}
 	s.(sarama.OnAssignmentBalanceStrategy).OnAssignment(assignment, generation)
-}
-
-func TestBalanceStrategyNameAndProtocols(t *testing.T) {
-	eager := []sarama.RebalanceProtocol{sarama.RebalanceProtocolEager}
-	both := []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager}
-	cooperative := strategy.Cooperative(sticky.Assignor{})
-	tests := map[string]struct {
-		assignor      strategy.Assignor
-		wantName      string
-		wantProtocols []sarama.RebalanceProtocol
-	}{
-		"range":       {assignor: rangeassign.Assignor{}, wantName: "range", wantProtocols: eager},
-		"sticky":      {assignor: sticky.Assignor{}, wantName: "sticky", wantProtocols: eager},
-		"cooperative": {assignor: cooperative, wantName: "cooperative-sticky", wantProtocols: both},
-		"eager in a fallback": {
-			assignor: strategy.Fallback(sticky.Assignor{}, rangeassign.Assignor{}),
-			wantName: "sticky", wantProtocols: eager,
-		},
-		"cooperative in a fallback": {
-			assignor: strategy.Fallback(cooperative),
-			wantName: "cooperative-sticky", wantProtocols: both,
-		},
-		"fallback made cooperative": {
-			assignor: strategy.Cooperative(strategy.Fallback(rangeassign.Assignor{})),
-			wantName: "cooperative-range", wantProtocols: both,
-		},
-	}
-
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			s := consumer.BalanceStrategy(test.assignor)
-
-			if got := s.Name(); got != test.wantName {
-				t.Errorf("Name() = %q, want %q", got, test.wantName)
-			}
-			got := s.(sarama.RebalanceProtocolBalanceStrategy).SupportedProtocols()
-			if !slices.Equal(got, test.wantProtocols) {
-				t.Errorf("SupportedProtocols() = %v, want %v", got, test.wantProtocols)
-			}
-		})
-	}
-}
-
-func TestSaramaValidatesBalanceStrategies(t *testing.T) {
-	conf := sarama.NewConfig()
-	conf.Version = sarama.V2_4_0_0
-
-	// A group lists both kinds while it migrates to cooperative rebalancing.
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{
-		consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{})),
-		consumer.BalanceStrategy(rangeassign.Assignor{}),
-	}
-	if err := conf.Validate(); err != nil {
-		t.Errorf("Validate() with a cooperative and an eager strategy = %v, want nil", err)
-	}
-
-	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{consumer.BalanceStrategy(nil)}
-	if err := conf.Validate(); err == nil {
-		t.Error("Validate() with a nil assignor = nil, want an error")
-	}
 }
 
 var drawnTopics = []string{"t", "t-10", "t-2"}
@@ -244,7 +181,7 @@ func drawMember(t *rapid.T, wireName, id string) (memberMetadata, strategy.Membe
 	return metadata, m
 }
 
-func TestBalanceStrategyPlanEqualsTheAssignorsResult(t *testing.T) {
+func TestStrategyPlanEqualsTheAssignorsResult(t *testing.T) {
 	assignors := map[string]strategy.Assignor{
 		"range":              rangeassign.Assignor{},
 		"even range":         rangeassign.Assignor{Even: true},
@@ -271,7 +208,7 @@ func TestBalanceStrategyPlanEqualsTheAssignorsResult(t *testing.T) {
 			}
 
 			for range 3 { // map order differs each time
-				got, err := consumer.BalanceStrategy(assignor).Plan(maps.Clone(members), topics)
+				got, err := newStrategy(t, assignor, quiet).Plan(maps.Clone(members), topics)
 				if err != nil || !reflect.DeepEqual(got, want) {
 					t.Fatalf("Plan() = %v, %v\nwant %v\nfor %+v", got, err, want, input)
 				}
@@ -284,7 +221,7 @@ func TestBalanceStrategyPlanEqualsTheAssignorsResult(t *testing.T) {
 // no topic.
 var unevenSubscribers = groupMetadata{"a": {Topics: []string{"t", "gone"}}, "b": {Topics: []string{"t"}}, "c": {}}
 
-func TestBalanceStrategyAcceptsOddInput(t *testing.T) {
+func TestStrategyAcceptsOddInput(t *testing.T) {
 	tests := []struct {
 		name    string
 		members groupMetadata
@@ -318,7 +255,7 @@ func TestBalanceStrategyAcceptsOddInput(t *testing.T) {
 		},
 	}
 
-	s := consumer.BalanceStrategy(rangeassign.Assignor{})
+	s := newStrategy(t, rangeassign.Assignor{}, quiet)
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			if got := mustPlan(t, s, test.members, test.topics); !reflect.DeepEqual(got, test.want) {
@@ -328,8 +265,8 @@ func TestBalanceStrategyAcceptsOddInput(t *testing.T) {
 	}
 }
 
-func TestBalanceStrategyRefusesInvalidInput(t *testing.T) {
-	s := consumer.BalanceStrategy(rangeassign.Assignor{})
+func TestStrategyRefusesInvalidInput(t *testing.T) {
+	s := newStrategy(t, rangeassign.Assignor{}, quiet)
 
 	for _, partition := range []int32{math.MaxInt32, 1 << 30, -7} {
 		_, err := s.Plan(unevenSubscribers, map[string][]int32{"t": {partition}})
@@ -340,7 +277,8 @@ func TestBalanceStrategyRefusesInvalidInput(t *testing.T) {
 
 	// Kafka's strings have at most 32,767 bytes.
 	tooLong := strings.Repeat("x", 1<<15)
-	if _, err := s.Plan(groupMetadata{"a": {Topics: []string{tooLong}}}, nil); !mentions(err, `member "a"`) {
+	_, err := s.Plan(groupMetadata{"a": {Topics: []string{tooLong}}}, nil)
+	if err == nil || !strings.Contains(err.Error(), `member "a"`) {
 		t.Errorf("Plan() with an overlong topic name = %v, want an error that names member a", err)
 	}
 
@@ -351,13 +289,13 @@ func TestBalanceStrategyRefusesInvalidInput(t *testing.T) {
 	}
 }
 
-func TestBalanceStrategyPassesMemberMetadataToTheAssignor(t *testing.T) {
+func TestStrategyPassesMemberMetadataToTheAssignor(t *testing.T) {
 	var got []strategy.Member
 	record := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		got = g.Members
 		return rangeassign.Assignor{}.Assign(ctx, g)
 	}
-	s := consumer.BalanceStrategy(stubAssignor{Assignor: rangeNamed("mine"), assign: record})
+	s := newStrategy(t, stubAssignor{Assignor: rangeNamed("mine"), assign: record}, quiet)
 
 	// Member a sends its assignor's user data without an envelope.
 	members := groupMetadata{
@@ -387,33 +325,4 @@ func TestBalanceStrategyPassesMemberMetadataToTheAssignor(t *testing.T) {
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("the assignor saw\n%+v\nwant\n%+v", got, want)
 	}
-}
-
-// Several groups can share one strategy without data races or invalid plans.
-func TestBalanceStrategyCanBeShared(t *testing.T) {
-	s := consumer.BalanceStrategy(sticky.Assignor{})
-
-	var groups sync.WaitGroup
-	for i := range 4 {
-		groups.Go(func() {
-			random := rand.New(rand.NewPCG(uint64(i), 0))
-			id := fmt.Sprint("m", i)
-			for generation := range int32(100) {
-				data, _ := s.(sarama.SubscriptionUserDataBalanceStrategy).SubscriptionUserData([]string{"t"})
-				members := groupMetadata{id: {Topics: []string{"t"}, UserData: data}, "other": {Topics: []string{"t"}}}
-				plan, err := s.Plan(members, map[string][]int32{"t": {0, 1, 2, 3}})
-				if err != nil || len(plan[id]["t"]) != 2 || len(plan["other"]["t"]) != 2 {
-					t.Errorf("Plan() = %v, %v, want two partitions for each member", plan, err)
-				}
-
-				sent, _ := s.AssignmentData(id, plan[id], generation)
-				notifyAssigned(s, generation, plan[id], sent)
-
-				// Sarama reorders its lists, so the strategy must keep none.
-				list := plan[id]["t"]
-				random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
-			}
-		})
-	}
-	groups.Wait()
 }

@@ -1,4 +1,4 @@
-package consumer_test
+package balance_test
 
 import (
 	"context"
@@ -8,20 +8,16 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/IBM/sarama"
-
-	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
-	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-func TestBalanceStrategyCarriesTheAssignorsUserData(t *testing.T) {
+func TestStrategyCarriesTheAssignorsUserData(t *testing.T) {
 	var received []strategy.Received
-	s := consumer.BalanceStrategy(stubAssignor{
+	s := newStrategy(t, stubAssignor{
 		Assignor:     rangeNamed("mine"),
 		userData:     func(topics []string) ([]byte, error) { return []byte(strings.Join(topics, "+")), nil },
 		onAssignment: func(r strategy.Received) { received = append(received, r) },
@@ -30,7 +26,7 @@ func TestBalanceStrategyCarriesTheAssignorsUserData(t *testing.T) {
 			assignment.UserData = map[string][]byte{"a": append([]byte("seen "), g.Members[0].UserData...)}
 			return assignment, err
 		},
-	})
+	}, quiet)
 
 	// Member a sends its user data to the leader.
 	fromA := apitest.SubscriptionUserData(t, s, "u", "t")
@@ -65,37 +61,23 @@ func TestBalanceStrategyCarriesTheAssignorsUserData(t *testing.T) {
 	}
 }
 
-func TestBalanceStrategySendsTheJavaClientsUserData(t *testing.T) {
-	eager := consumer.BalanceStrategy(sticky.Assignor{})
-	cooperative := consumer.BalanceStrategy(strategy.Cooperative(sticky.Assignor{}))
-	roundRobin := consumer.BalanceStrategy(roundrobin.Assignor{})
+func TestStrategySendsJavasStickyUserData(t *testing.T) {
+	eager := newStrategy(t, sticky.Assignor{}, quiet)
 
-	// A new member has no partitions, and the generation -1.
+	// A new member has no partitions.
 	if got := apitest.SubscriptionUserData(t, eager, "t"); got != nil {
 		t.Errorf("new sticky member: SubscriptionUserData() = %x, want nil", got)
 	}
-	if got := apitest.SubscriptionUserData(t, cooperative, "t"); !slices.Equal(got, []byte{255, 255, 255, 255}) {
-		t.Errorf("new cooperative-sticky member: SubscriptionUserData() = %x, want ffffffff", got)
-	}
 
 	topics := map[string][]int32{"u": {1, 0}, "t": {3}, "none": {}}
-	for _, s := range []sarama.BalanceStrategy{eager, cooperative, roundRobin} {
-		notifyAssigned(s, 7, topics, nil)
-	}
+	notifyAssigned(eager, 7, topics, nil)
 	clear(topics["u"]) // Sarama sorts its own lists in place
 
-	// Sticky now sends its partitions and generation, and cooperative-sticky
-	// only the generation.
+	// Sticky now sends its partitions and generation.
 	owned := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{3}}, {Topic: "u", Partitions: []int32{0, 1}}}
 	wantSticky, _ := protocol.AppendSticky(nil, owned, 7)
 	if got := apitest.SubscriptionUserData(t, eager, "t"); !slices.Equal(got, wantSticky) {
 		t.Errorf("sticky: SubscriptionUserData() = %x, want %x", got, wantSticky)
-	}
-	if got := apitest.SubscriptionUserData(t, cooperative, "t"); !slices.Equal(got, []byte{0, 0, 0, 7}) {
-		t.Errorf("cooperative-sticky: SubscriptionUserData() = %x, want 00000007", got)
-	}
-	if got := apitest.SubscriptionUserData(t, roundRobin, "t"); got != nil {
-		t.Errorf("roundrobin: SubscriptionUserData() = %x, want nil", got)
 	}
 
 	// A sticky leader sends each member the same data.
@@ -105,7 +87,7 @@ func TestBalanceStrategySendsTheJavaClientsUserData(t *testing.T) {
 	}
 }
 
-func TestBalanceStrategySurvivesFailingHooks(t *testing.T) {
+func TestStrategySurvivesFailingHooks(t *testing.T) {
 	hooks := map[string]func([]string) ([]byte, error){
 		"UserData panics":       func([]string) ([]byte, error) { panic("no") },
 		"UserData fails":        func([]string) ([]byte, error) { return nil, errors.New("no") },
@@ -119,19 +101,20 @@ func TestBalanceStrategySurvivesFailingHooks(t *testing.T) {
 
 	for name, userData := range hooks {
 		t.Run(name, func(t *testing.T) {
-			s := consumer.BalanceStrategy(stubAssignor{
+			options, logged := logging()
+			s := newStrategy(t, stubAssignor{
 				Assignor:     strategy.Cooperative(sticky.Assignor{}),
 				assign:       replyTooMuch,
 				userData:     userData,
 				onAssignment: func(strategy.Received) { panic("no") },
-			})
-			logged := captureDefaultLog(t)
+			}, options)
 
-			// The member still reports its generation.
+			// The member joins without the assignor's data.
 			truncated := encodeUserData(t, protocol.UserData{})[:12]
 			notifyAssigned(s, 3, nil, truncated)
-			if got := apitest.SubscriptionUserData(t, s, "t"); !slices.Equal(got, []byte{0, 0, 0, 3}) {
-				t.Errorf("SubscriptionUserData() = %x, want 00000003", got)
+			want := encodeUserData(t, protocol.UserData{})
+			if got := apitest.SubscriptionUserData(t, s, "t"); !slices.Equal(got, want) {
+				t.Errorf("SubscriptionUserData() = %x, want %x", got, want)
 			}
 
 			// The leader drops a reply that is too large.
@@ -142,5 +125,27 @@ func TestBalanceStrategySurvivesFailingHooks(t *testing.T) {
 
 			logged.HasLines(t, "level=WARN", 4)
 		})
+	}
+}
+
+// The broker does not convert a group in which an assignment has user data. So
+// a Sarama leader sends some to a member that refuses, and none to the others.
+func TestStrategyKeepsARefusalToConvert(t *testing.T) {
+	members := groupMetadata{}
+	for id, c := range map[string]protocol.Conversion{
+		"allow": protocol.ConversionAllowed, "refuse": protocol.ConversionRefused,
+	} {
+		data := encodeUserData(t, protocol.UserData{Conversion: c})
+		members[id] = memberMetadata{Topics: []string{"t"}, UserData: data}
+	}
+	s := newStrategy(t, strategy.Cooperative(sticky.Assignor{}), quiet)
+
+	plan := mustPlan(t, s, members, map[string][]int32{"t": {0, 1}})
+
+	if data, err := s.AssignmentData("allow", plan["allow"], 1); err != nil || len(data) > 0 {
+		t.Errorf("AssignmentData(allow) = %x, %v, want no user data", data, err)
+	}
+	if data, err := s.AssignmentData("refuse", plan["refuse"], 1); err != nil || len(data) == 0 {
+		t.Errorf("AssignmentData(refuse) = %x, %v, want some user data", data, err)
 	}
 }

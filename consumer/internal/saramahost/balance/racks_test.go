@@ -1,0 +1,60 @@
+package balance_test
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/group/adapter"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/rules"
+)
+
+// A hungClient never gets metadata.
+type hungClient struct {
+	sarama.Client
+	release chan struct{}
+}
+
+func (c hungClient) RefreshMetadata(...string) error {
+	<-c.release
+	return nil
+}
+
+func (hungClient) Config() *sarama.Config                     { return sarama.NewConfig() }
+func (hungClient) Brokers() []*sarama.Broker                  { return nil }
+func (hungClient) WritablePartitions(string) ([]int32, error) { return nil, nil }
+func (hungClient) Replicas(string, int32) ([]int32, error)    { return nil, nil }
+
+// The rules need the racks of members and partitions, and neither is known.
+func TestStrategyLogsMissingInputs(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		zones, err := rules.Parse("zones.yaml", []byte("name: zones\neligible: member.rack in partition.racks"))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		var logged strings.Builder
+		client := hungClient{release: make(chan struct{})}
+		defer close(client.release)
+		s := newStrategy(t, zones, adapter.Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+		s.Client = client
+		s.Timeout = time.Second
+
+		mustPlan(t, s, groupMetadata{"a": {Topics: []string{"t"}}}, map[string][]int32{"t": {0, 1}})
+
+		for _, want := range []string{
+			`racks of partitions failed" error="timed out"`,
+			`partitions="t-0, t-1"`,
+			"no member has a rack, no racks of partitions are known",
+			`inputs="[member.rack partition.racks]"`,
+		} {
+			if !strings.Contains(logged.String(), want) {
+				t.Errorf("Plan() logged\n%swant %s in it", &logged, want)
+			}
+		}
+	})
+}
