@@ -26,6 +26,7 @@ brokers() {
 	gotest "${flags[@]}" -p 2 -skip "$skip" ./cli ./consumer ./consumer/{transact,sentinel,table,metrics,saramagroup,saramawrap} \
 		./consumer/internal/{fetch,groupclient} ./cli/internal/{brokerassign,cluster/live,cluster/connect} ./examples/plugins/host ./examples/rules || failed=1
 	(cd examples/kafkago && gotest "${flags[@]}" .) || failed=1
+	(cd examples/libraries && gotest "${flags[@]}" .) || failed=1
 	wait "$consumer" || failed=1
 	return "$failed"
 }
@@ -34,6 +35,7 @@ others() {
 	(cd consumer/tracing && gotest ./...)
 	(cd cli/internal/docgen && gotest ./...)
 	(cd examples/kafkago && gotest .)
+	(cd examples/libraries && gotest .)
 	(cd bench/peers && gotest . -require-java)
 	local skip=TestClients # they take a minute, and the step clients runs the same programs
 	! $long || skip=

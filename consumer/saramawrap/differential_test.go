@@ -230,7 +230,9 @@ func (s story) fetchesCommitted() bool {
 }
 
 func (s story) looksUpStart() bool {
-	return s.options.starts == byTime && s.request == kmsg.ListOffsets
+	// An attachment has metadata of its own.
+	findsLeader := s.options.attached && s.moment.name == "after the first join" && s.request == kmsg.Metadata
+	return s.options.starts == byTime && (s.request == kmsg.ListOffsets || findsLeader)
 }
 
 func (s story) joinsTwice() bool {

@@ -18,7 +18,10 @@ var permissive = []string{"Apache-2.0", "BSD-2-Clause", "BSD-2-Clause-Views", "B
 // mozilla lists the modules that may be under MPL-2.0. That licence also places
 // obligations on assignkit's users, so docs/development/licenses.md justifies
 // each module.
-var mozilla = []string{"github.com/hashicorp/go-plugin", "github.com/hashicorp/go-uuid", "github.com/hashicorp/yamux", "pgregory.net/rapid"}
+var mozilla = []string{
+	"github.com/hashicorp/errwrap", "github.com/hashicorp/go-multierror", "github.com/hashicorp/go-plugin",
+	"github.com/hashicorp/go-uuid", "github.com/hashicorp/yamux", "pgregory.net/rapid",
+}
 
 // prose lists files that are named like licences but match no known licence
 // text. All belong to the SQLite driver, which only tests and an example use.
