@@ -238,6 +238,44 @@ func TestBridgeTakesAGroupToAnAssignorAndBack(t *testing.T) {
 	}
 }
 
+// Bridge offers only Sarama's strategies.
+func TestChangingTheAssignorOfALiveGroup(t *testing.T) {
+	old := renamed{cooperativeSticky}
+	sameWire, err := rules.Parse("policy.yaml", []byte("name: other\nwire: custom"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests := map[string]struct {
+		assignors []strategy.Assignor
+		bridge    bool
+		rejected  bool
+	}{
+		"Bridge":         {assignors: []strategy.Assignor{cooperativeSticky}, bridge: true, rejected: true},
+		"both assignors": {assignors: []strategy.Assignor{cooperativeSticky, old}},
+		"the same wire":  {assignors: []strategy.Assignor{sameWire}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 2, 0)
+			a := r.start("a", with(old))
+			r.settle(a)
+			s := setup{once: test.rejected}
+			s.Assignors = test.assignors
+			s.Bridge = test.bridge
+
+			b := r.start("b", s)
+
+			if !test.rejected {
+				r.awaitEqualShares(a, b)
+				return
+			}
+			if err := b.Result(); !errors.Is(err, sarama.ErrInconsistentGroupProtocol) {
+				t.Errorf("Consume() = %v, want ErrInconsistentGroupProtocol", err)
+			}
+		})
+	}
+}
+
 // The assignor's name is "sticky".
 func TestOnlyBridgeOffersTheConfiguredStrategies(t *testing.T) {
 	tests := map[string]struct {

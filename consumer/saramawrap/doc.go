@@ -8,17 +8,21 @@
 //	}
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //
-// The group is always eager: each rebalance ends the session, and Consume returns
-// nil. The wrapper ends a session too, to apply an edited policy, an assignor that
-// works again, or a static member's new labels.
+// If a library creates the group, use [Options.Attach] instead.
 //
-// Under sarama.OffsetNewest, the wrapper commits where partitions without a
-// commit have started, once the handler marks an offset or fails. A restart then
-// skips no records. A commit that retention has passed resumes at the log's
-// start.
+// The strategies in config decide whether the group is eager or cooperative, and
+// never an assignor. The wrapper ends a session to apply an edited policy, an
+// assignor that works again, or a static member's new labels. Consume then
+// returns nil.
+//
+// Under sarama.OffsetNewest, an eager group from the constructors commits where
+// partitions without a commit have started, once the handler marks an offset or
+// fails. A restart then skips no records. A commit that retention has passed
+// resumes at the log's start.
 //
 // # Callbacks
 //
+// Callbacks need an eager group, in which each rebalance ends the session.
 // In each session that has partitions, OnAssign runs before Setup, and OnRevoke or
 // OnLost after Cleanup. OnRevoke runs only if the coordinator then confirms that
 // the member owns them. Of the guarantees of package callbacks, these differ:
