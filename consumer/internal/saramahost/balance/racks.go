@@ -52,8 +52,17 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) er
 		failure = client.RefreshMetadata(names...)
 	}
 
+	// The client never learns the rack of a broker that it has first met as a
+	// coordinator.
+	brokers := client.Brokers()
+	if refresh && slices.ContainsFunc(brokers, func(b *sarama.Broker) bool { return b.Rack() == "" }) {
+		listed, err := listBrokers(client, topics[0].Name)
+		failure = cmp.Or(failure, err)
+		brokers = append(brokers, listed...)
+	}
+
 	racks := map[int32]string{}
-	for _, b := range client.Brokers() {
+	for _, b := range brokers {
 		racks[b.ID()] = b.Rack()
 	}
 
@@ -80,4 +89,20 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) er
 		}
 	}
 	return failure
+}
+
+// listBrokers asks for the cluster's brokers. It names a topic, or the response
+// would have all.
+func listBrokers(client sarama.Client, topic string) ([]*sarama.Broker, error) {
+	broker := client.LeastLoadedBroker()
+	if broker == nil {
+		return nil, sarama.ErrOutOfBrokers
+	}
+
+	response, err := broker.GetMetadata(sarama.NewMetadataRequest(client.Config().Version, []string{topic}))
+	if err != nil {
+		Reconnect(client, broker)
+		return nil, err
+	}
+	return response.Brokers, nil
 }
