@@ -68,18 +68,6 @@ func (l *lease) commit(ctx context.Context, next int64) error {
 	return l.sink.commit(ctx, commit.Offsets{l.sink.At: {Offset: next}}, l.epoch)
 }
 
-// messages converts the next records of b into messages, and runs the
-// interceptors. The result is empty if the next record is past the offset at
-// which a [Reader] must stop. It is also empty if an interceptor has stopped
-// the partition.
-func (s *sink) messages(b *fetch.Batch) []Message {
-	messages := s.read(b, min(chunk, b.Len()))
-	if s.intercept(messages) {
-		return messages
-	}
-	return nil
-}
-
 // ownPlace returns a new [Place] that holds the partition's current seek
 // counter.
 func (s *sink) ownPlace() Place {
