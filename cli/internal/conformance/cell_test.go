@@ -30,6 +30,7 @@ type cell struct {
 	host                               host
 	dir, spec, topic, tier, conversion string
 	besideEager, refused               bool
+	wraps                              bool // a wrapper surrounds the policy
 	cluster                            *embedded.Cluster
 	grow                               func() // adds a second member
 	explain                            func() // logs the explanation of partition 0
@@ -40,6 +41,7 @@ type cell struct {
 	offered      string // contains the protocol name
 	member       string
 	sent, latest round
+	wire         []string // the encoded joins and assignments
 }
 
 type round struct {
@@ -50,7 +52,7 @@ type round struct {
 // start starts a member with the given strategy, and waits until the member has
 // an assignment.
 func (c *cell) start(spec string) {
-	c.spec, c.grow = spec, c.startFollower
+	c.spec, c.grow = c.wrap(spec), c.startFollower
 	c.host.start(c)
 	c.Cleanup(c.stop)
 	c.await(func() bool { return c.last().generation > 0 })
@@ -87,9 +89,11 @@ func (c *cell) brokers() []string {
 			switch q := request.(type) {
 			case *kmsg.JoinGroupRequest:
 				c.update(func() { c.offered = q.Protocols[0].Name })
+				c.noteBytes("join "+q.Protocols[0].Name, q.Protocols[0].Metadata)
 				return c.readmit(q)
 			case *kmsg.SyncGroupRequest:
 				for _, m := range q.GroupAssignment {
+					c.noteBytes("assignment", m.MemberAssignment)
 					a, _ := protocol.DecodeAssignment(m.MemberAssignment)
 					c.update(func() { c.member, c.sent = m.MemberID, round{a, q.Generation} })
 				}

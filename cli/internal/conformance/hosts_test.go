@@ -205,6 +205,7 @@ func (c *cell) serve(args ...string) (exchange func([]byte) []byte) {
 		in.Write(request)
 		body, err := pipe.Read(out)
 		c.must(err)
+		c.noteBytes("response", body)
 		return body
 	}
 }

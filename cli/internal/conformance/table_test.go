@@ -41,6 +41,11 @@ func TestMain(m *testing.M) {
 // -update.
 func TestTable(t *testing.T) {
 	buildPlugin(t)
+	t.Run("plain", func(t *testing.T) { checkTable(t, false) })
+	t.Run("wrapped", func(t *testing.T) { checkTable(t, true) })
+}
+
+func checkTable(t *testing.T, wraps bool) {
 	dir, rows := t.TempDir(), make([][]string, len(features))
 	t.Run("cells", func(t *testing.T) {
 		for i, f := range features {
@@ -64,6 +69,7 @@ func TestTable(t *testing.T) {
 					// Keep the test's name out of the path. If logged, such a
 					// path could be mistaken for the expected warning.
 					c := &cell{T: t, host: h, dir: fmt.Sprintf("%s/%d-%d", dir, i, k), topic: "t", tier: "gold"}
+					c.wraps = wraps
 					c.must(os.Mkdir(c.dir, 0o700))
 					defer c.update(func() { t.Log(&c.log) })
 					rows[i][k] = f.test(c)
