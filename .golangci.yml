@@ -94,6 +94,7 @@ linters:
             - "${config-path}/internal/group/**"
             - "${config-path}/internal/format/**"
             - "${config-path}/internal/guard/**"
+            - "${config-path}/internal/host/**"
             - "${config-path}/internal/offsetstore/**"
             - "${config-path}/internal/partitionlist/**"
             - "!$test"
@@ -124,6 +125,7 @@ linters:
             - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/kafka, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/group, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/host, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/format, desc: it is in a higher layer}
         layer-8:
           list-mode: lax
@@ -132,7 +134,7 @@ linters:
             - "${config-path}/internal/eventqueue/**"
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"
-            - "${config-path}/internal/optional/**"
+            - "${config-path}/internal/call/**"
             - "${config-path}/internal/owner/**"
             - "${config-path}/internal/suggest/**"
             - "!$test"
@@ -147,6 +149,7 @@ linters:
             - {pkg: github.com/assignkit/assignkit/callbacks, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/kafka, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/group, desc: it is in a higher layer}
+            - {pkg: github.com/assignkit/assignkit/internal/host, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/internal/format, desc: it is in a higher layer}
             - {pkg: github.com/assignkit/assignkit/strategy, desc: it is in a higher layer}
         pure-group:
@@ -154,6 +157,12 @@ linters:
           files: ["${config-path}/internal/group/**", "!$test"]
           deny:
             - {pkg: github.com/IBM/sarama, desc: the state machines know no client}
+            - {pkg: github.com/assignkit/assignkit/internal/host, desc: hosts build on the protocols}
+        pure-host:
+          list-mode: lax
+          files: ["${config-path}/internal/host/**", "!$test"]
+          deny:
+            - {pkg: github.com/IBM/sarama, desc: a host knows no client}
         commands:
           list-mode: lax
           files: ["${config-path}/cli/internal/**", "!**/cmd/root/**", "!**/docgen/**", "!$test"]

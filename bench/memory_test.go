@@ -11,7 +11,6 @@ import (
 	"weak"
 
 	"github.com/assignkit/assignkit/bench"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -187,12 +186,10 @@ func TestSuiteKeepsOnlyFirstSeedOnRequest(t *testing.T) {
 		First:      3, Seeds: 2, Options: bench.Options{Keep: true},
 	}
 
-	for ctx, want := range map[context.Context][]uint64{
-		t.Context():                         {3, 4},
-		optional.KeepFirstSeed(t.Context()): {3},
-	} {
+	for first, want := range map[bool][]uint64{false: {3, 4}, true: {3}} {
+		suite.KeepFirst = first
 		var got []uint64
-		err := suite.Run(ctx, func(r *bench.Result) error {
+		err := suite.Run(t.Context(), func(r *bench.Result) error {
 			if r.Simulation != nil {
 				got = append(got, r.Seed)
 			}

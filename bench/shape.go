@@ -6,7 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )

@@ -7,7 +7,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -29,6 +28,8 @@ type Suite struct {
 	// together take more than about 200 MB. With Options.Time, it is always 1.
 	Parallel int
 	Options  Options // applied to each run, but Deploys only to the first five seeds
+	// KeepFirst applies Options.Keep only to the first seed, to save memory.
+	KeepFirst bool
 }
 
 // deploySeeds keeps [Options.Deploys] from doubling the time of a large suite.
@@ -110,7 +111,7 @@ func (s *schedule) startAll(ctx context.Context) {
 
 		for _, candidate := range suite.Strategies {
 			for seed := range suite.seeds() {
-				options := suite.optionsFor(ctx, seed)
+				options := suite.optionsFor(seed)
 				err := s.start(ctx, &job{
 					workload: workload, strategy: candidate, seed: suite.First + uint64(seed), options: options,
 					footprint: size.footprint(options), done: make(chan struct{}),
@@ -180,9 +181,9 @@ func (s *Suite) workers() int {
 }
 
 // optionsFor returns the options for the seed with the given index.
-func (s *Suite) optionsFor(ctx context.Context, seed int) Options {
+func (s *Suite) optionsFor(seed int) Options {
 	options := s.Options
 	options.Deploys = options.Deploys && seed < deploySeeds
-	options.Keep = options.Keep && (seed == 0 || !optional.KeepsFirstSeed(ctx))
+	options.Keep = options.Keep && (seed == 0 || !s.KeepFirst)
 	return options
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/loop"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/describe"
 )
 
 func checkRevision(revision string) error {
@@ -32,7 +33,7 @@ func (c *Config) revisionObstacle() string {
 		return "a static member restarts in place"
 	case c.LeaveOnClose == LeaveNever:
 		return "a member with LeaveNever hands nothing over"
-	case c.HandOver.Off || isEager(c.Assignors) || slices.ContainsFunc(c.Assignors, protocol.IsRaw):
+	case c.HandOver.Off || isEager(c.Assignors) || slices.ContainsFunc(c.Assignors, describe.IsRaw):
 		return "it needs hand-over and cooperative assignors"
 	}
 	return ""

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -119,7 +120,7 @@ func (c *Config) checkAssignors() error {
 	// and Sarama's strategies have no room for them there.
 	if described := len(c.Labels) > 0 || c.Capacity > 1; described && seen[protocol.StickyName] {
 		errs = append(errs, ErrSticky)
-	} else if described && slices.ContainsFunc(c.Assignors, protocol.IsRaw) {
+	} else if described && slices.ContainsFunc(c.Assignors, describe.IsRaw) {
 		errs = append(errs, fmt.Errorf("%w; nor do they with a Sarama strategy under its own name", ErrSticky))
 	}
 

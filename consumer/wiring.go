@@ -21,8 +21,8 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/owner"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -309,7 +309,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 
 	for _, assignor := range cfg.Assignors {
 		offer := membership.Offer{
-			Name: assignor.Name(), Protocol: strategy.ProtocolOf(assignor), Raw: protocol.IsRaw(assignor),
+			Name: assignor.Name(), Protocol: strategy.ProtocolOf(assignor), Raw: describe.IsRaw(assignor),
 		}
 		offer.Plain = leader.IsPlain(assignor)
 		offer.Policy = func() string { return m.planner.PolicyVersion(offer.Name) }

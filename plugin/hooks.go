@@ -6,17 +6,10 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// Hooks reports whether the plugin itself implements UserData and OnAssignment.
-func (a *Assignor) Hooks() (userData, onAssignment bool) {
-	described := a.supervisor.description(a.pinKept(context.Background()))
-	return described.userData, described.onAssignment
-}
 
 // UserData returns the plugin's user data for a join, or nil if the plugin
 // sends none. It waits up to [Config.StartTimeout] for the plugin to start, unless
@@ -66,22 +59,24 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 	return a.askUserData(ctx, topics)
 }
 
-// startSupplier stores the version that supplies user data in *version, and
-// waits for it to start. It does not wait for a rollback, or for a version
-// whose last start has failed.
-func (a *Assignor) startSupplier(ctx context.Context, version *string) error {
+// startSupplier returns the version that supplies user data, and waits for it
+// to start. It does not wait for a rollback, or for a version whose last start
+// has failed.
+func (a *Assignor) startSupplier(ctx context.Context) (version string, err error) {
+	if err := a.keepRunning(); err != nil {
+		return "", err
+	}
+
 	supervisor := a.supervisor
 	if rollback, pending := a.pinRollback(ctx); pending {
-		*version = supervisor.pinned(rollback)
-		return nil // the kept version stands in if this one does not run
+		return supervisor.pinned(rollback), nil // the kept version stands in if this one does not run
 	}
 
 	ctx = a.pinKept(ctx)
-	*version = supervisor.pinned(ctx)
-	if supervisor.failsToStart(ctx) {
-		return nil
+	if !supervisor.failsToStart(ctx) {
+		err = supervisor.awaitStart(ctx)
 	}
-	return supervisor.awaitStart(ctx)
+	return supervisor.pinned(ctx), err
 }
 
 // awaitNotices waits for pending OnAssignment calls, and for the start that they
@@ -163,8 +158,6 @@ func (a *Assignor) OnAssignment(received strategy.Received) {
 		a.supervisor.log.Warn("plugin is too slow; dropped the oldest assignment notification", "group", received.Group)
 	}
 }
-
-var _ optional.Flusher = (*Assignor)(nil)
 
 // Flush waits until the plugin has got the queued OnAssignment calls, and returns
 // the error of the last one. It is for tests and previews: a consumer need not

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -37,7 +36,7 @@ func TestUserDataWaitsForOnlyOneFailingStart(t *testing.T) {
 
 		for _, want := range []time.Duration{h.cfg.withDefaults().StartTimeout, h.plugin.timeouts.notice} {
 			began := time.Now()
-			_, err := policy.StartForUserData(h.t.Context(), h.chain)
+			_, err := h.plugin.startSupplier(h.t.Context())
 			if err == nil {
 				_, err = h.plugin.UserData(nil)
 			}
@@ -207,7 +206,7 @@ func TestNewVersionIsNotToldTheOldAssignment(t *testing.T) {
 		h.upgrade("2", "web", time.Minute)
 		wantUserData(h.t, h.plugin, "web after 0")
 
-		version, err := policy.StartForUserData(h.t.Context(), h.chain)
+		version, err := h.plugin.startSupplier(h.t.Context())
 		if err != nil || !strings.HasPrefix(version, "2@") {
 			h.t.Errorf("the supplier is %q, %v, want version 2", version, err)
 		}

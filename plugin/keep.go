@@ -4,32 +4,17 @@ import (
 	"context"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 )
 
-var (
-	_ optional.PolicyPinner = (*Assignor)(nil)
-	_ optional.PolicyKeeper = (*Assignor)(nil)
-)
-
-// PinPolicy returns the latest version and its signals. Calls with a context
-// from pin go to that version while it is kept, and afterwards to the latest;
-// see [Assignor.KeepPolicy]. It is meant for the hosts of an assignor.
-func (a *Assignor) PinPolicy() (version string, signals []string, pin func(context.Context) context.Context) {
-	version, _, _ = a.PolicyVersion()
-	pin = func(ctx context.Context) context.Context { return a.supervisor.pin(ctx, version) }
-	pinned := pin(context.Background())
-	return version, slices.Clone(a.supervisor.description(pinned).signals), pin
-}
-
-// KeepPolicy keeps a version running across upgrades until release is called.
-// That version gets this Assignor's calls of UserData and OnAssignment; for a
+// keep keeps a version running across upgrades until release is called. That
+// version gets this Assignor's calls of UserData and OnAssignment; for a
 // rollback, see [Assignor.UserData]. found is false if the version has already
-// ended. It is meant for the hosts of an assignor.
+// ended.
 //
 // A version that has never run ends with an upgrade. All versions end when the
 // plugin is removed from the lock file.
-func (a *Assignor) KeepPolicy(version string) (release func(), found bool) {
+func (a *Assignor) keep(version string) (release func(), found bool) {
 	supervisor := a.supervisor
 	supervisor.mu.Lock()
 	defer supervisor.mu.Unlock()
@@ -40,7 +25,7 @@ func (a *Assignor) KeepPolicy(version string) (release func(), found bool) {
 	return func() { supervisor.dropKeeper(kept) }, found
 }
 
-// A keeper is a call of [Assignor.KeepPolicy] that has not been released.
+// A keeper is a call of [Assignor.keep] that has not been released.
 type keeper struct {
 	assignor *Assignor
 	version  string
@@ -62,11 +47,8 @@ func (s *supervisor) dropKeeper(kept *keeper) {
 	}
 }
 
-// A pinKey finds a plugin's pinned version in a context.
-type pinKey struct{ supervisor *supervisor }
-
 func (s *supervisor) pin(ctx context.Context, version string) context.Context {
-	return context.WithValue(ctx, pinKey{s}, version)
+	return call.Pin(ctx, s, version)
 }
 
 // pinKept pins the oldest version that the assignor's hosts keep. It is for hooks,
@@ -128,7 +110,7 @@ func (s *supervisor) imageFor(ctx context.Context) *image { return s.imageOf(s.p
 
 // pinned returns the version that ctx pins, or "". It needs no lock.
 func (s *supervisor) pinned(ctx context.Context) string {
-	version, _ := ctx.Value(pinKey{s}).(string)
+	version, _ := call.Pinned(ctx, s).(string)
 	return version
 }
 

@@ -16,7 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -63,8 +65,8 @@ type watchedHost struct {
 	catalog *Catalog
 	plugin  *Assignor
 	system  *fakeSystem
-	chain   *strategy.FallbackAssignor
-	watch   *policy.Watch
+	chain   *describe.Chain
+	watch   *edit.Watch
 	stop    func()
 	asked   atomic.Int32 // for rebalances
 
@@ -88,13 +90,14 @@ func newWatchedHost(t *testing.T) *watchedHost {
 	log := slog.New(slog.DiscardHandler)
 	file, err := rules.Open(h.rules, log)
 	h.must(err)
-	h.chain = strategy.Fallback(h.plugin, file)
-	h.chain.Logger = log
+	fallback := strategy.Fallback(h.plugin, file)
+	fallback.Logger = log
+	h.chain = describe.Assignor(fallback)
 
-	h.watch = policy.NewWatch(h.chain, 10*time.Second, func() *slog.Logger { return log })
-	h.watch.Describe = func(context.Context) (*policy.Description, error) {
+	h.watch = edit.NewWatch(h.chain, 10*time.Second, func() *slog.Logger { return log })
+	h.watch.Describe = func(context.Context) (*edit.Description, error) {
 		all := []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{0, 1, 2, 3}}}
-		return &policy.Description{Group: h.group(), Assigned: all}, nil
+		return &edit.Description{Group: h.group(), Assigned: all}, nil
 	}
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -151,15 +154,15 @@ func (h *watchedHost) editFallback(zone string) {
 func (h *watchedHost) wantRound(owner string, failures int) {
 	h.t.Helper()
 	h.watch.Joining()
-	round := &policy.Round{Assignor: h.chain, Group: h.group()}
-	h.watch.Prepare(h.t.Context(), round)
-	d, err := round.Decide(h.t.Context())
+	next := &round.Round{Assignor: h.chain, Group: h.group()}
+	h.watch.Prepare(h.t.Context(), next)
+	d, err := next.Decide(h.t.Context())
 	h.must(err)
 
 	h.asked.Store(0)
-	h.watch.Assigned(&policy.Lead{
+	h.watch.Assigned(&edit.Lead{
 		Decision:  d,
-		Next:      func(context.Context) *policy.Round { return &policy.Round{Group: d.Next(h.group().Members)} },
+		Next:      func(context.Context) *round.Round { return &round.Round{Group: d.Next(h.group().Members)} },
 		Rebalance: func(string) { h.asked.Add(1) },
 	})
 

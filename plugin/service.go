@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -100,7 +100,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 		return nil, status.Errorf(codes.InvalidArgument, "invalid group: %v", err)
 	}
 
-	ctx, excuse := optional.WatchExcuse(ctx)
+	ctx, excuse := call.WatchExcuse(ctx)
 	assignment, err := s.assignor.Assign(ctx, group)
 	if err != nil {
 		return nil, statusOf(sendDecided(ctx, group, err))
@@ -110,7 +110,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 		return nil, status.Errorf(codes.Internal, "the assignment is invalid: %v", err)
 	}
 	if response.Unassigned != nil {
-		response.Unassigned.Declined = new(excuse() != optional.ExcuseNone)
+		response.Unassigned.Declined = new(excuse() != call.ExcuseNone)
 	}
 
 	switch size := proto.Size(response); {

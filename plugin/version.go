@@ -7,9 +7,10 @@ import (
 )
 
 // PolicyVersion returns the latest version, such as "1.4.0@5c0b1a2f9e01": the
-// plugin's own, and the first 12 digits of its SHA-256. Consumers call it to notice
-// a reload. The time is always zero, because the lock file rules out a
-// half-written executable. The error says why the last reload or start was refused.
+// plugin's own, and the first 12 digits of its SHA-256. It implements
+// [strategy.Versioned]. The time is always zero, because the lock file rules
+// out a half-written executable. The error says why the last reload or start
+// was refused.
 func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused error) {
 	supervisor := a.supervisor
 	supervisor.mu.Lock()

@@ -4,16 +4,15 @@ import (
 	"context"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
 )
 
 // findDoubts looks for faults that a live group would meet only after the last
-// step. That takes more calls of the assignor, so it does nothing unless ctx
-// collects doubts.
+// step. That takes more calls of the assignor.
 func (r *runner) findDoubts(ctx context.Context) error {
-	if r.hooks == nil || !optional.CollectsDoubts(ctx) {
+	if r.hooks == nil {
 		return nil
 	}
 
@@ -42,6 +41,6 @@ func (r *runner) doubtIDs(ctx context.Context) {
 
 	chosen, substitute := r.chosen(r.restarted)
 	if !substitute && preview.DependsOnIDs(ctx, chosen, r.restarted) {
-		optional.AddDoubt(ctx, "member ids", preview.IDDoubt)
+		call.AddDoubt(ctx, "member ids", preview.IDDoubt)
 	}
 }

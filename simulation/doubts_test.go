@@ -5,8 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/group/preview"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -49,14 +48,12 @@ func TestDependingOnMemberIDsIsADoubtAfterAStaticRestart(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			ctx := optional.CollectDoubts(t.Context())
-
-			_, err := Run(ctx, twoStaticMembers(test.event), "spec", test.assignor)
+			result, err := Run(t.Context(), twoStaticMembers(test.event), "spec", test.assignor)
 			if err != nil {
 				t.Fatalf("Run = %v, want no error", err)
 			}
 
-			doubts := optional.Doubts(ctx, "spec")
+			doubts := result.Doubts
 			if got := strings.Contains(strings.Join(doubts, "\n"), preview.IDDoubt); got != test.doubt {
 				t.Errorf("doubts = %q, want one about member ids: %v", doubts, test.doubt)
 			}

@@ -1,17 +1,13 @@
 package simulation
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/group/preview"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -121,20 +117,22 @@ func TestConcurrentRunsShareAnInstance(t *testing.T) {
 	runs.Wait()
 }
 
-func TestFailingHookIsLoggedOnce(t *testing.T) {
+func TestFailingHookIsOneDoubt(t *testing.T) {
 	for name, fail := range map[string]func() error{
 		"error": func() error { return errors.New("cause") },
 		"panic": func() error { panic("cause") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			var log bytes.Buffer
-			assignor := &preview.PerMember{Assignor: &hooked{fail: fail}}
-			assignor.LogTo(slog.New(slog.NewTextHandler(&log, nil)))
-
+			assignor := &hooked{fail: fail}
 			checkUserData(t, assignor, "given;given;given;")
 
-			if strings.Count(log.String(), "cause") != 1 {
-				t.Errorf("log = %q, want the cause once", &log)
+			result, err := Run(t.Context(), hookScenario(), "spec", assignor)
+			if err != nil {
+				t.Fatal(err)
+			}
+
+			if len(result.Doubts) != 1 || !strings.Contains(result.Doubts[0], "cause") {
+				t.Errorf("Doubts = %q, want the cause once", result.Doubts)
 			}
 		})
 	}
@@ -210,9 +208,12 @@ func TestProbeOfIDsGivesTheFactoryItsOwnMembers(t *testing.T) {
 		return &hooked{}, nil
 	})
 
-	ctx := optional.CollectDoubts(t.Context())
-	_, err := Run(ctx, hookScenario(), "spec", assignor)
-	if doubts := optional.Doubts(ctx, "spec"); err != nil || doubts != nil {
-		t.Errorf("Run = %v with the doubts %q, want neither", err, doubts)
+	result, err := Run(t.Context(), hookScenario(), "spec", assignor)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	if result.Doubts != nil {
+		t.Errorf("Doubts = %q, want none", result.Doubts)
 	}
 }

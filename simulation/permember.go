@@ -1,7 +1,7 @@
 package simulation
 
 import (
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 

@@ -6,9 +6,8 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -105,12 +104,12 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 	if err != nil {
 		return false, err
 	}
-	round := policy.Round{Assignor: chosen, Assign: r.assignor.Assign, Memory: &r.memory}
+	round := round.Round{Assignor: chosen, Assign: r.assignor.Assign, Memory: &r.memory}
 	if r.rollout != nil {
 		round.Rollouts = r.rollout.Reports(group)
 	}
 	var fallback atomic.Pointer[string]
-	watched := optional.WatchFallbacks(leading, func(next string) { fallback.Store(&next) })
+	watched := preview.WatchFallbacks(leading, func(next string) { fallback.Store(&next) })
 	decision, err := exchange.Decide(watched, table, round)
 	if err != nil {
 		return false, preview.NameUndeclared(leading, chosen, table.Group, err)

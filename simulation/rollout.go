@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/preview"
-	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,12 +19,12 @@ func (s *deploySpan) runWithRevisions(
 	ctx context.Context, before *Step, assignor strategy.Assignor, options DeployOptions,
 ) (*RevisionMoves, error) {
 	start := s.start
-	_, byBroker := strategy.As[preview.BrokerAssignor](assignor)
+	byBroker := describe.RunsOnBroker(assignor)
 	size := int64(len(s.changes)) * (start.partitions + 10*int64(len(start.members)))
 	switch {
 	case byBroker:
 		return nil, errors.New("revisions have no effect if the broker assigns (KIP-848)")
-	case protocol.IsRaw(assignor):
+	case describe.IsRaw(assignor):
 		return nil, errors.New("revisions have no effect on a strategy with its own wire format")
 	case size > maxDeploySize && !options.AnySize:
 		return nil, errors.New(DeployTooLarge)

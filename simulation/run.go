@@ -3,10 +3,11 @@ package simulation
 import (
 	"context"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,6 +18,9 @@ type Result struct {
 	Steps    []Step // the first step is the initial assignment
 	// Hosts maps the id of each member in any step to its host, if it has one.
 	Hosts map[string]string
+	// Doubts says where a live group may differ from this result, as after a
+	// hook's failure.
+	Doubts []string
 }
 
 // A Step is the state of the group after one event, or after one leave or join
@@ -82,7 +86,7 @@ type Step struct {
 //
 // The assignor's UserData and OnAssignment hooks run for each member, and their
 // data passes through the encodings of a live group. If a hook fails, the member
-// goes on without it, and slog's default logger gets a warning.
+// goes on without it, and [Result.Doubts] says so.
 //
 // Live members each have their own assignor. [PerMember] simulates that. Without
 // it, members take turns with one instance: each turn calls OnAssignment with
@@ -100,8 +104,8 @@ type Step struct {
 // static member. A dynamic member comes back with a new id, such as ID~2, and
 // no partitions.
 //
-// On Kafka, a restarted static member gets a new id too. assignctl and package
-// bench report a doubt if that would change the assignment.
+// On Kafka, a restarted static member gets a new id too. The result has a
+// doubt if that would change the assignment.
 func Run(ctx context.Context, s *Scenario, spec string, a strategy.Assignor) (*Result, error) {
 	r := &runner{assignor: a}
 	r.watcher, _ = a.(preview.StepWatcher[Step])
@@ -120,7 +124,7 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 	if err != nil {
 		return nil, err
 	}
-	ctx = guard.ForStrategy(ctx, spec)
+	ctx, doubts := call.CollectDoubts(guard.ForStrategy(ctx, spec))
 	defer r.closeHooks(ctx)
 	r.state = current
 	r.result = &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
@@ -153,6 +157,7 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 		return nil, err
 	}
 	r.result.Hosts = current.hosts
+	r.result.Doubts = doubts.About(spec)
 	return r.result, nil
 }
 
@@ -161,7 +166,7 @@ type runner struct {
 	state    *state
 	assignor strategy.Assignor
 	hooks    *preview.Hooks // nil before the assignor's first round
-	memory   policy.Memory
+	memory   round.Memory
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result

@@ -36,6 +36,7 @@ import (
 //   - [Notifier], to be notified of each assignment.
 //   - [SignalUser], to use runtime measurements such as lag.
 //   - [InputUser], to get a warning where an input such as racks is missing.
+//   - [Versioned], to have edits of its policy applied to a running group.
 //   - [Explainer], to explain its decisions. By default, explanations are
 //     inferred from the assignment.
 //   - [io.Closer], to release resources. The code that created the assignor

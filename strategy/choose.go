@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // Choose returns a cooperative assignor that asks a function for the owner of
@@ -113,13 +113,8 @@ type chooser struct {
 	choose func(Choice) *Member
 }
 
-var (
-	_ optional.Function                         = (*chooser)(nil)
-	_ optional.ConstraintDelegator[Constrainer] = (*chooser)(nil)
-)
-
 func (c *chooser) Name() string               { return c.name }
-func (c *chooser) CallsFunction()             {}
+func (c *chooser) HostTraits() call.Traits    { return call.Traits{CallsFunction: true} }
 func (c *chooser) ConstrainedBy() Constrainer { return c.within }
 
 func (c *chooser) Signals() []string {
@@ -161,12 +156,12 @@ func (c *chooser) Assign(ctx context.Context, group *Group) (Assignment, error) 
 		}
 	}
 	if declined {
-		optional.NoteExcuse(ctx, optional.ExcuseDeclined)
+		call.NoteExcuse(ctx, call.ExcuseDeclined)
 	}
 	if !settled {
 		assignment.Stopped = stoppedUnsettled
 	}
-	err = optional.MarkIntended(ctx, c.within, group, assignment.Unassigned)
+	err = call.MarkIntended(ctx, c.within, group, assignment.Unassigned)
 	if err != nil {
 		return Assignment{}, err
 	}

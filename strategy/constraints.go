@@ -6,7 +6,6 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/optional"
 )
 
 // Constraints are the conditions that a policy puts on every assignment of one
@@ -30,9 +29,7 @@ func (c Constraints) IsZero() bool { return c.Eligible == nil && c.Together == n
 // constraints of its policy. [Fallback] then keeps them if the assignor fails,
 // and [Table.MeasureFor] measures within them.
 //
-// Fallback also rejects an assignment that breaks them. A Constrainer that
-// keeps them by construction can save that work with an empty method
-// KeepsConstraints.
+// Fallback also rejects an assignment that breaks them.
 //
 // A [Wrapper] has the constraints of the assignor that it wraps. If it changes
 // them, or the inputs that they read, it must state its own.
@@ -59,7 +56,7 @@ func ConstrainerOf(a Assignor) Constrainer {
 		if constrainer, ok := layer.(Constrainer); ok {
 			return constrainer
 		}
-		if delegator, ok := layer.(optional.ConstraintDelegator[Constrainer]); ok {
+		if delegator, ok := layer.(interface{ ConstrainedBy() Constrainer }); ok {
 			return delegator.ConstrainedBy()
 		}
 	}

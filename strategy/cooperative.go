@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // Cooperative makes any assignor safe for cooperative rebalancing (KIP-429). If
@@ -50,6 +52,8 @@ type cooperative struct{ inner Assignor }
 func (c cooperative) Name() string       { return cooperativePrefix + c.inner.Name() }
 func (c cooperative) Unwrap() Assignor   { return c.inner }
 func (c cooperative) Protocol() Protocol { return ProtocolCooperative }
+
+func (cooperative) HostTraits() call.Traits { return call.Traits{AddsCooperation: true} }
 
 func (c cooperative) Assign(ctx context.Context, group *Group) (Assignment, error) {
 	table, err := Tabulate(group)

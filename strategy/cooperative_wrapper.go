@@ -1,6 +1,10 @@
 package strategy
 
-import "context"
+import (
+	"context"
+
+	"github.com/assignkit/assignkit/internal/call"
+)
 
 // A cooperativeWrapper makes a wrapper safe that changes the result of a
 // cooperative assignor.
@@ -32,18 +36,13 @@ func (w cooperativeWrapper) Assign(ctx context.Context, group *Group) (Assignmen
 	return assignment, nil
 }
 
-type laterKey struct{}
-
 // withholdingLater returns a context that says whether the caller of a
 // cooperative assignor withholds in its place.
 func withholdingLater(ctx context.Context, later bool) context.Context {
 	if withholdsLater(ctx) == later {
 		return ctx
 	}
-	return context.WithValue(ctx, laterKey{}, later)
+	return call.With(ctx, func(c *call.Call) { c.WithholdsLater = later })
 }
 
-func withholdsLater(ctx context.Context) bool {
-	later, _ := ctx.Value(laterKey{}).(bool)
-	return later
-}
+func withholdsLater(ctx context.Context) bool { return call.From(ctx).WithholdsLater }

@@ -31,8 +31,8 @@ func WithBalance(a Assignor, of string) Assignor {
 	return declare(a, func(d declaration) Assignor { return &withBalance{d, of} })
 }
 
-// declare wraps an assignor inside [Cooperative] and [Fallback], because hosts
-// expect those two on the outside.
+// declare wraps an assignor inside [Cooperative] and [Fallback], which look at
+// the type of what they get.
 func declare(a Assignor, wrap func(declaration) Assignor) Assignor {
 	switch a := a.(type) {
 	case cooperative:

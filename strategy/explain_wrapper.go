@@ -34,7 +34,7 @@ func explainWrapper(
 func assignsSame(ctx context.Context, outer, inner Assignor, table *Table, answer *Assignment) bool {
 	// Running a FallbackAssignor would report its failures again, so go by
 	// name.
-	if _, ok := As[*FallbackAssignor](inner); ok {
+	if fallbackIn(inner) != nil {
 		return sameName(outer.Name(), inner.Name())
 	}
 

@@ -9,7 +9,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // Cause says why an assignor's result was not used.
@@ -84,6 +84,9 @@ type FallbackAssignor struct {
 // other assignors are adapted to the first one's rebalance protocol by adding
 // or removing the [Cooperative] wrapper.
 //
+// Wrappers may be inside a Fallback or around it. A host sees its failures and
+// the edits of its assignors through any [Wrapper] that passes on its context.
+//
 // Each assignor gets its own copy of the group, because an assignor that has
 // timed out could still modify the group. An assignor that times out keeps its
 // goroutine until it returns, and its result is discarded.
@@ -113,9 +116,32 @@ func (f *FallbackAssignor) Close() error {
 
 var _ io.Closer = (*FallbackAssignor)(nil)
 
+// HostTraits is for this module's own use.
+func (f *FallbackAssignor) HostTraits() call.Traits { return call.Traits{Fallback: f} }
+
+// fallbackIn returns the outermost FallbackAssignor that a is, wraps or embeds,
+// or nil.
+func fallbackIn(a Assignor) *FallbackAssignor {
+	for _, layer := range chain(a) {
+		if f, ok := call.TraitsOf(layer).Fallback.(*FallbackAssignor); ok {
+			return f
+		}
+	}
+	return nil
+}
+
+// forCall returns the copy of f that the caller's host has configured, if any.
+func (f *FallbackAssignor) forCall(ctx context.Context) *FallbackAssignor {
+	if substitute := call.From(ctx).Substitute; substitute != nil {
+		return substitute(f).(*FallbackAssignor)
+	}
+	return f
+}
+
 // Assign returns the first valid assignment. It fails only if the group is
 // invalid. It returns an assignment even after ctx is done.
 func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, error) {
+	f = f.forCall(ctx)
 	table, err := Tabulate(g)
 	if err != nil {
 		return Assignment{}, err
@@ -137,6 +163,7 @@ func (f *FallbackAssignor) Assign(ctx context.Context, g *Group) (Assignment, er
 // instead of a built-in assignment. The last resort stands in only for a
 // fallback that works but breaks the constraints.
 func (f *FallbackAssignor) Try(ctx context.Context, g *Group) (Assignment, error) {
+	f = f.forCall(ctx)
 	table, err := Tabulate(g)
 	if err != nil {
 		return Assignment{}, err
@@ -206,13 +233,12 @@ func (f *FallbackAssignor) try(ctx context.Context, group *Group, table *Table, 
 		next := afterLast
 		if position+1 < len(assignors) {
 			next = assignors[position+1].Name()
-		} else if position == 0 && cause == CauseError && optional.HasFinalErrors(ctx) {
+		} else if position == 0 && cause == CauseError && call.From(ctx).FinalErrors {
 			// There is no fallback, and this caller uses no last resort after
 			// an error.
 			next = noAssignor
 		}
 
-		optional.NoteFallback(ctx, next)
 		f.report(Failure{
 			Group: group.Name, Generation: group.Generation, Assignor: assignor.Name(), Position: position, Next: next,
 			Cause: cause, Err: err, Took: time.Since(started),
@@ -296,7 +322,7 @@ func (f *FallbackAssignor) runAssignor(
 
 // await calls an assignor's code on a separate goroutine, which it abandons
 // once ctx is done. A panic is returned as an error.
-func await[T any](ctx context.Context, call func() (T, error)) (T, error) {
+func await[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	type result struct {
 		value T
 		err   error
@@ -309,7 +335,7 @@ func await[T any](ctx context.Context, call func() (T, error)) (T, error) {
 		r := result{err: errors.New("the assignor exited its goroutine without returning")}
 		defer func() { done <- r }()
 		defer Recover(&r.err)
-		r.value, r.err = call()
+		r.value, r.err = f()
 	}()
 
 	select {

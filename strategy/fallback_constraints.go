@@ -4,17 +4,12 @@ import (
 	"context"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // leastConstraintsTime is the time for asking an assignor for its constraints
 // if it has used up the deadline.
 const leastConstraintsTime = time.Second
-
-var (
-	_ optional.ConstraintDelegator[Constrainer] = (*FallbackAssignor)(nil)
-	_ optional.ConstraintKeeper                 = fallbackConstrainer{}
-)
 
 // ConstrainedBy returns a source of First's constraints that never fails, or
 // nil if First has none. If First cannot state them, that is logged, and those
@@ -30,10 +25,10 @@ func (f *FallbackAssignor) ConstrainedBy() Constrainer {
 
 type fallbackConstrainer struct{ fallback *FallbackAssignor }
 
-func (fallbackConstrainer) KeepsConstraints() {}
+func (fallbackConstrainer) HostTraits() call.Traits { return call.Traits{KeepsConstraints: true} }
 
 func (c fallbackConstrainer) Constraints(ctx context.Context, t *Table) (Constraints, error) {
-	return c.fallback.constraints(ctx, t), nil
+	return c.fallback.forCall(ctx).constraints(ctx, t), nil
 }
 
 // constraintsAfter returns the constraints once First has failed.
@@ -127,7 +122,7 @@ func onlyPresentOwners(t *Table) Constraints {
 // is checked. They are those of the group that its Assign saw.
 func constraintsToCheck(ctx context.Context, assignor Assignor, group *Group) (Constraints, error) {
 	constrainer := ConstrainerOf(assignor)
-	if _, keeps := constrainer.(optional.ConstraintKeeper); keeps || constrainer == nil {
+	if constrainer == nil || call.TraitsOf(constrainer).KeepsConstraints {
 		return Constraints{}, nil
 	}
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -163,7 +164,7 @@ func TestTryWithoutAFallbackDoesNotAskForConstraints(t *testing.T) {
 // constraintsKeeper declares that it keeps its constraints by construction.
 type constraintsKeeper struct{ *constraintsRecorder }
 
-func (constraintsKeeper) KeepsConstraints() {}
+func (constraintsKeeper) HostTraits() call.Traits { return call.Traits{KeepsConstraints: true} }
 
 func TestFallbackTrustsAnAssignorThatKeepsItsConstraints(t *testing.T) {
 	first := &constraintsRecorder{Assignor: funcAssignor{"first", validAssign}}

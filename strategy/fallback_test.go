@@ -13,7 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
@@ -377,7 +377,7 @@ func TestFallbackRefusesAnInvalidGroup(t *testing.T) {
 func TestFailureNamesTheLastResortUnlessErrorsAreFinal(t *testing.T) {
 	for want, ctx := range map[string]context.Context{
 		lastResortName: t.Context(),
-		noAssignor:     optional.WithFinalErrors(t.Context()),
+		noAssignor:     call.With(t.Context(), func(c *call.Call) { c.FinalErrors = true }),
 	} {
 		var got string
 		f := Fallback(funcAssignor{"failing", failAssign})

@@ -36,7 +36,7 @@ func collectNames[T any](assignor Assignor, list func(T) []string) []string {
 	if user, ok := As[T](assignor); ok {
 		names = slices.Clone(list(user))
 	}
-	if fallback, ok := As[*FallbackAssignor](assignor); ok {
+	if fallback := fallbackIn(assignor); fallback != nil {
 		names = append(names, collectNames(fallback.First, list)...) // First may have its own fallbacks
 		for _, next := range fallback.Then {
 			names = append(names, collectNames(next, list)...)

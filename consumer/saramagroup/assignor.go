@@ -11,8 +11,8 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -52,8 +52,6 @@ type assignor struct {
 	received []byte     // user data of the last assignment
 }
 
-var _ optional.TransparentWrapper = (*assignor)(nil)
-
 // offersOwnStrategy reports whether an assignor runs a strategy that is not one of
 // Sarama's. Only such a strategy can depend on more than the group.
 func offersOwnStrategy(list []strategy.Assignor) bool {
@@ -67,11 +65,12 @@ func offersOwnStrategy(list []strategy.Assignor) bool {
 	})
 }
 
-func (a *assignor) Name() string        { return a.strategy.Name() }
-func (a *assignor) ForeignName() string { return a.strategy.Name() }
+func (a *assignor) Name() string { return a.strategy.Name() }
 
-// AssignsExactlyAs lets the consumer recognise Sarama's own strategies.
-func (a *assignor) AssignsExactlyAs() any { return a.strategy }
+// HostTraits lets the consumer recognise Sarama's strategies.
+func (a *assignor) HostTraits() call.Traits {
+	return call.Traits{ForeignName: a.strategy.Name(), AssignsExactlyAs: a.strategy}
+}
 
 func (a *assignor) Protocol() strategy.Protocol {
 	if a.cooperative {

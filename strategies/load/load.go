@@ -3,7 +3,7 @@ package load
 import (
 	"context"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -107,8 +107,6 @@ func (a Assignor) Signals() []string {
 // Inputs returns the inputs that Within reads; see [strategy.InputUser].
 func (a Assignor) Inputs() []string { return a.sticky().Inputs() }
 
-var _ optional.ConstraintDelegator[strategy.Constrainer] = Assignor{}
-
 // ConstrainedBy returns Within; see [strategy.ConstrainerOf].
 func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }
 
@@ -124,7 +122,7 @@ func (a Assignor) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	err = optional.MarkIntended(ctx, a.Within, g, answer.Unassigned)
+	err = call.MarkIntended(ctx, a.Within, g, answer.Unassigned)
 	return answer, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -45,18 +44,6 @@ func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (stra
 func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	return f.rulesFor(ctx).Constraints(ctx, t)
 }
-
-var (
-	_ optional.ConstraintKeeper = (*Assignor)(nil)
-	_ optional.ConstraintKeeper = (*File)(nil)
-)
-
-// KeepsConstraints saves [strategy.Fallback] from evaluating the rules again to
-// check an assignment.
-func (*Assignor) KeepsConstraints() {}
-
-// KeepsConstraints is like [Assignor.KeepsConstraints].
-func (*File) KeepsConstraints() {}
 
 // constraintFailed returns the error of a constraint's rule. In a lenient run,
 // it logs the error and returns nil.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -95,8 +95,6 @@ func checkRegular(path string) error {
 	return err
 }
 
-var _ optional.LoggerSetter = (*File)(nil)
-
 // LogTo replaces the logger; nil means slog.Default(). Use it for a File
 // created from a "rules:FILE" specification, which cannot name a logger.
 func (f *File) LogTo(logger *slog.Logger) {
@@ -123,7 +121,7 @@ func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	}
 
 	f.mu.Lock()
-	assignor, pinned := ctx.Value(pinKey{f}).(*Assignor)
+	assignor, pinned := call.Pinned(ctx, f).(*Assignor)
 	if !pinned {
 		f.reload()
 		assignor = f.rules.Assignor
@@ -139,25 +137,9 @@ func (f *File) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 	return assignor.Assign(ctx, g)
 }
 
-// A pinKey finds a file's pinned rules in a context.
-type pinKey struct{ file *File }
-
-var _ optional.PolicyPinner = (*File)(nil)
-
-// PinPolicy is for the hosts of an assignor. It returns the version and the
-// signals of the rules in effect. With a context from pin, the file's methods use
-// those rules, whatever the file holds by then.
-func (f *File) PinPolicy() (version string, signals []string, pin func(context.Context) context.Context) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	a := f.rules.Assignor
-	pin = func(ctx context.Context) context.Context { return context.WithValue(ctx, pinKey{f}, a) }
-	return f.rules.version, a.Signals(), pin
-}
-
 // rulesFor returns the rules that ctx pins, or else the latest.
 func (f *File) rulesFor(ctx context.Context) *Assignor {
-	if a, pinned := ctx.Value(pinKey{f}).(*Assignor); pinned {
+	if a, pinned := call.Pinned(ctx, f).(*Assignor); pinned {
 		return a
 	}
 	return f.latest()
@@ -179,10 +161,9 @@ func (f *File) latest() *Assignor {
 	return f.rules.Assignor
 }
 
-// PolicyVersion reloads the file if it has changed, and returns the first 12
-// digits of the SHA-256 of the rules in effect. Consumers call it to notice an
-// edit. Until the time complete, the file may be half written. The error says why
-// the file's present content is not in effect.
+// PolicyVersion implements [strategy.Versioned]. It reloads the file if it has
+// changed, and returns the first 12 digits of the SHA-256 of the rules in
+// effect.
 func (f *File) PolicyVersion() (version string, complete time.Time, refused error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -94,7 +94,7 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (strategy.
 		answer, err = a.assign(ctx, group)
 	}
 	if err == nil {
-		err = a.MarkIntended(ctx, group, answer.Unassigned)
+		err = a.markIntended(ctx, group, answer.Unassigned)
 	}
 	if err != nil {
 		return strategy.Assignment{}, err

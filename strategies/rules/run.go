@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/expression"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -101,7 +101,7 @@ func (r *run) reportDoubts() {
 // logs one warning for each rule and kind.
 func (r *run) reportDoubt(rule, kind, text string) {
 	kind = "doubt " + rule + " " + kind
-	collected := optional.AddDoubt(r.ctx, kind, rule+": "+text)
+	collected := call.AddDoubt(r.ctx, kind, rule+": "+text)
 	if !collected {
 		r.reports.once(kind, "a rule may not mean what it seems to; using it unchanged",
 			slog.String("rule", rule), slog.String("doubt", text))

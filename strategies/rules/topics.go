@@ -4,19 +4,13 @@ import (
 	"log/slog"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var (
-	_ optional.TopicNamer = (*Assignor)(nil)
-	_ optional.TopicNamer = (*File)(nil)
-)
-
-// NamedTopics returns the sorted names with which the rules compare
+// namedTopics returns the sorted names with which the rules compare
 // partition.topic. It leaves out allow_unread, where a wrong name allows nothing.
-func (a *Assignor) NamedTopics() (names []string) {
+func (a *Assignor) namedTopics() (names []string) {
 	for _, rule := range a.programs() {
 		for _, literal := range rule.Literals() {
 			if rule != a.allowUnread && literal.Field == "topic" && literal.Operator == "==" && literal.Text != "" {
@@ -28,13 +22,10 @@ func (a *Assignor) NamedTopics() (names []string) {
 	return slices.Compact(names)
 }
 
-// NamedTopics reloads the file if it has changed, and calls [Assignor.NamedTopics].
-func (f *File) NamedTopics() []string { return f.latest().NamedTopics() }
-
 // warnOfTypos warns if the group lacks a named topic, but has one of nearly that
 // name. A file may serve many groups, so an absent topic alone proves nothing.
 func (a *Assignor) warnOfTypos(group *strategy.Group) {
-	named := a.NamedTopics()
+	named := a.namedTopics()
 	for _, name := range named {
 		if slices.ContainsFunc(group.Topics, func(t strategy.Topic) bool { return t.Name == name }) {
 			continue

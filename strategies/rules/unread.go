@@ -4,25 +4,13 @@ import (
 	"context"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var (
-	_ optional.IntentMarker[*strategy.Group, strategy.Unassigned] = (*Assignor)(nil)
-	_ optional.IntentMarker[*strategy.Group, strategy.Unassigned] = (*File)(nil)
-)
-
-// MarkIntended reloads the file if it has changed, and calls
-// [Assignor.MarkIntended].
-func (f *File) MarkIntended(ctx context.Context, g *strategy.Group, unassigned []strategy.Unassigned) error {
-	return f.rulesFor(ctx).MarkIntended(ctx, g, unassigned)
-}
-
-// MarkIntended is for assignors that take their constraints from these rules. It
-// sets [strategy.Unassigned.Intended] by the rule allow_unread. It evaluates the
-// rule for every partition, so that an edit with a faulty one is rejected.
-func (a *Assignor) MarkIntended(ctx context.Context, g *strategy.Group, unassigned []strategy.Unassigned) error {
+// markIntended sets [strategy.Unassigned.Intended] by the rule allow_unread. It
+// evaluates the rule for every partition, so that an edit with a faulty one is
+// rejected.
+func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassigned []strategy.Unassigned) error {
 	if a.allowUnread == nil {
 		return nil
 	}

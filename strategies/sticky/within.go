@@ -6,11 +6,9 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-var _ optional.ConstraintDelegator[strategy.Constrainer] = Assignor{}
 
 // ConstrainedBy returns Within; see [strategy.ConstrainerOf].
 func (a Assignor) ConstrainedBy() strategy.Constrainer { return a.Within }
@@ -60,6 +58,6 @@ func (a Assignor) solveWithin(
 	}
 	answer = table.AssignmentWithin(result.Owner, constraints)
 	answer.Stopped = result.Stopped
-	err = optional.MarkIntended(ctx, a.Within, table.Group, answer.Unassigned)
+	err = call.MarkIntended(ctx, a.Within, table.Group, answer.Unassigned)
 	return answer, localized, err
 }

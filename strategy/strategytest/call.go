@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -33,7 +33,7 @@ type checker struct {
 type result struct {
 	answer strategy.Assignment
 	err    error // the assignor's, a [*panicError], or one that wraps errHang
-	excuse optional.Excuse
+	excuse call.Excuse
 	took   time.Duration
 }
 
@@ -153,7 +153,7 @@ func assignWithin(ctx context.Context, patience time.Duration, a strategy.Assign
 	// Cancelling lets an endless loop end that checks its context.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ctx, excuse := optional.WatchExcuse(ctx)
+	ctx, excuse := call.WatchExcuse(ctx)
 
 	// A hung call may write the answer later, so read it only after success.
 	answer := new(strategy.Assignment)

@@ -1,7 +1,8 @@
 package strategytest
 
 import (
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -85,7 +86,7 @@ var functionFixes = map[string]string{
 func (c *checker) isFunction() (is bool) {
 	// Other rules report a panic in Unwrap.
 	_ = guard(func() error {
-		_, is = strategy.As[optional.Function](c.shared)
+		is = describe.Trait(c.shared, func(t call.Traits) bool { return t.CallsFunction }).CallsFunction
 		return nil
 	})
 	return is

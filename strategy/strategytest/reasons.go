@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -37,11 +37,11 @@ func (c *checker) unread(group testGroup, got result) []problem {
 		return nil // the rule "valid" reports this
 	}
 
-	explained := got.excuse == optional.ExcuseDeclined
+	explained := got.excuse == call.ExcuseDeclined
 	if !explained && policy.stated {
 		left, member, found := policy.needless(&got.answer)
 		explained = !found
-		if found && got.excuse == optional.ExcuseNone {
+		if found && got.excuse == call.ExcuseNone {
 			p := problemf("%s-%d is unassigned with reason %q, but the assignor's constraints admit member %q",
 				left.Topic, left.Partition, left.Reason, member)
 			return []problem{p.fixedBy(fixNeedless)}
@@ -55,7 +55,7 @@ func (c *checker) unread(group testGroup, got result) []problem {
 		}
 		if !explained {
 			fix = fixUnexplained + fix
-		} else if got.excuse == optional.ExcuseDeclined {
+		} else if got.excuse == call.ExcuseDeclined {
 			fix = fixNil + fix
 		}
 

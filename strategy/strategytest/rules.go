@@ -1,6 +1,6 @@
 package strategytest
 
-import "github.com/assignkit/assignkit/internal/group/diagnose"
+import "github.com/assignkit/assignkit/internal/host/diagnose"
 
 // A rule is a requirement for every assignor. Its check function records
 // violations with [checker.fault] and [checker.faultAt]. If Assign always fails

@@ -7,6 +7,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -18,8 +19,8 @@ type Range struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Range) Name() string { return "range" }
 
-// RunsOnBroker implements preview.BrokerAssignor.
-func (Range) RunsOnBroker() {}
+// HostTraits implements [call.Describer].
+func (Range) HostTraits() call.Traits { return call.Traits{RunsOnBroker: true} }
 
 // Balance says that the assignor balances partition counts.
 func (a Range) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {

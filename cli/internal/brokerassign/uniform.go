@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -19,8 +20,8 @@ type Uniform struct{}
 // Name returns the value of group.remote.assignor that selects this assignor.
 func (Uniform) Name() string { return "uniform" }
 
-// RunsOnBroker implements preview.BrokerAssignor.
-func (Uniform) RunsOnBroker() {}
+// HostTraits implements [call.Describer].
+func (Uniform) HostTraits() call.Traits { return call.Traits{RunsOnBroker: true} }
 
 // Balance says that the assignor balances partition counts.
 func (a Uniform) Balance(context.Context, *strategy.Table) (strategy.Balance, error) {

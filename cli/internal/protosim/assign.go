@@ -8,9 +8,9 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -26,10 +26,10 @@ func (c *classic) processesByID() map[string]*process {
 }
 
 // plan computes and encodes the leader's assignment.
-func (c *classic) plan(compute *membership.Compute, memory *policy.Memory) membership.Computed {
+func (c *classic) plan(compute *membership.Compute, memory *round.Memory) membership.Computed {
 	in := membership.Computed{Generation: compute.Generation, Reissue: compute.Reissue, Topics: c.counts}
 	join, leader, wireIDs := c.decodeJoin(compute)
-	round := policy.Round{
+	round := round.Round{
 		Assignor: c.assignor, Assign: c.runAssignor, Join: join, Memory: memory, NoTimeouts: true,
 		Group: preview.Declared(c.assignor, join.Group(groupName, compute.Generation, leader, c.topics)),
 	}
@@ -45,7 +45,7 @@ func (c *classic) plan(compute *membership.Compute, memory *policy.Memory) membe
 	return in
 }
 
-func (c *classic) runRound(round *policy.Round) (_ []protocol.MemberAssignment, withheld bool, _ error) {
+func (c *classic) runRound(round *round.Round) (_ []protocol.MemberAssignment, withheld bool, _ error) {
 	d, err := round.Decide(c.ctx)
 	if err != nil {
 		return nil, false, err

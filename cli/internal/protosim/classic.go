@@ -10,9 +10,9 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,7 +24,7 @@ type classic struct {
 	clock
 	cfg      Config
 	assignor strategy.Assignor
-	format   policy.Format
+	format   describe.Format
 	hooks    *preview.Hooks
 	rng      *rand.Rand
 	ctx      context.Context // the context of the change being simulated
@@ -53,7 +53,7 @@ func newClassic(cfg Config, topics []strategy.Topic, a strategy.Assignor) *class
 		cfg: cfg, assignor: a, rng: rand.New(rand.NewPCG(cfg.Seed, 1)),
 		members: map[string]*process{}, ledger: newLedger(),
 	}
-	c.format, c.hooks = policy.FormatOf(a), preview.NewHooks(groupName, a)
+	c.format, c.hooks = describe.FormatOf(a), preview.NewHooks(groupName, a)
 	c.broker = newBroker(c)
 	c.setTopics(topics)
 	return c

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/brokerassign"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"

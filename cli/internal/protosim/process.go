@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -27,7 +27,7 @@ type process struct {
 	older      bool // the member joined before the current change
 	seen       []Observation
 
-	memory policy.Memory // used while the member leads
+	memory round.Memory // used while the member leads
 
 	warmAt map[strategy.TopicPartition]time.Duration // when each partition's state finishes loading
 }

@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,19 +21,19 @@ const lagInput = "signal " + strategy.SignalLag
 
 // Doubts returns the names of the inputs that an assignor reads but gets in no
 // step, and all doubts about its steps. Those also cover fallbacks, and inputs that
-// only stand in for a real group's. The steps must have run with ctx, from
-// [optional.CollectDoubts].
+// only stand in for a real group's.
 func (s *Case) Doubts(
-	ctx context.Context, spec string, assignor strategy.Assignor, steps []simulation.Step,
+	ctx context.Context, assignor strategy.Assignor, result *simulation.Result,
 ) (names, doubts []string) {
-	ctx = guard.ForStrategy(ctx, spec)
+	spec, steps := result.Strategy, result.Steps
+	ctx, _ = call.CollectDoubts(guard.ForStrategy(ctx, spec)) // probes would repeat the result's
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group
 	}
 
 	doubts = append(s.inputDoubts(), s.unlikeLeader(ctx, spec, assignor, steps)...)
-	doubts = append(doubts, optional.Doubts(ctx, spec)...)
+	doubts = append(doubts, result.Doubts...)
 	if slices.ContainsFunc(steps, func(s simulation.Step) bool { return s.Fallback != "" }) {
 		doubts = append(doubts, FallbackDoubt(spec))
 	}

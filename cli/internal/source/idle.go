@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -39,8 +38,7 @@ func (s *Case) IdleDoubts(ctx context.Context, a strategy.Assignor, result *simu
 	}
 	scenario.Group.Members = members
 
-	// The assignor's own doubts about these members are not about the user's group.
-	crowded, err := simulation.Run(optional.CollectDoubts(ctx), &scenario, result.Strategy, a)
+	crowded, err := simulation.Run(ctx, &scenario, result.Strategy, a)
 	if err != nil {
 		return []string{fmt.Sprintf("strategy %s could not be checked %s: %v", result.Strategy, condition, err)}
 	}

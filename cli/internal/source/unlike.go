@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -17,7 +17,7 @@ func (s *Case) unlikeLeader(
 	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
 ) (notes []string) {
 	name := "Strategy " + output.Clean(spec)
-	sendsData, _ := policy.HasHooks(a)
+	sendsData, _ := describe.HasHooks(a)
 	switch {
 	case !sendsData || s.Origin == nil && s.Past == nil:
 	case !preview.Reads(a, s.Scenario.UserDataFor):

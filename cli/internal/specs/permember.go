@@ -3,8 +3,8 @@ package specs
 import (
 	"reflect"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -12,11 +12,11 @@ import (
 // instance of an assignor that has hooks.
 func parseForPreview(spec string) (strategy.Assignor, error) {
 	a, err := parseAny(spec)
-	if err != nil || len(policy.Hooks(a)) == 0 {
+	if err != nil || len(describe.Hooks(a)) == 0 {
 		return a, err
 	}
 	p := &preview.PerMember{Assignor: a}
-	if _, remote := strategy.As[policy.RemoteHooks](a); remote {
+	if describe.PluginOf(a) != nil {
 		return p, nil // all instances of a plugin would share its process
 	}
 	if separate(a, spec) {

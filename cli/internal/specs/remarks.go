@@ -9,7 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,9 +19,7 @@ import (
 func Attend(io *iostreams.Streams, assignors ...strategy.Assignor) {
 	logger := slog.New(&remarks{io: io, told: map[string]bool{}})
 	for _, a := range assignors {
-		if teller, ok := strategy.As[optional.LoggerSetter](a); ok {
-			teller.LogTo(logger)
-		}
+		describe.LogTo(a, logger)
 	}
 }
 

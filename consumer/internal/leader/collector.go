@@ -11,7 +11,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -45,8 +44,7 @@ type collector struct {
 	stop     context.CancelFunc // stops the measuring goroutine; nil if it is not running
 	wake     wait.Signal        // requests an immediate measurement
 	scope    signals.Scope      // what to measure
-	assignor strategy.Assignor
-	watch    *policy.Watch // that of the assignor
+	assignor *hosted
 	store    *signals.Store
 	rates    *signals.Rates
 	troubles map[string]error // the current error of each failing signal
@@ -266,9 +264,9 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 // file may have changed.
 func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
 	c.mu.Lock()
-	assignor, watch := c.assignor, c.watch
+	assignor := c.assignor
 	c.mu.Unlock()
-	names := c.opts.signalsOf(assignor, watch)
+	names := assignor.signals()
 
 	c.mu.Lock()
 	defer c.mu.Unlock()

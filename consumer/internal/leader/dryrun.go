@@ -9,8 +9,8 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -21,7 +21,7 @@ func (c *collector) measured() {
 	stable := c.stable
 	c.mu.Unlock()
 	if stable != nil {
-		stable.watch.Measured()
+		stable.assignor.watch.Measured()
 	}
 }
 
@@ -29,7 +29,7 @@ func (c *collector) measured() {
 // for a rebalance if the result would move partitions. It does nothing while
 // more signals are missing than at the last assignment, as the result would be
 // unreliable.
-func (c *collector) dryRun(ctx context.Context, try func(context.Context, *policy.Round) *policy.Decision) {
+func (c *collector) dryRun(ctx context.Context, try func(context.Context, *round.Round) *round.Decision) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
 	defer cancel()
 

@@ -5,9 +5,8 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -25,7 +24,7 @@ type UserData struct {
 // A refresh leaves out a plugin that was upgraded since the last other call.
 // The new version has heard no assignment, and its data has passed no dry run.
 func (p *Planner) UserData(refresh bool, wanted func() bool, done func(UserData)) {
-	suppliers := make([]supplier, len(p.names))
+	suppliers := make([]supplier, len(p.hosts))
 	collect := func() {
 		if wanted() {
 			done(p.collectUserData(refresh, suppliers))
@@ -39,8 +38,8 @@ func (p *Planner) UserData(refresh bool, wanted func() bool, done func(UserData)
 	}
 
 	go func() { // in the queue, a slow start would count as a hang, and delay an OnAssignment
-		for i, a := range p.opts.Assignors {
-			suppliers[i].version, suppliers[i].err = policy.StartForUserData(ctx, a)
+		for i, h := range p.hosts {
+			suppliers[i].version, suppliers[i].err = h.StartSupplier(ctx)
 		}
 		if ctx.Err() == nil {
 			p.hooks.Add("UserData", collect)
@@ -52,7 +51,7 @@ func (p *Planner) UserData(refresh bool, wanted func() bool, done func(UserData)
 // later ones.
 func (p *Planner) HookHangs() bool { return p.hooks.Hangs() }
 
-// A supplier is the result of [policy.StartForUserData].
+// A supplier is the result of a host's StartSupplier.
 type supplier struct {
 	version string
 	err     error
@@ -65,21 +64,19 @@ func (p *Planner) collectUserData(refresh bool, suppliers []supplier) UserData {
 	}
 
 	all := UserData{ByName: map[string][]byte{}}
-	for i, a := range p.opts.Assignors {
-		name := p.names[i]
-		p.opts.guard("getting an assignor's user data", name, func() error {
-			all.Changing = all.Changing || hasChangingData(a)
-			if s := suppliers[i]; s.err != nil || s.version != p.suppliers[i].version {
-				return s.err
-			}
-			data, err := policy.JoinData(a, p.opts.Topics.Subscribed())
-			if err == nil {
-				all.ByName[name] = data
-			}
-			return err
+	for i, h := range p.hosts {
+		h.Guard("getting an assignor's user data", func() error {
+			all.Changing = all.Changing || hasChangingData(h.Chain)
+			return suppliers[i].err
 		})
-		if slices.Contains(p.opts.signalsOf(a, p.watches[name]), strategy.SignalUptime) {
-			all.Uptime = append(all.Uptime, name)
+		if s := suppliers[i]; s.err == nil && s.version == p.suppliers[i].version {
+			h.UserData(p.opts.Topics.Subscribed(), func(data []byte) error {
+				all.ByName[h.Name()] = data
+				return nil
+			})
+		}
+		if slices.Contains(h.signals(), strategy.SignalUptime) {
+			all.Uptime = append(all.Uptime, h.Name())
 		}
 	}
 	return all
@@ -89,41 +86,25 @@ func (p *Planner) collectUserData(refresh bool, suppliers []supplier) UserData {
 // assignments.
 func hasChangingData(a strategy.Assignor) bool {
 	provider, _ := strategy.As[strategy.UserDataProvider](a)
-	if adapted, ok := provider.(saramaAssignor); ok {
-		_, changing := adapted.AssignsExactlyAs().(sarama.SubscriptionUserDataBalanceStrategy)
+
+	// The adapter of a Sarama strategy has hooks even if that has none.
+	if traits := call.TraitsOf(provider); traits.ForeignName != "" {
+		_, changing := traits.AssignsExactlyAs.(sarama.SubscriptionUserDataBalanceStrategy)
 		return changing
 	}
-	changing, _ := policy.HasHooks(a)
+	changing, _ := describe.HasHooks(a)
 	return changing
-}
-
-// A saramaAssignor adapts a Sarama strategy, and has hooks even if that has
-// none.
-type saramaAssignor interface {
-	protocol.Foreign
-	optional.TransparentWrapper
 }
 
 // Notify passes the member's assignment to the assignor's OnAssignment hook.
 // The returned function waits until the hook returns or times out.
 func (p *Planner) Notify(assignorName string, r strategy.Received) (await func()) {
-	done := p.hooks.Add("OnAssignment", func() {
-		assignor := p.assignors[assignorName]
-		if assignor == nil {
-			return
-		}
+	h := p.byName[assignorName]
+	if h == nil {
+		return func() {}
+	}
 
-		var err error
-		r.Group = p.opts.Group
-		r.UserData, err = p.formats[assignorName].ReceivedData(r.UserData)
-		if err != nil {
-			p.opts.Log.Warn("decoding the assignment's user data failed", "error", err)
-		}
-
-		p.opts.guard("notifying an assignor", assignorName, func() error {
-			strategy.Notify(assignor, r)
-			return nil
-		})
-	})
+	r.Group = p.opts.Group
+	done := h.Notify(r)
 	return func() { p.hooks.Await(done) }
 }

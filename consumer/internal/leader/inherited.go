@@ -9,8 +9,8 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -32,8 +32,9 @@ func (p *Planner) CheckInherited(ctx context.Context, name, memberID string) err
 		return errRebalancing
 	}
 
+	h := p.byName[name]
 	return p.opts.Call(func() error {
-		return checkAssignment(ctx, p.assignors[name].First, p.groupOf(described), described.Members)
+		return checkAssignment(ctx, h.Chain.Root().First, p.groupOf(h, described), described.Members)
 	})
 }
 
@@ -103,12 +104,12 @@ func (s *shares) sort() {
 
 // IsPlain reports whether a is an eager range, roundrobin or sticky assignor,
 // ours or Sarama's. Those have no policy and no signals for a leader to watch.
-// A wrapper may add either, so it counts only if it is an
-// [optional.TransparentWrapper].
+// A wrapper may add either, so it counts only if it has
+// [call.Traits.AssignsExactlyAs].
 func IsPlain(a strategy.Assignor) bool {
 	var inner any = a
-	if w, ok := a.(optional.TransparentWrapper); ok {
-		inner = w.AssignsExactlyAs()
+	if same := call.TraitsOf(a).AssignsExactlyAs; same != nil {
+		inner = same
 	}
 
 	v := reflect.Indirect(reflect.ValueOf(inner))

@@ -1,6 +1,6 @@
-// Package leader runs a member's assignors. While the member leads its group,
-// the package computes assignments and measures the signals that assignors use.
-// On every member, it calls the assignors' UserData and OnAssignment hooks.
+// Package leader connects a consumer to the [host.Host] of each of its
+// assignors. While the member leads its group, the package measures the signals
+// that assignors use, and adds the consumer's own hints to assignments.
 //
 // To decide whether a changed signal is worth a rebalance, the leader runs the
 // assignor on the current group. A separate threshold would be wrong for most
@@ -8,6 +8,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -21,13 +22,14 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
 	"github.com/assignkit/assignkit/internal/group/handover"
-	"github.com/assignkit/assignkit/internal/group/hookqueue"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -85,15 +87,11 @@ type Events struct {
 // A Planner runs the assignors of one member. It is safe for concurrent use.
 type Planner struct {
 	opts      *Options
-	assignors map[string]*strategy.FallbackAssignor // by protocol name
-	names     []string                              // the protocol names of opts.Assignors
-	formats   map[string]policy.Format              // by protocol name
-	watches   map[string]*policy.Watch              // by protocol name
-	current   atomic.Pointer[policy.Watch]          // that of the group's assignor
-	hooks     *hookqueue.Queue
-	memory    policy.Memory
+	hosts     []*hosted                  // in the order of opts.Assignors
+	byName    map[string]*hosted         // by protocol name
+	current   atomic.Pointer[edit.Watch] // that of the group's assignor
+	hooks     *host.Queue
 	collector *collector
-	inputs    diagnose.Inputs
 	required  atomic.Pointer[requirement]
 
 	suppliers     []supplier      // of the user data that is refreshed; only hooks use it
@@ -101,34 +99,33 @@ type Planner struct {
 	awaited       atomic.Int32    // plugins with user data whose first start has not ended
 }
 
+// hosted is an assignor, with the watch on its policy.
+type hosted struct {
+	*host.Host
+	watch *edit.Watch
+}
+
 // New returns a planner that stops measuring signals when ctx is done.
 func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
+	log := func() *slog.Logger { return opts.Log }
 	p := &Planner{
-		opts: &opts, assignors: map[string]*strategy.FallbackAssignor{}, formats: map[string]policy.Format{},
-		hooks: &hookqueue.Queue{Timeout: HookTimeout}, collector: newCollector(ctx, &opts),
-	}
-
-	p.hooks.OnHang = func(hook string) {
-		opts.Log.Error("an assignor's hook has not returned; its other hooks wait until it does",
-			"hook", hook, "after", HookTimeout)
+		opts: &opts, byName: map[string]*hosted{}, hooks: &host.Queue{Timeout: HookTimeout, Log: log},
+		collector: newCollector(ctx, &opts),
 	}
 
 	for _, a := range opts.Assignors {
-		f, hadFallbacks := policy.FallbackOf(a)
-		if !hadFallbacks {
-			f.Timeout = opts.AssignTimeout
-		}
-		own := *f
-		if own.Logger == nil {
-			own.Logger = opts.AssignorLogger
-		}
-		p.assignors[a.Name()] = &own
-		p.names = append(p.names, a.Name())
-		p.formats[a.Name()] = policy.FormatOf(a)
+		chain := describe.Assignor(a).With(func(f *strategy.FallbackAssignor) {
+			f.Logger = cmp.Or(f.Logger, opts.AssignorLogger)
+		})
+		h := &hosted{Host: host.New(chain, host.Options{
+			Timeout: opts.AssignTimeout, Hooks: p.hooks, Measures: true, RunsForeign: true,
+			Log: log, Limit: opts.failures.Allow, Call: opts.Call, OnFailure: opts.AssignorFailed,
+		})}
+		p.watchPolicy(h)
+		p.hosts = append(p.hosts, h)
+		p.byName[h.Name()] = h
 	}
-
-	p.watchPolicies()
 	return p
 }
 
@@ -181,65 +178,46 @@ type Result struct {
 func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	opts := p.opts
 
-	// A half-written policy file must not decide the assignment.
-	watch := p.watches[req.Protocol]
-	watch.AwaitComplete(ctx, opts.AssignTimeout)
-
-	ctx, cancel := context.WithTimeout(ctx, opts.AssignTimeout+opts.Signals.Timeout+topics.RequestTimeout)
-	defer cancel()
-	assignor := p.assignors[req.Protocol]
+	assignor := p.byName[req.Protocol]
 	if assignor == nil {
 		result.Err = fmt.Errorf("consumer: the group chose assignor %q, which this member did not offer", req.Protocol)
 		return result
 	}
 
-	join := p.formats[req.Protocol].DecodeJoin(req.Members)
-	for _, r := range join.Remarks {
-		opts.Log.Warn("a member sent unusual subscription metadata", "remark", r.String())
-	}
+	// A half-written policy file must not decide the assignment.
+	assignor.watch.AwaitComplete(ctx, opts.AssignTimeout)
 
+	ctx, cancel := context.WithTimeout(ctx, opts.AssignTimeout+opts.Signals.Timeout+topics.RequestTimeout)
+	defer cancel()
+	join := assignor.Decode(req.Members)
 	found := opts.Topics.ForAssignment(ctx, join.Topics)
 	result.Topics = withMissing(join.Topics, found)
 	checking, endCheck := context.WithTimeout(ctx, checkTimeout)
 	opts.Starts.Check(checking, join.Topics) // if this fails, more members may get a hint than need one
 	endCheck()
 
-	plan := &Plan{assignor: assignor, watch: watch, started: join.Started, joined: join.Members}
+	plan := &Plan{assignor: assignor, started: join.Started, joined: join.Members}
 	plan.Group = join.Group(opts.Group, req.Generation, req.Leader, found)
 	plan.rollouts = succession.RolloutsOf(join)
 	for _, missing := range p.collector.addSignals(ctx, plan) {
 		opts.SignalMissing(missing)
 	}
 
-	round := plan.round(opts, plan.Group)
-	round.Join = join
-	round.Memory = &p.memory
-	watch.Prepare(ctx, round)
-
-	// The assignor does not get the time that metadata and signals left unused.
-	ctx, cancel = context.WithTimeout(ctx, opts.AssignTimeout)
-	defer cancel()
-	if err := plan.assign(ctx, opts, round, req.Protocol); err != nil {
-		result.Err = fmt.Errorf("consumer: the group cannot be assigned: %w", err)
+	decided, err := assignor.Assign(ctx, host.Request{
+		Join: join, Group: plan.Group, Rollouts: plan.rollouts, HandOver: opts.HandOver, Watch: assignor.watch,
+	})
+	if err != nil {
+		result.Err = fmt.Errorf("consumer: %w", err)
 		return result
 	}
+	plan.record(decided, opts.SpecOf)
 	result.Plan = plan
+	if len(decided.Missing) > 0 {
+		opts.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", decided.Missing)
+	}
 
-	// Missing signals were reported above.
-	opts.guard("listing an assignor's inputs", req.Protocol, func() error {
-		if names := p.inputs.Missing(strategy.InputsOf(assignor), plan.Group); len(names) > 0 {
-			opts.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", names)
-		}
-		return nil
-	})
-
-	opts.guard("looking for an assignor's constraints", req.Protocol, func() error {
-		join.AssignedBy(assignor)
-		return nil
-	})
-
-	sent, hints := p.arrange(ctx, round, plan)
-	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, sent, hints)
+	hints := p.addHints(join, decided)
+	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, decided.Sent, hints)
 	return result
 }
 
@@ -257,33 +235,15 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 	return all
 }
 
-// guard calls into an assignor, and logs an error or a panic.
-func (o *Options) guard(what, assignor string, f func() error) {
-	if err := o.Call(f); err != nil {
-		o.report(what, assignor, err)
-	}
-}
-
-// report logs an assignor's failure, which may recur with each measurement.
-func (o *Options) report(what, assignor string, err error) {
-	if omitted, ok := o.failures.Allow(); ok {
-		o.Log.With(omitted...).Error(what+" failed", "assignor", assignor, "error", err)
-	}
-}
-
-// signalsOf returns the names of the signals that an assignor uses, with its
+// signals returns the names of the signals that the assignor uses, with its
 // latest policy or the accepted one.
-func (o *Options) signalsOf(a strategy.Assignor, watch *policy.Watch) (names []string) {
-	var name string
-	if err := o.Call(func() error {
-		name = a.Name()
-		names = slices.Clone(strategy.SignalsOf(a))
+func (h *hosted) signals() (names []string) {
+	h.Guard("listing an assignor's signals", func() error {
+		names = slices.Clone(strategy.SignalsOf(h.Chain))
 		return nil
-	}); err != nil {
-		o.report("listing an assignor's signals", name, err)
-	}
+	})
 
-	for _, signal := range watch.Signals() {
+	for _, signal := range h.watch.Signals() {
 		if !slices.Contains(names, signal) {
 			names = append(names, signal)
 		}

@@ -1,29 +1,27 @@
 package leader
 
 import (
-	"context"
 	"crypto/rand"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Plan is an assignment together with its inputs. It does not change once
 // [Planner.Plan] has returned it.
 type Plan struct {
-	policy.Decision
+	round.Decision
 	Took      time.Duration
 	DecidedBy strategy.Assignor // By, with the group's rebalance protocol
 	Spec      string            // the specification or name of By
 
-	assignor *strategy.FallbackAssignor
-	watch    *policy.Watch
+	assignor *hosted
 	started  []time.Time // when each member started; zero if not reported
 	uses     []string    // names of the signals that the assignor uses
 	missing  []signals.Missing
@@ -33,58 +31,21 @@ type Plan struct {
 	rollouts map[string]protocol.Rollout
 }
 
-// round returns a round of the plan's assignor on g.
-func (p *Plan) round(o *Options, g *strategy.Group) *policy.Round {
-	return &policy.Round{
-		Assignor: p.assignor, Group: g, Rollouts: p.rollouts, HandOver: o.HandOver,
-		Warn: func(message string, err error) {
-			if omitted, ok := o.failures.Allow(); ok {
-				o.Log.With(omitted...).Warn(message, "assignor", p.assignor.Name(), "error", err)
-			}
-		},
-	}
+// round returns a dry run of the plan's assignor on g.
+func (p *Plan) round(o *Options, g *strategy.Group) *round.Round {
+	return p.assignor.Round(host.Request{Group: g, Rollouts: p.rollouts, HandOver: o.HandOver})
 }
 
-// assign runs a round, and stores its decision in the plan. name is the
-// assignor's protocol name.
-func (p *Plan) assign(ctx context.Context, opts *Options, round *policy.Round, name string) error {
-	round.OnFailure = func(f strategy.Failure) {
-		opts.AssignorFailed(f)
-		if p.assignor.OnFailure != nil {
-			opts.guard("calling OnFailure", f.Assignor, func() error { p.assignor.OnFailure(f); return nil })
-		}
-	}
+// record stores the host's decision in the plan.
+func (p *Plan) record(decided *host.Result, specOf func(strategy.Assignor) string) {
+	p.Decision, p.Took = *decided.Decision, decided.Took
 
-	// A strategy written for another client returns an error to reject a group,
-	// for example if the topics are not co-partitioned. Do not use the
-	// last-resort assignment then, because it would ignore that requirement.
-	_, foreign := strategy.As[protocol.Foreign](p.assignor.First)
-	rejects := foreign && len(p.assignor.Then) == 0
-	if rejects {
-		ctx = optional.WithFinalErrors(ctx)
-	}
-
-	began := time.Now()
-	err := opts.Call(func() error {
-		d, err := round.Decide(ctx)
-		if err == nil {
-			p.Decision = *d
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-
-	p.Took = time.Since(began)
 	// The protocol name stays if describing the assignor panics.
-	p.Spec = name
-	opts.guard("describing an assignor", name, func() error { p.noteDecider(opts.SpecOf); return nil })
-
-	if rejects && len(p.Failures) > 0 && p.Failures[0].Cause == strategy.CauseError {
-		return p.Failures[0].Err
-	}
-	return nil
+	p.Spec = p.assignor.Name()
+	p.assignor.Guard("describing an assignor", func() error {
+		p.noteDecider(specOf)
+		return nil
+	})
 }
 
 // noteDecider records which assignor computed the assignment. It calls the
@@ -96,14 +57,14 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 	}
 
 	p.DecidedBy = p.By
-	if p.assignor.Protocol() == strategy.ProtocolCooperative {
+	if strategy.ProtocolOf(p.Chain()) == strategy.ProtocolCooperative {
 		p.DecidedBy = strategy.Cooperative(p.By)
 	}
 	p.Spec = specOf(p.By)
 }
 
 // Chain returns the group's assignor with its fallbacks.
-func (p *Plan) Chain() *strategy.FallbackAssignor { return p.assignor }
+func (p *Plan) Chain() *strategy.FallbackAssignor { return p.assignor.Chain.Root() }
 
 // next returns the state that the group will have once the plan is applied. The
 // result has no signal values.
@@ -129,15 +90,11 @@ func (p *Plan) withoutUptime() (ids []string) {
 	return ids
 }
 
-// arrange returns the assignment to send, in which partitions with postponed
-// moves stay with their owners. It also returns each member's user data. That
-// data lists upcoming and postponed moves, newly added partitions, and the
-// addresses of peers to notify of rebalances.
-func (p *Planner) arrange(
-	ctx context.Context, round *policy.Round, plan *Plan,
-) (*strategy.Assignment, map[string]protocol.UserData) {
-	join := round.Join
-	sent, hints := round.Arrange(ctx, &plan.Decision)
+// addHints returns each member's user data. That lists upcoming and postponed
+// moves, newly added partitions, and the addresses of peers to notify of
+// rebalances.
+func (p *Planner) addHints(join *protocol.Join, decided *host.Result) map[string]protocol.UserData {
+	sent, hints := decided.Sent, decided.Hints
 
 	postponed := 0
 	for _, u := range hints {
@@ -146,7 +103,7 @@ func (p *Planner) arrange(
 		}
 	}
 	if postponed > 0 {
-		p.opts.Log.Info("moves wait for OnPrepare", "generation", plan.Group.Generation, "count", postponed)
+		p.opts.Log.Info("moves wait for OnPrepare", "generation", decided.Group.Generation, "count", postponed)
 	}
 
 	shared := maps.Clone(hints)
@@ -166,9 +123,9 @@ func (p *Planner) arrange(
 	// Hints or a member's refusal already block a conversion to KIP-848, so
 	// more user data does no harm.
 	if len(hints) > 0 || slices.Contains(join.Conversions, protocol.ConversionRefused) {
-		p.addWatched(join, plan.Group.Leader, sent, hints)
+		p.addWatched(join, decided.Group.Leader, sent, hints)
 	}
-	return sent, hints
+	return hints
 }
 
 // addWatched offers to watch the topics for the other members. The offer is

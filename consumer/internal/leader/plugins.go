@@ -7,8 +7,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
-	"github.com/assignkit/assignkit/internal/group/policy"
-	"github.com/assignkit/assignkit/strategy"
+	"github.com/assignkit/assignkit/internal/host/describe"
 )
 
 // pluginCheckInterval is how often a member looks whether a failed plugin has
@@ -28,19 +27,19 @@ type pluginProblem string
 func (p *Planner) StartPlugins(
 	ctx context.Context, group *sync.WaitGroup, problems *readiness.Problems, started func(),
 ) {
-	for i, a := range p.opts.Assignors {
-		if len(policy.Plugins(a)) == 0 {
+	for _, h := range p.hosts {
+		if !h.HasPlugins() {
 			continue
 		}
-		key := pluginProblem(p.names[i])
+		key := pluginProblem(h.Name())
 		problems.Set(key, 0, fmt.Errorf("consumer: the plugin of assignor %s is starting", key))
-		group.Go(func() { p.startPlugins(ctx, a, key, problems) })
+		group.Go(func() { h.startPlugins(ctx, key, problems) })
 
 		p.pluginContext = ctx
-		if userData, _ := policy.HasHooks(a); userData {
+		if userData, _ := describe.HasHooks(h.Chain); userData {
 			p.awaited.Add(1)
 			group.Go(func() {
-				_, _ = policy.StartForUserData(ctx, a) // startPlugins reports a failure
+				_, _ = h.StartSupplier(ctx) // startPlugins reports a failure
 				p.awaited.Add(-1)
 				started()
 			})
@@ -51,24 +50,22 @@ func (p *Planner) StartPlugins(
 // AwaitsPlugins reports whether the first join must wait for a plugin's start.
 func (p *Planner) AwaitsPlugins() bool { return p.awaited.Load() > 0 }
 
-func (p *Planner) startPlugins(
-	ctx context.Context, a strategy.Assignor, key pluginProblem, problems *readiness.Problems,
-) {
+func (h *hosted) startPlugins(ctx context.Context, key pluginProblem, problems *readiness.Problems) {
 	defer problems.Clear(key)
-	err := policy.StartPlugins(ctx, a)
+	_, err := h.StartPlugins(ctx)
 	if err == nil || ctx.Err() != nil {
 		return
 	}
 
 	failure := fmt.Errorf("consumer: as leader, this member would leave partitions unread: "+
 		"a plugin cannot start: %w", readiness.Redact(err))
-	for stalls := policy.ReportStartFailure(ctx, p.opts.Log, a, err); stalls; {
+	for stalls := h.ReportStartFailure(ctx, err); stalls; {
 		problems.Set(key, 0, failure)
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pluginCheckInterval):
 		}
-		stalls = policy.StartPlugins(ctx, policy.Chain(a)[0]) != nil
+		stalls = h.StartFirst(ctx) != nil
 	}
 }

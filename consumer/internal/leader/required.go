@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -30,14 +30,14 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	if last == nil {
 		last = &requirement{}
 	}
-	chain := p.assignors[group.Assignor]
-	if chain == nil || time.Since(last.at) < requirementLife && reflect.DeepEqual(group, last.group) {
+	h := p.byName[group.Assignor]
+	if h == nil || time.Since(last.at) < requirementLife && reflect.DeepEqual(group, last.group) {
 		return last.members
 	}
 
 	next := &requirement{group: group, members: last.members, at: time.Now()}
-	p.opts.guard("reading the constraints for the members needed", group.Assignor, func() error {
-		members, err := p.require(p.watches[group.Assignor].Pin(ctx), chain.First, group)
+	h.Guard("reading the constraints for the members needed", func() error {
+		members, err := p.require(h.watch.Pin(h.Chain.Context(ctx)), h, group)
 		if err == nil {
 			next.members = members
 		}
@@ -47,16 +47,17 @@ func (p *Planner) Required(ctx context.Context, group *groupclient.Description) 
 	return next.members
 }
 
-func (p *Planner) require(ctx context.Context, a strategy.Assignor, group *groupclient.Description) (int, error) {
+func (p *Planner) require(ctx context.Context, h *hosted, group *groupclient.Description) (int, error) {
+	a := h.Chain.Root().First
 	if strategy.ConstrainerOf(a) == nil {
 		return 0, nil
 	}
 
-	t, err := strategy.Tabulate(p.groupOf(group))
+	t, err := strategy.Tabulate(p.groupOf(h, group))
 	if err != nil {
 		return 0, err
 	}
-	within, err := policy.ConstraintsOf(ctx, a, t)
+	within, err := round.ConstraintsOf(ctx, a, t)
 	if err != nil || within.IsZero() {
 		return 0, err
 	}

@@ -42,7 +42,7 @@ type signalSnapshot struct {
 // addSignals adds signal values to a plan's group, measuring them first if
 // necessary. It returns the signals that are missing.
 func (c *collector) addSignals(ctx context.Context, plan *Plan) []MissingSignal {
-	plan.uses = c.opts.signalsOf(plan.assignor, plan.watch)
+	plan.uses = plan.assignor.signals()
 	scope := signals.Scope{Topics: slices.Clone(plan.Group.Topics), Members: slices.Clone(plan.Group.Members)}
 	unmeasured := c.setSignals(&scope, plan.uses)
 
@@ -95,7 +95,7 @@ func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (
 	}
 
 	c.setScopeLocked(scope)
-	c.assignor, c.watch = p.assignor, p.watch
+	c.assignor = p.assignor
 	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader
 		c.stopLocked()
 		return 0, false

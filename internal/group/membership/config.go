@@ -127,7 +127,7 @@ type Config struct {
 type Offer struct {
 	Name     string // protocol name in JoinGroup
 	Protocol strategy.Protocol
-	Raw      bool   // see [protocol.IsRaw]
+	Raw      bool   // see [protocol.DecodeRawJoin]
 	UserData []byte // initial user data; [Subscribe] changes it
 	// Plain says that the assignor is eager, and has nothing but topics for its
 	// leader to watch. See [Assigned.Inherited].

@@ -45,3 +45,11 @@ func Contradicts(userData []byte, topics []string, rack string, self *UserData) 
 	return err == nil && (u.Checksum != 0 && u.Checksum != Checksum(topics, rack, self) ||
 		u.Conversion != 0 && u.Conversion != cmp.Or(self.Conversion, ConversionUnstated))
 }
+
+// Unconfirmed reports whether a static member has settings that the leader may
+// not have seen, because the assignment's user data has no checksum. A leader
+// that runs Sarama sends checksums only if it can look up instance ids.
+func Unconfirmed(userData []byte, self *UserData) bool {
+	u, _, err := DecodeUserData(userData)
+	return (err != nil || u.Checksum == 0) && (self.Conversion != 0 || len(self.Labels) > 0 || self.Capacity > 1)
+}

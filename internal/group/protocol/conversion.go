@@ -29,6 +29,9 @@ const (
 	ConversionIfPlain Conversion = 4
 )
 
+// Conversions maps the values of a user's setting to what the member sends.
+var Conversions = map[string]Conversion{"auto": 0, "allow": ConversionAllowed, "refuse": ConversionRefused}
+
 // Plain reports whether m has no labels, has the default capacity and is not
 // draining.
 func Plain(m *strategy.Member) bool { return len(m.Labels) == 0 && m.Capacity <= 1 && !m.Draining }

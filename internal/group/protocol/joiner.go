@@ -6,7 +6,7 @@ import "github.com/assignkit/assignkit/strategy"
 type Joiner struct {
 	Name     string            // the assignor's protocol name
 	Protocol strategy.Protocol // the assignor's rebalance protocol
-	Raw      bool              // see [IsRaw]
+	Raw      bool              // see [DecodeRawJoin]
 
 	Self UserData // without lists of partitions
 	// Previous is the last assignment of a member that has revoked it.

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -41,7 +41,7 @@ func (p *Process) received(a *membership.Assigned) {
 
 // planned checks a new assignment against the next owners that the leader
 // announced in the previous rebalance.
-func (c *announcementChecker) planned(world *World, join *protocol.Join, decision *policy.Decision) error {
+func (c *announcementChecker) planned(world *World, join *protocol.Join, decision *round.Decision) error {
 	group := decision.Group
 	assignment := &decision.Assignment
 	now := announcements{generation: group.Generation, group: describeGroup(group),

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/coordinator"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -57,7 +57,7 @@ func (w *World) isCurrent(p *Process, at strategy.TopicPartition) bool {
 }
 
 // checkRound checks a leader's decision, and the assignment that it sends.
-func (w *World) checkRound(join *protocol.Join, u *userAssignor, d *policy.Decision, sent *strategy.Assignment) {
+func (w *World) checkRound(join *protocol.Join, u *userAssignor, d *round.Decision, sent *strategy.Assignment) {
 	if m := w.coordinator(); m != nil {
 		state, generation, _ := m.State(groupName)
 		if state == coordinator.Completing && generation == d.Group.Generation { // otherwise it is never delivered

@@ -10,9 +10,11 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,8 +30,9 @@ var (
 
 // A leadership is what a process keeps between the rounds that it leads.
 type leadership struct {
-	memory policy.Memory
-	last   policy.Retry // the chain and the decision of the last round
+	chain  *describe.Chain
+	memory round.Memory
+	last   edit.Retry // the chain and the decision of the last round
 }
 
 // lead computes an assignment, and passes it on once the assignors' time is over.
@@ -62,21 +65,17 @@ func (p *Process) plan(compute *membership.Compute) membership.Computed {
 	join := protocol.DecodeJoin(compute.Protocol, compute.Members)
 	result.Topics = append(slices.Clone(counts), unknown(join.Topics, counts)...)
 
-	chain := strategy.Fallback(assignor)
 	user := userAssignorOf(compute.Protocol)
-	chain.Logger = slog.New(slog.DiscardHandler)
-	chain.Timeout = time.Hour
-	timeout := chain.Timeout // on the real clock, no timeout may expire
+	timeout := time.Hour // on the real clock, no timeout may expire
 	if user != nil {
 		timeout = assignTimeout
-		chain.Then = user.then
-		chain.Timeout = 0
-		if len(user.then) == 0 {
-			chain.Timeout = assignTimeout // as the consumer sets it
-		}
 	}
+	if p.leads.chain == nil || p.leads.chain.Name() != compute.Protocol {
+		p.leads.chain = chainOf(assignor, user)
+	}
+	chain := p.leads.chain
 
-	round := policy.Round{
+	round := round.Round{
 		Assignor: chain, Join: join, Memory: &p.leads.memory, NoTimeouts: user == nil,
 		Group:    join.Group(groupName, compute.Generation, compute.Leader, describeTopics(counts)),
 		Rollouts: succession.RolloutsOf(join),
@@ -95,7 +94,7 @@ func (p *Process) plan(compute *membership.Compute) membership.Computed {
 
 	// Keep the decision for retryAssignor, in case an assignor of the chain
 	// failed.
-	p.leads.last = policy.Retry{Chain: chain, Decision: decision, Timeout: timeout}
+	p.leads.last = edit.Retry{Chain: chain, Decision: decision, Timeout: timeout}
 	result.Withheld = decision.Assignment.Withholds()
 
 	sent, hints := round.Arrange(ctx, decision)
@@ -145,4 +144,16 @@ func unknown(names []string, counts []membership.TopicCount) (list []membership.
 		}
 	}
 	return list
+}
+
+// chainOf describes an assignor with its fallbacks. user may be nil.
+func chainOf(assignor strategy.Assignor, user *userAssignor) *describe.Chain {
+	f := strategy.Fallback(assignor)
+	f.Logger = slog.New(slog.DiscardHandler)
+	if user != nil {
+		f.Then = user.then
+	} else {
+		f.Timeout = time.Hour
+	}
+	return describe.Assignor(f)
 }

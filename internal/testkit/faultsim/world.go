@@ -8,7 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/eventqueue"
 	"github.com/assignkit/assignkit/internal/group/coordinator"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/testkit/consumergroup"
 )
 
@@ -70,8 +70,8 @@ type World struct {
 	faults        []error
 
 	assignorRNG *rand.Rand
-	decided     *policy.Decision // by the latest round
-	user        *userAssignor    // the assignor of that round, or nil if it is built in
+	decided     *round.Decision // by the latest round
+	user        *userAssignor   // the assignor of that round, or nil if it is built in
 
 	group *consumergroup.Group // nil under the classic protocol
 	// misled means that a member may not know that its partitions have moved.

@@ -17,11 +17,11 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/group/preview"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -273,7 +273,7 @@ func (w *lineAssigner) callAssign(ctx context.Context, group *strategy.Group) (s
 // checkConstraints checks an assignment against the assignor's own constraints,
 // unless the assignor keeps them by construction.
 func (w *lineAssigner) checkConstraints(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
-	if _, keeps := strategy.ConstrainerOf(w.assignor).(optional.ConstraintKeeper); keeps {
+	if call.TraitsOf(strategy.ConstrainerOf(w.assignor)).KeepsConstraints {
 		return nil
 	}
 

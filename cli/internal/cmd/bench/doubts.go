@@ -8,8 +8,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	checks "github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/group/preview"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 )
 
 // A gap is something that was not compared, and so may hide a regression.

@@ -8,7 +8,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -103,12 +102,11 @@ func (o *options) examineInputs(ctx context.Context, suite *bench.Suite) error {
 		inputs := strategyInputs{record: recordGroup(&start.Scenario.Group, candidate.Assignor)}
 		inputs.record.Pods = own.description.Pods
 		if own.Origin != nil {
-			ctx := optional.CollectDoubts(ctx)
 			result, err := simulation.Run(ctx, &start.Scenario, candidate.Spec, candidate.Assignor)
 			if err != nil {
 				return err
 			}
-			inputs.missing, inputs.doubts = start.Doubts(ctx, candidate.Spec, candidate.Assignor, result.Steps)
+			inputs.missing, inputs.doubts = start.Doubts(ctx, candidate.Assignor, result)
 
 			// Assertions do not apply to a strategy that runs only because it
 			// is the group's own.

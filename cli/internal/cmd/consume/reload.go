@@ -7,7 +7,7 @@ import (
 	"os/signal"
 	"sync"
 
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -43,8 +43,8 @@ func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 // pluginsOf returns the plugins among the assignors and their fallbacks.
 func pluginsOf(assignors []strategy.Assignor) (list []*plugin.Assignor) {
 	for _, a := range assignors {
-		for _, p := range policy.Plugins(a) {
-			if own, ok := p.(*plugin.Assignor); ok {
+		for _, source := range describe.Assignor(a).Sources() {
+			if own, ok := source.Versioned.(*plugin.Assignor); ok {
 				list = append(list, own)
 			}
 		}

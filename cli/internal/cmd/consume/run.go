@@ -20,9 +20,9 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/wire"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -226,10 +226,8 @@ func (s specified) Unwrap() strategy.Assignor { return s.Assignor }
 // Spec implements [consumer.Specified].
 func (s specified) Spec() string { return s.spec }
 
-var _ optional.TransparentWrapper = specified{}
-
-// AssignsExactlyAs lets the consumer recognise a plain assignor.
-func (s specified) AssignsExactlyAs() any { return s.Assignor }
+// HostTraits lets the consumer recognise a plain assignor.
+func (s specified) HostTraits() call.Traits { return call.Traits{AssignsExactlyAs: s.Assignor} }
 
 // A closer closes an assignor.
 type closer struct{ strategy.Assignor }

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
 // followsPolicy reports changes of rules and plugins, until the returned function
 // is called. The consumer only logs them, and its log is not shown.
 func (s *session) followsPolicy() (end func()) {
-	if !slices.ContainsFunc(s.assignors, policy.CanChange) {
+	if !slices.ContainsFunc(s.assignors, describe.CanChange) {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -57,7 +58,7 @@ func (s *session) notePolicy(told *toldPolicy, p *consumer.PolicyStats) {
 		s.warn("the group is assigned by the policy " + p.Decided)
 		told.decided = p.Decided
 	}
-	_, inUse := errors.AsType[policy.InUseError](p.Err) // the rebalance has reported that
+	_, inUse := errors.AsType[edit.InUseError](p.Err) // the rebalance has reported that
 	rejected := p.Err != nil && !inUse
 	if rejected && !told.failed {
 		s.problem(fmt.Sprintf("the latest policy is rejected: %v", p.Err))

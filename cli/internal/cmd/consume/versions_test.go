@@ -8,14 +8,14 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
 func TestPolicyInUseIsNotCalledRejected(t *testing.T) {
 	var out strings.Builder
 	s := &session{printer: printer{out: iostreams.NewWriter(&out), now: time.Now}}
 	var told toldPolicy
-	stats := &consumer.PolicyStats{Version: "1", Decided: "1", Err: policy.InUseError{Err: errors.New("unread")}}
+	stats := &consumer.PolicyStats{Version: "1", Decided: "1", Err: edit.InUseError{Err: errors.New("unread")}}
 	s.notePolicy(&told, stats)
 	if out.Len() > 0 {
 		t.Errorf("output = %q, want none", &out)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 

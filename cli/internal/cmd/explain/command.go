@@ -19,7 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -216,13 +216,12 @@ func run(ctx context.Context, o *options) (err error) {
 		assignor = loaded.JoinersLast(assignor)
 	}
 
-	// Assignors report their doubts through the context.
-	ctx = optional.CollectDoubts(ctx)
+	ctx, _ = call.CollectDoubts(ctx) // explaining would repeat the result's
 	result, err := simulation.Run(ctx, scenario, spec, assignor)
 	if err != nil {
 		return err
 	}
-	_, texts := loaded.Doubts(ctx, spec, assignor, result.Steps)
+	_, texts := loaded.Doubts(ctx, assignor, result)
 	doubts.Add(texts...)
 
 	if o.step >= len(result.Steps) {

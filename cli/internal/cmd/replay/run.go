@@ -14,7 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -67,16 +67,15 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 
 	for i, assignor := range assignors {
-		// Each assignor reports its doubts through a context of its own.
-		ctx := optional.CollectDoubts(ctx)
 		result, err := simulation.Run(ctx, &replays.loaded.Scenario, list[i], assignor)
 		if err != nil {
 			return err
 		}
-		missing, doubts := replays.loaded.Doubts(ctx, list[i], assignor, result.Steps)
+		missing, doubts := replays.loaded.Doubts(ctx, assignor, result)
 		replays.missing[list[i]] = missing
 		o.doubts.Add(doubts...)
 
+		ctx, rerunDoubts := preview.Reruns(ctx, list[i], result.Doubts)
 		failed, err := replays.verdicts.Check(ctx, "", result, o.assertions)
 		if err != nil {
 			return err
@@ -84,9 +83,7 @@ func run(ctx context.Context, o *options) (err error) {
 		if err := replays.add(ctx, o, result, assignor, failed); err != nil {
 			return err
 		}
-
-		// A hook may have failed only in the runs for --protocol.
-		o.doubts.Add(optional.Doubts(ctx, list[i])...)
+		o.doubts.Add(rerunDoubts()...)
 	}
 
 	replays.verdicts.Settle()

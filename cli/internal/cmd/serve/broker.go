@@ -8,8 +8,9 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -34,41 +35,34 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 	s.names.addRacks(group, request.Topics)
 	s.table.ApplyAll(group.Members)
 	defer s.warnMissing(group) // deferred, because Assign may reload the rules file
-	assignors := hostpolicy.Chain(s.assignor)
 
 	// A plugin may leave a moving partition unassigned until the next round, as
 	// a cooperative assignor does. Run all rounds here, because the broker does
 	// not request a second assignment.
-	log := s.log
-	var memory hostpolicy.Memory
+	chain := s.host.Core().Chain.WithRoot(withoutRounds)
+	var memory round.Memory
+	var failures []strategy.Failure
+	try := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+		outcome, err := chain.Try(ctx, g, func(f describe.Failure) {
+			failures = append(failures, f.Failure)
+			s.degraded = true
+			if f.Next != "none" {
+				s.warn("assignor %s failed (%s), so its fallback %s applies", f.Assignor, f.Cause, f.Next)
+			}
+		})
+
+		// Later rounds neither wait for a failed assignor nor log it again.
+		for _, f := range outcome.Failures {
+			chain = chain.Failing(f.At, f.Err).With(silence)
+		}
+		return outcome.Assignment, err
+	}
+
 	for range simulation.MaxRounds {
-		chain := strategy.Fallback(assignors[0], assignors[1:]...)
-		if slices.ContainsFunc(chain.Then, isCooperative) {
-			chain.First = strategy.Cooperative(chain.First) // only a cooperative assignor may withhold partitions
-		}
-		chain.Logger = log
-
-		// A failed assignor is replaced by a stub, so that later rounds do not
-		// wait for it or report it again.
-		var failures []strategy.Failure
-		chain.OnFailure = func(failure strategy.Failure) {
-			failures = append(failures, failure)
-			if _, again := assignors[failure.Position].(hostpolicy.Failed); again {
-				return
-			}
-			s.degraded.Store(true)
-			assignors[failure.Position] = hostpolicy.Failed{Assignor: assignors[failure.Position], Err: failure.Err}
-			log = slog.New(slog.DiscardHandler) // later rounds would repeat the failure
-			if failure.Next != "none" {
-				s.warn("assignor %s failed (%s), so its fallback %s applies",
-					failure.Assignor, failure.Cause, failure.Next)
-			}
-		}
-
 		// If every assignor fails, the Java assignor in the broker applies its
 		// own fallback, as configured by assignkit.unowned.
-		round := hostpolicy.Round{Assignor: chain, Assign: chain.Try, Group: group, Memory: &memory, NoTimeouts: true}
-		decision, err := round.Decide(ctx)
+		next := round.Round{Assignor: chain, Assign: try, Group: group, Memory: &memory, NoTimeouts: true}
+		decision, err := next.Decide(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -93,35 +87,29 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
 }
 
-func isCooperative(a strategy.Assignor) bool {
-	return strategy.ProtocolOf(a) == strategy.ProtocolCooperative
+// withoutRounds spares assignors the rounds of [strategy.Cooperative], as the
+// broker moves partitions itself. They share the request's time.
+func withoutRounds(f *strategy.FallbackAssignor) {
+	f.Timeout = 0
+	f.First = describe.WithoutCooperative(f.First)
+	for i, a := range f.Then {
+		f.Then[i] = describe.WithoutCooperative(a)
+	}
+	if slices.ContainsFunc(f.Then, isCooperative) {
+		f.First = strategy.Cooperative(f.First) // only a cooperative assignor may withhold partitions
+	}
 }
 
-// startChain starts the plugins among the assignor and its fallbacks. It fails
-// only if no assignor is usable.
-func (s *server) startChain(ctx context.Context) error {
-	assignors := hostpolicy.Chain(s.assignor)
-	var errs []error
-	for _, a := range assignors {
-		if plugin, ok := strategy.As[starter](a); ok {
-			if err := plugin.Start(ctx); err != nil {
-				errs = append(errs, err)
-			}
-		}
-	}
-	if len(errs) == len(assignors) {
-		return errors.Join(errs...)
-	}
-	if len(errs) > 0 {
-		hostpolicy.ReportStartFailure(ctx, s.log, s.assignor, errors.Join(errs...))
-	}
-	return nil
+func silence(f *strategy.FallbackAssignor) { f.Logger = slog.New(slog.DiscardHandler) }
+
+func isCooperative(a strategy.Assignor) bool {
+	return strategy.ProtocolOf(a) == strategy.ProtocolCooperative
 }
 
 // warnMissing warns once about each input or hook that the strategy uses but
 // that is unavailable to a broker-side assignor.
 func (s *server) warnMissing(g *strategy.Group) {
-	hooks := hostpolicy.Hooks(s.assignor)
+	hooks := describe.Hooks(s.assignor)
 	reads := slices.Concat(diagnose.Reads(s.assignor), hooks)
 	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
 		s.warn("%s", diagnose.MissingWarning(missing))

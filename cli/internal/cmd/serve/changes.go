@@ -6,13 +6,13 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
+	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
 // A ledGroup is a classic group that this process has assigned. Only its leader
 // knows that it still leads, so the policy is checked when that leader polls.
 type ledGroup struct {
-	watch    *hostpolicy.Watch
+	watch    *edit.Watch
 	heard    time.Time // when the leader last sent a request
 	polled   time.Time
 	checking atomic.Bool

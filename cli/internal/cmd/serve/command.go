@@ -93,7 +93,7 @@ func (o *options) check() (*protocol.UserData, error) {
 	if o.strategy == "" {
 		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
 	}
-	self, err := describe(o.labels, o.capacity, "--label", "--capacity")
+	self, err := settingsOf(o.labels, o.capacity, "--label", "--capacity")
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}

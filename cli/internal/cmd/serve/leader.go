@@ -6,8 +6,8 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/adapter"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,7 +69,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 	led.watch.Assigned(result.Lead(func() { led.due.Store(true) }))
 
 	if len(result.Failures) > 0 {
-		s.degraded.Store(true)
+		s.degraded = true
 	}
 	if warning := result.Warning(); warning != "" {
 		s.warn("%s", warning)

@@ -7,22 +7,15 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/adapter"
-	hostpolicy "github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// conversions maps the values of assignkit.conversion to the member's
-// preference on converting the group to KIP-848. "auto" states no preference.
-var conversions = map[string]protocol.Conversion{
-	"auto": 0, "allow": protocol.ConversionAllowed, "refuse": protocol.ConversionRefused,
-}
-
-// describe validates a member's labels and capacity, and returns them as user
+// settingsOf validates a member's labels and capacity, and returns them as user
 // data. labelName and capacityName name the two settings in errors.
-func describe(labels []string, capacity int32, labelName, capacityName string) (*protocol.UserData, error) {
+func settingsOf(labels []string, capacity int32, labelName, capacityName string) (*protocol.UserData, error) {
 	if capacity < 1 || capacity > strategy.MaxCapacity {
 		return nil, fmt.Errorf("%s %d: must be from 1 to %d", capacityName, capacity, strategy.MaxCapacity)
 	}
@@ -47,7 +40,7 @@ func features(a strategy.Assignor) pipe.Features {
 	if _, listens := strategy.As[strategy.Notifier](a); provides || listens {
 		all |= pipe.Hooks
 	}
-	if hostpolicy.CanChange(a) {
+	if describe.CanChange(a) {
 		all |= pipe.Polls
 	}
 	return all
@@ -62,12 +55,12 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 		response.Changed = s.poll(ctx, q.Group)
 		return response, nil
 	}
-	self, err := describe(q.Labels, q.Capacity, "assignkit.labels", "assignkit.capacity")
+	self, err := settingsOf(q.Labels, q.Capacity, "assignkit.labels", "assignkit.capacity")
 	if err != nil {
 		return response, err
 	}
 	var known bool
-	self.Conversion, known = conversions[q.Conversion]
+	self.Conversion, known = protocol.Conversions[q.Conversion]
 	if !known {
 		return response, fmt.Errorf("assignkit.conversion %q: must be auto, allow or refuse", q.Conversion)
 	}
@@ -117,14 +110,11 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 	return self.AppendBinary(nil)
 }
 
+// notify waits for the hook, as the jar restarts a process that hangs.
 func (s *server) notify(q *pipe.MemberRequest) {
-	r := strategy.Received{Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions}
-	var err error
-	r.UserData, err = hostpolicy.ReceivedData(s.host.Name(), q.UserData)
-	s.host.Skipped("leader", err)
-	if err := guard.Call(func() error { strategy.Notify(s.assignor, r); return nil }); err != nil {
-		s.log.Warn("notifying the assignor failed", "in", "OnAssignment", "group", q.Group, "error", err)
-	}
+	<-s.host.Core().Notify(strategy.Received{
+		Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions, UserData: q.UserData,
+	})
 }
 
 // mayHaveChanged reports whether a static member's metadata may differ from the
@@ -134,6 +124,6 @@ func mayHaveChanged(q *pipe.MemberRequest, self *protocol.UserData) bool {
 	// Empty user data means that the leader omitted the checksum of the
 	// member's metadata from the assignment; see protocol.Conversion.
 	dropped := q.UserData != nil && len(q.UserData) == 0
-	return dropped || hostpolicy.Unconfirmed(q.UserData, self) ||
+	return dropped || protocol.Unconfirmed(q.UserData, self) ||
 		protocol.Contradicts(q.UserData, q.Topics, q.Rack, self)
 }

@@ -8,14 +8,13 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/adapter"
-	"github.com/assignkit/assignkit/internal/group/diagnose"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,35 +34,37 @@ type server struct {
 
 	unmatched string // the last warning about unused member table entries
 
-	warnings []string    // warnings for the current response
-	degraded atomic.Bool // an assignor failed during the current request
+	warnings []string // warnings for the current response
+	degraded bool     // an assignor failed during the current request
 }
-
-// A starter is an assignor that has a process to start, such as a plugin.
-type starter interface{ Start(context.Context) error }
 
 // start prepares the assignor, so that the first request does not wait for it.
 func (s *server) start(ctx context.Context, labels map[string]string, capacity int32) (*pipe.Greeting, error) {
-	if a, ok := strategy.As[optional.LoggerSetter](s.assignor); ok {
-		a.LogTo(s.log)
-	}
-	if err := s.startChain(ctx); err != nil {
-		return nil, err
-	}
-	if f, ok := strategy.As[*strategy.FallbackAssignor](s.assignor); ok && f.OnFailure == nil {
-		// Record failures through OnFailure. If another assignor wraps f, the
-		// server has no other way to detect them.
-		f.OnFailure = func(strategy.Failure) { s.degraded.Store(true) }
-	}
+	describe.LogTo(s.assignor, s.log)
 	var err error
 	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
+	if err := s.startPlugins(ctx); err != nil {
+		return nil, err
+	}
 	return &pipe.Greeting{
 		Protocol: s.host.Name(), Cooperative: s.host.Cooperative(), UserData: s.host.UserData(nil),
 		Features: features(s.assignor),
 	}, nil
+}
+
+// startPlugins fails only if no assignor is usable.
+func (s *server) startPlugins(ctx context.Context) error {
+	usable, err := s.host.Core().StartPlugins(ctx)
+	if !usable {
+		return err
+	}
+	if err != nil {
+		s.host.Core().ReportStartFailure(ctx, err)
+	}
+	return nil
 }
 
 func (s *server) respond(ctx context.Context, body []byte) interface{ Encode() []byte } {
@@ -75,12 +76,12 @@ func (s *server) respond(ctx context.Context, body []byte) interface{ Encode() [
 		return &response
 	}
 	s.warnings = nil
-	s.degraded.Store(false)
+	s.degraded = false
 	members, err := s.assign(ctx, body)
 	if err != nil {
 		return &pipe.Response{Error: strings.Join(append([]string{err.Error()}, s.warnings...), "; ")}
 	}
-	return &pipe.Response{Warning: strings.Join(s.warnings, "; "), Members: members, Degraded: s.degraded.Load()}
+	return &pipe.Response{Warning: strings.Join(s.warnings, "; "), Members: members, Degraded: s.degraded}
 }
 
 func (s *server) assign(ctx context.Context, body []byte) ([]pipe.Assignment, error) {

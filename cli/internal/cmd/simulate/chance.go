@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -115,7 +115,7 @@ func (r *runner) tryOrders(
 
 	// The first run has collected the assignor's doubts. These runs would
 	// repeat them, so they get a collector that nobody reads.
-	ctx = optional.CollectDoubts(ctx)
+	ctx, _ = call.CollectDoubts(ctx)
 
 	// Other orders are made with new IDs. They say nothing about an assignor
 	// that matches or hashes the IDs.

@@ -7,24 +7,19 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 )
 
 // doubtRun adds the doubts about a strategy's steps, and returns the inputs that
 // it reads but does not get.
-func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, steps []simulation.Step) []string {
-	missing, doubts := s.Doubts(ctx, c.spec, c.assignor, steps)
-	for _, text := range doubts {
-		r.doubts.Add(source.Prefix(s.Name) + text)
-	}
+func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, result *simulation.Result) []string {
+	missing, doubts := s.Doubts(ctx, c.assignor, result)
+	r.addDoubts(s, doubts)
 	return missing
 }
 
-// doubtReruns adds the doubts that have arisen since [runner.doubtRun]. A hook may
-// fail only under another protocol, for example.
-func (r *runner) doubtReruns(ctx context.Context, s *source.Case, c candidate) {
-	for _, text := range optional.Doubts(ctx, c.spec) {
+func (r *runner) addDoubts(s *source.Case, doubts []string) {
+	for _, text := range doubts {
 		r.doubts.Add(source.Prefix(s.Name) + text)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -42,13 +42,13 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 
 	var all []failover
 	for _, tested := range sim.strategies {
-		ctx := optional.CollectDoubts(ctx)
-		ctx = guard.ForStrategy(ctx, tested.spec)
+		ctx := guard.ForStrategy(ctx, tested.spec)
 		result, err := simulation.Run(ctx, &inputs[0].Scenario, tested.spec, tested.assignor)
 		if err != nil {
 			return err
 		}
-		sim.doubtRun(ctx, &inputs[0], tested, result.Steps)
+		ctx, rerunDoubts := preview.Reruns(ctx, tested.spec, result.Doubts)
+		sim.doubtRun(ctx, &inputs[0], tested, result)
 		sim.note(kafkaRangeNote(ctx, tested, result.Steps))
 		sim.note(dynamicJoinerNote(&inputs[0], result))
 
@@ -81,7 +81,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 			}
 			all = append(all, crashes)
 		}
-		sim.doubtReruns(ctx, &inputs[0], tested)
+		sim.addDoubts(&inputs[0], rerunDoubts())
 	}
 
 	if o.html != "" {

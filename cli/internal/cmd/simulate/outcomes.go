@@ -10,7 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -83,17 +83,17 @@ func (r *runner) simulate(ctx context.Context, s *source.Case, out *outcomes) er
 	}
 
 	for _, c := range r.strategies {
-		ctx := optional.CollectDoubts(ctx)
 		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
 		if err != nil {
 			return err
 		}
 
-		out.missing[c.spec] = r.doubtRun(ctx, s, c, result.Steps)
+		ctx, rerunDoubts := preview.Reruns(ctx, c.spec, result.Doubts)
+		out.missing[c.spec] = r.doubtRun(ctx, s, c, result)
 		if err := r.addResult(ctx, s, c, result, out); err != nil {
 			return err
 		}
-		r.doubtReruns(ctx, s, c)
+		r.addDoubts(s, rerunDoubts())
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/optional"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -178,7 +177,6 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, sizes counts) (
 func (r *runner) compareSizes(
 	ctx context.Context, input *source.Case, tested candidate, members []strategy.Member, sizes counts,
 ) (comparison, error) {
-	ctx = optional.CollectDoubts(ctx)
 	base := &input.Scenario
 	out := comparison{Strategy: tested.spec, Own: tested.own, Rejected: tested.rejected}
 	best := records{lags: report.LagsOf(&base.Group), byCount: r.counts}
@@ -199,8 +197,9 @@ func (r *runner) compareSizes(
 		if result.Steps[0].Fallback != "" {
 			r.doubts.Add(source.Prefix(input.Name) + source.FallbackDoubt(tested.spec))
 		}
+		r.addDoubts(input, result.Doubts)
 		if size == sizes.to {
-			r.doubtRun(ctx, input, tested, result.Steps)
+			r.doubtRun(ctx, input, tested, result)
 			out.LagFloor = lagFloor(best.lags, &result.Steps[0].Assignment)
 		}
 

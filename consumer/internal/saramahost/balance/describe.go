@@ -11,9 +11,9 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/group/adapter"
-	"github.com/assignkit/assignkit/internal/group/policy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
@@ -59,18 +59,18 @@ func (s *Strategy) lookUpInstances(ids map[string]string) error {
 }
 
 // Describe gives a follower the group as its leader would see it; see
-// [policy.Watch.Describe]. It needs a Client, whose calls cannot be cancelled.
-func (s *Strategy) Describe(context.Context) (*policy.Description, error) {
+// [edit.Watch.Describe]. It needs a Client, whose calls cannot be cancelled.
+func (s *Strategy) Describe(context.Context) (*edit.Description, error) {
 	g, err := describeGroup(s.Client, s.Group, true)
 	switch {
 	case transport.Lasts(err):
-		return nil, policy.ErrNoGroup
+		return nil, edit.ErrNoGroup
 	case err != nil:
 		return nil, err
 	case g.State != "Stable", len(g.Members) == 0: // a stable group has members
 		return nil, errors.New("the group is not stable")
 	case g.Protocol != s.Name():
-		return nil, policy.ErrNoGroup
+		return nil, edit.ErrNoGroup
 	}
 
 	var members []protocol.JoinMember
@@ -88,7 +88,7 @@ func (s *Strategy) Describe(context.Context) (*policy.Description, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &policy.Description{Group: join.DescribedGroup(s.Group, topics), Assigned: join.Assigned}, nil
+	return &edit.Description{Group: join.DescribedGroup(s.Group, topics), Assigned: join.Assigned}, nil
 }
 
 // describeTopics leaves out the topics that do not exist or are denied.

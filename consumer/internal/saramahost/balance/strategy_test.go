@@ -16,8 +16,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
-	"github.com/assignkit/assignkit/internal/group/adapter"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/adapter"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"

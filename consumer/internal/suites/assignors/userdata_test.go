@@ -11,8 +11,9 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
-	"github.com/assignkit/assignkit/internal/optional"
+	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -178,14 +179,14 @@ func newSlowPlugin() *slowPlugin {
 	return p
 }
 
-func (p *slowPlugin) restart()                           { p.readyAt.Store(new(time.Now().Add(7 * time.Second))) }
-func (*slowPlugin) Hooks() (userData, onAssignment bool) { return true, true }
+func (p *slowPlugin) restart() { p.readyAt.Store(new(time.Now().Add(7 * time.Second))) }
+
+func (p *slowPlugin) HostTraits() call.Traits {
+	version := func() string { return fmt.Sprint("upgraded: ", p.upgraded.Load()) }
+	return (&assignortest.Plugin{OnStart: p.Start, Supplier: version}).Traits()
+}
 
 func (p *slowPlugin) Start(ctx context.Context) error {
-	if version := optional.Supplier(ctx); version != nil && p.upgraded.Load() {
-		*version = "2"
-	}
-
 	select {
 	case <-time.After(time.Until(*p.readyAt.Load())):
 		return nil

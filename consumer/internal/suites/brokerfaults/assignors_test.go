@@ -18,6 +18,8 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
@@ -304,8 +306,9 @@ func TestHungAssignorDoesNotOutlastTheRebalance(t *testing.T) {
 
 type remotePlugin struct{ remote }
 
-func (remotePlugin) Hooks() (userData, onAssignment bool) { return false, false }
-func (p remotePlugin) Start(ctx context.Context) error    { return p.call(ctx) }
+func (p remotePlugin) HostTraits() call.Traits {
+	return (&assignortest.Plugin{OnStart: p.call}).Traits()
+}
 
 // A follower's plugin cannot start. Its readiness says whether it would read
 // everything as leader, which it then becomes.

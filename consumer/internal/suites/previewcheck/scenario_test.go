@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -23,7 +24,7 @@ type generator struct {
 func drawScenario(r *rand.Rand, a strategy.Assignor) *simulation.Scenario {
 	const events = 8
 	g := &generator{Rand: r, numbers: r.Perm(events + 1), group: &strategy.Group{Name: "g"}}
-	g.described = a.Name() != protocol.StickyName && !protocol.IsRaw(a)
+	g.described = a.Name() != protocol.StickyName && !describe.IsRaw(a)
 	for _, name := range []string{"a", "b", "c"} {
 		g.group.Topics = append(g.group.Topics, strategy.Topic{Name: name, Partitions: 1 + r.Int32N(9)})
 	}

@@ -1,0 +1,69 @@
+// Package call is the private contract between assignors and their hosts. A
+// host's request reaches an assignor as the [Call] in its context, which passes
+// through any wrapper. A built-in assignor describes itself with [Traits].
+//
+// Package strategy imports this one, so its types appear here as any.
+package call
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// A Call holds what a host or a wrapper tells the assignors that it calls. The
+// zero value is a plain call.
+type Call struct {
+	// Cooperative is true inside strategy.Cooperative. Promises then says
+	// whether an earlier round has chosen owners.
+	Cooperative, Promises bool
+	// WithholdsLater says that the caller withholds moving partitions itself.
+	WithholdsLater bool
+
+	// Substitute, if not nil, gets each *strategy.FallbackAssignor that the
+	// call reaches, and returns the one to run in its place. A host thereby
+	// configures and observes a fallback that a wrapper hides.
+	Substitute func(fallback any) any
+	// FinalErrors says that the host uses no last resort after an error, so
+	// that the report of a failure names none.
+	FinalErrors bool
+
+	excuse *atomic.Int32
+	doubts *Doubts
+	pins   *pin
+}
+
+type key struct{}
+
+// From returns the call of a context.
+func From(ctx context.Context) Call {
+	c, _ := ctx.Value(key{}).(Call)
+	return c
+}
+
+// With returns a context in which change has been applied to the call.
+func With(ctx context.Context, change func(*Call)) context.Context {
+	c := From(ctx)
+	change(&c)
+	return context.WithValue(ctx, key{}, c)
+}
+
+type pin struct {
+	owner, value any
+	earlier      *pin
+}
+
+// Pin returns a context in which an assignor acts as a certain version or
+// instance of itself. The owner identifies the assignor, and is comparable.
+func Pin(ctx context.Context, owner, value any) context.Context {
+	return With(ctx, func(c *Call) { c.pins = &pin{owner: owner, value: value, earlier: c.pins} })
+}
+
+// Pinned returns the value of the owner's latest [Pin], or nil.
+func Pinned(ctx context.Context, owner any) any {
+	for p := From(ctx).pins; p != nil; p = p.earlier {
+		if p.owner == owner {
+			return p.value
+		}
+	}
+	return nil
+}

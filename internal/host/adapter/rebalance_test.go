@@ -1,0 +1,78 @@
+package adapter_test
+
+import (
+	"log/slog"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/sticky"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// assign runs one rebalance with the first host as leader. No subscription
+// lists owned partitions.
+func assign(t *testing.T, hosts ...*adapter.Host) *adapter.Result {
+	var members []protocol.JoinMember
+	for i, h := range hosts {
+		s := protocol.Subscription{Topics: []string{"t"}, UserData: h.UserData(nil)}
+		m, _ := adapter.JoinMember(strconv.Itoa(i), "", s)
+		members = append(members, m)
+	}
+	r, err := hosts[0].Assign(t.Context(), hosts[0].Decode(members),
+		adapter.Round{Topics: []strategy.Topic{{Name: "t", Partitions: 16}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler), MayBeEager: true}
+
+func TestFourthEagerMemberMovesFour(t *testing.T) {
+	had := [][]int32{nil, {0, 5, 6, 7, 11, 15}, {1, 2, 8, 12, 14}, {3, 4, 9, 10, 13}}
+	var hosts []*adapter.Host
+	for _, partitions := range had {
+		h, _ := adapter.New(strategy.Cooperative(sticky.Assignor{}), quiet)
+		h.OnAssignment(1, map[string][]int32{"t": partitions}, nil)
+		hosts = append(hosts, h)
+	}
+	a := assign(t, hosts...).Assignment
+	for i := range had {
+		got := a.Members[strconv.Itoa(i)][0].Partitions
+		gained := slices.ContainsFunc(got, func(p int32) bool { return !slices.Contains(had[i], p) })
+		if len(got) != 4 || gained != (i == 0) {
+			t.Errorf("the member that had %v got %v", had[i], got)
+		}
+	}
+}
+
+func TestMissingInputsAreNamedOnce(t *testing.T) {
+	h, _ := adapter.New(sticky.Assignor{Locality: true}, quiet)
+	first, second := assign(t, h).Warning(), assign(t, h).Warning()
+	if !strings.HasSuffix(first, ": member.rack, partition.racks") || second != "" {
+		t.Errorf("warned %q, then %q", first, second)
+	}
+}
+
+func TestRetriesBackOffAndEnd(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var calls atomic.Int32
+		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
+		h, _ := adapter.New(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
+		h.Attach(&adapter.Client{Context: t.Context(), Rebalance: func() { t.Error("rebalanced") }})
+		assign(t, h)
+		time.Sleep(time.Minute)
+		h.UserData(nil) // simulates the next join, which stops the retries
+		time.Sleep(time.Hour)
+		if calls.Load() != 5 {
+			t.Errorf("%d calls, want those after 0, 2, 6, 14 and 30 s", calls.Load())
+		}
+	})
+}

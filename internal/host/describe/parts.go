@@ -1,0 +1,90 @@
+package describe
+
+import (
+	"log/slog"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Trait returns the traits of the outermost layer of a for which has is true,
+// as [strategy.As] finds an interface. They are zero if there is none.
+func Trait(a strategy.Assignor, has func(call.Traits) bool) call.Traits {
+	for depth := 0; a != nil && depth < maxDepth; a, depth = unwrap(a), depth+1 {
+		if traits := call.TraitsOf(a); has(traits) {
+			return traits
+		}
+	}
+	return call.Traits{}
+}
+
+// PluginOf returns the plugin that a is or wraps, or nil.
+func PluginOf(a strategy.Assignor) call.Plugin {
+	return Trait(a, func(t call.Traits) bool { return t.Plugin != nil }).Plugin
+}
+
+// RunsOnBroker reports whether a models an assignor of KIP-848.
+func RunsOnBroker(a strategy.Assignor) bool {
+	return Trait(a, func(t call.Traits) bool { return t.RunsOnBroker }).RunsOnBroker
+}
+
+// LogTo replaces the loggers of the built-in types in an assignor.
+func LogTo(a strategy.Assignor, logger *slog.Logger) {
+	for _, link := range Assignor(a).Links {
+		for _, part := range link.parts {
+			if logTo := call.TraitsOf(part).LogTo; logTo != nil {
+				logTo(logger)
+			}
+		}
+	}
+}
+
+// Plugins returns the plugins that the link uses.
+func (l *Link) Plugins() (list []call.Plugin) {
+	for _, part := range l.parts {
+		if p := call.TraitsOf(part).Plugin; p != nil && !slices.Contains(list, p) {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// Plugins returns the plugins of all links.
+func (c *Chain) Plugins() (list []call.Plugin) {
+	for _, link := range c.Links {
+		list = append(list, link.Plugins()...)
+	}
+	return list
+}
+
+// A Source is a part of a chain whose policy can change.
+type Source struct {
+	strategy.Versioned
+	Link   int
+	Policy call.Policy // nil if only the latest version can be used
+	Plugin call.Plugin // may be nil
+}
+
+// Sources returns the parts whose policy can change.
+func (c *Chain) Sources() (list []Source) {
+	for i, link := range c.Links {
+		for _, part := range link.parts {
+			versioned, ok := part.(strategy.Versioned)
+			traits := call.TraitsOf(part)
+
+			// A wrapper has the methods of a rules file that it embeds.
+			embedded := traits.Policy != nil && slices.ContainsFunc(list, func(s Source) bool {
+				return s.Link == i && s.Policy == traits.Policy
+			})
+			if ok && !embedded {
+				list = append(list, Source{Versioned: versioned, Link: i, Policy: traits.Policy, Plugin: traits.Plugin})
+			}
+		}
+	}
+	return list
+}
+
+// CanChange reports whether the policy of an assignor or its fallbacks can
+// change.
+func CanChange(a strategy.Assignor) bool { return len(Assignor(a).Sources()) > 0 }

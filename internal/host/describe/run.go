@@ -1,0 +1,145 @@
+package describe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// defaultTimeout is the time that [strategy.Fallback] gives an assignor in a
+// call without a deadline.
+const defaultTimeout = 5 * time.Second
+
+// A Failure is a failure in one of a chain's fallbacks.
+type Failure struct {
+	strategy.Failure
+	At Position
+	// Tell is the OnFailure of that fallback, which a run leaves to its caller.
+	// It may be nil.
+	Tell func(strategy.Failure)
+}
+
+// An Outcome is the result of running a chain.
+type Outcome struct {
+	Assignment strategy.Assignment
+	Failures   []Failure
+	// By is the assignor that decided, or nil for the last resort.
+	By strategy.Assignor
+}
+
+// Assign is [Chain.Run] without a report.
+func (c *Chain) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	outcome, err := c.Run(ctx, g, nil)
+	return outcome.Assignment, err
+}
+
+// Run assigns a group, and fails only if that is invalid. It passes each
+// failure to report at once, except those that [Chain.Failing] has arranged.
+// report may be nil. Its calls do not overlap, and end with Run.
+func (c *Chain) Run(ctx context.Context, g *strategy.Group, report func(Failure)) (Outcome, error) {
+	return c.run(ctx, g, report, (*fallback).Assign)
+}
+
+// Try is like Run, but fails where [strategy.FallbackAssignor.Try] does.
+func (c *Chain) Try(ctx context.Context, g *strategy.Group, report func(Failure)) (Outcome, error) {
+	outcome, err := c.run(ctx, g, report, (*fallback).Try)
+	if err != nil || outcome.By != nil || slices.ContainsFunc(outcome.Failures, isOverruled) {
+		return outcome, err
+	}
+
+	// The last resort of an inner fallback has assigned.
+	var errs []error
+	for _, f := range outcome.Failures {
+		errs = append(errs, fmt.Errorf("assignor %s failed: %w", f.Assignor, f.Err))
+	}
+	return outcome, errors.Join(errs...)
+}
+
+// isOverruled reports whether a fallback works, but breaks the constraints.
+func isOverruled(f Failure) bool {
+	invalid, ok := errors.AsType[*strategy.InvalidError](f.Err)
+	return ok && f.Position > 0 && invalid.Breaks(strategy.RuleConstraint)
+}
+
+type method func(*fallback, context.Context, *strategy.Group) (strategy.Assignment, error)
+
+func (c *Chain) run(ctx context.Context, g *strategy.Group, report func(Failure), assign method) (Outcome, error) {
+	record := &record{report: report, outcome: Outcome{By: c.Root().First}}
+	observed := c.derive(func(original, own *fallback) {
+		tell := own.OnFailure
+		own.OnFailure = func(f strategy.Failure) {
+			record.add(own, Failure{Failure: f, At: Position{original, f.Position}, Tell: tell})
+		}
+	})
+
+	root := observed.Root()
+	if _, limited := ctx.Deadline(); c.implicit && !limited && root.Timeout == 0 {
+		root.Timeout = c.timeInside()
+	}
+	assignment, err := assign(root, observed.Context(ctx), g)
+
+	outcome := record.close()
+	outcome.Assignment = assignment
+	return outcome, err
+}
+
+// timeInside returns the time that the links would get without a deadline. With
+// less, a wrapper would shorten it.
+func (c *Chain) timeInside() time.Duration {
+	each := defaultTimeout
+	for _, f := range c.copies {
+		each = max(each, f.Timeout)
+	}
+	return each * time.Duration(len(c.Links))
+}
+
+// Context returns a context for calls of the assignor, in which the chain's
+// settings reach the fallbacks inside wrappers.
+func (c *Chain) Context(ctx context.Context) context.Context {
+	return call.With(ctx, func(request *call.Call) {
+		request.Substitute = func(f any) any { return cmp.Or(c.copies[f.(*fallback)], f.(*fallback)) }
+	})
+}
+
+// A record collects the failures of one run. A fallback inside a wrapper reports
+// from another goroutine, which the run may have abandoned.
+type record struct {
+	report func(Failure)
+
+	mu      sync.Mutex
+	outcome Outcome
+	closed  bool
+}
+
+func (r *record) add(in *fallback, f Failure) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	again := slices.ContainsFunc(r.outcome.Failures, func(earlier Failure) bool { return earlier.At == f.At })
+	if r.closed || again { // a wrapper may call its assignor twice
+		return
+	}
+
+	r.outcome.Failures = append(r.outcome.Failures, f)
+	r.outcome.By = nil
+	if f.Position < len(in.Then) {
+		r.outcome.By = in.Then[f.Position]
+	}
+
+	if _, arranged := membersOf(in)[f.Position].(failed); r.report != nil && !arranged {
+		r.report(f)
+	}
+}
+
+func (r *record) close() Outcome {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.closed = true
+	return r.outcome
+}

@@ -1,0 +1,105 @@
+package diagnose
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Absent returns the inputs that a group lacks in all of the given states. The
+// first argument is the result of [Reads]. Absent omits optional load signals,
+// and "member.labels" if it can name a label instead.
+func Absent(reads []string, states ...*strategy.Group) []string {
+	states = slices.DeleteFunc(slices.Clone(states), isEmpty)
+	if len(states) == 0 {
+		return nil
+	}
+
+	var names []string
+	for _, name := range reads {
+		has := func(g *strategy.Group) bool { return Has(g, name) }
+		if !isOptional(name, reads) && !slices.ContainsFunc(states, has) {
+			names = append(names, name)
+		}
+	}
+
+	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
+		names = slices.DeleteFunc(names, func(name string) bool { return name == strategy.InputLabels })
+	}
+	return names
+}
+
+// isOptional reports whether an input only refines the measured work, and the
+// assignor reads that too.
+func isOptional(name string, reads []string) bool {
+	switch strings.TrimPrefix(name, signalPrefix) {
+	case strategy.SignalLoadBurst, strategy.SignalLoadCost, strategy.SignalLoadDelay,
+		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed:
+		return slices.Contains(reads, signalPrefix+strategy.SignalLoadWork)
+	}
+	return false
+}
+
+const topicPrefix = "topic "
+
+// IsOfTopic reports whether a missing input is a result of [AbsentOfTopics].
+func IsOfTopic(input string) bool { return strings.Contains(input, topicPrefix) }
+
+// AbsentOfTopics is like [Absent], for the topics that an assignor's policy
+// names, and for its signals that only some topics have.
+func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
+	names := absentTopics(a, states)
+	for _, signal := range strategy.SignalsOf(a) {
+		if signal == strategy.SignalActive || workload.IsSignal(signal) { // these have defaults
+			continue
+		}
+		if topic := topicWithout(signal, states); topic != "" {
+			names = append(names, signalPrefix+signal+" of "+topicPrefix+topic)
+		}
+	}
+	return names
+}
+
+// topicWithout returns the first topic that never has a signal which others
+// have, or "".
+func topicWithout(signal string, states []*strategy.Group) string {
+	has := map[string]bool{}
+	for _, g := range states {
+		for _, t := range g.Topics {
+			has[t.Name] = has[t.Name] || topicHas(&t, signal)
+		}
+	}
+
+	lacking := slices.DeleteFunc(slices.Sorted(maps.Keys(has)), func(name string) bool { return has[name] })
+	if len(lacking) == 0 || len(lacking) == len(has) {
+		return ""
+	}
+	return lacking[0]
+}
+
+// topicHas reports whether a topic has a signal. Weights stand in for lag.
+func topicHas(t *strategy.Topic, signal string) bool {
+	return len(t.Signals[signal]) > 0 || signal == strategy.SignalLag && len(t.Weights) > 0
+}
+
+func absentTopics(a strategy.Assignor, states []*strategy.Group) (names []string) {
+	named := describe.Trait(a, func(t call.Traits) bool { return t.NamedTopics != nil }).NamedTopics
+	if named == nil {
+		return nil
+	}
+
+	for _, name := range named() {
+		has := func(g *strategy.Group) bool {
+			return slices.ContainsFunc(g.Topics, func(t strategy.Topic) bool { return t.Name == name })
+		}
+		if !slices.ContainsFunc(states, has) {
+			names = append(names, topicPrefix+name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,129 @@
+package edit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A dryRun is one use of the assignor outside a rebalance, with the watch's
+// state at its beginning.
+type dryRun struct {
+	chain    *describe.Chain
+	calls    *atomic.Int32
+	timeout  time.Duration
+	lead     *Lead
+	accepted version
+	decided  string
+	failures int // in the assignment in effect
+	rejected rejections
+
+	unmeasured bool         // the group has no signals
+	assigned   partitionSet // by the leader; nil unless a follower has the group's description
+}
+
+func (w *Watch) newDryRun() *dryRun {
+	dry := &dryRun{chain: w.chain, timeout: w.timeout, accepted: w.inUse()}
+
+	w.mu.Lock()
+	dry.lead, dry.calls = w.lead, w.calls
+	dry.decided, dry.rejected = w.edits.decided, w.edits.rejected
+	dry.failures = len(w.failures)
+	w.mu.Unlock()
+	return dry
+}
+
+// quiet returns a chain that logs nothing, and counts its calls.
+func (dr *dryRun) quiet(chain *describe.Chain) *describe.Chain {
+	return chain.With(func(f *strategy.FallbackAssignor) {
+		f.Logger = slog.New(slog.DiscardHandler)
+		f.First = counted{f.First, dr.calls}
+		for i, a := range f.Then {
+			f.Then[i] = counted{a, dr.calls}
+		}
+	})
+}
+
+var errHangs = errors.New("an earlier call of the assignor has not returned")
+
+func (dr *dryRun) hangs() bool { return dr.calls.Load() > 0 }
+
+// run calls f, which may run the application's code. It skips f while an
+// earlier call hangs, so that only one goroutine is blocked.
+func (dr *dryRun) run(ctx context.Context, f func(context.Context) error) error {
+	if dr.hangs() {
+		return errHangs
+	}
+	return guard.Call(func() error { return f(ctx) })
+}
+
+// counted counts the calls of Assign that have not ended.
+type counted struct {
+	strategy.Assignor
+	calls *atomic.Int32
+}
+
+func (c counted) Unwrap() strategy.Assignor { return c.Assignor }
+
+func (c counted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	c.calls.Add(1)
+	defer c.calls.Add(-1)
+	return c.Assignor.Assign(ctx, g)
+}
+
+// decide runs a copy of a round, which reports nothing.
+func (dr *dryRun) decide(ctx context.Context, r *round.Round, chain *describe.Chain, v version) (*round.Decision, error) {
+	quiet := *r
+	quiet.Assignor = dr.quiet(chain)
+	quiet.Version, quiet.Pin = v.name, v.pin
+	quiet.OnFailure, quiet.Warn = nil, nil
+	return quiet.Decide(ctx)
+}
+
+// trySignals implements the function that [Lead.Signals] gets.
+func (w *Watch) trySignals(ctx context.Context, dry *dryRun, r *round.Round) (d *round.Decision) {
+	err := dry.run(ctx, func(ctx context.Context) (err error) {
+		d, err = dry.decide(ctx, r, dry.chain, dry.accepted)
+		return err
+	})
+	if err != nil || errors.Is(ctx.Err(), context.Canceled) {
+		return nil
+	}
+
+	timedOut := slices.ContainsFunc(d.Failures, func(f strategy.Failure) bool {
+		return f.Cause == strategy.CauseDeadline
+	})
+	w.mu.Lock()
+	first, worse := w.signalsAt.IsZero(), len(d.Failures) > len(w.failures)
+	if timedOut {
+		w.signalsAt = time.Now().Add(maxRetry)
+	}
+	w.mu.Unlock()
+
+	if timedOut && first {
+		w.log().Warn("a dry run of the assignor timed out; signals are ignored until one succeeds")
+	}
+	if worse || ctx.Err() != nil {
+		return nil
+	}
+	return d
+}
+
+var errFails = errors.New("it fails")
+
+// failureOf returns why the first assignor did not decide, or nil.
+func failureOf(failures []strategy.Failure) error {
+	if len(failures) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errFails, failures[0].Err)
+}

@@ -1,0 +1,147 @@
+package edit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// judge runs each changed part of a version in a round. It also returns the
+// first assignor's decision, if that has changed and passes.
+func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *round.Decision, rejected rejections) {
+	rejected = rejections{}
+	judged := map[string]bool{} // a file that two assignors use has one version
+	for i, p := range v.parts {
+		if old := dr.accepted.part(i); p.name == old.name && !old.forced || judged[p.name] {
+			continue
+		}
+		judged[p.name] = true
+
+		var d *round.Decision
+		err := guard.Call(func() (err error) {
+			d, err = dr.judgePart(ctx, r, rejected.apply(dr.accepted, v), i)
+			if err != nil && p.link > 0 {
+				fallback := describe.WithoutCooperative(dr.chain.Links[p.link].Assignor)
+				err = fmt.Errorf("the fallback %s: %w", fallback.Name(), err)
+			}
+			return err
+		})
+
+		if dr.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
+			err = dr.rejected[p.name] // the failure proves nothing
+		}
+		if err != nil {
+			rejected[p.name] = err
+		} else if p.link == 0 {
+			first = d
+		}
+	}
+	return first, rejected
+}
+
+// judgePart fails if the part's assignor does, or if it leaves a partition
+// unread that the accepted policy reads. A part that was rejected must also
+// read those that it dropped then: the old policy may do no better only because
+// a member is away. A rollback may drop any.
+func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version, index int) (*round.Decision, error) {
+	changed := edited.parts[index]
+	old := dr.accepted.part(index)
+	assignor := dr.chain.Only(changed.link, dr.timeout)
+	decision, err := dr.decide(ctx, r, assignor, edited)
+	if err != nil {
+		return nil, err
+	}
+	if len(decision.Failures) > 0 {
+		return nil, failureOf(decision.Failures)
+	}
+
+	earlier, droppedBefore := errors.AsType[dropError](dr.rejected[changed.name])
+	dropsNothing := len(unintended(&decision.Assignment)) == 0 && !droppedBefore
+	isRollback := changed.name == old.replaced && !old.forced
+	if dropsNothing || isRollback {
+		return decision, nil
+	}
+
+	table, err := strategy.Tabulate(r.Group)
+	if err != nil {
+		return nil, err
+	}
+	suspects := diagnose.SuspectsOf(assignor)
+
+	// Without an accepted version to compare with, the partitions that have an
+	// owner now must keep one.
+	if old.pin == nil || old.forced {
+		dropped := Dropped(table, &decision.Assignment, func(i int) bool { return table.Owner(i) != strategy.NoOwner })
+		return decision, unreadError("would leave", decision, dropped, suspects)
+	}
+
+	// Run the accepted policy on the same group, so that the edit is not blamed
+	// for partitions that neither can assign.
+	before, err := dr.ownersBy(ctx, r, table, assignor, dr.accepted)
+	needed := before
+	if err == nil && changed.link > 0 {
+		// A fallback need not read more than the first assignor does.
+		needed, err = dr.ownersBy(ctx, r, table, dr.chain.Only(0, dr.timeout), edited)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	dropped := Dropped(table, &decision.Assignment, func(i int) bool {
+		if before[i] >= 0 && needed[i] < 0 {
+			return false
+		}
+		return before[i] >= 0 && dr.isAssigned(table, i) || earlier.dropped[table.Name(i)]
+	})
+	switch {
+	case len(dropped) > 0:
+		return nil, changed.dropError(unreadError("would leave", decision, dropped, suspects), dropped)
+	case earlier.lacksPartitions(table) && slices.Equal(before, handover.Destinations(table, &decision.Assignment)):
+		// Partitions that the edit dropped have left the group, but their
+		// subscriber may only be restarting. The edit moves nothing, so it can
+		// wait.
+		earlier.dormant = true
+		return nil, earlier
+	}
+	return decision, nil
+}
+
+// ownersBy returns each partition's owner under a version.
+func (dr *dryRun) ownersBy(
+	ctx context.Context, r *round.Round, table *strategy.Table, a *describe.Chain, v version,
+) ([]int32, error) {
+	d, err := dr.decide(ctx, r, a, v)
+	if err != nil {
+		return nil, err
+	}
+	return handover.Destinations(table, &d.Assignment), nil
+}
+
+// isAssigned is false if a follower sees that the group does not read a
+// partition. An edit cannot drop that one, and the leader may use the edit
+// already. Between two cooperative rounds, a moving partition has only its
+// earlier owner.
+func (dr *dryRun) isAssigned(table *strategy.Table, i int) bool {
+	return dr.assigned == nil || dr.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
+}
+
+func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
+	advice := "name them in the rule allow_unread"
+	if p.plugin != nil {
+		advice = "restart the members"
+	}
+
+	e := dropError{error: fmt.Errorf("%w; if that is meant, %s", err, advice), dropped: partitionSet{}}
+	for _, u := range dropped {
+		e.dropped[strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition}] = true
+	}
+	return e
+}

@@ -1,0 +1,121 @@
+package edit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+)
+
+// Version names the latest policy of a chain, or is "" if that cannot change.
+func Version(chain *describe.Chain) string { return versionOf(chain).name }
+
+// A version describes the policy of an assignor and its fallbacks.
+type version struct {
+	name     string // "" if the policy cannot change
+	complete time.Time
+	refused  error
+	unlogged error  // the part of refused that no assignor has logged
+	parts    []part // never changed in place
+}
+
+// A part is the version of one [describe.Source]. Each is accepted or rejected
+// by itself. A policy of which nothing can be pinned has one part, with only a
+// name.
+type part struct {
+	name     string
+	replaced string // the version that was accepted before
+	link     int    // 0 for the first assignor
+	signals  []string
+	pin      func(context.Context) context.Context
+	plugin   call.Plugin // may be nil
+	// forced is true if the part is in use only because the accepted one is
+	// gone. It must still pass a dry run to start a rebalance.
+	forced bool
+}
+
+// canPin reports whether any part can be used after its policy has changed.
+func (v *version) canPin() bool {
+	return slices.ContainsFunc(v.parts, func(p part) bool { return p.pin != nil })
+}
+
+// part returns a zero part if there is none at that position.
+func (v *version) part(i int) part {
+	if i >= len(v.parts) {
+		return part{}
+	}
+	return v.parts[i]
+}
+
+// pin returns a context with which the assignors use this version, if they can.
+func (v *version) pin(ctx context.Context) context.Context {
+	for _, p := range v.parts {
+		if p.pin != nil {
+			ctx = p.pin(ctx)
+		}
+	}
+	return ctx
+}
+
+// with returns the version with one part exchanged.
+func (v *version) with(i int, p part) version {
+	parts := slices.Clone(v.parts)
+	p.replaced = parts[i].name
+	parts[i] = p
+	return version{name: nameOf(parts), parts: parts}
+}
+
+func nameOf(parts []part) string {
+	names := make([]string, len(parts))
+	for i, p := range parts {
+		names[i] = p.name
+	}
+	return strings.Join(names, ",")
+}
+
+func versionOf(chain *describe.Chain) (v version) {
+	for _, source := range chain.Sources() {
+		v.add(source)
+	}
+
+	v.name = nameOf(v.parts)
+	if len(v.parts) > 1 && !v.canPin() {
+		v.parts = []part{{name: v.name}}
+	}
+	return v
+}
+
+// unnamed stands in for an empty name, which would mean that the policy cannot
+// change.
+const unnamed = "unnamed"
+
+// add includes the latest version of a source.
+func (v *version) add(source describe.Source) {
+	p := part{link: source.Link, plugin: source.Plugin}
+	var complete time.Time
+	refused := guard.Call(func() (refused error) { // it may be the application's code
+		p.name, complete, refused = source.PolicyVersion()
+		return refused
+	})
+
+	if source.Policy != nil {
+		p.name, p.signals, p.pin = source.Policy.Pin()
+	} else {
+		p.name = cmp.Or(p.name, unnamed)
+	}
+	v.parts = append(v.parts, p)
+
+	if complete.After(v.complete) {
+		v.complete = complete
+	}
+	v.refused = errors.Join(v.refused, refused)
+	if p.pin == nil || p.plugin != nil { // a rules file logs its own refusals
+		v.unlogged = errors.Join(v.unlogged, refused)
+	}
+}

@@ -1,0 +1,363 @@
+package edit
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// watchInterval is the time between two looks at a policy's version.
+const watchInterval = 500 * time.Millisecond
+
+// A Watch runs a member's assignor between rebalances: to judge an edited
+// policy, to retry a failed assignor, and to see what new signals would move.
+// It runs one such dry run at a time, and none while an earlier call of Assign
+// hangs. Only the leader asks for rebalances, so a group does not flap while a
+// file reaches its members one by one.
+//
+// A Watch is safe for concurrent use. Except for Check, Prepare and
+// SkipDryRuns, its methods do nothing if it is nil.
+type Watch struct {
+	// Describe returns the stable group, so that a follower can judge an edit.
+	// If it is nil or returns ErrNoGroup, a follower accepts every edit. Set it
+	// before the first call of a method.
+	Describe func(context.Context) (*Description, error)
+
+	chain   *describe.Chain
+	timeout time.Duration
+	log     func() *slog.Logger
+	wake    chan struct{}
+
+	mu      sync.Mutex
+	edits   edits
+	keeping bool
+	release func() // releases the accepted plugins
+
+	// The assignment in effect. Dry runs that confirm it update these fields.
+	lead     *Lead // nil on a follower, and during a rebalance
+	joining  bool
+	failures []strategy.Failure // of the assignors before the one that decided
+	unread   error
+
+	calls  *atomic.Int32      // the calls of Assign that dry runs have not got back
+	cancel context.CancelFunc // ends a running dry run
+	// backoff grows with each failed rebalance. That limits the rebalances
+	// caused by an assignor that succeeds only in dry runs.
+	backoff, pause     time.Duration
+	retryAt, signalsAt time.Time
+	measured           bool
+}
+
+// A Description is a stable group, and the partitions that its leader has
+// assigned.
+type Description struct {
+	Group    *strategy.Group
+	Assigned []strategy.TopicPartitions
+}
+
+// A Lead is an assignment that this member has computed, and that is in effect.
+type Lead struct {
+	Decision *round.Decision
+	// Next returns a round of the group as it is now. The assignor is set
+	// later.
+	Next func(context.Context) *round.Round
+	// Rebalance asks for a rebalance, because of an edit.
+	Rebalance func(reason string)
+	// Confirm, if not nil, is called if the policy for which Next was last
+	// called keeps the assignment. It must not call the watch.
+	Confirm func()
+	// Recovered asks for a rebalance once a failed assignor works again. If it
+	// is nil, the assignor is not retried.
+	Recovered func()
+	// Signals, if not nil, follows [Watch.Measured]. It may call try, which
+	// returns nil if an assignor fails that works for the assignment in effect.
+	Signals func(ctx context.Context, try func(context.Context, *round.Round) *round.Decision)
+}
+
+// NewWatch returns a watch. The timeout is that of the whole chain in a round,
+// or 0 for none.
+func NewWatch(chain *describe.Chain, timeout time.Duration, log func() *slog.Logger) *Watch {
+	w := &Watch{
+		chain: chain, timeout: timeout, log: log, wake: make(chan struct{}, 1), calls: new(atomic.Int32),
+		cancel: func() {}, release: func() {},
+	}
+	w.edits = newEdits(w.read())
+	return w
+}
+
+// SkipDryRuns leaves each edit to the next rebalance, which then uses it. Call
+// it before any other method.
+func (w *Watch) SkipDryRuns() { w.edits.unjudged = true }
+
+func (w *Watch) read() version { return versionOf(w.chain) }
+
+// inUse returns the version that a round would use.
+func (w *Watch) inUse() version {
+	w.mu.Lock()
+	v, pinned := w.edits.accepted, w.edits.pins()
+	w.mu.Unlock()
+
+	if !pinned {
+		return version{name: w.read().name}
+	}
+	return v
+}
+
+// Pin returns a context with which the assignors use the accepted policy.
+func (w *Watch) Pin(ctx context.Context) context.Context {
+	if w == nil {
+		return ctx
+	}
+	v := w.inUse()
+	return v.pin(ctx)
+}
+
+// Signals returns the signals of the accepted policy, which an edit may no
+// longer name.
+func (w *Watch) Signals() []string {
+	if w == nil {
+		return nil
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.edits.pins() {
+		return nil
+	}
+
+	var names []string
+	for _, p := range w.edits.accepted.parts {
+		names = append(names, p.signals...)
+	}
+	return names
+}
+
+// A Status describes a member's policy. It has the fields of
+// consumer.PolicyStats.
+type Status struct {
+	Version, Decided string
+	Err              error
+}
+
+// An InUseError says that the policy in use fails or leaves partitions unread.
+// Nothing was rejected.
+type InUseError struct{ Err error }
+
+func (e InUseError) Error() string { return e.Err.Error() }
+func (e InUseError) Unwrap() error { return e.Err }
+
+// Status returns the status, or nil if the policy cannot change.
+func (w *Watch) Status() *Status {
+	if w == nil {
+		return nil
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	e := &w.edits
+	if e.seen.name == "" && e.seen.refused == nil {
+		return nil
+	}
+
+	s := &Status{Version: e.seen.name, Decided: e.decided, Err: cmp.Or(e.seen.refused, e.rejected.err(e.seen))}
+	if len(w.failures) > 0 {
+		s.Decided = ""
+	}
+	fault := cmp.Or(failureOf(w.failures), w.unread)
+	if s.Err == nil && fault != nil && (e.seen.name == e.decided || len(e.rejected) > 0) {
+		s.Err = InUseError{fault}
+	}
+	return s
+}
+
+// Reported returns the version that the member reports when it joins: the
+// latest one, unless it keeps another in its place. It is "" if the policy
+// cannot change.
+func (w *Watch) Reported() string {
+	if w == nil {
+		return ""
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.edits.reported()
+}
+
+// Joining ends the dry runs. Call it when a rebalance begins.
+func (w *Watch) Joining() {
+	if w == nil {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.lead, w.joining = nil, true
+	w.cancel()
+}
+
+// Synced is like Assigned(nil), unless Assigned was called since Joining.
+func (w *Watch) Synced() {
+	if w == nil {
+		return
+	}
+
+	w.mu.Lock()
+	follows := w.joining
+	w.mu.Unlock()
+	if follows {
+		w.Assigned(nil)
+	}
+}
+
+// Assigned records the outcome of a rebalance. l is nil if another member has
+// led.
+func (w *Watch) Assigned(l *Lead) {
+	if w == nil {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	defer w.notify()
+	w.cancel()
+
+	w.lead = l
+	w.joining = false
+	// With a new counter, a call that still hangs blocks no later dry run.
+	w.calls = new(atomic.Int32)
+	w.signalsAt, w.measured = time.Time{}, false
+
+	if l == nil {
+		w.edits.noteFollowed()
+		w.failures, w.unread = nil, nil
+		return
+	}
+
+	w.edits.noteLed(l.Decision.Version)
+	w.recordLocked(l.Decision)
+	if len(w.failures) == 0 {
+		w.backoff = 0
+		return
+	}
+
+	w.backoff = min(max(2*w.backoff, minRetry), maxRetry)
+	w.pause = w.backoff
+	w.retryAt = time.Now().Add(w.pause)
+}
+
+func (w *Watch) recordLocked(d *round.Decision) {
+	w.failures = d.Failures
+	isDraining := func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonDraining }
+	w.unread = unreadError("leaves", d, slices.DeleteFunc(unintended(&d.Assignment), isDraining), diagnose.Suspects{})
+}
+
+// Measured says that the signals have new values.
+func (w *Watch) Measured() {
+	if w == nil {
+		return
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.measured = true
+	w.notify()
+}
+
+func (w *Watch) notify() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Run calls Check until ctx ends.
+func (w *Watch) Run(ctx context.Context) {
+	w.Keep()
+	defer w.Release()
+
+	for w != nil && ctx.Err() == nil {
+		w.Check(ctx)
+		select {
+		case <-ctx.Done():
+		case <-w.wake:
+		case <-w.tick():
+		}
+	}
+}
+
+// tick returns nil if there is neither a version to follow nor an assignor to
+// retry.
+func (w *Watch) tick() <-chan time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.edits.seen.name == "" && w.edits.seen.refused == nil && len(w.failures) == 0 {
+		return nil
+	}
+	return time.After(watchInterval)
+}
+
+// Check runs the dry runs that are due. Calls must not overlap.
+func (w *Watch) Check(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	v, complete := w.look()
+	w.mu.Lock()
+	w.cancel = cancel
+	due := complete && !w.joining && w.edits.isDue(time.Now(), v.name, w.lead != nil)
+	w.mu.Unlock()
+	if due {
+		w.tryEdit(ctx, w.newDryRun(), v)
+	}
+
+	dry := w.newDryRun()
+	w.mu.Lock()
+	// An edit that has not decided yet would otherwise skip its own dry run.
+	unchanged := dry.lead != nil && (w.edits.unjudged || dry.accepted.name == w.edits.decided)
+	retries := unchanged && len(w.failures) > 0 && dry.lead.Recovered != nil && !time.Now().Before(w.retryAt)
+	measured := unchanged && w.measured && dry.lead.Signals != nil && !time.Now().Before(w.signalsAt)
+	w.measured = false
+	w.mu.Unlock()
+
+	if retries {
+		w.retry(ctx, dry)
+	}
+	if measured {
+		dry.lead.Signals(ctx, func(ctx context.Context, r *round.Round) *round.Decision { return w.trySignals(ctx, dry, r) })
+	}
+}
+
+// look reads the policy's version. If that is complete, it records the version
+// and logs what is new about it.
+func (w *Watch) look() (v version, complete bool) {
+	v = w.read()
+	if time.Now().Before(v.complete) {
+		return v, false
+	}
+
+	w.mu.Lock()
+	was := w.edits.seen
+	w.edits.see(v)
+	if v.name != was.name {
+		w.calls = new(atomic.Int32)
+	}
+	w.keepLocked()
+	w.mu.Unlock()
+
+	if v.name != was.name {
+		w.log().Info("the policy has changed", "from", was.name, "policy", v.name)
+	}
+	if v.unlogged != nil && was.unlogged == nil {
+		w.log().Warn("a change of the policy was refused", "policy", v.name, "error", v.unlogged)
+	}
+	return v, true
+}

@@ -1,0 +1,146 @@
+package host
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Decode reads the members' subscriptions, and logs those that are malformed.
+func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
+	join := h.Format.DecodeJoin(members)
+	for _, r := range join.Remarks {
+		h.opts.Log().Warn("a member sent unusual subscription metadata", "assignor", h.Name(), "remark", r.String())
+	}
+	return join
+}
+
+// A Request holds the leader's inputs for one rebalance.
+type Request struct {
+	Join     *protocol.Join
+	Group    *strategy.Group
+	Rollouts map[string]protocol.Rollout // nil ignores revisions
+	HandOver *handover.Timing            // nil sends no hints about moves
+	// Watch has the accepted policy, which may be older than its file. Without
+	// a watch, the latest policy applies.
+	Watch *edit.Watch
+}
+
+// A Result is a valid assignment. It must not be changed.
+type Result struct {
+	*round.Decision
+	Took time.Duration
+
+	// Sent is the assignment to send, in which partitions with postponed moves
+	// stay with their owners. Hints has each member's user data for that.
+	Sent  *strategy.Assignment
+	Hints map[string]protocol.UserData
+
+	Missing  []string // inputs that the assignor lacks, unless an earlier result had them
+	Problems []string // what the round has worked around
+}
+
+// Assign computes a group's assignment. A fallback decides if ctx ends. Assign
+// fails only if the group is invalid, if the assignor's Name or Protocol method
+// panics, or if another client's strategy rejects the group.
+func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
+	result := &Result{}
+	r := h.Round(req)
+	r.Memory = &h.memory
+	r.OnFailure = h.reportFailure
+	r.Warn = func(message string, err error) {
+		h.warn(message, err)
+		result.Problems = append(result.Problems, err.Error())
+	}
+
+	if req.Watch != nil {
+		req.Watch.Prepare(ctx, r)
+	} else {
+		r.Version = edit.Version(h.Chain)
+	}
+
+	if h.opts.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, h.opts.Timeout)
+		defer cancel()
+	}
+
+	began := time.Now()
+	err := h.opts.Call(func() (err error) {
+		result.Decision, err = h.decide(ctx, r)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("the group cannot be assigned: %w", err)
+	}
+	result.Took = time.Since(began)
+
+	h.Guard("listing an assignor's inputs", func() error {
+		result.Missing = h.inputs.Missing(h.reads(), req.Group)
+		return nil
+	})
+	h.Guard("looking for an assignor's constraints", func() error {
+		req.Join.AssignedBy(h.Chain)
+		return nil
+	})
+
+	result.Sent, result.Hints = r.Arrange(ctx, result.Decision)
+	return result, nil
+}
+
+// Round returns a round for a request, which remembers nothing and reports no
+// failure, as in a dry run.
+func (h *Host) Round(req Request) *round.Round {
+	return &round.Round{
+		Assignor: h.Chain, Group: req.Group, Join: req.Join, Rollouts: req.Rollouts, HandOver: req.HandOver,
+		Warn: h.warn,
+	}
+}
+
+func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, error) {
+	// A strategy written for another client returns an error to reject a group,
+	// for example if the topics are not co-partitioned. The last resort would
+	// ignore that requirement.
+	rejects := h.opts.RunsForeign && len(h.Chain.Links) == 1 && describe.ForeignName(h.Chain) != ""
+	if rejects {
+		ctx = call.With(ctx, func(c *call.Call) { c.FinalErrors = true })
+	}
+
+	d, err := r.Decide(ctx)
+	if err == nil && rejects && len(d.Failures) > 0 && d.Failures[0].Cause == strategy.CauseError {
+		return nil, d.Failures[0].Err
+	}
+	return d, err
+}
+
+// reads returns the inputs whose lack a result reports.
+func (h *Host) reads() []string {
+	if h.opts.Measures {
+		return strategy.InputsOf(h.Chain)
+	}
+	return diagnose.Reads(h.Chain)
+}
+
+func (h *Host) reportFailure(f describe.Failure) {
+	if h.opts.OnFailure != nil {
+		h.opts.OnFailure(f.Failure)
+	}
+	if f.Tell != nil {
+		h.Guard("calling OnFailure", func() error {
+			f.Tell(f.Failure)
+			return nil
+		})
+	}
+}
+
+func (h *Host) warn(message string, err error) { h.report(slog.LevelWarn, message, err) }

@@ -1,0 +1,152 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An Exchange is the JoinGroup and SyncGroup of one round, for members that use
+// hand-over. It encodes only what the scenario does not state: user data and
+// announced moves. A round that has neither encodes nothing.
+type Exchange struct {
+	// Group is the group as the leader decodes it.
+	Group *strategy.Group
+
+	hooks    *Hooks
+	protocol strategy.Protocol
+	members  []strategy.Member // as the scenario states them
+	join     *protocol.Join    // nil until it is needed
+	round    *round.Round      // nil before Decide
+}
+
+// Join begins a round with the members of g, which must be in canonical order.
+func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Group) (*Exchange, error) {
+	e := &Exchange{Group: g, hooks: hooks, protocol: p, members: g.Members}
+	expects := slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(m.Expecting) > 0 })
+	if !hooks.Exist() && !expects {
+		return e, nil
+	}
+
+	err := e.decodeJoin(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	decoded := *g
+	decoded.Members = slices.Clone(g.Members)
+	for i := range decoded.Members {
+		m, sent := &decoded.Members[i], &e.join.Members[i]
+		m.UserData, m.Expecting = sent.UserData, sent.Expecting
+	}
+	e.Group = &decoded
+	return e, nil
+}
+
+func (e *Exchange) decodeJoin(ctx context.Context) error {
+	if e.join != nil {
+		return nil
+	}
+
+	joined := make([]protocol.JoinMember, len(e.members))
+	for i := range e.members {
+		m := &e.members[i]
+		data, err := e.hooks.UserData(ctx, m)
+		if err != nil {
+			return err
+		}
+		metadata, err := e.subscription(e.hooks.format, m, data)
+		if err != nil {
+			return fmt.Errorf("encoding the subscription of member %q: %w", m.ID, err)
+		}
+		joined[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Metadata: metadata}
+	}
+
+	e.join = e.hooks.format.DecodeJoin(joined)
+	return nil
+}
+
+func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []byte) ([]byte, error) {
+	joiner := protocol.Joiner{
+		Name: f.Name, Raw: f.Raw, Protocol: e.protocol, Expecting: m.Expecting,
+		Self:     protocol.UserData{Assignor: data, Follows: e.protocol == strategy.ProtocolCooperative},
+		Previous: protocol.Previous{Generation: m.Generation},
+	}
+	if f.Name == protocol.StickyName && len(m.Owned) > 0 {
+		joiner.Previous = protocol.Previous{Generation: max(m.Generation, 0), Partitions: m.Owned}
+	}
+
+	userData, err := joiner.UserData()
+	if err != nil {
+		return nil, err
+	}
+	s := protocol.Subscription{Version: protocol.Newest, Generation: m.Generation, UserData: userData}
+	return s.AppendBinary(nil)
+}
+
+// Decide runs the leader's round, given the table of e.Group. The caller sets
+// the round's assignor, memory and revisions.
+func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round) (*round.Decision, error) {
+	r.Group, r.NoTimeouts = Declared(r.Assignor, e.input(t)), true
+	e.round = &r
+	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
+}
+
+// input returns the assignor's input. Eager members report their last
+// assignment only if their format has room for it.
+func (e *Exchange) input(t *strategy.Table) *strategy.Group {
+	g := Subscribed(t.Group)
+	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
+		return g
+	}
+
+	g = g.Clone()
+	for i := range g.Members {
+		g.Members[i].Owned = nil
+	}
+	return g
+}
+
+// Sync sends a valid decision to the members, and returns the hand-over hints
+// by member id.
+func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]protocol.UserData, error) {
+	a, generation := &d.Assignment, d.Group.Generation
+	sendsData := e.hooks.listens || len(a.UserData) > 0
+	if !sendsData && !a.Withholds() {
+		return nil, nil
+	}
+
+	err := e.decodeJoin(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	e.round.Join, e.round.HandOver = e.join, &handover.Timing{}
+	_, hints := e.round.Arrange(ctx, d) // no member prepares, so no move is postponed
+	if !sendsData {
+		return hints, nil
+	}
+
+	encoded, err := e.join.EncodeAssignments(generation, a, hints)
+	if err != nil {
+		return nil, err
+	}
+	for i := range encoded {
+		received, err := protocol.DecodeAssignment(encoded[i].Assignment)
+		if err != nil {
+			return nil, err
+		}
+		err = e.hooks.Receive(ctx, &e.members[i], generation, received.Partitions, received.UserData)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return hints, nil
+}

@@ -1,0 +1,335 @@
+package preview
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Hooks runs an assignor's UserData and OnAssignment hooks for the members of
+// one simulated group. It is not safe for concurrent use.
+//
+// With a [PerMember], each member has its own instance. Otherwise members take
+// turns with one: a turn begins with OnAssignment for the member's last
+// assignment, which is empty for a new member.
+//
+// As in a live group, a member goes on after a hook's error or panic. That is a
+// doubt, or is logged if the context collects none. Methods fail only if their
+// context ends, or an instance cannot be created.
+type Hooks struct {
+	assignor          strategy.Assignor
+	format            describe.Format
+	group             string
+	provides, listens bool
+	factory           *PerMember // nil if members share the assignor
+	members           map[string]*member
+	recorded          map[string]bool // by member id; see Record
+	started           bool            // startPlugin has run
+	log               *slog.Logger
+	warned            map[string]bool // by operation
+
+	// configured maps the ids of a probe to the members as the factory knows
+	// them. It is nil outside a probe.
+	configured map[string]*strategy.Member
+}
+
+type member struct {
+	instance strategy.Assignor // nil until it is needed
+	last     strategy.Received
+	assigned bool // last comes from a simulated round
+
+	sampled bool // see sampleBlank
+	blank   []byte
+}
+
+// turn is held while a member uses a shared instance. Concurrent simulations
+// may share an instance too.
+var turn = make(chan struct{}, 1)
+
+// closeGrace limits [Hooks.Close] after its context has ended.
+const closeGrace = 100 * time.Millisecond
+
+// NewHooks returns the hooks of an empty group. The caller must close them.
+func NewHooks(group string, a strategy.Assignor) *Hooks {
+	h := &Hooks{
+		assignor: a, format: describe.FormatOf(a), group: group,
+		members: map[string]*member{}, log: slog.Default(), warned: map[string]bool{},
+		recorded: map[string]bool{},
+	}
+
+	h.provides, h.listens = describe.HasHooks(a)
+	if p, ok := strategy.As[*PerMember](a); ok {
+		h.log = cmp.Or(p.logger, h.log)
+		if p.New != nil && !hooksAround(p, a) {
+			h.factory = p
+		}
+	}
+	return h
+}
+
+// hooksAround reports whether a wrapper around p has hooks of its own, which
+// p's instances lack. The assignor a must be p or wrap it.
+func hooksAround(p *PerMember, a strategy.Assignor) bool {
+	for ; a != strategy.Assignor(p); a = a.(strategy.Wrapper).Unwrap() {
+		switch a.(type) {
+		case strategy.Notifier, strategy.UserDataProvider:
+			return true
+		}
+	}
+	return false
+}
+
+// Exist reports whether the assignor has any hook.
+func (h *Hooks) Exist() bool { return h.provides || h.listens }
+
+// UserData returns the assignor's user data for m's next join. What the
+// scenario gives as m.UserData stands in for the hook's data, until the hook
+// returns some after an OnAssignment. See also [Hooks.Record].
+func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error) {
+	if !h.provides {
+		return m.UserData, nil
+	}
+
+	own, err := h.member(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	if (m.UserData != nil || h.recorded[m.ID]) && !own.assigned {
+		return m.UserData, nil
+	}
+
+	data, err := h.ask(ctx, m, own)
+	if err != nil || h.keepsRecorded(m, own, data) || data == nil {
+		return m.UserData, err
+	}
+	return data, nil
+}
+
+// ask calls the UserData hook with the state of own.
+func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byte, error) {
+	release, err := h.takeTurn(ctx, own)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
+	var data []byte
+	instance, topics := own.instance, slices.Clone(m.Topics)
+	err = h.call(ctx, "UserData", "getting an assignor's user data", func() (err error) {
+		data, err = describe.JoinData(instance, topics)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return data, nil
+}
+
+// Receive gives m an assignment, with the user data of the SyncGroup response.
+func (h *Hooks) Receive(
+	ctx context.Context, m *strategy.Member, generation int32, partitions []strategy.TopicPartitions, userData []byte,
+) error {
+	if !h.listens {
+		return nil
+	}
+
+	own, err := h.member(ctx, m)
+	if err != nil {
+		return err
+	}
+
+	own.assigned = true
+	own.last.Generation, own.last.Partitions = generation, partitions
+	own.last.UserData, err = h.format.ReceivedData(userData)
+	h.warn("decoding the assignment's user data", err)
+
+	if h.factory == nil {
+		return nil // the member's next turn delivers it
+	}
+	return h.notify(ctx, own)
+}
+
+// Lead returns the context in which Assign has the state of g's leader.
+func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, error) {
+	i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == g.Leader })
+	if i < 0 || h.factory == nil && !h.listens {
+		return ctx, nil
+	}
+
+	own, err := h.member(ctx, &g.Members[i])
+	if err != nil {
+		return nil, err
+	}
+	if h.factory != nil {
+		// Passing the instance in the context keeps outer wrappers in effect.
+		return call.Pin(ctx, h.factory, own.instance), nil
+	}
+
+	release, err := h.takeTurn(ctx, own)
+	if err != nil {
+		return nil, err
+	}
+	release()
+	return ctx, nil
+}
+
+// Restart closes a static member's instance. The next one begins with the
+// member's last assignment, which the coordinator sends again.
+func (h *Hooks) Restart(ctx context.Context, id string) {
+	own := h.members[id]
+	if own == nil || own.instance == nil || h.factory == nil {
+		return
+	}
+
+	instance := own.instance
+	own.instance = nil
+	_, err := guard.AwaitWatched(ctx, "Close", func() (any, error) { return nil, strategy.Close(instance) })
+	if ctx.Err() == nil {
+		h.warn("closing an assignor", err)
+	}
+}
+
+// Leave forgets a member and closes its instance.
+func (h *Hooks) Leave(ctx context.Context, id string) {
+	h.Restart(ctx, id)
+	delete(h.members, id)
+	delete(h.recorded, id)
+}
+
+// Close closes the instances of all members. If ctx has ended, it waits only
+// briefly, as an abandoned call may hold a lock that its instance needs.
+func (h *Hooks) Close(ctx context.Context) {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), closeGrace)
+		defer cancel()
+	}
+
+	for id := range h.members {
+		h.Leave(ctx, id)
+	}
+}
+
+// member returns a member's state, with an instance. Partitions that a member
+// owns from the start count as its last assignment.
+func (h *Hooks) member(ctx context.Context, joined *strategy.Member) (*member, error) {
+	h.startPlugin(ctx)
+
+	state := h.members[joined.ID]
+	if state == nil {
+		last := strategy.Received{
+			Group: h.group, Generation: joined.Generation, Member: joined.ID, Partitions: joined.Owned,
+		}
+		state = &member{last: last}
+		h.members[joined.ID] = state
+	}
+
+	if h.factory == nil {
+		state.instance = h.assignor
+	}
+	if state.instance != nil {
+		err := h.sampleBlank(ctx, joined, state)
+		return state, err
+	}
+
+	// The member is new or has restarted, and needs an instance of its own.
+	configured := cmp.Or(h.configured[joined.ID], joined)
+	instance, err := guard.AwaitWatched(ctx, "New", func() (strategy.Assignor, error) {
+		return h.factory.New(configured)
+	})
+	if err == nil && instance == nil {
+		err = errors.New("it is nil")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("creating the assignor of member %q: %w", joined.ID, err)
+	}
+	h.factory.shareLogger(instance)
+	state.instance = instance
+
+	// Sample the instance's user data before it learns of the last assignment.
+	err = h.sampleBlank(ctx, joined, state)
+	if err != nil {
+		return nil, err
+	}
+	if state.assigned || len(state.last.Partitions) > 0 {
+		err = h.notify(ctx, state)
+	}
+	return state, err
+}
+
+// startPlugin waits for a shared plugin's process. Its first hook could
+// otherwise time out, and the result would depend on the machine's speed.
+func (h *Hooks) startPlugin(ctx context.Context) {
+	if h.started || h.factory != nil {
+		return
+	}
+
+	h.started = true
+	if p := describe.PluginOf(h.assignor); p != nil {
+		err := p.Start(ctx)
+		h.warn("starting a plugin", err)
+	}
+}
+
+// takeTurn gives a shared instance the state of one member, until release.
+func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err error) {
+	if h.factory != nil {
+		return func() {}, nil
+	}
+	select {
+	case turn <- struct{}{}:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+
+	release = func() { <-turn }
+	err = h.notify(ctx, own)
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+func (h *Hooks) notify(ctx context.Context, own *member) error {
+	instance, received := own.instance, own.last
+	return h.call(ctx, "OnAssignment", "notifying an assignor", func() error {
+		return diagnose.Notify(ctx, instance, received)
+	})
+}
+
+// call runs a hook and reports its failure. If ctx ends first, call abandons
+// the hook's goroutine and returns ctx's error.
+func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
+	stop := guard.Watch(ctx, name)
+	defer stop()
+
+	done := make(chan error, 1)
+	go func() { done <- guard.Call(hook) }()
+	select {
+	case err := <-done:
+		h.doubt(ctx, name, operation, err)
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// warn logs the first failure of each operation.
+func (h *Hooks) warn(operation string, err error) {
+	if err == nil || h.warned[operation] {
+		return
+	}
+	h.warned[operation] = true
+	h.log.Warn(operation+" failed", "assignor", h.format.Name, "error", err)
+}

@@ -1,0 +1,81 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// Declared returns g with only the signals that the assignor declares, as a
+// live leader measures no others.
+func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
+	others := diagnose.OtherSignals(g, strategy.SignalsOf(a))
+	if len(others) == 0 {
+		return g
+	}
+
+	t, err := strategy.Tabulate(diagnose.WithoutSignals(g, others...))
+	if err != nil {
+		return g // the assignor reports the invalid group
+	}
+	return t.Group
+}
+
+// Undeclared returns signals that would change the assignment if the assignor
+// declared them. To bound the cost, it tries only the first, middle and last of
+// the group's states that have other signals, and only a sample of a large one.
+func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Group) []string {
+	declared := strategy.SignalsOf(a)
+	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool { return !canProbe(g, declared) })
+	if n := len(states); n > 3 {
+		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
+	}
+
+	probe := ProbeOf(ctx, a)
+	for _, g := range states {
+		names := probe.Undeclared(probe.Sample(g), declared)
+		if len(names) > 0 {
+			return names
+		}
+	}
+	return nil
+}
+
+// canProbe reports whether g has members, and signals that are not declared.
+func canProbe(g *strategy.Group, declared []string) bool {
+	return len(g.Members) > 0 && len(diagnose.OtherSignals(g, declared)) > 0
+}
+
+// NameUndeclared adds to an assignor's error the undeclared signals with which
+// it would not have failed. It probes the whole group, as a sample may not
+// fail.
+func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group, err error) error {
+	if len(g.Members) == 0 {
+		return err
+	}
+
+	names := ProbeOf(ctx, a).Undeclared(g, strategy.SignalsOf(a))
+	if len(names) == 0 {
+		return err
+	}
+	return fmt.Errorf("undeclared signal %s (%s): %w", strings.Join(names, ", "), diagnose.DeclareAdvice, err)
+}
+
+// ProbeOf returns a probe of an assignor, which reports no failures.
+func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
+	ctx = withFallbacks(ctx, func(f *strategy.FallbackAssignor) {
+		f.Logger, f.OnFailure = slog.New(slog.DiscardHandler), nil
+	})
+
+	return func(g *strategy.Group) (strategy.Assignment, error) {
+		if ctx.Err() != nil {
+			return strategy.Assignment{}, ctx.Err()
+		}
+		return Assign(ctx, a, Subscribed(g))
+	}
+}

@@ -1,0 +1,247 @@
+package round
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"slices"
+	"sync/atomic"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Memory carries a leader's assignment from one round of a cooperative
+// rebalance to the next. An assignor that never repeats itself would otherwise
+// move partitions for ever. The zero value is ready, and it is safe for
+// concurrent use.
+//
+// The assignor runs in every round. While moves are under way and its inputs
+// and policy are unchanged, a different result counts only if:
+//
+//   - an application asked for the rebalance;
+//   - a failed assignor has recovered;
+//   - it keeps all earlier moves, and either assigns more partitions or is
+//     confirmed by a second run, as with an assignor that moves a few
+//     partitions at a time; or
+//   - the earlier assignment now breaks the constraints.
+//
+// Otherwise the round completes the earlier assignment, and warns unless the
+// assignor has only broken a tie another way.
+//
+// User data does not count as an input, because it often echoes the last round.
+// Members cannot carry the assignment instead, as other clients would not.
+//
+// A new leader needs no memory: the old one has left, so the group has changed
+// anyway.
+type Memory struct{ last atomic.Pointer[pastRound] }
+
+type pastRound struct {
+	group    *strategy.Group
+	decision *Decision
+	source   *Decision // the first one of the rebalance with these destinations
+}
+
+// A plan is an assignment whose moves are under way. Its slices are indexed by
+// partition.
+type plan struct {
+	*Decision
+	source *Decision // see [pastRound]
+	owners []int32   // once the moves are complete
+	moved  []bool    // in any round so far
+}
+
+// unfinished returns the plan that r should complete, or nil.
+func (m *Memory) unfinished(r *Round) *plan {
+	if m == nil {
+		return nil
+	}
+
+	last := m.last.Load()
+	if last == nil || last.decision.Version != r.Version {
+		return nil
+	}
+	if !sameInputs(last.group, r.Group) || hasStoppedWaiting(last.decision, r.Rollouts) {
+		return nil
+	}
+	return planOf(last.decision, last.source)
+}
+
+// remember records the decision for a group. A leader that is asked again for
+// one generation sends its first decision, so that one counts.
+func (m *Memory) remember(g *strategy.Group, d *Decision) {
+	if m == nil {
+		return
+	}
+
+	last := m.last.Load()
+	if last != nil && g.Generation > 0 && g.Generation == last.group.Generation && sameInputs(last.group, g) {
+		return
+	}
+
+	source := d
+	if last != nil && d.moved != nil && slices.Equal(d.destinations(), last.source.destinations()) {
+		source = last.source
+	}
+	m.last.Store(&pastRound{group: g, decision: d, source: source})
+}
+
+// destinations returns each partition's owner once the moves are complete.
+func (d *Decision) destinations() []int32 {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil {
+		return nil // unreachable, as the assignor has accepted the group
+	}
+	return handover.Destinations(t, &d.Assignment)
+}
+
+// sameInputs reports whether two groups differ only in what a round changes.
+func sameInputs(a, b *strategy.Group) bool {
+	input := func(m strategy.Member) strategy.Member {
+		m.Owned = nil
+		m.Releasing = nil
+		m.Expecting = nil
+		m.Generation = 0
+		m.UserData = nil
+		return m
+	}
+
+	sameMember := func(a, b strategy.Member) bool { return reflect.DeepEqual(input(a), input(b)) }
+	return slices.EqualFunc(a.Members, b.Members, sameMember) && reflect.DeepEqual(a.Topics, b.Topics)
+}
+
+// hasStoppedWaiting reports whether a member that waits in a deploy has run out
+// of time. The assignor then sees that member differently.
+func hasStoppedWaiting(d *Decision, rollouts map[string]protocol.Rollout) bool {
+	for id, s := range d.Roles {
+		if s.Role.Waits() && rollouts[id].Patience == 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// planOf returns nil if a decision needs no further round, or does not say
+// where its withheld partitions go.
+func planOf(d, source *Decision) *plan {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil || !namesNextOwners(&d.Assignment) {
+		return nil
+	}
+
+	p := &plan{
+		Decision: d, source: source, owners: handover.Destinations(t, &d.Assignment), moved: make([]bool, t.Len()),
+	}
+	copy(p.moved, d.moved)
+
+	unfinished := false
+	for i, now := range t.Owners(&d.Assignment) {
+		from := t.Owner(i)
+		revoked := from != strategy.NoOwner && from != int(now)
+		if revoked || now != p.owners[i] {
+			p.moved[i] = true
+			unfinished = true
+		}
+	}
+	if !unfinished {
+		return nil
+	}
+	return p
+}
+
+var errChangedAssignment = errors.New("the assignor chose other moves for an unchanged group; " +
+	"if its outside data has changed, rebalance again once the group is stable; " +
+	"it should not depend on the order of a map, on chance or on the time")
+
+// complete returns the decision of a later round. The assignor has made d for
+// g.
+func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Decision) *Decision {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil || !sameInputs(p.Group, d.Group) { // a deploy may present the same group differently
+		return d
+	}
+
+	d.moved = p.moved
+	next := handover.Destinations(t, &d.Assignment)
+	recovered := len(d.Failures) < len(p.Failures)
+	sameAssignor := len(d.Failures) == len(p.Failures)
+	if recovered || sameAssignor && (slices.Equal(next, p.owners) || r.extends(ctx, p, g, t, next)) {
+		return d
+	}
+
+	// The earlier assignment stands only if it is valid for this round's
+	// owners.
+	policy, unknown := r.policy(ctx, t, &Decision{By: p.By, Failures: d.Failures})
+	a := withhold(ctx, t, &p.Assignment, policy.Units)
+	err = t.Validate(&a, strategy.ProtocolCooperative)
+	if err == nil && unknown == nil {
+		err = t.ValidateConstraints(&a, policy.Within)
+	}
+	if err != nil {
+		return d
+	}
+
+	if sameAssignor && (p.wouldLose(t, next) || r.contradicts(ctx, p)) {
+		r.warn("the assignor changed its result between rounds; completing the first one", errChangedAssignment)
+	}
+	return &Decision{Group: d.Group, Assignment: a, Roles: p.Roles, Failures: p.Failures, By: p.By, moved: p.moved}
+}
+
+func assigned(owners []int32) (n int) {
+	for _, m := range owners {
+		if m >= 0 {
+			n++
+		}
+	}
+	return n
+}
+
+// extends reports whether next keeps all of the plan's moves, and differs for a
+// better reason than chance.
+func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *strategy.Table, next []int32) bool {
+	more := assigned(next) > assigned(p.owners)
+	for i, moved := range p.moved {
+		if moved && next[i] != p.owners[i] && (p.owners[i] >= 0 || !more) {
+			return false
+		}
+	}
+
+	if more { // it may have withheld partitions under another reason
+		return true
+	}
+	if len(p.Failures) > 0 { // a second run could miss the deadline
+		return false
+	}
+	again, err := r.assign(ctx, g)
+	return err == nil && slices.Equal(handover.Destinations(t, &again.Assignment), next)
+}
+
+// wouldLose reports whether next takes a partition from an owner that the plan
+// leaves it with.
+func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
+	for i, m := range p.owners {
+		if m >= 0 && t.Owner(i) == int(m) && next[i] != m {
+			return true
+		}
+	}
+	return false
+}
+
+// contradicts reports whether the assignor now has another result for the very
+// group that the plan was made for. A different result for a later round's
+// group proves nothing, because other owners may break a tie another way.
+func (r *Round) contradicts(ctx context.Context, p *plan) bool {
+	// After a failure, another run could miss the deadline. In a deploy, the
+	// plan is not the assignor's alone.
+	if r.Warn == nil || len(p.Failures) > 0 || len(p.Roles) > 0 {
+		return false
+	}
+
+	quiet := *r
+	quiet.OnFailure = nil
+	again := &Decision{Group: p.source.Group}
+	var err error
+	again.Assignment, err = quiet.call(ctx, again.Group, again)
+	return err == nil && len(again.Failures) == 0 && !slices.Equal(again.destinations(), p.owners)
+}

@@ -1,0 +1,85 @@
+package round
+
+import (
+	"context"
+	"testing"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A lookup stands for a deterministic assignor and its outside data. Its results
+// are in the notation of [scripted].
+type lookup struct {
+	first string // while a owns all partitions
+	later string
+}
+
+func (*lookup) Name() string { return "lookup" }
+
+func (l *lookup) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	result := l.later
+	if strategy.Count(g.Members[0].Owned) == 4 {
+		result = l.first
+	}
+	return (&scripted{results: []string{result}}).Assign(ctx, g)
+}
+
+func TestOutsideDataThatRedirectsAMoveIsReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		changed lookup // the assignor after the first round
+		warns   bool
+	}{
+		"nothing changes":         {lookup{"aabc", "aabc"}, false},
+		"a tie":                   {lookup{"aabc", "aacb"}, false},
+		"to another member":       {lookup{"aacc", "aacc"}, true},
+		"back to its first owner": {lookup{"aaac", "aaac"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			assignor := &lookup{first: "aabc"}
+			memory := &Memory{}
+			var warnings []string
+			var d *Decision
+			// The owner revokes its partitions one by one, so there are three rounds.
+			for _, owned := range [][]int32{{0, 1, 2, 3}, {0, 1, 2}, {0, 1}} {
+				g := newGroup()
+				g.Members[0].Owned = list(owned...)
+				r := &Round{
+					Assignor: quietly(strategy.Cooperative(assignor)), Group: g, Join: &protocol.Join{}, Memory: memory,
+					NoTimeouts: true, Warn: func(message string, _ error) { warnings = append(warnings, message) },
+				}
+				var err error
+				d, err = r.Decide(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				*assignor = c.changed
+			}
+			g, _ := apply(newGroup(), &d.Assignment)
+			if got := owners(t, g); got != "aabc" || (len(warnings) > 0) != c.warns {
+				t.Errorf("got %s and the warnings %q, want aabc and a warning: %t", got, warnings, c.warns)
+			}
+		})
+	}
+}
+
+// After an edit, the moves of the old policy are no longer wanted.
+func TestLaterRoundFollowsAnEdit(t *testing.T) {
+	assignor := quietly(strategy.Cooperative(&scripted{results: []string{"aabc", "aacb"}}))
+	memory := &Memory{}
+	g := newGroup()
+	for _, name := range []string{"old", "new"} {
+		r := &Round{
+			Assignor: assignor, Group: g, Join: &protocol.Join{}, Memory: memory, NoTimeouts: true,
+			Version: name,
+		}
+		d, err := r.Decide(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		g, _ = apply(g, &d.Assignment)
+	}
+	if got := owners(t, g); got != "aacb" {
+		t.Errorf("owners = %s, want aacb, as the new policy says", got)
+	}
+}

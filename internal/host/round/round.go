@@ -1,0 +1,221 @@
+// Package round computes a leader's assignment for one round of a rebalance.
+// Live hosts, previews and dry runs all use it.
+package round
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/succession"
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A Round is the leader's work between one JoinGroup and its SyncGroup. Every
+// host and simulation calls [Round.Decide], and [Round.Arrange] if it sends
+// hints. Whatever the assignor does, a cooperative group then keeps these
+// rules:
+//
+//   - No member gets a partition while another owns part of its unit.
+//   - Later rounds complete the first round's assignment; see [Memory].
+//   - Postponed and announced moves keep the constraints.
+type Round struct {
+	// Assignor decides. Live hosts pass a [*describe.Chain]. The result of any
+	// other assignor is not validated, and its error ends the round.
+	Assignor strategy.Assignor
+	// Assign, if not nil, is called in place of the assignor's own method.
+	Assign func(context.Context, *strategy.Group) (strategy.Assignment, error)
+
+	Group    *strategy.Group
+	Join     *protocol.Join              // Decide accepts nil, for members that report nothing
+	Rollouts map[string]protocol.Rollout // nil ignores revisions
+	HandOver *handover.Timing            // nil sends no hints about moves
+	Memory   *Memory                     // nil in a dry run
+
+	// NoTimeouts waits for units and constraints exactly until the context
+	// ends. A preview then does not depend on the machine's speed.
+	NoTimeouts bool
+
+	// Version names the policy, unless that cannot change. Pin, if not nil,
+	// returns a context in which the assignors use that version.
+	Version string
+	Pin     func(context.Context) context.Context
+	Origin  Origin
+
+	// OnFailure reports a failure in a chain. It may be nil.
+	OnFailure func(describe.Failure)
+	// Warn reports a problem that the round works around. It may be nil.
+	Warn func(message string, err error)
+
+	// timedOut is where the first assignor has timed out in this rebalance.
+	timedOut *describe.Position
+}
+
+// A Decision is the outcome of a round. It must not be changed.
+type Decision struct {
+	Group      *strategy.Group // what the assignor saw
+	Assignment strategy.Assignment
+	Roles      map[string]protocol.Succession // in a deploy, by member id
+	Failures   []strategy.Failure             // of the assignors that were tried before By
+	By         strategy.Assignor              // nil for the last resort
+
+	// Version names the policy, unless that cannot change; see
+	// [strategy.Versioned].
+	Version string
+
+	// moved marks the partitions that earlier rounds of the rebalance revoked
+	// or withheld. It is nil in a first round.
+	moved    []bool
+	timedOut *describe.Position // see [Round]
+}
+
+// Decide computes the assignment. It does not recover from a panic in the
+// assignor's Name or Protocol method.
+func (r *Round) Decide(ctx context.Context) (*Decision, error) {
+	join := cmp.Or(r.Join, &protocol.Join{})
+	p := strategy.ProtocolOf(r.Assignor)
+	ctx = r.context(ctx)
+
+	var earlier *plan
+	if p == strategy.ProtocolCooperative && !join.Reassign {
+		earlier = r.Memory.unfinished(r)
+	}
+
+	// Revoked partitions are idle in a later round, so it does not wait again.
+	r.timedOut = nil
+	if earlier != nil {
+		r.timedOut = earlier.timedOut
+	}
+	d, err := r.withAnnouncedMoves(join, func(g *strategy.Group) (*Decision, error) {
+		return r.decideFor(ctx, join, g, earlier)
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	d.Version, d.timedOut = r.Version, r.timedOut
+	r.Memory.remember(r.Group, d)
+	return d, nil
+}
+
+// context returns the context for calls of the assignor.
+func (r *Round) context(ctx context.Context) context.Context {
+	if chain, ok := r.Assignor.(*describe.Chain); ok {
+		ctx = chain.Context(ctx)
+	}
+	if r.Pin != nil {
+		ctx = r.Pin(ctx)
+	}
+	return ctx
+}
+
+// decideFor decides for one view of the group. earlier is nil in a first round.
+func (r *Round) decideFor(
+	ctx context.Context, join *protocol.Join, g *strategy.Group, earlier *plan,
+) (d *Decision, err error) {
+	round := func(g *strategy.Group) (_ *strategy.Assignment, err error) {
+		d, err = r.assign(ctx, g)
+		if err != nil {
+			return nil, err
+		}
+		if earlier != nil {
+			d = r.complete(ctx, earlier, g, d)
+		}
+		r.keepUnits(ctx, d)
+		return &d.Assignment, nil
+	}
+
+	err = withEager(strategy.ProtocolOf(r.Assignor), join, g, round)
+	return d, err
+}
+
+// assign runs the assignor on g as a rolling deploy presents it.
+func (r *Round) assign(ctx context.Context, g *strategy.Group) (*Decision, error) {
+	d := &Decision{}
+	result, err := succession.Round{
+		Group: g, Rollouts: r.Rollouts,
+		Constraints: func(t *strategy.Table) (strategy.Constraints, error) { return r.deployConstraints(ctx, t) },
+		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return r.call(ctx, g, d) },
+	}.Run()
+	d.Group = result.Group
+	d.Assignment = result.Assignment
+	d.Roles = result.Roles
+	return d, err
+}
+
+var errTimedOut = fmt.Errorf("%w earlier in this rebalance", strategy.ErrUnanswered)
+
+// call runs the assignor once, and notes in d which assignor decided.
+func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strategy.Assignment, error) {
+	stop := guard.Watch(ctx, "Assign")
+	defer stop()
+
+	d.By, d.Failures = r.first(), nil
+	chain, ok := r.Assignor.(*describe.Chain)
+	switch {
+	case r.Assign != nil:
+		return r.Assign(ctx, g)
+	case !ok:
+		return r.Assignor.Assign(ctx, g)
+	}
+
+	if r.timedOut != nil { // a round may need several calls, and has no time for a timeout in each
+		chain = chain.Failing(*r.timedOut, errTimedOut)
+	}
+	outcome, err := chain.Run(ctx, g, r.OnFailure)
+
+	d.By = outcome.By
+	for _, f := range outcome.Failures {
+		d.Failures = append(d.Failures, f.Failure)
+		if f.Cause == strategy.CauseDeadline && chain.IsFirst(f.At) {
+			r.timedOut = &f.At
+		}
+	}
+	return outcome.Assignment, err
+}
+
+// first returns the assignor without its outermost fallback.
+func (r *Round) first() strategy.Assignor {
+	switch a := r.Assignor.(type) {
+	case *describe.Chain:
+		return a.Root().First
+	case *strategy.FallbackAssignor:
+		return a.First
+	}
+	return r.Assignor
+}
+
+// Arrange returns the assignment to send, in which partitions with postponed
+// moves stay with their owners, and each member's hints. The hints are not nil.
+func (r *Round) Arrange(ctx context.Context, d *Decision) (*strategy.Assignment, map[string]protocol.UserData) {
+	sent, hints := &d.Assignment, map[string]protocol.UserData(nil)
+	if r.HandOver != nil && (sent.Withholds() || handover.IsPreparing(r.Join)) {
+		sent, hints = r.handOver(r.context(ctx), d)
+	}
+	return sent, succession.AddRoles(r.Join, &d.Assignment, d.Roles, hints)
+}
+
+func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment, map[string]protocol.UserData) {
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil {
+		return &d.Assignment, nil // unreachable, as the assignor has accepted the group
+	}
+
+	var policy handover.Policy
+	if handover.NeedsPolicy(r.Join, t, &d.Assignment) {
+		policy, err = r.policy(ctx, t, d)
+		r.warn("arranging hand-overs failed", err)
+	}
+	policy.Changed = r.Origin == OtherPolicy
+	return handover.Arrange(r.Join, t, &d.Assignment, policy, *r.HandOver)
+}
+
+func (r *Round) warn(message string, err error) {
+	if err != nil && r.Warn != nil {
+		r.Warn(message, err)
+	}
+}

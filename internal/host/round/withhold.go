@@ -1,0 +1,83 @@
+package round
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// keepUnits withholds whole units for an assignor that withholds by itself,
+// such as a cooperative plugin.
+func (r *Round) keepUnits(ctx context.Context, d *Decision) {
+	if !d.Assignment.Withholds() || !namesNextOwners(&d.Assignment) {
+		return
+	}
+	t, err := strategy.Tabulate(d.Group)
+	if err != nil || d.By == nil || !getsAndAwaits(t, &d.Assignment) {
+		return
+	}
+	if t.Validate(&d.Assignment, strategy.ProtocolCooperative) != nil {
+		return // a preview reports that
+	}
+
+	units, err := r.askUnits(ctx, d.By, t, d)
+	r.warn("reading the assignor's units failed; withholding more partitions", err)
+	a := withhold(ctx, t, &d.Assignment, units)
+	if len(a.Unassigned) > len(d.Assignment.Unassigned) {
+		d.Assignment = a
+	}
+}
+
+// getsAndAwaits reports whether a member gets an unowned partition while
+// another is withheld for it.
+func getsAndAwaits(t *strategy.Table, a *strategy.Assignment) bool {
+	if !slices.Contains(t.Keepers(), strategy.NoOwner) {
+		return false
+	}
+
+	awaits := map[string]bool{}
+	for _, u := range a.Unassigned {
+		awaits[u.For] = true
+	}
+	for i, m := range t.Owners(a) {
+		if m >= 0 && t.Owner(i) == strategy.NoOwner && awaits[t.Group.Members[m].ID] {
+			return true
+		}
+	}
+	return false
+}
+
+// namesNextOwners reports whether each withheld partition has a next owner.
+func namesNextOwners(a *strategy.Assignment) bool {
+	return !slices.ContainsFunc(a.Unassigned, func(u strategy.Unassigned) bool {
+		return u.Reason == strategy.ReasonWithheld && u.For == ""
+	})
+}
+
+// withhold returns an assignment with the destinations of a, which withholds
+// whatever must wait in t.
+func withhold(
+	ctx context.Context, t *strategy.Table, a *strategy.Assignment, units strategy.UnitProvider,
+) strategy.Assignment {
+	whole := *a
+	whole.Members = t.Assignment(handover.Destinations(t, a)).Members
+	whole.Unassigned = slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
+		return u.Reason == strategy.ReasonWithheld
+	})
+	withheld, _ := strategy.Cooperative(fixed{whole, units}).Assign(ctx, t.Group) // fails only for an invalid group
+	return withheld
+}
+
+// fixed is an assignor with a given result and given units.
+type fixed struct {
+	assignment strategy.Assignment
+	strategy.UnitProvider
+}
+
+func (fixed) Name() string { return "fixed" }
+
+func (f fixed) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
+	return f.assignment, nil
+}

@@ -1,0 +1,28 @@
+package strategy
+
+import "time"
+
+// Versioned is an optional interface for an [Assignor] whose policy can change
+// while it is in use, such as one that reads a table. The [Constrainer] in an
+// option such as sticky's Within may implement it too.
+//
+// Each member asks for the version twice a second. When the leader sees a new
+// one, it calls Assign on the present group, and rebalances if a partition
+// would move. It starts no rebalance if that call fails, or if it would leave
+// an owned partition unread. Any other rebalance uses the latest policy all the
+// same, so check an edit before you adopt it.
+//
+// A host follows every Versioned among an assignor's wrappers and fallbacks. A
+// wrapper therefore reports only its own version.
+type Versioned interface {
+	// PolicyVersion names the policy that Assign would use now, for example by
+	// a short hash. Equal policies must have equal names on all members.
+	//
+	// Until the time complete, the policy's source may be half written, and
+	// hosts wait. The zero time means that it is complete. A non-nil refused
+	// says why a later change was not adopted; hosts log and report that.
+	//
+	// PolicyVersion may be called concurrently with Assign. It must not block,
+	// so load the policy in the background.
+	PolicyVersion() (version string, complete time.Time, refused error)
+}
