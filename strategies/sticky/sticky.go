@@ -8,6 +8,7 @@
 package sticky
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,6 +85,10 @@ type Assignor struct {
 	// need a heuristic solver, which ignores racks and the spread of topics.
 	// Assign fails if they are combined with another option than Budget.
 	Within strategy.Constrainer
+	// Wire, if not empty, is the protocol name. Set it to name a policy that is
+	// built on sticky. Like any assignor with a name of its own, that gets the
+	// default units; see [strategy.UnitsOf].
+	Wire string
 }
 
 func init() {
@@ -139,14 +144,14 @@ func (a Assignor) check() error {
 	return nil
 }
 
-// Name returns the protocol name, "sticky". With Within it is
-// "constrained-sticky", because other clients and tools take "sticky" for an
-// assignor without constraints.
+// Name returns the protocol name: Wire, or else "sticky". With Within the
+// default is "constrained-sticky", because other clients and tools take
+// "sticky" for an assignor without constraints.
 func (a Assignor) Name() string {
 	if a.Within != nil {
-		return "constrained-sticky"
+		return cmp.Or(a.Wire, "constrained-sticky")
 	}
-	return "sticky"
+	return cmp.Or(a.Wire, "sticky")
 }
 
 // Assign returns an assignment that is best by the objectives listed at

@@ -237,7 +237,7 @@ func TestRoundWaitsForAHungAssignorOnce(t *testing.T) {
 		failures := 0
 		r := Round{
 			Assignor: quietly(strategy.Cooperative(hung), sticky.Assignor{}), Group: newGroup(), Join: join,
-			OnFailure: func(strategy.Failure) { failures++ },
+			OnFailure: func(describe.Failure) { failures++ },
 		}
 		began := time.Now()
 		d, err := r.Decide(t.Context())
