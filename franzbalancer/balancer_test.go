@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -163,7 +164,8 @@ func TestTimeout(t *testing.T) {
 		if _, err := b.ParseSyncAssignment(nil); err != nil {
 			t.Error(err)
 		}
-		for _, want := range []string{"cause=deadline", "fallbacks=2", "in=UserData", "in=OnAssignment"} {
+		synctest.Wait()
+		for _, want := range []string{"cause=deadline", "fallbacks=2", "hook=UserData"} {
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("%s is not in the log:\n%s", want, &log)
 			}

@@ -61,16 +61,16 @@ func TestDependingOnMemberIDsIsADoubtAfterAStaticRestart(t *testing.T) {
 	}
 }
 
-func TestRunProbesOnlyIfDoubtsAreCollected(t *testing.T) {
+func TestRunProbesOnlyAfterARestart(t *testing.T) {
 	calls := 0
 	counting := broken{assign: func(g *strategy.Group) (strategy.Assignment, error) {
 		calls++
 		return prefersA(g)
 	}}
 
-	mustRun(t, twoStaticMembers(Restart{Members: []string{"a"}}), counting)
+	mustRun(t, twoStaticMembers(Change{}), counting)
 
-	if calls != 1 {
-		t.Errorf("calls of Assign = %d, want only the 1 at the start", calls)
+	if calls != 2 {
+		t.Errorf("calls of Assign = %d, want 1 for each of the 2 steps", calls)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"time"
 )
 
 // allOptional is an assignor that implements every optional interface. It
@@ -40,6 +41,8 @@ func (a allOptional) Constraints(context.Context, *Table) (Constraints, error) {
 func (a allOptional) Balance(context.Context, *Table) (Balance, error) {
 	return Balance{Assignor: a.Name(), Of: "heat"}, nil
 }
+
+func (a allOptional) PolicyVersion() (string, time.Time, error) { return "1", time.Time{}, a.err }
 
 func (a allOptional) Close() error {
 	*a.calls = append(*a.calls, "closed")
@@ -125,8 +128,11 @@ func TestOptionalInterfacesAreListed(t *testing.T) {
 	for _, match := range matches {
 		name, method := string(match[1]), string(match[2])
 		lookup := "[" + name + "]("
-		if name == "Constrainer" {
+		switch name {
+		case "Constrainer":
 			lookup = "func ConstrainerOf("
+		case "Versioned": // hosts ask every layer, not only the first
+			lookup = ""
 		}
 
 		for _, want := range []string{"//   - [" + name + "], ", lookup, "func (a allOptional) " + method + "("} {

@@ -17,6 +17,7 @@
 //     [Assignment], [Cooperative].
 //   - Give such an assignor more abilities: the interfaces that [Assignor]
 //     lists, and [Wrapper].
+//   - Apply edits of its policy to a running group: [Versioned].
 //   - Explain its decisions: [Explainer], [Derive], [Explanation].
 //   - Choose what assigns after a failure: [Fallback].
 //   - Give it a name for assignctl: [Register], [Definition], [Spec], [Parse].

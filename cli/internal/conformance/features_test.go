@@ -177,7 +177,7 @@ var features = []feature{
 	// reloads all plugins in the process.
 	{name: "Reloading plugins", except: liveOnly, serial: true, test: reloadPlugin},
 	{
-		name: "A rebalance when the policy changes",
+		name: "A rebalance when the policy changes (`Versioned`)",
 		except: map[string]string{
 			"Broker": "[manual](#making-the-broker-assign-again)", "simulate": "-",
 		},

@@ -205,7 +205,6 @@ func (c *cell) serve(args ...string) (exchange func([]byte) []byte) {
 		in.Write(request)
 		body, err := pipe.Read(out)
 		c.must(err)
-		c.noteBytes("response", body)
 		return body
 	}
 }
@@ -217,6 +216,8 @@ func (c *cell) ask(exchange func([]byte) []byte, q *pipe.Request, userData []byt
 	response, err := pipe.DecodeResponse(exchange(q.Encode()), q)
 	c.must(err)
 	fmt.Fprintln(c, response.Error, response.Warning)
+	c.noteBytes("join", userData)
+	c.noteBytes("assignment", (&pipe.Response{Members: response.Members, Degraded: response.Degraded}).Encode())
 	var a protocol.Assignment
 	for _, m := range response.Members {
 		a.UserData = m.UserData

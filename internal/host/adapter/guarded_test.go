@@ -49,9 +49,9 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		if err != nil || r.Warning() == "" {
 			t.Fatalf("Assign returned %v", err)
 		}
-		for _, method := range []string{"OnAssignment", "UserData", "OnFailure", "Signals"} {
-			if !strings.Contains(log.String(), "in="+method) {
-				t.Errorf("the failure of %s is not logged", method)
+		for _, operation := range []string{"notifying an assignor", "user data", "calling OnFailure", "inputs"} {
+			if !strings.Contains(log.String(), operation+" failed") {
+				t.Errorf("the failure of %s is not logged", operation)
 			}
 		}
 	}

@@ -19,9 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	_ "github.com/assignkit/assignkit/strategies/standard"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -44,7 +46,9 @@ func init() {
 func (odd) Name() string                { return "odd" }
 func (odd) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
 
-func (o odd) Start(context.Context) error {
+func (o odd) HostTraits() call.Traits { return (&assignortest.Plugin{OnStart: o.start}).Traits() }
+
+func (o odd) start(context.Context) error {
 	if o == "start" {
 		return errors.New("the plugin did not start")
 	}
