@@ -78,6 +78,7 @@ var (
 			TestTraceRecordsFailedAssignors,
 			TestUnassignedWarningNamesTheFailure,
 			TestUserDataReflectsTheLastAssignment,
+			TestWrapperAroundAFallback,
 		},
 		"It calls Rejoin.": {
 			TestChangingUserDataCausesNoFurtherRebalance,
