@@ -76,7 +76,7 @@ func TestGroupSurvivesPanicsOfItsAssignor(t *testing.T) {
 				a.stop()
 
 				r.awaitEqualShares(b)
-				for _, want := range []string{"cause=panic", "in=UserData", "in=OnAssignment"} {
+				for _, want := range []string{"cause=panic", "user data failed", "notifying an assignor failed"} {
 					if a.logs.Count(want) == 0 {
 						r.Errorf("the log is\n%swant %q in it", &a.logs, want)
 					}

@@ -81,7 +81,9 @@ func (c counted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 }
 
 // decide runs a copy of a round, which reports nothing.
-func (dr *dryRun) decide(ctx context.Context, r *round.Round, chain *describe.Chain, v version) (*round.Decision, error) {
+func (dr *dryRun) decide(
+	ctx context.Context, r *round.Round, chain *describe.Chain, v version,
+) (*round.Decision, error) {
 	quiet := *r
 	quiet.Assignor = dr.quiet(chain)
 	quiet.Version, quiet.Pin = v.name, v.pin

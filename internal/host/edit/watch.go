@@ -332,7 +332,9 @@ func (w *Watch) Check(ctx context.Context) {
 		w.retry(ctx, dry)
 	}
 	if measured {
-		dry.lead.Signals(ctx, func(ctx context.Context, r *round.Round) *round.Decision { return w.trySignals(ctx, dry, r) })
+		dry.lead.Signals(ctx, func(ctx context.Context, r *round.Round) *round.Decision {
+			return w.trySignals(ctx, dry, r)
+		})
 	}
 }
 
