@@ -1,6 +1,7 @@
 package saramawrap_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/IBM/sarama"
@@ -98,4 +99,29 @@ func TestCooperativeBridge(t *testing.T) {
 		r.await(assignment{"b": {0, 1}}, b)
 		b.expectSteps("setup")
 	})
+}
+
+// joinCooperatively lets members from the constructor and with attachments join
+// in turn. None may lose its session, or gain a partition.
+func (r *rig) joinCooperatively() {
+	var apps []*app
+	var before assignment
+	for i, name := range []string{"c", "b", "a"} {
+		s := cooperatively(with(cooperativeSticky))
+		s.attached = i%2 == 1
+		apps = append(apps, r.start(name, s))
+		after := r.awaitEqualShares(apps...)
+		r.expectOnlyLosses(before, after)
+		before = after
+	}
+
+	for _, a := range apps {
+		if sessions := strings.Count(a.steps(), "setup"); sessions != 1 {
+			r.Errorf("%s had %d sessions, want 1", a.Name, sessions)
+		}
+	}
+}
+
+func TestCooperativeMembersKeepSessionsAndPartitions(t *testing.T) {
+	newRig(t, 12, 0).joinCooperatively()
 }

@@ -105,6 +105,7 @@ func TestKafkaWrapper(t *testing.T) {
 	}{
 		{name: "range", partitions: 4, run: inAndOutUnderTraffic(sarama.NewBalanceStrategyRange)},
 		{name: "sticky", partitions: 4, run: inAndOutUnderTraffic(sarama.NewBalanceStrategySticky)},
+		{name: "cooperative", partitions: 12, run: func(r *kafkaRig) { r.joinCooperatively() }},
 		{name: "steps", partitions: 4, run: (*kafkaRig).everyStepAndBack},
 		{name: "edit", partitions: 6, run: (*kafkaRig).editAndRollBack},
 		{name: "static", partitions: 2, run: func(r *kafkaRig) { r.staticRestarts() }},
