@@ -158,7 +158,7 @@ func (r *rig) expectOnlyLosses(before, after assignment) {
 	}
 }
 
-// Each member's name sorts first, which would shift a fresh assignment.
+// The library's members join in another order than their ids have.
 func TestMembersWithTheSameTopicsKeepTheirPartitions(t *testing.T) {
 	for _, assignor := range []strategy.Assignor{sticky.Assignor{}, cooperativeSticky, renamed{cooperativeSticky}} {
 		t.Run(assignor.Name(), func(t *testing.T) {
@@ -166,13 +166,13 @@ func TestMembersWithTheSameTopicsKeepTheirPartitions(t *testing.T) {
 			apps := []*app{r.start("z", with(assignor))} // another process leads
 			r.settle(apps...)
 			l := r.newLibrary(with(assignor), true)
-			for _, name := range []string{"y", "x"} {
+			for _, name := range []string{"x", "y", "w"} {
 				apps = append(apps, l.start(name, setup{}))
 				r.settle(apps...)
 			}
 			before, _ := r.settle(apps...)
 
-			for _, name := range []string{"c", "b", "a"} {
+			for _, name := range []string{"b", "a"} {
 				if name == "b" {
 					apps = append(apps, l.start(name, setup{}))
 				} else {
@@ -347,26 +347,32 @@ func TestAttachedStaticRestarts(t *testing.T) {
 // The handler waits only for its messages, and none come. The leader's sibling
 // has failed, which must not end the watch.
 func TestEditEndsAWrappedSession(t *testing.T) {
-	r := newRig(t, 3, 0)
-	p := r.newPolicy(`(partition.number < 2) == (member.labels.tier == "gold")`)
-	l := r.newLibrary(p.member("gold"), true)
-	a := l.start("a", setup{})
-	a.waitFor("setup")
-	sibling, b := l.start("a2", setup{}), r.start("b", p.member("silver"))
-	r.settle(a, sibling, b)
-	r.failTimes(2, sibling, a, sibling, b)
-	session := *a.session.Load()
+	for name, configure := range map[string]func(setup) setup{
+		"eager": func(s setup) setup { return s }, "cooperative": cooperatively,
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 3, 0)
+			p := r.newPolicy(`(partition.number < 2) == (member.labels.tier == "gold")`)
+			l := r.newLibrary(configure(p.member("gold")), true)
+			a := l.start("a", setup{})
+			a.waitFor("setup")
+			sibling, b := l.start("a2", setup{}), r.start("b", configure(p.member("silver")))
+			r.awaitEqualShares(a, sibling, b)
+			r.failTimes(3, sibling, a, sibling, b)
+			session := *a.session.Load()
 
-	p.write(`(partition.number > 0) == (member.labels.tier == "gold")`)
+			p.write(`(partition.number > 0) == (member.labels.tier == "gold")`)
 
-	embeddedtest.Eventually(t, "the edit applies", func() bool {
-		got, _ := r.assignmentOf([]*app{a, sibling, b})
-		return slices.Equal(got["b"], []int32{0})
-	})
-	if cause := context.Cause(session.Context()); !errors.Is(cause, sarama.ErrRebalanceInProgress) {
-		t.Errorf("the session ended with %v, want a rebalance", cause)
+			embeddedtest.Eventually(t, "the edit applies", func() bool {
+				got, _ := r.assignmentOf([]*app{a, sibling, b})
+				return slices.Equal(got["b"], []int32{0})
+			})
+			if cause := context.Cause(session.Context()); !errors.Is(cause, sarama.ErrRebalanceInProgress) {
+				t.Errorf("the session ended with %v, want a rebalance", cause)
+			}
+			a.expectNoErrors()
+		})
 	}
-	a.expectNoErrors()
 }
 
 func TestEditThatCannotEndASessionIsLoggedAndWaits(t *testing.T) {
