@@ -70,6 +70,10 @@ var (
 
 func pick[T any](r *rand.Rand, list []T) T { return list[r.IntN(len(list))] }
 
+// drawnModes has the last mode, saramagroup, twice. Another length would change
+// the scenarios of the published seeds.
+var drawnModes = append(slices.Clone(modes), modes[len(modes)-1])
+
 // drawScenario returns a seed's scenario, without a setup.
 func drawScenario(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 3))
@@ -78,13 +82,13 @@ func drawScenario(seed uint64) scenario {
 	handler := pick(r, handlers)
 	moveCost := pick(r, moveCosts)
 	disturbance := pick(r, disturbances)
-	m := pick(r, modes)
+	m := pick(r, drawnModes)
 	utilisation := pick(r, []float64{0.4, 0.5, 0.6, 0.7, 0.8})
 	for skew.name == "zipf" && strings.HasPrefix(producer.name, "keyless") { // skew needs keys
 		producer = pick(r, producers)
 	}
 	for handler.name == "NotBefore" && !m.postpones {
-		m = pick(r, modes)
+		m = pick(r, drawnModes)
 	}
 	name := fmt.Sprintf("%s at %.0f %%, %s, %s, %s, %s",
 		skew.name, 100*utilisation, producer.name, handler.name, moveCost.name, disturbance.name)
