@@ -98,8 +98,8 @@ func (h *attachedHandler) Setup(own sarama.ConsumerGroupSession) error {
 	return nil
 }
 
-// call runs the handler's Setup or Cleanup. After a panic, Sarama calls neither
-// again, and the handler's state must not be saved.
+// call runs the handler's Setup or Cleanup. After a panic, Sarama does not end
+// the session, and the handler's state must not be saved.
 func (h *attachedHandler) call(s *attachedSession, f func(sarama.ConsumerGroupSession) error) error {
 	returned := false
 	defer func() {

@@ -73,23 +73,45 @@ func TestPanicGetsOnLost(t *testing.T) {
 	}
 }
 
+// A recoverer turns a panic of Setup or Cleanup into an error. Sarama would not
+// end the session otherwise.
+type recoverer struct {
+	sarama.ConsumerGroupHandler
+	recovered any
+}
+
+func (r *recoverer) call(f func(session) error, s session) (err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			r.recovered = value
+			err = errStore
+		}
+	}()
+	return f(s)
+}
+
+func (r *recoverer) Setup(s session) error   { return r.call(r.ConsumerGroupHandler.Setup, s) }
+func (r *recoverer) Cleanup(s session) error { return r.call(r.ConsumerGroupHandler.Cleanup, s) }
+
 func TestPanicOfAWrappedHandlerGetsOnLost(t *testing.T) {
 	for _, call := range []string{"Setup", "Cleanup"} {
 		t.Run(call, func(t *testing.T) {
 			r := newRig(t, 1, 0)
 			a := &app{Member: membertest.New(t, "a")}
-			options := saramawrap.Options{Callbacks: a.WatchCallbacks(nil), Logger: slog.New(slog.DiscardHandler)}
-			group, err := attachAndOpen(options)(r.addrs, r.name, r.config())
+			var s setup
+			s.Callbacks = a.WatchCallbacks(nil)
+			l := r.newLibrary(s, true)
+			group, err := sarama.NewConsumerGroup(r.addrs, r.name, l.config)
 			r.must(err)
 			defer group.Close()
+			handler := &recoverer{ConsumerGroupHandler: l.attachment.Wrap(&breaker{in: call})}
 
-			defer func() {
-				if got := recover(); got != any(errStore) {
-					t.Errorf("Consume panicked with %v, want the handler's value", got)
-				}
-				a.expectSteps("assign lost(failed)")
-			}()
-			r.must(group.Consume(t.Context(), []string{r.name}, &breaker{in: call}))
+			_ = group.Consume(t.Context(), []string{r.name}, handler) // it returns the recoverer's error
+
+			if handler.recovered != any(errStore) {
+				t.Errorf("the wrapped handler panicked with %v, want the handler's value", handler.recovered)
+			}
+			a.expectSteps("assign lost(failed)")
 		})
 	}
 }
