@@ -59,7 +59,10 @@ var optionSets = []optionSet{
 	{name: "all", assignors: true, bridge: true, callbacks: true, starts: byOffset, static: true},
 	{name: "attached assignors", attached: true, assignors: true},
 	{name: "attached callbacks", attached: true, callbacks: true, starts: byTime},
-	{name: "attached all", attached: true, assignors: true, bridge: true, callbacks: true, starts: byOffset, static: true},
+	{
+		name: "attached all", attached: true,
+		assignors: true, bridge: true, callbacks: true, starts: byOffset, static: true,
+	},
 }
 
 // A moment is a part of a session's life, in which the fault applies.

@@ -22,7 +22,7 @@ func NewSubscriber(
 		return nil, nil, err
 	}
 
-	if config.Tracer == nil && config.OTELEnabled {
+	if config.Tracer == nil && config.OTELEnabled { //nolint:staticcheck // deprecated, but still honoured
 		config.Tracer = kafka.NewOTELSaramaTracer()
 	}
 	config.Tracer = tracer{SaramaTracer: config.Tracer, attachment: attachment}
