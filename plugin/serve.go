@@ -36,6 +36,8 @@ const closeTime = 300 * time.Millisecond
 //   - [strategy.Constrainer] and [strategy.Balancer] are exposed.
 //   - [strategy.UnitProvider] is not exposed. State units as constraints, or
 //     wrap the assignor in [strategy.Cooperative] before serving it.
+//   - [strategy.Versioned] is not exposed, and the plugin warns of that. An
+//     edit applies at the next rebalance.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.
 //
 // The plugin ignores SIGTERM and Ctrl-C. They often reach its host too, which

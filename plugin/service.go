@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -60,6 +61,10 @@ func (s *service) Describe(
 ) (r *pluginproto.DescribeResponse, err error) {
 	s.began()
 	defer recoverAsStatus(&err)
+
+	if describe.CanChange(s.assignor) {
+		slog.Warn("a plugin's host does not see strategy.Versioned; an edit applies at the next rebalance")
+	}
 
 	_, notified := strategy.As[strategy.Notifier](s.assignor)
 	_, provides := strategy.As[strategy.UserDataProvider](s.assignor)

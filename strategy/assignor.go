@@ -48,7 +48,8 @@ type Assignor interface {
 
 // Wrapper is implemented by assignors that wrap another assignor. A wrapper
 // need not forward the optional interfaces of the inner assignor, because [As]
-// finds them through Unwrap. [As] searches at most 100 nested assignors.
+// finds them through Unwrap. [As] searches at most 100 nested assignors. Unwrap
+// must always return the same assignor; to change a policy, see [Versioned].
 type Wrapper interface {
 	Unwrap() Assignor
 }

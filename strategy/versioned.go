@@ -13,10 +13,13 @@ import "time"
 // same, so check an edit before you adopt it.
 //
 // A host follows every Versioned among an assignor's wrappers and fallbacks. A
-// wrapper therefore reports only its own version.
+// wrapper therefore reports only its own version. Inside a plugin, an edit
+// starts no rebalance, and the plugin warns of that.
 type Versioned interface {
 	// PolicyVersion names the policy that Assign would use now, for example by
 	// a short hash. Equal policies must have equal names on all members.
+	// Hosts show a hash in place of a name that is not 1 to 64 printable ASCII
+	// characters.
 	//
 	// Until the time complete, the policy's source may be half written, and
 	// hosts wait. The zero time means that it is complete. A non-nil refused

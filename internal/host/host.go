@@ -92,10 +92,11 @@ func (h *Host) Guard(operation string, f func() error) {
 func (h *Host) report(level slog.Level, message string, err error) {
 	var attrs []any
 	if h.opts.Limit != nil {
-		var ok bool
-		if attrs, ok = h.opts.Limit(); !ok {
+		omitted, ok := h.opts.Limit()
+		if !ok {
 			return
 		}
+		attrs = omitted
 	}
 
 	attrs = append(attrs, "assignor", h.Name(), "error", err)

@@ -3,11 +3,14 @@ package host_test
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -77,7 +80,7 @@ func TestEditsOfATableApply(t *testing.T) {
 				l.pass()
 
 				if err := l.watch.Status().Err; l.owned(0) != step.gold || (err != nil) != step.fails {
-					t.Fatalf("%s: the last step should be %+v:\n%s", name, step, &l.story)
+					t.Fatalf("%s: got this story, want %+v at its end:\n%s", name, step, &l.story)
 				}
 			}
 		})
@@ -101,4 +104,21 @@ func TestRulesInsideAVersionedWrapperStayGuarded(t *testing.T) {
 			t.Errorf("want the new table with the old rules, and an error:\n%s", &l.story)
 		}
 	})
+}
+
+// A version goes into joins, logs and the labels of metrics.
+func TestAnyVersionBecomesAShortName(t *testing.T) {
+	isName := regexp.MustCompile(`^[!-~]{1,64}$`).MatchString
+	seen := map[string]bool{}
+	for _, version := range []string{"", "v1", "\xff", "\xfe", "a\nb", strings.Repeat("x", 1<<16)} {
+		source := &table{}
+		source.barred.Store(version)
+
+		got := edit.Version(describe.Assignor(sticky.Assignor{Within: source}))
+
+		if !isName(got) || seen[got] || isName(version) && got != version {
+			t.Errorf("Version() = %.80q for %.80q, want a distinct, printable name", got, version)
+		}
+		seen[got] = true
+	}
 }

@@ -199,7 +199,7 @@ func TestWrappersChangeNothing(t *testing.T) {
 			want := playStory(t, seed, func(f chain) strategy.Assignor { return f })
 			for name, wrap := range orders {
 				if got := playStory(t, seed, wrap); got != want {
-					t.Errorf("seed %d, with a wrapper %s:\n%s", seed, name,
+					t.Errorf("seed %d, with a wrapper %s: got another story, want the same:\n%s", seed, name,
 						diff.Diff("plain", []byte(want), "wrapped", []byte(got)))
 				}
 			}

@@ -51,9 +51,6 @@ type Options struct {
 	// Logger receives the host's log messages. The default is the
 	// FallbackAssignor's logger, or slog.Default() if that is not set.
 	Logger *slog.Logger
-	// If Minimal is set, the host sends user data only when the assignor
-	// provides some, and logs only warnings.
-	Minimal bool
 	// Conversion controls whether the broker may convert the group to the
 	// consumer protocol. It is "auto" (or ""), "allow" or "refuse".
 	Conversion string
@@ -61,13 +58,8 @@ type Options struct {
 	// when the host cannot. It is empty if the caller starts such rebalances
 	// itself.
 	Fix string
-	// MayBeEager is true if the client may use the eager protocol even with a
-	// cooperative assignor.
-	MayBeEager bool
 	// Eager is true if the client always uses the eager protocol.
 	Eager bool
-	// Static is true if the member is known to have an instance id.
-	Static bool
 }
 
 // A Host runs an assignor for one member. It is safe for concurrent use.
@@ -80,9 +72,6 @@ type Host struct {
 	client   atomic.Pointer[Client]
 	watch    atomic.Pointer[edit.Watch] // nil without a client
 	restart  sync.Once
-	// led is true once this member has computed an assignment as leader, which
-	// means that its current settings have been applied.
-	led atomic.Bool
 	// starting is true from StartPlugins until the first join.
 	starting atomic.Bool
 	// outdated is true from a restart with other settings until the next

@@ -85,7 +85,6 @@ func (h *Host) Assign(ctx context.Context, join *protocol.Join, round Round) (*R
 		defer cancel()
 	}
 
-	h.led.Store(true)
 	group := join.Group(round.Group, round.Generation, round.Leader, round.Topics)
 	decided, err := h.core.Assign(ctx, host.Request{Join: join, Group: group, Watch: cmp.Or(round.Watch, watch)})
 	if err != nil {

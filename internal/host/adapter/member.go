@@ -49,13 +49,7 @@ func (h *Host) userData(topics []string, last protocol.Previous) []byte {
 	SetPolicy(envelope, h.watch.Load())
 	data, _ := envelope.AppendBinary(nil) // cannot fail, as each field was checked
 
-	switch {
-	case h.opts.Minimal && envelope.Assignor == nil && h.name == protocol.CooperativeStickyName:
-		// Java's cooperative-sticky expects the generation as user data.
-		return protocol.AppendCooperativeSticky(nil, last.Generation)
-	case h.opts.Minimal && envelope.Assignor == nil:
-		return nil
-	case h.opts.Minimal || !h.reportsPrevious():
+	if h.Cooperative() && !h.opts.Eager {
 		return data
 	}
 
@@ -74,12 +68,6 @@ func (h *Host) userData(topics []string, last protocol.Previous) []byte {
 	data, err := envelope.AppendBinary(data[:0])
 	h.Skipped("previous partitions", err)
 	return data
-}
-
-// reportsPrevious reports whether the member's user data names its last
-// assignment.
-func (h *Host) reportsPrevious() bool {
-	return !h.Cooperative() || h.opts.Eager || h.opts.MayBeEager && protocol.NamedCooperative(h.name)
 }
 
 // assignorData returns the latest data that the UserData hook has supplied. If

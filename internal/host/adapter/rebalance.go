@@ -55,7 +55,7 @@ func (r *Result) Lead(rebalance func()) *edit.Lead {
 // may be based on outdated settings. The broker gives a restarted static member
 // its old assignment without asking the leader.
 func (h *Host) checkRestart(topics []string, userData []byte) {
-	c, self := cmp.Or(h.client.Load(), &Client{Static: h.opts.Static && !h.led.Load()}), h.description()
+	c, self := cmp.Or(h.client.Load(), &Client{}), h.description()
 	changed := protocol.Contradicts(userData, topics, c.Rack, self) ||
 		c.Static && protocol.Unconfirmed(userData, self) ||
 		userData != nil && len(userData) == 0 && self.Conversion == protocol.ConversionAllowed

@@ -33,7 +33,7 @@ func assign(t *testing.T, hosts ...*adapter.Host) *adapter.Result {
 	return r
 }
 
-var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler), MayBeEager: true}
+var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler), Eager: true}
 
 func TestFourthEagerMemberMovesFour(t *testing.T) {
 	had := [][]int32{nil, {0, 5, 6, 7, 11, 15}, {1, 2, 8, 12, 14}, {3, 4, 9, 10, 13}}

@@ -23,9 +23,7 @@ func (r *Result) log() {
 		log.Warn(diagnose.UnassignedMessage, u.LogArgs()...)
 	}
 
-	if !r.host.opts.Minimal {
-		log.Info("assigned the group", "members", len(r.Group.Members), "fallbacks", len(r.Failures), "took", r.Took)
-	}
+	log.Info("assigned the group", "members", len(r.Group.Members), "fallbacks", len(r.Failures), "took", r.Took)
 }
 
 // Warning joins the warnings that [Host.Assign] logged into one line. It

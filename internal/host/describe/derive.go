@@ -74,7 +74,8 @@ func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 				chosen = strategy.Cooperative(chosen)
 			}
 		}
-		own.First, own.Then, own.Timeout = chosen, nil, timeout
+		own.First, own.Then = chosen, nil
+		own.Timeout = timeout
 	}
 	return only
 }

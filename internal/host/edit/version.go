@@ -1,8 +1,9 @@
 package edit
 
 import (
-	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
@@ -91,9 +92,19 @@ func versionOf(chain *describe.Chain) (v version) {
 	return v
 }
 
-// unnamed stands in for an empty name, which would mean that the policy cannot
-// change.
-const unnamed = "unnamed"
+// maxName is the length of the longest version that serves as its own name.
+const maxName = 64
+
+// shortName returns a name that fits a join, a log line and a metric's label.
+// It is never empty, which would mean that the policy cannot change.
+func shortName(version string) string {
+	isOdd := func(r rune) bool { return r < ' ' || r > '~' }
+	if version != "" && len(version) <= maxName && !strings.ContainsFunc(version, isOdd) {
+		return version
+	}
+	sum := sha256.Sum256([]byte(version))
+	return hex.EncodeToString(sum[:6])
+}
 
 // add includes the latest version of a source.
 func (v *version) add(source describe.Source) {
@@ -107,7 +118,7 @@ func (v *version) add(source describe.Source) {
 	if source.Policy != nil {
 		p.name, p.signals, p.pin = source.Policy.Pin()
 	} else {
-		p.name = cmp.Or(p.name, unnamed)
+		p.name = shortName(p.name)
 	}
 	v.parts = append(v.parts, p)
 
