@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v4"
 
@@ -211,5 +213,26 @@ func TestPolicyOfLockedPlugin(t *testing.T) {
 	}
 	if got := strategy.InputsOf(assignor); !slices.Equal(got, constrained{}.Inputs()) {
 		t.Errorf("InputsOf = %q, want %q", got, constrained{}.Inputs())
+	}
+}
+
+// editable is an assignor whose policy can change.
+type editable struct{ sticky.Assignor }
+
+func (editable) PolicyVersion() (string, time.Time, error) { return "1", time.Time{}, nil }
+
+func TestPluginWarnsThatEditsStartNoRebalance(t *testing.T) {
+	var log strings.Builder
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+
+	for _, a := range []strategy.Assignor{sticky.Assignor{}, editable{}} {
+		if _, err := newService(a, func() {}).Describe(t.Context(), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	if got := strings.Count(log.String(), "strategy.Versioned"); got != 1 {
+		t.Errorf("warnings = %d, want 1:\n%s", got, &log)
 	}
 }

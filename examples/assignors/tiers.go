@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"maps"
 	"sync/atomic"
@@ -24,7 +25,7 @@ type tierTable struct {
 // Set replaces the table. Call it on every member whenever the source changes.
 func (t *Tiers) Set(byTopic map[string]string) {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%q", byTopic)) // fmt sorts the keys
-	t.table.Store(&tierTable{byTopic: maps.Clone(byTopic), version: fmt.Sprintf("%x", sum[:6])})
+	t.table.Store(&tierTable{byTopic: maps.Clone(byTopic), version: hex.EncodeToString(sum[:6])})
 }
 
 func (t *Tiers) current() *tierTable { return cmp.Or(t.table.Load(), &tierTable{version: "empty"}) }
