@@ -40,6 +40,7 @@ type play struct {
 	claims    atomic.Int32                  // that the subject has begun
 	beats     atomic.Int32                  // its heartbeats that have passed
 	hanging   atomic.Pointer[chan struct{}] // holds up all its requests until it is closed
+	held      atomic.Int32                  // its requests that hang
 	written   int                           // records in each partition
 }
 
@@ -224,6 +225,9 @@ func (p *play) edit(x *faultnet.Exchange) {
 // hang holds a request for the session timeout. If the subject sends no
 // heartbeats meanwhile, it waits until the group has gone on without it.
 func (p *play) hang(x *faultnet.Exchange) {
+	p.held.Add(1)
+	defer p.held.Add(-1)
+
 	// Sarama sends this to any broker. Hold up the others, whichever it has
 	// chosen.
 	if x.Request.Key() == kmsg.FindCoordinator.Int16() {
@@ -248,6 +252,9 @@ func (p *play) awaitRecovery() {
 	embeddedtest.Eventually(p, "the subject reads again", func() bool {
 		return p.window.isClosed() && p.claims.Load() > 0
 	})
+
+	// An attachment's request hangs on a connection of its own.
+	embeddedtest.Eventually(p, "no request hangs", func() bool { return p.held.Load() == 0 })
 
 	// The fault may have ended the session. Only one that lasts sends
 	// heartbeats.
