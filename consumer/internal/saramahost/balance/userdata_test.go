@@ -123,7 +123,8 @@ func TestStrategySurvivesFailingHooks(t *testing.T) {
 				t.Errorf("AssignmentData() = %d bytes, %v, want nil, nil", len(got), err)
 			}
 
-			logged.HasLines(t, "level=WARN", 4)
+			logged.HasLines(t, "level=WARN", 2)
+			logged.HasLines(t, "level=ERROR", 2) // the hooks
 		})
 	}
 }
