@@ -44,9 +44,9 @@ func classifyFailure(ctx context.Context, proc *process, err error) (verdict, er
 		return verdictUseless, fmt.Errorf("%w: the connection broke: %w", ErrCrashed, cleaned)
 
 	// The call timed out in the plugin before it did in the host. The plugin's
-	// assignor may still be running.
+	// assignor may still be running. The last error is only for errors.Is.
 	case code == codes.DeadlineExceeded, code == codes.Canceled:
-		return verdictUseless, fmt.Errorf("%w: %w", ErrUnresponsive, cleaned)
+		return verdictUseless, fmt.Errorf("%w: %w%.0w", ErrUnresponsive, cleaned, context.DeadlineExceeded)
 
 	case code == codes.ResourceExhausted:
 		return verdictUseless, fmt.Errorf("%w: %w", ErrTooLarge, cleaned)

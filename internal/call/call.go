@@ -26,6 +26,9 @@ type Call struct {
 	// FinalErrors says that the host uses no last resort after an error, so
 	// that the report of a failure names none.
 	FinalErrors bool
+	// Judged is the policy whose edit this dry run judges, or nil. It must
+	// return the errors that it would otherwise work around.
+	Judged Policy
 
 	excuse *atomic.Int32
 	doubts *Doubts

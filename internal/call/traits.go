@@ -3,6 +3,7 @@ package call
 import (
 	"context"
 	"log/slog"
+	"time"
 )
 
 // A Describer is a built-in assignor or constrainer that has [Traits].
@@ -60,6 +61,8 @@ type Traits struct {
 // A Policy can stay in use after its file has changed. Values are equal if they
 // stand for the same assignor.
 type Policy interface {
+	// PolicyVersion implements strategy.Versioned.
+	PolicyVersion() (version string, complete time.Time, refused error)
 	// Pin returns the latest version and its signals. With a context from pin,
 	// the assignor uses that version.
 	Pin() (version string, signals []string, pin func(context.Context) context.Context)

@@ -174,6 +174,7 @@ func remarksOn(t *testing.T, field string) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	remarks = append(remarks, result.Doubts...)
 	for i := range failures {
 		remarks = append(remarks, failures[i].String())
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -53,11 +54,35 @@ func (d drainsBarred) Assign(ctx context.Context, g *strategy.Group) (strategy.A
 	return d.Assignor.Assign(ctx, g)
 }
 
+// rulesWithTable overrides the version of the rules that it embeds.
+type rulesWithTable struct {
+	*rules.File
+	source *table
+}
+
+func (r rulesWithTable) PolicyVersion() (string, time.Time, error) { return r.source.PolicyVersion() }
+
+func (r rulesWithTable) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	return drainsBarred{passThrough{r.File}, r.source}.Assign(ctx, g)
+}
+
+func TestEmbeddedRulesHaveOneVersion(t *testing.T) {
+	file := openRules(t, "p")
+	want, _, _ := file.PolicyVersion()
+
+	if got := edit.Version(describe.Assignor(file)); got != want {
+		t.Errorf("Version() = %q, want %q", got, want)
+	}
+}
+
 func TestEditsOfATableApply(t *testing.T) {
 	policies := map[string]func(*testing.T, *table) strategy.Assignor{
 		"constraints": func(_ *testing.T, source *table) strategy.Assignor { return sticky.Assignor{Within: source} },
 		"before rules": func(t *testing.T, source *table) strategy.Assignor {
 			return passThrough{strategy.Fallback(sticky.Assignor{Within: source}, openRules(t, "p").File)}
+		},
+		"embeds rules": func(t *testing.T, source *table) strategy.Assignor {
+			return rulesWithTable{openRules(t, "p").File, source}
 		},
 		"around rules": func(t *testing.T, source *table) strategy.Assignor {
 			return drainsBarred{passThrough{strategy.Fallback(openRules(t, "p").File, sticky.Assignor{})}, source}
@@ -98,7 +123,6 @@ func TestRulesInsideAVersionedWrapperStayGuarded(t *testing.T) {
 
 		source.barred.Store("gold")
 		l.pass()
-		l.rebalance()
 
 		if l.owned(1) != 4 || strings.Contains(l.story.String(), "fails (") || l.watch.Status().Err == nil {
 			t.Errorf("want the new table with the old rules, and an error:\n%s", &l.story)

@@ -23,6 +23,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -160,7 +161,7 @@ func playStory(t *testing.T, seed uint64, wrap func(*strategy.FallbackAssignor) 
 		first = strategy.Cooperative(first)
 	}
 	chain := strategy.Fallback(first, faulty{files[1].File, &faults[1]})
-	l := newLeader(t, wrap(chain), time.Duration(random.IntN(2))*8*time.Second)
+	l := newLeader(t, wrap(chain), 8*time.Second)
 
 	l.rebalance()
 	for range 12 {
@@ -205,4 +206,39 @@ func TestWrappersChangeNothing(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Sarama sends no heartbeats while its leader assigns, and its session takes
+// 10 s by default.
+func TestWrapperWithoutATimeoutHasFiveSeconds(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		var hang atomic.Value
+		hang.Store("hang")
+		chain := strategy.Fallback(sticky.Assignor{}, sticky.Assignor{}, sticky.Assignor{})
+		l := newLeader(t, faulty{chain, &hang}, 0)
+		began := time.Now()
+
+		l.rebalance()
+
+		if took := time.Since(began); took != 5*time.Second {
+			t.Errorf("the round took %v, want 5s", took)
+		}
+	})
+}
+
+func TestFailingEditOfConstraintsIsRejected(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		file := openRules(t, "p")
+		l := newLeader(t, passThrough{strategy.Fallback(sticky.Assignor{Within: file.File})}, time.Minute)
+		l.rebalance()
+
+		file.edit(`eligible: int(member.labels.tier) > 0`)
+		l.pass()
+		l.members = l.members[:1]
+		l.rebalance()
+
+		if l.owned(0) != 4 || l.watch.Status().Err == nil {
+			t.Errorf("got this story, want all partitions read, and an error:\n%s", &l.story)
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -21,9 +22,13 @@ var (
 // partition count, and a partition stays with its owner. The rest of the group
 // is not affected.
 func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
+	return a.constraints(ctx, table, true)
+}
+
+func (a *Assignor) constraints(ctx context.Context, table *strategy.Table, lenient bool) (strategy.Constraints, error) {
 	evaluation := newRun(ctx, a, table)
 	defer evaluation.evaluator.Close()
-	evaluation.lenient = true
+	evaluation.lenient = lenient
 	problem, err := evaluation.problem(evaluation.eligibility, evaluation.units, evaluation.limits)
 	if err != nil {
 		return strategy.Constraints{}, err
@@ -42,7 +47,8 @@ func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (stra
 // Constraints reloads the file if it has changed, and calls
 // [Assignor.Constraints].
 func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
-	return f.rulesFor(ctx).Constraints(ctx, t)
+	judged := call.From(ctx).Judged == filePolicy{f} // an edit whose rule fails must be rejected
+	return f.rulesFor(ctx).constraints(ctx, t, !judged)
 }
 
 // constraintFailed returns the error of a constraint's rule. In a lenient run,

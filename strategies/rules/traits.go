@@ -28,14 +28,14 @@ func (f *File) HostTraits() call.Traits {
 	}
 }
 
-type filePolicy struct{ file *File }
+type filePolicy struct{ *File }
 
 // Pin pins the rules in effect, whatever the file holds later.
 func (p filePolicy) Pin() (version string, signals []string, pin func(context.Context) context.Context) {
-	p.file.mu.Lock()
-	defer p.file.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
 
-	rules := p.file.rules
-	pin = func(ctx context.Context) context.Context { return call.Pin(ctx, p.file, rules.Assignor) }
+	rules := p.rules
+	pin = func(ctx context.Context) context.Context { return call.Pin(ctx, p.File, rules.Assignor) }
 	return rules.version, rules.Signals(), pin
 }

@@ -164,22 +164,34 @@ func (c *cell) saramaConfig() *sarama.Config {
 
 // consume runs the usual loop around a Sarama group.
 func (c *cell) consume(group sarama.ConsumerGroup) {
-	var endSession atomic.Value
+	var endSession atomic.Pointer[context.CancelFunc] // set once the session has its assignment
 	c.background(func(ctx context.Context) {
 		defer group.Close()
 		for ctx.Err() == nil {
 			session, cancel := context.WithCancel(ctx)
-			endSession.Store(cancel)
-			group.Consume(session, []string{c.topic}, idleHandler{})
+			group.Consume(session, []string{c.topic}, idleHandler{setUp: func() { endSession.Store(&cancel) }})
+			endSession.Store(nil)
 			cancel()
 		}
 	})
-	c.rejoin = func() { endSession.Load().(context.CancelFunc)() }
+	c.rejoin = func() {
+		c.await(func() bool {
+			end := endSession.Load()
+			if end != nil {
+				(*end)()
+			}
+			return end != nil
+		})
+	}
 }
 
-type idleHandler struct{}
+type idleHandler struct{ setUp func() }
 
-func (idleHandler) Setup(sarama.ConsumerGroupSession) error   { return nil }
+func (h idleHandler) Setup(sarama.ConsumerGroupSession) error {
+	h.setUp()
+	return nil
+}
+
 func (idleHandler) Cleanup(sarama.ConsumerGroupSession) error { return nil }
 
 func (idleHandler) ConsumeClaim(_ sarama.ConsumerGroupSession, claim sarama.ConsumerGroupClaim) error {

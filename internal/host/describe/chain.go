@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
@@ -26,9 +27,9 @@ type Chain struct {
 	// Links are the assignors that are tried, in order.
 	Links []Link
 
-	root     *fallback
-	implicit bool                    // the root only guards an assignor that is no fallback
-	copies   map[*fallback]*fallback // what runs in each one's place
+	root    *fallback
+	copies  map[*fallback]*fallback // what runs in each one's place
+	sources func() []Source
 }
 
 type fallback = strategy.FallbackAssignor
@@ -57,23 +58,24 @@ func Assignor(a strategy.Assignor) *Chain {
 	}
 
 	c := &Chain{copies: map[*fallback]*fallback{}}
-	c.root, c.implicit = rootOf(a)
+	c.root = rootOf(a)
 	c.walk(c.root, Link{}, 0)
+	c.sources = sync.OnceValue(c.findSources)
 	return c
 }
 
 // rootOf returns the fallback that validates all of a's results. It moves an
 // outer Cooperative inside, so that each assignor withholds by its own units.
-func rootOf(a strategy.Assignor) (root *fallback, implicit bool) {
+func rootOf(a strategy.Assignor) *fallback {
 	if f, ok := a.(*fallback); ok {
-		return f, false
+		return f
 	}
 	if f, ok := WithoutCooperative(a).(*fallback); ok {
 		own := *f
 		own.First = strategy.Cooperative(f.First)
-		return &own, false
+		return &own
 	}
-	return strategy.Fallback(a), true
+	return strategy.Fallback(a)
 }
 
 // WithoutCooperative undoes [strategy.Cooperative] for an eager assignor.

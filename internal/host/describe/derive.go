@@ -10,6 +10,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// defaultTimeout is the time that [strategy.Fallback] gives an assignor in a
+// call without a deadline.
+const defaultTimeout = 5 * time.Second
+
 // derive returns a chain with new copies of the fallbacks, which change has
 // edited.
 func (c *Chain) derive(change func(original, own *fallback)) *Chain {
@@ -76,6 +80,7 @@ func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 		}
 		own.First, own.Then = chosen, nil
 		own.Timeout = timeout
+		timeout = cmp.Or(timeout, defaultTimeout) // for the fallbacks inside
 	}
 	return only
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -66,23 +67,45 @@ type Source struct {
 	Plugin call.Plugin // may be nil
 }
 
-// Sources returns the parts whose policy can change.
-func (c *Chain) Sources() (list []Source) {
-	for i, link := range c.Links {
-		for _, part := range link.parts {
-			versioned, ok := part.(strategy.Versioned)
-			traits := call.TraitsOf(part)
+// Sources returns the parts whose policy can change. The caller must not modify
+// the list.
+func (c *Chain) Sources() []Source { return c.sources() }
 
-			// A wrapper has the methods of a rules file that it embeds.
-			embedded := traits.Policy != nil && slices.ContainsFunc(list, func(s Source) bool {
-				return s.Link == i && s.Policy == traits.Policy
-			})
-			if ok && !embedded {
-				list = append(list, Source{Versioned: versioned, Link: i, Policy: traits.Policy, Plugin: traits.Plugin})
+func (c *Chain) findSources() (list []Source) {
+	for i, link := range c.Links {
+		var seen []call.Policy
+		for _, part := range link.parts {
+			traits := call.TraitsOf(part)
+			if own, ok := part.(strategy.Versioned); ok && !isInherited(own, traits.Policy) {
+				list = append(list, Source{Versioned: own, Link: i})
+			}
+
+			// A wrapper that embeds a rules file has its traits too.
+			if policy := traits.Policy; policy != nil && !slices.Contains(seen, policy) {
+				seen = append(seen, policy)
+				list = append(list, Source{Versioned: policy, Link: i, Policy: policy, Plugin: traits.Plugin})
 			}
 		}
 	}
 	return list
+}
+
+// isInherited reports whether own only reports the version of a built-in
+// policy, which may be nil. Go does not say whether a wrapper overrides a
+// method, so only the answers can tell.
+func isInherited(own strategy.Versioned, policy call.Policy) bool {
+	if policy == nil {
+		return false
+	}
+
+	var version string
+	before, _, _ := policy.PolicyVersion()
+	err := guard.Call(func() error {
+		version, _, _ = own.PolicyVersion()
+		return nil
+	})
+	after, _, _ := policy.PolicyVersion()
+	return err == nil && (version == before || version == after)
 }
 
 // CanChange reports whether the policy of an assignor or its fallbacks can

@@ -7,15 +7,10 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// defaultTimeout is the time that [strategy.Fallback] gives an assignor in a
-// call without a deadline.
-const defaultTimeout = 5 * time.Second
 
 // A Failure is a failure in one of a chain's fallbacks.
 type Failure struct {
@@ -79,25 +74,11 @@ func (c *Chain) run(ctx context.Context, g *strategy.Group, report func(Failure)
 		}
 	})
 
-	root := observed.Root()
-	if _, limited := ctx.Deadline(); c.implicit && !limited && root.Timeout == 0 {
-		root.Timeout = c.timeInside()
-	}
-	assignment, err := assign(root, observed.Context(ctx), g)
+	assignment, err := assign(observed.Root(), observed.Context(ctx), g)
 
 	outcome := record.close()
 	outcome.Assignment = assignment
 	return outcome, err
-}
-
-// timeInside returns the time that the links would get without a deadline. With
-// less, a wrapper would shorten it.
-func (c *Chain) timeInside() time.Duration {
-	each := defaultTimeout
-	for _, f := range c.copies {
-		each = max(each, f.Timeout)
-	}
-	return each * time.Duration(len(c.Links))
 }
 
 // Context returns a context for calls of the assignor, in which the chain's

@@ -59,10 +59,10 @@ func (dr *dryRun) judgeAsLeader(ctx context.Context, r *round.Round, v version) 
 	switch {
 	case len(rejected.of(next)) > 0: // the member has nothing in its place
 		return nil, rejected, nil
-	case d != nil && d.Version == next.name:
-		return d, rejected, nil
 	case next.name == dr.decided:
 		return nil, rejected, nil
+	case d != nil && d.Version == next.name:
+		return d, rejected, nil
 	}
 
 	d, err := dr.decide(ctx, r, dr.chain.Within(dr.timeout), next)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -19,7 +20,8 @@ import (
 func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *round.Decision, rejected rejections) {
 	rejected = rejections{}
 	judged := map[string]bool{} // a file that two assignors use has one version
-	for i, p := range v.parts {
+	for _, i := range v.judgingOrder() {
+		p := v.parts[i]
 		if old := dr.accepted.part(i); p.name == old.name && !old.forced || judged[p.name] {
 			continue
 		}
@@ -47,6 +49,20 @@ func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *
 	return first, rejected
 }
 
+// judgingOrder puts the parts that cannot be pinned last. They are then tried
+// without the rejected edits of the others, as a round would use them.
+func (v *version) judgingOrder() []int {
+	var pinned, others []int
+	for i, p := range v.parts {
+		if p.pin != nil {
+			pinned = append(pinned, i)
+		} else {
+			others = append(others, i)
+		}
+	}
+	return append(pinned, others...)
+}
+
 // judgePart fails if the part's assignor does, or if it leaves a partition
 // unread that the accepted policy reads. A part that was rejected must also
 // read those that it dropped then: the old policy may do no better only because
@@ -55,7 +71,8 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 	changed := edited.parts[index]
 	old := dr.accepted.part(index)
 	assignor := dr.chain.Only(changed.link, dr.timeout)
-	decision, err := dr.decide(ctx, r, assignor, edited)
+	judging := call.With(ctx, func(c *call.Call) { c.Judged = changed.policy })
+	decision, err := dr.decide(judging, r, assignor, edited)
 	if err != nil {
 		return nil, err
 	}

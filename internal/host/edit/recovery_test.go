@@ -59,3 +59,16 @@ func TestRetryJudgesAsARound(t *testing.T) {
 		time.Sleep(time.Minute) // an abandoned call ends
 	})
 }
+
+// Without a timeout, the assignors inside a wrapper share its five seconds.
+func TestRetryInsideAWrapperGetsItsShare(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		a := &hookedAssignor{Assignor: strategy.Fallback(slow(4*time.Second), sticky.Assignor{})}
+		retry := edit.Retry{Chain: describe.Assignor(a), Decision: &round.Decision{Group: tiers()}}
+
+		if _, err := retry.Attempt(t.Context()); err == nil {
+			t.Error("Attempt() = nil, want a timeout")
+		}
+		time.Sleep(time.Minute) // the abandoned call ends
+	})
+}

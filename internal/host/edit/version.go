@@ -35,6 +35,7 @@ type part struct {
 	link     int    // 0 for the first assignor
 	signals  []string
 	pin      func(context.Context) context.Context
+	policy   call.Policy // nil if pin is
 	plugin   call.Plugin // may be nil
 	// forced is true if the part is in use only because the accepted one is
 	// gone. It must still pass a dry run to start a rebalance.
@@ -108,7 +109,7 @@ func shortName(version string) string {
 
 // add includes the latest version of a source.
 func (v *version) add(source describe.Source) {
-	p := part{link: source.Link, plugin: source.Plugin}
+	p := part{link: source.Link, policy: source.Policy, plugin: source.Plugin}
 	var complete time.Time
 	refused := guard.Call(func() (refused error) { // it may be the application's code
 		p.name, complete, refused = source.PolicyVersion()

@@ -5,6 +5,7 @@ package round
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/assignkit/assignkit/internal/group/handover"
@@ -171,7 +172,10 @@ func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strat
 	d.By = outcome.By
 	for _, f := range outcome.Failures {
 		d.Failures = append(d.Failures, f.Failure)
-		if f.Cause == strategy.CauseDeadline && chain.IsFirst(f.At) {
+
+		// A plugin has a time limit of its own, which it reports as an error.
+		late := f.Cause == strategy.CauseDeadline || errors.Is(f.Err, context.DeadlineExceeded)
+		if late && chain.IsFirst(f.At) {
 			r.timedOut = &f.At
 		}
 	}

@@ -229,6 +229,29 @@ func (s slow) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignmen
 	return rangeassign.Assignor{}.Assign(context.WithoutCancel(ctx), g)
 }
 
+// givesUp has a time limit of its own, as a plugin does.
+type givesUp struct{ slow }
+
+func (g givesUp) Assign(context.Context, *strategy.Group) (strategy.Assignment, error) {
+	time.Sleep(time.Duration(g.slow))
+	return strategy.Assignment{}, context.DeadlineExceeded
+}
+
+func TestRoundWaitsForAnAssignorsOwnLimitOnce(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		const limit = 4 * time.Second
+		join := &protocol.Join{Released: map[string]*protocol.Previous{"a": {Partitions: list(0, 1, 2, 3)}}}
+		chain := quietly(strategy.Cooperative(givesUp{slow(limit)}), sticky.Assignor{})
+		began := time.Now()
+
+		_, err := (&Round{Assignor: chain, Group: newGroup(), Join: join}).Decide(t.Context())
+
+		if took := time.Since(began); err != nil || took != limit {
+			t.Errorf("Decide() = %v after %v, want nil after %v", err, took, limit)
+		}
+	})
+}
+
 // Eager members make a round run the assignor several times.
 func TestRoundWaitsForAHungAssignorOnce(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
