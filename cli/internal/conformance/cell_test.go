@@ -30,7 +30,9 @@ type cell struct {
 	host                               host
 	dir, spec, topic, tier, conversion string
 	besideEager, refused               bool
-	wraps                              bool // a wrapper surrounds the policy
+	wraps                              bool   // a wrapper surrounds the policy
+	eagerSarama                        bool   // even for a cooperative policy
+	policy                             string // spec, without that wrapper
 	cluster                            *embedded.Cluster
 	grow                               func() // adds a second member
 	explain                            func() // logs the explanation of partition 0
@@ -52,7 +54,8 @@ type round struct {
 // start starts a member with the given strategy, and waits until the member has
 // an assignment.
 func (c *cell) start(spec string) {
-	c.spec, c.grow = c.wrap(spec), c.startFollower
+	c.policy, c.spec = spec, c.wrap(spec)
+	c.grow = c.startFollower
 	c.host.start(c)
 	c.Cleanup(c.stop)
 	c.await(func() bool { return c.last().generation > 0 })

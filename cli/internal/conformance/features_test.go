@@ -164,7 +164,7 @@ var features = []feature{
 			c.Error("a first start counted as a change")
 		}
 		c.tier = "silver"
-		c.start(c.spec)
+		c.start(c.policy)
 		return c.outcome(delayed, c.owns(1))
 	}},
 	{name: "Reloading rules", except: liveOnly, test: func(c *cell) string {

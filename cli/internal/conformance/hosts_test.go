@@ -156,7 +156,7 @@ func (c *cell) saramaConfig() *sarama.Config {
 	conf.Version, conf.Consumer.MaxWaitTime = sarama.V3_2_0_0, time.Millisecond
 	conf.Consumer.Group.InstanceId = "i"
 	conf.Consumer.Group.Heartbeat.Interval = heartbeat
-	if strings.HasSuffix(c.spec, "?cooperative") && !c.besideEager {
+	if strings.HasSuffix(c.policy, "?cooperative") && !c.besideEager && !c.eagerSarama {
 		conf.Consumer.Group.Rebalance.GroupStrategies[0] = sarama.NewBalanceStrategyCooperativeSticky()
 	}
 	return conf

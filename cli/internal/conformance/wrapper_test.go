@@ -3,7 +3,6 @@
 package conformance
 
 import (
-	"strings"
 	"sync"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -29,7 +28,7 @@ func init() {
 
 // wrap returns the specification that the cell's host gets.
 func (c *cell) wrap(spec string) string {
-	if !c.wraps || strings.HasPrefix(spec, "wrapped:") {
+	if !c.wraps {
 		return spec
 	}
 	wrappedSpecs.Store(c.dir, spec)
