@@ -32,7 +32,8 @@ func TestJoinsAndAssignments(t *testing.T) {
 			for _, wraps := range []bool{false, true} {
 				t.Run(fmt.Sprint(files[h.name], "/", name, "/wrapped=", wraps), func(t *testing.T) {
 					t.Parallel()
-					c := &cell{T: t, host: h, dir: t.TempDir(), topic: "t", tier: "gold", wraps: wraps, eagerSarama: true}
+					c := &cell{T: t, host: h, dir: t.TempDir(), topic: "t", tier: "gold", wraps: wraps}
+					c.eagerSarama = true
 
 					c.start(policy(c))
 					c.rebalance()
