@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/IBM/sarama"
 
@@ -43,8 +45,9 @@ type attachedSession struct {
 	ownership *ownership      // nil unless the session has callbacks
 	values    context.Context // for the callbacks; it never ends
 	endOwner  func()
-	visible   bool // the handler's Setup was called
-	failed    bool // Setup has returned an error
+	newest    atomic.Pointer[newestStarts] // during the handler's Setup
+	visible   bool                         // the handler's Setup was called
+	failed    bool                         // Setup has returned an error
 }
 
 func (s *attachedSession) Context() context.Context { return s.ctx }
@@ -73,6 +76,7 @@ func (h *attachedHandler) Setup(own sarama.ConsumerGroupSession) error {
 		return nil
 	}
 
+	starts := a.findNewest(own)
 	if len(partitions) > 0 && s.member.callbacks != nil {
 		s.ownership = newOwnership(s.member, own, partitions)
 		err := s.ownership.begin(s.values)
@@ -84,13 +88,20 @@ func (h *attachedHandler) Setup(own sarama.ConsumerGroupSession) error {
 			return err
 		}
 		s.ConsumerGroupSession = s.ownership.marks
+		for p := range s.ownership.starts {
+			starts.drop(p)
+		}
 	}
 
 	s.visible = true
-	if err := h.call(s, h.inner.Setup); err != nil {
+	s.newest.Store(starts)
+	err := h.call(s, h.inner.Setup)
+	s.newest.Store(nil)
+	if err != nil {
 		s.failed = true
 		return err
 	}
+	starts.store(own, a.brokers.client.Config())
 
 	if a.roster.standing().requested && !s.interrupt() {
 		a.reportDelay(noPartitions)
@@ -128,7 +139,10 @@ func (h *attachedHandler) ConsumeClaim(own sarama.ConsumerGroupSession, claim sa
 	}
 
 	// A handler may wait for nothing but the end of its messages.
+	returned := make(chan struct{})
+	defer close(returned)
 	stop := context.AfterFunc(s.ctx, func() {
+		defer h.attachment.reportStuck(s, claim, returned)
 		closer, ok := claim.(interface{ AsyncClose() })
 		switch {
 		case own.Context().Err() != nil: // Sarama closes it
@@ -141,6 +155,21 @@ func (h *attachedHandler) ConsumeClaim(own sarama.ConsumerGroupSession, claim sa
 	})
 	defer stop()
 	return h.inner.ConsumeClaim(s, claim)
+}
+
+// reportStuck logs a claim that holds up an assignor's rebalance. The session
+// goes on sending heartbeats, so the coordinator does not remove the member.
+func (a *Attachment) reportStuck(s *attachedSession, claim sarama.ConsumerGroupClaim, returned <-chan struct{}) {
+	if !errors.Is(context.Cause(s.ctx), errReassign) {
+		return
+	}
+
+	select {
+	case <-returned:
+	case <-time.After(a.brokers.client.Config().Consumer.Group.Rebalance.Timeout):
+		a.log.Error("a handler holds up a rebalance; the member's other partitions are not read",
+			"topic", claim.Topic(), "partition", claim.Partition(), "fix", "let the record pass, or restart the member")
+	}
 }
 
 // admit reports whether the handler may read a claim. It may not if Sarama has

@@ -28,6 +28,7 @@ func TestKafkaLibraries(t *testing.T) {
 	cluster := kafkatest.Start(t, kafkatest.Config{})
 	tests := map[string]func(*group){
 		"watermill-state":      watermillStateCountsEveryRecord,
+		"watermill-close":      routerCloseSavesWholeState,
 		"watermill-undecoded":  undecodedRecordRebalancesNothing,
 		"watermill-two-topics": func(g *group) { thirdSubscriberMovesTheMinimum(g, g.name, g.name+"-2") },
 		"watermill-same-topic": func(g *group) { thirdSubscriberMovesTheMinimum(g, g.name, g.name) },

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/ThreeDotsLabs/watermill"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -47,7 +49,7 @@ func (g *group) subscribe(name string, s service) (stop func()) {
 		s.topics = []string{g.name}
 	}
 
-	subscriber, closeAll, err := NewSubscriber(options, kafka.SubscriberConfig{
+	subscriber, closeAll, err := NewSubscriber(options, &Gate{}, kafka.SubscriberConfig{
 		Brokers: g.cluster.Addrs(), ConsumerGroup: g.name, Unmarshaler: s.unmarshaler, Tracer: s.tracer,
 		OverwriteSaramaConfig: quicken(kafka.DefaultSaramaSubscriberConfig(), name),
 	}, watermill.NopLogger{})
@@ -140,6 +142,54 @@ func watermillStateCountsEveryRecord(g *group) {
 	if total != 60 {
 		g.Errorf("the saved state counts %d records, want 60", total)
 	}
+}
+
+// The handler counts a record, and notes its offset only after Close has begun.
+func routerCloseSavesWholeState(g *group) {
+	g.cluster.Client().Create(g, g.name, 1)
+	g.produce(1, 1)
+	var current tally
+	saved := make(chan tally, 1)
+	options := saramawrap.Options{Logger: g.logger(), Callbacks: callbacks.Funcs{
+		OnRevoke: func(context.Context, *callbacks.Revocation) error {
+			g.mu.Lock()
+			defer g.mu.Unlock()
+			saved <- current
+			return nil
+		},
+	}}
+
+	gate := &Gate{}
+	subscriber, stop, err := NewSubscriber(options, gate, kafka.SubscriberConfig{
+		Brokers: g.cluster.Addrs(), ConsumerGroup: g.name, Unmarshaler: kafka.DefaultMarshaler{},
+		OverwriteSaramaConfig: quicken(kafka.DefaultSaramaSubscriberConfig(), "a"),
+	}, watermill.NopLogger{})
+	g.must(err)
+	router, err := message.NewRouter(message.RouterConfig{}, watermill.NopLogger{})
+	g.must(err)
+
+	update := func(t tally) {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		current = t
+	}
+	router.AddConsumerHandler("count", g.name, subscriber, func(m *message.Message) error {
+		update(tally{count: 1})
+		<-m.Context().Done()
+		// Without the gate, OnRevoke runs now. With it, this wait times out.
+		poll.Within(time.Second, 10*time.Millisecond, func() bool { return len(saved) > 0 })
+		update(tally{count: 1, next: 1})
+		return nil
+	}).AddMiddleware(gate.Middleware)
+	go router.Run(g.Context())
+	g.await("the handler runs", func() bool { return current.count == 1 })
+
+	g.must(router.Close())
+
+	if got, want := <-saved, (tally{count: 1, next: 1}); got != want {
+		g.Errorf("the saved state = %+v, want %+v", got, want)
+	}
+	g.must(stop())
 }
 
 // A refuser decodes no record. The group's lock guards its count.
