@@ -11,7 +11,7 @@ serving() {
 
 # brokers runs the suite realbrokers beside the others. Its tests run one after another, and take as long as all the rest.
 brokers() {
-	# Each of these starts three brokers. Tests of cli and consumer cover the first two. The last tests only Kafka.
+	# Each of these starts three brokers. Tests of cli and realbrokers cover the first two. The last tests only Kafka.
 	local skip='TestKafkaGroupsOfClients|TestKafkaCoordinatorKilled|TestKafkaCoordinator$/more_partitions'
 	skip+='|TestKafkaSaramaGroup/compare' # the step tests runs the same cases on kfake
 	# This restarts brokers for over a minute. TestKafkaFailover and the tests of fetch and transact kill them too.
@@ -23,7 +23,7 @@ brokers() {
 	local flags=(-tags 'e2e kafka' "$short" -timeout 40m -parallel 4 -run TestKafka) consumer failed=0
 	gotest "${flags[@]}" -skip "$skip_consumer" ./consumer/internal/suites/realbrokers &
 	consumer=$!
-	gotest "${flags[@]}" -p 2 -skip "$skip" ./cli ./consumer ./consumer/{transact,sentinel,table,metrics,saramagroup,saramawrap} \
+	gotest "${flags[@]}" -p 2 -skip "$skip" ./cli ./consumer/{transact,sentinel,table,metrics,saramagroup,saramawrap} \
 		./consumer/internal/{fetch,groupclient} ./cli/internal/{brokerassign,cluster/live,cluster/connect} ./examples/plugins/host ./examples/rules || failed=1
 	(cd examples/kafkago && gotest "${flags[@]}" .) || failed=1
 	(cd examples/libraries && gotest "${flags[@]}" .) || failed=1
