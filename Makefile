@@ -7,7 +7,7 @@ COUNT ?= 6
 # QUICK selects the packages of the edit loop. It leaves out the suites that
 # search for faults, the tests that wait on real time, and the kits for users'
 # tests.
-QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... | \
+QUICK ?= $(shell go list ./consumer/... ./strategy/... ./strategies/... ./callbacks/... ./internal/group/... ./internal/host/... | \
 	grep -vE '/(suites/.*|saramagroup|sentinel|consumertest|strategytest)$$') \
 	$(addprefix ./consumer/internal/suites/,assignors delivery lifecycle rebalances)
 # MUTATE selects the packages of the target mutate: the core, or else PKG if it
