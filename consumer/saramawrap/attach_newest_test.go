@@ -14,7 +14,12 @@ import (
 // Each partition has two records at the join, and gets a third during OnAssign.
 func TestAttachedSessionUnderNewestSkipsNothing(t *testing.T) {
 	r := newRig(t, 4, 2)
-	const uncommitted, committed, byCallback, bySetup = 0, 1, 2, 3
+	const (
+		uncommitted = iota
+		committed
+		byCallback
+		bySetup
+	)
 	r.commit(committed, 1, "")
 
 	s := attached(setup{})
