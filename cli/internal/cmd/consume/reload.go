@@ -40,11 +40,17 @@ func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 	}
 }
 
+// A reloadable has the methods of a [plugin.Assignor] that describe a reload.
+type reloadable interface {
+	strategy.Versioned
+	Stats() plugin.Stats
+}
+
 // pluginsOf returns the plugins among the assignors and their fallbacks.
-func pluginsOf(assignors []strategy.Assignor) (list []*plugin.Assignor) {
+func pluginsOf(assignors []strategy.Assignor) (list []reloadable) {
 	for _, a := range assignors {
 		for _, source := range describe.Assignor(a).Sources() {
-			if own, ok := source.Versioned.(*plugin.Assignor); ok {
+			if own, ok := source.Plugin.(reloadable); ok {
 				list = append(list, own)
 			}
 		}
@@ -52,7 +58,7 @@ func pluginsOf(assignors []strategy.Assignor) (list []*plugin.Assignor) {
 	return list
 }
 
-func versionsOf(plugins []*plugin.Assignor) (versions []string) {
+func versionsOf(plugins []reloadable) (versions []string) {
 	for _, p := range plugins {
 		version, _, _ := p.PolicyVersion() // ReloadAll returns the error
 		versions = append(versions, version)
@@ -61,7 +67,7 @@ func versionsOf(plugins []*plugin.Assignor) (versions []string) {
 }
 
 // reload rereads the lock files, upgrades plugins and prints the outcome.
-func (s *session) reload(ctx context.Context, plugins []*plugin.Assignor) {
+func (s *session) reload(ctx context.Context, plugins []reloadable) {
 	before := versionsOf(plugins)
 	err := plugin.ReloadAll(ctx)
 	if err != nil {
