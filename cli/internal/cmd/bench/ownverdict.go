@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
@@ -93,30 +92,6 @@ func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text
 func bySkewAndMoves(a, b standing) int { return cmp.Or(bySkew(a, b), cmp.Compare(a.moves, b.moves)) }
 
 func capitalise(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
-
-// advice says how to switch the user's group to the best strategy. It returns
-// nil if the verdict recommends none.
-func (t *tables) advice() []clients.Advice {
-	if t.own == nil || !t.finished() {
-		return nil
-	}
-
-	_, recommended := t.ownVerdict()
-	if t.own.Origin == nil && t.strategies == nil {
-		recommended = t.soleWinner()
-	}
-	return t.groupFlags.Advise(t.own.description, t.own.model, recommended)
-}
-
-// soleWinner returns the balanced strategy with the fewest moves, or "" if
-// there is a tie.
-func (t *tables) soleWinner() string {
-	balanced := where(t.standings(), func(s standing) bool { return s.excluded == "" && s.balanced() })
-	if len(balanced) == 0 || len(balanced) > 1 && balanced[1].moves == balanced[0].moves {
-		return ""
-	}
-	return balanced[0].strategy
-}
 
 // margin sets the moves and the skew of s against those of the group's
 // strategy.

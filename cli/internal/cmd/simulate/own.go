@@ -138,24 +138,6 @@ func beats(result, other *simulation.Result) (bool, error) {
 	return cmp.Or(cmp.Compare(regret[0], regret[1]), cmp.Compare(moves[0], moves[1])) < 0, nil
 }
 
-// recommend advises the default strategy, if it has beaten a real group's own.
-func (r *runner) recommend(results []*simulation.Result) error {
-	if r.advise == nil || len(results) != 2 {
-		return nil
-	}
-
-	own, alternative := results[0], results[1]
-	if own.Strategy == defaultStrategy { // as in JSON
-		own, alternative = alternative, own
-	}
-
-	better, err := beats(alternative, own)
-	if better {
-		r.advice = r.advise(defaultStrategy)
-	}
-	return err
-}
-
 // accuracyNote returns a note on how accurately the simulation models a real group's
 // strategy.
 func accuracyNote(own *candidate, s *source.Case) string {
