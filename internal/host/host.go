@@ -61,6 +61,7 @@ type Host struct {
 	opts   Options
 	memory round.Memory
 	inputs diagnose.Inputs
+	splits diagnose.Splits
 }
 
 // New returns a host for an assignor.

@@ -46,8 +46,9 @@ type Result struct {
 	Sent  *strategy.Assignment
 	Hints map[string]protocol.UserData
 
-	Missing  []string // inputs that the assignor lacks, unless an earlier result had them
-	Problems []string // what the round has worked around
+	Missing  []string       // inputs that the assignor lacks, unless an earlier result had them
+	Split    diagnose.Split // unless the group's last result had it too
+	Problems []string       // what the round has worked around
 }
 
 // Assign computes a group's assignment. A fallback decides if ctx ends. Assign
@@ -95,6 +96,10 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	})
 
 	result.Sent, result.Hints = r.Arrange(ctx, result.Decision)
+	h.Guard("looking for split units", func() error {
+		result.Split = r.NewSplit(ctx, result.Decision, &h.splits)
+		return nil
+	})
 	return result, nil
 }
 

@@ -215,6 +215,9 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	if len(decided.Missing) > 0 {
 		opts.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", decided.Missing)
 	}
+	if decided.Split.Units > 0 {
+		opts.Log.With("assignor", req.Protocol).Warn(diagnose.SplitMessage, decided.Split.LogArgs()...)
+	}
 
 	hints := p.addHints(join, decided)
 	result.Assignments, result.Err = join.EncodeAssignments(req.Generation, decided.Sent, hints)

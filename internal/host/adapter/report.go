@@ -22,6 +22,9 @@ func (r *Result) log() {
 	if u := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects); len(u.Partitions) > 0 {
 		log.Warn(diagnose.UnassignedMessage, u.LogArgs()...)
 	}
+	if r.Split.Units > 0 {
+		log.Warn(diagnose.SplitMessage, r.Split.LogArgs()...)
+	}
 
 	log.Info("assigned the group", "members", len(r.Group.Members), "fallbacks", len(r.Failures), "took", r.Took)
 }
@@ -36,6 +39,6 @@ func (r *Result) Warning() string {
 	}
 
 	unassigned := diagnose.UnassignedOf(r.Group, &r.Assignment, r.suspects)
-	list = append(list, diagnose.MissingWarning(r.Missing), unassigned.Warning())
+	list = append(list, diagnose.MissingWarning(r.Missing), unassigned.Warning(), r.Split.Warning())
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }

@@ -1,6 +1,6 @@
 // Package diagnose finds the inputs that an assignor reads but a group lacks,
-// and the partitions that it left without an owner. It words the warnings
-// about both, so that every host of an assignor reports them alike.
+// the partitions that it left without an owner, and the units that it split. It
+// words the warnings, so that every host of an assignor reports them alike.
 package diagnose
 
 import (

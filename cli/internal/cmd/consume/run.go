@@ -101,6 +101,7 @@ type session struct {
 
 	assignors  []strategy.Assignor
 	inputs     diagnose.Inputs
+	splits     diagnose.Splits
 	unassigned string // the last rebalance's warning; only the observer uses it
 	deploy     string // the last rebalance's role; only the observer uses it
 }

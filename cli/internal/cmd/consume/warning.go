@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -67,8 +69,8 @@ func warning(event consumer.Event) string {
 	return ""
 }
 
-// warnOfPolicy warns of missing inputs and unassigned partitions, if this
-// member led the rebalance.
+// warnOfPolicy warns of missing inputs, split units and unassigned partitions,
+// if this member led the rebalance.
 func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 	d := e.Decision
 	if d == nil {
@@ -80,6 +82,7 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 		if a.Name() == e.Assignor {
 			missing = s.inputs.Missing(diagnose.Absent(strategy.InputsOf(a), d.Group), d.Group)
 			suspects = diagnose.SuspectsOf(a)
+			s.warnOfSplit(a, d)
 		}
 	}
 	s.warn(diagnose.MissingWarning(missing))
@@ -88,6 +91,13 @@ func (s *session) warnOfPolicy(e *consumer.RebalanceEnded) {
 		s.warn(unassigned)
 	}
 	s.unassigned = unassigned
+}
+
+// warnOfSplit repeats the leader's check, because its log is discarded.
+func (s *session) warnOfSplit(a strategy.Assignor, d *consumer.Decision) {
+	last := round.Round{Assignor: a, Warn: func(message string, err error) { s.warn(message + ": " + err.Error()) }}
+	decision := &round.Decision{Group: d.Group, Assignment: *d.Assignment, Failures: d.Failures, By: a}
+	s.warn(last.NewSplit(context.Background(), decision, &s.splits).Warning())
 }
 
 // warn prints a warning to standard error, unless it is empty.

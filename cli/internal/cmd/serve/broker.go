@@ -74,6 +74,9 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 			if warning := unassigned.Warning(); warning != "" {
 				s.warn("%s", warning)
 			}
+			if len(failures) == 0 {
+				s.warnOfSplit(ctx, &next, decision)
+			}
 			return assignments(request, &assignment, nil), nil
 		}
 
@@ -85,6 +88,14 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 		}
 	}
 	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
+}
+
+// warnOfSplit warns if the number of a group's split units has changed.
+func (s *server) warnOfSplit(ctx context.Context, last *round.Round, decision *round.Decision) {
+	last.Warn = func(message string, err error) { s.warn("%s: %v", message, err) }
+	if warning := last.NewSplit(ctx, decision, &s.splits).Warning(); warning != "" {
+		s.warn("%s", warning)
+	}
 }
 
 // withoutRounds spares assignors the rounds of [strategy.Cooperative], as the

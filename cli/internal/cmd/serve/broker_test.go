@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -67,6 +68,29 @@ func testBrokerWarnsOnceOfMissingInputs(t *testing.T) {
 	p := start(t, "-s", "rules:"+rules, "--brokers", c.Addrs()[0])
 	p.expect(request(c), "[2 4] [2 4]", strategy.InputLabels)
 	p.expect(request(c), "[2 4] [2 4]", "")
+}
+
+func init() {
+	oneUnit := strategy.ConstraintsFunc(func(*strategy.Table) strategy.Constraints {
+		return strategy.Constraints{Together: func(int) string { return "all" }}
+	})
+	strategy.Register("one-unit", strategy.Definition{
+		Summary: "keeps all partitions together",
+		New:     func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{Within: oneUnit}, nil },
+	})
+}
+
+func TestBrokerWarnsOnceOfSplitUnits(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := cluster(t)
+		q := request(c)
+		q.Members[0].Subscribed = []int32{0}
+		q.Members[1].Subscribed = []int32{1}
+		p := start(t, "-s", "one-unit", "--brokers", c.Addrs()[0])
+
+		p.expect(q, "[4 0] [0 8]", "no member subscribes to both orders and payments")
+		p.expect(q, "[4 0] [0 8]", "")
+	})
 }
 
 func TestBrokerRacksFollowMetadata(t *testing.T) {

@@ -23,6 +23,7 @@ type server struct {
 	assignor strategy.Assignor
 	host     *adapter.Host   // runs the assignor for groups that use the classic protocol
 	inputs   diagnose.Inputs // tracks warnings about inputs that the broker does not provide
+	splits   diagnose.Splits // of the groups that the broker assigns
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger

@@ -43,6 +43,7 @@ var (
 			TestLagIsMissingIfOffsetFetchIsDenied,
 			TestLateFollowerAcceptsARestrictionInEffect,
 			TestLeaderAssignsWithoutAFailingSignal,
+			TestLeaderWarnsOnceOfSplitUnits,
 			TestMemberConsumesWhileUserDataBlocks,
 			TestMemberThatStartsWithBadRulesReportsThem,
 			TestMembersReportUptimeOnlyIfTheirAssignorUsesIt,
