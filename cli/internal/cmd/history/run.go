@@ -392,10 +392,17 @@ func (o *options) writeTrace(w io.Writer, a *findings) (lines int, err error) {
 func (o *options) page(a *findings) (*page.Data, error) {
 	r := &simulation.Result{Strategy: "recorded"}
 	err := a.Groups(func(g *history.Generation, asked *strategy.Group, given *strategy.Assignment) error {
-		if len(asked.Topics) > 0 {
+		// Metrics compare only two generations, so they miss the moves of a member
+		// that has left, and count those of a cooperative group in another round.
+		metrics := g.Metrics
+		metrics.Voluntary = g.Voluntary
+		metrics.Forced = g.Forced
+		metrics.Placed = g.Placed
+
+		if len(asked.Topics) > 0 || g.Voluntary+g.Forced > 0 {
 			r.Steps = append(r.Steps, simulation.Step{
 				Event: fmt.Sprintf("generation %d: %s", g.Generation, why(g, output.FullNames())),
-				Group: asked, Assignment: *given, Metrics: g.Metrics, Rounds: 1,
+				Group: asked, Assignment: *given, Metrics: metrics, Rounds: 1,
 			})
 		}
 		return nil

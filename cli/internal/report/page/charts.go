@@ -64,18 +64,26 @@ func movesChart(columns []column, limits *scale, atStart int) *chart {
 	}
 
 	var pen canvas
-	var total, most, busiest int
+	var total, most, busiest, pendingExcess int
 	unit := float64(chartHeight) / float64(max(1, limits.moves))
 	for i := range columns {
 		// If the minimum is only a lower bound, voluntary moves cannot be split
 		// into needed and avoidable ones.
 		metrics := &columns[i].metrics
 		verdict := judge.Of(metrics)
-		needed := metrics.Voluntary - min(verdict.Excess, metrics.Voluntary)
+		excess := pendingExcess + verdict.Excess
+		needed := metrics.Voluntary - min(excess, metrics.Voluntary)
 		class := "needed"
 		if verdict.Bound {
 			needed = metrics.Voluntary
 			class = "voluntary"
+		}
+
+		// A group's history has the excess in the round that revokes partitions,
+		// and their moves in the next one.
+		pendingExcess = 0
+		if columns[i].withheld > 0 && !verdict.Bound {
+			pendingExcess = max(0, excess-metrics.Voluntary)
 		}
 
 		moves := metrics.Voluntary + metrics.Forced
