@@ -184,17 +184,51 @@ func (x *explainer) explainStay() {
 		}
 	}
 
-	to, moves, _ := solveWith(func(o *weighted.Options) { o.Strict = true })
-	if moves {
+	to, moves, others := solveWith(func(o *weighted.Options) { o.Strict = true })
+	relief := describeRelief(x.explanation)
+	switch {
+	case moves:
 		add(strategy.ObjectiveTolerance,
 			"The difference is within the tolerance and hysteresis; without them, %s would get it.", x.name(to))
-		return
+	case relief == "":
+		add(strategy.ObjectiveBalance,
+			"It also stays without tolerance, and moving it would not lower the highest load.")
+	case others > 0:
+		add(strategy.ObjectiveTolerance, "%s, but the difference is within the tolerance and hysteresis; "+
+			"without them, other moves even out the loads.", relief)
+	default:
+		add(strategy.ObjectiveUnknown, "%s, but the solver does not make that move, even without tolerance.", relief)
+	}
+}
+
+// describeRelief says which move of the partition would lower the highest load
+// most, or returns "" if none would. It reads the explanation's candidates, so
+// that the sentence agrees with the figures that are shown beside it.
+func describeRelief(e *strategy.Explanation) string {
+	holder := e.Holder()
+	load := "the highest load"
+	var rest float64 // the highest ratio among the other members
+	var best *strategy.Candidate
+	for m := range e.Members {
+		other := &e.Members[m]
+		if other.Capacity > 0 && other.Capacity != 1 {
+			load = "the highest load per capacity"
+		}
+		if other != holder {
+			rest = max(rest, other.Ratio)
+		}
+		if other.Effect == strategy.EffectBetter && (best == nil || other.RatioThen < best.RatioThen) {
+			best = other
+		}
+	}
+	if best == nil {
+		return ""
 	}
 
-	if x.input.Prefer == nil && options.MaxMoves == 0 {
-		add(strategy.ObjectiveBalance,
-			"It also stays without tolerance, because moving it would not lower the highest load.")
-		return
+	then := max(rest, holder.RatioThen, best.RatioThen)
+	if then >= holder.Ratio {
+		return ""
 	}
-	add(strategy.ObjectiveMovement, "It also stays without tolerance, because other moves even out the loads.")
+	return fmt.Sprintf("Moving it to %s would lower %s from %s to %s",
+		best.Member, load, brief(holder.Ratio), brief(then))
 }

@@ -167,8 +167,16 @@ func TestExplain(t *testing.T) {
 			config:  Config{Weight: "partition.weight", MaxMoves: 9},
 			topics:  weights(2, 1, 10, 10),
 			members: []strategy.Member{member("a", 3), member("b", 0, 1, 2)},
-			decided: strategy.ObjectiveMovement,
+			decided: strategy.ObjectiveTolerance,
 			says:    "other moves even out the loads",
+		},
+		{
+			name:    "its move would lower the highest load",
+			config:  Config{Weight: "partition.weight"},
+			topics:  weights(2, 5, 1, 5),
+			members: []strategy.Member{member("a", 1), member("b", 0, 2, 3)},
+			decided: strategy.ObjectiveTolerance,
+			says:    "Moving it to a would lower the highest load from 8 to 7",
 		},
 		{
 			name:    "locality",
