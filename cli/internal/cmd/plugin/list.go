@@ -1,10 +1,7 @@
 package plugin
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 
 	"github.com/spf13/cobra"
 
@@ -37,7 +34,10 @@ STATE shows whether a plugin can run on this machine:
   changed                the executable's SHA-256 differs from the lock file
   unsafe                 others can modify the file, or it is not an executable
 
--o wide adds the details.`,
+-o wide adds the details.
+
+The exit code is 1 if the file of --lock does not exist, or no folder of
+--folder does.`,
 		Example: `  assignctl plugin list
   assignctl plugin list --lock plugins/assignors.lock -o wide`,
 		Args: noPlace("list"),
@@ -50,16 +50,14 @@ STATE shows whether a plugin can run on this machine:
 }
 
 func runList(o *listOptions) error {
+	if err := o.place.checkNamed(); err != nil {
+		return err
+	}
 	found, err := host.Find(o.place.config())
 	if err != nil {
 		return err
 	}
 
-	// A missing lock file is no error, as the list also shows what could be
-	// locked. But its name may be mistyped.
-	if _, err := os.Stat(o.place.lock); o.place.lock != "" && errors.Is(err, fs.ErrNotExist) {
-		fmt.Fprintf(o.io.Err, "%s: %s\n", o.io.Name, output.CleanText(noLock(o.place.lock).Error()))
-	}
 	if advice := lockAdvice(o.io, ""); advice != "" {
 		fmt.Fprintf(o.io.Err, "%s: this list covers only the default lock file, %s%s\n",
 			o.io.Name, host.DefaultLock, output.CleanText(advice))

@@ -6,8 +6,12 @@ package plugin
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -84,6 +88,23 @@ func wrongPlace(command, takes, arg string) error {
 // config returns the configuration with which these commands run plugins.
 func (p *place) config() host.Config {
 	return host.Config{Lock: p.lock, Folders: p.folders, Logger: logger()}
+}
+
+// checkNamed fails if the flags name places that do not exist. The default lock
+// file may be missing, and so may some of several folders.
+func (p *place) checkNamed() error {
+	exists := func(path string) bool {
+		_, err := os.Stat(path)
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+
+	if p.lock != "" && !exists(p.lock) {
+		return noLock(p.lock)
+	}
+	if len(p.folders) > 0 && !slices.ContainsFunc(p.folders, exists) {
+		return fmt.Errorf("folder %s does not exist; give --folder the directory of the executables", p.folders[0])
+	}
+	return nil
 }
 
 // read reads the lock file. A missing file is an error.
