@@ -95,3 +95,35 @@ func TestPreviewSaysThatAnEditIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainNoticesStaleRules(t *testing.T) {
+	t.Parallel()
+	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "orders", Partitions: 4})
+	live := " --group g --brokers " + strings.Join(cluster.Addrs(), ",")
+	inUse, copied := filepath.Join(t.TempDir(), "r.yaml"), filepath.Join(t.TempDir(), "copy.yaml")
+	const current = "name: p\neligible: partition.number < 3\n"
+	version := putRules(t, inUse, current)
+	member(t, cluster, "-s rules:"+inUse)
+	awaitOutput(t, "group describe"+live, "orders:0-2")
+
+	for _, c := range []struct {
+		name, rules string
+		code        int
+		stale       bool
+	}{
+		{name: "the same text", rules: current, code: exitOK},
+		{name: "the same result", rules: "name: p\neligible: partition.number != 3\n", code: exitOK, stale: true},
+		{name: "another result", rules: "name: p\n", code: exitError, stale: true},
+	} {
+		own := putRules(t, copied, c.rules)
+		var out printed
+		args := strings.Fields("explain --topic orders:0" + live + " -s rules:" + copied)
+		code := Main(t.Context(), args, Streams{In: strings.NewReader(""), Out: &out, Err: &out})
+
+		got := strings.Join(strings.Fields(out.String()), " ")
+		stale := strings.Contains(got, "it has version "+own+", but 1 member last joined with "+version)
+		if code != c.code || stale != c.stale {
+			t.Errorf("%s: got exit code %d and:\n%s\nwant %d, and stale = %v", c.name, code, &out, c.code, c.stale)
+		}
+	}
+}

@@ -46,10 +46,13 @@ func (o *Options) liveGroup(ctx context.Context) ([]Case, error) {
 	origin := &Origin{
 		Protocol: described.Protocol, BrokerAssigned: described.Type == live.Consumer, Clients: map[string]string{},
 		LoadErr: described.LoadErr, HasPolicy: described.HasPolicy(), roles: described.Deploy,
-		unknownLags: described.UnknownLags(), brokers: client.Name(), notes: notes,
+		unknownLags: described.UnknownLags(), brokers: client.Name(), notes: notes, Policies: map[string]int{},
 	}
 	for _, m := range described.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID, m.Host)
+		if m.Policy != "" {
+			origin.Policies[m.Policy]++
+		}
 	}
 
 	// Only the group's own assignor can decode the members' user data.

@@ -37,6 +37,8 @@ type Origin struct {
 	GuessesTopics bool
 	// HasPolicy is true if a live group's members use a rules file or a plugin.
 	HasPolicy bool
+	// Policies counts a live group's members by the version of their policy.
+	Policies map[string]int
 
 	clientIDs map[string]string // client IDs, keyed by member ID
 	roles     deploy.Roles

@@ -54,11 +54,15 @@ flags, a scenario, a running cluster (--brokers and --group), --import or a
 trace. The command explains the last step, unless --step selects another step.
 Step 0 is the start, before any event.
 
-For a running group, the command explains what the strategy would do if the
-group rebalanced now. By default, tables use the group's own strategy, while
-JSON and YAML use sticky. In a deploy with revisions, the output also says who
-waits for whom. An event such as --join would change that decision of the
-leader, so the deploy is ignored if you add events. simulate always ignores it.
+For a running or imported group, step 0 is its present assignment, and the
+default strategy is its own. Give a rules file or a plugin with --strategy. If
+its version is not the one that members report, the output begins with a doubt.
+In a deploy with revisions, the output also says who waits for whom. An event
+such as --join would change that decision of the leader, so the deploy is
+ignored if you add events. simulate always ignores it.
+
+The exit code is 1 if the strategy does not reproduce the present assignment
+that it is to explain. 'simulate --explain' explains its rebalance instead.
 
 Required ACLs for a live group: Describe on the group and on its topics. To use
 measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
@@ -189,19 +193,14 @@ func run(ctx context.Context, o *options) (err error) {
 		o.Say(o.IO.Name + ": " + group.String())
 	}
 
-	// For a live or imported group, text output uses the group's current
-	// strategy. JSON and YAML output use the default strategy, because scripts
-	// rely on that behaviour.
 	var doubts doubt.List
-	usesModel := loaded.Origin != nil && loaded.Origin.Protocol != "" && o.strategy == "" &&
-		o.format != output.JSON && o.format != output.YAML
+	usesModel := loaded.Origin != nil && loaded.Origin.Protocol != "" && o.strategy == ""
 	if usesModel {
-		var reproduces bool
-		o.strategy, reproduces = loaded.Model(ctx)
-		if !reproduces {
-			doubts.Add("no model reproduces the group's assignment; this explains a rebalance with " +
-				cmp.Or(o.strategy, defaultStrategy))
-		}
+		o.strategy, _ = loaded.Model(ctx)
+	}
+	if usesModel && o.strategy == "" {
+		doubts.Add("the group's strategy is " + loaded.Origin.Protocol + ", but this explains " + defaultStrategy +
+			"; give the group's own with --strategy")
 	}
 
 	spec, assignor, err := o.assignor(scenario)
@@ -234,6 +233,11 @@ func run(ctx context.Context, o *options) (err error) {
 		strategy.TopicPartition{Topic: o.topic, Partition: o.partition})
 	if err != nil {
 		return err
+	}
+	if loaded.Origin != nil {
+		if err := o.checkPresent(loaded, assignor, result, &doubts); err != nil {
+			return err
+		}
 	}
 	loaded.Roles(o.step).Explain(&account.Explanation)
 

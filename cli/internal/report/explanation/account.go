@@ -33,6 +33,7 @@ type Account struct {
 
 	events   []string
 	members  []strategy.Member
+	present  bool // the assignment is what members own in the input
 	recorded bool // the result comes from a trace, so there is no assignor
 }
 
@@ -89,7 +90,7 @@ func Of(
 
 	account := &Account{
 		Strategy: result.Strategy, Step: step, Event: played.Event, Rounds: played.Rounds, Explanation: explained,
-		members: played.Group.Members, recorded: assignor == nil,
+		members: played.Group.Members, present: step == 0 && Changed(played) == 0, recorded: assignor == nil,
 	}
 	for i := range result.Steps {
 		account.events = append(account.events, result.Steps[i].Event)
@@ -113,6 +114,21 @@ func Of(
 		account.Since = &since
 	}
 	return account, nil
+}
+
+// Changed counts the partitions that a step's group and its assignment give to
+// different members, or that only one of them gives an owner.
+func Changed(step *simulation.Step) (n int) {
+	table, err := strategy.Tabulate(step.Group)
+	if err != nil {
+		return 0 // unreachable, as the step has been assigned
+	}
+	for i, owner := range table.Owners(&step.Assignment) {
+		if int(owner) != table.Owner(i) {
+			n++
+		}
+	}
+	return n
 }
 
 // check returns an error if the partition does not exist in the step's group.

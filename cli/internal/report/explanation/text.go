@@ -116,6 +116,10 @@ func (x *Account) grid(names *output.Names, view View) *output.Grid {
 	if x.Loads != "partitions" {
 		unit = "WEIGHT"
 	}
+	when := "ASSIGNED"
+	if x.present {
+		when = "NOW"
+	}
 
 	table := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}, {Title: "ELIGIBLE"}}}
 	column := func(title, group string) {
@@ -127,9 +131,9 @@ func (x *Account) grid(names *output.Names, view View) *output.Grid {
 	if capacities {
 		column("CAPACITY", "")
 	}
-	column(unit, "NOW")
+	column(unit, when)
 	if capacities {
-		column("RATIO", "NOW")
+		column("RATIO", when)
 	}
 	column(unit, "IF IT MOVED")
 	if capacities {
