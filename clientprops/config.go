@@ -45,6 +45,10 @@ func (p Properties) Config() (*sarama.Config, error) {
 	if err := p.checkTypography(); err != nil {
 		return nil, err
 	}
+	if err := p.checkTrailingText(); err != nil {
+		return nil, err
+	}
+
 	protocol := strings.ToUpper(p["security.protocol"])
 	if !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, protocol) {
 		return nil, fmt.Errorf("security.protocol=%s is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL, without quotes",

@@ -139,7 +139,7 @@ func TestUnsupported(t *testing.T) {
 
 func TestMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":         "=SASL-SSL is not",
+		"security.protocol=SASL-SSL \\\nssl.key.password=my-secret":         "more text follows",
 		`security.protocol="SSL"`:                                           `="SSL" is not`,
 		saslSSL + "ssl.keystore.location=k \\\nssl.key.password=my-secret":  "its own line",
 		saslSSL + "ssl.keystore.location=k\\\nssl.key.password : my-secret": "its own line",

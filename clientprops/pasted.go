@@ -42,6 +42,9 @@ var (
 		`method|urlencode|verification|service\.name)$`)
 	asciiSetting = lazy.Regexp(`^(security\.protocol|sasl\.mechanism)$`)
 	pemSetting   = lazy.Regexp(`^ssl\..*\.(pem|certificates|chain|key)$`)
+	// commentMark matches what begins a comment in some format, and is in no
+	// keyword.
+	commentMark = lazy.Regexp(`[#!;]|//`)
 	// nameSetting matches the settings that may have any character inside.
 	nameSetting = lazy.Regexp(`^client\.id$|\.(location|keytab|url)$`)
 )
@@ -98,6 +101,22 @@ func (p Properties) checkTypography() error {
 			return fmt.Errorf("%s has a typographic dash; use a hyphen", word(key))
 		case asciiSetting().MatchString(key) && nonASCII().MatchString(p[key]):
 			return fmt.Errorf("%s has a character that is not ASCII; retype the value", word(key))
+		}
+	}
+	return nil
+}
+
+// checkTrailingText rejects a keyword that more text follows. That is usually
+// meant as a comment, but Java reads it as part of the value.
+func (p Properties) checkTrailingText() error {
+	for _, key := range slices.Sorted(maps.Keys(p)) {
+		if key != "isolation.level" && (!p.secures(key) || !keywordSetting().MatchString(key)) {
+			continue
+		}
+		isList := strings.HasSuffix(key, ".protocols") || strings.HasSuffix(key, ".suites") ||
+			strings.HasSuffix(key, ".mechanisms")
+		if commentMark().MatchString(p[key]) || !isList && len(strings.Fields(p[key])) > 1 {
+			return fmt.Errorf("more text follows the value of %s; a comment needs a line of its own", word(key))
 		}
 	}
 	return nil

@@ -96,3 +96,29 @@ func TestPastedMistakesAreNamed(t *testing.T) {
 	refused(t, saslSSL+"sasl.mechanism=SCRAM\u2011SHA\u2011256", "typographic dash")
 	refused(t, saslSSL+"sasl.mechanism=ＰＬＡＩＮ", "not ASCII")
 }
+
+func TestTextAfterAKeywordIsNamed(t *testing.T) {
+	const login = "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.username=u\nsasl.password=p #1\n"
+	for _, setting := range []string{
+		"security.protocol=SASL_SSL", "sasl.mechanism=SCRAM-SHA-512", "isolation.level=read_committed",
+		"ssl.truststore.type=PEM", "ssl.enabled.protocols=TLSv1.2, TLSv1.3", "ssl.endpoint.identification.algorithm=",
+	} {
+		for _, comment := range []string{" # secret", "#secret", "\t! secret", " // secret"} {
+			_, _, err := clientprops.Load(write(t, login+setting+comment))
+
+			key, _, _ := strings.Cut(setting, "=")
+			want := "more text follows the value of " + key + "; a comment needs a line of its own"
+			if err == nil || !strings.HasSuffix(err.Error(), want) {
+				t.Errorf("Load with %q = %v, want %q", setting+comment, err, want)
+			}
+		}
+	}
+}
+
+func TestCommentAfterBrokersIsNoAddress(t *testing.T) {
+	got := clientprops.Properties{"bootstrap.servers": "a:1, b:2 # was c:3"}.Brokers()
+
+	if want := []string{"a:1", "b:2"}; !slices.Equal(got, want) {
+		t.Errorf("Brokers() = %q, want %q", got, want)
+	}
+}

@@ -86,9 +86,10 @@ func Read(path string) (Properties, error) {
 }
 
 // Brokers returns the addresses in bootstrap.servers or metadata.broker.list,
-// without prefixes such as SASL_SSL://.
+// without prefixes such as SASL_SSL://. It ignores a comment after them.
 func (p Properties) Brokers() []string {
-	brokers := listItem().FindAllString(p.withJavaNames()["bootstrap.servers"], -1)
+	list, _, _ := strings.Cut(p.withJavaNames()["bootstrap.servers"], "#")
+	brokers := listItem().FindAllString(list, -1)
 	for i, addr := range brokers {
 		brokers[i] = listener().ReplaceAllString(addr, "")
 	}
