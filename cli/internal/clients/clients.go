@@ -13,13 +13,16 @@ type Client string
 
 // The clients that can be recognised.
 const (
-	Java       Client = "Java"
-	Librdkafka Client = "librdkafka"
-	FranzGo    Client = "franz-go"
-	Sarama     Client = "Sarama"
-	KafkaGo    Client = "kafka-go"
-	KafkaJS    Client = "KafkaJS"
-	Assignkit  Client = "assignkit"
+	Java        Client = "Java"
+	Librdkafka  Client = "librdkafka"
+	FranzGo     Client = "franz-go"
+	Sarama      Client = "Sarama"
+	KafkaGo     Client = "kafka-go"
+	KafkaJS     Client = "KafkaJS"
+	Assignkit   Client = "assignkit"
+	KafkaPython Client = "kafka-python"
+	Connect     Client = "Kafka Connect"
+	Streams     Client = "Kafka Streams"
 )
 
 // defaultIDs maps each default client ID that is a constant to its client.
@@ -30,9 +33,23 @@ var defaultIDs = map[string]Client{
 // kafkaGoSuffix follows PROGRAM@HOSTNAME in kafka-go's default client ID.
 const kafkaGoSuffix = " (github.com/segmentio/kafka-go)"
 
+// These match the default client IDs that hold a name or a version. Kafka
+// Streams appends its suffix to any client.id.
+var (
+	streamsID = regexp.MustCompile(`-StreamThread-\d+-consumer$`)
+	connectID = regexp.MustCompile(`^connector-consumer-.+-\d+$`)
+	pythonID  = regexp.MustCompile(`^kafka-python-\d+\.\d+`)
+)
+
 // ByClientID returns the client that has this ID by default, or "".
 func ByClientID(group, clientID string) Client {
 	switch {
+	case streamsID.MatchString(clientID):
+		return Streams
+	case connectID.MatchString(clientID):
+		return Connect
+	case pythonID.MatchString(clientID):
+		return KafkaPython
 	case strings.HasPrefix(clientID, "consumer-"+group+"-"):
 		return Java
 	case strings.HasSuffix(clientID, kafkaGoSuffix):

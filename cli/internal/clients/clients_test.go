@@ -1,9 +1,6 @@
 package clients
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestBeforePodName(t *testing.T) {
 	for id, want := range map[string]string{
@@ -38,67 +35,19 @@ func TestAreApart(t *testing.T) {
 	}
 }
 
-func TestAdviceEndsInALineToPaste(t *testing.T) {
-	for _, test := range []struct {
-		name   string
-		change Switch
-		want   []string // the lines
-	}{
-		{
-			name:   "Java",
-			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Java}},
-			want: []string{
-				javaProperty + "CooperativeStickyAssignor",
-				"ctl migrate --from range-even --to cooperative-sticky,range-even --to cooperative-sticky",
-			},
-		},
-		{
-			name:   "librdkafka has no way in steps",
-			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Librdkafka}},
-			want:   []string{"partition.assignment.strategy=cooperative-sticky"},
-		},
-		{
-			name:   "a mixed group gets one protocol name",
-			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Java, Sarama}},
-			want: []string{
-				javaProperty + "CooperativeStickyAssignor",
-				saramaField + "{sarama.NewBalanceStrategyCooperativeSticky()}",
-				"ctl migrate --from range-even --to cooperative-sticky,range-even --to cooperative-sticky",
-			},
-		},
-		{
-			name:   "Sarama alone",
-			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Sarama}},
-			want:   []string{saramaSticky.line, "ctl migrate --from range-even --to sticky,range-even --to sticky"},
-		},
-		{
-			name:   "librdkafka stays eager",
-			change: Switch{From: "range-even", To: "roundrobin", Clients: []Client{Librdkafka}},
-			want: []string{
-				"partition.assignment.strategy=roundrobin",
-				"ctl migrate --from range-even --to roundrobin,range-even --to roundrobin",
-			},
-		},
-		{
-			name:   "the broker has no sticky",
-			change: Switch{From: "range-even", To: "sticky", Clients: []Client{Librdkafka}, Broker: true},
-			want:   []string{"", "group.remote.assignor=uniform"},
-		},
-		{name: "uniform stays", change: Switch{From: "uniform", To: "sticky", Broker: true}},
-		{name: "kafka-go has none", change: Switch{To: "sticky", Clients: []Client{KafkaGo}}, want: []string{""}},
-		{name: "no client has rules", change: Switch{From: "range-even", To: "rules:a.yaml"}},
+func TestByClientID(t *testing.T) {
+	for id, want := range map[string]Client{
+		"consumer-g-1":                          Java,
+		"connector-consumer-silo-sink-12":       Connect,
+		"connector-consumer-silo":               "",
+		"g-ddbad0b1-StreamThread-1-consumer":    Streams,
+		"consumer-g-x-StreamThread-12-consumer": Streams,
+		"kafka-python-2.0.2":                    KafkaPython,
+		"kafka-python-worker":                   "",
+		"aiokafka-0.12.0":                       "",
 	} {
-		t.Run(test.name, func(t *testing.T) {
-			test.change.Program = "ctl"
-
-			var got []string
-			for _, advice := range test.change.Advise() {
-				got = append(got, advice.Line)
-			}
-
-			if len(got) != len(test.want) || strings.Join(got, "\n") != strings.Join(test.want, "\n") {
-				t.Errorf("lines of Advise = %q, want %q", got, test.want)
-			}
-		})
+		if got := ByClientID("g", id); got != want {
+			t.Errorf("ByClientID(%q) = %q, want %q", id, got, want)
+		}
 	}
 }

@@ -3,8 +3,10 @@ package source
 import (
 	"bufio"
 	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/kafkacli"
@@ -70,9 +72,13 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	for _, m := range imported.Members {
 		origin.addClient(m.ID, m.InstanceID, m.ClientID, m.Host)
 	}
-	origin.Hint = importHint(origin, len(group.Topics))
 
 	loaded := Case{Scenario: simulation.Scenario{Group: group}, Origin: origin}
+	if origin.Protocol == "" && slices.Contains(loaded.clients(), clients.Streams) {
+		origin.Protocol = "stream" // Kafka Streams has no other assignor
+	}
+	origin.Hint = importHint(origin, len(group.Topics))
+
 	if len(group.Topics) > 1 {
 		loaded.assume(assumed)
 	}

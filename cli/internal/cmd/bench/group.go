@@ -26,8 +26,9 @@ type ownGroup struct {
 	// each member restarts alone, and keeps its client ID.
 	asSaved bool
 
-	model *source.OwnStrategy // nil unless a real group's strategy has a model
-	notes []string            // how to read the results
+	model   *source.OwnStrategy // nil unless a real group's strategy has a model
+	notes   []string            // how to read the results
+	present presentState
 
 	inputs  map[string]strategyInputs // by strategy
 	results tables                    // for the verdict, in any format
@@ -223,6 +224,10 @@ func (o *options) prepareGroup(ctx context.Context, s *bench.Suite) (err error) 
 	}
 
 	g.results = tables{options: o, suite: s}
+	if err := g.examinePresent(ctx, o.io.Width); err != nil {
+		return err
+	}
 	o.remarkOnGroup()
+	g.noteUnmodelled(o.strategies)
 	return o.examineInputs(ctx, s)
 }

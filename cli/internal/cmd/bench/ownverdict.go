@@ -37,6 +37,13 @@ func (t *tables) ownVerdict() (text, recommended string) {
 
 	text, recommended = t.rankAgainst(own, name, rivals)
 
+	// Moves and skew do not show a lopsided topic, which other strategies avoid.
+	if lopsided := t.own.present.lopsided; lopsided != "" && recommended == "" {
+		text = lopsided
+	} else if lopsided != "" {
+		text += " " + lopsided
+	}
+
 	// The runs start from the model's own assignment, not from the present one.
 	if t.own.isUnbalanced() && own.balanced() && !own.ownAim {
 		text = "The group is unbalanced now, but by the model of its strategy a rebalance would even it. " + text

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/wire"
@@ -176,7 +177,17 @@ func (m *migration) remarks() []string {
 				"their partitions in each rebalance")
 		}
 	}
+
+	if slices.ContainsFunc(slices.Concat(m.lists[1:], m.instead()), mixesProtocols) {
+		out = append(out, "librdkafka refuses a list of eager and cooperative strategies: stop all its members to "+
+			"switch. For each client, see "+clients.SettingsPage)
+	}
 	return out
+}
+
+// mixesProtocols reports whether a list has eager and cooperative strategies.
+func mixesProtocols(list []strategyName) bool {
+	return !allCooperative(list) && slices.ContainsFunc(list, func(n strategyName) bool { return n.cooperative })
 }
 
 // namesakes warns about protocol name collisions in a deploy. A collision is a

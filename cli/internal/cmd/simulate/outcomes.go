@@ -21,6 +21,8 @@ type outcomes struct {
 	results  []*simulation.Result
 	findings []findings // by result
 	remarks  []string   // what decides the figures, and so stands beside them
+	spread   string     // how to mend a lopsided topic, or ""
+	ownSpec  string     // the model of a real group's strategy, or ""
 	lag      bool       // tables show the members' lags
 	standsIn bool       // see [runner]
 	// noRevisions says that the group's clients have no Config.Revision.
@@ -60,7 +62,7 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 	if err := r.qualify(ctx, s, out); err != nil {
 		return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
 	}
-	if err := r.recommend(out.results); err != nil {
+	if err := r.recommend(ctx, out); err != nil {
 		return nil, err
 	}
 
@@ -157,8 +159,8 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 		found.hosts = meter.report(result)
 	}
 
-	// The broker's own assignors cannot even the hosts.
-	if input.Origin == nil || !input.Origin.BrokerAssigned {
+	// Neither the broker's assignors nor other clients' can even the hosts.
+	if input.Origin == nil || !input.Origin.BrokerAssigned && !out.noRevisions {
 		out.remark(out.hostAdvice())
 	}
 

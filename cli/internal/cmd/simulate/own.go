@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -74,9 +73,7 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	model.unplaced = model.assignor
 	model.assignor = input.JoinersLast(model.assignor)
 	sim.strategies = append(sim.strategies, *model)
-	if !model.own.Inferred {
-		sim.advise = func(spec string) []clients.Advice { return o.Advise(sim.group, model.own, spec) }
-	}
+	sim.advises = !model.own.Inferred
 
 	if o.structured() {
 		if sim.checkSize([]source.Case{*input}) != nil {

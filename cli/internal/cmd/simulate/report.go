@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
@@ -57,11 +58,8 @@ func (c *outcomes) notes(names *output.Names) []string {
 		return append(notes, "sticky only stands in for the group's own strategy, which may move other partitions.")
 	}
 
-	// One hint at per_topic serves all forms of sticky.
-	for _, r := range c.results {
-		if note := lopsidedNote(r, names); note != "" {
-			return append(notes, note)
-		}
+	if _, text := c.lopsided(names); text != "" {
+		notes = append(notes, strings.TrimSpace(text+" "+c.spread))
 	}
 	return notes
 }

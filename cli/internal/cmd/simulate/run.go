@@ -33,9 +33,9 @@ type runner struct {
 	// group is nil if the group is neither real nor has pods. The user has then
 	// typed all that there is to say.
 	group *description.Group
-	// advise is set if sticky runs as the alternative to a real group's strategy.
-	advise func(spec string) []clients.Advice
-	advice []clients.Advice
+	// advises is set if sticky runs as the alternative to a real group's strategy.
+	advises bool
+	advice  []clients.Advice
 
 	// The next two fields apply only to a live or imported group.
 	counts bool     // tables show partition counts and ignore lag weights

@@ -1,59 +1,40 @@
-package simulate
+package advice
 
 import (
+	"cmp"
 	"fmt"
-	"strings"
+	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report"
-	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lopsidedNote names the topic that sticky leaves least even in the last step,
-// and the option that mends it. It returns "" if there is no such topic or the
-// option does not apply.
-func lopsidedNote(r *simulation.Result, names *output.Names) string {
-	remedy := withPerTopic(r.Strategy)
-	if remedy == "" {
+// Lopsided names the topic that a form of sticky leaves least even in a step. It
+// returns "" if there is no such topic, or if the strategy's parameters rule out
+// even topics.
+func Lopsided(spec string, step *simulation.Step, names *output.Names) string {
+	if withPerTopic(spec) == "" && kindOf(spec) != uniform {
 		return ""
 	}
-	worst, n := lopsidedTopics(report.LastStep(r))
-	if n == 0 {
+	lopsided := lopsidedTopics(step)
+	if len(lopsided) == 0 {
 		return ""
 	}
+
+	worst := slices.MaxFunc(lopsided, func(a, b spread) int { return cmp.Compare(a.gain(), b.gain()) })
 	var mostAt, leastAt string
 	if worst.most.capacity != worst.least.capacity {
 		mostAt = fmt.Sprintf(" at capacity %d", worst.most.capacity)
 		leastAt = fmt.Sprintf(" at capacity %d", worst.least.capacity)
 	}
 	text := fmt.Sprintf("%s leaves topic %s lopsided: %s has %d of its %d partitions%s, and %s has %d%s.",
-		r.Strategy, worst.topic.Name, names.Within(worst.most.member), worst.most.partitions, worst.topic.Partitions,
+		spec, worst.topic.Name, names.Within(worst.most.member), worst.most.partitions, worst.topic.Partitions,
 		mostAt, names.Within(worst.least.member), worst.least.partitions, leastAt)
-	if n > 1 {
-		text += fmt.Sprintf(" In all, %d topics are lopsided.", n)
+	if len(lopsided) > 1 {
+		text += fmt.Sprintf(" In all, %d topics are lopsided.", len(lopsided))
 	}
-	return output.Clean(text + " To spread each topic evenly, use '" + remedy + "'.")
-}
-
-// withPerTopic adds the option per_topic to a specification of sticky. It
-// returns "" for another strategy, or if sticky refuses the result.
-func withPerTopic(spec string) string {
-	ours, isKafkas := specs.Ours(spec)
-	if isKafkas {
-		spec = ours
-	}
-	name, parameters, _ := strings.Cut(spec, "?")
-	if name != "sticky" {
-		return ""
-	}
-	spec = strings.TrimSuffix("sticky?per_topic&"+parameters, "&")
-	_, err := strategy.Parse(spec) // sticky holds nothing that needs closing
-	if err != nil {
-		return ""
-	}
-	return spec
+	return output.Clean(text)
 }
 
 // A share is one member's part of a topic.
@@ -77,14 +58,18 @@ func (s *spread) gain() float64 {
 	return s.most.cost(s.most.partitions) - s.least.cost(s.least.partitions+1)
 }
 
-// lopsidedTopics counts the topics that are less even than their subscribers
-// allow, and returns the worst.
-func lopsidedTopics(step *simulation.Step) (worst spread, n int) {
+// lopsidedTopics lists the topics that are less even than their subscribers
+// allow.
+func lopsidedTopics(step *simulation.Step) []spread {
 	t, err := strategy.Tabulate(step.Group)
 	if err != nil { // the simulation has rejected such a group
-		return spread{}, 0
+		return nil
 	}
-	owners := t.Owners(&step.Assignment)
+	return slices.DeleteFunc(spreads(t, t.Owners(&step.Assignment)), func(s spread) bool { return s.gain() <= 0 })
+}
+
+// spreads returns the spread of each topic that has a subscriber.
+func spreads(t *strategy.Table, owners []int32) (list []spread) {
 	counts := make([]int, len(t.Group.Members))
 	for topic, size := range t.Sizes() {
 		clear(counts)
@@ -93,16 +78,11 @@ func lopsidedTopics(step *simulation.Step) (worst spread, n int) {
 				counts[owner]++
 			}
 		}
-		s := spreadOf(t, topic, counts)
-		if s.topic == nil || s.gain() <= 0 {
-			continue
+		if s := spreadOf(t, topic, counts); s.topic != nil {
+			list = append(list, s)
 		}
-		if n == 0 || s.gain() > worst.gain() {
-			worst = s
-		}
-		n++
 	}
-	return worst, n
+	return list
 }
 
 // spreadOf compares a topic's subscribers, given each member's partition count.

@@ -1,4 +1,4 @@
-package simulate
+package advice
 
 import (
 	"fmt"
@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/simulation"
-	"github.com/assignkit/assignkit/strategies/sticky"
+	stickyassignor "github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -30,19 +30,18 @@ func randomGroup(r *rand.Rand) *strategy.Group {
 
 // The advice must work: per_topic leaves no topic that counts as lopsided.
 func TestPerTopicLeavesNothingLopsided(t *testing.T) {
-	lopsided := func(a sticky.Assignor, g *strategy.Group) int {
+	lopsided := func(a stickyassignor.Assignor, g *strategy.Group) int {
 		assignment, err := a.Assign(t.Context(), g)
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, n := lopsidedTopics(&simulation.Step{Group: g, Assignment: assignment})
-		return n
+		return len(lopsidedTopics(&simulation.Step{Group: g, Assignment: assignment}))
 	}
 	plain := 0
 	for seed := range uint64(500) {
 		g := randomGroup(rand.New(rand.NewPCG(seed, 0)))
-		plain += lopsided(sticky.Assignor{}, g)
-		n := lopsided(sticky.Assignor{PerTopic: true}, g)
+		plain += lopsided(stickyassignor.Assignor{}, g)
+		n := lopsided(stickyassignor.Assignor{PerTopic: true}, g)
 		if n != 0 {
 			t.Errorf("seed %d: lopsided topics with per_topic = %d, want 0", seed, n)
 		}
