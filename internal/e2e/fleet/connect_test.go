@@ -19,12 +19,7 @@ import (
 
 func TestKafkaConnect(t *testing.T) {
 	allowed, other := newScript(t), newScript(t)
-	classes := compile(t, "Worker.java")
-	services := filepath.Join(classes, "META-INF", "services")
-	check(t, os.MkdirAll(services, 0o700))
-	manifest := filepath.Join(services, "org.apache.kafka.connect.sink.SinkConnector")
-	check(t, os.WriteFile(manifest, []byte("Worker$Sink"), 0o600))
-	cluster := kafkatest.Start(t, kafkatest.Config{ClassPath: []string{jar(t), classes}})
+	cluster := kafkatest.Start(t, kafkatest.Config{ClassPath: []string{jar(t), compileWorker(t)}})
 	cluster.Client().Create(t, "orders", 1)
 	const client, broker = "io.github.assignkit.ClientAssignor", "io.github.assignkit.BrokerAssignor"
 
@@ -60,6 +55,17 @@ func TestKafkaConnect(t *testing.T) {
 	if starts := other.starts(t); len(starts) > 0 {
 		t.Errorf("the connector's command ran as %q", starts)
 	}
+}
+
+// compileWorker returns the folder of classes of a worker and its connector.
+func compileWorker(t *testing.T) string {
+	t.Helper()
+	classes := compile(t, "Worker.java")
+	services := filepath.Join(classes, "META-INF", "services")
+	check(t, os.MkdirAll(services, 0o700))
+	manifest := filepath.Join(services, "org.apache.kafka.connect.sink.SinkConnector")
+	check(t, os.WriteFile(manifest, []byte("Worker$Sink"), 0o600))
+	return classes
 }
 
 // A worker is the REST API of a Kafka Connect worker.
