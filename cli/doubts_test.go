@@ -144,10 +144,6 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 			"simulate --topics payments=1,t=2 --members a,label.z=pci -s rules:DIR/right.yaml",
 			"z=", "zone=", "labels.zone",
 		},
-		"own strategy": {
-			"simulate --import DIR/known.txt --join z --assert skew<=1",
-			"<=1", "<=4", "own strategy breaks an assertion",
-		},
 		"imported lag": {
 			"simulate --import DIR/unknown.txt --assert all(partitions,.lag<1000)",
 			"unknown", "known", "1 partition is unknown",
@@ -168,18 +164,21 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 		},
 		"no assertions": {"simulate DIR/empty.yaml", "empty", "one", "nothing is checked"},
 		"none in bench": {"bench -w DIR/empty.yaml", "empty", "one", "nothing is checked"},
-		"one workload": {
-			"bench -w herd,DIR/racks.yaml --seeds 1 --assert rack_misses<=300", "herd,", "", "has no value",
+		"split units": {
+			"simulate --topics t=2,u=2 --members a,topics=t,b,topics=u -s rules:DIR/pair.yaml",
+			"topics=u", "topics=t+u", "splits 2 units",
 		},
-		"one case": {
-			`simulate DIR/cases.jsonl --assert none(partitions,.topic=="u"&&.owner=="")`, `=="u"`, `!="u"`, `topic "u"`,
-		},
-		"idle case": {"simulate DIR/idle.jsonl --assert skew==0", "idle", "cases", "nothing to check"},
-		"failover":  {"simulate DIR/one.yaml --join c --failover", "one", "group", "assertions are not checked"},
+		"failover": {"simulate DIR/one.yaml --join c --failover", "one", "group", "assertions are not checked"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorkspace(t)
-			stdout, stderr := w.run(0, c.command+" --html DIR/page.html")
+
+			// A doubt fails a run that checks something, also without --strict.
+			checks, code := strings.Contains(c.command, "--assert"), 0
+			if checks {
+				code = 3
+			}
+			stdout, stderr := w.run(code, c.command+" --html DIR/page.html")
 			headline, rest, _ := strings.Cut(stdout, "\n\n")
 			if strings.HasPrefix(headline, "group ") { // only the group's description comes earlier
 				headline, _, _ = strings.Cut(rest, "\n\n")
@@ -189,9 +188,9 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 			w.expect(w.read("page.html"), "Doubt:", c.want)
 			stdout, _ = w.run(3, c.command+" --strict -o json")
 			w.expect(stdout, `"doubts":`, c.want)
-			if strings.Contains(c.command, "--assert") {
-				w.run(0, c.command+" --junit DIR/junit.xml")
-				w.expect(w.read("junit.xml"), "<skipped", c.want)
+			if checks {
+				w.run(3, c.command+" --junit DIR/junit.xml")
+				w.expect(w.read("junit.xml"), "<failure", c.want)
 			}
 			if name != "failover" {
 				w.run(3, c.command+" --junit DIR/junit.xml --strict")
@@ -215,6 +214,23 @@ func TestMisleadingRuleIsReportedOnce(t *testing.T) {
 		if strings.Count(stderr, "fractions") != 1 || !strings.Contains(stderr, want) {
 			t.Errorf("%s: got %q, want one line about fractions, with %q", command, stderr, want)
 		}
+	}
+}
+
+// A right run can get these remarks, so they fail nothing.
+func TestNotesFailNoCheck(t *testing.T) {
+	w := newWorkspace(t)
+	for command, want := range map[string]string{
+		"bench -w herd,DIR/racks.yaml --seeds 1 --assert rack_misses<=300":           "has no value",
+		`simulate DIR/cases.jsonl --assert none(partitions,.topic=="u"&&.owner=="")`: `topic "u"`,
+		"simulate DIR/idle.jsonl --assert skew==0":                                   "nothing to check",
+		"simulate --brokers embedded --group billing --assert unassigned==0":         "assumes even totals",
+	} {
+		stdout, _ := w.run(0, command+" --strict --html DIR/page.html")
+		w.expect(stdout, want)
+		w.expect(w.read("page.html"), want)
+		_, stderr := w.run(0, command+" -o json")
+		w.expect(stderr, want)
 	}
 }
 
@@ -242,8 +258,8 @@ func TestFallbackNeverWins(t *testing.T) {
 	w.write("old.json", strings.ReplaceAll(saved, `,"fallbacks":0`, ""))
 	w.run(0, bench+" --fail-if-worse --strict --compare DIR/old.json")
 	first.mended.Store(false)
-	for baseline, code := range map[string]int{"new.json": 3, "old.json": 0} {
-		stdout, _ = w.run(code, bench+" --fail-if-worse --compare DIR/"+baseline)
+	for _, baseline := range []string{"new.json", "old.json"} {
+		stdout, _ = w.run(3, bench+" --fail-if-worse --compare DIR/"+baseline)
 		if strings.Contains(stdout, "better,") {
 			t.Errorf("%s: got:\n%s\nwant no better figure", baseline, stdout)
 		}
@@ -258,7 +274,7 @@ func TestOldBaselineProvesNoInput(t *testing.T) {
 		command := "bench -w DIR/racks.yaml --seeds 1 -o json -s rules:DIR/" + rules
 		saved, _ := w.run(0, command)
 		w.write("old.json", strings.NewReplacer("missing_inputs", "a", figure, "b").Replace(saved))
-		command += " --fail-if-worse --compare DIR/old.json"
+		command += " --compare DIR/old.json"
 		if stdout, _ := w.run(0, command); stdout != "" {
 			t.Errorf("%s: got %s, want no difference", rules, stdout)
 		}
@@ -273,11 +289,11 @@ func TestComparisonSaysWhatItCouldNotKnow(t *testing.T) {
 	saved, _ := w.run(0, command+"--seeds 1 -o json")
 	w.write("old.json", saved)
 	w.run(0, command+"--seeds 1 --strict --compare DIR/old.json")
-	stdout, _ := w.run(3, command+"--seeds 2 --strict --compare DIR/old.json")
-	w.expect(stdout, "Doubt: some seeds are not in")
+	_, stderr := w.run(0, command+"--seeds 2 --fail-if-worse --compare DIR/old.json")
+	w.expect(stderr, "some seeds are not in")
 
 	w.write("right.yaml", w.read("typo.yaml"))
-	stdout, _ = w.run(3, command+"--seeds 1 --strict --compare DIR/old.json")
+	stdout, _ := w.run(3, command+"--seeds 1 --strict --compare DIR/old.json")
 	if strings.Contains(stdout, "better,") || !strings.Contains(stdout, "differs,") {
 		t.Errorf("got:\n%s\nwant figures that differ, and none that is better", stdout)
 	}
@@ -305,15 +321,18 @@ func TestPlainRegretPointsToThePolicys(t *testing.T) {
 	w.run(0, command+"policy.regret==0 --strict")
 }
 
-func TestGapInATraceIsADoubt(t *testing.T) {
+func TestGapInATraceIsANote(t *testing.T) {
 	w := newWorkspace(t)
 	whole := workspace{t, "../internal/format/trace/testdata"}.read("rebalances.jsonl")
 	isSecond := func(line string) bool { return strings.Contains(line, `"group":"billing","generation":2`) }
 	w.write("whole.jsonl", whole)
 	w.write("gap.jsonl", strings.Join(slices.DeleteFunc(strings.Split(whole, "\n"), isSecond), "\n"))
 	for _, command := range []string{"replay", "simulate --trace", "bench -w"} {
-		w.run(0, command+" DIR/whole.jsonl --strict")
-		_, stderr := w.run(3, command+" DIR/gap.jsonl --strict")
-		w.expect(stderr, "the trace lacks 1 generation")
+		for file, want := range map[string]bool{"whole": false, "gap": true} {
+			_, stderr := w.run(0, command+" DIR/"+file+".jsonl --strict -o json")
+			if got := strings.Contains(stderr, "missing"); got != want {
+				t.Errorf("%s %s: got %q, want a note on missing generations: %v", command, file, stderr, want)
+			}
+		}
 	}
 }

@@ -74,7 +74,7 @@ func TestPreviewSaysThatAnEditIsRejected(t *testing.T) {
 		want         string // "" if the edit is accepted
 	}{
 		{drops, "?cooperative", exitOK, rejected + `\(2 ineligible\): orders-1, orders-2\. .*allow_unread`},
-		{drops, " --join 1", exitOK, rejected + ".* VOLUNTARY "},
+		{drops, " --join 1", exitOK, rejected + ".* REBALANCES "},
 		{drops, " --what-if members=1..2", exitOK, rejected + ".* MEMBERS "},
 		{drops, "?cooperative -o json", exitOK, `"rejected":"it would leave partitions without an owner`},
 		{drops + "allow_unread: partition.number == 2", "?cooperative", exitOK, rejected + `\S+ \S+ orders-1\. `},

@@ -70,7 +70,7 @@ func TestPreviewsNameMissingInputs(t *testing.T) {
 		{"bench --workload DIR/lag.yaml --seeds 1 -s undeclared", "A live group measures no undeclared signal"},
 		{"simulate --import DIR/none.txt -s declared", "declared: input missing (signal lag)"},
 		{"simulate --import DIR/some.txt -s declared", "declared: input missing (the lag of 1 partition)"},
-		{live + "-s rules:DIR/cost.yaml", "cost.yaml: input missing (signal cost); without it,"},
+		{live + "-s rules:DIR/cost.yaml", "cost: input missing (signal cost); without it,"},
 		{live + "-s weighing", "Strategy weighing reads weights, which are lags here."},
 	} {
 		args := strings.Fields(c.command)

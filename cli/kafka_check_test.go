@@ -185,10 +185,10 @@ func (s *suite) testCheckDenied(t *testing.T) {
 	bob.until(t, func(a answer) bool {
 		return a.code == exitError && strings.Contains(a.out, "not checked: skewed: lag is unknown: missing ACL")
 	}, "group", "check", "--ignore", "unbalanced")
-	for flag, want := range map[string]int{"--strict=false": exitOK, "--strict": exitAssertion} {
-		a := bob.run(t, "group", "describe", "skewed", "--assert-owned", flag)
-		if a.code != want || !strings.HasPrefix(a.out, `Doubt: topic "orders" cannot be described`) {
-			t.Errorf("--assert-owned %s = exit %d, %s, want exit %d and a doubt", flag, a.code, a.out, want)
+	for _, flag := range []string{"--assert-owned", "--strict"} {
+		a := bob.run(t, "group", "describe", "skewed", flag)
+		if a.code != exitAssertion || !strings.HasPrefix(a.out, `Doubt: topic "orders" cannot be described`) {
+			t.Errorf("%s = exit %d, %s, want exit 3 and a doubt", flag, a.code, a.out)
 		}
 	}
 	allow(sarama.AclResourceTopic, "*")

@@ -11,9 +11,9 @@ import (
 // Brokers know only the name sticky, whichever aim the group has.
 func TestStickyIsRightByEitherAim(t *testing.T) {
 	for _, c := range []struct{ spec, loads, assumed string }{
-		{"sticky", "loads 9..9, balanced ", "This preview assumes even totals"},
-		{"sticky?per_topic", "loads 6..12, balanced per topic", "This preview assumes per_topic"},
-		{"sticky?per_topic&cooperative", "loads 6..12, balanced per topic", "This preview assumes per_topic"},
+		{"sticky", "loads 9..9, balanced ", "The model assumes even totals"},
+		{"sticky?per_topic", "loads 6..12, balanced per topic", "The model assumes per_topic"},
+		{"sticky?per_topic&cooperative", "loads 6..12, balanced per topic", "The model assumes per_topic"},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			t.Parallel()

@@ -66,7 +66,7 @@ func TestLivePreviewHasUserData(t *testing.T) {
 	checkPreview(t, "simulate -s by-data:gold"+live+still, "")
 	checkPreview(t, "simulate -s by-data:silver --join 1"+live+still, "New members get their user data from this")
 	checkPreview(t, "simulate -s by-data:gold --what-if members=3..3 -o json"+live, `"idle":2`)
-	checkPreview(t, "simulate -s other-data:gold --assert min>0"+live, "has no user data of the members")
+	checkPreview(t, "simulate -s other-data:gold"+live, "has no user data of the members")
 }
 
 func TestPreviewsHaveUptime(t *testing.T) {

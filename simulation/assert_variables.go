@@ -72,6 +72,7 @@ type policyVariable struct {
 	Balances         string  `expr:"balances"`
 	Constrained      bool    `expr:"constrained"`
 	Violations       int     `expr:"violations"`
+	Split            int     `expr:"split"`
 	Max              float64 `expr:"max"`
 	Min              float64 `expr:"min"`
 	Skew             float64 `expr:"skew"`

@@ -84,6 +84,7 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	v := validator{table: t, owner: owner}
 	v.constraints(problem)
 	metrics := PolicyMetrics{Constrained: !within.IsZero(), Violations: len(v.found) + v.more, Bound: true}
+	metrics.Split = splitUnits(problem.Together, owner)
 	loads := aim.loads(t, owner)
 	squares := metrics.setLoads(loads, capacities)
 	if metrics.Violations > 0 {
@@ -106,6 +107,25 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	metrics.VoluntaryMinimum = best.Moves
 	metrics.Bound = !best.MovesKnown
 	return metrics, err
+}
+
+// splitUnits counts the units whose partitions have several owners. unit has
+// each partition's key, which is negative for none.
+func splitUnits(unit, owner []int32) (split int) {
+	const counted = -1
+	ownerOf := map[int32]int32{}
+	for i, key := range unit {
+		first, seen := ownerOf[key]
+		switch {
+		case key < 0 || owner[i] < 0:
+		case !seen:
+			ownerOf[key] = owner[i]
+		case first != counted && first != owner[i]:
+			ownerOf[key] = counted
+			split++
+		}
+	}
+	return split
 }
 
 // setLoads sets Max, Min and Skew, and returns Σ load²/capacity. A member

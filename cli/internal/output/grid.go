@@ -1,6 +1,7 @@
 package output
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -15,6 +16,7 @@ type Grid struct {
 // A Column describes one column of a [Grid].
 type Column struct {
 	Title string
+	Above string // the first line of a title that has two
 	Right bool   // right-align, for numbers
 	Fold  bool   // wrap long text; for the last column only
 	Group string // a shared title, printed above adjacent columns that have the same Group
@@ -67,7 +69,7 @@ func total(widths []int) int {
 func (g *Grid) widths() []int {
 	widths := make([]int, len(g.Columns))
 	for i, c := range g.Columns {
-		widths[i] = width(c.Title)
+		widths[i] = max(width(c.Title), width(c.Above))
 	}
 	for _, r := range g.rows {
 		for i, c := range r.cells {
@@ -90,9 +92,14 @@ func (g *Grid) appendRows(dst []byte, p Terminal) []byte {
 		widths[last] = min(widths[last], max(rest, 20))
 	}
 	dst = g.groups(dst, widths, p)
+	above := make([]Cell, len(g.Columns))
 	titles := make([]Cell, len(g.Columns))
 	for i, c := range g.Columns {
+		above[i] = Cell{Text: c.Above, Style: Title}
 		titles[i] = Cell{Text: c.Title, Style: Title}
+	}
+	if slices.ContainsFunc(above, func(c Cell) bool { return c.Text != "" }) {
+		dst = g.line(dst, widths, above, p)
 	}
 	dst = g.line(dst, widths, titles, p)
 	for _, r := range g.rows {

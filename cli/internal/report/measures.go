@@ -67,6 +67,8 @@ var measures = []measure{
 		true, badCount(func(s *simulation.Step) int { return judge.OfStep(s).Unassigned })},
 	{"VIOLATIONS", "breaches of the strategy's own constraints", violations, true,
 		badCount(func(s *simulation.Step) int { return s.Metrics.Policy.Violations })},
+	{"SPLIT", "units that should stay together, but have several owners", violations, true,
+		badCount(func(s *simulation.Step) int { return s.Metrics.Policy.Split })},
 	{"RACK MISSES", "partitions with no replica in their owner's rack", violations, true,
 		count(func(s *simulation.Step) int { return s.Metrics.RackMisses })},
 	{"LEADER MISSES", "partitions whose leader is outside their owner's rack", violations, true,
@@ -75,8 +77,8 @@ var measures = []measure{
 		badCount(func(s *simulation.Step) int { return s.Metrics.Misplaced })},
 }
 
-// MeasureHelp returns help text for the default columns. If wide is true, it
-// describes the columns that only -o wide shows instead.
+// MeasureHelp returns help text for the columns that a table of steps always has.
+// If wide is true, it describes the others instead.
 func MeasureHelp(wide bool) string {
 	var b strings.Builder
 	for _, m := range measures {
@@ -98,9 +100,9 @@ func Legend() output.Legend {
 }
 
 // shownMeasures returns the columns named in titles, or the default columns if
-// titles is nil. It adds OWN SKEW if that differs from SKEW, and UNASSIGNED and
-// VIOLATIONS if they are not 0. For wide output, it adds every column that has
-// a nonzero value.
+// titles is nil. It adds OWN SKEW if that differs from SKEW, and UNASSIGNED,
+// VIOLATIONS and SPLIT if they are not 0. For wide output, it adds every column
+// that has a nonzero value.
 func shownMeasures(results []*simulation.Result, titles []string, wide bool) []measure {
 	columns := slices.DeleteFunc(slices.Clone(measures), func(m measure) bool {
 		shown := !m.wide
@@ -110,7 +112,7 @@ func shownMeasures(results []*simulation.Result, titles []string, wide bool) []m
 		switch m.title {
 		case "OWN SKEW":
 			return !slices.ContainsFunc(results, hasOwnSkew)
-		case "UNASSIGNED", "VIOLATIONS":
+		case "UNASSIGNED", "VIOLATIONS", "SPLIT":
 			return m.absent(results)
 		}
 		return !shown && (!wide || m.absent(results))

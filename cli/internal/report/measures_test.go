@@ -33,7 +33,7 @@ func TestMeasuresAreMetrics(t *testing.T) {
 		case reflect.Int:
 			f.SetInt(7)
 		case reflect.Struct:
-			s.Metrics.Policy.Violations = 7
+			s.Metrics.Policy.Violations, s.Metrics.Policy.Split = 7, 7
 		default:
 			f.SetFloat(7)
 		}

@@ -12,58 +12,55 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// AppendSummary writes one strategy's moves and balance over all steps. It
-// needs the last step's full assignment. From earlier assignments, it reads
-// only the Stopped field and the unassigned partitions. missing names the
-// inputs that the strategy lacked.
-func AppendSummary(dst []byte, result *simulation.Result, missing []string, term output.Terminal) []byte {
-	start := &result.Steps[0]
-	events := result.Steps[1:]
-	last := &result.Steps[len(result.Steps)-1]
-	total := Sum(events)
-	pieces := []output.Cell{{Text: output.Clean(result.Strategy), Style: output.Bold}, {Text: ": "}}
+// A Summary is the sentence on one strategy's moves and balance over all steps.
+type Summary struct {
+	// Result needs the last step's full assignment. Of earlier assignments, only
+	// the Stopped field and the unassigned partitions are read.
+	Result  *simulation.Result
+	Missing []string // the inputs that the strategy lacked
+	Chance  *Chance  // nil unless figures vary with the order of member IDs
+}
+
+// Append writes the sentence. It gives spans where chance decides, and judges by
+// the worst.
+func (s Summary) Append(dst []byte, term output.Terminal) []byte {
+	chance := cmp.Or(s.Chance, NewChance(s.Result))
+	worst := chance.LeastEven
+	last := LastStep(worst)
+	pieces := []output.Cell{{Text: output.Clean(s.Result.Strategy), Style: output.Bold}, {Text: ": "}}
 	add := func(text string) { pieces = append(pieces, output.Cell{Text: text}) }
 
 	// Caveats come first, because they qualify all figures that follow.
-	if len(missing) > 0 {
-		text := "input missing (" + output.Clean(strings.Join(missing, ", ")) + ")"
+	if len(s.Missing) > 0 {
+		text := "input missing (" + output.Clean(strings.Join(s.Missing, ", ")) + ")"
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; without it, "})
 	}
-	for _, text := range faults(result) {
+	for _, text := range faults(worst, chance.Unassigned.Varies()) {
 		pieces = append(pieces, output.Cell{Text: text, Style: output.Bad}, output.Cell{Text: "; "})
 	}
 	if n := judge.OfStep(last).Intended; n > 0 {
 		add(fmt.Sprintf("%d unread as intended; ", n))
 	}
-
-	if len(events) == 0 {
-		add(startSummary(start))
-	} else {
-		add(movement(events, &total))
-		switch n := len(start.Moved); {
-		case n > 0 && total.Moves() == 0:
-			add(", after " + output.Count(n, "move") + " at the start")
-		case n > 0:
-			add(fmt.Sprintf(", and %d at the start", n))
-		}
-	}
+	add(movesText(s.Result, chance))
 
 	// The final balance alone would hide a worse one in an earlier step.
+	events := worst.Steps[1:]
 	switch skew := Worst(events).Skew; {
 	case len(events) > 1 && skew > last.Metrics.Skew:
 		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(skew)))
-	case len(start.Moved) > 0:
+	case len(s.Result.Steps[0].Moved) > 0:
 		add("; then ") // the balance is not that of the present assignment
 	default:
 		add(", ")
 	}
-	pieces = append(pieces, balance(last)...)
+	pieces = append(pieces, balance(last, chance)...)
 	if n := Idle(last); n > 0 {
 		pieces = append(pieces, output.Cell{Text: "; "}, output.Cell{Text: idleText(n, last), Style: output.Changed})
 	}
-	if text := stopped(result.Steps); text != "" {
+	if text := stopped(s.Result.Steps); text != "" {
 		pieces = append(pieces, output.Cell{Text: "; "}, output.Cell{Text: text, Style: output.Changed})
 	}
+	add(chance.rest())
 
 	dst = term.Wrap(dst, pieces...)
 	return append(dst, '\n')
@@ -98,8 +95,16 @@ func idleText(idle int, s *simulation.Step) string {
 	return fmt.Sprintf("%d of %s %s nothing", idle, output.Count(s.Metrics.Members, "member"), verb)
 }
 
-// faults describes a result's fallbacks, unassigned partitions and broken constraints.
-func faults(r *simulation.Result) (list []string) {
+// faults describes a result's split units, fallbacks, unassigned partitions and
+// broken constraints. atWorst says that other member IDs leave fewer unassigned.
+func faults(r *simulation.Result, atWorst bool) (list []string) {
+	last, ever := LastStep(r), judge.OfSteps(r.Steps)
+	if n := judge.OfStep(last).Split; n > 0 {
+		list = append(list, "splits "+output.Count(n, "unit")+" that should stay together")
+	} else if ever.Split > 0 {
+		list = append(list, "splits up to "+output.Count(ever.Split, "unit")+" in earlier steps")
+	}
+
 	var fallbacks []string
 	for i := range r.Steps {
 		if name := r.Steps[i].Fallback; name != "" {
@@ -111,9 +116,12 @@ func faults(r *simulation.Result) (list []string) {
 		steps := output.Count(len(r.Steps), "step")
 		list = append(list, fmt.Sprintf("failed, so the fallback (%s) decided %d of %s", names, n, steps))
 	}
-	last, ever := LastStep(r), judge.OfSteps(r.Steps)
 	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {
-		list = append(list, fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last)))
+		text := fmt.Sprintf("%d unassigned (%s)", n, whyUnassigned(last))
+		if atWorst {
+			text = "up to " + text
+		}
+		list = append(list, text)
 	}
 	if ever.Unassigned > judge.OfStep(last).Unassigned {
 		list = append(list, fmt.Sprintf("up to %d unassigned in earlier steps", ever.Unassigned))
@@ -148,113 +156,18 @@ func stopped(steps []simulation.Step) string {
 	return fmt.Sprintf("work budget ran out in %d of %d steps, last at %s", n, len(steps), at)
 }
 
-// startSummary describes a simulation without events.
-func startSummary(start *simulation.Step) string {
-	if n := len(start.Moved); n > 0 {
-		return fmt.Sprintf("%s at the start%s", ofAll(n, start), reasons([]simulation.Step{*start}))
-	}
-	m := &start.Metrics
-	return output.Count(m.Partitions-m.Unassigned, "partition") + " on " + output.Count(m.Members, "member")
-}
-
-// movement describes the numbers of moves and rebalances after step 0.
-func movement(events []simulation.Step, t *Totals) string {
-	text := "nothing moves"
-	switch moves := t.Moves(); {
-	case moves == 0 && t.Placed > 0:
-		text = fmt.Sprintf("%d newly placed", t.Placed)
-	case moves > 0 && t.Steps == 1:
-		text = ofAll(moves, &events[0])
-	case moves > 0:
-		text = output.Count(moves, "move")
-	case t.Rounds == 0:
-		text += ", no rebalance"
-	}
-	if t.Rounds > 1 || t.Rounds == 1 && t.Steps > 1 {
-		text += " in " + output.Count(t.Rounds, "rebalance")
-	}
-	if t.Moves() > 0 {
-		text += reasons(events)
-		if t.Placed > 0 {
-			text += fmt.Sprintf(", %d newly placed", t.Placed)
-		}
-	}
-	return text
-}
-
-func ofAll(moves int, s *simulation.Step) string {
-	verb := "move"
-	if moves == 1 {
-		verb = "moves"
-	}
-	return fmt.Sprintf("%d of %s %s", moves, output.Count(Partitions(s), "partition"), verb)
-}
-
-// reasons says how many moves were forced, and how many the best balance did
-// not need. If that is not known, it gives the number of voluntary moves. Moves
-// count as needed only if they reach that balance.
-func reasons(steps []simulation.Step) string {
-	total := Sum(steps)
-	verdict := judge.OfSteps(steps)
-	all := "all "
-	if total.Moves() == 1 {
-		all = ""
-	}
-	reached := !slices.ContainsFunc(steps, func(s simulation.Step) bool {
-		return s.Metrics.Voluntary > 0 && !judge.OfStep(&s).Even()
-	})
-
-	// Having no excess does not make the moves needed: a strategy can also move
-	// too few partitions, or the wrong ones.
-	var text string
-	switch {
-	case total.Voluntary == 0:
-		return " (" + all + "forced)"
-	case verdict.Wasteful():
-		text = wasteful(&total, verdict.Excess, reached)
-	case verdict.Bound || !verdict.Frugal():
-		text = fmt.Sprintf("%d voluntary", total.Voluntary)
-	case total.Voluntary < verdict.VoluntaryMinimum:
-		text = fmt.Sprintf("%d voluntary, balance needs %d", total.Voluntary, verdict.VoluntaryMinimum)
-	case !reached:
-		text = fmt.Sprintf("%d voluntary, not reaching balance", total.Voluntary)
-	default:
-		text = all + "needed"
-		if total.Forced > 0 {
-			text = fmt.Sprintf("%d needed for balance", total.Voluntary)
-		}
-	}
-
-	if total.Forced > 0 {
-		text = fmt.Sprintf("%d forced, %s", total.Forced, text)
-	}
-	return " (" + text + ")"
-}
-
-// wasteful divides voluntary moves, of which some were not needed.
-func wasteful(total *Totals, excess int, reached bool) string {
-	others := total.Voluntary - excess
-	text := fmt.Sprintf("%d not needed", excess)
-	switch {
-	case others <= 0:
-		return text
-	case !reached:
-		return fmt.Sprintf("%s, %d more not reaching balance", text, others)
-	case total.Forced > 0:
-		return fmt.Sprintf("%d needed for balance, %s", others, text)
-	}
-	return fmt.Sprintf("%d needed, %s", others, text)
-}
-
 // balance describes how evenly the load is spread after a step.
-func balance(s *simulation.Step) []output.Cell {
+func balance(s *simulation.Step, chance *Chance) []output.Cell {
 	m := &s.Metrics
 	if m.Members == 0 {
 		return []output.Cell{{Text: "group is empty"}}
 	}
-	skew, v := "skew "+output.Number(m.Skew), judge.OfStep(s)
-	if !v.Sound() || v.Even() && unassigned(s) > 0 {
+	skew, v := "skew "+chance.Span(chance.Skew), judge.OfStep(s)
+	switch {
+	case !v.Sound() || v.Split > 0 || v.Even() && unassigned(s) > 0:
 		return []output.Cell{{Text: skew}}
+	case chance.Skew.Varies() && !v.Even():
+		return []output.Cell{{Text: skew + ", at worst "}, verdictCell(v, m)}
 	}
 	return []output.Cell{{Text: skew + ", "}, verdictCell(v, m)}
 }
@@ -268,17 +181,16 @@ func verdictCell(v judge.Verdict, m *strategy.Metrics) output.Cell {
 	case m.Bound && !v.Constrained && v.Balances == strategy.BalancesPartitions:
 		terms = " by partition count"
 	}
-	regret, above := output.Number(v.Regret), output.Number(100*v.RegretRatio)
-	text := fmt.Sprintf("regret %s (%s%% above the optimum%s)", regret, above, terms)
 	switch {
 	case v.Even():
 		return output.Cell{Text: "balanced" + terms, Style: output.Good}
 	case !v.HasRegret():
 		return output.Cell{Text: "no verdict: " + v.WhyUnknown()}
 	case !v.Known:
-		text = fmt.Sprintf("regret %s against a lower bound (%s%% above it)", regret, above)
+		above := output.Number(100 * v.RegretRatio)
+		return output.Cell{Text: "at most " + above + "% from the best balance", Style: output.Changed}
 	}
-	return output.Cell{Text: text, Style: output.Changed}
+	return output.Cell{Text: "unbalanced" + terms, Style: output.Changed}
 }
 
 // unassigned counts the partitions without an owner, whether or not a member

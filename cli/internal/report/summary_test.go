@@ -53,7 +53,7 @@ func TestSummary(t *testing.T) {
 		{"too few moves", []simulation.Step{start, step(1, strategy.Metrics{
 			Voluntary: 1, VoluntaryMinimum: 2, Forced: 1, Skew: 2, Regret: 2, RegretRatio: 0.25})},
 			"2 of 8 partitions move (1 forced, 1 voluntary, balance needs 2), skew 2, " +
-				"regret 2 (25% above the optimum)"},
+				"unbalanced"},
 		{"nothing moves", []simulation.Step{start, step(1, strategy.Metrics{})}, "nothing moves, skew 0, balanced"},
 		{"nothing happens", []simulation.Step{
 			start,
@@ -75,14 +75,14 @@ func TestSummary(t *testing.T) {
 		},
 			"8 newly placed in 2 rebalances, skew 0, balanced"},
 		{"regret", []simulation.Step{start, step(1, strategy.Metrics{Skew: 2, Regret: 2, RegretRatio: 0.25})},
-			"nothing moves, skew 2, regret 2 (25% above the optimum)"},
+			"nothing moves, skew 2, unbalanced"},
 		{"weights", []simulation.Step{
 			start,
 			step(1, strategy.Metrics{
 				Voluntary: 3, VoluntaryMinimum: 2, Skew: 2, Bound: true, Regret: 2, RegretRatio: 0.25,
 			}),
 		},
-			"3 of 8 partitions move (3 voluntary), skew 2, regret 2 against a lower bound (25% above it)"},
+			"3 of 8 partitions move (3 voluntary), skew 2, at most 25% from the best balance"},
 		{"weights at their best", []simulation.Step{start, step(1, strategy.Metrics{Bound: true})},
 			"nothing moves, skew 0, balanced"},
 		{"unassigned", []simulation.Step{step(1, strategy.Metrics{Unassigned: 2}, limit, limit)},
@@ -93,7 +93,7 @@ func TestSummary(t *testing.T) {
 			"3 unassigned (1 draining, 2 limit); 5 partitions on 2 members, skew 0"},
 	}
 	for _, test := range tests {
-		got := string(AppendSummary(nil, &simulation.Result{Strategy: "s", Steps: test.steps}, nil, output.Terminal{}))
+		got := string(Summary{Result: &simulation.Result{Strategy: "s", Steps: test.steps}}.Append(nil, output.Terminal{}))
 		if got != "s: "+test.want+"\n" {
 			t.Errorf("%s:\n%swant\ns: %s", test.name, got, test.want)
 		}

@@ -44,6 +44,9 @@ func (s *Case) Describe(ctx context.Context, restarts bool) (*description.Group,
 		described.Strategy = origin.Protocol
 		described.Clients = s.clients()
 		described.Notes = origin.notes
+		if origin.MayHideIdle {
+			described.Assume(idleAssumption)
+		}
 		if restarts || s.restartsMembers() {
 			described.Assume(s.clientIDAssumption())
 		}

@@ -38,6 +38,10 @@ func (s *Case) Doubts(
 		doubts = append(doubts, FallbackDoubt(spec))
 	}
 
+	if n := steps[len(steps)-1].Metrics.Policy.Split; n > 0 {
+		doubts = append(doubts, SplitDoubt(spec, n))
+	}
+
 	// A leader measures only declared signals, so more input would not help
 	// here.
 	for _, signal := range preview.Undeclared(ctx, assignor, groups...) {
@@ -87,20 +91,18 @@ func (s *Case) inputDoubts() (doubts []string) {
 	if s.Origin != nil && len(s.Origin.roles) > 0 && s.roles == nil {
 		doubts = append(doubts, "a deploy is under way; this preview assumes that no member waits for another")
 	}
-	if s.Past != nil && s.Past.Missing > 0 {
-		doubts = append(doubts, GapDoubt(s.Past.Missing))
-	}
 	return doubts
-}
-
-// GapDoubt says that a trace lacks generations.
-func GapDoubt(missing int) string {
-	return "the trace lacks " + output.Count(missing, "generation") + ", so some steps may combine several changes"
 }
 
 // MissingDoubt says that a strategy reads inputs that are missing.
 func MissingDoubt(spec string, names []string) string {
 	return "strategy " + spec + " uses what is missing here: " + strings.Join(names, ", ")
+}
+
+// SplitDoubt says that a strategy ends with units that have several owners.
+func SplitDoubt(spec string, units int) string {
+	return "strategy " + spec + " splits " + output.Count(units, "unit") + " that should have one owner each. " +
+		"One member must subscribe to all topics of a unit, and be eligible for all its partitions"
 }
 
 // FallbackDoubt says that a fallback has decided in a strategy's place.

@@ -10,21 +10,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// IdleNote says that an imported group may have more members than it shows. It
-// returns "" for any other.
-func (s *Case) IdleNote() string {
-	if s.Origin == nil || !s.Origin.MayHideIdle {
-		return ""
-	}
-	return "The input omits idle members, and this group may have some: no topic has more partitions than the " +
-		"members shown. To see them, import the output of kafka-consumer-groups --describe --members --verbose."
-}
+// idleAssumption describes a group whose input may hide members.
+const idleAssumption = "no member is idle, although this input would omit one " +
+	"(import the output of --describe --members --verbose)"
 
 // IdleDoubts returns a doubt for each assertion that holds in an assignor's result,
 // but fails if the group has idle members that the input omits.
 func (s *Case) IdleDoubts(ctx context.Context, a strategy.Assignor, result *simulation.Result) []string {
 	const condition = "if the group has idle members (~idle-N here), which the input omits"
-	if s.IdleNote() == "" || len(s.Scenario.Assertions) == 0 {
+	if s.Origin == nil || !s.Origin.MayHideIdle || len(s.Scenario.Assertions) == 0 {
 		return nil
 	}
 

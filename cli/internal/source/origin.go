@@ -101,12 +101,7 @@ func (s *Case) Names() (names []membername.Member) {
 func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	specs := s.candidateModels()
 	for _, spec := range specs {
-		// Ignore errors here: running the strategy later reports them with more
-		// context.
-		start := s.Scenario
-		start.Events = nil
-		r, err := Run(ctx, &start, spec)
-		if err == nil && Reproduces(r) {
+		if s.isKeptBy(ctx, spec) {
 			return spec, true
 		}
 	}

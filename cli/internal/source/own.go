@@ -15,6 +15,9 @@ import (
 // uses. It is the JSON field "own_strategy".
 type OwnStrategy struct {
 	Spec string `json:"-"` // the model's specification
+	// MayBeSticky says that the strategy is a guess, and that sticky would leave
+	// the present assignment as it is, too.
+	MayBeSticky bool `json:"-"`
 
 	Protocol    string `json:"protocol"`           // the strategy's name in Kafka
 	Inferred    bool   `json:"inferred,omitempty"` // the strategy was guessed from the assignment
@@ -36,6 +39,7 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 
 	own := &OwnStrategy{Spec: spec, Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Reproduces: reproduces}
 	own.Inferred = s.Origin.Protocol == ""
+	own.MayBeSticky = own.Inferred && s.isKeptBy(ctx, "sticky")
 	own.Approximate = !own.Reproduces || own.Inferred || own.whyInexact(&s.Scenario.Group) != ""
 	return own, strategy.Close(a)
 }
@@ -61,9 +65,18 @@ func (own *OwnStrategy) whyInexact(g *strategy.Group) string {
 	return ""
 }
 
-// Accuracy says how well a model stands for a strategy that the input names. noun
-// is what the command makes, such as "preview".
+// Accuracy says how well a model stands for the group's strategy. noun is what
+// the command makes, such as "preview".
 func (s *Case) Accuracy(own *OwnStrategy, noun string) string {
+	if own.Inferred {
+		text := "The input does not name the group's strategy, so this " + noun + " is approximate: " +
+			own.Spec + " reproduces the present assignment"
+		if own.MayBeSticky {
+			text += ", but a sticky strategy could too"
+		}
+		return text + ". Add the output of --describe --state, or give --strategy."
+	}
+
 	protocol := output.Clean(own.Protocol)
 	text := "The group's strategy is " + protocol + ". Its model"
 	if own.Spec != protocol {
@@ -78,4 +91,26 @@ func (s *Case) Accuracy(own *OwnStrategy, noun string) string {
 		text += " This " + noun + " is approximate, because " + why + "."
 	}
 	return text
+}
+
+// AimNote says which aim the model of a sticky group has, or returns "" if the
+// choice does not matter. own may be nil.
+func (s *Case) AimNote(own *OwnStrategy) string {
+	const unknown = "Brokers know only the name sticky, not its parameters. "
+	switch {
+	case own == nil || !own.IsSticky() || len(s.Scenario.Group.Topics) < 2:
+		return ""
+	case own.IsPerTopic():
+		return unknown + "The model assumes per_topic, because the group is even in each topic but not in total."
+	}
+	return unknown + "The model assumes even totals per member, not per_topic."
+}
+
+// isKeptBy reports whether a strategy leaves the present assignment as it is. It
+// ignores errors, which a later run of the strategy reports with more context.
+func (s *Case) isKeptBy(ctx context.Context, spec string) bool {
+	start := s.Scenario
+	start.Events = nil
+	r, err := Run(ctx, &start, spec)
+	return err == nil && Reproduces(r)
 }

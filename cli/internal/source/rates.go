@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
@@ -46,17 +45,4 @@ func (s *Case) setRates(rates live.Rates) {
 		}
 		t.Signals[strategy.SignalRate] = values
 	}
-}
-
-// rateNotes says how the measured rates may differ from the leader's.
-func (origin *Origin) rateNotes(subject string) (notes []string) {
-	if origin.unknownRates > 0 {
-		notes = append(notes, fmt.Sprintf("%s gets 0 for the unknown rate of %s.",
-			subject, output.Count(origin.unknownRates, "partition")))
-	}
-	if origin.roughRates {
-		notes = append(notes, fmt.Sprintf("%s gets rates from only %s, because a topic has no recent timestamps.",
-			subject, live.RateWatch))
-	}
-	return notes
 }

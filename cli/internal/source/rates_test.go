@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -19,7 +21,11 @@ func TestRateNotes(t *testing.T) {
 		s := Case{Origin: &Origin{}}
 		s.Scenario.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 2}}
 		s.setRates(rates)
-		if got := fmt.Sprint(s.Origin.rateNotes("It")); !strings.Contains(got, want) {
+
+		reader := strategy.WithSignals(sticky.Assignor{}, strategy.SignalRate)
+		result := &simulation.Result{Strategy: "s"}
+		said := append(s.unlikeLeader(t.Context(), "s", reader, nil), s.Notes(reader, result)...)
+		if got := fmt.Sprint(said); !strings.Contains(got, want) {
 			t.Errorf("notes = %s, want %s", got, want)
 		}
 	}

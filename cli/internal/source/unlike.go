@@ -2,8 +2,10 @@ package source
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/preview"
@@ -15,26 +17,40 @@ import (
 // a real group, but that the group's leader would not give it.
 func (s *Case) unlikeLeader(
 	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
-) (notes []string) {
+) (doubts []string) {
 	name := "Strategy " + output.Clean(spec)
-	sendsData, _ := describe.HasHooks(a)
-	switch {
-	case !sendsData || s.Origin == nil && s.Past == nil:
-	case !preview.Reads(a, s.Scenario.UserDataFor):
-		notes = append(notes, name+" has no user data of the members here, so its UserData hook on this machine "+
+	if s.needsUserData(a) && !preview.Reads(a, s.Scenario.UserDataFor) {
+		doubts = append(doubts, name+" has no user data of the members here, so its UserData hook on this machine "+
 			"stands in for them. The real assignment may differ.")
-	case s.addsMembers(steps):
-		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
 	}
-	if s.Origin != nil && declaresRate(a) {
-		notes = append(notes, s.Origin.rateNotes(name)...)
+	if s.Origin != nil && declaresRate(a) && s.Origin.unknownRates > 0 {
+		doubts = append(doubts, name+" gets 0 for the unknown rate of "+
+			output.Count(s.Origin.unknownRates, "partition")+".")
 	}
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if s.Origin != nil && weighted && readsWeights(ctx, a, steps[len(steps)-1].Group) {
-		notes = append(notes, name+" reads weights, which are lags here. A real leader has no weights; "+
+		doubts = append(doubts, name+" reads weights, which are lags here. A real leader has no weights; "+
 			"--weights none shows what it does.")
 	}
+	return doubts
+}
+
+// Notes names the inputs of a real group that any preview can only estimate.
+func (s *Case) Notes(a strategy.Assignor, result *simulation.Result) (notes []string) {
+	if s.needsUserData(a) && preview.Reads(a, s.Scenario.UserDataFor) && s.addsMembers(result.Steps) {
+		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
+	}
+	if s.Origin != nil && declaresRate(a) && s.Origin.roughRates {
+		notes = append(notes, fmt.Sprintf("Strategy %s gets rates from only %s, because a topic has no recent "+
+			"timestamps.", output.Clean(result.Strategy), live.RateWatch))
+	}
 	return notes
+}
+
+// needsUserData reports whether an assignor's members send user data, and are real.
+func (s *Case) needsUserData(a strategy.Assignor) bool {
+	sendsData, _ := describe.HasHooks(a)
+	return sendsData && (s.Origin != nil || s.Past != nil)
 }
 
 // readsWeights reports whether an assignor declares weights, or assigns g

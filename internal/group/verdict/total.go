@@ -46,6 +46,7 @@ func (t *Total) Add(m *strategy.Metrics, rounds int) {
 	}
 	s.Constrained = s.Constrained || own.Constrained
 	s.Violations = max(s.Violations, own.Violations)
+	s.Split = max(s.Split, own.Split)
 	s.Max = max(s.Max, own.Max)
 	s.Min = min(s.Min, own.Min)
 	s.Skew = max(s.Skew, own.Skew)

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/advice"
 	"github.com/assignkit/assignkit/cli/internal/clients"
@@ -53,11 +52,10 @@ func (g *ownGroup) examinePresent(ctx context.Context, width int) error {
 
 // noteUnmodelled says what the models of the group's strategy and of the named
 // ones leave out. For another strategy, the advice to use it says so.
-func (g *ownGroup) noteUnmodelled(named []string) {
-	for _, spec := range append([]string{g.present.spec}, named...) {
-		if text := advice.Unmodelled(g.description, spec, g.present.start); !slices.Contains(g.notes, text) {
-			g.note(text)
-		}
+func (o *options) noteUnmodelled() {
+	present := &o.own.present
+	for _, spec := range append([]string{present.spec}, o.strategies...) {
+		o.note(advice.Unmodelled(o.own.description, spec, present.start))
 	}
 }
 

@@ -44,8 +44,9 @@ type options struct {
 	failWorse  bool
 	format     output.Format
 
-	fileDoubts map[string][]string // by workload
-	own        *ownGroup           // nil unless groupFlags give a group
+	labels  specs.Labels
+	remarks []string  // notes on how to read the results
+	own     *ownGroup // nil unless groupFlags give a group
 
 	empty string // name of a flag that was given an empty value
 }
@@ -53,9 +54,10 @@ type options struct {
 const long = `Compare strategies on workloads. A workload is a group whose members join and
 leave as they do in production. It is generated from a random seed.
 
-Each workload runs once for each strategy and seed. Tables show the median
-result of all seeds. If the worst result differs from the median, it follows in
-parentheses.
+Each workload runs once for each strategy and seed. The default table has a row
+for each strategy. Its moves are the voluntary ones. With -o wide or --time,
+each workload has its own rows, with the median of all seeds. If the worst
+result differs from the median, it follows in parentheses.
 
 To play the workloads on your own group, give it as in simulate: --members with
 --topics, --import, or --brokers with --group. It goes through deploys, crashes,
@@ -68,10 +70,10 @@ with more moves. Otherwise a strategy must win in moves or skew, and lose in
 neither. If --strategy leaves the group's strategy out, assertions skip it.
 
 For your own group, the default strategies are sticky, range-even and
-roundrobin. JSON, CSV, --compare and assertions add range. For a KIP-848 group
-they are uniform, broker-range and sticky. Loads are partition counts unless you
-add --weights lag, but strategies still get the signal lag. --label and --racks
-work with --members, and --member-table with any group.
+roundrobin. For a KIP-848 group they are uniform, broker-range and sticky. Loads
+are partition counts unless you add --weights lag, but strategies still get the
+signal lag. --label and --racks work with --members, and --member-table with any
+group.
 
 Tables and JSON take under 500 MB for any group within the limits. --assert and
 --html keep the steps of a run, which takes gigabytes for the largest groups.
@@ -97,7 +99,8 @@ worst of all runs.
 
 A strategy is not ranked if it lacks an input or a topic that it names, needs
 its fallback, leaves partitions unassigned or breaks its constraints. A run with
-either of the last two counts as neither EVEN nor NO EXCESS.
+either of the last two counts as neither EVEN nor NO EXCESS. Beside a policy
+with constraints, a strategy that has none is not ranked either.
 
 The minimum starts from the strategy's previous assignment, so an earlier
 mistake is not counted twice. DISTURBED omits members that an eager rebalance
@@ -127,8 +130,8 @@ run with that file:
 
 --compare uses the seeds that both results share. Runs match by workload and by
 strategy, as you typed it, and the command fails if none matches. You may run a
-subset. An added strategy, workload or seed is a doubt. --fail-if-worse also
-fails in these cases:
+subset, or add strategies, workloads and seeds. --fail-if-worse also fails on a
+doubt, and in these cases:
 
   - A strategy or workload file is new while a saved one did not run.
   - A workload and strategy share no seed with the baseline.
@@ -143,8 +146,7 @@ a member's property, a partition's racks, or a signal that the strategy reads
 has changed.
 
 If a baseline has no number of pods, each member is a pod. If it records no
-topics, it is taken to match --topics unless its figures show others. If it
-lacks the figure fallbacks, a fallback is only a doubt.
+topics, it is taken to match --topics unless its figures show others.
 
 More fallbacks are worse. With more of them, more unassigned partitions or a
 newly missing input, nothing counts as better. If both results know the policy's
@@ -162,9 +164,10 @@ JSON and CSV do not mark EXCESS with "*".
 --assert takes an expression, as in simulate. In every workload, the expression
 must be true after each step. A scenario's own assertions are checked too.
 Failed assertions are listed after the normal output, and the exit code is 3.
-With --strict, a doubt also exits with 3: something that a run could not know.
+A doubt, which is something that a run could not know, fails them too. With
+--strict, it also fails a run without assertions.
 
-The tables have these columns:
+The tables of the workloads have these columns:
 
 `
 
@@ -184,7 +187,7 @@ const example = `  assignctl bench --list
 // NewCommand returns the command. If runF is not nil, the command calls it
 // instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	opts := &options{io: io, fileDoubts: map[string][]string{}}
+	opts := &options{io: io, labels: specs.Labels{}}
 	opts.groupFlags.IO = io
 	if runF == nil {
 		runF = run
@@ -213,7 +216,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.FuncP("workload", "w", "workloads to run: `NAMES`, patterns, files, or the keywords profiles, grid and all "+
 		"(default profiles)", func(s string) error { return add(&o.workloads, s) })
 	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... "+
-		"(default sticky,range,roundrobin; tables add range-even)",
+		"(default sticky,range-even,range,roundrobin)",
 		func(s string) error { return add(&o.strategies, s) })
 	o.traits.addFlags(flags, o.io)
 	o.groupFlags.addFlags(cmd)

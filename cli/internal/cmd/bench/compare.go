@@ -188,7 +188,12 @@ func (c *comparing) settle() {
 		c.contrast.missing = nil
 	}
 	if c.contrast.runs > 0 {
-		c.doubts.Add(c.contrast.doubts(c.before.name)...)
+		for _, g := range c.contrast.gaps {
+			c.doubts.Add("not compared: " + g.String())
+		}
+		for _, text := range c.contrast.additions(c.before.name) {
+			c.note(text)
+		}
 	}
 }
 

@@ -99,19 +99,16 @@ func (c *comparing) unrecordedNote() string {
 		"save a new baseline to have them checked"
 }
 
-// doubts lists what ran, but was not compared with the named baseline.
-func (c *contrast) doubts(name string) (list []string) {
+// additions lists what ran, but was not compared with the named baseline.
+func (c *contrast) additions(name string) (list []string) {
 	if len(c.added) > 0 {
-		list = append(list, "not in "+name+": "+keys(c.added))
+		list = append(list, "not in "+output.Clean(name)+": "+keys(c.added))
 	}
 	if len(c.apart) > 0 {
-		list = append(list, "run with different seeds in "+name+": "+keys(c.apart))
+		list = append(list, "run with different seeds in "+output.Clean(name)+": "+keys(c.apart))
 	}
 	if len(c.partly) > 0 {
-		list = append(list, "some seeds are not in "+name+": "+keys(c.partly))
-	}
-	for _, g := range c.gaps {
-		list = append(list, "not compared: "+g.String())
+		list = append(list, "some seeds are not in "+output.Clean(name)+": "+keys(c.partly))
 	}
 	return list
 }

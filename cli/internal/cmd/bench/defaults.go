@@ -8,23 +8,16 @@ import (
 )
 
 // defaultStrategies lists the strategies to compare if --strategy is not given.
-// Tables add Kafka's range assignor, because readers take "range" for it. For
-// the user's group they have only that one, which is the one that clients have.
-// Scripts rely on the rows and exit codes of JSON, CSV, comparisons and
-// assertions, so those keep their lists.
-func (o *options) defaultStrategies(s *bench.Suite) ([]string, error) {
-	asserts, err := o.hasAssertions(s)
-	forScripts := asserts || o.compare != "" || o.printsLines()
-
+// Readers take "range" for Kafka's range assignor, so it never runs without
+// that. The user's group gets only the one that clients have.
+func (o *options) defaultStrategies() []string {
 	switch {
-	case o.own == nil && forScripts:
-		return []string{"sticky", "range", "roundrobin"}, err
-	case o.own != nil && o.own.Origin != nil && o.own.Origin.BrokerAssigned:
-		return []string{"uniform", "broker-range", "sticky"}, err
-	case o.own != nil && !forScripts:
-		return []string{"sticky", "range-even", "roundrobin"}, err
+	case o.own == nil:
+		return []string{"sticky", "range-even", "range", "roundrobin"}
+	case o.own.Origin != nil && o.own.Origin.BrokerAssigned:
+		return []string{"uniform", "broker-range", "sticky"}
 	}
-	return []string{"sticky", "range-even", "range", "roundrobin"}, err
+	return []string{"sticky", "range-even", "roundrobin"}
 }
 
 // rangeNotes tells the two range strategies apart, if the suite has the one

@@ -26,6 +26,10 @@ func (o *options) doubtsOf(r *bench.Result) (list []string) {
 	if len(r.MissingInputs) > 0 && len(inputs.missing) == 0 { // or else inputs.doubts names them
 		list = append(list, o.missingDoubt(r))
 	}
+	// Some generated groups cannot keep any unit, which is no fault of a policy.
+	if n := r.Steps[len(r.Steps)-1].Metrics.Policy.Split; n > 0 && (o.own != nil || isFile(r.Workload)) {
+		list = append(list, source.SplitDoubt(r.Strategy, n))
+	}
 	list = append(list, r.Doubts...)
 
 	for _, text := range inputs.doubts {
@@ -53,24 +57,27 @@ func (o *options) missingDoubt(r *bench.Result) string {
 
 func isUndeclared(input string) bool { return strings.HasPrefix(input, diagnose.UndeclaredPrefix) }
 
-// runDoubts merges the doubts that several runs share.
-type runDoubts struct {
-	order     []string            // the first doubt with each key
+// byWorkload merges the doubts or notes that several runs share.
+type byWorkload struct {
+	order     []string            // the first text with each key
 	workloads map[string][]string // by [preview.DoubtKey]
 }
 
-// add adds a result. Results arrive grouped by workload.
-func (d *runDoubts) add(r *bench.Result) {
-	for _, text := range r.Doubts {
+// add adds those of one run. Runs arrive grouped by workload.
+func (d *byWorkload) add(workload string, texts []string) {
+	if d.workloads == nil {
+		d.workloads = map[string][]string{}
+	}
+	for _, text := range texts {
 		key := preview.DoubtKey(text)
 		if d.workloads[key] == nil {
 			d.order = append(d.order, text)
 		}
-		d.workloads[key] = slices.Compact(append(d.workloads[key], r.Workload))
+		d.workloads[key] = slices.Compact(append(d.workloads[key], workload))
 	}
 }
 
-func (d *runDoubts) texts() (list []string) {
+func (d *byWorkload) texts() (list []string) {
 	for _, text := range d.order {
 		workloads := d.workloads[preview.DoubtKey(text)]
 		where := workloads[0]

@@ -27,7 +27,6 @@ type ownGroup struct {
 	asSaved bool
 
 	model   *source.OwnStrategy // nil unless a real group's strategy has a model
-	notes   []string            // how to read the results
 	present presentState
 
 	inputs  map[string]strategyInputs // by strategy
@@ -228,6 +227,6 @@ func (o *options) prepareGroup(ctx context.Context, s *bench.Suite) (err error) 
 		return err
 	}
 	o.remarkOnGroup()
-	g.noteUnmodelled(o.strategies)
+	o.noteUnmodelled()
 	return o.examineInputs(ctx, s)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -65,6 +66,29 @@ func (t *tables) headline(praised string) string {
 		return ""
 	}
 	return output.Clean(strings.Join(sentences, " "))
+}
+
+// splits names the strategies whose units had several owners, and where.
+func (t *tables) splits() (sentences []string) {
+	for _, s := range t.sums() {
+		var workloads []string
+		for _, r := range t.rows {
+			isSplit := slices.ContainsFunc(r.totals, func(total bench.Total) bool { return total.Policy.Split > 0 })
+			if r.strategy == s.strategy && isSplit {
+				workloads = append(workloads, r.workload)
+			}
+		}
+		if workloads == nil {
+			continue
+		}
+
+		places := workloads[0]
+		if n := len(workloads) - 1; n > 0 {
+			places += " and " + output.Count(n, "other workload")
+		}
+		sentences = append(sentences, output.Clean(s.strategy+" split units that should stay together, in "+places+"."))
+	}
+	return sentences
 }
 
 // finished reports whether all runs have a result.

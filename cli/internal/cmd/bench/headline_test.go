@@ -16,7 +16,7 @@ func runWith(moves int, skew float64) bench.Total {
 
 // tablesOf has one run for each of the strategies a, b and so on.
 func tablesOf(totals ...bench.Total) *tables {
-	t := &tables{suite: &bench.Suite{Workloads: make([]bench.Workload, 1)}}
+	t := &tables{options: &options{}, suite: &bench.Suite{Workloads: make([]bench.Workload, 1)}}
 	for i := range totals {
 		spec := "abcd"[i : i+1]
 		t.suite.Strategies = append(t.suite.Strategies, bench.Strategy{Spec: spec})
@@ -29,9 +29,11 @@ func TestHeadline(t *testing.T) {
 	even := runWith(5, 0)
 	unjudged := bench.Total{Max: 9, Policy: strategy.PolicyMetrics{Balances: strategy.BalancesLoad}}
 	ownAim := runWith(2, 4)
-	ownAim.Policy = strategy.PolicyMetrics{Constrained: true, Known: true}
+	ownAim.Policy = strategy.PolicyMetrics{Balances: strategy.BalancesWeight, Known: true}
 	broken := ownAim
 	broken.Policy.Violations = 1
+	constrained := runWith(9, 4)
+	constrained.Policy = strategy.PolicyMetrics{Constrained: true, Known: true}
 	noLag := tablesOf(even)
 	noLag.rows[0].missingInputs = []string{"signal lag", "signal lag"}
 	interrupted := tablesOf(even)
@@ -76,6 +78,8 @@ func TestHeadline(t *testing.T) {
 			"Balance is not proven for a. a made 0 voluntary moves, with a skew of up to 0."},
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
 			alone + " Not ranked: b left partitions unassigned; c broke its own constraints."},
+		{tablesOf(even, constrained),
+			"b stayed balanced by its own aim, with 9 voluntary moves. Not ranked: a ignores the constraints of b."},
 		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance."},
 		{noLag, "Not ranked: a ran without signal lag."},
 		{interrupted, "No strategy is ranked, because some runs did not finish."},

@@ -52,6 +52,9 @@ func (h *htmlReport) close() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
+	for i := range c.Series {
+		c.Series[i].Name = h.labels.Of(c.Series[i].Name)
+	}
 	c.Summary = h.ofSeeds(name)
 	h.data.Add(c)
 	h.first = nil
@@ -110,7 +113,7 @@ func (h *htmlReport) write() error {
 	h.data.Description = h.own.described().Facts()
 	h.data.Verdict = h.opening()
 	h.data.Advice = report.PageAdvice(h.advice())
-	h.data.Facts = slices.Concat([]string{h.facts()}, rangeNotes(h.suite), h.groupNotes())
+	h.data.Facts = slices.Concat([]string{h.facts()}, rangeNotes(h.suite), h.remarks)
 	if len(h.suite.Workloads) > 1 {
 		h.data.Tables = []page.Table{h.ofAll()}
 	}

@@ -177,7 +177,8 @@ func (o *options) open(file string) (bench.Workload, error) {
 			return bench.Workload{}, err
 		}
 		if recorded.Missing > 0 {
-			o.fileDoubts[file] = []string{source.GapDoubt(recorded.Missing)}
+			o.note(output.Clean(file) + " is missing " + output.Count(recorded.Missing, "generation") +
+				", so some steps may combine several changes.")
 		}
 		summary := fmt.Sprintf("trace of group %s, generations %d to %d",
 			output.Clean(recorded.Group), recorded.First, recorded.Last)

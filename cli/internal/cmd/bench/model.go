@@ -43,22 +43,6 @@ func (g *ownGroup) accuracyNote() string {
 	case m == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so it is compared only if --strategy "+
 			"names its rules file or plugin.", protocol)
-	case m.Inferred:
-		return fmt.Sprintf("The input does not name the group's strategy, so this comparison is approximate: "+
-			"%s reproduces the present assignment, but a sticky strategy could too. %s", m.Spec, addState)
 	}
 	return g.Accuracy(m, "comparison")
-}
-
-// aimNote says which aim the model of a sticky group has, or returns "" if the
-// choice does not matter.
-func (g *ownGroup) aimNote() string {
-	const unknown = "Brokers know only the name sticky, not its parameters. "
-	switch {
-	case g.model == nil || !g.model.IsSticky() || len(g.Scenario.Group.Topics) < 2:
-		return ""
-	case g.model.IsPerTopic():
-		return unknown + "The model assumes per_topic, because the group is even in each topic but not in total."
-	}
-	return unknown + "The model assumes even totals per member, not per_topic."
 }

@@ -13,7 +13,8 @@ import (
 // opening returns the first paragraph of a report.
 func (t *tables) opening() string {
 	verdict, recommended := t.ownVerdict()
-	return strings.TrimSpace(verdict + " " + t.headline(recommended))
+	ranking := strings.TrimSpace(verdict + " " + t.headline(recommended))
+	return strings.Join(append(t.splits(), ranking), " ")
 }
 
 // ownVerdict says whether a strategy would do better than a real group's own,

@@ -11,7 +11,7 @@ import (
 func TestOwnVerdict(t *testing.T) {
 	own := runWith(10, 2)
 	ownAim := own
-	ownAim.Policy = strategy.PolicyMetrics{Constrained: true, Known: true}
+	ownAim.Policy = strategy.PolicyMetrics{Balances: strategy.BalancesWeight, Known: true}
 	unsound := runWith(0, 0)
 	unsound.Unassigned = 1
 

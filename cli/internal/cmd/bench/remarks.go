@@ -16,7 +16,7 @@ import (
 func (o *options) remarkOnGroup() {
 	own := o.own
 	if slices.ContainsFunc(own.Scenario.Group.Members, func(m strategy.Member) bool { return m.Draining }) {
-		own.note("The group has draining members. Their replacements and copies drain too, in every workload.")
+		o.note("The group has draining members. Their replacements and copies drain too, in every workload.")
 	}
 
 	// The other remarks apply only to a live or imported group.
@@ -24,23 +24,22 @@ func (o *options) remarkOnGroup() {
 		return
 	}
 
-	// An inexact model is a doubt, which fails --strict. As in simulate, it is
-	// only a note if the user has named the strategies.
+	// An inexact model is a doubt. As in simulate, it is only a note
+	// if the user has named the strategies.
 	if o.strategies == nil && (own.model == nil || own.model.Approximate) {
 		o.doubts.Add(own.accuracyNote())
 	} else {
-		own.note(own.accuracyNote())
+		o.note(own.accuracyNote())
 	}
 
-	own.note(own.IdleNote())
-	own.note(own.aimNote())
+	o.note(own.AimNote(own.model))
 	if own.Origin.BrokerAssigned {
-		own.note("The broker assigns this group. Strategies other than uniform and broker-range need assignkit's " +
+		o.note("The broker assigns this group. Strategies other than uniform and broker-range need assignkit's " +
 			"assignor on the brokers, or the classic protocol.")
 	}
 
 	if len(o.assertions) > 0 && own.model != nil && o.isOnlyForComparison(own.model.Spec) {
-		own.note("Assertions are not checked for " + own.model.Spec + ", because --strategy does not name it.")
+		o.note("Assertions are not checked for " + own.model.Spec + ", because --strategy does not name it.")
 	}
 
 	// LagDoubts reads a scenario's assertions, so a copy gets those of
@@ -50,22 +49,26 @@ func (o *options) remarkOnGroup() {
 	o.doubts.Add(asserted.LagDoubts()...)
 }
 
-func (g *ownGroup) note(text string) {
-	if text != "" {
-		g.notes = append(g.notes, text)
+// note adds a note on how to read the results, unless it is empty or known.
+func (o *options) note(text string) {
+	if text != "" && !slices.Contains(o.remarks, text) {
+		o.remarks = append(o.remarks, text)
 	}
 }
 
-// printGroupNotes writes the verdict, the notes and the advice to standard
+// printNotes writes the verdict, the notes and the advice to standard
 // error, for outputs that have no place for them.
-func (o *options) printGroupNotes(w writer) {
-	if _, isTable := w.(*tables); isTable || o.own == nil {
+func (o *options) printNotes(w writer) {
+	if _, isTable := w.(*tables); isTable {
 		return
 	}
 	_ = o.io.Out.Flush() // the writer keeps its error for the last flush
 
-	verdict, _ := o.own.results.ownVerdict()
-	for _, text := range slices.Concat([]string{verdict}, o.own.notes) {
+	var verdict string
+	if o.own != nil {
+		verdict, _ = o.own.results.ownVerdict()
+	}
+	for _, text := range slices.Concat([]string{verdict}, o.remarks) {
 		if text != "" {
 			source.Say(o.io, o.io.Name+": "+output.Clean(text))
 		}
@@ -107,6 +110,9 @@ func (o *options) examineInputs(ctx context.Context, suite *bench.Suite) error {
 				return err
 			}
 			inputs.missing, inputs.doubts = start.Doubts(ctx, candidate.Assignor, result)
+			for _, text := range start.Notes(candidate.Assignor, result) {
+				o.note(text)
+			}
 
 			// Assertions do not apply to a strategy that runs only because it
 			// is the group's own.

@@ -12,6 +12,7 @@ import (
 type standing struct {
 	strategy     string
 	moves        float64 // voluntary moves, as the first table shows them
+	rounds       float64 // likewise
 	skew         float64 // in the worst step of any run
 	ownAim       bool    // balance goes by the strategy's own aim or constraints
 	missed, runs int     // the runs that are known to miss the best balance, and all
@@ -42,9 +43,9 @@ func (t *tables) standings() (list []standing) {
 		}
 		s := newStanding(sum.strategy, totals)
 		if len(t.suite.Workloads) > 1 {
-			s.moves = float64(sum.voluntary)
+			s.moves, s.rounds = float64(sum.voluntary), float64(sum.rounds)
 		}
-		s.excluded = whyExcluded(sum, totals, missing)
+		s.excluded = cmp.Or(whyExcluded(sum, totals, missing), t.ignoredPolicies(sum.strategy))
 		list = append(list, s)
 	}
 	slices.SortStableFunc(list, func(a, b standing) int {
@@ -53,13 +54,14 @@ func (t *tables) standings() (list []standing) {
 	return list
 }
 
-// newStanding returns a standing with the median of the moves.
+// newStanding returns a standing with the medians of moves and rounds.
 func newStanding(spec string, totals []bench.Total) standing {
 	s := standing{strategy: spec, runs: len(totals)}
-	var moves []float64
+	var moves, rounds []float64
 	for i := range totals {
 		v := verdictOf(&totals[i])
 		moves = append(moves, float64(totals[i].Voluntary))
+		rounds = append(rounds, float64(totals[i].Rounds))
 		s.skew = max(s.skew, totals[i].Skew)
 		s.ownAim = s.ownAim || !v.Plain
 		s.missed += oneIf(v.Known && !v.Even())
@@ -67,7 +69,7 @@ func newStanding(spec string, totals []bench.Total) standing {
 			s.unknown = v.WhyUnknown()
 		}
 	}
-	s.moves = median(moves)
+	s.moves, s.rounds = median(moves), median(rounds)
 	return s
 }
 
@@ -91,4 +93,21 @@ func whyExcluded(s sum, totals []bench.Total, missingInputs []string) string {
 		return "had no load to balance"
 	}
 	return enumerate(causes)
+}
+
+// ignoredPolicies says that a strategy has no constraints although others do,
+// or returns "". It would look better only because it solves an easier problem.
+func (t *tables) ignoredPolicies(strategy string) string {
+	var policies []string
+	for _, r := range t.rows {
+		constrained := slices.ContainsFunc(r.totals, func(total bench.Total) bool { return total.Policy.Constrained })
+		if constrained && !slices.Contains(policies, r.strategy) {
+			policies = append(policies, r.strategy)
+		}
+	}
+
+	if policies == nil || slices.Contains(policies, strategy) {
+		return ""
+	}
+	return "ignores the constraints of " + enumerate(policies)
 }

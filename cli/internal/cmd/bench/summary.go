@@ -16,7 +16,7 @@ type sum struct {
 	noBalance, noMoves int // sound runs without a verdict on their balance, and on their moves
 	noVerdict          int // sound runs that lack either
 
-	unassigned, violations               int // in the worst step
+	unassigned, violations, rackMisses   int // in the worst step
 	voluntary, excess, rounds, disturbed int
 	bound                                bool // excess is unknown
 }
@@ -33,6 +33,7 @@ func (s *sum) add(t *bench.Total) {
 	s.noVerdict += oneIf(noBalance || noMoves)
 	s.unassigned = max(s.unassigned, v.Unassigned)
 	s.violations = max(s.violations, v.Violations)
+	s.rackMisses = max(s.rackMisses, t.RackMisses)
 	s.voluntary += t.Voluntary
 	s.excess += v.Excess
 	s.rounds += t.Rounds
@@ -50,9 +51,9 @@ func oneIf(is bool) int {
 func (t *tables) sums() []sum {
 	var list []sum
 	for _, s := range t.suite.Strategies {
-		all := sum{strategy: s.Spec}
+		all := sum{strategy: t.labels.Of(s.Spec)}
 		for _, r := range t.rows {
-			if r.strategy != s.Spec {
+			if r.strategy != all.strategy {
 				continue
 			}
 			for i := range r.totals {

@@ -12,7 +12,7 @@ import (
 )
 
 // tables is a [writer] that collects the totals of each run. At the end, it
-// prints a summary by strategy, and a table for each group of workloads.
+// prints a row for each strategy. -o wide has a table for each group of workloads.
 type tables struct {
 	*options
 	suite *bench.Suite
@@ -35,8 +35,9 @@ func (t *tables) result(r *bench.Result) error {
 
 func (t *tables) add(r *bench.Result) {
 	last := len(t.rows) - 1
-	if last < 0 || t.rows[last].workload != r.Workload || t.rows[last].strategy != r.Strategy {
-		t.rows = append(t.rows, &row{workload: r.Workload, strategy: r.Strategy})
+	label := t.labels.Of(r.Strategy)
+	if last < 0 || t.rows[last].workload != r.Workload || t.rows[last].strategy != label {
+		t.rows = append(t.rows, &row{workload: r.Workload, strategy: label})
 		last++
 	}
 	t.rows[last].totals = append(t.rows[last].totals, r.Total)
@@ -46,49 +47,27 @@ func (t *tables) add(r *bench.Result) {
 
 func (t *tables) verdicts() *verdicts { return &t.v }
 
-// end prints the group's description, the opening sentences, the tables, their
-// legend, the notes and the advice.
+// end prints the group's description, the opening sentences, the tables, the
+// notes and the advice.
 func (t *tables) end() error {
 	if len(t.rows) == 0 {
 		return nil
 	}
 
 	term := t.term()
-	var grids []*output.Grid
-	if len(t.suite.Workloads) > 1 {
-		grids = append(grids, t.summary())
-	}
-	for _, workloads := range t.groups() {
-		grids = append(grids, t.groupGrid(workloads, term))
-	}
-
 	text := t.own.described().Append(nil, term)
 	text = t.doubts.AppendHeadline(text, term)
 	text = append(term.Wrap(text, output.Cell{Text: t.opening()}), '\n')
-	for i, grid := range grids {
-		text = append(text, '\n')
-		text = grid.Append(text, term)
-		if i > 0 {
-			continue
-		}
 
-		// The notes on the whole suite follow the first table.
-		if len(t.suite.Workloads) > 1 {
-			text = append(text, '\n')
-			text = append(term.Wrap(text, output.Cell{Text: summaryNote}), '\n')
-		}
-		for _, note := range t.groupNotes() {
-			text = append(text, '\n')
-			text = append(term.Wrap(text, output.Cell{Text: note}), '\n')
-		}
+	// Times are comparable only within a workload.
+	if t.format == output.Wide || t.time {
+		text = t.appendDetails(text, term)
+	} else {
+		text = t.appendOverview(append(text, '\n'), term)
 	}
 
-	text = legend().Append(text, term, grids...)
-	for _, note := range t.notes() {
-		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
-	}
-	if t.format == output.Wide {
-		text = t.deployTable().Append(text, term)
+	for _, note := range t.remarks {
+		text = append(term.Wrap(append(text, '\n'), output.Cell{Text: note}), '\n')
 	}
 	if advice := t.advice(); advice != nil {
 		text = report.AppendAdvice(append(text, '\n'), advice, term)
@@ -98,12 +77,29 @@ func (t *tables) end() error {
 	return err
 }
 
-// groupNotes returns the notes on the user's group.
-func (t *tables) groupNotes() []string {
-	if t.own == nil {
-		return nil
+// appendDetails writes the totals, each workload's figures, and their legend.
+func (t *tables) appendDetails(text []byte, term output.Terminal) []byte {
+	var grids []*output.Grid
+	if len(t.suite.Workloads) > 1 {
+		totals := t.summary()
+		grids = append(grids, totals)
+		text = append(totals.Append(append(text, '\n'), term), '\n')
+		text = append(term.Wrap(text, output.Cell{Text: summaryNote}), '\n')
 	}
-	return t.own.notes
+	for _, workloads := range t.groups() {
+		grid := t.groupGrid(workloads, term)
+		grids = append(grids, grid)
+		text = grid.Append(append(text, '\n'), term)
+	}
+
+	text = legend().Append(text, term, grids...)
+	for _, note := range t.notes() {
+		text = append(term.Wrap(text, output.Cell{Text: note, Style: output.Faint}), '\n')
+	}
+	if t.format == output.Wide {
+		text = t.deployTable().Append(text, term)
+	}
+	return text
 }
 
 // summaryOf returns a workload's summary, without what the description of the

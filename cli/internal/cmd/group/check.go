@@ -90,10 +90,9 @@ If a group looks stuck or stalled, the command watches it for up to 15 seconds.
 With --watch, the command watches all groups for the time that you give. Use at
 least a minute, and twice your longest commit interval.
 
-The exit code is 3 if there are findings. Without findings, the exit code is 1
-if the command could not query a broker, could not check a group that you named,
-or could not check any group, although there may be some. Other doubts fail only
-with --strict.
+The exit code is 3 if there are findings, or if --ignore leaves no kind. Without
+findings, it is 1 if a group is "not checked", or if all groups are hidden. The
+other doubts name what the verdict leaves out, and fail only with --strict.
 
 Required ACLs: Describe on the groups and their topics. To see past rebalances
 and commits, the command also needs Read on the topic __consumer_offsets.
@@ -232,15 +231,12 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	}
 	doubtErr := o.doubts.Finish(o.io)
 
-	// Findings decide the exit code first. An unchecked group is an error only
-	// if the user named it, if no group was checked, or if a broker could not
-	// list its groups.
-	unlisted := slices.ContainsFunc(report.Failed, func(r live.Result) bool { return r.Name == live.AnyGroup })
+	// Findings decide the exit code first.
 	switch {
 	case len(affected) > 0:
 		return cmdutil.Assertion("findings in %d of %s", len(affected),
 			output.Count(report.Checked+len(report.Failed), "group"))
-	case len(report.Failed) > 0 && (len(o.groups) > 0 || report.Checked == 0 || unlisted):
+	case len(report.Failed) > 0:
 		return errors.New("not all groups could be checked")
 	case report.Checked == 0 && (hidden || len(o.groups) > 0):
 		return errors.New("nothing was checked: the cluster has no consumer groups that you are authorized to describe")
@@ -258,6 +254,7 @@ func (o *checkOptions) addDoubts(report *checkup.Report, listsAll bool) {
 		o.doubts.Add("nothing was checked: the cluster has no consumer groups that you can see")
 	}
 	if !slices.ContainsFunc(checkup.Kinds, o.canFind) {
+		o.doubts.Checking()
 		o.doubts.Add("nothing was checked: --ignore leaves no kind of finding")
 	}
 	for _, r := range report.Failed {

@@ -69,8 +69,8 @@ The exit code is 1 if a rebalance takes longer than --wait.
 If a member's metadata cannot be decoded, the member is marked "set aside". A
 group leader would assign no partitions to such a member.
 
-With --assert-owned, such a member is a doubt, and so is a subscribed topic that
-cannot be described. Doubts come first, and fail only with --strict.
+With --assert-owned or --strict, such a member is a doubt, and so is a
+subscribed topic that cannot be described. A doubt exits with 3.
 
 Required ACLs: Describe on the group and on its topics. To show measured load,
 also Describe on the group GROUP.assignkit-load. To name the leader, also
@@ -87,7 +87,7 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		Short: "Show a group's members, assignment, lag and balance",
 		Long:  describeLong,
 		Example: `  assignctl group describe billing --brokers embedded
-  assignctl group describe billing --brokers embedded --assert-owned --strict
+  assignctl group describe billing --brokers embedded --assert-owned
   assignctl group describe billing --brokers embedded -o json`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			// The value of --watch is optional, so "--watch 5s" leaves 5s as an
@@ -104,8 +104,8 @@ func newDescribe(io *iostreams.Streams, runF func(context.Context, *describeOpti
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case opts.doubts.Strict() && !opts.assertOwned:
-				return cmdutil.Usage("--strict requires --assert-owned")
+			case opts.doubts.Strict() && opts.watch > 0:
+				return cmdutil.Usage("--strict cannot be used with --watch")
 			case opts.assertOwned && cmd.Flags().Changed("watch"):
 				return cmdutil.Usage("--watch cannot be used with --assert-owned")
 			case cmd.Flags().Changed("watch") && opts.watch < minWatch:
@@ -157,7 +157,7 @@ func runDescribe(ctx context.Context, o *describeOptions) error {
 		}
 		o.commits.markStandalone(ctx, client, g)
 		o.findLeader(ctx, client, g)
-		if o.assertOwned {
+		if o.assertOwned || o.doubts.Strict() {
 			return o.showAndAssert(g)
 		}
 		return o.show(g)
@@ -172,6 +172,11 @@ func (o *describeOptions) showAndAssert(g *live.Group) error {
 	if err := o.show(g); err != nil {
 		return err
 	}
+	if !o.assertOwned {
+		return o.doubts.Finish(o.io)
+	}
+
+	o.doubts.Checking()
 	doubted := o.doubts.Finish(o.io)
 	return cmp.Or(assertOwned(g), doubted)
 }

@@ -33,13 +33,13 @@ func newVerify(io *iostreams.Streams) *cobra.Command {
 the locked SHA-256. No plugin is started.
 
 The exit code is 3 if any plugin fails the check, so a deployment script can
-stop early. A lock file without plugins is a doubt, which fails only with
---strict.
+stop early. A lock file without plugins fails too.
 
 To check a release on one machine, name its executables. They may be built for
 any platform. The command compares only their checksums with the lock file, and
-runs none. Each locked executable that you do not name is a doubt.`,
-		Example: `  assignctl plugin verify --lock plugins/assignors.lock --strict
+runs none. Each locked executable that you do not name is a doubt, which fails
+with --strict.`,
+		Example: `  assignctl plugin verify --lock plugins/assignors.lock
   assignctl plugin verify --lock assignors.lock --folder plugins
   assignctl plugin verify --lock plugins/assignors.lock plugins/assignor-pinned`,
 		RunE: func(_ *cobra.Command, args []string) error {
@@ -102,6 +102,7 @@ func (o *verifyOptions) verifyInstalled(lock *host.Lock) error {
 		grid.Row(output.Cell{Text: entry.Name}, dash(entry.Locked.Version), text)
 	}
 	if locked == 0 {
+		o.doubts.Checking()
 		o.doubts.Add(`nothing was verified: no plugin is locked; add one with "plugin lock"`)
 	}
 

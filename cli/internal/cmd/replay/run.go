@@ -74,6 +74,9 @@ func run(ctx context.Context, o *options) (err error) {
 		missing, doubts := replays.loaded.Doubts(ctx, assignor, result)
 		replays.missing[list[i]] = missing
 		o.doubts.Add(doubts...)
+		for _, text := range replays.loaded.Notes(assignor, result) {
+			o.Say(o.IO.Name + ": " + text)
+		}
 
 		ctx, rerunDoubts := preview.Reruns(ctx, list[i], result.Doubts)
 		failed, err := replays.verdicts.Check(ctx, "", result, o.assertions)
@@ -87,11 +90,31 @@ func run(ctx context.Context, o *options) (err error) {
 	}
 
 	replays.verdicts.Settle()
+	if o.format != output.JSON && o.format != output.YAML {
+		replays.relabel(list, assignors)
+	}
 	if err := o.print(replays); err != nil {
 		return err
 	}
 	doubtErr := o.doubts.Finish(o.IO)
 	return errors.Join(doubtErr, replays.verdicts.Err())
+}
+
+// relabel gives the results the names that tables show.
+func (r *replayed) relabel(list []string, assignors []strategy.Assignor) {
+	labels := specs.Labels{}
+	for i, spec := range list {
+		labels.Add(spec, assignors[i])
+	}
+
+	for i, result := range r.results {
+		label := labels.Of(result.Strategy)
+		r.missing[label] = r.missing[result.Strategy]
+		result.Strategy = label
+		for k := range r.costs[i] {
+			r.costs[i][k].Strategy = label
+		}
+	}
 }
 
 // add adds a result. It drops unneeded step details, which could exhaust
@@ -173,7 +196,7 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 		dst = append(sumTable(r).Append(dst, term), '\n')
 	}
 	for _, result := range r.results {
-		dst = report.AppendSummary(dst, result, r.missing[result.Strategy], term)
+		dst = report.Summary{Result: result, Missing: r.missing[result.Strategy]}.Append(dst, term)
 	}
 	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, term)
 }

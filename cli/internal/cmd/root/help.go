@@ -24,7 +24,8 @@ func exitCodes() *cobra.Command {
   2    invalid command line; nothing was done
   3    an assertion or check failed in simulate --assert, bench, replay, group
        check, group describe --assert-owned, group reassign, coordinator,
-       migrate, plugin verify or plugin test; or --strict found a doubt
+       migrate, plugin verify or plugin test; or a doubt failed a check, or
+       a run with --strict
   130  interrupted
 
 After an error, standard output is empty, with these exceptions:

@@ -12,7 +12,7 @@ import (
 // recommend adds the advice on a case, and the notes on what the models of the
 // group's client leave out.
 func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
-	if err := r.recommendDefault(out.results); err != nil {
+	if err := r.recommendDefault(out); err != nil {
 		return err
 	}
 
@@ -39,31 +39,31 @@ func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
 
 // recommendDefault advises the default strategy, if it has beaten a real
 // group's own.
-func (r *runner) recommendDefault(results []*simulation.Result) error {
-	if !r.advises || len(results) != 2 {
+func (r *runner) recommendDefault(out *outcomes) error {
+	if !r.advises || len(out.results) != 2 {
 		return nil
 	}
 
-	own, alternative := results[0], results[1]
-	if own.Strategy == defaultStrategy { // as in JSON
-		own, alternative = alternative, own
+	own, alternative := 0, 1
+	if out.results[0].Strategy == defaultStrategy { // as in JSON
+		own, alternative = 1, 0
 	}
 
-	better, err := beats(alternative, own)
+	better, err := out.beats(alternative, own)
 	if better {
+		present := out.results[own]
 		change := advice.Switch{
-			Group: r.group, Own: r.candidateOf(own).own, Start: &own.Steps[0], To: defaultStrategy,
-			MovesBefore: allMoves(own), MovesAfter: allMoves(alternative),
+			Group: r.group, Own: r.candidateOf(present).own, Start: &present.Steps[0], To: defaultStrategy,
+			MovesBefore: out.allMoves(own), MovesAfter: out.allMoves(alternative),
 		}
 		r.advice = change.Advise()
 	}
 	return err
 }
 
-// allMoves counts the moves of all steps, with those of the switch itself.
-func allMoves(result *simulation.Result) float64 {
-	total := report.Sum(result.Steps)
-	return float64(total.Moves())
+// allMoves counts a result's moves at worst, with those of the switch itself.
+func (c *outcomes) allMoves(i int) float64 {
+	return c.chanceOf(i).Moves.Max + float64(len(c.results[i].Steps[0].Moved))
 }
 
 // lopsided returns a result that ends with a lopsided topic, and a sentence on

@@ -86,12 +86,12 @@ shows what really happened. --import also accepts a trace. The simulation then
 starts from the group's state after the last recorded rebalance.
 
 For a live or imported group, tables show the strategy that the group uses. They
-also show sticky if sticky does better. JSON, YAML and assertions always default
-to sticky. JSON and YAML add the group's own strategy as an extra result, marked
-"own_strategy".
+also show sticky if sticky does better. JSON and YAML always begin with sticky,
+and add the group's own strategy as a result marked "own_strategy". Assertions
+must hold under both.
 
-For such a group, tables measure load by partition count. MAX-LAG and MIN-LAG
-show the highest and lowest lag per member. New members subscribe to all topics.
+For such a group, tables measure load by partition count, and show the lag per
+member beside it. New members subscribe to all topics.
 
 A client is recognised by its default client ID, or by the form of a KIP-848
 member ID. Where clients differ under one strategy name, the preview takes the
@@ -131,7 +131,8 @@ there is a tolerance. If the members are even, regret then measures the hosts.
 
 A broker makes up the IDs of dynamic members, and many strategies go by their
 order. Where that order is left to chance, the report gives the span of the
-figures over other orders. Names that you choose keep their order.
+figures over other orders, and judges by the worst. Names that you choose keep
+their order.
 
 The rules for those orders are:
 
@@ -174,7 +175,7 @@ members keep their identity, so no partitions move. Compare:
   --members 3 --deploy 'member-*'
   --members 3 --deploy 'member-*' --static
 
-The report shows a whole deploy's moves per partition, with and without the
+-o wide shows a whole deploy's moves per partition, with and without the
 consumer's Config.Revision. The best possible figure is 1.
 
 That table is left out if a real group's clients have no revisions. With a
@@ -187,11 +188,13 @@ If partitions have lag, --what-if also lists the sizes that lower MAX-LAG. If
 one partition holds at least an even share of the lag, the report names it: more
 members cannot get below that.
 
-The table of partitions lists only those that move in a single step, or lose
-their owner; --full lists all. UNASSIGNED leaves out the partitions that the
-rule allow_unread covers. JSON, assertions and bench count them. In the table of
-utilisation, a member without load signals gets the median speed, scaled by its
-capacity.
+The default table has each strategy's moves in all steps, and its loads after
+the last. -o wide has a row for each step, and tables of partitions, hosts and
+utilisation. A rules file or a plugin goes by its name, unless two share one.
+
+UNASSIGNED leaves out the partitions that the rule allow_unread covers. JSON,
+assertions and bench count them. For utilisation, a member without load signals
+gets the median speed, scaled by its capacity.
 
 --html replaces its file atomically, so that must be a regular file. The same
 run produces the same bytes, except with bench --time. To stay below 5 MiB, a
@@ -216,10 +219,10 @@ See docs/assignctl/simulate.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
 What a run could not know, such as a missing input, is a doubt. Doubts precede
-the results. If standard error goes elsewhere, it gets them too. With --strict,
-the exit code is then 3. JUnit has a suite "doubts", whose tests are skipped, or
-fail with --strict. If a strategy reads an input that no step has, its summary
-begins with "input missing", and assertions are checked without that input.
+the results. If standard error goes elsewhere, it gets them too. With assertions
+or --strict, the exit code is then 3, and JUnit has a failed suite "doubts". If
+a strategy reads an input that no step has, its summary begins with "input
+missing".
 
 ` + protocols.Help + `
 --failover simulates a coordinator failure during a rebalance. It uses the first
@@ -234,7 +237,7 @@ See docs/assignctl/estimate-pauses.md.
 REGRET, MINIMUM and EXCESS go by what each strategy balances, within its
 constraints. They are "-" if its optimum is not known.
 
-The table of steps has these columns:
+With -o wide, the table of steps has these columns:
 
 `
 
@@ -266,8 +269,7 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 		Use:   "simulate [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short: "Simulate how strategies assign partitions as a group changes",
 		Long: long + report.MeasureHelp(false) +
-			"\n-o wide adds these columns, unless they are 0 in every row. UNASSIGNED is\nshown in the default table " +
-			"too:\n\n" + report.MeasureHelp(true),
+			"\nIt has these too, unless they are 0 in every row:\n\n" + report.MeasureHelp(true),
 		Example: example,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -18,7 +18,7 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 	if !hasWeights(r) {
 		return r, nil
 	}
-	counted := &simulation.Result{Strategy: r.Strategy, Steps: slices.Clone(r.Steps)}
+	counted := &simulation.Result{Strategy: r.Strategy, Steps: slices.Clone(r.Steps), Hosts: r.Hosts}
 	for i := range counted.Steps {
 		s := &counted.Steps[i]
 		g := *s.Group
@@ -42,17 +42,4 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 
 func hasWeights(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps[0].Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
-}
-
-// byCounts returns a copy whose metrics ignore weights, for tables and HTML.
-func (c *outcomes) byCounts() (_ *outcomes, err error) {
-	counted := *c
-	counted.results, counted.lag = slices.Clone(c.results), hasWeights(c.results[0])
-	for i, r := range c.results {
-		counted.results[i], err = byCounts(r)
-		if err != nil {
-			return nil, err
-		}
-	}
-	return &counted, nil
 }

@@ -15,23 +15,15 @@ import (
 func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, result *simulation.Result) []string {
 	missing, doubts := s.Doubts(ctx, c.assignor, result)
 	r.addDoubts(s, doubts)
+	for _, text := range s.Notes(c.assignor, result) {
+		r.note(text)
+	}
 	return missing
 }
 
 func (r *runner) addDoubts(s *source.Case, doubts []string) {
 	for _, text := range doubts {
 		r.doubts.Add(source.Prefix(s.Name) + text)
-	}
-}
-
-// assume notes what a preview of a real group takes for granted. That is a doubt
-// if assertions rest on it.
-func (r *runner) assume(s *source.Case, text string) {
-	switch {
-	case len(s.Scenario.Assertions) > 0:
-		r.doubts.Add(text)
-	case text != "":
-		r.notes = append(r.notes, text)
 	}
 }
 

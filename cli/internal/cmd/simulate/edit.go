@@ -29,7 +29,7 @@ func (o *options) tryEdit(ctx context.Context, sim *runner, tested *candidate, i
 	inUse := strings.TrimPrefix(input.Origin.Protocol, "cooperative-")
 	if name != inUse {
 		if input.Origin.HasPolicy {
-			sim.notes = append(sim.notes, output.Clean(fmt.Sprintf("Strategy %s is no edit of the group's policy: its "+
+			sim.note(output.Clean(fmt.Sprintf("Strategy %s is no edit of the group's policy: its "+
 				"protocol name is %s, not %s. Running members refuse another name, which takes two deploys.",
 				spec, name, inUse)))
 		}

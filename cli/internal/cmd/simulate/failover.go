@@ -38,7 +38,6 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 	if len(o.strategies) == 0 {
 		sim.note(otherStrategyNote(&inputs[0]))
 	}
-	sim.note(inputs[0].IdleNote())
 
 	var all []failover
 	for _, tested := range sim.strategies {

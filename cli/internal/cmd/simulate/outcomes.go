@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -28,8 +29,7 @@ type outcomes struct {
 	// noRevisions says that the group's clients have no Config.Revision.
 	noRevisions bool
 
-	rejections []string            // see [runner]
-	missing    map[string][]string // the inputs that each strategy lacks
+	rejections []string // see [runner]
 }
 
 // findings holds what is known of a result beyond its steps. Any field may be nil.
@@ -38,7 +38,8 @@ type findings struct {
 	explained *explanation.Account // for --explain
 	costs     []protocols.Costs    // for --protocol
 	deploys   []simulation.DeployMoves
-	chance    *spans
+	chance    *report.Chance
+	missing   []string // the inputs that the strategy lacks
 	hosts     *hostReport
 }
 
@@ -51,7 +52,7 @@ func (c *outcomes) remark(text string) {
 
 // run runs a case with every strategy.
 func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
-	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections, missing: map[string][]string{}}
+	out := &outcomes{name: s.Name, standsIn: r.standsIn, rejections: r.rejections}
 	out.noRevisions = r.group != nil && clients.LackRevisions(r.group.Clients)
 	if err := r.simulate(ctx, s, out); err != nil {
 		return nil, fmt.Errorf("%s%w", source.Prefix(s.Name), err)
@@ -91,10 +92,11 @@ func (r *runner) simulate(ctx context.Context, s *source.Case, out *outcomes) er
 		}
 
 		ctx, rerunDoubts := preview.Reruns(ctx, c.spec, result.Doubts)
-		out.missing[c.spec] = r.doubtRun(ctx, s, c, result)
+		missing := r.doubtRun(ctx, s, c, result)
 		if err := r.addResult(ctx, s, c, result, out); err != nil {
 			return err
 		}
+		out.findings[len(out.findings)-1].missing = missing
 		r.addDoubts(s, rerunDoubts())
 	}
 	return nil
@@ -132,8 +134,6 @@ func (r *runner) addResult(
 // such as the order of member IDs. It runs last, because its extra runs would
 // change the later results of an assignor that keeps state.
 func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes) error {
-	out.remark(subscriptionNote(input, out.results))
-	out.remark(input.IdleNote())
 	out.remark(dynamicJoinerNote(input, out.results[0]))
 	out.remark(podJoinerNote(input, out.results[0]))
 
@@ -145,6 +145,16 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 	for i, result := range out.results {
 		if result == input.Recorded {
 			continue
+		}
+		if i > 0 && r.hidesLoser {
+			better, err := out.beats(i, 0)
+			if err != nil {
+				return err
+			}
+			if !better {
+				out.results, out.findings = out.results[:i], out.findings[:i]
+				break
+			}
 		}
 		tested := r.candidateOf(result)
 		found := &out.findings[i]
@@ -158,6 +168,8 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 
 		found.hosts = meter.report(result)
 	}
+
+	out.remark(subscriptionNote(input, out.results))
 
 	// Neither the broker's assignors nor other clients' can even the hosts.
 	if input.Origin == nil || !input.Origin.BrokerAssigned && !out.noRevisions {
@@ -174,16 +186,34 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 	return nil
 }
 
-// shown returns the outcomes to display in tables and HTML. If r.counts is set,
-// their metrics ignore weights.
+// shown returns the outcomes to display in tables and HTML. Their results have
+// labels in place of specifications. If r.counts is set, their metrics ignore
+// weights.
 func (r *runner) shown(out *outcomes) (*outcomes, error) {
-	if r.counts {
-		return out.byCounts()
+	shown := *out
+	shown.results, shown.findings = slices.Clone(out.results), slices.Clone(out.findings)
+	shown.lag = r.counts && hasWeights(out.results[0])
+
+	labels := r.labels()
+	for i, result := range out.results {
+		counted, err := r.asShown(result)
+		if err != nil {
+			return nil, err
+		}
+		labelled := *counted
+		labelled.Strategy = labels.Of(result.Strategy)
+		shown.results[i] = &labelled
+
+		costs := slices.Clone(out.findings[i].costs)
+		for k := range costs {
+			costs[k].Strategy = labelled.Strategy
+		}
+		shown.findings[i].costs = costs
 	}
-	return out, nil
+	return &shown, nil
 }
 
-// asShown is like shown for one result.
+// asShown returns a result in the units of the tables.
 func (r *runner) asShown(result *simulation.Result) (*simulation.Result, error) {
 	if r.counts {
 		return byCounts(result)

@@ -10,7 +10,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -29,19 +28,6 @@ func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	return &candidate{spec: own.Spec, assignor: a, own: own}, nil
 }
 
-// aimNote says which aim the model of a sticky group has, or returns "" if the
-// choice does not matter.
-func aimNote(own *candidate, g *strategy.Group) string {
-	const unknown = "Brokers know only the name sticky, not its parameters. "
-	switch {
-	case own.own.IsPerTopic():
-		return unknown + "This preview assumes per_topic, because the group is even in each topic but not in total."
-	case !own.own.IsSticky() || len(g.Topics) < 2:
-		return ""
-	}
-	return unknown + "This preview assumes even totals per member, not per_topic."
-}
-
 // previewOwn adds the group's current strategy to the comparison. Tables show
 // the current strategy first. They include the default strategy only if it does
 // better or there are assertions to check. JSON and YAML keep the default
@@ -55,13 +41,13 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	if model == nil || model.own.Approximate {
 		sim.doubts.Add(accuracyNote(model, input))
 	} else {
-		sim.notes = append(sim.notes, accuracyNote(model, input))
+		sim.note(accuracyNote(model, input))
 	}
 	if model == nil {
 		sim.standsIn = true
 		return nil
 	}
-	sim.assume(input, aimNote(model, &input.Scenario.Group))
+	sim.note(input.AimNote(model.own))
 
 	// So far, the default strategy is the only candidate. It need not run
 	// twice.
@@ -73,12 +59,11 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	model.unplaced = model.assignor
 	model.assignor = input.JoinersLast(model.assignor)
 	sim.strategies = append(sim.strategies, *model)
-	sim.advises = !model.own.Inferred
+	sim.advises = !model.own.MayBeSticky
 
 	if o.structured() {
 		if sim.checkSize([]source.Case{*input}) != nil {
 			sim.strategies = sim.strategies[:1]
-			sim.notes = nil
 			sim.doubts.Add("the group's own strategy is left out: the result would be too large")
 		}
 		return nil
@@ -94,45 +79,29 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 
 	// Both stay if the group's strategy is only a guess, or for assertions.
 	// --what-if compares the two itself, at each group size.
-	if model.own.Inferred || len(input.Scenario.Assertions) > 0 || o.whatIf.asked() {
-		return nil
-	}
-	better, err := defaultIsBetter(ctx, sim, &input.Scenario)
-	if !better {
-		sim.strategies = sim.strategies[:1]
-	}
-	return err
+	sim.hidesLoser = !model.own.MayBeSticky && len(input.Scenario.Assertions) == 0
+	return nil
 }
 
-// defaultIsBetter reports whether the default strategy (second in r) beats the
-// group's current strategy (first in r).
-func defaultIsBetter(ctx context.Context, r *runner, s *simulation.Scenario) (bool, error) {
-	var results []*simulation.Result
-	for _, c := range r.strategies {
-		result, err := simulation.Run(ctx, s, c.spec, c.assignor)
+// beats reports whether the result with index i is better than that with index
+// k, each in its worst order of member IDs. The one that spreads partitions more
+// evenly is. In a tie, the one with fewer moves is.
+func (c *outcomes) beats(i, k int) (bool, error) {
+	var regret, moves [2]float64
+	for side, index := range []int{i, k} {
+		counted, err := byCounts(c.chanceOf(index).LeastEven)
 		if err != nil {
 			return false, err
 		}
-		results = append(results, result)
-	}
-	return beats(results[1], results[0])
-}
-
-// beats reports whether a result is better than another. The one that spreads
-// partitions more evenly is. In a tie, the one with fewer moves is.
-func beats(result, other *simulation.Result) (bool, error) {
-	var regret [2]float64
-	var moves [2]int
-	for i, r := range []*simulation.Result{result, other} {
-		counted, err := byCounts(r)
-		if err != nil {
-			return false, err
-		}
-		total := report.Sum(counted.Steps)
-		regret[i] = report.LastStep(counted).Metrics.Regret
-		moves[i] = total.Moves()
+		regret[side] = report.LastStep(counted).Metrics.Regret
+		moves[side] = c.allMoves(index)
 	}
 	return cmp.Or(cmp.Compare(regret[0], regret[1]), cmp.Compare(moves[0], moves[1])) < 0, nil
+}
+
+// chanceOf returns the spans of a result, also if nothing varies.
+func (c *outcomes) chanceOf(i int) *report.Chance {
+	return cmp.Or(c.findings[i].chance, report.NewChance(c.results[i]))
 }
 
 // accuracyNote returns a note on how accurately the simulation models a real group's
@@ -146,9 +115,6 @@ func accuracyNote(own *candidate, s *source.Case) string {
 	case own == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is "+
 			"approximate. Name a rules file or a plugin with --strategy.", protocol)
-	case own.own.Inferred:
-		return fmt.Sprintf("The input does not name the group's strategy, so this preview is approximate: "+
-			"%s reproduces the present assignment, but a sticky strategy could too. %s", own.spec, name)
 	}
 
 	text := s.Accuracy(own.own, "preview")
@@ -163,7 +129,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 	r.counts, o.clients = o.Weights == "", s.Origin.Clients
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if r.counts && weighted && !o.structured() && len(s.Scenario.Assertions) > 0 {
-		r.notes = append(r.notes, "In assertions, loads such as max, min and skew are lags, not the partition counts "+
+		r.note("In assertions, loads such as max, min and skew are lags, not the partition counts " +
 			"of the table. To assert on counts, add --weights none, which also hides the lag from strategies.")
 	}
 	if len(s.Scenario.Group.Members) == 0 || o.failover {
@@ -178,7 +144,7 @@ func (o *options) prepareReal(ctx context.Context, r *runner, s *source.Case) er
 		o.tryEdit(ctx, r, &r.strategies[i], s)
 	}
 	if o.structured() { // keep standard output machine-readable
-		for _, note := range slices.Concat(r.rejections, r.notes) {
+		for _, note := range r.rejections {
 			o.Say(o.IO.Name + ": " + note)
 		}
 	}

@@ -95,14 +95,9 @@ func (v *view) selectPartitions(ks ...int) (rows []int) {
 		return nil
 	}
 
-	// Over several steps most partitions move, and the members' table says enough.
-	oneStep := len(v.results[0].Steps) == 2
 	for i := range v.partitions[0] {
-		matters := func(k int) bool {
-			row := &v.partitions[k][i]
-			return row.after == "" || oneStep && row.moved()
-		}
-		if !v.movesOnly || slices.ContainsFunc(ks, matters) {
+		isUnowned := func(k int) bool { return v.partitions[k][i].after == "" }
+		if !v.unownedOnly || slices.ContainsFunc(ks, isUnowned) {
 			rows = append(rows, i)
 		}
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// appendReport writes one case as text: a summary of each strategy, the steps
-// with their metrics, and the assignment before and after.
+// appendReport writes one case as text: a summary of each strategy, a table of
+// their totals, and who gets what. -o wide has each step in place of the totals,
+// and further tables.
 func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	term := o.term()
 	if c.name != "" {
@@ -21,16 +22,25 @@ func (o *options) appendReport(dst []byte, c *outcomes) []byte {
 	}
 	names := o.names(c.results[0], term)
 	dst = append(c.appendSummary(dst, names, term), '\n')
-	steps := &report.StepTable{Results: c.results, Names: names, Wide: o.format == output.Wide, Full: o.full,
-		Lag: c.lag}
-	dst = steps.Append(dst, term)
-	dst = append(dst, '\n')
-	dst = o.appendChanges(dst, c.results, names, term)
+
+	wide := o.format == output.Wide
+	if wide {
+		steps := &report.StepTable{Results: c.results, Names: names, Wide: true, Full: o.full, Lag: c.lag}
+		dst = steps.Append(dst, term)
+	} else {
+		dst = c.totalsGrid().Append(dst, term)
+	}
+	dst = o.appendChanges(append(dst, '\n'), c, names, term)
 	dst = bytes.TrimSuffix(dst, []byte("\n")) // each further part begins with its own empty line
-	dst = c.hostTable(o.full).append(dst, term)
+
+	if wide {
+		dst = c.hostTable(o.full).append(dst, term)
+	}
 	dst = o.appendUtilisation(dst, c.results, names)
-	dst = c.deployTable("").Append(dst, term)
-	dst = report.AppendCosts(dst, c.results, c.costs(), names, o.format == output.Wide, term)
+	if wide {
+		dst = c.deployTable("").Append(dst, term)
+	}
+	dst = report.AppendCosts(dst, c.results, c.costs(), names, wide, term)
 	return o.appendExplained(dst, c, term)
 }
 
@@ -45,8 +55,8 @@ func (c *outcomes) appendSummary(dst []byte, names *output.Names, term output.Te
 
 // appendVerdict writes a sentence on each strategy, and the rejected edits.
 func (c *outcomes) appendVerdict(dst []byte, term output.Terminal) []byte {
-	for _, r := range c.results {
-		dst = report.AppendSummary(dst, r, c.missing[r.Strategy], term)
+	for i, r := range c.results {
+		dst = report.Summary{Result: r, Missing: c.findings[i].missing, Chance: c.findings[i].chance}.Append(dst, term)
 	}
 	return appendRejections(dst, c.rejections, term)
 }

@@ -37,9 +37,10 @@ type runner struct {
 	advises bool
 	advice  []clients.Advice
 
-	// The next two fields apply only to a live or imported group.
-	counts bool     // tables show partition counts and ignore lag weights
+	counts bool     // for a real group, tables show partition counts and ignore lag weights
 	notes  []string // how to read the preview
+	// hidesLoser says that sticky is shown only if it beats the group's strategy.
+	hidesLoser bool
 	// standsIn says that sticky takes the place of a real group's strategy.
 	standsIn bool
 	// rejections names the edits that a real group's leader would reject.
@@ -110,6 +111,14 @@ func (r *runner) assignors() (all []strategy.Assignor) {
 	return all
 }
 
+func (r *runner) labels() specs.Labels {
+	labels := specs.Labels{}
+	for _, c := range r.strategies {
+		labels.Add(c.spec, c.assignor)
+	}
+	return labels
+}
+
 func (r *runner) close() error {
 	var errs []error
 	for _, s := range r.strategies {
@@ -177,7 +186,8 @@ func run(ctx context.Context, o *options) (err error) {
 	sim.protocols = &o.protocols
 	sim.full = o.full
 	sim.doubts = &o.doubts
-	sim.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts, Subjects: o.subjectsIn(inputs)}
+	sim.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts, Subjects: o.subjectsIn(inputs),
+		Note: sim.note}
 	if o.structured() {
 		sim.say = func(note string) { o.Say(o.IO.Name + ": " + note) }
 	}
@@ -288,7 +298,7 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 		return o.printDocument(r, "results", list)
 	}
 	text := appendRejections(nil, r.rejections, o.term())
-	text = appendWhatIf(text, forTable(list), o.term())
+	text = appendWhatIf(text, forTable(list, r.labels()), o.term())
 	return o.printText(r, text)
 }
 

@@ -40,7 +40,10 @@ func (t *tables) append(dst []byte, p output.Terminal) []byte {
 }
 
 func (v *view) sideBySide() *tables {
-	t := &tables{title: v.title(), members: v.memberColumns()}
+	t := &tables{title: v.title("partitions per member")}
+	if v.listsMembers() {
+		t.members = v.memberColumns()
+	}
 	if v.large() {
 		t.loads = v.loadGrid(v.all()...)
 	}
@@ -75,13 +78,6 @@ func (v *view) memberColumns() *output.Grid {
 		g.Row(row...)
 	}
 	v.more(g, len(shown))
-	g.Legend = output.Legend{}
-	for _, c := range g.Columns[1:] {
-		g.Legend[c.Title] = "partitions per member (+gained -lost)"
-		if v.ownersOnly {
-			g.Legend[c.Title] = "partitions per member (and which)"
-		}
-	}
 	return g
 }
 

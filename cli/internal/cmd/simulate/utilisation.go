@@ -144,21 +144,22 @@ func utilisationRows(columns []utilisationColumn, full bool) (rows []utilisation
 	return rows, len(all)
 }
 
-// appendUtilisation writes the members' utilisation under each strategy, if the
-// group has load measurements.
+// appendUtilisation says what the measured load needs, if the group has any.
+// -o wide adds the members' utilisation under each strategy.
 func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, names *output.Names) []byte {
 	columns, last := utilisationColumns(results)
 	if len(columns) == 0 {
 		return dst
 	}
-	g := utilisationGrid(columns, names, o.full)
 	term := o.term()
 	say := func(text string, style output.Style) {
 		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: style}), '\n')
 	}
 	dst = append(dst, '\n')
-	say("utilisation by measured load, which skew and regret above do not measure:", output.Bold)
-	dst = append(g.Append(dst, term), '\n')
+	if o.format == output.Wide {
+		say("utilisation by measured load, which skew and regret above do not measure:", output.Bold)
+		dst = append(utilisationGrid(columns, names, o.full).Append(dst, term), '\n')
+	}
 	say(output.MembersNeeded(last.MembersNeeded, len(last.After)), output.Plain)
 	if len(last.hot) > 0 {
 		say(output.TooHot(last.hot, o.full), output.Bad)

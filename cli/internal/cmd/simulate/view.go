@@ -3,16 +3,17 @@ package simulate
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// appendChanges writes the assignment before and after: by member, and for
-// small groups also by partition. Strategies appear side by side if they fit.
-func (o *options) appendChanges(dst []byte, results []*simulation.Result, names *output.Names,
-	term output.Terminal) []byte {
+// appendChanges writes the assignment before and after: by member, and with
+// -o wide also by partition. Strategies appear side by side if they fit.
+func (o *options) appendChanges(dst []byte, c *outcomes, names *output.Names, term output.Terminal) []byte {
+	results := c.results
 	members := make([][]change, len(results))
 	for k, r := range results {
 		members[k] = changes(r)
@@ -22,19 +23,33 @@ func (o *options) appendChanges(dst []byte, results []*simulation.Result, names 
 	}
 
 	noEvents := len(results[0].Steps) == 1
-	v.movesOnly = !noEvents && !v.full && !v.whole
+	v.unownedOnly = !v.full && !v.whole
+	v.byChance = slices.ContainsFunc(c.findings, func(f findings) bool { return f.chance != nil })
 	v.ownersOnly = noEvents && (len(before(results[0])) == 0 || !v.changesAny())
+
+	// Without events, the question is who gets what, and the changes alone do not
+	// say. After a deploy, each member has only come or gone.
+	if v.unownedOnly && (noEvents || v.large()) && len(report.LastStep(results[0]).Group.Members) <= mostMembers {
+		v.keepOwners()
+	}
 	if v.showPartitions() {
 		v.partitions = partitionRows(results)
 	}
 	dst = v.append(dst)
 
-	// Without events, the question is who gets what, and the changes alone do not say.
 	if noEvents && !v.ownersOnly && v.partitions == nil && !v.large() {
-		v.ownersOnly = true
+		v.keepOwners()
 		dst = v.append(dst)
 	}
 	return dst
+}
+
+// keepOwners reduces the view to the members at the end, and what they own.
+func (v *view) keepOwners() {
+	v.ownersOnly = true
+	for k := range v.members {
+		v.members[k] = slices.DeleteFunc(v.members[k], func(c change) bool { return c.after == absent })
+	}
 }
 
 // append writes the strategies side by side if they fit, and else one below the other.
@@ -56,36 +71,60 @@ func (v *view) changesAny() bool {
 
 // A view compares the final assignment with the baseline that [before] returns.
 type view struct {
-	results    []*simulation.Result
-	members    [][]change       // the members' changes, indexed by strategy
-	partitions [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
-	names      *output.Names
-	ownersOnly bool // show who owns what in the end, and no changes
-	movesOnly  bool // leave out the partitions that stay
-	full       bool // do not abbreviate large groups
-	whole      bool // do not abbreviate long lists
-	term       output.Terminal
+	results     []*simulation.Result
+	members     [][]change       // the members' changes, indexed by strategy
+	partitions  [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
+	names       *output.Names
+	ownersOnly  bool // show who owns what in the end, and no changes
+	unownedOnly bool // of the partitions, list only those without an owner
+	byChance    bool // other member IDs give other owners
+	full        bool // do not abbreviate large groups
+	whole       bool // do not abbreviate long lists
+	term        output.Terminal
 }
 
-// title returns the heading for the tables.
-func (v *view) title() string {
-	event := report.EventText(v.results, len(v.results[0].Steps)-1, v.names)
-	switch n := len(v.results[0].Steps); {
+// title returns the heading for the tables. subject says what their cells count,
+// if the columns do not.
+func (v *view) title(subject string) string {
+	n := len(v.results[0].Steps)
+	parts := []string{report.EventText(v.results, n-1, v.names)}
+	switch {
+	case n > 2 && v.ownersOnly:
+		parts[0] = fmt.Sprintf("after %d steps", n-1)
 	case n > 2:
-		return fmt.Sprintf("from the start to the end of %d steps, before -> after:", n-1)
-	case v.ownersOnly:
-		return event + ":"
+		parts[0] = fmt.Sprintf("from the start to the end of %d steps", n-1)
 	}
-	return event + ", before -> after:"
+
+	if subject != "" {
+		parts = append(parts, subject)
+	} else if !v.ownersOnly {
+		parts = append(parts, "before -> after")
+	}
+	if v.byChance {
+		parts = append(parts, "in one possible outcome")
+	}
+	return strings.Join(parts, ", ") + ":"
 }
+
+// mostMembers is the longest table of members that leaves room on one screen.
+const mostMembers = 16
 
 // large says whether there are too many members to list them all.
-func (v *view) large() bool { return !v.full && len(v.members[0]) > report.MaxRows }
+func (v *view) large() bool {
+	if v.whole {
+		return !v.full && len(v.members[0]) > report.MaxRows
+	}
+	return !v.full && len(v.members[0]) > mostMembers
+}
+
+// listsMembers reports whether to list members. Over several steps most members
+// of a large group change, so a sample of them would say nothing.
+func (v *view) listsMembers() bool { return v.whole || !v.large() || len(v.results[0].Steps) <= 2 }
 
 // stacked writes the strategies one below the other.
 func (v *view) stacked(dst []byte) []byte {
 	for k, r := range v.results {
-		heading := v.title()
+		heading := v.title("")
 		if len(v.results) > 1 {
 			heading = output.Clean(r.Strategy) + ", " + heading
 		}
@@ -93,7 +132,9 @@ func (v *view) stacked(dst []byte) []byte {
 		if v.large() {
 			dst = append(v.loadGrid(k).Append(dst, v.term), '\n')
 		}
-		dst = append(v.memberGrid(k).Append(dst, v.term), '\n')
+		if v.listsMembers() {
+			dst = append(v.memberGrid(k).Append(dst, v.term), '\n')
+		}
 		if rows := v.selectPartitions(k); rows != nil {
 			dst = append(v.partitionGrid(k, rows).Append(dst, v.term), '\n')
 		}
@@ -101,7 +142,7 @@ func (v *view) stacked(dst []byte) []byte {
 	return dst
 }
 
-// showPartitions reports whether to list every partition. There must be an
+// showPartitions reports whether to list partitions. A list of all needs an
 // earlier assignment to compare with, and a large group also needs --full.
 func (v *view) showPartitions() bool {
 	if !v.full && report.Partitions(report.LastStep(v.results[0])) > report.MaxRows {

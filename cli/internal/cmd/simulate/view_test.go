@@ -32,18 +32,16 @@ PARTITION  BEFORE      AFTER      MOVE
 orders:1   a       ->  - (limit)  voluntary
 
 `},
-		{[]*simulation.Result{r, r}, `event, before -> after:
+		{[]*simulation.Result{r, r}, `event, partitions per member:
 MEMBER  s            s
 a       2 -> 1 (-1)  2 -> 1 (-1)
-
-s: partitions per member (+gained -lost)
 
 PARTITION  s               s
 orders:1   a -> - (limit)  a -> - (limit)
 
 `},
 	} {
-		if got := string(o.appendChanges(nil, test.results, output.FullNames(),
+		if got := string(o.appendChanges(nil, &outcomes{results: test.results}, output.FullNames(),
 			output.Terminal{Width: 80})); got != test.want {
 			t.Errorf("%d strategies:\n%s", len(test.results), got)
 		}

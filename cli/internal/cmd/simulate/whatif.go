@@ -1,7 +1,6 @@
 package simulate
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -59,22 +59,16 @@ type outcome struct {
 	Skew       float64 `json:"skew"`
 	Regret     float64 `json:"regret"`
 	Unassigned int     `json:"unassigned"` // unassigned partitions, including those of topics without subscribers
-	Helps      bool    `json:"helps"`      // this size does better than every smaller size tried
+	Helps      bool    `json:"helps"`      // as in the table: this size beats all smaller ones
 
 	Intended int `json:"intended,omitempty"` // how many of Unassigned are meant to stay unread
 
 	Policy strategy.PolicyMetrics `json:"policy,omitzero"`
-	// OwnHelps is like Helps, but goes by Policy.Max. It is set only for a
-	// strategy that has its own weights.
-	OwnHelps *bool `json:"own_helps,omitempty"`
-	// CountHelps is like Helps, but goes by partition counts. It is set only for
-	// a real group whose table counts partitions, while Helps goes by lag.
-	CountHelps *bool `json:"count_helps,omitempty"`
 	// MaxLag is the most lag that one member has. It is nil without any lag.
 	MaxLag *float64 `json:"max_lag,omitempty"`
 
 	lowersLag bool              // MaxLag is lower than in every smaller size tried
-	counted   *strategy.Metrics // by partition counts; set with CountHelps
+	counted   *strategy.Metrics // by partition counts; set only for a real group with lag
 }
 
 // useCounts replaces the figures that go by lag with those that a table shows.
@@ -86,7 +80,6 @@ func (o *outcome) useCounts() {
 	o.Min = o.counted.Min
 	o.Skew = o.counted.Skew
 	o.Regret = o.counted.Regret
-	o.Helps = *o.CountHelps
 }
 
 // ownMax returns the highest load, in the strategy's own weights if it has any.
@@ -96,9 +89,6 @@ func (o *outcome) ownMax() float64 {
 	}
 	return o.Max
 }
-
-// helps returns the verdict that tables show.
-func (o *outcome) helps() bool { return *cmp.Or(o.OwnHelps, &o.Helps) }
 
 // A comparison holds one strategy's outcomes for all group sizes.
 type comparison struct {
@@ -149,7 +139,6 @@ func (r *runner) whatIf(ctx context.Context, input *source.Case, sizes counts) (
 		return nil, err
 	}
 
-	r.note(input.IdleNote())
 	if len(scenario.Events) > 0 {
 		r.note("--what-if ignores the scenario's " + output.Count(len(scenario.Events), "event") + ".")
 	}
@@ -250,10 +239,11 @@ func newOutcome(step *simulation.Step) outcome {
 	return o
 }
 
-// forTable returns the comparisons that a table shows. It changes their figures
-// to those of the table.
-func forTable(list []comparison) []comparison {
-	for _, c := range list {
+// forTable returns the comparisons that a table shows. It changes their names
+// and figures to those of the table.
+func forTable(list []comparison, labels specs.Labels) []comparison {
+	for k, c := range list {
+		list[k].Strategy = labels.Of(c.Strategy)
 		for i := range c.WhatIf {
 			c.WhatIf[i].useCounts()
 		}
@@ -264,7 +254,7 @@ func forTable(list []comparison) []comparison {
 // withoutNoBetter drops the default strategy from the comparison, unless it
 // beats the group's current strategy for at least one group size.
 func withoutNoBetter(list []comparison) []comparison {
-	if own := list[0].Own; own == nil || own.Inferred || len(list) == 1 {
+	if own := list[0].Own; own == nil || own.MayBeSticky || len(list) == 1 {
 		return list
 	}
 	for i := range list[0].WhatIf {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/simulation"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // A record is the best outcome so far: the fewest unassigned partitions, and
@@ -31,19 +30,13 @@ type records struct {
 	lags    report.Lags
 	byCount bool // tables count partitions, although the weights are lags
 
-	load, count, own, lag record
+	load, lag record
 }
 
 // judge returns a size's outcome, with its verdicts against the smaller sizes.
 func (r *records) judge(result *simulation.Result) (outcome, error) {
 	step := &result.Steps[0]
 	o := newOutcome(step)
-	o.Helps = r.load.improve(o.Unassigned, o.Max)
-
-	ownHelps := r.own.improve(o.Unassigned, o.ownMax())
-	if o.Policy.Balances == strategy.BalancesWeight {
-		o.OwnHelps = &ownHelps
-	}
 
 	// A size that reads more partitions sets a new record, even with more lag.
 	if r.lags != nil {
@@ -53,16 +46,16 @@ func (r *records) judge(result *simulation.Result) (outcome, error) {
 		o.lowersLag = r.lag.improve(o.Unassigned, highest) && isLower
 	}
 
-	if !r.byCount || !hasWeights(result) {
-		return o, nil
+	if r.byCount && hasWeights(result) {
+		counted, err := byCounts(result)
+		if err != nil {
+			return o, err
+		}
+		o.counted = &counted.Steps[0].Metrics
 	}
 
-	counted, err := byCounts(result)
-	if err != nil {
-		return o, err
-	}
-	o.counted = &counted.Steps[0].Metrics
-	countHelps := r.count.improve(o.Unassigned, o.counted.Max)
-	o.CountHelps = &countHelps
+	shown := o
+	shown.useCounts()
+	o.Helps = r.load.improve(o.Unassigned, shown.ownMax())
 	return o, nil
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // appendWhatIf writes the strategies side by side if the terminal is wide
@@ -23,12 +23,7 @@ func appendWhatIf(dst []byte, list []comparison, term output.Terminal) []byte {
 			dst = whatIfGrid(list[k:k+1]).Append(dst, term)
 		}
 	}
-	legend := report.Legend()
-	legend["IDLE"] = "members without partitions"
-	legend["OWN MAX"] = "MAX in the strategy's own weights, if it has any; HELPS goes by this"
-	legend["MAX-LAG"] = "highest total lag of a member"
-	legend["UNASSIGNED"] = "partitions that have no owner"
-	legend["HELPS"] = "lower MAX, or fewer unassigned partitions, than in any smaller group"
+	legend := output.Legend{"OWN MAX": "the highest load in the strategy's own weights, by which HELPS goes"}
 	dst = append(legend.Append(dst, term, grid), '\n')
 	return appendWhatIfAdvice(dst, list, term)
 }
@@ -58,22 +53,25 @@ func appendWhatIfAdvice(dst []byte, list []comparison, term output.Terminal) []b
 // columns for each strategy.
 func whatIfGrid(list []comparison) *output.Grid {
 	// If one strategy needs UNASSIGNED or OWN MAX, all get that column.
-	titles := []string{"MAX", "MIN", "SKEW", "IDLE"}
+	columns := []output.Column{
+		{Above: "MAX", Title: "LOAD"}, {Above: "MIN", Title: "LOAD"}, {Title: "SKEW"}, {Above: "IDLE", Title: "MEMBERS"},
+	}
 	showUnassigned := slices.ContainsFunc(list, func(c comparison) bool { return c.unassigned() })
 	if showUnassigned {
-		titles = append(titles, "UNASSIGNED")
+		columns = append(columns, output.Column{Title: "UNASSIGNED"})
 	}
 	showOwnMax := slices.ContainsFunc(list, func(c comparison) bool {
 		return slices.ContainsFunc(c.WhatIf, func(o outcome) bool { return o.ownMax() != o.Max })
 	})
 	if showOwnMax {
-		titles = append(titles, "OWN MAX")
+		columns = append(columns, output.Column{Title: "OWN MAX"})
 	}
 
 	grid := &output.Grid{Columns: []output.Column{{Title: "MEMBERS", Right: true}}}
 	for k := range list {
-		for _, title := range titles {
-			grid.Columns = append(grid.Columns, output.Column{Title: title, Right: true, Group: list[k].Strategy})
+		for _, column := range columns {
+			column.Right, column.Group = true, list[k].Strategy
+			grid.Columns = append(grid.Columns, column)
 		}
 		grid.Columns = append(grid.Columns, output.Column{Title: "HELPS", Group: list[k].Strategy})
 
@@ -116,7 +114,7 @@ func badCell(n int) output.Cell {
 
 func helpsCell(o *outcome) output.Cell {
 	switch {
-	case !o.helps():
+	case !o.Helps:
 		return output.Cell{Text: "-", Style: output.Faint}
 	case o.Unassigned > o.Intended:
 		return output.Cell{Text: "yes"}
@@ -135,12 +133,12 @@ func (c *comparison) unassigned() bool {
 func (c *comparison) summary() string {
 	// Beside a sentence about lag, "load" would pass for lag too.
 	load := "the highest load"
-	if first := &c.WhatIf[0]; first.counted != nil && first.OwnHelps == nil {
+	if first := &c.WhatIf[0]; first.counted != nil && first.Policy.Balances != strategy.BalancesWeight {
 		load += " by partition count"
 	}
 
 	name := output.Clean(c.Strategy)
-	sizes := c.sizes((*outcome).helps)
+	sizes := c.sizes(func(o *outcome) bool { return o.Helps })
 	if c.unassigned() {
 		load += " or the number of unassigned partitions"
 	}

@@ -1,6 +1,6 @@
-// Package doubt collects what a command could not know. A check fails by default
-// only if its answer would be false. Anything else is a doubt, which every output
-// shows, and which fails only with --strict.
+// Package doubt collects what a command could not know. Every output shows these
+// doubts. They fail a run that checks something, and any run with --strict. What
+// a right run can get too is no doubt, but a note.
 package doubt
 
 import (
@@ -21,6 +21,7 @@ const maxShown = 20
 // A List holds a run's doubts, in the order in which they arose.
 type List struct {
 	strict bool
+	checks bool // see [List.Checking]
 	texts  []string
 	seen   map[string]bool
 	led    int // how many of the texts a report has begun with
@@ -28,11 +29,14 @@ type List struct {
 
 // AddFlag adds --strict to a command.
 func (l *List) AddFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&l.strict, "strict", false, "exit with 3 on any doubt: something that the run could not know")
+	cmd.Flags().BoolVar(&l.strict, "strict", false, "exit with 3 on any doubt, even if the run checks nothing")
 }
 
 // Strict reports whether --strict is set.
 func (l *List) Strict() bool { return l.strict }
+
+// Checking says that the run gives a verdict, which any doubt fails.
+func (l *List) Checking() { l.checks = true }
 
 // Add adds doubts, unless they are empty or known. Each is one line.
 func (l *List) Add(texts ...string) {
@@ -68,26 +72,22 @@ func (l *List) AppendHeadline(dst []byte, term output.Terminal) []byte {
 	return dst
 }
 
-// Suites returns the JUnit suite "doubts", or nil. Its cases are skipped, or
-// failed with --strict.
+// Suites returns the JUnit suite "doubts", or nil. Each doubt is a failed
+// case, because only a run that a doubt fails may write JUnit.
 func (l *List) Suites() []junit.Suite {
 	if len(l.texts) == 0 {
 		return nil
 	}
-	outcome := junit.Skipped
-	if l.strict {
-		outcome = junit.Failed
-	}
 	var cases []junit.Case
 	for _, text := range l.texts {
-		cases = append(cases, junit.Case{Name: text, Outcome: outcome, Message: text})
+		cases = append(cases, junit.Case{Name: text, Outcome: junit.Failed, Message: text})
 	}
 	return []junit.Suite{{Name: "doubts", Cases: slices.Values(cases)}}
 }
 
 // Finish prints the doubts to standard error, after the command's output,
-// unless the same reader has seen them in that output. With --strict, it returns
-// an error if there are any.
+// unless the same reader has seen them in that output. It returns an error if
+// they fail the run.
 func (l *List) Finish(io *iostreams.Streams) error {
 	if len(l.texts) == 0 {
 		return nil
@@ -99,8 +99,12 @@ func (l *List) Finish(io *iostreams.Streams) error {
 		}
 	}
 
-	if l.strict {
-		return cmdutil.Assertion("%s, and --strict allows none", output.Count(len(l.texts), "doubt"))
+	count := output.Count(len(l.texts), "doubt")
+	switch {
+	case l.checks:
+		return cmdutil.Assertion("the check cannot pass with %s", count)
+	case l.strict:
+		return cmdutil.Assertion("%s, and --strict allows none", count)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Subjects decides about an assertion that has nothing to check in one of several
-// inputs. That is a doubt, unless no input has its subject. The zero value knows no
+// inputs. That is only a note, unless no input has its subject. The zero value knows no
 // other input.
 type Subjects struct {
 	Shared []*simulation.Assertion        // those that apply to all inputs
@@ -20,20 +20,20 @@ type Subjects struct {
 	found map[*simulation.Assertion]bool
 }
 
-// Excuse turns the vacuous failures of one input into doubts, if another input has
+// Excuse turns the vacuous failures of one input into notes, if another input has
 // their subject.
 func (s *Subjects) Excuse(
 	ctx context.Context, assertions []*simulation.Assertion, failures []simulation.Failure,
-) (rest []simulation.Failure, doubts []string) {
+) (rest []simulation.Failure, notes []string) {
 	rest = slices.DeleteFunc(failures, func(f simulation.Failure) bool {
 		excused := f.Vacuous && s.exists(ctx, assertions[f.Assertion])
 		if excused {
-			doubts = append(doubts, fmt.Sprintf("assertion %s: %s", f.Source, f.Problem))
+			notes = append(notes, fmt.Sprintf("assertion %s: %s", f.Source, f.Problem))
 		}
 		return excused
 	})
-	slices.Sort(doubts)
-	return rest, slices.Compact(doubts)
+	slices.Sort(notes)
+	return rest, slices.Compact(notes)
 }
 
 // exists reports whether any input has the assertion's subject. Results are printed

@@ -26,6 +26,7 @@ type Verdicts struct {
 	Keep     bool // if true, results are retained for the Write method
 	Doubts   *doubt.List
 	Subjects Subjects
+	Note     func(text string) // needed only with Subjects
 
 	suites           []junit.Suite
 	checks, failures int
@@ -45,13 +46,17 @@ type failure struct {
 // assertions, it is nil.
 func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation.Result,
 	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
+	if len(assertions) > 0 {
+		v.Doubts.Checking()
+	}
+
 	// Without partitions, assertions could pass without testing anything.
 	if len(assertions) > 0 && !hasPartitions(result) {
 		const text = "the assertions have nothing to check: no member subscribes to an existing topic at any step"
 		if slices.ContainsFunc(assertions, func(a *simulation.Assertion) bool { return !v.Subjects.exists(ctx, a) }) {
 			return nil, errors.New(subject + text)
 		}
-		v.Doubts.Add(subject + text)
+		v.Note(subject + text)
 	}
 
 	failures, doubts, err := simulation.AssertWithDoubts(ctx, result, assertions)
@@ -59,7 +64,10 @@ func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation
 		return nil, fmt.Errorf("%s%w", subject, err)
 	}
 	failures, excused := v.Subjects.Excuse(ctx, assertions, failures)
-	for _, text := range slices.Concat(excused, doubts) {
+	for _, text := range excused {
+		v.Note(subject + text)
+	}
+	for _, text := range doubts {
 		v.Doubts.Add(subject + text)
 	}
 
