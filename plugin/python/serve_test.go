@@ -123,19 +123,19 @@ serve(lambda group: eval(group.name), name="evaluates")
 
 	tests := []struct{ answer, want string }{
 		{answer: `{"m000": {"tenant000.topic": [0, 1, 2]}}`},
-		{answer: `{"m009": {}}`, want: "the assignment contains unknown member 'm009'"},
-		{answer: `{"m000": {"nope": [0]}}`, want: "the assignment contains unknown topic 'nope'"},
+		{answer: `{"m009": {}}`, want: "invalid: member: it contains unknown member 'm009'"},
+		{answer: `{"m000": {"nope": [0]}}`, want: "invalid: topic: it contains unknown topic 'nope'"},
 		{
 			answer: `{"m000": {"tenant000.topic": [3]}}`,
-			want:   "the assignment contains partition 3 of topic 'tenant000.topic', which has 3 partitions",
+			want:   "invalid: partition: it contains partition 3 of topic 'tenant000.topic', which has 3 partitions",
 		},
 		{
 			answer: `{"m000": {"tenant000.topic": [-1]}}`,
-			want:   "the assignment contains partition -1 of topic 'tenant000.topic', which has 3 partitions",
+			want:   "invalid: partition: it contains partition -1 of topic 'tenant000.topic', which has 3 partitions",
 		},
 		{
 			answer: `{"m000": {"tenant000.topic": [1]}, "m001": {"tenant000.topic": [1]}}`,
-			want:   "partition 1 of topic 'tenant000.topic' is assigned twice",
+			want:   "the assignment is invalid: once: partition 1 of topic 'tenant000.topic' is assigned twice",
 		},
 		{
 			answer: `Answer({}, unassigned={"tenant000.topic": {0: "whim"}})`,
@@ -143,9 +143,9 @@ serve(lambda group: eval(group.name), name="evaluates")
 		},
 		{
 			answer: `Answer({}, unassigned={"tenant000.topic": {7: "limit"}})`,
-			want:   "the assignment contains partition 7",
+			want:   "invalid: partition: it contains partition 7",
 		},
-		{answer: `Answer({}, user_data={"m009": b""})`, want: "the assignment contains unknown member 'm009'"},
+		{answer: `Answer({}, user_data={"m009": b""})`, want: "invalid: member: it contains unknown member 'm009'"},
 		{answer: `None`, want: "'NoneType'"},
 		{answer: `{"m000": {"tenant000.topic": ["0"]}}`, want: "TypeError"},
 	}

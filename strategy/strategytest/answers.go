@@ -1,13 +1,17 @@
 package strategytest
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"reflect"
 
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // checkName checks that the assignor's name and protocol do not change after
-// Assign, and that a second instance reports the same values.
+// Assign, and that a second instance reports the same values. A wrapper could
+// change both by unwrapping to another assignor.
 func checkName(c *checker) {
 	name := c.name(c.shared)
 	protocol := c.protocol(c.shared)
@@ -15,6 +19,8 @@ func checkName(c *checker) {
 		c.fault(problemf("Name returns an empty string, panics or hangs"))
 		return
 	}
+
+	inner := c.unwrapped()
 
 	// Give Assign a few chances to change them. Other rules check the results.
 	for _, g := range c.groups[:3] {
@@ -33,6 +39,27 @@ func checkName(c *checker) {
 	if other, ok := c.another(); ok {
 		compare(other, "for a second assignor")
 	}
+
+	if again := c.unwrapped(); again != inner {
+		c.fault(problemf("Unwrap returns %s, and then %s", inner, again).fixedBy(fixUnwrap))
+	}
+}
+
+// unwrapped identifies the assignor that the shared one wraps: by its type, and
+// by its address if it is a pointer. Other values may not be comparable.
+func (c *checker) unwrapped() string {
+	identity, _ := ask(c, "Unwrap", func() string {
+		wrapper, ok := c.shared.(strategy.Wrapper)
+		if !ok {
+			return ""
+		}
+		inner := wrapper.Unwrap()
+		if reflect.ValueOf(inner).Kind() == reflect.Pointer {
+			return fmt.Sprintf("%T at %p", inner, inner)
+		}
+		return fmt.Sprintf("%T", inner)
+	})
+	return identity
 }
 
 // checkAnswers checks that Assign succeeds for every group, and that
@@ -53,12 +80,12 @@ func checkAnswers(c *checker) {
 		}
 	}
 
-	c.checkLabels()
+	c.checkInputs()
 	c.checkExercised()
 }
 
 // checkValid checks each assignment with [strategy.Validate], and then against
-// the assignor's own constraints.
+// the assignor's own constraints and units.
 func checkValid(c *checker) {
 	for _, group := range c.groups {
 		if assignment, ok := c.answer(group); ok {
@@ -71,7 +98,8 @@ func checkValid(c *checker) {
 // would find in a result.
 func (c *checker) judge(group testGroup, got result) []problem {
 	if got.err != nil {
-		return []problem{failure("Assign", got.err).fixedBy(c.adviceOf("answers", fixAnswers))}
+		p := failure("Assign", got.err)
+		return []problem{p.fixedBy(cmp.Or(p.fix, c.adviceOf("answers", fixAnswers)))}
 	}
 	if problems := c.invalid(group, &got.answer); len(problems) > 0 {
 		return problems

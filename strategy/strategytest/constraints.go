@@ -34,7 +34,7 @@ func (c *checker) policyFor(group testGroup) (policy, error) {
 }
 
 // invalid returns what [strategy.Validate] finds wrong with an assignment, or
-// else how it breaks the assignor's own constraints.
+// else how it breaks the assignor's own constraints or units.
 func (c *checker) invalid(group testGroup, assignment *strategy.Assignment) []problem {
 	if err := strategy.Validate(group.Group, assignment, c.protocol(c.shared)); err != nil {
 		return violations(err)
@@ -47,7 +47,7 @@ func (c *checker) invalid(group testGroup, assignment *strategy.Assignment) []pr
 	if err := policy.table.ValidateConstraints(assignment, policy.Constraints); err != nil {
 		return violations(err)
 	}
-	return nil
+	return c.splitUnits(group, policy, assignment)
 }
 
 // constraintsFailure describes an error or panic of the assignor's constraints.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -37,6 +38,11 @@ func (p problem) fixedBy(fix string) problem {
 	return p
 }
 
+// invalidInPlugin matches the error for an assignment that the plugin protocol
+// cannot carry, and captures its [strategy.Rule], if any. Only the error's text
+// leaves the plugin's process.
+var invalidInPlugin = regexp.MustCompile(`(?:assignment|plugin's response) is invalid: (?:([a-z]+): )?`)
+
 // failure describes the error, panic or hang of a method.
 func failure(method string, err error) problem {
 	if panicked, ok := errors.AsType[*panicError](err); ok {
@@ -50,6 +56,10 @@ func failure(method string, err error) problem {
 	}
 	if errors.Is(err, errHang) {
 		return problem{kind: kind, text: method + " " + err.Error()}
+	}
+	if match := invalidInPlugin.FindStringSubmatch(err.Error()); match != nil {
+		fix := cmp.Or(violationFixes[strategy.Rule(match[1])], fixResponse)
+		return problem{kind: "invalid " + match[1], text: method + " returns the error: " + err.Error(), fix: fix}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("%w; %s", err, fixPatience)

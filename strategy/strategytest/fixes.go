@@ -33,6 +33,19 @@ const (
 	fixIdle       = "unless that is intended, move partitions from their owners to members with fewer, " +
 		"round quotas down, and count across topics"
 
+	fixResponse  = "correct the plugin's assignment as the error says"
+	fixUnwrap    = "return the same assignor from each call of Unwrap; to change a policy, see strategy.Versioned"
+	fixInputs    = "return the names from Inputs without fail"
+	fixInputName = "use the constants of package strategy, such as InputMemberRack"
+	fixUnit      = "have Unit work for every topic and partition"
+	fixSplitUnit = "give all partitions of a unit to one member, also if some of them have an owner and others " +
+		"are new; or state the units as Constraints.Together, and use strategy.ChooseWithin or sticky's Within"
+	fixBalanceName   = "set Balance.Assignor to the assignor's name"
+	fixMissedBalance = "unless that is intended, move partitions until the members are even, or declare another balance"
+	fixVersionPanic  = "have PolicyVersion work before the policy has changed"
+	fixIncomplete    = "return the zero time from PolicyVersion once the policy's source is complete"
+	fixRefused       = "return an error from PolicyVersion only while the latest change is not adopted"
+
 	fixUserDataError = "return nil and no error from UserData if there is nothing to send; " +
 		"after an error, the member sends its previous data"
 	fixUserDataSize  = "keep UserData within 64 KiB"

@@ -46,7 +46,7 @@ type shape struct {
 func (s shape) make(random *rand.Rand) *strategy.Group {
 	group := &strategy.Group{}
 	for n := range s.topics {
-		topic := strategy.Topic{Name: fmt.Sprintf("topic-%d", n), Partitions: int32(s.partitions)}
+		topic := strategy.Topic{Name: topicName(n), Partitions: int32(s.partitions)}
 		if s.topics > 1 {
 			topic.Partitions = int32(random.IntN(s.partitions + 1))
 			if s.partitions > 20 { // in a large group, keep each topic close to the maximum size
@@ -69,7 +69,7 @@ func (s shape) make(random *rand.Rand) *strategy.Group {
 
 // member generates a member that owns nothing yet.
 func (s shape) member(random *rand.Rand, topics []strategy.Topic, number int) strategy.Member {
-	member := strategy.Member{ID: fmt.Sprintf("member-%d", number), Generation: strategy.NoGeneration}
+	member := strategy.Member{ID: memberID(clientID(number), number), Generation: strategy.NoGeneration}
 	for n := range topics {
 		if !s.mixed || random.IntN(3) > 0 {
 			member.Topics = append(member.Topics, topics[n].Name)
@@ -80,8 +80,8 @@ func (s shape) member(random *rand.Rand, topics []strategy.Topic, number int) st
 	}
 
 	if random.IntN(4) == 0 {
-		// Count down, so that instance IDs sort differently from member IDs.
-		member.InstanceID = fmt.Sprintf("instance-%d", s.members-number)
+		member.InstanceID = fmt.Sprintf("billing-%d.eu-west-1", s.members-number)
+		member.ID = memberID(member.InstanceID, number)
 	}
 	if random.IntN(3) > 0 {
 		member.Rack = fmt.Sprintf("rack-%d", random.IntN(3))

@@ -130,6 +130,10 @@ var jsonGroups = []struct{ name, line string }{
 	{"a shrunken topic", `{"topics":{"t":2,"u":1},"members":[
 		{"id":"a","topics":["t","u"],"owned":{"t":[0,1,2,3],"u":[0]},"generation":8},
 		{"id":"b","topics":["t","u"],"owned":{"t":[4,5,6,7]},"generation":8}]}`},
+	{"a second topic", `{"topics":{"t":4,"u":4},"members":[
+		{"id":"a","topics":["t","u"],"owned":{"t":[0,1]},"generation":8},
+		{"id":"b","topics":["t","u"],"owned":{"t":[2]},"generation":8},
+		{"id":"c","topics":["t","u"],"owned":{"t":[3]},"generation":8}]}`},
 	{"a pair swapped half", `{"topics":{"t":2,"u":2},"members":[
 		{"id":"a","topics":["t","u"],"owned":{"t":[1]},"generation":8},
 		{"id":"b","topics":["t","u"],"owned":{"t":[0],"u":[0]},"generation":8}]}`},
@@ -186,6 +190,9 @@ var jsonGroups = []struct{ name, line string }{
 		{"id":"𝒳\uffff","topics":["話題","été"]},
 		{"id":"\ue000","topics":["été"," "]},
 		{"id":"\"","instance":"é","topics":["a","A"]}]}`},
+	{"names as in a real group", `{"topics":{"eu-1.orders":2,"eu-1.orders-1":1},"members":[
+		{"id":"consumer-billing.v2-1-9b2f6c1e-07d4-4a53-8e11-5c0a7d3f42b6","topics":["eu-1.orders","eu-1.orders-1"]},
+		{"id":"consumer-billing.v2-1-03e8a9d7-6f1b-4c20-b7a5-e94d1c68f0a3","topics":["eu-1.orders"]}]}`},
 	{"numbers that sort as text", `{"topics":{"t1":2,"t10":2,"t2":2},"members":[
 		{"id":"m1","topics":["t1","t10","t2"]},
 		{"id":"m10","topics":["t1","t10","t2"]},

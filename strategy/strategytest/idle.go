@@ -80,20 +80,26 @@ func (c *checker) noteIdleAfterJoin(group *strategy.Group, allAlike bool) bool {
 	return true
 }
 
-// isOneUnit reports whether the constraints keep all of a member's partitions
-// together.
+// isOneUnit reports whether the constraints or the stated units keep all of a
+// member's partitions together.
 func (c *checker) isOneUnit(group *strategy.Group, member strategy.Member) bool {
 	policy, err := c.policyFor(testGroup{"a new member", group})
-	if err != nil || policy.Together == nil {
+	if err != nil {
 		return false
 	}
 
-	units := map[string]bool{}
-	for _, p := range partitionlist.Flatten(member.Owned) {
-		topic, _ := policy.table.Topic(p.Topic)
-		units[policy.Together(policy.table.Base(topic)+int(p.Partition))] = true
+	hasOneName := func(unitOf func(partition int) string) bool {
+		units := map[string]bool{}
+		for _, p := range partitionlist.Flatten(member.Owned) {
+			topic, _ := policy.table.Topic(p.Topic)
+			units[unitOf(policy.table.Base(topic)+int(p.Partition))] = true
+		}
+		return len(units) == 1 && !units[""]
 	}
-	return len(units) == 1 && !units[""]
+
+	names, _ := c.unitsFor(c.shared, "a new member", policy.table) // the rule "valid" reports a failure
+	return policy.Together != nil && hasOneName(policy.Together) ||
+		names != nil && hasOneName(func(i int) string { return names[i] })
 }
 
 func byCount(a, b strategy.Member) int { return strategy.Count(a.Owned) - strategy.Count(b.Owned) }

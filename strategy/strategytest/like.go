@@ -3,8 +3,6 @@ package strategytest
 import (
 	"fmt"
 	"math/rand/v2"
-	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -66,38 +64,4 @@ func vary(model *strategy.Group, random *rand.Rand) *strategy.Group {
 
 	// Until it is cloned, the group shares slices and maps with the model.
 	return group.Clone()
-}
-
-// checkLabels looks for labels that the assignor reads, and that no member of
-// any test group has. With Options.Like, that is a fault.
-func (c *checker) checkLabels() {
-	inputs, err := ask(c, "Inputs", func() []string { return strategy.InputsOf(c.shared) })
-	if err != nil && c.Like != nil {
-		c.fault(failure("Inputs", err))
-	}
-
-	var missing []string
-	for _, input := range inputs {
-		label, isLabel := strings.CutPrefix(input, strategy.InputLabels+".")
-		if isLabel && !slices.ContainsFunc(c.groups, func(g testGroup) bool { return g.hasLabel(label) }) {
-			missing = append(missing, fmt.Sprintf("the label %q", label))
-		}
-	}
-	if len(missing) == 0 {
-		return
-	}
-
-	p := problemf("the assignor reads %s, which no member has", strings.Join(missing, " and "))
-	if c.Like == nil {
-		c.notef("%s; give it to one in Options.Like", p.text)
-		return
-	}
-	c.fault(p.fixedBy(fixLabel))
-}
-
-func (g testGroup) hasLabel(name string) bool {
-	return slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
-		_, ok := m.Labels[name]
-		return ok
-	})
 }

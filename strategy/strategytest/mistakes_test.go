@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -570,6 +571,150 @@ var mistakes = []mistake{{
 	name: "a function always keeps the owner, in the author's group", options: Options{Like: statefulSet},
 	make: either(always(strategy.Choose("f", keepOrModulo)), always(strategy.Choose("f", fewest))),
 	rule: "scale", note: true, says: `on orders=6, member "pod-0-new" stays idle`, fix: fixIdle,
+}, {
+	name: "splits a unit when a topic is added",
+	make: either(always(withUnits{fillingGaps, byNumber}), always(withUnits{joining, byNumber})),
+	rule: "valid", says: "must have the same owner as", fix: fixSplitUnit,
+}, {
+	name: "has members idle without a unit that explains it",
+	make: either(always(joining), always(withUnits{joining, byNumber})),
+	rule: "scale", note: true, says: "on t=1,u=1", fix: fixIdle,
+}, {
+	name: "Unit panics for a name without a dot",
+	make: func(bug bool) strategy.Assignor {
+		return withUnits{joining, func(t *strategy.Topic, partition int32) string {
+			if bug {
+				return strings.Split(t.Name, ".")[1]
+			}
+			return byNumber(t, partition)
+		}}
+	},
+	rule: "valid", says: "Unit panics", fix: fixUnit,
+}, {
+	name: "Unit counts its calls",
+	make: func(bug bool) strategy.Assignor {
+		var calls atomic.Int32
+		return withUnits{joining, func(t *strategy.Topic, partition int32) string {
+			if bug {
+				return byNumber(t, calls.Add(1))
+			}
+			return byNumber(t, partition)
+		}}
+	},
+	rule: "units", says: "Unit returns the names", fix: ruleNamed("units").fix,
+}, {
+	name: "declares a balance of topics, and gives members whole topics",
+	make: either(
+		always(strategy.WithBalance(keepingHeads, strategy.BalancesTopics)),
+		always(strategy.WithBalance(sticky.Assignor{PerTopic: true}, strategy.BalancesTopics))),
+	rule: "balance", note: true, fix: fixMissedBalance,
+	says: `balances topics, but a stable group has t=4 on "member-000" and u=4 on "member-001"`,
+}, {
+	name: "declares a balance of partitions, and starts again for each topic",
+	make: either(
+		always(strategy.WithBalance(assignorFunc(good), strategy.BalancesPartitions)),
+		always(strategy.WithBalance(keepingHeads, strategy.BalancesPartitions))),
+	rule: "balance", note: true, says: "declares that it balances", fix: fixMissedBalance,
+}, {
+	name: "declares weights, and counts partitions",
+	make: declaringBalance(func(t *strategy.Table) (strategy.Balance, error) {
+		aim := strategy.Balance{Assignor: "broken", Weights: slices.Repeat([]float64{1}, t.Len())}
+		for n, topic := range t.Group.Topics {
+			copy(aim.Weights[t.Base(n):], topic.Weights)
+		}
+		return aim, nil
+	}),
+	rule: "balance", note: true, says: "declares that it balances", fix: fixMissedBalance,
+}, {
+	name: "Balance fails",
+	make: declaringBalance(func(*strategy.Table) (strategy.Balance, error) { return strategy.Balance{}, errStrange }),
+	rule: "balance", says: "Balance returns the error: strange", fix: ruleNamed("balance").fix,
+}, {
+	name: "Balance has a weight for each topic",
+	make: declaringBalance(func(t *strategy.Table) (strategy.Balance, error) {
+		return strategy.Balance{Assignor: "broken", Weights: make([]float64, len(t.Group.Topics))}, nil
+	}),
+	rule: "balance", says: "needs a weight for each partition", fix: ruleNamed("balance").fix,
+}, {
+	name: "Balance names no assignor",
+	make: declaringBalance(func(*strategy.Table) (strategy.Balance, error) { return strategy.Balance{}, nil }),
+	rule: "balance", note: true, says: "previews ignore it", fix: fixBalanceName,
+}, {
+	name: "has another version each time",
+	make: versioning(func() (string, time.Time, error) {
+		return strconv.FormatUint(rand.Uint64(), 10), time.Time{}, nil
+	}),
+	rule: "version", says: "the version is", fix: ruleNamed("version").fix,
+}, {
+	name: "has constraints with another version in each member",
+	make: func(bug bool) strategy.Assignor {
+		version := "1"
+		if bug {
+			version = strconv.FormatUint(rand.Uint64(), 10)
+		}
+		state := func() (string, time.Time, error) { return version, time.Time{}, nil }
+		return sticky.Assignor{Within: versioned{state: state}}
+	},
+	rule: "version", says: "for a second assignor", fix: ruleNamed("version").fix,
+}, {
+	name: "PolicyVersion panics", make: versioning(func() (string, time.Time, error) { panic("bug") }),
+	rule: "version", says: "PolicyVersion panics", fix: fixVersionPanic,
+}, {
+	name: "PolicyVersion blocks",
+	make: versioning(func() (string, time.Time, error) {
+		time.Sleep(hangTime)
+		return firstVersion()
+	}),
+	rule: "version", says: "PolicyVersion does not return", fix: fixHang,
+}, {
+	name: "is never complete",
+	make: versioning(func() (string, time.Time, error) { return "1", time.Now().Add(time.Hour), nil }),
+	rule: "version", says: "incomplete", fix: fixIncomplete,
+}, {
+	name: "refuses a change that never came",
+	make: versioning(func() (string, time.Time, error) { return "1", time.Time{}, errStrange }),
+	rule: "version", note: true, says: "a refused change: strange", fix: fixRefused,
+}, {
+	name: "misspells an input",
+	make: either(always(needing(func() []string { return []string{"member.racks"} })), always(needing(needsRack))),
+	rule: "answers", note: true, says: `unknown input "member.racks"`, fix: fixInputName,
+}, {
+	name: "Inputs panics",
+	make: either(always(needing(func() []string { panic("bug") })), always(needing(needsRack))),
+	rule: "answers", says: "Inputs panics", fix: fixInputs,
+}, {
+	name: "unwraps to another assignor each time",
+	make: func(bug bool) strategy.Assignor { return swapping{&named{"broken"}, bug} },
+	rule: "name", says: "Unwrap returns *strategytest.named at", fix: fixUnwrap,
+}, {
+	name: "splits a partition's name at its first hyphen",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		for _, t := range g.Topics {
+			if _, number, _ := strings.Cut(t.Name+"-0", "-"); bug && number != "0" {
+				return errStrange
+			}
+		}
+		return nil
+	}),
+	rule: "answers", says: "returns the error: strange", fix: fixAnswers,
+}, {
+	name: "reads a number from the end of a member's id",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) (err error) {
+		for _, m := range g.Members {
+			if at := strings.LastIndex(m.ID, "-"); bug && at >= 0 && err == nil {
+				_, err = strconv.Atoi(m.ID[at+1:])
+			}
+		}
+		return err
+	}),
+	rule: "answers", says: "invalid syntax", fix: fixAnswers,
+}, {
+	name: "a plugin assigns twice", make: failingAsPlugin("the assignment is invalid: once: t-0 has two owners"),
+	rule: "answers", says: "two owners", fix: violationFixes[strategy.RuleOnce],
+}, {
+	name: "a plugin's response does not fit the group",
+	make: failingAsPlugin("the plugin's response is invalid: the owner list has 0 partitions"),
+	rule: "answers", says: "the owner list", fix: fixResponse,
 }}
 
 // declaring makes a variant of a function that declares its signal, or forgets

@@ -24,9 +24,10 @@ var rules = []rule{{
 	fix:         fixAnswers,
 	check:       checkAnswers,
 }, {
-	name:        "valid",
-	explanation: "An assignment must be complete and pass strategy.Validate: the consumer rejects any other.",
-	check:       checkValid,
+	name: "valid",
+	explanation: "An assignment must be complete, pass strategy.Validate, and keep the assignor's own constraints " +
+		"and units.",
+	check: checkValid,
 }, {
 	name: "reasons",
 	explanation: "A partition with a subscriber may stay unassigned only if the test options allow that, and the " +
@@ -82,6 +83,22 @@ var rules = []rule{{
 	explanation: "An assignor must declare the signals that it reads: a live group measures no others.",
 	fix:         diagnose.DeclareAdvice,
 	check:       checkSignals,
+}, {
+	name:        "units",
+	explanation: "A partition's unit must depend only on the group: each round of a rebalance asks for it again.",
+	fix:         "keep no state in Unit, and use no map order, clock or random numbers",
+	check:       checkUnits,
+}, {
+	name:        "balance",
+	explanation: "A declared balance must fit every group that gets an assignment: previews judge by it.",
+	fix: "have Balance work for every group, with a weight for each partition and a capacity for each member, " +
+		"or with nil",
+	check: checkBalance,
+}, {
+	name:        "version",
+	explanation: "Equal policies must have equal versions: a leader takes any other version for an edit.",
+	fix:         "derive the version from the policy alone, as with a hash of its text",
+	check:       checkVersion,
 }, {
 	name:        "restart",
 	explanation: "A static member must get the same partitions after a restart, although Kafka gives it a new id.",

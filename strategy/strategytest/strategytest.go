@@ -11,8 +11,9 @@
 // fault is reported once, with the smallest group that has it, in the format
 // that "assignctl assign" reads. What only may be a mistake gets a note.
 //
-// The package checks only rules that apply to every assignor. To measure the
-// quality of an assignment, use [strategy.Table.MeasureFor].
+// It also holds an assignor to what its optional interfaces declare, such as
+// constraints, units and a balance. To measure the quality of an assignment in
+// other ways, use [strategy.Table.MeasureFor].
 package strategytest
 
 import (

@@ -24,6 +24,11 @@ func withMistake(name string) strategy.Assignor {
 			}
 			return c.Members[int(c.Partition)%len(c.Members)]
 		})
+	case "twice":
+		return repeating{dealer{name}}
+	case "lopsided":
+		first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
+		return strategy.WithBalance(strategy.Choose(name, first), strategy.BalancesTopics)
 	case "holes":
 		return dropping{dealer{name}}
 	case "drops":
@@ -39,6 +44,17 @@ func highestHash(c strategy.Choice) *strategy.Member {
 		return int(crc32.Update(uint32(c.Partition), crc32.IEEETable, []byte(m.ID)))
 	}
 	return slices.MaxFunc(c.Members, func(a, b *strategy.Member) int { return score(a) - score(b) })
+}
+
+// repeating gives the first member's partitions to the second one too.
+type repeating struct{ dealer }
+
+func (r repeating) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	a, err := r.dealer.Assign(ctx, g)
+	if err == nil && len(g.Members) > 1 {
+		a.Members[g.Members[1].ID] = a.Members[g.Members[0].ID]
+	}
+	return a, err
 }
 
 // dropping leaves the group's first partition unread.

@@ -77,10 +77,17 @@ func AssignResponse(group *strategy.Group, assignment *strategy.Assignment) (*pl
 	// Sorting makes the error name the same member every time.
 	for _, id := range slices.Sorted(maps.Keys(assignment.UserData)) {
 		if _, ok := encoder.members[id]; !ok {
-			return nil, fmt.Errorf("user data for member %q, which is not in the group", id)
+			return nil, violation(strategy.RuleMember,
+				"user data for member %q, which is not in the group", id)
 		}
 	}
 	return response, nil
+}
+
+// violation returns an error that begins with the broken rule, from which
+// strategytest chooses its advice.
+func violation(rule strategy.Rule, format string, args ...any) error {
+	return fmt.Errorf("%s: %s", rule, fmt.Sprintf(format, args...))
 }
 
 // A responseEncoder converts the names in an assignment to a group's indexes.
@@ -106,18 +113,20 @@ func (e *responseEncoder) owners(assignment *strategy.Assignment) ([]int32, erro
 		for i := range list {
 			topic := e.topics.find(list[i].Topic)
 			if topic < 0 {
-				return nil, fmt.Errorf("member %q is given partitions of topic %q, which is not in the group", id,
-					list[i].Topic)
+				return nil, violation(strategy.RuleTopic,
+					"member %q is given partitions of topic %q, which is not in the group", id, list[i].Topic)
 			}
 
 			topicOwners := owners[e.base[topic]:e.base[topic+1]]
 			for _, partition := range list[i].Partitions {
 				switch {
 				case partition < 0 || int(partition) >= len(topicOwners):
-					return nil, fmt.Errorf("member %q is given partition %d of topic %q, which has %d",
+					return nil, violation(strategy.RulePartition,
+						"member %q is given partition %d of topic %q, which has %d",
 						id, partition, list[i].Topic, len(topicOwners))
 				case topicOwners[partition] != 0:
-					return nil, fmt.Errorf("partition %d of topic %q is given to member %q and to member %q",
+					return nil, violation(strategy.RuleOnce,
+						"partition %d of topic %q is given to member %q and to member %q",
 						partition, list[i].Topic, e.group.Members[topicOwners[partition]-1].ID, id)
 				}
 				topicOwners[partition] = int32(member) + 1
@@ -129,7 +138,8 @@ func (e *responseEncoder) owners(assignment *strategy.Assignment) ([]int32, erro
 	if seen < len(assignment.Members) {
 		for _, id := range slices.Sorted(maps.Keys(assignment.Members)) {
 			if _, ok := e.members[id]; !ok {
-				return nil, fmt.Errorf("member %q has an assignment, but is not in the group", id)
+				return nil, violation(strategy.RuleMember,
+					"member %q has an assignment, but is not in the group", id)
 			}
 		}
 	}
@@ -158,7 +168,8 @@ func (e *responseEncoder) unassigned(list []strategy.Unassigned) (*pluginproto.U
 		var known bool
 		columns.Reasons[i], known = reasons[entry.Reason]
 		if !known {
-			return nil, fmt.Errorf("partition %d of topic %q has the unknown reason %q",
+			return nil, violation(strategy.RuleReason,
+				"partition %d of topic %q has the unknown reason %q",
 				entry.Partition, entry.Topic, entry.Reason)
 		}
 
@@ -166,7 +177,8 @@ func (e *responseEncoder) unassigned(list []strategy.Unassigned) (*pluginproto.U
 		if entry.For != "" {
 			member, ok := e.members[entry.For]
 			if !ok {
-				return nil, fmt.Errorf("partition %d of topic %q waits for member %q, which is not in the group",
+				return nil, violation(strategy.RuleReason,
+					"partition %d of topic %q waits for member %q, which is not in the group",
 					entry.Partition, entry.Topic, entry.For)
 			}
 			columns.ForMembers = set(columns.ForMembers, len(list), i, member+1)
@@ -195,10 +207,12 @@ func set(column []int32, length, i int, value int32) []int32 {
 func (e *responseEncoder) number(topic string, partition int32) (int32, error) {
 	index := e.topics.find(topic)
 	if index < 0 {
-		return 0, fmt.Errorf("topic %q is listed as unassigned, but is not in the group", topic)
+		return 0, violation(strategy.RuleTopic,
+			"topic %q is listed as unassigned, but is not in the group", topic)
 	}
 	if count := e.base[index+1] - e.base[index]; partition < 0 || partition >= count {
-		return 0, fmt.Errorf("partition %d of topic %q is listed as unassigned, but the topic has %d",
+		return 0, violation(strategy.RulePartition,
+			"partition %d of topic %q is listed as unassigned, but the topic has %d",
 			partition, topic, count)
 	}
 	return e.base[index] + partition, nil

@@ -59,10 +59,16 @@ func copied(from, to proto.Message) error {
 	return proto.Unmarshal(data, to)
 }
 
+// joinedUnits states the units of [joined] as constraints, so that sticky keeps
+// them.
+var joinedUnits = strategy.ConstraintsFunc(func(t *strategy.Table) strategy.Constraints {
+	return strategy.Constraints{Together: func(i int) string { return joined{}.Unit(nil, nil, t.Name(i).Partition) }}
+})
+
 func TestContract(t *testing.T) {
 	for _, a := range []strategy.Assignor{
 		sticky.Assignor{}, rangestrategy.Assignor{}, roundrobin.Assignor{},
-		strategy.Cooperative(joined{sticky.Assignor{}}),
+		strategy.Cooperative(joined{sticky.Assignor{Within: joinedUnits}}),
 	} {
 		t.Run(a.Name(), func(t *testing.T) {
 			t.Parallel()

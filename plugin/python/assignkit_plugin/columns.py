@@ -153,6 +153,11 @@ def _withhold(g: Group, owners: list[int], units: list[int]) -> dict[int, tuple[
     return withheld
 
 
+def _invalid(rule: str, detail: str) -> ValueError:
+    """Returns an error that names the broken rule, from which "plugin test" chooses its advice."""
+    return ValueError(f"the assignment is invalid: {rule}: {detail}")
+
+
 class _Writer:
     """Maps members and partitions to their indexes in the protocol."""
 
@@ -166,16 +171,17 @@ class _Writer:
 
     def member(self, member: str) -> int:
         if member not in self.members:
-            raise ValueError(f"the assignment contains unknown member {member!r}")
+            raise _invalid("member", f"it contains unknown member {member!r}")
         return self.members[member]
 
     def numbers(self, topic: str, numbers) -> list[int]:
         if topic not in self.topics:
-            raise ValueError(f"the assignment contains unknown topic {topic!r}")
+            raise _invalid("topic", f"it contains unknown topic {topic!r}")
         base, size = self.topics[topic]
         for p in numbers:
             if not 0 <= p < size:
-                raise ValueError(f"the assignment contains partition {p} of topic {topic!r}, which has {size} partitions")
+                detail = f"it contains partition {p} of topic {topic!r}, which has {size} partitions"
+                raise _invalid("partition", detail)
         return [base + p for p in numbers]
 
     def owners(self, plan: dict[str, Partitions]) -> list[int]:
@@ -185,7 +191,8 @@ class _Writer:
             for topic, numbers in lists.items():
                 for i in self.numbers(topic, numbers):
                     if owners[i]:
-                        raise ValueError(f"partition {i - self.topics[topic][0]} of topic {topic!r} is assigned twice")
+                        number = i - self.topics[topic][0]
+                        raise _invalid("once", f"partition {number} of topic {topic!r} is assigned twice")
                     owners[i] = owner
         return owners
 
@@ -194,6 +201,6 @@ class _Writer:
         for topic, of in sorted(reasons.items()):
             for p, reason in sorted(of.items()):
                 if reason not in REASONS:
-                    raise ValueError(f"unknown reason {reason!r}; valid reasons are {REASONS}")
+                    raise _invalid("reason", f"unknown reason {reason!r}; valid reasons are {REASONS}")
                 found.append((self.numbers(topic, [p])[0], reason))
         return found
