@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/strategy"
@@ -102,6 +103,8 @@ func (s *Case) AimNote(own *OwnStrategy) string {
 		return ""
 	case own.IsPerTopic():
 		return unknown + "The model assumes per_topic, because the group is even in each topic but not in total."
+	case clients.LackRevisions(s.clients()): // nor do those clients have per_topic
+		return ""
 	}
 	return unknown + "The model assumes even totals per member, not per_topic."
 }
