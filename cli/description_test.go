@@ -265,8 +265,9 @@ func TestEveryOutputOpensWithTheDescription(t *testing.T) {
 
 var (
 	summaryLine = regexp.MustCompile(
-		`(?m)^\S+: (\d+) (?:of \d+ partitions? moves?|moves?)(?: at the start| in \d+ rebalances?)? \(([^)]*)\)`)
-	partOfMoves = regexp.MustCompile(`(?:^|, )(\d+) `)
+		`(?m)^\S+: (?:(?:about )?\d+ to )?(\d+) (?:of \d+ partitions? moves?|moves?)` +
+			`(?: at the start| in \d+ rebalances?)?(?:, depending on random member IDs)? \(([^)]*)\)`)
+	partOfMoves = regexp.MustCompile(`(?:^|[,:] )(\d+) `)
 	// presentBalance matches a summary that calls the loads balanced without a change.
 	presentBalance = regexp.MustCompile(`(?m)^\S+: \d+ partitions? on \d+ members, skew \d+, balanced`)
 )

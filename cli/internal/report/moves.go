@@ -22,7 +22,7 @@ func movesText(r *simulation.Result, chance *Chance) string {
 	case n > 0 && chance.Moves.Max == 0:
 		text += ", after " + output.Count(n, "move") + " at the start"
 	case n > 0:
-		text += fmt.Sprintf(", and %d at the start", n)
+		text += fmt.Sprintf(", and %d more at the start", n)
 	}
 	return text
 }
@@ -65,7 +65,7 @@ func movement(chance *Chance) string {
 	why := reasons(events)
 	if chance.Moves.Varies() {
 		text += byChance
-		why = "at worst " + why
+		why = fmt.Sprintf("at worst %d: %s", t.Moves(), why)
 	}
 	text += " (" + why + ")"
 	if t.Placed > 0 {
@@ -130,8 +130,8 @@ func wasteful(total *Totals, excess int, reached bool) string {
 	switch {
 	case others <= 0:
 		return text
-	case !reached:
-		return fmt.Sprintf("%s, %d more not reaching balance", text, others)
+	case !reached: // moves count as needed only if they reach balance
+		return text + ", " + output.Count(others, "other")
 	case total.Forced > 0:
 		return fmt.Sprintf("%d needed for balance, %s", others, text)
 	}

@@ -66,7 +66,7 @@ func TestSummary(t *testing.T) {
 			step(1, strategy.Metrics{Max: 5, Min: 1, Skew: 4, Forced: 2}),
 			step(2, strategy.Metrics{Max: 4, Min: 4}),
 		},
-			"2 moves in 3 rebalances (all forced), and 3 at the start; " +
+			"2 moves in 3 rebalances (all forced), and 3 more at the start; " +
 				"skew up to 4 on the way; in the end skew 0, balanced"},
 		{"placed", []simulation.Step{
 			start,

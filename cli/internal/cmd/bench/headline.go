@@ -211,9 +211,9 @@ func (t *tables) tradeOff(list []standing) string {
 
 // moves formats a strategy's moves, and says which runs they cover.
 func (t *tables) moves(s standing) string {
-	text := output.Number(s.moves) + " voluntary move"
-	if s.moves != 1 {
-		text += "s"
+	text := output.Number(s.moves) + " moves from live members"
+	if s.moves == 1 {
+		text = "1 move from a live member"
 	}
 	switch {
 	case len(t.suite.Workloads) > 1:

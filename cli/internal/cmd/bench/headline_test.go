@@ -49,44 +49,44 @@ func TestHeadline(t *testing.T) {
 	rivals.suite.Workloads = workloads.suite.Workloads
 	rivals.rows = append(rivals.rows, tablesOf(even, even).rows...)
 
-	const alone = "a stayed balanced, with 5 voluntary moves."
+	const alone = "a stayed balanced, with 5 moves from live members."
 	for _, test := range []struct {
 		tables *tables
 		want   string
 	}{
 		{tablesOf(even), alone},
-		{tablesOf(even, even), "a and b stayed balanced, and tied at 5 voluntary moves."},
+		{tablesOf(even, even), "a and b stayed balanced, and tied at 5 moves from live members."},
 		{tablesOf(runWith(8, 0), even, even, runWith(6, 2)),
-			"Of the strategies that stayed balanced, b and c moved least: 5 voluntary moves, against 8 for a."},
+			"Of the strategies that stayed balanced, b and c moved least: 5 moves from live members, against 8 for a."},
 		{tablesOf(even, ownAim), "Of the strategies that stayed balanced, each by its own aim, b moved least: " +
-			"2 voluntary moves, against 5 for a. The skew reached 4 with b, but only 0 with a."},
+			"2 moves from live members, against 5 for a. The skew reached 4 with b, but only 0 with a."},
 		{tablesOf(even, runWith(8, 2)), alone + " b made 8, and did not stay balanced."},
 		{tablesOf(even, runWith(1, 2)),
 			alone + " b made only 1, but did not stay balanced (skew up to 2, against 0)."},
-		{tablesOf(ownAim, runWith(1, 4)), "a stayed balanced by its own aim, with 2 voluntary moves. " +
+		{tablesOf(ownAim, runWith(1, 4)), "a stayed balanced by its own aim, with 2 moves from live members. " +
 			"b made only 1, but did not stay balanced."},
-		{tablesOf(ownAim, unjudged), "b made 0 voluntary moves, with a skew of up to 0. a stayed balanced by its " +
+		{tablesOf(ownAim, unjudged), "b made 0 moves from live members, with a skew of up to 0. a stayed balanced by its " +
 			"own aim and made 2, but its skew reached 4. b has no verdict on its balance, because it follows " +
 			"measured load."},
-		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 voluntary move, " +
+		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 move from a live member, " +
 			"with a skew of up to 4; b made 8, but kept the skew to 2."},
-		{tablesOf(runWith(3, 4), runWith(3, 2)), "b and a did not stay balanced. b made 3 voluntary moves, " +
+		{tablesOf(runWith(3, 4), runWith(3, 2)), "b and a did not stay balanced. b made 3 moves from live members, " +
 			"with a skew of up to 2; a did no better in either."},
-		{tablesOf(even, unjudged), "a stayed balanced by partition count, with 5 voluntary moves. " +
+		{tablesOf(even, unjudged), "a stayed balanced by partition count, with 5 moves from live members. " +
 			"Not ranked: b (moves 0, skew up to 0), because it follows measured load."},
 		{tablesOf(unjudged),
-			"Balance is not proven for a. a made 0 voluntary moves, with a skew of up to 0."},
+			"Balance is not proven for a. a made 0 moves from live members, with a skew of up to 0."},
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
 			alone + " Not ranked: b left partitions unassigned; c broke its own constraints."},
 		{tablesOf(even, constrained),
-			"b stayed balanced by its own aim, with 9 voluntary moves. Not ranked: a ignores the constraints of b."},
+			"b stayed balanced by its own aim, with 9 moves from live members. Not ranked: a ignores the constraints of b."},
 		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance."},
 		{noLag, "Not ranked: a ran without signal lag."},
 		{interrupted, "No strategy is ranked, because some runs did not finish."},
-		{seeds, "a did not stay balanced. a made a median of 6 voluntary moves, with a skew of up to 3."},
-		{rivals, "a stayed balanced, with 10 voluntary moves over all workloads and seeds. " +
+		{seeds, "a did not stay balanced. a made a median of 6 moves from live members, with a skew of up to 3."},
+		{rivals, "a stayed balanced, with 10 moves from live members over all workloads and seeds. " +
 			"b made only 6, but did not stay balanced in 1 of 2 runs."},
-		{workloads, "a stayed balanced, with 10 voluntary moves over all workloads and seeds."},
+		{workloads, "a stayed balanced, with 10 moves from live members over all workloads and seeds."},
 	} {
 		if got := test.tables.headline(""); got != test.want {
 			t.Errorf("headline = %q, want %q", got, test.want)

@@ -51,10 +51,10 @@ func changes(r *simulation.Result) []change {
 }
 
 // before returns the baseline assignment, which is the result of step 0. If
-// there are no later steps, the baseline is the partitions that members own in
-// the input.
+// that step is the last, or moves partitions, the baseline is what members own
+// in the input.
 func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
-	if len(r.Steps) > 1 {
+	if startsSettled(r) {
 		return r.Steps[0].Assignment.Members
 	}
 	before := map[string][]strategy.TopicPartitions{}
@@ -73,3 +73,6 @@ func before(r *simulation.Result) map[string][]strategy.TopicPartitions {
 	}
 	return owned
 }
+
+// startsSettled reports whether a result has events, and moves nothing before them.
+func startsSettled(r *simulation.Result) bool { return len(r.Steps) > 1 && len(r.Steps[0].Moved) == 0 }

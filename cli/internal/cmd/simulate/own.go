@@ -47,6 +47,7 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 		sim.standsIn = true
 		return nil
 	}
+	sim.group.Model = model.spec
 	sim.note(input.AimNote(model.own))
 
 	// So far, the default strategy is the only candidate. It need not run

@@ -53,7 +53,7 @@ func partitionRows(results []*simulation.Result) [][]partitionRow {
 // movesByName collects each partition's moves since the baseline assignment.
 func movesByName(r *simulation.Result) map[strategy.TopicPartition][]simulation.MoveKind {
 	steps := r.Steps
-	if len(steps) > 1 {
+	if startsSettled(r) {
 		steps = steps[1:]
 	}
 	moves := map[strategy.TopicPartition][]simulation.MoveKind{}

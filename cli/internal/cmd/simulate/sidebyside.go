@@ -40,7 +40,12 @@ func (t *tables) append(dst []byte, p output.Terminal) []byte {
 }
 
 func (v *view) sideBySide() *tables {
-	t := &tables{title: v.title("partitions per member")}
+	subject := "partitions per member"
+	if v.ownersOnly {
+		subject += " (and which)"
+	}
+
+	t := &tables{title: v.title(subject)}
 	if v.listsMembers() {
 		t.members = v.memberColumns()
 	}

@@ -21,7 +21,7 @@ type totalsColumn struct {
 }
 
 var totalsColumns = []totalsColumn{
-	{"MOVES", "AT THE START", (*outcomes).startMoves},
+	{"MOVES AT", "THE START", (*outcomes).startMoves},
 	{"", "MOVES", (*outcomes).laterMoves},
 	{"", "REBALANCES", (*outcomes).rebalances},
 	{"PARTITIONS", "UNASSIGNED", (*outcomes).unassigned},

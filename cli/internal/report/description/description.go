@@ -38,6 +38,7 @@ type Group struct {
 
 	Protocol string           `json:"protocol,omitempty"`
 	Strategy string           `json:"strategy,omitempty"` // its name in Kafka
+	Model    string           `json:"-"`                  // what stands for Strategy in the results, or ""
 	Clients  []clients.Client `json:"clients,omitempty"`
 
 	Assumed []string `json:"assumed,omitempty"`
@@ -106,7 +107,7 @@ func (g *Group) Facts() (facts []page.Fact) {
 		add("under any strategy", g.idle())
 	}
 
-	add("runs", g.protocol(), g.client())
+	add("uses", g.protocol(), g.client())
 	add("assumed", g.Assumed...)
 	add("note", g.Notes...)
 	return facts
@@ -168,7 +169,11 @@ func (g *Group) idle() string {
 func (g *Group) protocol() string {
 	var parts []string
 	if g.Strategy != "" {
-		parts = append(parts, "strategy "+g.Strategy)
+		name := g.Strategy
+		if g.Model != "" && g.Model != name {
+			name += " (here " + g.Model + ")"
+		}
+		parts = append(parts, "strategy "+name)
 	}
 
 	switch g.Protocol {
