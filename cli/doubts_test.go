@@ -70,8 +70,7 @@ func newWorkspace(t *testing.T) workspace {
 		"racks.yaml": strings.Replace(group, ", payments: 2", "", 1),
 		"right.yaml": fmt.Sprintf(rule, "payments"), "typo.yaml": fmt.Sprintf(rule, "payment"),
 		"lag.yaml":  "name: lag\nweight: partition.lag",
-		"half.yaml": "name: r\ntogether: partition.number / 2", "pair.yaml": "name: r\ntogether: partition.number % 2",
-		"size.yaml": "name: r\neligible: member.labels.memory >= '16Gi'",
+		"pair.yaml": "name: r\ntogether: partition.number % 2",
 		"known.txt": describedGroup("0"), "unknown.txt": describedGroup("-"),
 		"cases.jsonl": fmt.Sprintf(aCase, "t", "t") + fmt.Sprintf(aCase, "u", "u"),
 		"idle.jsonl":  fmt.Sprintf(aCase, "t", "gone") + fmt.Sprintf(aCase, "u", "u"),
@@ -134,12 +133,6 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 		"rule's lag": {
 			"simulate DIR/group.yaml -s rules:DIR/lag.yaml", "group", "racks", "lag of topic payments",
 		},
-		"rule's text":   {"simulate DIR/group.yaml -s rules:DIR/half.yaml", "half", "pair", "together: / keeps"},
-		"rule in bench": {"bench -w DIR/group.yaml -s rules:DIR/half.yaml", "half", "pair", "together: / keeps"},
-		"rule's order": {
-			"simulate --topics t=1 --members a,label.memory=8Gi -s rules:DIR/size.yaml", "8Gi", "32Gi", "trimSuffix",
-		},
-		"assertion's text": {asserting + "max<=len(partitions)//2", "//", "/", "is a comment"},
 		"missing label": {
 			"simulate --topics payments=1,t=2 --members a,label.z=pci -s rules:DIR/right.yaml",
 			"z=", "zone=", "labels.zone",
@@ -201,19 +194,24 @@ func TestDoubtsReachEveryOutput(t *testing.T) {
 	}
 }
 
-func TestMisleadingRuleIsReportedOnce(t *testing.T) {
+func TestMisleadingExpressionFailsTheCommand(t *testing.T) {
 	w := newWorkspace(t)
-	for command, want := range map[string]string{
-		"simulate DIR/group.yaml --what-if members=1..3":      "doubt: ",
-		"simulate DIR/group.yaml --join c --failover":         "doubt: ",
-		"explain DIR/group.yaml --topic orders --partition 0": "doubt: ",
-		"bench -w herd,growth --seeds 2":                      "doubt: ",
-		"assign DIR/cases.jsonl":                              "using it unchanged",
+	w.write("half.yaml", "name: r\ntogether: partition.number / 2")
+	w.write("size.yaml", "name: r\neligible: member.labels.memory >= '16Gi'")
+	const sized = "simulate --topics t=1 --members a,label.memory="
+	for _, c := range []struct {
+		command string
+		code    int
+		want    string
+	}{
+		{command: "simulate DIR/group.yaml -s rules:DIR/half.yaml", code: 1, want: "int(partition.number / 2)"},
+		{command: "simulate DIR/group.yaml --assert max<=len(partitions)//2", code: 2, want: "int(a / b)"},
+		{command: sized + "8Gi -s rules:DIR/size.yaml", code: 1, want: "trimSuffix"},
+		{command: sized + "8Gi --assert members[0].labels.memory>='16Gi'", code: 3, want: "trimSuffix"},
+		{command: sized + "32Gi -s rules:DIR/size.yaml --strict", code: 0},
 	} {
-		_, stderr := w.run(0, command+" -s rules:DIR/half.yaml")
-		if strings.Count(stderr, "fractions") != 1 || !strings.Contains(stderr, want) {
-			t.Errorf("%s: got %q, want one line about fractions, with %q", command, stderr, want)
-		}
+		_, stderr := w.run(c.code, c.command)
+		w.expect(stderr, c.want)
 	}
 }
 

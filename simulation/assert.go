@@ -222,22 +222,7 @@ func assert(
 		}
 	}
 
-	doubts = append(doubts, misreadings(evaluator, assertions)...)
 	return failures, doubts, nil
-}
-
-// misreadings returns the doubts about misleading text and comparisons in the
-// assertions. Call it after they have been evaluated.
-func misreadings(evaluator *expression.Evaluator, assertions []*Assertion) (doubts []string) {
-	for _, assertion := range assertions {
-		for _, text := range assertion.program.Doubts() {
-			doubts = append(doubts, assertion.doubt(text))
-		}
-		if text := evaluator.Doubt(assertion.program); text != "" {
-			doubts = append(doubts, assertion.doubt(text))
-		}
-	}
-	return doubts
 }
 
 func (a *Assertion) doubt(text string) string { return "assertion " + clipSource(a.text) + ": " + text }

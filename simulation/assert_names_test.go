@@ -11,7 +11,7 @@ import (
 // the assertion vacuous if it selects what to check. One that only makes an
 // exception hides no failure, so it is accepted.
 func TestAssertReportsNamesThatNoStepHas(t *testing.T) {
-	member := strategy.Member{ID: "a", Rack: "x", Labels: map[string]string{"tier": "gold", "memory": "512Mi"}}
+	member := strategy.Member{ID: "a", Rack: "x", Labels: map[string]string{"tier": "gold"}}
 	member.Topics = []string{"t"}
 	group := strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 2}}, Members: []strategy.Member{member}}
 	result := mustRun(t, &Scenario{Group: group}, sticky.Assignor{})
@@ -44,7 +44,6 @@ func TestAssertReportsNamesThatNoStepHas(t *testing.T) {
 			`none(members, .instance == "i")`,
 			`none(members, "u" in .topics)`,
 			`all(members, .labels.tier != "glod")`,
-			`all(members, .labels.memory > "2Gi")`,
 		},
 		"vacuous": {
 			`all(partitions, .topic != "u" || .owner == "b")`,

@@ -1,7 +1,6 @@
 package expression
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -29,6 +28,8 @@ type arithmetic struct {
 	// root locates the outermost node. A division at the root needs no added
 	// check, because the evaluator checks the final result.
 	root file.Location
+
+	comparisons map[file.Location]comparison
 }
 
 // arithmeticFunctions declares the checked functions that the [arithmetic]
@@ -64,8 +65,8 @@ func (a arithmetic) Visit(slot *ast.Node) {
 			// The operands may be numbers in text, such as labels. So a < b
 			// becomes compare(a, b) < 0.
 			if !isNumber(node.Left.Type()) && !isNumber(node.Right.Type()) {
-				env := &ast.IdentifierNode{Value: "$env"}
-				node.Left = call("·compare", node, node.Left, node.Right, env)
+				about := a.comparisons[node.Location()]
+				node.Left = call("·compare", node, node.Left, node.Right, &ast.ConstantNode{Value: &about})
 				node.Right = &ast.IntegerNode{}
 			}
 		}
@@ -163,35 +164,6 @@ func sum(x ...any) (total any, err error) {
 		total, err = add(total, list.Index(i).Interface())
 	}
 	return total, err
-}
-
-// compare orders two values, and compares numeric strings as numbers. Labels
-// are always strings, and users expect "16" to be greater than "4". The third
-// argument is the environment.
-func compare(x ...any) (any, error) {
-	a, b, ok := both[string](x[0], x[1])
-	switch {
-	case ok:
-		order := compareText(a, b)
-		if e := evaluatorOf(x[2]); e != nil {
-			e.checkOrder(a, b, order)
-		}
-		return order, nil
-	case runtime.Less(x[0], x[1]):
-		return -1, nil
-	case runtime.More(x[0], x[1]):
-		return 1, nil
-	}
-	return 0, nil
-}
-
-func compareText(a, b string) int {
-	if m, ok := parseNumber(a); ok {
-		if n, ok := parseNumber(b); ok && m != n {
-			return cmp.Compare(m, n)
-		}
-	}
-	return cmp.Compare(a, b)
 }
 
 func parseNumber(text string) (float64, bool) {

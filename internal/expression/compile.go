@@ -76,7 +76,8 @@ type Options struct {
 	// FromText is the syntax that error hints suggest for converting text to a
 	// number. The default is "float(...)".
 	FromText string
-	// UniqueKey is the syntax that doubts suggest for a [Key] that joins nothing.
+	// UniqueKey is the syntax that hints suggest for a [Key] that joins nothing.
+	// If it is set, a key is checked as one that divides the variable partition.
 	UniqueKey string
 	Written   Written
 
@@ -117,9 +118,7 @@ type Program struct {
 	optional map[string]bool // paths that are tested for nil
 	literals func() []Literal
 
-	doubts       []string
-	namesVersion bool // the source has the word "version"
-	bareCount    bool // count is called without a condition
+	bareCount bool // count is called without a condition
 }
 
 // Compile checks and compiles an expression. Any error is an [*Error].
@@ -160,11 +159,14 @@ func Compile(source string, opts Options) (program *Program, err error) {
 		fromText: opts.fromText(),
 	}
 	var compiled *vm.Program
+	var reading *reader
 	lowered := lowerBooleans(source)
 	checked, err := expr.Compile(lowered, options(opts, nil)...)
 	if err == nil {
 		visitor.root = checked.Node().Location()
 		visitor.decisive = decisiveLoops(checked.Node())
+		reading = read(source, checked.Node(), opts)
+		visitor.comparisons = reading.comparisons
 		compiled, err = expr.Compile(lowered, options(opts, visitor)...)
 	}
 
@@ -184,13 +186,15 @@ func Compile(source string, opts Options) (program *Program, err error) {
 	if e := checkResult(checked.Node(), source, opts, 1, 0); e != nil {
 		return nil, e
 	}
+	if reading.refusal != nil {
+		return nil, reading.refusal
+	}
 
 	return &Program{
 		source: source, at: opts.At, want: opts.Want, env: reflect.TypeOf(opts.Env), program: compiled,
 		reads: visitor.reads, inner: visitor.inner, through: visitor.through, optional: visitor.optional,
-		literals: sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
-		doubts:   findDoubts(source, checked.Node(), opts), bareCount: visitor.bareCount,
-		namesVersion: strings.Contains(strings.ToLower(source), "version"),
+		literals:  sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
+		bareCount: visitor.bareCount,
 	}, nil
 }
 

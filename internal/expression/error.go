@@ -51,6 +51,12 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
+// A misreadError ends an evaluation whose values would give another result than
+// the expression reads.
+type misreadError struct{ problem, hint string }
+
+func (e *misreadError) Error() string { return e.problem + "; " + e.hint }
+
 // excerpt is the number of characters shown on each side of the caret.
 const excerpt = 60
 

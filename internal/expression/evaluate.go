@@ -49,9 +49,6 @@ type Evaluator struct {
 	ended atomic.Bool
 	ctx   context.Context
 	stop  func() bool
-
-	program *Program            // of the current evaluation
-	doubts  map[*Program]string // see [Evaluator.Doubt]
 }
 
 // NewEvaluator returns an evaluator that stops when ctx is done or after budget
@@ -106,7 +103,6 @@ func (e *Evaluator) run(p *Program, env any) (any, error) {
 		return nil, fmt.Errorf("expression: compiled for %v, run on %T", p.env, env)
 	}
 	e.taken = 0
-	e.program = p
 	if err := e.count(); err != nil {
 		return nil, p.failed(err)
 	}
@@ -125,6 +121,13 @@ func (p *Program) failed(err error) error {
 		e.Err = err
 		return e
 	}
+
+	// The fix is part of the problem, which is all that an assertion shows.
+	var misread *misreadError
+	if errors.As(err, &misread) {
+		return fault(p.source, p.at, known.Line, known.Column, misread.Error(), "")
+	}
+
 	problem, hint := explain(known.Message, Options{Env: reflect.Zero(p.env).Interface()})
 	// The compiler accepts such a count, which works for an empty list.
 	if p.bareCount && strings.HasPrefix(problem, "interface conversion") && strings.HasSuffix(problem, "not boolean") {

@@ -50,7 +50,8 @@ type guard struct {
 	fromText string              // see Options
 	hosts    map[string]Function // the caller's functions, by name
 
-	bareCount bool // count is called without a condition
+	comparisons map[file.Location]comparison // see [reader]
+	bareCount   bool                         // count is called without a condition
 }
 
 // options returns the expr options for type checking if visitor is nil, and for
@@ -91,7 +92,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Function(lookupName, opts.lookup, (func(any, any, any) any)(nil)),
 		expr.Function(emptyName, nilIfEmpty, (func(any) any)(nil)),
 		expr.Function(checkName, opts.check, (func(any, string, any) bool)(nil)),
-		expr.Function(inRangeName, inRange, (func(any, int, int, any) bool)(nil)),
+		expr.Function(inRangeName, inRange, (func(any, int, int) bool)(nil)),
 	)
 
 	// Patches run in order. The guard precedes the others here, because it
@@ -100,7 +101,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Patch(visitor),
 		expr.Patch(checks{visitor, opts}),
 		expr.Patch(missing{visitor, map[string]bool{}, opts.Assertion}),
-		expr.Patch(arithmetic{visitor.root}),
+		expr.Patch(arithmetic{visitor.root, visitor.comparisons}),
 		expr.Patch(characters{}),
 		expr.Patch(counterexamples{visitor, opts}),
 		expr.Patch(ranges{}),

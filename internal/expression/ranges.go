@@ -29,13 +29,13 @@ func (ranges) Visit(n *ast.Node) {
 
 	// The guard refuses other bounds.
 	if from, to, ok := both[*ast.IntegerNode](span.Left, span.Right); ok {
-		*n = call(inRangeName, test, test.Left, from, to, &ast.IdentifierNode{Value: "$env"})
+		*n = call(inRangeName, test, test.Left, from, to)
 	}
 }
 
 // inRange reports whether a value is one of a range's whole numbers, as expr's
-// "in" does. A fraction between the bounds causes a doubt. The arguments are
-// the value, the two bounds and the environment.
+// "in" does. A fraction between the bounds is an error, because it reads as
+// being in the range. The arguments are the value and the two bounds.
 func inRange(arguments ...any) (any, error) {
 	from, to := arguments[1].(int), arguments[2].(int)
 	if n, ok := arguments[0].(int); ok { // a float64 would round a large one
@@ -48,9 +48,8 @@ func inRange(arguments ...any) (any, error) {
 		return isBetween, nil
 	}
 
-	if e := evaluatorOf(arguments[3]); e != nil && !e.hasDoubt() {
-		e.setDoubt(fmt.Sprintf("%d..%d has only whole numbers, so %v is not in it; "+
-			"to include fractions, write x >= %[1]d && x <= %[2]d", from, to, x))
+	return false, &misreadError{
+		problem: fmt.Sprintf("%d..%d has only whole numbers, so %v is not in it", from, to, x),
+		hint:    fmt.Sprintf("to include fractions, write x >= %d && x <= %d", from, to),
 	}
-	return false, nil
 }

@@ -31,44 +31,45 @@
 //   - 7 / 2 is 3.5. % takes integers, and its result has the sign of the left
 //     operand.
 //   - < and > compare two numeric strings by value ("16" > "4"). All other
-//     strings, including versions, are compared byte by byte.
+//     strings are compared byte by byte; but see "Sizes, durations and
+//     versions".
 //   - len, indexOf, lastIndexOf and slices such as partition.topic[0:2] count
 //     characters.
 //   - hash(value) turns a string or an integer into an integer from 0 to
 //     2³¹ − 1. It is the first 31 bits of the SHA-256 of the text or the
 //     decimal digits, so it is the same in every process and release.
 //
-// # Misleading expressions
+// # Refused expressions
 //
-// These load, but cause a doubt in a preview. A member warns once for each
-// version of the file.
+// These are valid in expr, but would do otherwise than they read. Loading them
+// fails with the spelling that works:
 //
-//   - "a; b" means b alone. Write a && b.
-//   - In "eligible: ! (a)", YAML drops the !. Write not (a).
-//   - "n // 2" is n, and a comment. Write int(n / 2).
-//   - Outside a | block, YAML joins lines, so a // comment includes the next
-//     line. Write /* note */.
-//   - partition.number / 2 is 0, 0.5, 1 and so on. In together, or before ==,
-//     != or in, write int(partition.number / 2).
-//   - A condition in together makes two sets, so all other partitions share an
-//     owner too. If you want that, write condition ? 1 : 0. To keep only the
-//     matching partitions together, write
-//     condition ? "unit" : partition.topic + "/" + string(partition.number).
-//   - A value of together that does not read partition, such as false, makes
-//     one set of all partitions. If you want that, write 0 * partition.number.
-//   - The range 1..2 has only 1 and 2, so 1.5 is not in it. Write x >= 1 && x
-//     <= 2. This is a doubt only when an actual value is a fraction between the
-//     bounds.
-//   - n in [3-5] means n in [-2]. Write n in 3..5, which includes 5.
-//   - n ^ 1 is n to the power of 1. Write n + 1 - n % 2 * 2.
-//   - x >= "16Gi" is true for 8Gi. Write float(trimSuffix(x, "Gi")) >= 16.
-//   - x >= "1.10" is true for 1.9. Within one major version, write int(split(x,
-//     ".")[1]) >= 10.
+//   - "a; b", which means b alone.
+//   - "eligible: ! (a)", in which YAML drops the !.
+//   - "n // 2" or "12 // n", if what follows // could be a divisor. A date is a
+//     comment. So is a word or a constant calculation after a number, unless
+//     let declares that word.
+//   - A // comment outside a | block, if YAML joins the next line of code to it.
+//   - partition.number / 2 in together, or beside ==, != or in. It is 0, 0.5, 1
+//     and so on.
+//   - A condition in together, which also joins all partitions for which it is
+//     false. A field, n % 2 == 0 and n < count / 2 read as two sets, and load.
+//   - A value of together that does not read partition, such as false or 2. To
+//     make one set of all partitions, write true, 0, 1, a text or group.name.
+//   - n in [3-5], which means n in [-2].
+//   - n ^ 1, which is a power, unless it is part of a numeric rule and n is not
+//     the partition's number.
 //
-// Sizes and versions cause a doubt only when two actual values compare in the
-// wrong order. 1.9 and 1.12 pass as decimals, unless the expression contains
-// the word "version". The suffix m means a thousandth beside a plain number, as
-// for CPUs. It means a megabyte beside a unit, as in the JVM's 4096m and 2g.
+// # Sizes, durations and versions
+//
+// As text, "8Gi" is greater than "16Gi", "2m" is less than "30s", and "v1.9" is
+// greater than "v1.10". A comparison fails if such values would give another
+// result than their text does. If both are literals, the rules do not load.
+// Ids, hosts, racks and topics are names, and are always compared as text.
+//
+// 1.9 and 1.10 are decimals, unless an operand's name contains "version" or
+// "release". The suffix m means a thousandth beside a plain number, as for
+// CPUs, a megabyte beside a size, and a minute beside a duration.
 //
 // # Missing signals in weight
 //
@@ -93,6 +94,8 @@
 //   - division or % by zero, overflow, or a non-finite result anywhere in an
 //     expression;
 //   - int or float of a non-numeric string;
+//   - sizes, durations or versions that would compare wrongly as text;
+//   - a fraction within a range, as in 1.5 in 1..2, which has only 1 and 2;
 //   - an index out of range, or a result outside the field's range.
 //
 // A rule may fail without harm for a member or partition that eligible

@@ -11,7 +11,6 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
@@ -60,8 +59,6 @@ func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 // problem evaluates some rules, and returns the solver's input. The rule
 // eligible must come first.
 func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem, error) {
-	defer r.reportDoubts()
-
 	input := solverinput.Of
 	if r.config.LeaderRacks {
 		input = solverinput.OfLeaders
@@ -80,32 +77,6 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 		}
 	}
 	return problem, nil
-}
-
-// reportDoubts reports the rules that do not mean what they seem to. A preview
-// collects them, and any other host gets one warning for each.
-func (r *run) reportDoubts() {
-	for _, rule := range r.programs() {
-		for _, text := range rule.Doubts() {
-			r.reportDoubt(rule.What(), text, text)
-		}
-		if text := r.evaluator.Doubt(rule); text != "" {
-			// The text varies with the members' labels, so a fixed kind keeps
-			// the warning from repeating.
-			r.reportDoubt(rule.What(), "comparison", text)
-		}
-	}
-}
-
-// reportDoubt hands a doubt to the context's collector. Without a collector, it
-// logs one warning for each rule and kind.
-func (r *run) reportDoubt(rule, kind, text string) {
-	kind = "doubt " + rule + " " + kind
-	collected := call.AddDoubt(r.ctx, kind, rule+": "+text)
-	if !collected {
-		r.reports.once(kind, "a rule may not mean what it seems to; using it unchanged",
-			slog.String("rule", rule), slog.String("doubt", text))
-	}
 }
 
 // memberError adds the current member's ID to an error.

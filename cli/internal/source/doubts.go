@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
@@ -26,7 +25,7 @@ func (s *Case) Doubts(
 	ctx context.Context, assignor strategy.Assignor, result *simulation.Result,
 ) (names, doubts []string) {
 	spec, steps := result.Strategy, result.Steps
-	ctx, _ = call.CollectDoubts(guard.ForStrategy(ctx, spec)) // probes would repeat the result's
+	ctx = guard.ForStrategy(ctx, spec)
 	groups := make([]*strategy.Group, len(steps))
 	for i := range steps {
 		groups[i] = steps[i].Group

@@ -22,7 +22,7 @@ func DependsOnIDs(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 		return false // the user cannot change how the broker breaks ties
 	}
 
-	// Doubts about these groups are not about the user's.
+	// A hook that fails for these groups is no doubt about the user's.
 	ctx, _ = call.CollectDoubts(ctx)
 	g = withoutHistory(g, a)
 	return probeWithHooks(ctx, a, g).DiffersFromAny(g, diagnose.Restarts(g)...)

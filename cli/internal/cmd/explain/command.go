@@ -19,7 +19,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -215,7 +214,6 @@ func run(ctx context.Context, o *options) (err error) {
 		assignor = loaded.JoinersLast(assignor)
 	}
 
-	ctx, _ = call.CollectDoubts(ctx) // explaining would repeat the result's
 	result, err := simulation.Run(ctx, scenario, spec, assignor)
 	if err != nil {
 		return err

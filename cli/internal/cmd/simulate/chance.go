@@ -8,7 +8,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/chance"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -31,10 +30,6 @@ func (r *runner) tryOrders(
 		}
 		return nil, nil
 	}
-
-	// The first run has collected the assignor's doubts. These runs would
-	// repeat them, so they get a collector that nobody reads.
-	ctx, _ = call.CollectDoubts(ctx)
 
 	// Other orders are made with new IDs. They say nothing about an assignor
 	// that matches or hashes the IDs.

@@ -14,14 +14,14 @@ import (
 const quiet, fails = "", "does not hold"
 
 // misreadings has fields of rules files and of scenarios, each with a part of its
-// only doubt, failure or error. Assertions see one unassigned partition, a-0.
+// only failure or error. Assertions see one unassigned partition, a-0.
 var misreadings = []struct{ field, want string }{
 	{`assert: unassigned == 0; rounds < 9`, fails},
 	{`assert: let n = 0; unassigned == n; let m = 9; rounds < m`, fails},
 	{`assert: all(partitions, {.owner != ""; .number < 9})`, fails},
 	{`assert: unassigned == 1; rounds < 9;`, quiet},
 	{`assert: unassigned; rounds < 9`, "with &&"},
-	{`eligible: member.rack == "x"; partition.number < 9`, "with &&"},
+	{`eligible: member.rack == "9m"; partition.number < 9`, "with &&"},
 	{`eligible: let r = member.rack; r != "a;b";`, quiet},
 
 	{`assert: all(partitions, .owner != nil)`, fails},
@@ -39,15 +39,24 @@ var misreadings = []struct{ field, want string }{
 	{`assert: ! (unassigned == 1) || rounds < 9`, quiet},
 	{`assert: ! 'unassigned == 1'`, quiet},
 	{`assert: ! unassigned == 1`, "not (a == b)"},
-	{`eligible: ! (member.rack == "x")`, `write not (member.rack == "x")`},
-	{`eligible: ! member.rack == "x"`, `write not (member.rack == "x")`},
+	{`eligible: ! (member.rack == "9m")`, `write not (member.rack == "9m")`},
+	{`eligible: ! member.rack == "9m"`, `write not (member.rack == "9m")`},
 	{`allow_unread: ! partition.active`, `write not partition.active`},
+	{`limit: ! 9`, quiet},
+	{`limit: ! member.rack == "9m"?9 :8`, "not (...)"},
 	{`eligible: '! (member.rack == "y")'`, quiet},
 	{"eligible: |\n  ! (member.rack == \"y\")", quiet},
 
 	{`assert: max <= len(partitions) // 2`, "int(a / b)"},
 	{`limit: 100 // group.members`, "int(a / b)"},
 	{`together: partition.number // 2 % 3 // pairs`, "int(a / b)"},
+	{`limit: let n = group.members; 12 // n`, "int(a / b)"},
+	{`assert: let n = 2; max <= 16 // n`, "int(a / b)"},
+	{`limit: 100 // 2 * group.members`, "int(a / b)"},
+	{`limit: 12 // partitions`, quiet},
+	{`limit: 12 // 8 + 4`, quiet},
+	{`limit: group.partitions // 2025-01-31`, quiet},
+	{"limit: |\n  group.partitions //\n  + 1", quiet},
 	{`limit: group.partitions // 2 would be too few`, quiet},
 	{`assert: rounds <= 9 // max`, quiet},
 	{`limit: 64 // 8 * 8`, quiet},
@@ -66,6 +75,13 @@ var misreadings = []struct{ field, want string }{
 	{`together: partition.number / 2`, "int(partition.number / 2)"},
 	{`together: let n = partition.number / 2; partition.topic + string(n)`, "int(partition.number / 2)"},
 	{`eligible: partition.number / 2 == 0`, "int(partition.number / 2)"},
+	{`eligible: 0 != partition.number / 2`, "int(partition.number / 2)"},
+	{`together: let n = partition.number; n / 2`, "int(n / 2)"},
+	{`eligible: partition.number / 2 == int(partition.number / 2) || true`, quiet},
+	{`eligible: partition.number / 2 not in [7.5, 8]`, quiet},
+	{`together: partition.number / 1`, quiet},
+	{`together: partition.number / 2.0`, quiet},
+	{`together: let n = partition.number; max(n, 2) - partition.count / 2`, quiet},
 	{`together: floor(partition.number / 2)`, quiet},
 	{`together: (partition.number - partition.number % 2) / 2`, quiet},
 	{`together: partition.number / partition.count`, quiet},
@@ -74,13 +90,21 @@ var misreadings = []struct{ field, want string }{
 
 	{`together: partition.topic in ["a", "b"]`, `? "unit" : partition.topic`},
 	{`together: 'partition.topic == "a" ? "unit" : partition.topic + "/" + string(partition.number)'`, quiet},
+	{`together: partition.number < 2`, "? 1 : 0"},
+	{`together: partition.number % 2 == 0`, quiet},
+	{`together: partition.number < partition.count / 2`, quiet},
+	{`together: partition.active`, quiet},
 	{`together: 0 * partition.number`, quiet},
 
 	{`together: false`, "one member gets them all"},
-	{`together: True`, "one member gets them all"},
+	{`together: 2`, "one member gets them all"},
 	{`together: '"partition.number"'`, "one member gets them all"},
 	{`together: let n = 1; n > 2`, "one member gets them all"},
 	{`together: group.members`, "one member gets them all"},
+	{`together: True`, quiet},
+	{`together: 1`, quiet},
+	{`together: '"all"'`, quiet},
+	{`together: group.name`, quiet},
 
 	{`eligible: number(member.labels, "cpu", 1) in 1..2 || partition.number < 9`, "1.9 is not in it"},
 	{`eligible: float(member.labels.cpu) not in 1..2`, "x >= 1 && x <= 2"},
@@ -99,6 +123,8 @@ var misreadings = []struct{ field, want string }{
 
 	{`together: partition.number ^ 1`, "power"},
 	{`weight: partition.number ^ 2`, quiet},
+	{`weight: partition.count ^ 1`, quiet},
+	{`assert: max ^ 1 < 9`, quiet},
 
 	{`eligible: member.labels.memory >= "16Gi"`, "trimSuffix"},
 	{`eligible: member.labels.memory >= "1Ti"`, "trimSuffix"},
@@ -107,7 +133,22 @@ var misreadings = []struct{ field, want string }{
 	{`eligible: ("512m" > "2g")`, "trimSuffix"},
 	{`eligible: ("8g" > "16384m")`, "trimSuffix"},
 	{`eligible: ("4096m" > "2g" && "4096m" > "2Gi" && "2g" > "2040m" && "2m" > "1024k" && "2" > "1500m")`, quiet},
-	{`eligible: member.labels.cpu >= "1.10"`, "split"},
+	{`eligible: ("1Gi" <= "1024Mi")`, "trimSuffix"},
+	{`eligible: ("8gb" >= "16gb")`, `trimSuffix(x, "gb")`},
+	{`eligible: ("5%" > "10%")`, `trimSuffix(x, "%")`},
+	{`eligible: true || "2m" <= "30s"`, `trimSuffix(x, "s")`},
+	{`assert: true || "8Gi" >= "16Gi"`, `trimSuffix(x, "Gi")`},
+	{`eligible: member.labels.delay <= "30s"`, `"2m" <= "30s" would be true`},
+	{`assert: all(members, .labels.delay < "1h30m")`, `"2m" < "1h30m" would be false`},
+	{`eligible: ("1d" > "12h" && "7d" > "30d")`, "trimSuffix"},
+	{`eligible: ("1Gi" >= "1024Mi" && "1000m" >= "1" && "5m" > "30s" && member.labels.delay > "10s")`, quiet},
+	{`eligible: member.labels.none < "16Gi" && (member.labels.none ?? "0") < "16Gi"`, quiet},
+	{`eligible: ("1a" < "1b" && "9b" > "10b" && "eu-west-1d" < "eu-west-1h" && member.rack > "10m")`, quiet},
+	{`eligible: let v = member.labels.version; v >= "1.10"`, "[1]"},
+	{`assert: 'all(map(members, .labels.version), # >= "1.10")'`, "[1]"},
+	{`eligible: ("10.1.2" >= "9")`, "[0]"},
+	{`eligible: member.labels.cpu >= "1.10" && member.labels.cpu >= "1.50" && member.labels.version < "2"`, quiet},
+	{`eligible: ("v1.2.3" < "v1.3.0" && "1.2.3-rc1" < "1.2.4" && "2025.01.31" < "2025.10.01")`, quiet},
 	{`eligible: member.labels.version >= "1.12"`, "split"},
 	{`eligible: ("v1.9.2" >= "v1.11.0")`, "split"},
 	{`eligible: member.labels.memory >= "4Gi" && member.labels.version >= "1.8"`, quiet},
@@ -143,10 +184,11 @@ func TestMisreadings(t *testing.T) {
 	}
 }
 
-// remarksOn runs a field twice, and returns its warnings, doubts, failures and errors.
+// remarksOn runs a field, and returns its warnings, doubts, failures and errors.
 func remarksOn(t *testing.T, field string) []string {
 	scenario := "topics: {a: 4, b: 4}\n" +
-		"members: [{id: m, rack: x, labels: {memory: 8Gi, cpu: '1.9', version: '1.9', empty: ''}}]\n"
+		"members: [{id: m, rack: 9m,\n" +
+		"  labels: {memory: 8Gi, cpu: '1.9', version: '1.9', delay: 2m, empty: ''}}]\n"
 	if strings.Contains(field, "assert:") {
 		scenario, field = field+scenario, "eligible: partition.topic != 'a' || partition.number > 0\n"
 	}
@@ -163,12 +205,9 @@ func remarksOn(t *testing.T, field string) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	var result *simulation.Result
-	for range 2 {
-		result, err = simulation.Run(t.Context(), s, "rules", a)
-		if err != nil {
-			return []string{err.Error()}
-		}
+	result, err := simulation.Run(t.Context(), s, "rules", a)
+	if err != nil {
+		return []string{err.Error()}
 	}
 	failures, remarks, err := simulation.AssertWithDoubts(t.Context(), result, s.Assertions)
 	if err != nil {
