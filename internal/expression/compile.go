@@ -82,7 +82,7 @@ type Options struct {
 	Written   Written
 
 	// Assertion makes "a; b" require both conditions. It also makes a "" from a
-	// function or a list count as nil, as Missing does for fields.
+	// function count as nil, as Missing does for fields.
 	Assertion bool
 
 	// Missing reports whether a variable's field holds a placeholder for an

@@ -100,7 +100,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 	options = append(options,
 		expr.Patch(visitor),
 		expr.Patch(checks{visitor, opts}),
-		expr.Patch(missing{visitor, map[string]bool{}, opts.Assertion}),
+		expr.Patch(newMissing(visitor, opts.Assertion)),
 		expr.Patch(arithmetic{visitor.root, visitor.comparisons}),
 		expr.Patch(characters{}),
 		expr.Patch(counterexamples{visitor, opts}),

@@ -31,6 +31,11 @@ var misreadings = []struct{ field, want string }{
 	{`assert: owner("a", 0) != nil`, fails},
 	{`assert: all(members, .instance != nil)`, fails},
 	{`assert: owner("a", 1) != nil && owner("a", 0) == "" && (owner("a", 0) ?? "") == ""`, quiet},
+	{`assert: 'all(map(members, .labels.empty), # != nil)'`, quiet},
+	{`assert: 'all(map(partitions, owner(.topic, .number)), # != nil)'`, fails},
+	{`assert: 'all(map(partitions, lower(.owner)), # != nil)'`, fails},
+	{`assert: 'let ids = map(partitions, let t = .topic; owner(t, 0)); nil not in ids'`, fails},
+	{`assert: 'all(map(members, lower(.labels.empty)), # != nil)'`, "never nil"},
 	{`assert: all(members, .rack != nil && .labels.empty != nil)`, quiet},
 
 	{`assert: ! (unassigned == 1)`, fails},

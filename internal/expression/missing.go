@@ -17,9 +17,21 @@ const (
 // ?? and in comparisons with nil. Everywhere else, an absent value is "" or 0.
 type missing struct {
 	*guard
-	tested map[string]bool // variables that were tested for nil, including the loop variable "#"
+	tested map[string]bool // variables that were tested for nil
+
+	// elementTests has the reads of a loop's element that may give nil. The value
+	// is true for a test whose loop has not been visited yet.
+	elementTests map[ast.Node]bool
+	withNil      map[ast.Node]ast.Node // for each added node that turns nil into "", its operand
 
 	emptyIsNil bool // see [Options.Assertion]
+}
+
+func newMissing(g *guard, emptyIsNil bool) missing {
+	return missing{
+		guard: g, emptyIsNil: emptyIsNil,
+		tested: map[string]bool{}, elementTests: map[ast.Node]bool{}, withNil: map[ast.Node]ast.Node{},
+	}
 }
 
 // Visit implements [ast.Visitor]. The walk reaches the uses of a variable
@@ -39,15 +51,7 @@ func (m missing) Visit(slot *ast.Node) {
 		}
 
 	case *ast.BuiltinNode:
-		// If a loop tests its element for nil, the entries of a literal list
-		// must be able to be nil.
-		if len(node.Arguments) == 2 && is[*ast.PredicateNode](node.Arguments[1]) && m.take("#") {
-			if list, ok := node.Arguments[0].(*ast.ArrayNode); ok {
-				for i := range list.Nodes {
-					m.nullable(&list.Nodes[i])
-				}
-			}
-		}
+		m.loop(slot, node)
 
 	case *ast.VariableDeclaratorNode:
 		// A variable that is tested for nil gets a twin, which only those tests
@@ -62,6 +66,9 @@ func (m missing) Visit(slot *ast.Node) {
 				m.nullable(&twin.Value)
 			}
 			node.Expr = twin
+		}
+		if m.take(listTwin + node.Name) {
+			m.declareListTwin(node)
 		}
 	}
 }
@@ -87,10 +94,8 @@ func (m missing) binary(node *ast.BinaryNode) {
 			m.nullable(&node.Right)
 		}
 	case "in":
-		if list, ok := node.Right.(*ast.BuiltinNode); ok && list.Name == "map" && isNil(node.Left) && m.emptyIsNil {
-			if body, ok := list.Arguments[1].(*ast.PredicateNode); ok {
-				m.nullableText(&body.Node)
-			}
+		if isNil(node.Left) {
+			m.nullableList(&node.Right)
 		}
 		if list, ok := node.Right.(*ast.ArrayNode); ok && slices.ContainsFunc(list.Nodes, isNil) {
 			m.nullable(&node.Left)
@@ -107,6 +112,10 @@ func (m missing) binary(node *ast.BinaryNode) {
 // does not modify the original node, because a "let" declaration uses both the
 // original and the replacement.
 func (m missing) nullable(slot *ast.Node) {
+	if element := m.withNil[*slot]; is[*ast.PointerNode](element) {
+		*slot = element
+	}
+
 	switch node := (*slot).(type) {
 	case *ast.MemberNode:
 		m.optional[path(node)] = true
@@ -120,8 +129,9 @@ func (m missing) nullable(slot *ast.Node) {
 	case *ast.PointerNode:
 		// This is a loop's element. Visit rewrites the list when it reaches the
 		// loop.
-		m.tested["#"] = true
-		m.nullableText(slot)
+		test := *node
+		m.elementTests[&test] = true
+		*slot = &test
 	case *ast.CallNode:
 		// A lookup already tells an empty label from an absent one.
 		if path(node.Callee) != lookupName {

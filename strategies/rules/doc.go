@@ -21,6 +21,8 @@
 //     unknown value such as member.rack.
 //   - member.labels?.tier is the same as member.labels.tier. list?.[3] is nil
 //     if the index is out of range.
+//   - Text keeps its absence in a list: after map or filter, # == nil is true
+//     for a missing label, and false for one that is "".
 //   - Put ?? directly after the value, as in lower(member.labels.tier ?? "x").
 //     Putting it after the call is an error.
 //   - first, last, find, min and max return nil if there is no such element.
