@@ -23,7 +23,7 @@ func (c *choices) lacksRoom() bool {
 // offered each new owner alone, and nothing moves if it declines one.
 func (c *choices) makeRoom(ctx context.Context) error {
 	before := c.owners()
-	options := weighted.Options{Exact: true, MaxMoves: -1} // only forced moves
+	options := weighted.Options{MaxMoves: -1} // only forced moves
 	solved, err := weighted.Solve(ctx, c.roomProblem(before), options)
 	if err != nil {
 		return err

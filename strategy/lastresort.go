@@ -79,7 +79,7 @@ func (r constrainedLastResort) Assign(ctx context.Context, g *Group) (Assignment
 		return Assignment{}, err
 	}
 
-	options := weighted.Options{Exact: true}
+	var options weighted.Options
 	if !r.balances {
 		options.MaxMoves = -1 // allow only forced moves
 	}

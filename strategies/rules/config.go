@@ -60,7 +60,8 @@ type Config struct {
 
 	// Tolerance is the fraction by which a member's load may differ from its
 	// fair share before the member gives up partitions. The default is 0.02, or
-	// two percent. A negative value disables the tolerance.
+	// two percent. A negative value disables the tolerance. With equal weights
+	// and no rule but Capacity, the default is no tolerance.
 	Tolerance float64
 	// Hysteresis is the fraction by which weights may change between rebalances
 	// and still count as noise. The default is 0.2. A negative value disables
@@ -297,9 +298,9 @@ func (c *Config) options(ctx context.Context) weighted.Options {
 		PerTopic:  c.PerTopic,
 	}
 
-	// Only the exact solver knows hosts. Without measurements, ByLoad assigns as
-	// sticky does.
-	options.Exact = c.Host != "" || c.ByLoad
+	// Rules that promise sticky's result have no tolerance by default.
+	isConstrained := c.Eligible != "" || c.Together != "" || c.Limit != ""
+	options.Tolerant = c.Tolerance > 0 || isConstrained && c.exactOption() == "" && !c.ByLoad
 	options.Even.Locality = c.Locality
 	options.Even.LocalityMoves = solverinput.LocalityMoves(ctx, int32(c.LocalityMoves))
 

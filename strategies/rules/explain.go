@@ -189,8 +189,8 @@ func (x *explainer) terms() strategy.Terms {
 	}
 
 	terms.Ties = []strategy.Objective{strategy.ObjectivePreference}
-	if x.solved.Targets == nil {
-		// The exact solver in package balance made the assignment.
+	if x.solved.Targets == nil && x.input.Together == nil {
+		// The exact solver made the assignment. It knows no racks of units.
 		terms.Ties = []strategy.Objective{strategy.ObjectiveRacks, strategy.ObjectiveSpread}
 	}
 	return terms

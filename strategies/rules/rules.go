@@ -39,9 +39,10 @@ import (
 //
 // With [Config.ByLoad], the load assignor takes the place of objectives 2 to 4.
 //
-// With equal weights and no rule other than capacity, the result matches the
-// sticky assignor. With unequal weights it is close to optimal; see
-// internal/balance/weighted.
+// If all partitions or together sets weigh the same, the result is that of the
+// sticky assignor with the same constraints, unless all loads are within the
+// tolerance. With unequal weights or with preferences, or if a limit or MaxMoves
+// is in the way, it is close to optimal; see internal/balance/weighted.
 //
 // A partition with no eligible member is unassigned with
 // [strategy.ReasonIneligible]. If all eligible members are at their limit, the

@@ -235,7 +235,7 @@ func TestEachRuleAffectsTheAssignment(t *testing.T) {
 		"together": {
 			config: rules.Config{Together: `partition.number / 2 < 1`},
 			group:  group(ab, 1, 1, 1, 1),
-			want:   "a[2 3] b[0 1]",
+			want:   "a[0 1] b[2 3]",
 		},
 		"prefer": {
 			config: rules.Config{Prefer: `member.labels.x == "3" && partition.number >= 2 ? 1 : 0`},
@@ -270,7 +270,7 @@ func TestEachRuleAffectsTheAssignment(t *testing.T) {
 		"a partition that nobody may own": {
 			config: rules.Config{Eligible: `partition.number != 1`},
 			group:  group(ab, 1, 1, 1),
-			want:   "a[2] b[0] ineligible[1]",
+			want:   "a[0] b[2] ineligible[1]",
 		},
 		"nobody is eligible": {
 			config: rules.Config{Eligible: `false`},

@@ -81,9 +81,10 @@ type Assignor struct {
 	// limits.
 	PerTopic bool
 	// Within, if not nil, states constraints that rank above all objectives.
-	// With eligibility alone, balance and moves stay exact. Units and limits
-	// need a heuristic solver, which ignores racks and the spread of topics.
-	// Assign fails if they are combined with another option than Budget.
+	// Balance and moves stay exact, unless units differ in size or a limit is
+	// in the way. Those need a heuristic solver. With units, or with that
+	// solver, racks and the spread of topics are ignored. Assign fails if units
+	// or limits are combined with another option than Budget.
 	Within strategy.Constrainer
 	// Wire, if not empty, is the protocol name. Set it to name a policy that is
 	// built on sticky. Like any assignor with a name of its own, that gets the

@@ -30,7 +30,7 @@ func (a Assignor) solveWithin(
 		return answer, nil, err
 	}
 
-	// Units and limits need the heuristic solver, which lacks these options.
+	// Units and limits may need the heuristic solver, which lacks these options.
 	heuristic := constraints.Together != nil || constraints.Limit != nil
 	if heuristic && (a.Tolerance != 0 || a.Host != "" || a.Locality || a.LeaderRacks) {
 		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with Tolerance, " +
@@ -40,12 +40,10 @@ func (a Assignor) solveWithin(
 		return answer, nil, errors.New("the constraints Together and Limit cannot be combined with PerTopic")
 	}
 
-	// With Exact, the exact solver still runs if eligibility is the only
-	// constraint.
 	problem := &weighted.Problem{Problem: *input}
 	problem.Constrain(weighted.Constraints(constraints))
 	result, err := weighted.Solve(ctx, problem, weighted.Options{
-		Exact: true, PerTopic: a.PerTopic, Even: options, Budget: a.Budget,
+		PerTopic: a.PerTopic, Even: options, Budget: a.Budget,
 	})
 	if err != nil {
 		return answer, nil, err

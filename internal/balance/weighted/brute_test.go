@@ -38,7 +38,7 @@ func TestBrute(t *testing.T) {
 				c.weights = kind
 				for range cases {
 					p := randomProblem(r, c)
-					if p.plain() {
+					if _, delegated, _ := solveExact(p, Options{}); delegated {
 						// Solve delegates this case to package balance, whose
 						// objective differs if capacities are unequal.
 						continue

@@ -2,9 +2,10 @@
 // or bytes per second. It also supports per-partition eligibility, partitions
 // that stay together, partition limits, preferences and bounds on moves.
 //
-// If all weights are equal and none of these constraints applies, Solve
-// delegates to the exact solver in package balance. The general problem is
-// NP-hard, so this package uses local search, with no bound on the distance
+// If all items weigh the same and there are no preferences, Solve delegates to
+// the exact solver in package balance (exact.go). It uses that result unless it
+// exceeds a member's limit or a bound on moves. The general problem is NP-hard,
+// so for the rest this package uses local search, with no bound on the distance
 // from the optimum. TestBrute measures that distance on small groups, and the
 // benchmarks compare large groups with a lower bound.
 //
@@ -39,8 +40,8 @@
 //
 // # Objectives
 //
-// Solve first lowers the members' load/capacity ratios, starting with the
-// highest. It then minimizes the weight that moves. [Problem.Prefer] decides
+// Local search first lowers the members' load/capacity ratios, starting with
+// the highest. It then minimizes the weight that moves. [Problem.Prefer] decides
 // where unowned items go and breaks ties, but never causes a move. Partitions
 // with weight 0 stay where they are. Give them a small weight if they should be
 // balanced.

@@ -49,7 +49,7 @@ func Optimum(problem *Problem, owner []int32) (Optimal, error) {
 	// assignment can still prove optimal by having no improving chain. That
 	// says nothing about hosts.
 	given := newComparison(problem, units, owner)
-	unlimited, err := balance.Optimum(given.problem(), balance.Options{})
+	unlimited, err := balance.Optimum(given.problem, balance.Options{})
 	if err != nil {
 		return best, err
 	}
@@ -97,9 +97,9 @@ func (c *comparison) fewestMoves(optimum balance.Optimal) (moves int64, known bo
 		return optimum.Voluntary, true, nil
 	}
 
-	problem := c.problem()
+	problem := *c.problem
 	problem.Host = nil
-	least, err := balance.Optimum(problem, balance.Options{})
+	least, err := balance.Optimum(&problem, balance.Options{})
 	if err != nil || least.Stopped != balance.Complete {
 		return 0, false, err
 	}
@@ -135,8 +135,8 @@ func (p *Problem) evictions(units []Unit) (evicted int, whole bool) {
 
 // A comparison holds an assignment of units that are all alike.
 type comparison struct {
-	units   []Unit
-	size    int32 // partitions per unit
+	problem *balance.Problem // with a partition for each unit
+	size    int32            // partitions per unit
 	shares  []int32
 	hosts   []int32
 	limits  []int32
@@ -150,7 +150,8 @@ type comparison struct {
 // must have the same weight and size.
 func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 	c := &comparison{
-		units: units, size: int32(len(units[0].Partitions)), shares: problem.shares(), hosts: problem.Host,
+		problem: problem.unitProblem(units),
+		size:    int32(len(units[0].Partitions)), shares: problem.shares(), hosts: problem.Host,
 		counts: make([]int32, problem.Members), held: make([][]*Unit, problem.Members),
 	}
 	c.limits, _ = problem.limits() // math.MaxInt32 where there is none
@@ -165,22 +166,6 @@ func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 		c.counts[member]++
 	}
 	return c
-}
-
-// problem presents each unit as a partition. Consecutive units with the same
-// members form a topic.
-func (c *comparison) problem() *balance.Problem {
-	problem := &balance.Problem{Members: len(c.counts), Capacity: c.shares, Host: c.hosts, Start: []int32{0}}
-	for k, unit := range c.units {
-		if k == 0 || !slices.Equal(unit.Members, c.units[k-1].Members) {
-			problem.Subscribers = append(problem.Subscribers, unit.Members...)
-			problem.Start = append(problem.Start, int32(len(problem.Subscribers)))
-			problem.Partitions = append(problem.Partitions, 0)
-		}
-		problem.Partitions[len(problem.Partitions)-1]++
-		problem.Owner = append(problem.Owner, unit.Home)
-	}
-	return problem
 }
 
 func (c *comparison) withinLimits(counts []int32) bool {

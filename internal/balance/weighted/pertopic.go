@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/internal/balance/pertopic"
 )
 
-// pools returns the sets of partitions that Options.PerTopic spreads evenly:
-// those of one topic that have the same eligible members.
+// pools returns the sets of partitions of one topic that have the same eligible
+// members. Options.PerTopic spreads each evenly.
 func (p *Problem) pools() []pertopic.Pool {
 	classes := newClasses(p.Words())
 	classOf := classes.of(p)

@@ -107,9 +107,9 @@ type Options struct {
 	// then still allowed, but unequal weights and all other constraints are
 	// errors.
 	Even balance.Options
-	// Exact also delegates to package balance if eligibility is the only
-	// constraint.
-	Exact bool
+	// Tolerant applies Tolerance also where Solve delegates to package balance:
+	// if all loads are within it, only forced moves are made.
+	Tolerant bool
 	// PerTopic delegates to package pertopic. It allows the same constraints as
 	// Even.Locality.
 	PerTopic bool

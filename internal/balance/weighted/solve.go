@@ -4,9 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-
-	"github.com/assignkit/assignkit/internal/balance"
-	"github.com/assignkit/assignkit/internal/balance/pertopic"
 )
 
 // Solve returns an assignment with the guarantees in the package comment. It
@@ -24,15 +21,20 @@ func Solve(ctx context.Context, problem *Problem, options Options) (Result, erro
 	if delegate && (!problem.countable() || options.MaxMoves != 0 || options.MaxWeight != 0) {
 		return Result{}, malformed("locality or per_topic with weights, units, limits, preferences or a move limit")
 	}
-	if problem.plain() || delegate || options.Exact && problem.countable() {
-		result, decided, err := solveEven(problem, options)
-		if decided || err != nil {
-			return result, err
-		}
+	exact, decided, err := solveExact(problem, options)
+	if err != nil {
+		return Result{}, err
 	}
+	if decided {
+		return tolerate(ctx, problem, options, exact)
+	}
+	return solveLocal(ctx, problem, options)
+}
 
-	// Local search handles everything else. It starts over if other items took
-	// the room that a draining member's own item needed.
+// solveLocal solves any valid problem by local search.
+func solveLocal(ctx context.Context, problem *Problem, options Options) (Result, error) {
+	// Start over if other items took the room that a draining member's own item
+	// needed.
 	s := newSolver(ctx, problem, options)
 	s.run()
 	if s.displacesDrained() {
@@ -92,132 +94,6 @@ func (s *solver) balance() {
 // rounds bounds the repetitions of balancing and reverting. More rounds cost
 // time, but make it likelier that the next rebalance finds nothing to do.
 const rounds = 3
-
-// plain reports whether package balance can solve the problem as it is.
-func (p *Problem) plain() bool {
-	return p.Eligible == nil && p.countable()
-}
-
-// countable reports whether balancing partition counts is enough. Unlike
-// [Problem.plain], it ignores p.Eligible.
-func (p *Problem) countable() bool {
-	return p.Together == nil && p.Limit == 0 && p.Limits == nil && p.Prefer == nil && p.uniform()
-}
-
-// subscriptions converts per-partition eligibility into topic subscriptions.
-// Consecutive partitions of a topic with the same eligible members become a
-// separate topic.
-func (p *Problem) subscriptions() *balance.Problem {
-	if p.Eligible == nil && p.leaving == nil {
-		return &p.Problem
-	}
-
-	converted := p.Problem
-	converted.Partitions = nil
-	converted.Start = []int32{0}
-	converted.Subscribers = nil
-
-	candidates := p.Candidates()
-	for _, count := range p.Partitions {
-		for i, members := range candidates[:count] {
-			if i == 0 || !slices.Equal(members, candidates[i-1]) {
-				converted.Subscribers = append(converted.Subscribers, p.staying(members)...)
-				converted.Start = append(converted.Start, int32(len(converted.Subscribers)))
-				converted.Partitions = append(converted.Partitions, 0)
-			}
-			converted.Partitions[len(converted.Partitions)-1]++
-		}
-		candidates = candidates[count:]
-	}
-	return &converted
-}
-
-// staying returns the members that are not leaving, or all if none stays.
-func (p *Problem) staying(members []int32) []int32 {
-	list := slices.DeleteFunc(slices.Clone(members), p.isLeaving)
-	if len(list) == 0 {
-		return members
-	}
-	return list
-}
-
-// solveEven delegates to package balance or pertopic, which ignore MaxMoves and
-// MaxWeight. The decided result is false if the assignment exceeds either.
-func solveEven(problem *Problem, options Options) (result Result, decided bool, err error) {
-	var even balance.Result
-	if options.PerTopic {
-		even, err = pertopic.Solve(&problem.Problem, problem.pools(), options.Even.Budget)
-	} else {
-		even, err = balance.Solve(problem.subscriptions(), options.Even)
-	}
-	if err != nil {
-		return Result{}, false, err
-	}
-
-	result = problem.evenResult(even)
-	bounds := options.settings(problem)
-	decided = result.Voluntary <= bounds.maxMoves && result.VoluntaryWeight <= bounds.maxWeight
-	return result, decided, nil
-}
-
-// evenResult converts an exact solver's result, and adds the loads and moves.
-// All of p's partitions must weigh the same.
-func (p *Problem) evenResult(even balance.Result) Result {
-	result := Result{Owner: even.Owner, Counts: even.Loads, Loads: make([]int64, p.Members)}
-	if even.Stopped != balance.Complete {
-		result.Stopped = even.Stopped.String()
-	}
-
-	weight := int64(1)
-	if len(p.Weight) > 0 {
-		weight = p.Weight[0]
-	}
-
-	// The exact solvers keep no journal, so every move reports the loads before
-	// and after the whole rebalance.
-	before := make([]int64, p.Members)
-	for i := range even.Owner {
-		if from := p.owner(int32(i)); from != None {
-			before[from] += weight
-		}
-	}
-	for m, count := range even.Loads {
-		result.Loads[m] = int64(count) * weight
-	}
-
-	// The classes tell whether a previous owner could have kept its partition.
-	classes := newClasses(p.Words())
-	classOf := classes.of(p)
-	classes.close(p.Capacity, p.leaving)
-
-	for i, to := range even.Owner {
-		partition := int32(i)
-		from := p.owner(partition)
-		if to == None {
-			result.Unassigned = append(result.Unassigned, Unassigned{partition, Ineligible})
-			continue
-		}
-		if to == from {
-			continue
-		}
-
-		move := Move{Partition: partition, From: from, To: to, Reason: Placed, Member: to, Giver: None}
-		move.ToLoad = [2]int64{before[to], result.Loads[to]}
-		move.Forced = from == None || !classes.has(classOf[partition], from)
-		if !move.Forced {
-			move.Reason = Evened
-			if _, localized := slices.BinarySearch(even.Localized, partition); localized {
-				move.Reason = Localized
-			}
-			move.Giver = from
-			move.GiverLoad = [2]int64{before[from], result.Loads[from]}
-			result.Voluntary++
-			result.VoluntaryWeight += weight
-		}
-		result.Moves = append(result.Moves, move)
-	}
-	return result
-}
 
 // result builds the Result from the solver's state.
 func (s *solver) result() Result {

@@ -14,6 +14,8 @@ type Unit struct {
 	// draining members only if no others are eligible.
 	Members []int32
 	Home    int32 // the previous owner if it is among Members, or None
+
+	class int32 // units of one class have the same Members
 }
 
 // Admits reports whether m is among u.Members.
@@ -35,6 +37,7 @@ func (p *Problem) Units() []Unit {
 		if len(members) > 0 {
 			units = append(units, Unit{
 				Partitions: s.partitions(item), Weight: item.weight, Members: members, Home: item.home,
+				class: item.class,
 			})
 		}
 	}
