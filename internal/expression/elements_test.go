@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -36,18 +37,19 @@ func TestLabelInListIsNilOnlyIfAbsent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		field := rapid.SampledFrom([]string{"assert", "eligible"}).Draw(t, "field")
 		list := rapid.SampledFrom(sources[field]).Draw(t, "source")
-		lets := ""
+		var lets strings.Builder
 		for i, passage := range rapid.SliceOfN(rapid.SampledFrom(passages), 0, 3).Draw(t, "passages") {
 			if rapid.Bool().Draw(t, "let") {
-				lets += fmt.Sprintf("let l%d = %s; ", i, list)
+				fmt.Fprintf(&lets, "let l%d = %s; ", i, list)
 				list = fmt.Sprintf("l%d", i)
 			}
 			list = strings.ReplaceAll(passage, "LIST", list)
 		}
-		test := lets + strings.ReplaceAll(rapid.SampledFrom(tests).Draw(t, "test"), "LIST", list)
+		test := lets.String() + strings.ReplaceAll(rapid.SampledFrom(tests).Draw(t, "test"), "LIST", list)
 
 		for key, text := range map[string]string{"empty": `""`, "none": `""`, "memory": `"8Gi"`} {
-			source := strings.NewReplacer("KEY", key, "TEXT", text, "ABSENT", fmt.Sprint(key == "none")).Replace(test)
+			absent := strconv.FormatBool(key == "none")
+			source := strings.NewReplacer("KEY", key, "TEXT", text, "ABSENT", absent).Replace(test)
 			if got, err := holds(field, source); !got || err != nil {
 				t.Fatalf("%s: %s = %t, %v, want true", field, source, got, err)
 			}

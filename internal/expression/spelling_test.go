@@ -18,8 +18,12 @@ func TestSuggestedSpellingMeansWhatWasMeant(t *testing.T) {
 		spelling string
 		want     string // see outcome
 	}{
-		{rule: `eligible: %s`, wrong: `! (partition.number < 2)`, spelling: `not (partition.number < 2)`, want: "--++++"},
-		{rule: `eligible: %s`, wrong: `! partition.number == 1`, spelling: `not (partition.number == 1)`, want: "+-++++"},
+		{
+			rule: `eligible: %s`, wrong: `! (partition.number < 2)`, spelling: `not (partition.number < 2)`, want: "--++++",
+		},
+		{
+			rule: `eligible: %s`, wrong: `! partition.number == 1`, spelling: `not (partition.number == 1)`, want: "+-++++",
+		},
 		{rule: `eligible: partition.number > 1 %s partition.number < 4`, wrong: `;`, spelling: `&&`, want: "--++--"},
 		{
 			rule:  `together: let a = partition.number; let b = 2; %s`,

@@ -102,8 +102,12 @@ func TestToleranceDecidesWhetherAnythingMoves(t *testing.T) {
 		counts []int32
 		want   []int
 	}{
-		"within the default": {config: rules.Config{Eligible: goldOnly}, counts: []int32{102, 98}, want: []int{102, 98}},
-		"beyond the default": {config: rules.Config{Eligible: goldOnly}, counts: []int32{103, 97}, want: []int{100, 100}},
+		"within the default": {
+			config: rules.Config{Eligible: goldOnly}, counts: []int32{102, 98}, want: []int{102, 98},
+		},
+		"beyond the default": {
+			config: rules.Config{Eligible: goldOnly}, counts: []int32{103, 97}, want: []int{100, 100},
+		},
 		"none": {
 			config: rules.Config{Eligible: goldOnly, Tolerance: -1}, counts: []int32{101, 99}, want: []int{100, 100},
 		},
