@@ -61,17 +61,25 @@ func areAlike(g *strategy.Group) bool {
 	return !slices.ContainsFunc(g.Members, differs) && !hasCapacities(g)
 }
 
+// hasCapacities reports whether the members' capacities differ. It ignores
+// draining members, which every strategy leaves out.
 func hasCapacities(g *strategy.Group) bool {
-	return slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return m.Share() != g.Members[0].Share() })
+	shares := map[int64]bool{}
+	for _, member := range g.Members {
+		if !member.Draining {
+			shares[int64(member.Share())] = true
+		}
+	}
+	return len(shares) > 1
 }
 
 // mayUnevenTopics reports whether a strategy can leave a topic less even than
 // it could be.
 func mayUnevenTopics(g *strategy.Group, kind string) bool {
-	switch {
-	case kind == perTopic:
+	switch kind {
+	case perTopic:
 		return false
-	case kind == sticky || kind == uniform: // with one topic each, even totals are even topics
+	case sticky, uniform: // with one topic each, even totals are even topics
 		return sharesTopics(g)
 	}
 	return hasCapacities(g) || kind == roundRobin && sharesTopics(g) && !areAlike(g)
