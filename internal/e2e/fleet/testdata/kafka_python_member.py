@@ -17,8 +17,9 @@ def main() -> None:
     consumer = KafkaConsumer(
         *topics.split(","), bootstrap_servers=broker, group_id=group, heartbeat_interval_ms=200, **settings
     )
+    # With short polls, kafka-python sometimes stalls in a rebalance, under any assignor.
     while os.getppid() == parent:
-        consumer.poll(timeout_ms=200)
+        consumer.poll(timeout_ms=60_000)
 
 
 if __name__ == "__main__":
