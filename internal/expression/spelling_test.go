@@ -19,10 +19,12 @@ func TestSuggestedSpellingMeansWhatWasMeant(t *testing.T) {
 		want     string // see outcome
 	}{
 		{
-			rule: `eligible: %s`, wrong: `! (partition.number < 2)`, spelling: `not (partition.number < 2)`, want: "--++++",
+			rule:  `eligible: %s`,
+			wrong: `! (partition.number < 2)`, spelling: `not (partition.number < 2)`, want: "--++++",
 		},
 		{
-			rule: `eligible: %s`, wrong: `! partition.number == 1`, spelling: `not (partition.number == 1)`, want: "+-++++",
+			rule:  `eligible: %s`,
+			wrong: `! partition.number == 1`, spelling: `not (partition.number == 1)`, want: "+-++++",
 		},
 		{rule: `eligible: partition.number > 1 %s partition.number < 4`, wrong: `;`, spelling: `&&`, want: "--++--"},
 		{
