@@ -179,7 +179,8 @@ func testCommandsShowLoadReports(t *testing.T, g *reportingGroup) {
 	g.prints(describe, "needs 2.0 members", "TOO HOT for any member: t:0; .*Workers", " 180% t:",
 		` 120% t 1 .* 20% t 2 .* 10% t 3 - 0 - \S+ -`, "unreadable load reports .*: 1; the first is of t-3")
 	g.prints(describe+" -o json", `"utilisation":1\.[78]`, `"share":1.2`, `"too_hot":\{"t":\[0\]\},"advice"`)
-	g.prints("simulate --group g --strategy load --join 1 -o wide", "NOW BEFORE AFTER", "180% 180% (80|100)%", "TOO HOT")
+	g.prints("simulate --group g --strategy load --join 1 -o wide",
+		"NOW BEFORE AFTER", "180% 180% (80|100)%", "TOO HOT")
 	g.prints("explain --group g --strategy load --join 1 --topic t:0", "no member can keep up")
 
 	g.prints("group list", "stores the load reports of group NAME")

@@ -134,7 +134,7 @@ func virtues(result *simulation.Result) map[string]bool {
 		for _, topic := range step.Group.Topics {
 			owners[topic.Name] = make([]string, topic.Partitions)
 			isTopic := func(s spread) bool { return s.topic.Name == topic.Name }
-			record("even topics: "+topic.Name, !slices.ContainsFunc(lopsidedTopics(step), isTopic))
+			record("even spread of each topic: "+topic.Name, !slices.ContainsFunc(lopsidedTopics(step), isTopic))
 		}
 		for member, list := range step.Assignment.Members {
 			for _, owned := range list {

@@ -25,9 +25,9 @@ func lossesOf(now *simulation.Step, to string, used []clients.Client) (losses []
 	owners := table.Owners(&now.Assignment)
 
 	if mayUnevenTopics(now.Group, to) && hasEvenTopic(table, owners) {
-		loss := "even topics (a member may get most of one)"
+		loss := "the even spread of each topic (a member may get most of one)"
 		if to == sticky && slices.Contains(used, clients.Librdkafka) {
-			loss = "even topics (librdkafka's tends to give a member a whole topic)"
+			loss = "the even spread of each topic (librdkafka's tends to give a member a whole topic)"
 		}
 		losses = append(losses, loss)
 	}

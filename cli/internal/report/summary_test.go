@@ -93,7 +93,8 @@ func TestSummary(t *testing.T) {
 			"3 unassigned (1 draining, 2 limit); 5 partitions on 2 members, skew 0"},
 	}
 	for _, test := range tests {
-		got := string(Summary{Result: &simulation.Result{Strategy: "s", Steps: test.steps}}.Append(nil, output.Terminal{}))
+		summary := Summary{Result: &simulation.Result{Strategy: "s", Steps: test.steps}}
+		got := string(summary.Append(nil, output.Terminal{}))
 		if got != "s: "+test.want+"\n" {
 			t.Errorf("%s:\n%swant\ns: %s", test.name, got, test.want)
 		}

@@ -65,9 +65,9 @@ func TestHeadline(t *testing.T) {
 			alone + " b made only 1, but did not stay balanced (skew up to 2, against 0)."},
 		{tablesOf(ownAim, runWith(1, 4)), "a stayed balanced by its own aim, with 2 moves from live members. " +
 			"b made only 1, but did not stay balanced."},
-		{tablesOf(ownAim, unjudged), "b made 0 moves from live members, with a skew of up to 0. a stayed balanced by its " +
-			"own aim and made 2, but its skew reached 4. b has no verdict on its balance, because it follows " +
-			"measured load."},
+		{tablesOf(ownAim, unjudged), "b made 0 moves from live members, with a skew of up to 0. a stayed " +
+			"balanced by its own aim and made 2, but its skew reached 4. b has no verdict on its balance, " +
+			"because it follows measured load."},
 		{tablesOf(runWith(1, 4), runWith(8, 2)), "a and b did not stay balanced. a made 1 move from a live member, " +
 			"with a skew of up to 4; b made 8, but kept the skew to 2."},
 		{tablesOf(runWith(3, 4), runWith(3, 2)), "b and a did not stay balanced. b made 3 moves from live members, " +
@@ -79,7 +79,8 @@ func TestHeadline(t *testing.T) {
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
 			alone + " Not ranked: b left partitions unassigned; c broke its own constraints."},
 		{tablesOf(even, constrained),
-			"b stayed balanced by its own aim, with 9 moves from live members. Not ranked: a ignores the constraints of b."},
+			"b stayed balanced by its own aim, with 9 moves from live members. " +
+				"Not ranked: a ignores the constraints of b."},
 		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance."},
 		{noLag, "Not ranked: a ran without signal lag."},
 		{interrupted, "No strategy is ranked, because some runs did not finish."},

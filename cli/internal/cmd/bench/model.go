@@ -41,8 +41,8 @@ func (g *ownGroup) accuracyNote() string {
 	case m == nil && g.Origin.Protocol == "":
 		return "The input does not name the group's strategy, so it is not among those compared. " + addState
 	case m == nil:
-		return fmt.Sprintf("There is no model of the group's strategy, %s, so it is compared only if --strategy "+
-			"names its rules file or plugin.", protocol)
+		return fmt.Sprintf("There is no model of the group's strategy, %s, so it is not compared. "+
+			"If it is a rules file or a plugin, name that with --strategy.", protocol)
 	}
 	return g.Accuracy(m, "comparison")
 }

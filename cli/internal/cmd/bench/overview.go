@@ -37,7 +37,8 @@ func (t *tables) appendOverview(dst []byte, term output.Terminal) []byte {
 		if anyUnassigned {
 			row = append(row, faults(s.unassigned).cell())
 		}
-		row = append(row, s.balancedRuns(), numberCell(ranked.skew), numberCell(ranked.moves), numberCell(ranked.rounds))
+		row = append(row, s.balancedRuns(), numberCell(ranked.skew))
+		row = append(row, numberCell(ranked.moves), numberCell(ranked.rounds))
 		if anyRackMisses {
 			row = append(row, numberCell(float64(s.rackMisses)))
 		}

@@ -28,13 +28,13 @@ func TestOwnVerdict(t *testing.T) {
 		{[]bench.Total{unsound, own}, "No strategy can be ranked against the group's strategy, a."},
 		{
 			[]bench.Total{own, runWith(1, 2), runWith(4, 0)},
-			uneven + "c did, and so would do better. It made 4 moves from live members, against 10 (60% fewer), and a skew " +
-				"of up to 0, against 2.",
+			uneven + "c did, and so would do better. It made 4 moves from live members, against 10 (60% fewer), " +
+				"and a skew of up to 0, against 2.",
 		},
 		{
 			[]bench.Total{own, runWith(5, 2)},
-			noBetter + ", in both moves and balance. b made 5 moves from live members, against 10 (50% fewer), with the " +
-				"same skew. It did not stay balanced.",
+			noBetter + ", in both moves and balance. b made 5 moves from live members, against 10 " +
+				"(50% fewer), with the same skew. It did not stay balanced.",
 		},
 		{
 			[]bench.Total{runWith(10, 0), runWith(5, 0)},
@@ -47,8 +47,8 @@ func TestOwnVerdict(t *testing.T) {
 		},
 		{
 			[]bench.Total{own, runWith(30, 0)},
-			uneven + "b did, and so would do better. It made 30 moves from live members, against 10, and a skew of up to 0, " +
-				"against 2.",
+			uneven + "b did, and so would do better. It made 30 moves from live members, against 10, " +
+				"and a skew of up to 0, against 2.",
 		},
 	} {
 		results := tablesOf(test.totals...)

@@ -115,7 +115,7 @@ func accuracyNote(own *candidate, s *source.Case) string {
 		return "The input does not name the group's strategy, so this preview with sticky is approximate. " + name
 	case own == nil:
 		return fmt.Sprintf("There is no model of the group's strategy, %s, so this preview with sticky is "+
-			"approximate. Name a rules file or a plugin with --strategy.", protocol)
+			"approximate. If it is a rules file or a plugin, name that with --strategy.", protocol)
 	}
 
 	text := s.Accuracy(own.own, "preview")

@@ -54,7 +54,8 @@ func appendWhatIfAdvice(dst []byte, list []comparison, term output.Terminal) []b
 func whatIfGrid(list []comparison) *output.Grid {
 	// If one strategy needs UNASSIGNED or OWN MAX, all get that column.
 	columns := []output.Column{
-		{Above: "MAX", Title: "LOAD"}, {Above: "MIN", Title: "LOAD"}, {Title: "SKEW"}, {Above: "IDLE", Title: "MEMBERS"},
+		{Above: "MAX", Title: "LOAD"}, {Above: "MIN", Title: "LOAD"}, {Title: "SKEW"},
+		{Above: "IDLE", Title: "MEMBERS"},
 	}
 	showUnassigned := slices.ContainsFunc(list, func(c comparison) bool { return c.unassigned() })
 	if showUnassigned {
