@@ -36,11 +36,12 @@ func TestHelpsIsTheSameInEveryOutput(t *testing.T) {
 	w := newWorkspace(t)
 	for seed := range uint64(20) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		table := "GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\n"
+		var table strings.Builder
+		table.WriteString("GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID\n")
 		for p := range 4 + random.IntN(9) {
-			table += fmt.Sprintf("g t %d 0 %d %[2]d a-1 /127.0.0.1 a\n", p, 1+random.IntN(100)*random.IntN(100))
+			fmt.Fprintf(&table, "g t %d 0 %d %[2]d a-1 /127.0.0.1 a\n", p, 1+random.IntN(100)*random.IntN(100))
 		}
-		w.write("lags.txt", table)
+		w.write("lags.txt", table.String())
 		flags := []string{"-s sticky", "-s rules:DIR/lag.yaml", "-s sticky --weights lag"}[seed%3]
 		command := "simulate --import DIR/lags.txt --what-if members=1..8 " + flags
 
