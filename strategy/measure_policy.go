@@ -27,6 +27,7 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 		return metrics, fmt.Errorf("the constraints of %s: %w", assignor.Name(), err)
 	}
 
+	split := t.splitUnits(assignor, within, answer)
 	aim := balanceOf(ctx, assignor, t)
 	evensHosts := aim.Host != "" && metrics.Partitions > 0
 	switch {
@@ -41,7 +42,7 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 		var counted Metrics
 		counted, err = t.measure(answer, false)
 		metrics.Policy = counted.asPolicy()
-	case aim.Of == BalancesPartitions && !aim.Gradual:
+	case aim.Of == BalancesPartitions && !aim.Gradual && split == 0:
 		// The general figures are the assignor's own, so Policy stays zero.
 		return metrics, nil
 	default:
@@ -49,6 +50,7 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 	}
 
 	metrics.Policy.Balances = aim.Of
+	metrics.Policy.Split = split
 	metrics.Policy.Excess = max(0, metrics.Voluntary-metrics.Policy.VoluntaryMinimum)
 
 	// An assignor that follows measured load aims to keep up, not to be even.
@@ -84,7 +86,6 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	v := validator{table: t, owner: owner}
 	v.constraints(problem)
 	metrics := PolicyMetrics{Constrained: !within.IsZero(), Violations: len(v.found) + v.more, Bound: true}
-	metrics.Split = splitUnits(problem.Together, owner)
 	loads := aim.loads(t, owner)
 	squares := metrics.setLoads(loads, capacities)
 	if metrics.Violations > 0 {
@@ -109,19 +110,33 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	return metrics, err
 }
 
-// splitUnits counts the units whose partitions have several owners. unit has
-// each partition's key, which is negative for none.
-func splitUnits(unit, owner []int32) (split int) {
+// splitUnits counts the stated units whose partitions have several owners.
+func (t *Table) splitUnits(assignor Assignor, within Constraints, answer *Assignment) (split int) {
+	unitOf := within.Together
+	if provider, ok := As[UnitProvider](assignor); ok && unitOf == nil {
+		unitOf = func(i int) string {
+			topic, partition := t.Locate(i)
+			return provider.Unit(t.Group, &t.Group.Topics[topic], partition)
+		}
+	}
+	if unitOf == nil {
+		return 0
+	}
+
 	const counted = -1
-	ownerOf := map[int32]int32{}
-	for i, key := range unit {
-		first, seen := ownerOf[key]
+	ownerOf := map[string]int32{}
+	for i, owner := range t.intended(answer) {
+		if owner < 0 {
+			continue
+		}
+		unit := unitOf(i)
+		first, seen := ownerOf[unit]
 		switch {
-		case key < 0 || owner[i] < 0:
+		case unit == "":
 		case !seen:
-			ownerOf[key] = owner[i]
-		case first != counted && first != owner[i]:
-			ownerOf[key] = counted
+			ownerOf[unit] = owner
+		case first != counted && first != owner:
+			ownerOf[unit] = counted
 			split++
 		}
 	}

@@ -25,6 +25,22 @@ func measureJoin(t *testing.T, b Balance) (PolicyMetrics, error) {
 	return m.Policy, err
 }
 
+// oneUnit is an assignor whose partitions all belong together.
+type oneUnit struct{ fixedBalancer }
+
+func (oneUnit) Unit(*Group, *Topic, int32) string { return "all" }
+
+func TestMeasureForCountsSplitUnits(t *testing.T) {
+	table := mustTabulate(t, oneTopic(3, reader("a", "t"), reader("b", "t"), reader("c", "t")))
+	assignor := oneUnit{fixedBalancer{balance: Balance{Of: BalancesPartitions}}}
+	for want, owners := range []ofT{{"a": {0, 1, 2}, "b": {}, "c": {}}, {"a": {0}, "b": {1}, "c": {2}}} {
+		m, err := table.MeasureFor(t.Context(), assignor, assigned(owners))
+		if err != nil || m.Policy.Split != want {
+			t.Errorf("%v: Split = %d, %v, want %d", owners, m.Policy.Split, err, want)
+		}
+	}
+}
+
 func TestMeasureFor(t *testing.T) {
 	exact := func(of string) PolicyMetrics {
 		return PolicyMetrics{Balances: of, Max: 1, Min: 1, VoluntaryMinimum: 1, Known: true}

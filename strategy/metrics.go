@@ -63,8 +63,8 @@ type PolicyMetrics struct {
 	Balances    string `json:"balances"`
 	Constrained bool   `json:"constrained,omitempty"`
 	Violations  int    `json:"violations,omitempty"` // breaches of the constraints
-	// Split counts the units of [Constraints.Together] that have several owners.
-	// That is no violation if no member may own the whole unit.
+	// Split counts the units of [Constraints.Together] or a [UnitProvider] that
+	// have several owners. That is no violation if no member may own a whole unit.
 	Split int `json:"split,omitempty"`
 
 	Max  float64 `json:"max"`

@@ -33,8 +33,7 @@ type Outcome uint8
 const (
 	Passed Outcome = iota
 	Failed
-	Broken  // the check could not be evaluated
-	Skipped // the answer is not known
+	Broken // the check could not be evaluated
 )
 
 // Write writes suites to a file. program names the report, for example
@@ -90,7 +89,7 @@ func element(name string, attrs ...xml.Attr) xml.StartElement {
 func attr(name, value string) xml.Attr { return xml.Attr{Name: xml.Name{Local: name}, Value: value} }
 
 // tally counts cases. JUnit counts a broken case as an error, not a failure.
-type tally struct{ tests, failures, broken, skipped int }
+type tally struct{ tests, failures, broken int }
 
 func (t *tally) add(s *Suite) {
 	for c := range s.Cases {
@@ -100,20 +99,15 @@ func (t *tally) add(s *Suite) {
 			t.failures++
 		case Broken:
 			t.broken++
-		case Skipped:
-			t.skipped++
 		}
 	}
 }
 
 func (t *tally) attrs() []xml.Attr {
-	attrs := []xml.Attr{
-		attr("tests", strconv.Itoa(t.tests)), attr("failures", strconv.Itoa(t.failures)), attr("errors", strconv.Itoa(t.broken)),
+	return []xml.Attr{
+		attr("tests", strconv.Itoa(t.tests)), attr("failures", strconv.Itoa(t.failures)),
+		attr("errors", strconv.Itoa(t.broken)),
 	}
-	if t.skipped > 0 {
-		attrs = append(attrs, attr("skipped", strconv.Itoa(t.skipped)))
-	}
-	return attrs
 }
 
 // testcase is the XML form of a Case.
@@ -123,10 +117,9 @@ type testcase struct {
 	Name    string         `xml:"name,attr"`
 	Failure *failureDetail `xml:"failure"`
 	Error   *failureDetail `xml:"error"`
-	Skipped *failureDetail `xml:"skipped"`
 }
 
-// failureDetail is the failure, error or skipped element of a test case.
+// failureDetail is the failure or error element of a test case.
 type failureDetail struct {
 	Message string `xml:"message,attr"`
 	Text    string `xml:",chardata"`
@@ -146,8 +139,6 @@ func (s *Suite) encode(e *xml.Encoder) error {
 			t.Failure = p
 		case Broken:
 			t.Error = p
-		case Skipped:
-			t.Skipped = p
 		}
 		if err := e.Encode(&t); err != nil {
 			return err
