@@ -41,7 +41,7 @@ func arithmeticFunctions(o Options) []expr.Option {
 		expr.Function("·-", func(a ...any) (any, error) { return add(a[0], runtime.Negate(a[1])) }, untyped),
 		expr.Function("·*", multiply, untyped),
 		expr.Function("·/", divide, (func(any, any) float64)(nil)),
-		expr.Function("·compare", compare, (func(any, any, any) int)(nil)),
+		expr.Function("·compare", compare, (func(any, any, any, any) int)(nil)),
 		expr.Function("·sum", sum, (func(any) any)(nil)),
 		expr.Function("·finite", func(a ...any) (any, error) { return finite(a[0]) }, (func(any) any)(nil)),
 		expr.Function("·int", o.toInt, (func(any) int)(nil)),
@@ -66,7 +66,8 @@ func (a arithmetic) Visit(slot *ast.Node) {
 			// becomes compare(a, b) < 0.
 			if !isNumber(node.Left.Type()) && !isNumber(node.Right.Type()) {
 				about := a.comparisons[node.Location()]
-				node.Left = call("·compare", node, node.Left, node.Right, &ast.ConstantNode{Value: &about})
+				env := &ast.IdentifierNode{Value: "$env"}
+				node.Left = call("·compare", node, node.Left, node.Right, &ast.ConstantNode{Value: &about}, env)
 				node.Right = &ast.IntegerNode{}
 			}
 		}

@@ -52,7 +52,7 @@ var (
 	// These match comments that would compile as divisors. The first is a note
 	// anywhere: a date, or nothing. The second explains a number before it: a
 	// word, or a calculation with constants.
-	anyNote    = regexp.MustCompile(`^\s*(\d{4}-\d\d-\d\d)?\s*$`)
+	anyNote    = regexp.MustCompile(`^\s*(\d{4}([-/]\d\d?){1,2}|(\d\d?[-/]){2}\d{4})?\s*$`)
 	numberNote = regexp.MustCompile(`^\s*(\pL+|\d+\s*[-+*^][\d\s().+*/^-]+)\s*$`)
 )
 

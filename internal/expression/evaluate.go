@@ -43,6 +43,13 @@ func evaluatorOf(env any) *Evaluator {
 // An Evaluator runs programs under one shared budget and context. It is not
 // safe for concurrent use.
 type Evaluator struct {
+	// OnMisread handles an evaluation whose values give another result than the
+	// expression reads, as in "8Gi" >= "16Gi". If it returns nil, the result is
+	// that of the expression as written. Without OnMisread, such values always
+	// fail, even if the result does not depend on them.
+	OnMisread func(error) error
+
+	mode  readMode
 	vm    vm.VM
 	left  int64 // remaining budget
 	taken int64 // steps of the current evaluation
@@ -102,15 +109,53 @@ func (e *Evaluator) run(p *Program, env any) (any, error) {
 	if reflect.TypeOf(env) != p.env {
 		return nil, fmt.Errorf("expression: compiled for %v, run on %T", p.env, env)
 	}
+	result, err := e.runAs(asChecked, p, env)
+	if err == nil {
+		return result, nil
+	}
+	var misread *misreadError
+	if e.OnMisread == nil || !errors.As(err, &misread) {
+		return nil, p.failed(err)
+	}
+
+	written, failure := e.runAs(asWritten, p, env)
+	if failure != nil {
+		return nil, p.failed(failure)
+	}
+	if meant, failure := e.runAs(asMeant, p, env); failure == nil && reflect.DeepEqual(written, meant) {
+		return written, nil
+	}
+	return written, e.OnMisread(p.failed(err))
+}
+
+// A readMode says what an operation does if its operands give another result
+// than it reads.
+type readMode uint8
+
+const (
+	asChecked readMode = iota // fail with a [misreadError]
+	asWritten                 // compare text, and find no fraction in a range
+	asMeant                   // compare values, and find a fraction in a range
+)
+
+func (e *Evaluator) runAs(mode readMode, p *Program, env any) (any, error) {
+	e.mode = mode
 	e.taken = 0
 	if err := e.count(); err != nil {
-		return nil, p.failed(err)
+		return nil, err
 	}
-	result, err := e.vm.Run(p.program, env)
-	if err != nil {
-		return nil, p.failed(err)
+	return e.vm.Run(p.program, env)
+}
+
+// resolveMisread returns an operation's result in the mode of env's evaluator.
+func resolveMisread(env, written, meant any, err *misreadError) (any, error) {
+	switch e := evaluatorOf(env); {
+	case e == nil || e.mode == asChecked:
+		return nil, err
+	case e.mode == asWritten:
+		return written, nil
 	}
-	return result, nil
+	return meant, nil
 }
 
 // failed converts a run-time error to an [*Error].

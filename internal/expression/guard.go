@@ -92,7 +92,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Function(lookupName, opts.lookup, (func(any, any, any) any)(nil)),
 		expr.Function(emptyName, nilIfEmpty, (func(any) any)(nil)),
 		expr.Function(checkName, opts.check, (func(any, string, any) bool)(nil)),
-		expr.Function(inRangeName, inRange, (func(any, int, int) bool)(nil)),
+		expr.Function(inRangeName, inRange, (func(any, int, int, any) bool)(nil)),
 	)
 
 	// Patches run in order. The guard precedes the others here, because it

@@ -5,7 +5,6 @@ package expression
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -40,9 +39,11 @@ func (r *reader) checkComparison(n *ast.BinaryNode) {
 	}
 	r.comparisons[n.Location()] = c
 
-	var wrong *misreadError
 	a, b, ok := both[*ast.StringNode](n.Left, n.Right)
-	if ok && errors.As(c.check(a.Value, b.Value, compareText(a.Value, b.Value)), &wrong) {
+	if !ok {
+		return
+	}
+	if _, wrong := c.check(a.Value, b.Value, compareText(a.Value, b.Value)); wrong != nil {
 		r.refuse(n.Location().From, wrong.problem, wrong.hint)
 	}
 }
@@ -61,13 +62,16 @@ func (r *reader) namesVersion(node ast.Node) bool {
 
 // compare orders two values, and compares numeric strings as numbers. Labels
 // are always strings, and users expect "16" to be greater than "4". The third
-// argument is the [comparison].
+// argument is the [comparison], and the fourth the environment.
 func compare(x ...any) (any, error) {
 	a, b, ok := both[string](x[0], x[1])
 	switch {
 	case ok:
 		order := compareText(a, b)
-		return order, x[2].(*comparison).check(a, b, order)
+		if meant, wrong := x[2].(*comparison).check(a, b, order); wrong != nil {
+			return resolveMisread(x[3], order, meant, wrong)
+		}
+		return order, nil
 	case runtime.Less(x[0], x[1]):
 		return -1, nil
 	case runtime.More(x[0], x[1]):
@@ -94,26 +98,29 @@ func (c comparison) holds(order int) bool {
 }
 
 // check fails if the values of a and b would give another result than order.
-func (c comparison) check(a, b string, order int) error {
+// It then also returns the order of the values.
+func (c comparison) check(a, b string, order int) (meant int, wrong *misreadError) {
 	if c.names || !startsAsNumber(a) || !startsAsNumber(b) {
-		return nil
+		return order, nil
 	}
 
 	var hint string
 	if x, y, ok := quantities(a, b); ok && c.holds(cmp.Compare(x, y)) != c.holds(order) {
+		meant = cmp.Compare(x, y)
 		unit := strings.TrimLeft(cmp.Or(unitOf(b), unitOf(a)), " ")
 		hint = fmt.Sprintf("use one unit, and compare numbers, as in float(trimSuffix(x, %.10q))", unit)
 	}
-	if part, meant := c.versionOrder(a, b); meant != 0 && c.holds(meant) != c.holds(order) {
+	if part, byParts := c.versionOrder(a, b); byParts != 0 && c.holds(byParts) != c.holds(order) {
+		meant = byParts
 		hint = fmt.Sprintf(`compare versions part by part, as in int(split(trimPrefix(x, "v"), ".")[%d]), `+
 			"and decimals with float(x)", part)
 	}
 	if hint == "" {
-		return nil
+		return order, nil
 	}
 
 	problem := fmt.Sprintf("%.40q %s %.40q would be %t, because they are text", a, c.operator, b, c.holds(order))
-	return &misreadError{problem: problem, hint: hint}
+	return meant, &misreadError{problem: problem, hint: hint}
 }
 
 func startsAsNumber(text string) bool {

@@ -29,13 +29,14 @@ func (ranges) Visit(n *ast.Node) {
 
 	// The guard refuses other bounds.
 	if from, to, ok := both[*ast.IntegerNode](span.Left, span.Right); ok {
-		*n = call(inRangeName, test, test.Left, from, to)
+		*n = call(inRangeName, test, test.Left, from, to, &ast.IdentifierNode{Value: "$env"})
 	}
 }
 
 // inRange reports whether a value is one of a range's whole numbers, as expr's
 // "in" does. A fraction between the bounds is an error, because it reads as
-// being in the range. The arguments are the value and the two bounds.
+// being in the range. The arguments are the value, the two bounds and the
+// environment.
 func inRange(arguments ...any) (any, error) {
 	from, to := arguments[1].(int), arguments[2].(int)
 	if n, ok := arguments[0].(int); ok { // a float64 would round a large one
@@ -48,8 +49,8 @@ func inRange(arguments ...any) (any, error) {
 		return isBetween, nil
 	}
 
-	return false, &misreadError{
+	return resolveMisread(arguments[3], false, true, &misreadError{
 		problem: fmt.Sprintf("%d..%d has only whole numbers, so %v is not in it", from, to, x),
 		hint:    fmt.Sprintf("to include fractions, write x >= %d && x <= %d", from, to),
-	}
+	})
 }

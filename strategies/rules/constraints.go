@@ -20,7 +20,8 @@ var (
 // [strategy.Constrainer]. Where one of them fails, it logs a warning and allows
 // nothing new: a member is eligible only for what it owns, its limit is its
 // partition count, and a partition stays with its owner. The rest of the group
-// is not affected.
+// is not affected. Values that compare wrongly, as in "8Gi" >= "16Gi", only
+// cause a warning, and the rule applies as written.
 func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
 	return a.constraints(ctx, table, true)
 }
@@ -58,6 +59,18 @@ func (r *run) constraintFailed(err error) error {
 		return err
 	}
 	r.reports.once("constraint", "evaluating a constraint failed; allowing no new owner where it fails",
+		slog.Any("error", err))
+	return nil
+}
+
+// misread returns the error of a rule that gives another result than it reads.
+// A lenient run logs it and returns nil. All members may share a label, so
+// allowing no new owner could leave a whole group unread after a deploy.
+func (r *run) misread(err error) error {
+	if !r.lenient {
+		return err
+	}
+	r.reports.once("misread", "a constraint gives another result than it reads; using it as written",
 		slog.Any("error", err))
 	return nil
 }

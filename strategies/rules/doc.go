@@ -65,7 +65,7 @@
 // # Sizes, durations and versions
 //
 // As text, "8Gi" is greater than "16Gi", "2m" is less than "30s", and "v1.9" is
-// greater than "v1.10". A comparison fails if such values would give another
+// greater than "v1.10". A rule fails if such values would give it another
 // result than their text does. If both are literals, the rules do not load.
 // Ids, hosts, racks and topics are names, and are always compared as text.
 //
@@ -96,8 +96,8 @@
 //   - division or % by zero, overflow, or a non-finite result anywhere in an
 //     expression;
 //   - int or float of a non-numeric string;
-//   - sizes, durations or versions that would compare wrongly as text;
-//   - a fraction within a range, as in 1.5 in 1..2, which has only 1 and 2;
+//   - a result that is wrong because sizes, durations or versions compare as
+//     text, or because a range such as 1..2 has no fraction such as 1.5;
 //   - an index out of range, or a result outside the field's range.
 //
 // A rule may fail without harm for a member or partition that eligible
@@ -106,6 +106,9 @@
 //   - eligible: the member may keep the partition, but cannot get it.
 //   - limit: the member gets no more partitions than it has.
 //   - together: the partition stays with its owner, or without one.
+//
+// A wrong comparison or range is the exception. A fallback and sticky's Within
+// apply such a constraint as written, and log a warning.
 //
 // # Limits
 //

@@ -425,8 +425,6 @@ func TestFailedConstraintAllowsOnlyTheOwner(t *testing.T) {
 	cases := map[string]rules.Config{
 		"eligible": {Eligible: `1 % partition.number == 0`},
 		"together": {Together: `1 % partition.number`},
-		"sizes":    {Eligible: `(member.labels.memory ?? "8Gi") >= "16Gi"`},
-		"fraction": {Eligible: `partition.number + 0.5 in 0..1`},
 	}
 
 	for name, config := range cases {

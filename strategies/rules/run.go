@@ -42,6 +42,7 @@ func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 	evaluator := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	r := &run{Assignor: a, table: table, evaluator: evaluator, ctx: ctx, pinned: map[int32]bool{}}
 	r.group.set(table.Group, a.programs()...)
+	evaluator.OnMisread = r.misread
 
 	// The environments point to the run's variables, so setting those updates
 	// all three.
