@@ -17,7 +17,8 @@ func TestDefaultOutputFitsOneScreen(t *testing.T) {
 	w := newWorkspace(t)
 	for _, command := range []string{
 		"simulate --topics orders=12 --members 3 --join 1 -s range-even,roundrobin,sticky",
-		"simulate --topics orders=24 --members 12 --pods 3 --deploy * -s range-even,sticky",
+		"simulate --topics orders=24,pay=24 --members 12 --pods 3 --deploy * -s sticky,range-even,roundrobin",
+		"replay ../internal/format/trace/testdata/rebalances.jsonl -s sticky,range-even",
 		"simulate --topics orders=200,payments=50 --members 30 --join 2 --leave member-1",
 		"simulate --brokers embedded --group audit --join 1",
 		"simulate --import DIR/known.txt",

@@ -34,8 +34,9 @@ const closeTime = 300 * time.Millisecond
 //   - [strategy.SignalUser] and [strategy.InputUser] are exposed too, and must
 //     always return the same names.
 //   - [strategy.Constrainer] and [strategy.Balancer] are exposed.
-//   - [strategy.UnitProvider] is not exposed. State units as constraints, or
-//     wrap the assignor in [strategy.Cooperative] before serving it.
+//   - [strategy.UnitProvider] is not exposed, but the plugin warns if it
+//     splits a unit. State units as constraints, or wrap the assignor in
+//     [strategy.Cooperative] before serving it.
 //   - [strategy.Versioned] is not exposed, and the plugin warns of that. An
 //     edit applies at the next rebalance.
 //   - An [io.Closer] is closed at shutdown, and has 300 ms to return.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/plugin/internal/wire"
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 	"github.com/assignkit/assignkit/strategy"
@@ -45,6 +46,7 @@ type service struct {
 	pluginproto.UnimplementedAssignorServiceServer
 	assignor strategy.Assignor
 	began    func() // called before the first response
+	splits   diagnose.Splits
 }
 
 func newService(a strategy.Assignor, began func()) *service {
@@ -114,6 +116,7 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "the assignment is invalid: %v", err)
 	}
+	s.warnOfSplits(ctx, group, &assignment)
 	if response.Unassigned != nil {
 		response.Unassigned.Declined = new(excuse() != call.ExcuseNone)
 	}
@@ -128,6 +131,24 @@ func (s *service) Assign(ctx context.Context, r *pluginproto.AssignRequest) (_ *
 		}
 	}
 	return response, nil
+}
+
+// warnOfSplits does for a [strategy.UnitProvider] what the host does for
+// constraints, because the host does not see it.
+func (s *service) warnOfSplits(ctx context.Context, group *strategy.Group, assignment *strategy.Assignment) {
+	_, provides := strategy.As[strategy.UnitProvider](s.assignor)
+	if !provides || !diagnose.WantsSplitCheck(s.assignor) || assignment.Withholds() {
+		return
+	}
+	table, err := strategy.Tabulate(group)
+	if err != nil {
+		return // the host rejects such a group
+	}
+
+	found, _ := diagnose.SplitOf(ctx, s.assignor, table, assignment) // only constraints can fail
+	if split := s.splits.Changed(group, found); split.Units > 0 {
+		slog.Warn(diagnose.SplitMessage, split.LogArgs()...)
+	}
 }
 
 func (s *service) OnAssignment(

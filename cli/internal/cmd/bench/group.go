@@ -226,7 +226,7 @@ func (o *options) prepareGroup(ctx context.Context, s *bench.Suite) (err error) 
 	if err := g.examinePresent(ctx, o.io.Width); err != nil {
 		return err
 	}
-	o.remarkOnGroup()
+	o.remarkOnGroup(s)
 	o.noteUnmodelled()
 	return o.examineInputs(ctx, s)
 }

@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -13,7 +14,7 @@ import (
 )
 
 // remarkOnGroup adds the notes and doubts that apply to all runs.
-func (o *options) remarkOnGroup() {
+func (o *options) remarkOnGroup(suite *bench.Suite) {
 	own := o.own
 	if slices.ContainsFunc(own.Scenario.Group.Members, func(m strategy.Member) bool { return m.Draining }) {
 		o.note("The group has draining members. Their replacements and copies drain too, in every workload.")
@@ -26,9 +27,14 @@ func (o *options) remarkOnGroup() {
 
 	// An inexact model is a doubt. As in simulate, it is only a note
 	// if the user has named the strategies.
-	if o.strategies == nil && (own.model == nil || own.model.Approximate) {
+	inUse := strings.TrimPrefix(own.Origin.Protocol, "cooperative-")
+	isTheGroups := func(s bench.Strategy) bool {
+		return strings.TrimPrefix(s.Assignor.Name(), "cooperative-") == inUse
+	}
+	switch {
+	case o.strategies == nil && (own.model == nil || own.model.Approximate):
 		o.doubts.Add(own.accuracyNote())
-	} else {
+	case own.model != nil || !slices.ContainsFunc(suite.Strategies, isTheGroups):
 		o.note(own.accuracyNote())
 	}
 

@@ -46,11 +46,10 @@ history --save. Each strategy goes through the same recorded changes: joins,
 leaves, and changes to member metadata or topics. The row "recorded" shows what
 really happened, measured in the same way.
 
-The first table has a step for each generation in which something changed. A
-generation without changes counts as another round of the previous step. The
-second table has the totals. Parentheses show how each total differs from the
-row "recorded". To see the final assignment or to add more events, use
-simulate --trace.
+The table has each strategy's totals. -o wide adds more of them, and a step for
+each generation in which something changed. A generation without changes counts
+as another round of the previous step. To see the final assignment or to add
+more events, use simulate --trace.
 
 The row "recorded" is left out if you add events, or if an assignment is missing
 or invalid. If a leader wrote no trace, its generation is missing, and the

@@ -180,25 +180,30 @@ func (o *options) print(r *replayed) error {
 	return err
 }
 
-// appendReport formats the steps, the totals and each strategy's remarks.
+// appendReport formats each strategy's verdict and the totals. -o wide adds the
+// steps, and more totals.
 func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
-	dst = o.doubts.AppendHeadline(dst, term)
+	wide := o.format == output.Wide
 	names := output.FullNames()
-	if o.format != output.Wide {
+	if !wide {
 		names = output.ShortNames(members(&r.loaded.Scenario), term.Width)
 	}
-	steps := &report.StepTable{Results: r.results, Names: names, Titles: titles, Wide: o.format == output.Wide,
-		Full: o.full}
-	dst = append(steps.Append(dst, term), '\n')
-	if len(r.results[0].Steps) > 1 {
-		dst = append(term.Wrap(dst, output.Cell{Text: "totals over all changes:", Style: output.Bold}), '\n')
-		dst = append(sumTable(r).Append(dst, term), '\n')
-	}
+
+	dst = o.doubts.AppendHeadline(dst, term)
 	for _, result := range r.results {
 		dst = report.Summary{Result: result, Missing: r.missing[result.Strategy]}.Append(dst, term)
 	}
-	return report.AppendCosts(dst, r.results, r.costs, names, o.format == output.Wide, term)
+
+	if wide || o.full {
+		steps := &report.StepTable{Results: r.results, Names: names, Titles: titles, Wide: wide, Full: o.full}
+		dst = steps.Append(append(dst, '\n'), term)
+	}
+	if len(r.results[0].Steps) > 1 {
+		dst = term.Wrap(append(dst, '\n'), output.Cell{Text: totalsTitle(r), Style: output.Bold})
+		dst = sumTable(r, wide).Append(append(dst, '\n'), term)
+	}
+	return report.AppendCosts(dst, r.results, r.costs, names, wide, term)
 }
 
 // members returns every member id in the scenario.

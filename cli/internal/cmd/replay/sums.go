@@ -76,7 +76,7 @@ var sumColumns = []sumColumn{
 	{"EXCESS", report.ExcessHelp, func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
 	{"FORCED", report.ForcedHelp, func(s *sums) float64 { return float64(s.Forced) }, false, false},
 	{"PLACED", report.PlacedHelp, func(s *sums) float64 { return float64(s.Placed) }, false, false},
-	{"ROUNDS", report.RoundsHelp, func(s *sums) float64 { return float64(s.Rounds) }, true, false},
+	{"REBALANCES", report.RoundsHelp, func(s *sums) float64 { return float64(s.Rounds) }, true, false},
 	{"WORST SKEW", "highest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
 	{"MEAN SKEW", "mean skew over all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
 }
@@ -98,15 +98,26 @@ func columns() string {
 	return b.String()
 }
 
-// sumTable returns the table of totals, with a row for each strategy.
-func sumTable(r *replayed) *output.Grid {
-	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
-	shown := sumColumns
-	if !slices.ContainsFunc(r.results, func(r *simulation.Result) bool { return sum(r).whole.Unassigned > 0 }) {
-		shown = sumColumns[1:]
+// plainTitles lists the totals that need no legend.
+var plainTitles = []string{unassigned, "MOVED", "REBALANCES", "WORST SKEW", "MEAN SKEW"}
+
+func totalsTitle(r *replayed) string {
+	if r.loaded.Recorded == nil {
+		return "totals over all changes:"
 	}
+	return `totals over all changes (and the difference from "recorded"):`
+}
+
+// sumTable returns the table of totals, with a row for each strategy.
+func sumTable(r *replayed, wide bool) *output.Grid {
+	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}, Legend: output.Legend{}}
+	leavesAny := func(r *simulation.Result) bool { return sum(r).whole.Unassigned > 0 }
+	anyUnassigned := slices.ContainsFunc(r.results, leavesAny)
+	shown := slices.DeleteFunc(slices.Clone(sumColumns), func(c sumColumn) bool {
+		return c.title == unassigned && !anyUnassigned || !wide && !slices.Contains(plainTitles, c.title)
+	})
 	for _, c := range shown {
-		if !slices.Contains(titles, c.title) { // the step table's legend explains the other columns
+		if wide && !slices.Contains(titles, c.title) { // the step table's legend explains the other columns
 			g.Legend[c.title] = c.help
 		}
 		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true})
@@ -121,7 +132,6 @@ func sumTable(r *replayed) *output.Grid {
 		g.Row(row...)
 		if result == r.loaded.Recorded {
 			recorded = &s
-			g.Legend["MOVED"] += `; in parentheses, the difference from "recorded"`
 		}
 	}
 	return g

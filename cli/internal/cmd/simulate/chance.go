@@ -23,7 +23,7 @@ func (r *runner) tryOrders(
 
 	limit := r.affordableOrders(input, tested, result)
 	if limit == 0 {
-		if sortsByID(tested.assignor) || len(input.Scenario.Assertions) > 0 {
+		if sortsByID(tested.assignor) {
 			out.remark("With " + tested.spec +
 				", this preview is too large to try other orders of the IDs that a broker " +
 				"makes up. --full tries some.")

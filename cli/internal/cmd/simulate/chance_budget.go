@@ -24,8 +24,8 @@ const (
 	ordersWithFull = 20
 )
 
-// affordableOrders returns how many other orders to try. A large preview gets none,
-// because even one would double its cost.
+// affordableOrders returns how many other orders to try. A large preview
+// usually gets none, because even one would double its cost.
 func (r *runner) affordableOrders(s *source.Case, c candidate, result *simulation.Result) int {
 	_, isPlugin := strategy.As[*plugin.Assignor](c.assignor)
 	linear := sortsByID(c.assignor) && len(s.Scenario.Assertions) == 0
@@ -51,6 +51,8 @@ func (r *runner) affordableOrders(s *source.Case, c candidate, result *simulatio
 		return max(limit, ordersWithFull)
 	case limit >= extremeOrders:
 		return limit
+	case len(s.Scenario.Assertions) > 0:
+		return extremeOrders // a verdict is worth its time
 	case s.Origin != nil && s.CountsJoiners() && sortsByID(c.assignor):
 		return extremeOrders // an operator is about to scale this very group
 	}

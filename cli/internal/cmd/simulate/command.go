@@ -146,9 +146,8 @@ The rules for those orders are:
     sample, which is always the same, and may miss the extremes. With a plugin,
     the other orders have at most 20 steps in all.
   - A preview of 10,000 partitions, or of many steps and members, tries none
-    without --full. It says so for range and roundrobin, and if it has
-    assertions. For a real group, --join N always tries the first and the last
-    place.
+    without --full, and says so for range and roundrobin. Assertions, and
+    --join N in a real group, always try the first and the last place.
   - A strategy that matches or hashes the IDs gets a note, and no span.
 
 --member-table gives labels and capacities to members by instance ID or rack,

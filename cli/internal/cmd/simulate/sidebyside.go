@@ -41,7 +41,7 @@ func (t *tables) append(dst []byte, p output.Terminal) []byte {
 
 func (v *view) sideBySide() *tables {
 	subject := "partitions per member"
-	if v.ownersOnly {
+	if v.ownersOnly && !v.countsOnly {
 		subject += " (and which)"
 	}
 
@@ -90,7 +90,7 @@ func (v *view) memberColumns() *output.Grid {
 func (v *view) changeCell(c *change) output.Cell {
 	gained, lost := strategy.Count(c.gained), strategy.Count(c.lost)
 	switch {
-	case v.ownersOnly && c.after > 0 && v.listsOwned(c):
+	case v.ownersOnly && c.after > 0 && !v.countsOnly && v.listsOwned(c):
 		return output.Cell{Text: fmt.Sprintf("%d (%s)", c.after, output.Partitions("", c.owned))}
 	case v.ownersOnly:
 		return output.Cell{Text: strconv.Itoa(c.after)}

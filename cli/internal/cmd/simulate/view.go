@@ -56,6 +56,10 @@ func (v *view) keepOwners() {
 func (v *view) append(dst []byte) []byte {
 	if len(v.results) > 1 {
 		grids := v.sideBySide()
+		if v.unownedOnly && !grids.fit(v.term) { // a table each would not fit one screen
+			v.countsOnly = true
+			grids = v.sideBySide()
+		}
 		if grids.fit(v.term) {
 			return grids.append(dst, v.term)
 		}
@@ -77,6 +81,7 @@ type view struct {
 	names       *output.Names
 	ownersOnly  bool // show who owns what in the end, and no changes
 	unownedOnly bool // of the partitions, list only those without an owner
+	countsOnly  bool // side by side, leave out which partitions a member owns
 	byChance    bool // other member IDs give other owners
 	full        bool // do not abbreviate large groups
 	whole       bool // do not abbreviate long lists
