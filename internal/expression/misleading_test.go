@@ -154,6 +154,8 @@ var misreadings = []struct{ field, want string }{
 	{`eligible: member.labels.none < "16Gi" && (member.labels.none ?? "0") < "16Gi"`, quiet},
 	{`eligible: ("1a" < "1b" && "9b" > "10b" && "eu-west-1d" < "eu-west-1h" && member.rack > "10m")`, quiet},
 	{`eligible: let v = member.labels.version; v >= "1.10"`, "[1]"},
+	{`eligible: let app_ver = member.labels.cpu; app_ver >= "1.10"`, "[1]"},
+	{`eligible: let conversion = member.labels.cpu; conversion >= "1.10"`, quiet},
 	{`assert: 'all(map(members, .labels.version), # >= "1.10")'`, "[1]"},
 	{`eligible: ("10.1.2" >= "9")`, "[0]"},
 	{`eligible: member.labels.cpu >= "1.10" && member.labels.cpu >= "1.50" && member.labels.version < "2"`, quiet},

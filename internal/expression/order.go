@@ -25,8 +25,9 @@ type comparison struct {
 }
 
 var (
-	nameFields  = []string{"id", "instance", "host", "rack", "leader_rack", "topic", "owner", "name"}
-	versionWord = regexp.MustCompile(`(?i)version|release`)
+	nameFields = []string{"id", "instance", "host", "rack", "leader_rack", "topic", "owner", "name"}
+	// versionWord matches app_version, appVersion and ver, but not conversion.
+	versionWord = regexp.MustCompile(`(?i:(^|[^n]|[^o]n|[^c]on)version|release|(^|[^a-z])ver($|[^a-z]))`)
 )
 
 // checkComparison notes what a comparison is about, and checks it at once if

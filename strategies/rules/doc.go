@@ -69,9 +69,9 @@
 // result than their text does. If both are literals, the rules do not load.
 // Ids, hosts, racks and topics are names, and are always compared as text.
 //
-// 1.9 and 1.10 are decimals, unless an operand's name contains "version" or
-// "release". The suffix m means a thousandth beside a plain number, as for
-// CPUs, a megabyte beside a size, and a minute beside a duration.
+// 1.9 and 1.10 are decimals, unless an operand's name has the word "version",
+// "ver" or "release". The suffix m means a thousandth beside a plain number, as
+// for CPUs, a megabyte beside a size, and a minute beside a duration.
 //
 // # Missing signals in weight
 //

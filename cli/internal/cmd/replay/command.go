@@ -125,7 +125,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.doubts.AddFlag(cmd)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
-	flags.BoolVar(&o.full, "full", false, "show every step of a long trace")
+	flags.BoolVar(&o.full, "full", false, "show every step, also of a long trace")
 	output.AddFlag(cmd, &o.format, output.Table, output.Wide, output.JSON, output.YAML)
 	_ = cmd.RegisterFlagCompletionFunc("weights",
 		cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
