@@ -25,9 +25,8 @@ type comparison struct {
 }
 
 var (
-	nameFields = []string{"id", "instance", "host", "rack", "leader_rack", "topic", "owner", "name"}
-	// versionWord matches app_version, appVersion and ver, but not conversion.
-	versionWord = regexp.MustCompile(`(?i:(^|[^n]|[^o]n|[^c]on)version|release|(^|[^a-z])ver($|[^a-z]))`)
+	nameFields  = []string{"id", "instance", "host", "rack", "leader_rack", "topic", "owner", "name"}
+	versionWord = regexp.MustCompile(`version|release|(^|[^a-z])ver($|[^a-z])`)
 )
 
 // checkComparison notes what a comparison is about, and checks it at once if
@@ -49,14 +48,19 @@ func (r *reader) checkComparison(n *ast.BinaryNode) {
 	}
 }
 
+// mentionsVersion is true for minVersion and app_ver, but not for conversion.
+func mentionsVersion(text string) bool {
+	return versionWord.MatchString(strings.ReplaceAll(strings.ToLower(text), "conversion", ""))
+}
+
 func (r *reader) namesVersion(node ast.Node) bool {
 	switch n := node.(type) {
 	case *ast.StringNode:
-		return versionWord.MatchString(n.Value)
+		return mentionsVersion(n.Value)
 	case *ast.IdentifierNode:
-		return versionWord.MatchString(n.Value)
+		return mentionsVersion(n.Value)
 	case *ast.PointerNode: // the name is in the loop's list
-		return n.Type().Kind() == reflect.String && versionWord.MatchString(r.source)
+		return n.Type().Kind() == reflect.String && mentionsVersion(r.source)
 	}
 	return false
 }
