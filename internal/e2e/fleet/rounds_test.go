@@ -5,6 +5,7 @@ package fleet
 import (
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 
@@ -77,7 +78,12 @@ func (g *group) assign(now owners) owners {
 // The possible outcomes include an assignment that was observed on a real
 // broker, after a Sarama member had missed a rebalance.
 func TestOutcomes(t *testing.T) {
-	policy, err := rules.Open("testdata/policy.yaml", nil)
+	text, err := os.ReadFile("testdata/policy.yaml")
+	check(t, err)
+
+	// That assignment was the search's, which a preference selects.
+	const preference = `prefer: 'member.id == "java" && partition.number == 6 ? 1 : 0'`
+	policy, err := rules.Parse("policy.yaml", append(text, preference...))
 	check(t, err)
 	g := &group{t: t, topics: []string{"orders", "payments"}, assignor: strategy.Cooperative(policy), members: []member{
 		{name: "franz", tier: "silver", capacity: 2}, {name: "sarama", tier: "gold", capacity: 2},
