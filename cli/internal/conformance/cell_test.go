@@ -163,9 +163,12 @@ func (c *cell) assignor() strategy.Assignor {
 	return a
 }
 
+// write replaces a file at once. A member that sees one half written waits for
+// the rest, and so ignores it in the next rebalance.
 func (c *cell) write(name, text string) string {
 	path := filepath.Join(c.dir, name)
-	c.must(os.WriteFile(path, []byte(text), 0o600))
+	c.must(os.WriteFile(path+".new", []byte(text), 0o600))
+	c.must(os.Rename(path+".new", path))
 	return path
 }
 
