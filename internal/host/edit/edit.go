@@ -196,10 +196,11 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 		return
 	}
 
+	// The first read may start the file's own wait, which the limit must cover.
+	v := w.read()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for ctx.Err() == nil {
-		v := w.read()
 		w.mu.Lock()
 		known := v.name == w.edits.seen.name
 		w.mu.Unlock()
@@ -210,6 +211,7 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(watchInterval / 5):
+			v = w.read()
 		}
 	}
 }
