@@ -30,7 +30,7 @@ type registry struct {
 	topics   []strategy.Topic
 	members  map[string]*watcher
 	order    []*watcher
-	versions []version // oldest first
+	versions []*version // oldest first
 	owners   map[strategy.TopicPartition]*watcher
 
 	ops    int
@@ -42,7 +42,11 @@ type version struct {
 	since   time.Duration
 	members []strategy.Member // sorted by member ID
 	topics  []strategy.Topic
+	readers map[string][]int32 // by topic, ascending indexes into members; nil until it is needed
 }
+
+// maxVersions limits the versions that stale reads can see.
+const maxVersions = 1000
 
 // A watcher is a Kafka 0.8 consumer.
 type watcher struct {
@@ -63,7 +67,7 @@ func newRegistry(cfg Config, topics []strategy.Topic) *registry {
 	r := &registry{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), ledger: newLedger(), members: map[string]*watcher{}, owners: map[strategy.TopicPartition]*watcher{}}
 	r.ledger.setTopics(nil, topics, 0)
 	r.topics = topics
-	r.versions = []version{{topics: topics}}
+	r.versions = []*version{{topics: topics}}
 	return r
 }
 
@@ -184,7 +188,7 @@ func (r *registry) remove(w *watcher) {
 
 // changed records a new version and notifies each member after a random delay.
 func (r *registry) changed() {
-	v := version{since: r.now, topics: r.topics}
+	v := &version{since: r.now, topics: r.topics}
 	for _, w := range r.order {
 		if !w.gone {
 			v.members = append(v.members, w.spec)
@@ -192,9 +196,12 @@ func (r *registry) changed() {
 	}
 	slices.SortFunc(v.members, func(a, b strategy.Member) int { return a.Compare(&b) })
 	r.versions = append(r.versions, v)
-	if old := len(r.versions) - 1000; old > 0 {
-		r.versions = r.versions[old:]
+
+	// No read goes back further than Config.Stale.
+	for len(r.versions) > maxVersions || len(r.versions) > 1 && r.versions[1].since <= r.now-r.cfg.Stale {
+		r.versions = slices.Delete(r.versions, 0, 1)
 	}
+
 	for _, w := range r.order {
 		if w.gone {
 			continue
@@ -215,7 +222,7 @@ func (r *registry) changed() {
 
 // read returns the ZooKeeper state as member w sees it. The state may be stale,
 // but is never older than w's own registration.
-func (r *registry) read(w *watcher) version {
+func (r *registry) read(w *watcher) *version {
 	at := r.now
 	if r.cfg.Stale > 0 {
 		at = max(w.since, at-time.Duration(r.rng.Int64N(int64(r.cfg.Stale))))
@@ -338,27 +345,42 @@ func (w *watcher) done() {
 // share returns the partitions that m should own. For a topic with P partitions
 // and C subscribers, m gets up to ⌈P/C⌉ consecutive partitions.
 func (v *version) share(m *strategy.Member) []strategy.TopicPartition {
+	if v.readers == nil {
+		v.indexReaders()
+	}
+	self := slices.IndexFunc(v.members, func(other strategy.Member) bool { return other.ID == m.ID })
+
+	// A stale version may have another subscription for m.
+	subscribed := make(map[string]bool, len(m.Topics))
+	for _, topic := range m.Topics {
+		subscribed[topic] = true
+	}
+
 	var all []strategy.TopicPartition
 	for i := range v.topics {
 		t := &v.topics[i]
-		if !slices.Contains(m.Topics, t.Name) {
+		readers := v.readers[t.Name]
+		if len(readers) == 0 || !subscribed[t.Name] {
 			continue
 		}
-		n, at := int32(0), int32(-1)
-		for k := range v.members {
-			if v.members[k].ID == m.ID {
-				at = n
-			}
-			if slices.Contains(v.members[k].Topics, t.Name) {
-				n++
-			}
-		}
+
+		rank, _ := slices.BinarySearch(readers, int32(self))
+		n, at := int32(len(readers)), int32(rank)
 		chunk := (t.Partitions + n - 1) / n
 		for p := at * chunk; p < min((at+1)*chunk, t.Partitions); p++ {
 			all = append(all, strategy.TopicPartition{Topic: t.Name, Partition: p})
 		}
 	}
 	return all
+}
+
+func (v *version) indexReaders() {
+	v.readers = make(map[string][]int32, len(v.topics))
+	for i := range v.members {
+		for _, topic := range v.members[i].Topics {
+			v.readers[topic] = append(v.readers[topic], int32(i))
+		}
+	}
 }
 
 // unwanted excludes topics without subscribers from the measurement of
