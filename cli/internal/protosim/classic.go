@@ -37,6 +37,7 @@ type classic struct {
 	ledger  *ledger
 	unread  map[string]bool // topics with no remaining subscriber
 
+	setbacks  setbacks // of the current change
 	requests  int
 	refreshes int             // metadata updates in flight
 	owners    *strategy.Table // initial partition owners; nil except during bootstrap
@@ -124,14 +125,15 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 	began := c.now
 	generation := c.broker.generation()
 	c.requests = 0
+	c.setbacks = setbacks{starts: map[*process]int{}}
 
 	if c.beforeChange != nil {
 		c.beforeChange()
 	}
 	trigger()
 
-	// Too many events, or none within a day, mean that the group will not
-	// settle. The context is checked only every 1024 events.
+	// Too many setbacks or events, or no event within a day, mean that the group
+	// will not settle. The context is checked only every 1024 events.
 	last := c.now
 	for events := 0; !c.settled(); events++ {
 		if c.err != nil {
@@ -140,7 +142,7 @@ func (c *classic) simulate(trigger func()) (Cost, error) {
 		if events&1023 == 0 && ctx.Err() != nil {
 			return cost, ctx.Err()
 		}
-		if events > maxEvents*(len(c.order)+1) || !c.next(c.now+24*time.Hour) {
+		if c.setbacks.endless || events > maxEvents*(len(c.order)+1) || !c.next(c.now+24*time.Hour) {
 			return cost, fmt.Errorf("%w: %s", ErrUnsettled, c.describe())
 		}
 		last = c.now

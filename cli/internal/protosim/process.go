@@ -188,6 +188,7 @@ func (p *process) call(c *membership.Callback) {
 func (p *process) send(r membership.Request) {
 	o := origin{p: p, lane: int(r.Lane), serial: p.serials[r.Lane], id: r.ID}
 	body := r.Body
+	p.c.noteSetback(p, body)
 	arrives := p.c.now + p.c.cfg.RoundTrip/2
 	if text := describeMessage(body); text != "" {
 		p.c.note(p.spec.ID, Coordinator, text, p.c.now, arrives)
