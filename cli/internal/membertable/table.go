@@ -37,10 +37,36 @@ type Table struct {
 }
 
 type entry struct {
+	settings
+
 	instance, rack pattern
-	labels         map[string]string
-	capacity       int32 // 0 if not set
 	line           int
+}
+
+// settings holds what one or more entries give to a member.
+type settings struct {
+	labels   map[string]string
+	capacity int32 // 0 if not set
+}
+
+// overlay returns s with the values that others sets. It modifies no map.
+func (s settings) overlay(others settings) settings {
+	s.capacity = cmp.Or(others.capacity, s.capacity)
+	if len(s.labels) == 0 {
+		s.labels = others.labels
+	} else if len(others.labels) > 0 {
+		s.labels = maps.Clone(s.labels)
+		maps.Copy(s.labels, others.labels)
+	}
+	return s
+}
+
+func (s settings) apply(m *strategy.Member) {
+	merged := settings{labels: m.Labels, capacity: m.Capacity}.overlay(s)
+	if merged.labels != nil {
+		m.Labels = merged.labels
+	}
+	m.Capacity = merged.capacity
 }
 
 func (e *entry) matches(m *strategy.Member) bool {
@@ -86,23 +112,19 @@ func (e *entry) describe() string {
 
 // Apply sets the labels and the capacity of m. It stores a new map in m.Labels,
 // because other members may share the old map.
-func (t *Table) Apply(m *strategy.Member) {
+func (t *Table) Apply(m *strategy.Member) { t.settingsOf(m).apply(m) }
+
+// settingsOf combines the entries that match m.
+func (t *Table) settingsOf(m *strategy.Member) (found settings) {
 	if t == nil {
-		return
+		return found
 	}
 	for i := range t.entries {
-		e := &t.entries[i]
-		if !e.matches(m) {
-			continue
-		}
-		m.Capacity = cmp.Or(e.capacity, m.Capacity)
-		if len(m.Labels) == 0 {
-			m.Labels = e.labels
-		} else if len(e.labels) > 0 {
-			m.Labels = maps.Clone(m.Labels)
-			maps.Copy(m.Labels, e.labels)
+		if e := &t.entries[i]; e.matches(m) {
+			found = found.overlay(e.settings)
 		}
 	}
+	return found
 }
 
 // ApplyAll calls [Table.Apply] for each member.

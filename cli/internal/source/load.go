@@ -59,7 +59,7 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	for i := range inputs {
 		scenario := &inputs[i].Scenario
 		if table.Table != nil {
-			scenario.Describe = table.Apply
+			scenario.Describe = table.Cached()
 		}
 
 		inputs[i].assume(o.applyStatic(&inputs[i]))
