@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 )
 
 // MaxLine is the longest line that is read, in bytes.
 const MaxLine = 256 << 20
 
-// A LongLineError reports a line above the limit. Later lines can still be
-// read.
+// A LongLineError reports a line above the limit. It ends the input, because
+// such a line may have no end to skip to.
 type LongLineError struct{ Limit int }
 
 func (e *LongLineError) Error() string {
@@ -56,34 +57,27 @@ func (l *Lines) Next() ([]byte, error) {
 	}
 }
 
-// read reads one line into l.line. It discards a line that is too long.
+// read reads one line into l.line.
 func (l *Lines) read() error {
-	long := false
-	for {
+	// The parts of a long line are joined only at its end. A buffer that doubled
+	// would take twice the limit just to refuse a line.
+	var parts [][]byte
+	for size := 0; ; {
 		part, err := l.in.ReadSlice('\n')
-		switch {
-		case long:
-		case len(l.line)+len(part) > l.limit:
-			long, l.line = true, nil
-		default:
-			l.grow(len(part))
-			l.line = append(l.line, part...)
-		}
-		if errors.Is(err, bufio.ErrBufferFull) {
-			continue
-		}
-		if long && (err == nil || errors.Is(err, io.EOF)) {
+		size += len(part)
+		if size > l.limit {
 			return &LongLineError{Limit: l.limit}
 		}
-		return err
-	}
-}
+		if errors.Is(err, bufio.ErrBufferFull) {
+			parts = append(parts, bytes.Clone(part))
+			continue
+		}
 
-// grow makes room for n more bytes, up to the line limit.
-func (l *Lines) grow(n int) {
-	if need := len(l.line) + n; need > cap(l.line) {
-		line := make([]byte, len(l.line), max(need, min(2*cap(l.line), l.limit)))
-		copy(line, l.line)
-		l.line = line
+		l.line = slices.Grow(l.line, size)
+		for _, earlier := range parts {
+			l.line = append(l.line, earlier...)
+		}
+		l.line = append(l.line, part...)
+		return err
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 func TestLines(t *testing.T) {
 	long := strings.Repeat("x", 200_000)
-	in := "first\r\n\n  \nsecond\n" + long + "\n" + long + long + "\nlast"
+	in := "first\r\n\n  \nsecond\n" + long + "\nlast"
 	for name, r := range map[string]io.Reader{
 		"plain":    strings.NewReader(in),
 		"byte":     iotest.OneByteReader(strings.NewReader(in)),
@@ -20,12 +20,8 @@ func TestLines(t *testing.T) {
 		var got []string
 		for {
 			line, err := lines.Next()
-			var tooLong *LongLineError
 			switch {
 			case errors.Is(err, io.EOF):
-			case errors.As(err, &tooLong):
-				got = append(got, err.Error())
-				continue
 			case err != nil:
 				t.Fatalf("%s: %v", name, err)
 			default:
@@ -34,11 +30,11 @@ func TestLines(t *testing.T) {
 			}
 			break
 		}
-		want := []string{"first", "second", long, "the line is longer than 250000 bytes", "last"}
+		want := []string{"first", "second", long, "last"}
 		if strings.Join(got, "|") != strings.Join(want, "|") {
 			t.Errorf("%s: %d lines, not %d", name, len(got), len(want))
 		}
-		if lines.Number < 7 {
+		if lines.Number < 6 {
 			t.Errorf("%s: the last line has number %d", name, lines.Number)
 		}
 	}
@@ -49,5 +45,22 @@ func TestLinesPassesErrorsOn(t *testing.T) {
 	lines := NewLines(io.MultiReader(strings.NewReader("half a li"), iotest.ErrReader(broken)), MaxLine)
 	if line, err := lines.Next(); !errors.Is(err, broken) || line != nil {
 		t.Errorf("%q, %v", line, err)
+	}
+}
+
+func TestLinesRefusesAnEndlessLine(t *testing.T) {
+	const limit = 250_000
+	read := 0
+	endless := readerFunc(func(p []byte) (int, error) {
+		read += len(p)
+		if read > 2*limit {
+			return 0, errors.New("read far past the limit")
+		}
+		return len(p), nil
+	})
+
+	_, err := NewLines(endless, limit).Next()
+	if _, ok := errors.AsType[*LongLineError](err); !ok {
+		t.Errorf("Next() = %v, want a LongLineError", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 
 	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 // maxLine is the maximum length of a line, in bytes.
@@ -49,10 +50,7 @@ var (
 // total size of the input.
 func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	return func(yield func(*Rebalance, error) bool) {
-		lines := bufio.NewScanner(in)
-		lines.Buffer(nil, maxLine)
-		lines.Split(scanLines)
-
+		lines := plaintext.Lines(in, maxLine)
 		lineNumber := 0
 		names := map[string]string{}
 		for lines.Scan() {
@@ -87,18 +85,6 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 			yield(nil, &Error{File: file, Line: lineNumber + 1, Err: err})
 		}
 	}
-}
-
-// scanLines is like bufio.ScanLines, but keeps the newline, so that a truncated
-// line can be detected.
-func scanLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
-	if i := bytes.IndexByte(data, '\n'); i >= 0 {
-		return i + 1, data[:i+1], nil
-	}
-	if atEOF && len(data) > 0 {
-		return len(data), data, nil
-	}
-	return 0, nil, nil
 }
 
 // read decodes one line. It returns nil for a line that should be skipped.

@@ -46,7 +46,7 @@ line is read. Every assignment is validated.
 
 The exit code is 1 if a group or its assignment is invalid. The output line then
 holds the error instead. An assignment that breaks the strategy's own
-constraints gets a warning.
+constraints gets a warning. A line of more than 256 MiB ends the command.
 
 An input line looks like this:
 
@@ -161,17 +161,20 @@ func (w *lineAssigner) file(ctx context.Context, name string) error {
 			}
 		}
 		line, err := lines.Next()
-		var long *input.LongLineError
+		where := fmt.Sprintf("%s:%d", output.Clean(src.Name), lines.Number)
+		_, tooLong := errors.AsType[*input.LongLineError](err)
 		switch {
 		case errors.Is(err, io.EOF):
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case err != nil && !errors.As(err, &long):
+		case tooLong: // the caller still gets a response to this line
+			answerErr := w.answer(ctx, where, nil, err)
+			return errors.Join(answerErr, fmt.Errorf("%s: %w, so the rest is not read", where, err))
+		case err != nil:
 			return fmt.Errorf("%s: %w", src.Name, err)
 		}
-		where := fmt.Sprintf("%s:%d", output.Clean(src.Name), lines.Number)
-		if err := w.answer(ctx, where, line, err); err != nil {
+		if err := w.answer(ctx, where, line, nil); err != nil {
 			return err
 		}
 	}

@@ -2,7 +2,6 @@ package brokerlog
 
 import (
 	"bufio"
-	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
@@ -24,20 +24,7 @@ const maxRecord = 64 << 20
 // JSON object into one line. It calls the check function after every line and
 // stops at the first error. It returns the number of the last line read.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, maxRecord)
-
-	// searched counts the bytes already searched for a newline. Without it,
-	// ScanLines would rescan a long line after every read.
-	searched := 0
-	lines.Split(func(data []byte, atEOF bool) (int, []byte, error) {
-		if !atEOF && bytes.IndexByte(data[searched:], '\n') < 0 {
-			searched = len(data)
-			return 0, nil, nil
-		}
-		searched = 0
-		return bufio.ScanLines(data, atEOF)
-	})
+	lines := plaintext.Lines(in, maxRecord)
 
 	// A pretty-printed object is recognized by its layout: an opening brace on
 	// its own line, lines that are indented further, and a closing brace.
@@ -51,7 +38,8 @@ func records(in io.Reader, each func(number int, text string), check func() erro
 	}
 
 	for number = 1; lines.Scan(); number++ {
-		text := strings.ReplaceAll(lines.Text(), "\u00a0", " ") // text pasted from the web has no-break spaces
+		text := strings.TrimSuffix(strings.TrimSuffix(lines.Text(), "\n"), "\r")
+		text = strings.ReplaceAll(text, "\u00a0", " ") // text pasted from the web has no-break spaces
 		body := strings.TrimLeft(text, " \t")
 		switch depth := len(text) - len(body); {
 		case object != nil && (depth > indent || body == "") && size < maxRecord:
