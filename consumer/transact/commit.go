@@ -68,7 +68,7 @@ func (s *Session) commit(ctx context.Context) {
 func (s *Session) connect(ctx context.Context) (err error) {
 	cfg := s.cfg
 	cfg.Timeout = s.budget.timeout
-	s.producer, err = open(ctx, &cfg, s.id, s.cluster, s.windows)
+	s.producer, err = open(ctx, &cfg, s.id, s.cluster, s.log)
 	if errors.Is(err, ErrTransactionTimeout) && s.budget.refuseTimeout() {
 		return s.connect(ctx)
 	}
@@ -76,20 +76,12 @@ func (s *Session) connect(ctx context.Context) (err error) {
 	return err
 }
 
-// disconnect closes the producer. That can take a second, which a shutdown needs
-// for its abort, so it then goes on in the background.
+// disconnect closes the producer, if there is one.
 func (s *Session) disconnect() {
-	p := s.producer
-	if p == nil {
-		return
+	if s.producer != nil {
+		s.producer.close()
+		s.producer = nil
 	}
-	s.producer = nil
-	p.gate.Shut(errOver)
-	if s.shutdown != nil && s.shutdown.HasBegun() {
-		s.running.Go(p.close)
-		return
-	}
-	p.close()
 }
 
 // abort closes the producer and ends an open transaction, even if ctx has ended.
@@ -159,7 +151,7 @@ func (s *Session) settle(ctx context.Context, parts []*part) error {
 		if rest := withoutFailedRenewals(parts, failure); len(rest) < len(parts) {
 			parts = rest
 		} else if isLasting(failure) {
-			narrowed := s.windows.narrow(failure)
+			narrowed := s.batchLimits.narrow(failure)
 			if !narrowed {
 				return failure
 			}
@@ -175,17 +167,17 @@ func (s *Session) transact(ctx context.Context, parts []*part) (bool, error) {
 	s.unfinished = became >= broken
 	s.onlyRenews = onlyRenewals(parts)
 	took := time.Since(p.began)
+	if became >= broken || p.unanswered {
+		s.disconnect()
+	}
 	if became == committed {
 		s.budget.committed(parts, took)
 		return true, nil
 	}
 	if became >= broken {
-		err = p.dialer.watch.explain(err)
+		err = p.watch.explain(err)
 	}
 	s.reportFailure(ctx, len(offsets(parts, mark)), err)
-	if became >= broken {
-		s.disconnect()
-	}
 	// Update s.budget before reconnecting, because the next producer uses
 	// s.budget.timeout.
 	if !p.began.IsZero() && s.budget.failed(parts, p.written, took, err) {
@@ -233,8 +225,7 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 	}
 	s.keepEpochs(parts, list)
 
-	// Sarama takes no context. So the loss of a partition or the end of ctx
-	// interrupts the transaction by closing the producer's connections.
+	// The loss of a partition or the end of ctx interrupts the transaction.
 	gate := s.producer.gate
 	owned := s.gathered.attempt(parts, func() { gate.Shut(errGone) })
 	if !owned {
@@ -245,35 +236,34 @@ func (s *Session) try(ctx context.Context, parts []*part, mark string) (result, 
 	}
 	defer context.AfterFunc(ctx, func() { gate.Shut(errOver) })()
 
-	if err := s.producer.BeginTxn(); err != nil {
-		return broken, fmt.Errorf("transact: beginning a transaction: %w", advise(err))
-	}
 	s.producer.began = time.Now()
-	if failed := s.producer.write(parts, s.windows); failed != nil {
-		return broken, s.producer.explain(ctx, s.cfg.Consumer.Brokers, parts, failed)
+	if err := s.producer.write(parts, s.batchLimits); err != nil {
+		return broken, err
 	}
 	if s.midway != nil { // only tests set this
 		s.midway()
 	}
 
-	if err := s.producer.AddOffsetsToTxnWithGroupMetadata(list, group); err != nil {
-		return broken, fmt.Errorf("transact: adding offsets to a transaction: %w", advise(err))
+	err = s.producer.addOffsets(list, group)
+	if err != nil {
+		return s.giveUp(fmt.Errorf("transact: committing a transaction's offsets: %w", advise(err)))
 	}
-	err = s.producer.CommitTxn()
-	if err == nil {
-		return committed, nil
+	if err := s.producer.end(true); err != nil {
+		return doubtful, fmt.Errorf("transact: committing a transaction: %w", advise(err))
 	}
+	return committed, nil
+}
 
-	// Only the coordinator's refusal of the offsets proves that nothing was
-	// committed. An abort then makes the producer usable again.
-	err = fmt.Errorf("transact: committing a transaction: %w", advise(err))
-	if !isAny(err, refused) {
-		return doubtful, err
+// giveUp ends a transaction whose offsets have failed. If the coordinator has
+// refused them, an abort makes the producer usable again.
+func (s *Session) giveUp(failure error) (result, error) {
+	if !isAny(failure, refused) {
+		return broken, failure
 	}
-	if aborting := s.producer.AbortTxn(); aborting != nil {
-		return broken, errors.Join(err, fmt.Errorf("transact: aborting the transaction: %w", aborting))
+	if err := s.producer.end(false); err != nil {
+		return broken, errors.Join(failure, fmt.Errorf("transact: aborting the transaction: %w", err))
 	}
-	return refusedBy, err
+	return refusedBy, failure
 }
 
 // dropLost drops the output of the partitions that err reports as not owned.

@@ -22,12 +22,12 @@ type Config struct {
 	// output is committed. If that commit fails, OnLost runs instead.
 	//
 	// The Net, Metadata and Producer sections of Consumer.Sarama also configure
-	// the producer: compression, maximum message size, partitioner, flushing,
+	// the producer: compression, maximum message size, partitioner,
 	// interceptors and retries. Retries are capped at 100, after which the
 	// session starts a new transaction. The producer is always idempotent, with
 	// acks=all and one in-flight request per broker. New rejects conflicting
-	// settings unless they are Sarama's defaults. An unset Flush.Frequency
-	// becomes 1 ms, until a topic rejects a batch as too large.
+	// settings unless they are Sarama's defaults. Of the Flush settings only
+	// MaxMessages applies, as a transaction's records never wait for more.
 	Consumer consumer.Config
 
 	// Prefix is the start of each member's transactional ID. The rest is random
@@ -196,20 +196,11 @@ func (c *Config) checkSarama() error {
 // clientID is the default client id.
 const clientID = "assignkit"
 
-// mostRetries caps Sarama's retries, because a disconnected producer uses them
-// all before it fails.
-const mostRetries = 100
-
 func (c *Config) producerConfig(id string) *sarama.Config {
 	conf := *c.Consumer.Sarama
-	conf.Metadata.Full, conf.Metadata.AllowAutoTopicCreation = false, false
-	conf.Net.MaxOpenRequests = 1 // for idempotence, and for transport.Conn.Stream
+	conf.Net.MaxOpenRequests = 1 // or Validate would refuse idempotence
 	p := &conf.Producer
 	p.Idempotent, p.RequiredAcks = true, sarama.WaitForAll
-	p.Return.Successes, p.Return.Errors = true, true
 	p.Transaction.ID, p.Transaction.Timeout = id, c.Timeout
-	for _, retries := range []*int{&p.Retry.Max, &p.Transaction.Retry.Max, &conf.Metadata.Retry.Max} {
-		*retries = min(*retries, mostRetries)
-	}
 	return &conf
 }

@@ -88,15 +88,13 @@ var refused = []error{sarama.ErrIllegalGeneration, sarama.ErrUnknownMemberId, sa
 // These lists classify the other errors from brokers.
 var (
 	tooLarge = []error{sarama.ErrMessageSizeTooLarge, sarama.ErrMessageSetSizeTooLarge}
+	busy     = []error{sarama.ErrConcurrentTransactions, sarama.ErrOffsetsLoadInProgress}
 	timedOut = []error{
 		sarama.ErrInvalidProducerEpoch, sarama.ErrProducerFenced, sarama.ErrInvalidTxnState,
 		sarama.ErrTransactionAbortable, errConnTimedOut,
 	}
 	unavailable = []error{
 		sarama.ErrNotLeaderForPartition, sarama.ErrNotEnoughReplicas, sarama.ErrNotEnoughReplicasAfterAppend,
-	}
-	misattributed = []error{
-		sarama.ErrTopicAuthorizationFailed, sarama.ErrOperationNotAttempted, sarama.ErrTransactionNotReady,
 		sarama.ErrLeaderNotAvailable,
 	}
 )

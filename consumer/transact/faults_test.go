@@ -24,7 +24,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // answer fakes the responses to the next requests with a key.
@@ -98,28 +97,19 @@ type failure struct {
 // must still appear once.
 func TestTriedAgain(t *testing.T) {
 	for name, f := range map[string]failure{
-		"generation":           {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.IllegalGeneration)},
-		"member":               {kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.UnknownMemberID)},
-		"not committed":        {kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError)},
-		"not committed thrice": {kmsg.EndTxn, 3, endTxn(kerr.UnknownServerError)},
-		"fenced by a time-out": {kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)},
-	} {
-		embeddedtest.RunVirtual(t, name, f.triedAgain)
-	}
-	// Sarama retries these itself. It backs off under a mutex, which needs real
-	// time.
-	for name, f := range map[string]failure{
+		"generation":            {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.IllegalGeneration)},
+		"member":                {kmsg.TxnOffsetCommit, 1, offsetCommit(kerr.UnknownMemberID)},
+		"not committed":         {kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError)},
+		"not committed thrice":  {kmsg.EndTxn, 3, endTxn(kerr.UnknownServerError)},
+		"fenced by a time-out":  {kmsg.EndTxn, 1, endTxn(kerr.ProducerFenced)},
 		"moved":                 {kmsg.EndTxn, 3, endTxn(kerr.NotCoordinator)},
 		"group is being loaded": {kmsg.TxnOffsetCommit, 3, offsetCommit(kerr.CoordinatorLoadInProgress)},
 	} {
-		t.Run(name, f.triedAgain)
+		embeddedtest.RunVirtual(t, name, f.triedAgain)
 	}
 }
 
-// TestWriteFails fails Produce, which can race within Sarama; see
-// producer.write.
 func TestWriteFails(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	embeddedtest.RunVirtual(t, "epoch", failure{kmsg.Produce, 1, produce(kerr.InvalidProducerEpoch)}.triedAgain)
 	embeddedtest.RunVirtual(t, "not written", failure{kmsg.Produce, 2, produce(kerr.UnknownServerError)}.triedAgain)
 	embeddedtest.RunVirtual(t, "refused for good", func(t *testing.T) {
@@ -310,8 +300,6 @@ func testGoesUncommitted(t *testing.T) {
 	c := startCluster(t, 1, 100)
 	answered := answer(t, c, kmsg.EndTxn, 1<<30, endTxn(kerr.CoordinatorLoadInProgress))
 	cfg := config(c, "a")
-	// Sarama backs off under a mutex, which would stop virtual time.
-	cfg.Consumer.Sarama.Producer.Transaction.Retry.BackoffFunc = func(int, int) time.Duration { return 0 }
 	cfg.Consumer.RevokeTimeout, cfg.Consumer.CloseTimeout = time.Second, 15*time.Second
 	a := start(t, cfg, copying)
 	embeddedtest.Eventually(t, "a commit that fails", func() bool { return answered.Load() > 0 })
@@ -399,6 +387,3 @@ type failing struct{}
 
 func (failing) Encode() ([]byte, error) { return nil, errOnPurpose }
 func (failing) Length() int             { return 1 }
-
-// The race is in transactionManager.transitionTo.
-const saramaRaces = "Sarama's transactions race with themselves where a write fails"

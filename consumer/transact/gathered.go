@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/strategy"
@@ -21,7 +19,7 @@ type part struct {
 	first, next int64 // the batch's first offset, and the offset to commit
 	epoch       int32 // the leader epoch of the record before next, when it was read
 	records     int   // number of input records
-	messages    []*sarama.ProducerMessage
+	messages    []message
 	bytes       int64
 
 	// A seek of worker after seekEpoch limits next. worker may be nil.

@@ -17,7 +17,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -65,7 +64,6 @@ func (r *run) awaitCaughtUp() {
 }
 
 func TestWriteFailsForMissingTopic(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, testWriteFailsForMissingTopic)
 }
 
@@ -90,7 +88,6 @@ func testWriteFailsForMissingTopic(t *testing.T) {
 }
 
 func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	for _, code := range []*kerr.Error{kerr.NotEnoughReplicas, kerr.NotLeaderForPartition} {
 		embeddedtest.RunVirtual(t, code.Message, func(t *testing.T) {
 			c := startCluster(t, 1, 10)
@@ -106,7 +103,6 @@ func TestWriteFailsUntilBrokerRecovers(t *testing.T) {
 }
 
 func TestWriteFailsWithoutLeader(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, testWriteFailsWithoutLeader)
 }
 
@@ -167,7 +163,6 @@ func testNotReadyWhileTransactionHangs(t *testing.T) {
 }
 
 func TestWriteFailsForLargeBatch(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, testWriteFailsForLargeBatch)
 }
 
@@ -175,12 +170,8 @@ func testWriteFailsForLargeBatch(t *testing.T) {
 	const records = 1000
 	c := startCluster(t, 1, records)
 	var refused atomic.Bool
-	var last, waits atomic.Int64 // the time of the last request, and how often time passed before one
 	embeddedtest.Control(t, c.Fake(), kmsg.Produce, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
-		if now := time.Now().UnixNano(); last.Swap(now) != now {
-			waits.Add(1)
-		}
 		for _, p := range r.(*kmsg.ProduceRequest).Topics[0].Partitions {
 			if len(p.Records) > 10_000 {
 				refused.Store(true)
@@ -195,9 +186,6 @@ func testWriteFailsForLargeBatch(t *testing.T) {
 	once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: records})
 	if !refused.Load() {
 		t.Error("no batch was too large")
-	}
-	if n := waits.Load(); n > 50 { // there are over 100 windows
-		t.Errorf("%d requests followed a wait, want no flush interval for each window", n)
 	}
 }
 

@@ -12,26 +12,18 @@ import (
 // An Output collects the records that a handler produces. It is safe for
 // concurrent use until the handler returns.
 type Output struct {
-	from  strategy.TopicPartition
-	first int64
-	most  int // maximum message size in bytes
+	from     strategy.TopicPartition
+	first    int64
+	most     int // maximum message size in bytes
+	expected int // a guess at the number of messages
 
 	mu       sync.Mutex
-	messages []*sarama.ProducerMessage
+	messages []message
 	bytes    int64
 	ended    bool
 }
 
 var errNoMessage = errors.New("the message is nil")
-
-// encoded encodes a key or value now, so that encoding cannot fail later.
-func encoded(e sarama.Encoder) (sarama.Encoder, error) {
-	if e == nil {
-		return nil, nil
-	}
-	data, err := e.Encode()
-	return sarama.ByteEncoder(data), err
-}
 
 // Produce buffers messages, which the session writes if the handler returns
 // nil. Within each output partition, messages keep their order and follow those
@@ -48,17 +40,17 @@ func encoded(e sarama.Encoder) (sarama.Encoder, error) {
 // ([sarama.ErrMessageSizeTooLarge]). It returns [ErrEnded] after the handler
 // has returned.
 func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
-	taken := make([]*sarama.ProducerMessage, 0, len(messages))
+	taken := make([]message, 0, 1) // on the stack, for the usual call
 	var bytes int64
 	for _, m := range messages {
 		if m == nil {
 			return &ProduceError{From: o.from, First: o.first, Err: errNoMessage}
 		}
-		own, err := o.check(m)
+		own, err := newMessage(m, o.most)
 		if err != nil {
 			return &ProduceError{Topic: m.Topic, From: o.from, First: o.first, Err: err}
 		}
-		bytes += int64(own.ByteSize(2))
+		bytes += int64(own.size)
 		taken = append(taken, own)
 	}
 	o.mu.Lock()
@@ -66,34 +58,16 @@ func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
 	if o.ended {
 		return ErrEnded
 	}
+	if o.messages == nil {
+		o.messages = make([]message, 0, o.expected)
+	}
 	o.messages, o.bytes = append(o.messages, taken...), o.bytes+bytes
 	return nil
 }
 
-// check validates a message and returns a copy that is ready to send.
-func (o *Output) check(m *sarama.ProducerMessage) (*sarama.ProducerMessage, error) {
-	if m.Topic == "" {
-		return nil, sarama.ErrInvalidTopic
-	}
-	own := &sarama.ProducerMessage{Topic: m.Topic, Headers: m.Headers, Partition: m.Partition, Timestamp: m.Timestamp}
-	var err error
-	own.Key, err = encoded(m.Key)
-	if err != nil {
-		return nil, err
-	}
-	own.Value, err = encoded(m.Value)
-	if err != nil {
-		return nil, err
-	}
-	if own.ByteSize(2) > o.most {
-		return nil, sarama.ErrMessageSizeTooLarge
-	}
-	return own, nil
-}
-
 // end makes later Produce calls fail. It returns the buffered messages and
 // their total size.
-func (o *Output) end() ([]*sarama.ProducerMessage, int64) {
+func (o *Output) end() ([]message, int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.ended = true

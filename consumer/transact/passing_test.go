@@ -16,7 +16,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // withLogin returns a configuration with SASL. The brokers refuse its logins
@@ -108,7 +107,6 @@ func TestOutcomeCheckIsRetried(t *testing.T) {
 
 // Event Hubs answers a throttled write with POLICY_VIOLATION.
 func TestWriteFailsWhileThrottled(t *testing.T) {
-	tune.NoRace(t, saramaRaces)
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c := startCluster(t, 1, 1)
 		answer(t, c, kmsg.Produce, 3, produce(kerr.PolicyViolation))

@@ -53,27 +53,26 @@ type Handler func(ctx context.Context, b *consumer.Batch, out *Output) error
 // Create one with [New]. It can run only once. Its methods are safe for
 // concurrent use.
 type Session struct {
-	cfg        Config
-	consumer   *consumer.Consumer
-	table      *partition.Table
-	positions  *partition.Positions
-	shutdown   *shutdown.State // set before the first transaction
-	user       callbacks.Callbacks
-	log        *slog.Logger
-	retries    wait.LogLimit
-	id         string // transactional id
-	cluster    string // the cluster's id; set before the consumer runs
-	gathered   *gathered
-	producer   *producer // nil while disconnected; owned by the commit goroutine
-	unfinished bool      // a transaction may be open; owned by the commit goroutine
-	onlyRenews bool      // the last transaction had no progress to lose; owned by the commit goroutine
-	unaborted  error     // why the final abort failed; owned by the commit goroutine
-	budget     budget    // transaction size limit and timeout; owned by the commit goroutine
-	windows    windows   // per-topic limits on bytes in flight; owned by the commit goroutine
-	nameless   bool      // for tests: commit without the member's identity
-	midway     func()    // for tests: runs between writing and committing; may be nil
+	cfg         Config
+	consumer    *consumer.Consumer
+	table       *partition.Table
+	positions   *partition.Positions
+	shutdown    *shutdown.State // set before the first transaction
+	user        callbacks.Callbacks
+	log         *slog.Logger
+	retries     wait.LogLimit
+	id          string // transactional id
+	cluster     string // the cluster's id; set before the consumer runs
+	gathered    *gathered
+	producer    *producer   // nil while disconnected; owned by the commit goroutine
+	unfinished  bool        // a transaction may be open; owned by the commit goroutine
+	onlyRenews  bool        // the last transaction had no progress to lose; owned by the commit goroutine
+	unaborted   error       // why the final abort failed; owned by the commit goroutine
+	budget      budget      // transaction size limit and timeout; owned by the commit goroutine
+	batchLimits batchLimits // owned by the commit goroutine
+	nameless    bool        // for tests: commit without the member's identity
+	midway      func()      // for tests: runs between writing and committing; may be nil
 
-	running sync.WaitGroup  // the goroutines that Run waits for
 	stopped context.Context // cancelled by Stop
 	stop    context.CancelFunc
 	ended   chan struct{} // closed when Run has returned
@@ -86,7 +85,7 @@ func New(cfg Config) (*Session, error) {
 	s := &Session{cfg: cfg, user: cfg.Consumer.Callbacks, gathered: newGathered(&cfg), id: cfg.Prefix + "-" + rand.Text()}
 	s.stopped, s.stop = context.WithCancel(context.Background())
 	s.ended = make(chan struct{})
-	s.budget, s.windows = newBudget(cfg.Timeout), windows{}
+	s.budget, s.batchLimits = newBudget(cfg.Timeout), batchLimits{}
 	inner := cfg.Consumer
 	g := newGuard(s)
 	inner.Callbacks = g
@@ -144,6 +143,8 @@ func (s *Session) TransactionalID() string { return s.id }
 //   - A commit's outcome is unknown, or the producer is fenced. A new producer
 //     with the same ID ends the transaction. A tag in the offset metadata shows
 //     whether it committed.
+//   - A request that would end a transaction gets no response, and its retry
+//     does. The session takes a new producer, so a late copy is rejected.
 //   - The input log is truncated. Results of the old records are committed
 //     before the offsets move back.
 //
@@ -198,12 +199,13 @@ func (s *Session) Run(ctx context.Context, h Handler) error {
 		s.gathered.fail(err) // store the error, so that Ready reports it
 		return err
 	}
-	s.cluster = s.producer.dialer.pin.ClusterID()
+	s.cluster = s.producer.pin.ClusterID()
 	committing, end := context.WithCancelCause(context.WithoutCancel(ctx))
-	s.running.Go(func() { s.commit(committing) })
+	var committer sync.WaitGroup
+	committer.Go(func() { s.commit(committing) })
 	err := s.consumer.RunBatches(ctx, s.batches(h))
 	end(errOver) // all partitions are released, so nothing is left to commit
-	s.running.Wait()
+	committer.Wait()
 	return errors.Join(s.gathered.failure(), err, s.unaborted)
 }
 
@@ -245,7 +247,9 @@ func (s *Session) batches(h Handler) consumer.BatchHandler {
 			return err
 		}
 		first, next := b.Offsets()
-		out := &Output{from: at, first: first, most: s.cfg.Consumer.Sarama.Producer.MaxMessageBytes}
+		out := &Output{
+			from: at, first: first, most: s.cfg.Consumer.Sarama.Producer.MaxMessageBytes, expected: len(b.Messages),
+		}
 		defer out.end()
 		err = h(ctx, b, out)
 		if err == nil {

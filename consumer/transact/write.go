@@ -1,170 +1,173 @@
 package transact
 
 import (
-	"context"
-	"errors"
-	"fmt"
-	"maps"
+	"cmp"
+	"math"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/consumer/internal/produce"
 )
 
-// windows limits the bytes in flight for each topic whose broker has rejected a
-// record batch as too large. Sarama's own limit is the same for all topics. A
-// record larger than its topic's limit is sent alone.
-type windows map[string]int
-
-// A batchTooLarge wraps a size error that occurred while several records were
-// in flight.
-type batchTooLarge struct {
-	error
-	topic    string
-	inFlight int // bytes that were in flight for the topic
-}
-
-func (e batchTooLarge) Unwrap() error { return e.error }
-
-// narrow halves the bytes that a topic may have in flight if err is a
-// batchTooLarge. It reports whether it did.
-func (w windows) narrow(err error) bool {
-	e, ok := errors.AsType[batchTooLarge](err)
-	if ok {
-		w[e.topic] = e.inFlight / 2
-	}
-	return ok
-}
+// requestBytes bounds the batches that share a Produce request, and so the
+// buffers for each broker.
+const requestBytes = 4 << 20
 
 // write sends the messages of parts, and waits until all are acknowledged or one
-// fails. After a failure the producer must be closed.
-//
-// If a batch fails while others are in flight, the race detector finds a race
-// within Sarama 1.61 (transactionManager: publishTxnPartitions, transitionTo).
-func (p *producer) write(parts []*part, limits windows) (failed *ProduceError) {
-	type origin struct {
-		*part
-		topic string
-		bytes int // size before interceptors change the message
+// has failed for good. That failure is a [*ProduceError].
+func (p *producer) write(parts []*part, limits batchLimits) error {
+	queues, err := p.route(parts)
+	if len(queues) == 0 {
+		return err
 	}
 
-	total := 0
-	for _, part := range parts {
-		total += len(part.messages)
-	}
-
-	// Send copies, because Sarama modifies messages and a retry needs the
-	// originals.
-	copies := make([]sarama.ProducerMessage, 0, total)
-	origins := make([]origin, 0, total)
-	for _, part := range parts {
-		for _, m := range part.messages {
-			copies = append(copies, *m)
-			origins = append(origins, origin{part, m.Topic, m.ByteSize(2)})
-			copies[len(copies)-1].Metadata = &origins[len(origins)-1]
-		}
-	}
-
-	inFlight := map[string]int{}
-	for sent, ended := 0, 0; ended < sent || sent < total && failed == nil; {
-		// Sarama blocks unless its results are read, so one select sends and
-		// receives. A nil input turns sending off, as when a topic's window is
-		// full.
-		var input chan<- *sarama.ProducerMessage
-		var next *sarama.ProducerMessage
-		if sent < total && failed == nil {
-			o := &origins[sent]
-			if limit, ok := limits[o.topic]; !ok || inFlight[o.topic] == 0 || inFlight[o.topic]+o.bytes <= limit {
-				input = p.Input()
-				next = &copies[sent]
+	added := false
+	for retries := 0; ; retries++ {
+		// A transaction cannot end while one of its partitions has no leader, so
+		// it gets them only once they have one.
+		err = p.findLeaders(queues, err != nil)
+		if err == nil && !added {
+			if err := p.addPartitions(queues); err != nil {
+				return err
 			}
+			added = true
 		}
 
-		select {
-		case input <- next:
-			inFlight[origins[sent].topic] += origins[sent].bytes
-			sent++
-		case m := <-p.Successes():
-			o := m.Metadata.(*origin)
-			inFlight[o.topic] -= o.bytes
-			p.written += int64(o.bytes)
-			ended++
-		case failure := <-p.Errors():
-			ended++
-			from := failure.Msg.Metadata.(*origin)
-			failed = &ProduceError{Topic: failure.Msg.Topic, From: from.at, First: from.first, Err: failure.Err}
-			switch {
-			case errors.Is(failure.Err, sarama.ErrTransactionNotReady):
-				continue // the error of another message will give the real cause
-			case isAny(failure.Err, tooLarge) && inFlight[from.topic] > from.bytes:
-				// Other records may have shared the batch, so a smaller one may
-				// fit.
-				failed.Err = batchTooLarge{failure.Err, from.topic, inFlight[from.topic]}
-			case isAny(failure.Err, unavailable):
-				failed.Err = fmt.Errorf("partition %d: %w", failure.Msg.Partition, failure.Err)
-			}
-			return failed // do not wait: Sarama may back off for each remaining message
+		before := p.written
+		if err == nil {
+			err = p.writeToLeaders(queues, limits)
+			queues = withEntries(queues)
+		}
+		if p.written > before {
+			retries = 0 // the limit is for one batch, however long the transaction is
+		}
+		if !p.awaitRetry(p.writePolicy(), retries, err) {
+			return err
 		}
 	}
-	return failed
 }
 
-// explain finds the unauthorized topic or leaderless partition that caused a
-// failure. Sarama reports these errors for messages to healthy partitions too.
-func (p *producer) explain(ctx context.Context, brokers []string, parts []*part, failed *ProduceError) *ProduceError {
-	if !isAny(failed, misattributed) {
-		return failed
+func (p *producer) writePolicy() retryPolicy {
+	settings := &p.conf.Producer.Retry
+	policy := retryPolicy{most: settings.Max, backoff: settings.Backoff}
+	if settings.BackoffFunc != nil { // Sarama counts these retries from 1
+		policy.custom = func(retries, most int) time.Duration { return settings.BackoffFunc(retries+1, most) }
 	}
-
-	first := firstByTopic(parts)
-	resp, err := transport.Ask(ctx, p.dialer.conf, brokers, brokerTimeout,
-		func(ctx context.Context, c *transport.Conn) (*kmsg.MetadataResponse, error) {
-			request := &kmsg.MetadataRequest{Version: c.Version(kmsg.Metadata), IncludeTopicAuthorizedOperations: true}
-			for _, topic := range slices.Sorted(maps.Keys(first)) {
-				request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
-			}
-			return transport.Do[*kmsg.MetadataResponse](ctx, c, request, brokerTimeout)
-		})
-	if err != nil {
-		return failed
-	}
-
-	for _, topic := range resp.Topics {
-		if topic.Topic == nil || first[*topic.Topic] == nil {
-			continue
-		}
-		source := first[*topic.Topic]
-		code := sarama.KError(topic.ErrorCode)
-
-		// AuthorizedOperations is negative if the broker does not report it.
-		ops := topic.AuthorizedOperations
-		denied := code == sarama.ErrNoError && ops > 0 && ops&(1<<sarama.AclOperationWrite) == 0
-		if denied || transport.KindOf(code) == transport.Denied {
-			return &ProduceError{
-				Topic: *topic.Topic, From: source.at, First: source.first, Err: sarama.ErrTopicAuthorizationFailed,
-			}
-		}
-
-		for _, part := range topic.Partitions {
-			if part.Leader < 0 && errors.Is(failed, sarama.ErrLeaderNotAvailable) {
-				cause := fmt.Errorf("partition %d: %w", part.Partition, sarama.ErrLeaderNotAvailable)
-				failed = &ProduceError{Topic: *topic.Topic, From: source.at, First: source.first, Err: cause}
-			}
-		}
-	}
-	return failed
+	return policy
 }
 
-// firstByTopic returns, for each output topic, the first element of parts that
-// has a message for that topic.
-func firstByTopic(parts []*part) map[string]*part {
+func withEntries(queues []*queue) []*queue {
+	return slices.DeleteFunc(queues, func(q *queue) bool { return len(q.entries) == 0 })
+}
+
+// findLeaders fails unless all queues have a leader. It looks them up again if
+// one has none, or after a failure.
+func (p *producer) findLeaders(queues []*queue, failed bool) error {
+	leaderless := func(q *queue) bool { return q.leader == "" }
+	if !failed && !slices.ContainsFunc(queues, leaderless) {
+		return nil
+	}
+
 	first := map[string]*part{}
-	for _, x := range slices.Backward(parts) {
-		for _, m := range x.messages {
-			first[m.Topic] = x
-		}
+	for _, q := range slices.Backward(queues) {
+		first[q.to.Topic] = q.entries[0].from
 	}
-	return first
+	if err := p.describe(first); err != nil {
+		return err
+	}
+	if i := slices.IndexFunc(queues, leaderless); i >= 0 {
+		return queues[i].failure(sarama.ErrLeaderNotAvailable)
+	}
+	return nil
+}
+
+// writeToLeaders writes to all leaders at once, each until its first failure.
+func (p *producer) writeToLeaders(queues []*queue, limits batchLimits) (failure error) {
+	byLeader := map[string][]*queue{}
+	for _, q := range queues {
+		byLeader[q.leader] = append(byLeader[q.leader], q)
+	}
+
+	var mu sync.Mutex
+	var writing sync.WaitGroup
+	for _, led := range byLeader {
+		writing.Go(func() {
+			written, err := p.writeToLeader(led, limits)
+
+			mu.Lock()
+			defer mu.Unlock()
+			p.written += written
+			failure = worse(failure, err)
+			if err != nil && !mayPass(err) {
+				p.close() // the other leaders' records would only be aborted
+			}
+		})
+	}
+	writing.Wait()
+	return failure
+}
+
+// writeToLeader empties sorted queues that have the same leader, until a request
+// has a failure. A partition's next batch waits for the response to its last.
+func (p *producer) writeToLeader(queues []*queue, limits batchLimits) (written int64, failure error) {
+	encoder := p.encoders.Get().(*produce.Encoder)
+	defer p.encoders.Put(encoder)
+
+	for len(queues) > 0 && failure == nil {
+		batches := p.nextRequest(queues, limits)
+		encoder.Reset()
+		for _, b := range batches {
+			if err := b.encode(encoder, p.id, p.epoch, p.began); err != nil {
+				return written, b.failure(err)
+			}
+		}
+
+		response, err := send[*kmsg.ProduceResponse](p, queues[0].leader, &kmsg.ProduceRequest{
+			TransactionID: &p.transactionalID, Topics: encoder.Topics(),
+			Acks: int16(sarama.WaitForAll), TimeoutMillis: int32(p.conf.Producer.Timeout.Milliseconds()),
+		})
+		if err != nil {
+			return written, queues[0].failure(err)
+		}
+
+		results := produce.ResultsOf(response)
+		for _, b := range batches {
+			if err := results.For(b.to); err != nil {
+				failure = worse(failure, b.failure(err))
+			} else {
+				written += int64(b.bytes)
+				b.acknowledge()
+			}
+		}
+		queues = withEntries(queues)
+	}
+	return written, failure
+}
+
+// nextRequest returns the next batches of as many queues as fit into a request,
+// and at least one.
+func (p *producer) nextRequest(queues []*queue, limits batchLimits) (batches []batch) {
+	const requestOverhead = 10 << 10 // as in Sarama
+	settings := &p.conf.Producer
+	mostRecords := math.MaxInt
+	if settings.Flush.MaxMessages > 0 {
+		mostRecords = settings.Flush.MaxMessages
+	}
+	mostBytes := min(requestBytes, int(sarama.MaxRequestSize)-requestOverhead)
+
+	records, bytes := 0, 0
+	for _, q := range queues {
+		b := q.nextBatch(mostRecords, min(mostBytes, cmp.Or(limits[q.to.Topic], settings.MaxMessageBytes)))
+		records += b.records
+		bytes += produce.HeaderSize + b.bytes
+		if len(batches) > 0 && (records > mostRecords || bytes > mostBytes) {
+			break
+		}
+		batches = append(batches, b)
+	}
+	return batches
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/internal/produce"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
@@ -90,12 +91,12 @@ func (q *queue) drain() {
 			return
 		}
 
-		response, err := q.request(writes)
+		results, err := q.request(writes)
 		for _, w := range writes {
 			if err != nil {
 				w.result <- err
 			} else {
-				w.result <- resultFor(response, w.to)
+				w.result <- results.For(w.to)
 			}
 		}
 	}
@@ -125,7 +126,11 @@ func (q *queue) take() (writes []write) {
 	return writes
 }
 
-func (q *queue) request(writes []write) (*kmsg.ProduceResponse, error) {
+func (q *queue) request(writes []write) (produce.Results, error) {
+	request, err := produceRequest(writes)
+	if err != nil {
+		return nil, err
+	}
 	if time.Since(q.lastUsed) > maxIdle {
 		q.disconnect()
 	}
@@ -134,7 +139,6 @@ func (q *queue) request(writes []write) (*kmsg.ProduceResponse, error) {
 		if err := q.connect(timeout); err != nil {
 			return nil, err
 		}
-		request := produceRequest(writes)
 		request.Version = q.conn.Version(kmsg.Produce)
 		return transport.Do[*kmsg.ProduceResponse](q.running, q.conn, request, timeout)
 	})
@@ -142,8 +146,9 @@ func (q *queue) request(writes []write) (*kmsg.ProduceResponse, error) {
 	q.lastUsed = time.Now()
 	if err != nil {
 		q.disconnect()
+		return nil, err
 	}
-	return response, err
+	return produce.ResultsOf(response), nil
 }
 
 // connect dials, unless there is a connection. The timeout also bounds the

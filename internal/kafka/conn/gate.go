@@ -67,9 +67,6 @@ func (g *Gate) Shut(cause error) {
 	g.Break()
 }
 
-// AfterShut calls f on its own goroutine once the gate is shut.
-func (g *Gate) AfterShut(f func()) { context.AfterFunc(g.ctx, f) }
-
 // Break closes all open connections. Later dials still work.
 func (g *Gate) Break() {
 	g.mu.Lock()
@@ -79,6 +76,9 @@ func (g *Gate) Break() {
 	}
 	clear(g.conns)
 }
+
+// Context returns a context that Shut ends.
+func (g *Gate) Context() context.Context { return g.ctx }
 
 // Cause returns why the gate was shut, nil while it is open.
 func (g *Gate) Cause() error { return context.Cause(g.ctx) }

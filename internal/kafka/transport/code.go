@@ -2,7 +2,6 @@ package transport
 
 import (
 	"errors"
-	"strings"
 
 	"github.com/IBM/sarama"
 
@@ -31,7 +30,6 @@ const (
 	SessionLost              // the broker has dropped the fetch session
 	Rejected                 // the broker will never accept these records
 	LoginRefused             // SASL authentication failed
-	Unusable                 // this producer is closed or has no transaction; another may work
 	Final                    // every such request will fail until a setting or an ACL changes
 )
 
@@ -78,16 +76,10 @@ func KindOf(err error) Kind {
 }
 
 func clientKind(err error) Kind {
-	setting, misconfigured := errors.AsType[sarama.ConfigurationError](err)
+	_, misconfigured := errors.AsType[sarama.ConfigurationError](err)
 	_, unencodable := errors.AsType[sarama.PacketEncodingError](err)
-	switch {
-	case strings.Contains(string(setting), "MaxMessageBytes"):
-		return Rejected
-	case misconfigured, unencodable, errors.Is(err, sarama.ErrInvalidPartition):
+	if misconfigured || unencodable || errors.Is(err, sarama.ErrInvalidPartition) {
 		return Final
-	case errors.Is(err, sarama.ErrShuttingDown), errors.Is(err, sarama.ErrClosedClient),
-		errors.Is(err, sarama.ErrTransactionNotReady):
-		return Unusable
 	}
 	return Other
 }

@@ -5,8 +5,7 @@
 // once.
 //
 // The package lends each connection to Sarama for SASL authentication, and
-// updates Sarama's metric registry under Sarama's names. Only transact uses
-// Sarama's producer.
+// updates Sarama's metric registry under Sarama's names.
 package transport
 
 import (

@@ -53,7 +53,13 @@ var releases = map[kmsg.Key][]release{
 		{sarama.V0_11_0_0, 3}, {sarama.V2_4_0_0, 6}, {sarama.V2_5_0_0, 7}, {sarama.V3_0_0_0, 8}, {sarama.V3_7_0_0, 9},
 		{sarama.V4_2_0_0, 10},
 	},
-	kmsg.TxnOffsetCommit: {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}}, // Sarama's producer sends this request
+	// The newest versions of these, and of Produce, belong to the second
+	// transaction protocol (KIP-890).
+	kmsg.TxnOffsetCommit:    {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}},
+	kmsg.InitProducerID:     {{sarama.V0_11_0_0, 0}, {sarama.V2_5_0_0, 3}, {sarama.V2_7_0_0, 4}},
+	kmsg.AddPartitionsToTxn: {{sarama.V0_11_0_0, 0}, {sarama.V2_0_0_0, 1}, {sarama.V2_8_0_0, 3}},
+	kmsg.AddOffsetsToTxn:    {{sarama.V0_11_0_0, 0}, {sarama.V2_0_0_0, 1}, {sarama.V2_8_0_0, 3}},
+	kmsg.EndTxn:             {{sarama.V0_11_0_0, 0}, {sarama.V2_0_0_0, 1}, {sarama.V2_8_0_0, 3}},
 	// Version 0 of this heartbeat was a preview.
 	kmsg.ConsumerGroupHeartbeat: {{sarama.V4_0_0_0, 1}},
 	kmsg.ConsumerGroupDescribe:  {{sarama.V3_7_0_0, 0}},

@@ -13,9 +13,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/transact"
 )
 
-// A delay would stop virtual time in Sarama's producer, so these tests count its
-// requests.
-
 // startCopying copies all records to the topic "out", in transactions.
 func (s *stage) startCopying() {
 	s.must(s.cluster.CreateTopic("out", 1, nil))
