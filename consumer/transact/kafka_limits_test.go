@@ -19,7 +19,6 @@ import (
 // TestKafkaLimits checks how sessions handle a real broker's quotas, size
 // limits, ACLs and missing topics. Each case uses its own group and client id.
 func TestKafkaLimits(t *testing.T) {
-	embeddedtest.Leave(t) // allow leaked goroutines: a throttled Sarama producer sleeps even after Close
 	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
 		"quota.window.num":               "2",

@@ -136,9 +136,21 @@ func waitCommitted(t *testing.T, c *embedded.Cluster, partitions int32, records 
 // output.
 const last = "last "
 
-// read returns the values of all output records that are visible at an
+// read returns the sorted values of all output records that are visible at an
 // isolation level.
 func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.IsolationLevel) (values []string) {
+	t.Helper()
+	for _, m := range readRecords(t, addrs, conf, level) {
+		values = append(values, string(m.Value))
+	}
+	slices.Sort(values)
+	return values
+}
+
+// readRecords returns the visible output records, by partition and offset.
+func readRecords(
+	t *testing.T, addrs []string, conf *sarama.Config, level sarama.IsolationLevel,
+) (records []*sarama.ConsumerMessage) {
 	t.Helper()
 	mark := last + rand.Text()
 	conf.Consumer.IsolationLevel = level
@@ -175,13 +187,12 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 				break
 			}
 			if !strings.HasPrefix(string(m.Value), last) {
-				values = append(values, string(m.Value))
+				records = append(records, m)
 			}
 		}
 		reader.Close()
 	}
-	slices.Sort(values)
-	return values
+	return records
 }
 
 // once checks that each input record has exactly one output record. The records

@@ -17,8 +17,7 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
-// These stories need real time, as Sarama dials while it holds a mutex. Its
-// timeouts are so long here that none of them can end a wait.
+// Sarama's timeouts are so long here that none of them can end a wait.
 func TestPacketsVanish(t *testing.T) {
 	tune.Slow(t)
 	t.Parallel()

@@ -172,9 +172,6 @@ func (a *app) newConsumer(cfg consumer.Config) (err error) {
 		return err
 	}
 	a.noCommits = true
-	// Sarama's producer must not wait for a mutex, which stops virtual time.
-	a.world.RefuseSilent()
-	cfg.Sarama.Metadata.RefreshFrequency = 0
 	a.session, err = transact.New(transact.Config{Consumer: cfg, Prefix: group})
 	if err == nil {
 		a.consumer = a.session.Consumer()

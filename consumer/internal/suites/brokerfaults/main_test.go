@@ -14,7 +14,6 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/metadata"
-	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	sim "github.com/assignkit/assignkit/internal/testkit/fakecluster"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -32,7 +31,6 @@ func TestMain(m *testing.M) {
 	// The first go-metrics meter starts a goroutine that waits for a real
 	// ticker. Inside a synctest bubble, that goroutine would stop virtual time.
 	startMeters()
-	embeddedtest.SettleProducers()
 	tune.LessGC()
 	m.Run()
 }

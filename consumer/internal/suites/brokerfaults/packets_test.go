@@ -48,8 +48,7 @@ func (l *link) addrs() []string {
 	return []string{sim.Bootstrap, l.world.Addr(0), l.world.Addr(1), l.world.Addr(2)}
 }
 
-// withEachClient leaves out transact, whose producer cannot wait for a dial on
-// virtual time. Its own package has those stories.
+// withEachClient leaves out transact, whose own package has those stories.
 func withEachClient(t *testing.T, test func(*world, setup)) {
 	forEachDelivery(t, func(t *testing.T, s setup) {
 		simulate(t, sim.Options{ConsumerSession: 45 * time.Second}, func(w *world) { test(w, s) })

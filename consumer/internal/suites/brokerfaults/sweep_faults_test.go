@@ -101,7 +101,7 @@ func (r *sweepRun) intercept(request sim.Request) sim.Fault {
 	r.mu.Lock()
 	sender := r.processes[request.Client]
 	name := ""
-	if !r.mayHoldMutex(sender, request.Body) {
+	if !mayHoldMutex(request.Body) {
 		name = r.requests.name(request)
 	}
 	strikes := name != "" && name == r.target
@@ -132,17 +132,9 @@ func (r *sweepRun) intercept(request sim.Request) sim.Fault {
 // mayHoldMutex reports whether a request may be one that opens a connection of
 // Sarama's own client. Its caller waits for a mutex meanwhile, so a delay would
 // stop virtual time. The request for which the connection is opened is swept.
-func (r *sweepRun) mayHoldMutex(sender *sweepProcess, request kmsg.Request) bool {
-	// Package transact first checks the address, with a handshake like any
-	// other. Only its very first handshake is certainly not such a check.
-	mayCheck := r.mode == modeTransact && time.Now().After(sender.began)
-	switch request := request.(type) {
-	case *kmsg.ApiVersionsRequest:
-		return mayCheck || request.ClientSoftwareName == "sarama"
-	case *kmsg.MetadataRequest:
-		return mayCheck && request.Topics != nil && len(request.Topics) == 0
-	}
-	return false
+func mayHoldMutex(request kmsg.Request) bool {
+	versions, ok := request.(*kmsg.ApiVersionsRequest)
+	return ok && versions.ClientSoftwareName == "sarama"
 }
 
 // probe writes records after the fault, so that a stall or a skip shows. It

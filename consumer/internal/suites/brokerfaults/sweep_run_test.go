@@ -84,7 +84,6 @@ func (s sweepScenario) play(t *testing.T, total *sweepTotal, target string, faul
 		r.world = w
 		r.over = make(chan struct{})
 		w.verbose = *sweepLog
-		w.RefuseSilent() // Sarama's producer must not wait for a mutex
 		w.CreateTopic(sweepResults, 1)
 		defer r.tearDown()
 		r.background.Go(r.watchWaits)

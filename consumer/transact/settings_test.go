@@ -1,0 +1,233 @@
+package transact_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/transact"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+)
+
+// randomMessages returns messages with null, empty and large fields, and with
+// timestamps in no order.
+func randomMessages(seed uint64) (messages []*sarama.ProducerMessage) {
+	r := rand.New(rand.NewPCG(seed, 0))
+	field := func() []byte {
+		return [][]byte{nil, {}, fmt.Append(nil, r.Int()), slices.Repeat([]byte("abc"), r.IntN(30_000))}[r.IntN(4)]
+	}
+	for range 60 {
+		m := &sarama.ProducerMessage{
+			Topic: out, Key: sarama.StringEncoder(field()), Partition: r.Int32N(2),
+			Timestamp: time.Now().Add(-time.Duration(r.Int64N(int64(time.Hour)))),
+		}
+		if r.IntN(5) > 0 {
+			m.Value = sarama.ByteEncoder(field())
+		}
+		for i := range r.IntN(3) {
+			m.Headers = append(m.Headers, sarama.RecordHeader{Key: fmt.Append(nil, "h", i), Value: field()})
+		}
+		messages = append(messages, m)
+	}
+	return messages
+}
+
+type onSend func(*sarama.ProducerMessage)
+
+func (f onSend) OnSend(m *sarama.ProducerMessage) { f(m) }
+
+// With equal settings, a session must write the records that Sarama's producer
+// writes. Its first transaction fails, so no change may be applied twice.
+func TestRecordsAreSaramas(t *testing.T) {
+	partitioners := []sarama.PartitionerConstructor{
+		sarama.NewHashPartitioner, sarama.NewManualPartitioner, sarama.NewReferenceHashPartitioner,
+	}
+	interceptors := []sarama.ProducerInterceptor{
+		onSend(func(*sarama.ProducerMessage) { panic("on purpose") }),
+		onSend(func(m *sarama.ProducerMessage) {
+			if len(m.Headers) > 0 {
+				m.Headers[0].Key = fmt.Append(nil, string(m.Headers[0].Key), "-changed")
+			}
+			m.Value = sarama.StringEncoder(fmt.Sprint(m.ByteSize(2)))
+		}),
+	}
+	for seed := range uint64(15) {
+		embeddedtest.RunVirtual(t, fmt.Sprint(seed), func(t *testing.T) {
+			codec := sarama.CompressionCodec(seed % 5)
+			configure := func(conf *sarama.Config) {
+				conf.Producer.Compression, conf.Producer.Partitioner = codec, partitioners[seed%3]
+				if seed%2 == 0 {
+					conf.Producer.CompressionLevel = 3
+				}
+				if seed%4 == 0 {
+					conf.Producer.Interceptors = interceptors
+				}
+			}
+			ours, theirs := randomMessages(seed), randomMessages(seed)
+
+			c := startCluster(t, 1, 1)
+			watchBatches(t, c, func(batches []kmsg.RecordBatch) {
+				if b := batches[0]; b.ProducerID >= 0 && sarama.CompressionCodec(b.Attributes&7) != codec {
+					t.Errorf("a batch has the attributes %b, want the codec %v", b.Attributes, codec)
+				}
+			})
+			answer(t, c, kmsg.EndTxn, 1, endTxn(kerr.UnknownServerError))
+			cfg := config(c, "a")
+			configure(cfg.Consumer.Sarama)
+			a := start(t, cfg, func(_ context.Context, _ *consumer.Batch, o *transact.Output) error {
+				return o.Produce(ours...)
+			})
+			waitCommitted(t, c, 1, 1)
+			a.closes()
+
+			reference := startCluster(t, 1, 0)
+			conf := reference.Config("sarama")
+			configure(conf)
+			sendWithSarama(t, reference, conf, theirs)
+			if got, want := describeOutput(t, c), describeOutput(t, reference); !slices.Equal(got, want) {
+				t.Errorf("the records are\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+			}
+		})
+	}
+}
+
+func sendWithSarama(t *testing.T, c *embedded.Cluster, conf *sarama.Config, messages []*sarama.ProducerMessage) {
+	conf.Producer.Return.Successes = false
+	conf.Producer.Compression = sarama.CompressionNone // Sarama keeps zstd's encoders across bubbles
+	p, err := sarama.NewAsyncProducer(c.Addrs(), conf)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range messages {
+		p.Input() <- m
+	}
+	if err := p.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func describeOutput(t *testing.T, c *embedded.Cluster) (lines []string) {
+	field := func(b []byte) string { return fmt.Sprintf("%.20q/%d/%v", b, len(b), b == nil) }
+	for _, m := range readRecords(t, c.Addrs(), c.Config("reader"), sarama.ReadCommitted) {
+		words := []string{fmt.Sprint(m.Partition, " ", m.Timestamp.UnixMilli()), field(m.Key), field(m.Value)}
+		for _, h := range m.Headers {
+			words = append(words, field(h.Key), field(h.Value))
+		}
+		lines = append(lines, strings.Join(words, " "))
+	}
+	return lines
+}
+
+// watchBatches passes the batches of each Produce request to see.
+func watchBatches(t *testing.T, c *embedded.Cluster, see func([]kmsg.RecordBatch)) {
+	var seen atomic.Bool
+	t.Cleanup(func() {
+		if !seen.Load() {
+			t.Error("want a Produce request")
+		}
+	})
+	c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		seen.Store(true)
+		var batches []kmsg.RecordBatch
+		for _, topic := range r.(*kmsg.ProduceRequest).Topics {
+			for _, p := range topic.Partitions {
+				var b kmsg.RecordBatch
+				if err := b.ReadFrom(p.Records); err != nil {
+					t.Error(err)
+				}
+				batches = append(batches, b)
+			}
+		}
+		see(batches)
+		return nil, nil, false
+	})
+}
+
+func TestLimitsOfARequest(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		const records, mostRecords, mostBytes = 200, 7, 1000
+		c := startCluster(t, 1, records)
+		watchBatches(t, c, func(batches []kmsg.RecordBatch) {
+			var sum int32
+			for _, b := range batches {
+				sum += b.NumRecords
+				if b.Length > mostBytes {
+					t.Errorf("a batch has %d bytes, want at most %d", b.Length, mostBytes)
+				}
+			}
+			if sum > mostRecords {
+				t.Errorf("a request has %d records, want at most %d", sum, mostRecords)
+			}
+		})
+		cfg := config(c, "a")
+		settings := &cfg.Consumer.Sarama.Producer
+		settings.Flush.MaxMessages, settings.MaxMessageBytes = mostRecords, mostBytes
+		start(t, cfg, copyingTo(func(offset int64, m *sarama.ProducerMessage) { pad(m, int(offset)*3) }))
+		waitCommitted(t, c, 1, records)
+		once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: records})
+	})
+}
+
+func TestNewOutputPartitionsAreUsed(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := startCluster(t, 1, 10)
+		cfg := config(c, "a")
+		cfg.Consumer.Sarama.Producer.Partitioner = sarama.NewRoundRobinPartitioner
+		cfg.Consumer.Sarama.Metadata.RefreshFrequency = time.Minute
+		start(t, cfg, copying)
+		waitCommitted(t, c, 1, 10)
+
+		if err := embeddedtest.Admin(t, c).CreatePartitions(out, 3, nil, false); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		embeddedtest.Produce(t, c, in, 0, 10)
+		waitCommitted(t, c, 1, 20)
+		records := readRecords(t, c.Addrs(), c.Config("reader"), sarama.ReadCommitted)
+		if n := len(records); n != 20 || records[n-1].Partition != 2 {
+			t.Errorf("there are %d records, want 20 and some in partition 2", n)
+		}
+	})
+}
+
+// Sarama's Producer.Retry decides how often a batch is sent before its transaction
+// is given up.
+func TestRetriesOfABatch(t *testing.T) {
+	for failures, wantProducers := range map[int]int64{4: 1, 5: 2} {
+		embeddedtest.RunVirtual(t, fmt.Sprint(failures), func(t *testing.T) {
+			c := startCluster(t, 1, 1)
+			answer(t, c, kmsg.Produce, failures, produce(kerr.NotEnoughReplicas))
+			var producers, backoffs atomic.Int64
+			c.Fake().ControlKey(int16(kmsg.InitProducerID), func(kmsg.Request) (kmsg.Response, error, bool) {
+				producers.Add(1)
+				return nil, nil, false
+			})
+
+			cfg := config(c, "a")
+			retry := &cfg.Consumer.Sarama.Producer.Retry
+			retry.Max = 4
+			retry.BackoffFunc = func(n, most int) time.Duration {
+				if want := backoffs.Add(1); int64(n) != want || most != 4 {
+					t.Errorf("BackoffFunc got %d and %d, want %d and 4", n, most, want)
+				}
+				return time.Second
+			}
+			start(t, cfg, copying)
+			waitCommitted(t, c, 1, 1)
+			if producers.Load() != wantProducers || backoffs.Load() != 4 {
+				t.Errorf("%d producers backed off %d times, want %d and 4", producers.Load(), backoffs.Load(), wantProducers)
+			}
+		})
+	}
+}
