@@ -14,6 +14,11 @@ import (
 // group can take a hundred, in each of which a few other partitions move.
 const maxChanges = 20
 
+// maxSimulations returns how many second rounds [choices.plan] may simulate.
+// With unequal subscriptions, a large group can need a thousand, each of which
+// moves a few other partitions. Small groups can afford all that they need.
+func maxSimulations(partitions int) int { return max(4, 8000/max(partitions, 1)) }
+
 // choices runs the function of [Choose] on one group, and holds the owners that
 // it has chosen so far. In its comments, "the function" is that one.
 type choices struct {
@@ -23,8 +28,8 @@ type choices struct {
 	indexes map[string]int32 // by member id
 
 	units   []chosenUnit
-	counts  []int // by member
-	inTopic map[topicMember]int
+	counts  []int     // by member
+	inTopic [][]int32 // by topic and member; nil for a topic that has had no owner
 
 	failure error          // the function's first
 	failed  map[int32]bool // the units that it has failed for, by their first partition
@@ -32,8 +37,6 @@ type choices struct {
 	offered []int32   // the members offered in the current call, ascending
 	members []*Member // the buffer that each Choice.Members reuses
 }
-
-type topicMember struct{ topic, member int32 }
 
 // A chosenUnit is what one choice decides: a partition, or those that must stay
 // together. Its Members include the draining ones.
@@ -80,12 +83,13 @@ func (c *choices) index(m *Member) (member int32, found bool) {
 
 // plan returns each partition's owner. It simulates the second cooperative
 // round, in which the function may place the revoked partitions differently and
-// then move others. The result includes those moves, so no third round follows.
+// then move others. The result includes those moves, so no third round follows,
+// unless the simulations run out. Even then the function has settled on it.
 func (c *choices) plan(ctx context.Context) (owner []int32, settled bool, err error) {
 	owner, settled, err = c.round(ctx, c.table.Keepers())
 
 	changes := make([]int, len(owner))
-	for settled {
+	for left := maxSimulations(len(owner)); settled && left > 0; left-- {
 		kept := c.withoutWithheld(owner)
 		if slices.Equal(kept, owner) {
 			break // nothing is withheld, so no second round follows
@@ -160,7 +164,7 @@ func (c *choices) start(keepers []int32) {
 
 	c.units = make([]chosenUnit, len(units))
 	c.counts = make([]int, problem.Members)
-	c.inTopic = map[topicMember]int{}
+	c.inTopic = make([][]int32, len(c.table.Group.Topics))
 	for k, unit := range units {
 		c.units[k] = chosenUnit{Unit: unit, owner: NoOwner}
 		c.set(&c.units[k], unit.Home)
@@ -181,8 +185,11 @@ func (c *choices) count(unit *chosenUnit, change int) {
 	}
 	for _, i := range unit.Partitions {
 		topic, _ := c.table.Locate(int(i))
+		if c.inTopic[topic] == nil {
+			c.inTopic[topic] = make([]int32, len(c.counts))
+		}
+		c.inTopic[topic][unit.owner] += int32(change)
 		c.counts[unit.owner] += change
-		c.inTopic[topicMember{int32(topic), unit.owner}] += change
 	}
 }
 

@@ -23,6 +23,12 @@ import (
 // partition changes owners more than 20 times, the last choices apply and
 // [Assignment.Stopped] says so.
 //
+// Choose also simulates the second cooperative round, and makes that round's
+// moves in the first. It repeats this at most 4 times, or more often below 2,000
+// partitions. If that is too few, the second round asks for further moves. The
+// leader then completes the first round's assignment, or at times runs a third
+// round; see "Later rounds" in the package comment.
+//
 // If the function panics or returns a member that was not offered, it is still
 // asked about the other partitions. Assign then fails with a [*PartialError],
 // and a fallback assigns only the partitions that the function has failed for.
@@ -97,10 +103,10 @@ func (c Choice) Count(m *Member) int {
 // topic.
 func (c Choice) CountInTopic(m *Member) int {
 	member, found := c.choices.index(m)
-	if !found {
+	if !found || c.choices.inTopic[c.topic] == nil {
 		return 0
 	}
-	return c.choices.inTopic[topicMember{c.topic, member}]
+	return int(c.choices.inTopic[c.topic][member])
 }
 
 // stoppedUnsettled is the [Assignment.Stopped] of a function that never

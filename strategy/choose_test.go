@@ -203,12 +203,61 @@ func TestChooseSettlesWithUnequalSubscriptions(t *testing.T) {
 		g.Members = append(g.Members, joining)
 		g, first := round(t, a, g)
 		forgetPromises(g)
-		_, second := round(t, a, g)
+		g, _ = round(t, a, g)
+		forgetPromises(g)
+		_, third := round(t, a, g)
 
-		if stopped := start.Stopped + first.Stopped; stopped != "" || second.Withholds() {
-			t.Fatalf("seed %d: Stopped, a third round = %q, %t, want neither", seed, stopped, second.Withholds())
+		if stopped := start.Stopped + first.Stopped; stopped != "" || third.Withholds() {
+			t.Fatalf("seed %d: Stopped, a fourth round = %q, %t, want neither", seed, stopped, third.Withholds())
 		}
 	}
+}
+
+func TestChooseLimitsItsPassesWhenALargeGroupDoubles(t *testing.T) {
+	const partitions, mostPasses = 20 * 120, 60
+	calls := 0
+	a := strategy.Choose("fewest", func(c strategy.Choice) *strategy.Member {
+		calls++
+		return fewest(c)
+	})
+
+	for seed := range uint64(tune.Cases(160)) {
+		g := drawLarge(rand.New(rand.NewPCG(seed, 2)))
+		joining := g.Members[4:]
+		g.Members = g.Members[:4]
+		g, _ = round(t, a, g)
+		g.Members = append(g.Members, joining...)
+
+		calls = 0
+		g, _ = round(t, a, g)
+		passes := calls / partitions
+		_, second := round(t, a, g) // with the promises, it shows whether the first result is stable
+
+		if passes > mostPasses || second.Withholds() {
+			t.Fatalf("seed %d: passes, further moves = %d, %t, want at most %d and none",
+				seed, passes, second.Withholds(), mostPasses)
+		}
+	}
+}
+
+// drawLarge draws 8 members, each of which reads about half of 20 topics with
+// 120 partitions.
+func drawLarge(r *rand.Rand) *strategy.Group {
+	g := &strategy.Group{}
+	for topic := range 20 {
+		g.Topics = append(g.Topics, strategy.Topic{Name: strconv.Itoa(topic), Partitions: 120})
+	}
+
+	for m := range 8 {
+		member := strategy.Member{ID: fmt.Sprint("m", m)}
+		for _, topic := range g.Topics {
+			if r.IntN(2) == 0 {
+				member.Topics = append(member.Topics, topic.Name)
+			}
+		}
+		g.Members = append(g.Members, member)
+	}
+	return g
 }
 
 // drawUnequal draws a group without owners, whose subscriptions differ.

@@ -53,8 +53,9 @@
 //
 // If Assign chooses other moves in the second round although its inputs are
 // unchanged, the leader warns and completes the first round's assignment.
-// Changed user data does not count as a changed input. The different result
-// does apply in these cases:
+// It does not warn if Assign repeats that assignment for the first round's
+// group, and would keep it once it is complete. Changed user data does not count
+// as a changed input. The different result does apply in these cases:
 //
 //   - A member has called the consumer's Rejoin.
 //   - A failed assignor has recovered.
@@ -62,8 +63,8 @@
 //   - It keeps all earlier moves, and either assigns more partitions or is
 //     confirmed by a second call.
 //
-// To decide whether to warn, the leader may call Assign once more. During a
-// rolling deploy it skips this call, and may not warn.
+// To decide whether to warn, the leader may call Assign twice more. During a
+// rolling deploy it does not repeat the first round, and may not warn.
 //
 // # Timing of user data
 //

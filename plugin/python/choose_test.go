@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -46,6 +47,51 @@ func TestChooserEqualsGo(t *testing.T) {
 			})
 		}
 	}
+}
+
+// A large group with unequal subscriptions uses up the simulated second rounds.
+func TestChooserEqualsGoWhenALargeGroupDoubles(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, policies)
+	control := strategy.Choose("test", functions["capacity"])
+
+	for seed := range uint64(3) {
+		g := drawDoubled(t, control, seed)
+
+		got := assignValid(t, assignor, g)
+
+		if want := assignValid(t, control, g); assignmentText(got) != assignmentText(want) {
+			t.Errorf("seed %d: the assignment differs from Go's, want the same", seed)
+		}
+	}
+}
+
+// drawDoubled draws a group of 2,400 partitions in which four members have just
+// joined four others.
+func drawDoubled(t *testing.T, a strategy.Assignor, seed uint64) *strategy.Group {
+	t.Helper()
+	random := rand.New(rand.NewPCG(seed, 2))
+	g := &strategy.Group{Name: "capacity"}
+	for topic := range 20 {
+		g.Topics = append(g.Topics, strategy.Topic{Name: fmt.Sprint("topic", topic), Partitions: 120})
+	}
+
+	for m := range 8 {
+		if m == 4 {
+			before := assignValid(t, a, g)
+			for k := range g.Members {
+				g.Members[k].Owned = before.Members[g.Members[k].ID]
+			}
+		}
+
+		member := strategy.Member{ID: fmt.Sprint("m", m)}
+		for _, topic := range g.Topics {
+			if random.IntN(2) == 0 {
+				member.Topics = append(member.Topics, topic.Name)
+			}
+		}
+		g.Members = append(g.Members, member)
+	}
+	return g
 }
 
 // compareHistory checks that two assignors agree in every round of a history.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -14,6 +15,11 @@ import (
 // move takes two rounds: one to revoke and one to assign. A third round is
 // allowed because an assignor may choose a different assignment in the second.
 const maxRounds = 3
+
+// maxRoundsIfStable replaces maxRounds if the assignor would keep its first
+// result. A leader completes that result without a warning, whatever the later
+// rounds choose. [strategy.Choose] may need this in a large [Options.Like].
+const maxRoundsIfStable = 2 * maxRounds
 
 // checkCooperative repeats rebalances until the assignment is stable. In each
 // round, members claim the partitions assigned in the previous one.
@@ -43,7 +49,9 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 	// The first round's claims come from the test group, so only a later round
 	// shows that the assignor keeps its own result.
 	group := start
-	for round := 2; round <= maxRounds+1; round++ {
+	first := assignment
+	limit := maxRounds
+	for round := 2; round <= limit+1; round++ {
 		group = testGroup{fmt.Sprintf("%s, round %d", start.name, round), nextRound(group.Group, &assignment)}
 		got := c.assign(context.Background(), c.shared, group)
 		if !c.holds(group, got, fmt.Sprintf("in round %d", round)) {
@@ -54,10 +62,27 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 		if owns(group.Group, &assignment) && !assignment.Withholds() {
 			return
 		}
+		if round == maxRounds+1 && c.wouldKeep(start, &first) {
+			limit = maxRoundsIfStable
+		}
 	}
 
-	p := problemf("it has not settled in %d rounds: %s", maxRounds, stillMoving(group.Group, &assignment))
+	p := problemf("it has not settled in %d rounds: %s", limit, stillMoving(group.Group, &assignment))
 	c.faultAt(start, p)
+}
+
+// wouldKeep reports whether an assignment moves partitions, and the assignor
+// changes nothing once each has reached the member that it is withheld for.
+func (c *checker) wouldKeep(start testGroup, assignment *strategy.Assignment) bool {
+	table, err := strategy.Tabulate(start.Group)
+	if err != nil || !assignment.Withholds() {
+		return false
+	}
+
+	complete := table.Assignment(handover.Destinations(table, assignment))
+	group := testGroup{start.name + ", once its moves are complete", nextRound(start.Group, &complete)}
+	got := c.assign(context.Background(), c.shared, group)
+	return got.err == nil && owns(group.Group, &got.answer) && !got.answer.Withholds()
 }
 
 // stillMoving describes a partition that a valid assignment does not leave as
@@ -79,7 +104,7 @@ func stillMoving(g *strategy.Group, a *strategy.Assignment) string {
 		case before >= 0 && before != int(owner):
 			return fmt.Sprintf("%s-%d is taken from %q yet again", p.Topic, p.Partition, table.Group.Members[before].ID)
 		case before < 0 && (owner >= 0 || slices.ContainsFunc(a.Unassigned, isWithheld)):
-			return fmt.Sprintf("%s-%d had no owner after the third, and now %s", p.Topic, p.Partition, next[p])
+			return fmt.Sprintf("%s-%d had no owner until then, and now %s", p.Topic, p.Partition, next[p])
 		}
 	}
 	return "a member's list changes"

@@ -26,7 +26,7 @@ func TestStillMovingNamesTheFirstPartitionThatChanges(t *testing.T) {
 		"moved":        {owners: []int32{a, none, none, b, none}, want: `u-0 is taken from "a" yet again`},
 		"placed late": {
 			owners: []int32{a, none, a, a, none},
-			want:   `t-2 had no owner after the third, and now goes to "a"`,
+			want:   `t-2 had no owner until then, and now goes to "a"`,
 		},
 		"withheld, after one that stays unread": {
 			owners: []int32{a, none, none, a, none},
@@ -34,7 +34,7 @@ func TestStillMovingNamesTheFirstPartitionThatChanges(t *testing.T) {
 				{Topic: "t", Partition: 1, Reason: strategy.ReasonIneligible},
 				{Topic: "u", Partition: 1, Reason: strategy.ReasonWithheld},
 			},
-			want: "u-1 had no owner after the third, and now is unassigned (withheld)",
+			want: "u-1 had no owner until then, and now is unassigned (withheld)",
 		},
 	}
 

@@ -182,7 +182,7 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 		return d
 	}
 
-	if sameAssignor && (p.wouldLose(t, next) || r.contradicts(ctx, p)) {
+	if sameAssignor && (p.wouldLose(t, next) && !r.wouldKeep(ctx, p) || r.contradicts(ctx, p)) {
 		r.warn("the assignor changed its result between rounds; completing the first one", errChangedAssignment)
 	}
 	return &Decision{Group: d.Group, Assignment: a, Roles: p.Roles, Failures: p.Failures, By: p.By, moved: p.moved}
@@ -228,6 +228,17 @@ func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
 	return false
 }
 
+// wouldKeep reports whether the assignor would move nothing once the plan is
+// complete. It may then have two results that are as good, as [strategy.Choose]
+// has if it places the revoked partitions in another order.
+func (r *Round) wouldKeep(ctx context.Context, p *plan) bool {
+	if r.Warn == nil || len(p.Failures) > 0 { // another run could miss the deadline
+		return false
+	}
+	owners, ok := r.rerun(ctx, p.Next(p.Group.Members))
+	return ok && slices.Equal(owners, p.owners)
+}
+
 // contradicts reports whether the assignor now has another result for the very
 // group that the plan was made for. A different result for a later round's
 // group proves nothing, because other owners may break a tie another way.
@@ -238,10 +249,20 @@ func (r *Round) contradicts(ctx context.Context, p *plan) bool {
 		return false
 	}
 
+	owners, ok := r.rerun(ctx, p.source.Group)
+	return ok && !slices.Equal(owners, p.owners)
+}
+
+// rerun returns the assignor's destinations for a group, unless it fails. It
+// reports no failure to the application.
+func (r *Round) rerun(ctx context.Context, g *strategy.Group) (owners []int32, ok bool) {
 	quiet := *r
 	quiet.OnFailure = nil
-	again := &Decision{Group: p.source.Group}
+	again := &Decision{Group: g}
 	var err error
-	again.Assignment, err = quiet.call(ctx, again.Group, again)
-	return err == nil && len(again.Failures) == 0 && !slices.Equal(again.destinations(), p.owners)
+	again.Assignment, err = quiet.call(ctx, g, again)
+	if err != nil || len(again.Failures) > 0 {
+		return nil, false
+	}
+	return again.destinations(), true
 }

@@ -63,6 +63,56 @@ func TestOutsideDataThatRedirectsAMoveIsReported(t *testing.T) {
 	}
 }
 
+// A byOwned is a deterministic assignor. It looks up its result, in the notation
+// of [scripted], by how far the moves have come.
+type byOwned struct{ first, second, complete string }
+
+func (byOwned) Name() string { return "by-owned" }
+
+func (b byOwned) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	result := b.complete
+	switch {
+	case strategy.Count(g.Members[0].Owned) == 4:
+		result = b.first
+	case strategy.Count(g.Members[1].Owned) == 0:
+		result = b.second
+	}
+	return (&scripted{results: []string{result}}).Assign(ctx, g)
+}
+
+func TestOtherMovesAreReportedUnlessTheFirstResultIsStable(t *testing.T) {
+	for name, c := range map[string]struct {
+		assignor byOwned
+		warns    bool
+	}{
+		"stable":   {assignor: byOwned{first: "aabc", second: "abac", complete: "aabc"}},
+		"unstable": {assignor: byOwned{first: "aabc", second: "abac", complete: "abac"}, warns: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			memory := &Memory{}
+			warned := false
+			g := newGroup()
+			g.Members[0].Owned = list(0, 1, 2, 3)
+
+			for range 2 {
+				r := &Round{
+					Assignor: quietly(strategy.Cooperative(c.assignor)), Group: g, Join: &protocol.Join{},
+					Memory: memory, NoTimeouts: true, Warn: func(string, error) { warned = true },
+				}
+				d, err := r.Decide(t.Context())
+				if err != nil {
+					t.Fatal(err)
+				}
+				g, _ = apply(g, &d.Assignment)
+			}
+
+			if got := owners(t, g); got != "aabc" || warned != c.warns {
+				t.Errorf("owners, warned = %s, %t, want aabc, %t", got, warned, c.warns)
+			}
+		})
+	}
+}
+
 // After an edit, the moves of the old policy are no longer wanted.
 func TestLaterRoundFollowsAnEdit(t *testing.T) {
 	assignor := quietly(strategy.Cooperative(&scripted{results: []string{"aabc", "aacb"}}))

@@ -18,6 +18,11 @@ from .group import Member
 _MAX_CHANGES = 20
 
 
+def _max_rehearsals(partitions: int) -> int:
+    """Limits the second rounds, of which a large group can need a thousand."""
+    return max(4, 8000 // max(partitions, 1))
+
+
 class Planner:
     """Runs choose on one group until it changes nothing."""
 
@@ -33,12 +38,14 @@ class Planner:
 
         It rehearses the second cooperative round, in which choose may place the
         revoked partitions differently and then move others. The result takes in
-        those moves, so no third round follows.
+        those moves, so no third round follows, unless the rehearsals run out.
         """
         keepers = self._table.group.keepers()
         owners, settled = self._round([keepers[t.name][p] for t, p in self._table.partitions])
         changes: Counter[int] = Counter()
-        while settled:
+        for _ in range(_max_rehearsals(len(owners))):
+            if not settled:
+                break
             withheld = find_withheld(self._table.group, owners, self._table.moves_with)
             if not withheld:
                 break
