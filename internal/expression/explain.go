@@ -127,15 +127,17 @@ func conversion(operator, types, fromText string) string {
 	return ""
 }
 
+var (
+	goType     = regexp.MustCompile(`\b(?:float64|int|string|bool|interface \{\}|unknown)(?:\b|$)`)
+	plainNames = map[string]string{
+		"float64": "number", "int": "number", "string": "text", "bool": "boolean",
+		"interface {}": "anything", "unknown": "anything",
+	}
+)
+
 // plainTypes replaces Go type names with the terms of the rules language.
 func plainTypes(text string) string {
-	for _, pair := range [][2]string{
-		{"float64", "number"}, {"int", "number"}, {"string", "text"}, {"bool", "boolean"},
-		{"interface {}", "anything"}, {"unknown", "anything"},
-	} {
-		text = regexp.MustCompile(`\b`+regexp.QuoteMeta(pair[0])+`(?:\b|$)`).ReplaceAllString(text, pair[1])
-	}
-	return text
+	return goType.ReplaceAllStringFunc(text, func(name string) string { return plainNames[name] })
 }
 
 // meant returns a hint for a misspelled name. It suggests the most similar
