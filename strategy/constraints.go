@@ -66,19 +66,30 @@ func ConstrainerOf(a Assignor) Constrainer {
 // ConstraintsOf returns the constraints that an assignor states for a group, or
 // the zero value. It evaluates them at once, so the returned functions run none
 // of the assignor's code. A panic is returned as an error.
-func ConstraintsOf(ctx context.Context, assignor Assignor, table *Table) (_ Constraints, err error) {
+func ConstraintsOf(ctx context.Context, assignor Assignor, table *Table) (Constraints, error) {
+	problem, err := constrainedProblem(ctx, assignor, table)
+	if problem == nil {
+		return Constraints{}, err
+	}
+	return Constraints(problem.Constraints()), nil
+}
+
+// constrainedProblem returns the solvers' input with an assignor's constraints,
+// or nil if it states none. That takes a call for each subscriber of each
+// partition, so callers that need the problem do not use [ConstraintsOf].
+func constrainedProblem(ctx context.Context, assignor Assignor, table *Table) (_ *weighted.Problem, err error) {
 	defer Recover(&err)
 
 	constrainer := ConstrainerOf(assignor)
 	if constrainer == nil {
-		return Constraints{}, nil
+		return nil, nil //nolint:nilnil // no constraints
 	}
 
 	within, err := constrainer.Constraints(ctx, table)
 	if err != nil || within.IsZero() {
-		return Constraints{}, err
+		return nil, err
 	}
-	return table.evaluate(within), nil
+	return table.problem(within), nil
 }
 
 // evaluate calls c's functions now, and returns equivalent constraints that

@@ -22,10 +22,14 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 		return metrics, err
 	}
 
-	within, err := ConstraintsOf(ctx, assignor, t)
+	problem, err := constrainedProblem(ctx, assignor, t)
 	if err != nil {
 		return metrics, fmt.Errorf("the constraints of %s: %w", assignor.Name(), err)
 	}
+	if problem == nil {
+		problem = t.problem(Constraints{})
+	}
+	within := Constraints(problem.Constraints())
 
 	split := t.splitUnits(assignor, within, answer)
 	aim := balanceOf(ctx, assignor, t)
@@ -36,7 +40,7 @@ func (t *Table) MeasureFor(ctx context.Context, assignor Assignor, answer *Assig
 			"for each member, within 0..%v", assignor.Name(), MaxWeight)
 	case !within.IsZero() || aim.Weights != nil || aim.Capacities != nil || aim.Of == BalancesTopics || evensHosts:
 		// The policy has a different optimum from the one that Measure found.
-		metrics.Policy, err = t.measureWithin(answer, within, &aim)
+		metrics.Policy, err = t.measureWithin(answer, problem, &aim)
 	case t.hasWeights():
 		// Measure used the topics' weights, but the assignor states none.
 		var counted Metrics
@@ -69,11 +73,11 @@ func (m *Metrics) asPolicy() PolicyMetrics {
 }
 
 // measureWithin compares an assignment with the best one for the given aim and
-// constraints. A withheld partition counts for the member that will get it.
-func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *Balance) (PolicyMetrics, error) {
+// the problem's constraints. It adds the aim to the problem. A withheld partition
+// counts for the member that will get it.
+func (t *Table) measureWithin(assignment *Assignment, problem *weighted.Problem, aim *Balance) (PolicyMetrics, error) {
 	owner := t.intended(assignment)
 	capacities := aim.capacities(t)
-	problem := t.problem(within)
 	problem.Capacity = weighted.ScaleCapacities(capacities)
 	problem.SetLeaving(t.Shares())
 	problem.Host = aim.hosts(t)
@@ -85,7 +89,7 @@ func (t *Table) measureWithin(assignment *Assignment, within Constraints, aim *B
 	// is not compared with it.
 	v := validator{table: t, owner: owner}
 	v.constraints(problem)
-	metrics := PolicyMetrics{Constrained: !within.IsZero(), Violations: len(v.found) + v.more, Bound: true}
+	metrics := PolicyMetrics{Constrained: problem.Constrained(), Violations: len(v.found) + v.more, Bound: true}
 	loads := aim.loads(t, owner)
 	squares := metrics.setLoads(loads, capacities)
 	if metrics.Violations > 0 {

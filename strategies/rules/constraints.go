@@ -36,11 +36,14 @@ func (a *Assignor) constraints(ctx context.Context, table *strategy.Table, lenie
 	}
 
 	constraints := strategy.Constraints(problem.Constraints())
-	// A rule that excludes nobody in this group still counts as stated.
-	if a.eligible != nil || len(evaluation.pinned) > 0 {
+	switch {
+	case len(evaluation.pinned) > 0:
 		constraints.Eligible = func(m, i int) bool {
 			return problem.Allows(m, i) && (!evaluation.pinned[int32(i)] || table.Keeper(i) == m)
 		}
+	case a.eligible != nil && constraints.Eligible == nil:
+		// A rule that excludes nobody in this group still counts as stated.
+		constraints.Eligible = func(int, int) bool { return true }
 	}
 	return constraints, nil
 }

@@ -38,9 +38,10 @@ func (p *Problem) eligibleRows(eligible func(member, partition int) bool) []uint
 	rows := make([]uint64, len(subscribers)*words)
 	excludes := false
 	for partition, members := range subscribers {
+		row := rows[partition*words:]
 		for _, m := range members {
 			if eligible(int(m), partition) {
-				setBit(rows[partition*words:], int(m))
+				setBit(row, int(m))
 			} else {
 				excludes = true
 			}
@@ -100,7 +101,8 @@ func (p *Problem) Allows(member, partition int) bool {
 // Constraints is the inverse of [Problem.Constrain]. Its functions only read p.
 func (p *Problem) Constraints() (constraints Constraints) {
 	if p.Eligible != nil {
-		constraints.Eligible = p.Allows
+		rows, words := p.Eligible, p.Words()
+		constraints.Eligible = func(member, partition int) bool { return hasBit(rows[partition*words:], member) }
 	}
 	if p.Together != nil {
 		constraints.Together = func(partition int) string {
