@@ -209,6 +209,8 @@ func toString(x ...any) (any, error) {
 	switch v := x[0].(type) {
 	case nil:
 		return nil, errors.New("string cannot convert nil")
+	case int:
+		return strconv.Itoa(v), nil
 	case float64:
 		return strconv.FormatFloat(v+0, 'f', -1, 64), nil // + 0 turns -0 into 0
 	}

@@ -81,6 +81,12 @@ type Options struct {
 	UniqueKey string
 	Written   Written
 
+	// Inner, if set, names the only variable that may change between any two
+	// evaluations. Outer names one that changes only before a call of
+	// [Evaluator.OuterChanged]. An evaluator then keeps the results of the loops
+	// that do not read Inner.
+	Inner, Outer string
+
 	// Assertion makes "a; b" require both conditions. It also makes a "" from a
 	// function count as nil, as Missing does for fields.
 	Assertion bool

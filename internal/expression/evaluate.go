@@ -25,6 +25,11 @@ const DefaultBudget = 50_000_000
 // MaxSteps limits a single evaluation, to about half a second.
 const MaxSteps = 5_000_000
 
+// maxElements limits the elements of all lists that one evaluation builds, even
+// those that it has discarded. It is above MaxSteps, so that loops get as far
+// with lists as without.
+const maxElements = 2 * MaxSteps
+
 // Env is embedded by structs that expressions are evaluated on.
 // [Evaluator.Attach] fills it in.
 type Env struct{ evaluator *Evaluator }
@@ -56,6 +61,9 @@ type Evaluator struct {
 	ended atomic.Bool
 	ctx   context.Context
 	stop  func() bool
+
+	kept     map[*site]any // see [hoist]
+	forecast forecast
 }
 
 // NewEvaluator returns an evaluator that stops when ctx is done or after budget
@@ -64,8 +72,8 @@ func NewEvaluator(ctx context.Context, budget int64) *Evaluator {
 	if budget == 0 {
 		budget = DefaultBudget
 	}
-	e := &Evaluator{ctx: ctx, left: budget}
-	e.vm.MemoryBudget = 1 << 20
+	e := &Evaluator{ctx: ctx, left: budget, kept: map[*site]any{}}
+	e.vm.MemoryBudget = maxElements
 	e.ended.Store(ctx.Err() != nil)
 	e.stop = context.AfterFunc(ctx, func() { e.ended.Store(true) })
 	return e
@@ -78,11 +86,14 @@ func (e *Evaluator) Attach(env *Env) { env.evaluator = e }
 func (e *Evaluator) Close() { e.stop() }
 
 // count charges one step. It fails if the budget is spent or the context is
-// done.
+// done. An evaluation that exceeds [MaxSteps] spends the whole budget.
 func (e *Evaluator) count() error {
 	e.left--
 	e.taken++
-	if e.left < 0 || e.taken > MaxSteps {
+	if e.taken > MaxSteps {
+		e.left = -1 // a caller that goes on would wait as long for each evaluation
+	}
+	if e.left < 0 {
 		return ErrBudget
 	}
 	if e.ended.Load() {
@@ -109,6 +120,10 @@ func (e *Evaluator) run(p *Program, env any) (any, error) {
 	if reflect.TypeOf(env) != p.env {
 		return nil, fmt.Errorf("expression: compiled for %v, run on %T", p.env, env)
 	}
+	if e.forecast.exceeds(e.left) {
+		e.left = 0
+	}
+
 	result, err := e.runAs(asChecked, p, env)
 	if err == nil {
 		return result, nil

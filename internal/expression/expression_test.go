@@ -362,11 +362,35 @@ func TestEndless(t *testing.T) {
 	if _, err := endless.Number(p, on); !errors.Is(err, expression.ErrBudget) {
 		t.Errorf("beyond what one evaluation may take: %v", err)
 	}
+	trivial, err := compile("1", expression.Number)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := endless.Number(trivial, on); !errors.Is(err, expression.ErrBudget) {
+		t.Errorf("the next evaluation = %v, want ErrBudget too", err)
+	}
 	short := expression.NewEvaluator(t.Context(), 1000)
 	defer short.Close()
 	short.Attach(&on.Env)
 	if _, err := short.Number(p, on); !errors.Is(err, expression.ErrBudget) {
 		t.Errorf("beyond the budget: %v", err)
+	}
+}
+
+func TestDiscardedListsDoNotExhaustMemory(t *testing.T) {
+	p, err := compile(`sum(big, sum(big, 1))`, expression.Number)
+	if err != nil {
+		t.Fatal(err)
+	}
+	on := &env{Big: make([]int, 1100)}
+	run := expression.NewEvaluator(t.Context(), 0)
+	defer run.Close()
+	run.Attach(&on.Env)
+
+	got, err := run.Number(p, on)
+
+	if got != 1100*1100 || err != nil {
+		t.Errorf("Number = %v, %v, want %d", got, err, 1100*1100)
 	}
 }
 

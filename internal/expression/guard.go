@@ -85,7 +85,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		return options
 	}
 
-	options = slices.Concat(options, arithmeticFunctions(opts), characterFunctions())
+	options = slices.Concat(options, arithmeticFunctions(opts), characterFunctions(), hoistFunctions())
 	options = append(options,
 		expr.Function(stepName, step, (func(any) bool)(nil)),
 		expr.Function(testName, opts.tested, (func(any, bool, any, bool) bool)(nil)),
@@ -96,7 +96,9 @@ func options(opts Options, visitor *guard) []expr.Option {
 	)
 
 	// Patches run in order. The guard precedes the others here, because it
-	// would refuse the internal calls that they add.
+	// would refuse the internal calls that they add. Hoisting erases types, on
+	// which ranges has to act.
+	hoisting := newHoist(opts)
 	options = append(options,
 		expr.Patch(visitor),
 		expr.Patch(checks{visitor, opts}),
@@ -104,6 +106,8 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Patch(arithmetic{visitor.root, visitor.comparisons}),
 		expr.Patch(characters{}),
 		expr.Patch(counterexamples{visitor, opts}),
+		expr.Patch(hoisting),
+		expr.Patch(hoisting.trigger()),
 		expr.Patch(ranges{}),
 	)
 	return options

@@ -160,6 +160,8 @@ func compile(config Config, positions places, written map[string]expression.Writ
 			Elsewhere: []string{"member", "partition", "group"},
 			FromText:  `number(member.labels, "name", 1)`,
 			Missing:   missing,
+			Inner:     "member",
+			Outer:     "partition",
 			Written:   written[rule.name],
 			UniqueKey: `partition.topic + "/" + string(partition.number)`,
 		})

@@ -80,6 +80,12 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 	return problem, nil
 }
 
+// setPartition sets the variable partition; see [partitionVariables.set].
+func (r *run) setPartition(topic *strategy.Topic, number int32, signals bool) {
+	r.partition.set(topic, number, signals)
+	r.evaluator.OuterChanged()
+}
+
 // memberError adds the current member's ID to an error.
 func (r *run) memberError(err error) error {
 	return fmt.Errorf("for member %q: %w", r.member.ID, err)
@@ -133,6 +139,7 @@ func (r *run) capacities(problem *weighted.Problem) error {
 	members := r.table.Group.Members
 	capacities := make([]float64, len(members))
 	anyPositiveOrDraining := false
+	r.expectEach(len(members))
 	for m := range members {
 		capacity, err := r.ofMember(r.capacity, m)
 		if err != nil {
@@ -177,6 +184,7 @@ func (r *run) preferences(problem *weighted.Problem) error {
 	row := make([]int32, len(r.table.Group.Members))
 	key := make([]byte, 4*len(row))
 
+	r.expectPairs(r.prefer, kinds)
 	for topic := range r.table.Group.Topics {
 		subscribers := r.table.Subscribers(topic)
 		err := r.eachClass(r.prefer, topic, func(class []int32) error {

@@ -22,6 +22,7 @@ func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassign
 	evaluation := newRun(ctx, a, table)
 	defer evaluation.evaluator.Close()
 	signals := a.allowUnread.LooksAt("partition.signals")
+	evaluation.expectEach(table.Len())
 	allowed := map[strategy.TopicPartition]bool{}
 
 	// The solver's input is not needed, but problem also reports doubts and
@@ -30,7 +31,7 @@ func (a *Assignor) markIntended(ctx context.Context, g *strategy.Group, unassign
 		for i := range table.Group.Topics {
 			topic := &table.Group.Topics[i]
 			for partition := range topic.Partitions {
-				evaluation.partition.set(topic, partition, signals)
+				evaluation.setPartition(topic, partition, signals)
 				ok, err := evaluation.evaluator.Bool(a.allowUnread, &evaluation.onPartition)
 				if err != nil {
 					return evaluation.partitionError(err)
