@@ -244,17 +244,7 @@ func (b *builder) recognise(g *Generation) {
 // modification describes changes in a member's metadata, ignoring its
 // partitions.
 func modification(old, now *Member) Modification {
-	var words []string
-	for _, topic := range now.Topics {
-		if _, had := slices.BinarySearch(old.Topics, topic); !had {
-			words = append(words, "reads "+topic)
-		}
-	}
-	for _, topic := range old.Topics {
-		if _, has := slices.BinarySearch(now.Topics, topic); !has {
-			words = append(words, "does not read "+topic)
-		}
-	}
+	words := topicChanges(old.Topics, now.Topics)
 	for _, of := range []struct{ what, old, now string }{
 		{"pattern", old.Pattern, now.Pattern}, {"rack", old.Rack, now.Rack}, {"client id", old.ClientID, now.ClientID}, {"host", old.Host, now.Host},
 		{"session", old.Session.String(), now.Session.String()}, {"capacity", capacity(old), capacity(now)},
@@ -271,6 +261,24 @@ func modification(old, now *Member) Modification {
 		words = append(words, "policy "+now.Policy)
 	}
 	return Modification{Member: now, What: strings.Join(words, ", "), OnlyPolicy: onlyPolicy}
+}
+
+// topicChanges describes how two sorted subscriptions differ.
+func topicChanges(old, now []string) (words []string) {
+	if slices.Equal(old, now) {
+		return nil
+	}
+	for _, topic := range now {
+		if _, had := slices.BinarySearch(old, topic); !had {
+			words = append(words, "reads "+topic)
+		}
+	}
+	for _, topic := range old {
+		if _, has := slices.BinarySearch(now, topic); !has {
+			words = append(words, "does not read "+topic)
+		}
+	}
+	return words
 }
 
 func capacity(m *Member) string {
@@ -377,7 +385,8 @@ func (h *History) Keep(since time.Time, last int) {
 func (h *History) Selected() []*Generation { return h.Generations[h.from:] }
 
 // Walk passes every generation selected by [History.Keep] to the callback, with
-// its moves in partition order. It stops at the first error.
+// its moves in partition order. The moves are valid only during the call. It
+// stops at the first error.
 func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 	t := newTracker()
 	for i, g := range h.Generations {
@@ -388,6 +397,7 @@ func (h *History) Walk(each func(g *Generation, moves []Move) error) error {
 		if i < h.from {
 			continue
 		}
+		slices.SortFunc(moves, func(a, b Move) int { return a.Compare(b.TopicPartition) })
 		if err := each(g, moves); err != nil {
 			return err
 		}

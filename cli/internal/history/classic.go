@@ -19,6 +19,7 @@ import (
 type classic struct {
 	members map[string]*classicMember // the last generation's members, by id
 	texts   map[string]string
+	lists   *subscriptions
 	since   time.Time // state timestamp of the last record
 }
 
@@ -29,7 +30,7 @@ type classicMember struct {
 	member                   *Member
 }
 
-func newClassic() *classic { return &classic{texts: map[string]string{}} }
+func newClassic() *classic { return &classic{texts: map[string]string{}, lists: newSubscriptions()} }
 
 func (c *classic) snapshot(g *grouplog.GroupValue, at time.Time, offset int64) *Snapshot {
 	s := &Snapshot{
@@ -82,7 +83,32 @@ func sameMetadata(was *Member, m *grouplog.GroupMember) bool {
 // decode fills in member from its stored subscription and assignment. previous
 // is the same member in the last generation, or nil.
 func (c *classic) decode(member *Member, stored *grouplog.GroupMember, previous *classicMember) {
-	subscription, err := protocol.DecodeSubscription(stored.Subscription)
+	// Malformed data is decoded again, which yields its problem.
+	reusable := previous != nil && previous.member.Problem == ""
+
+	if reusable && bytes.Equal(previous.subscription, stored.Subscription) {
+		was := previous.member
+		member.Capacity = was.Capacity
+		member.Draining = was.Draining
+		member.Labels = was.Labels
+		member.Started = was.Started
+		member.Policy = was.Policy
+		member.Rack = was.Rack
+		member.Topics = was.Topics
+	} else {
+		c.decodeSubscription(member, stored.Subscription)
+	}
+
+	if reusable && bytes.Equal(previous.assignment, stored.Assignment) {
+		member.Assigned = previous.member.Assigned
+		member.Deploy = previous.member.Deploy
+	} else {
+		c.decodeAssignment(member, stored.Assignment)
+	}
+}
+
+func (c *classic) decodeSubscription(member *Member, stored []byte) {
+	subscription, err := protocol.DecodeSubscription(stored)
 	if err != nil {
 		member.Problem = err.Error()
 	}
@@ -98,26 +124,11 @@ func (c *classic) decode(member *Member, stored *grouplog.GroupMember, previous 
 	}
 
 	member.Rack = c.intern(subscription.Rack)
-	member.Topics = subscription.Topics
-	for i := range member.Topics {
-		member.Topics[i] = c.intern(member.Topics[i])
-	}
-	slices.Sort(member.Topics)
-	member.Topics = slices.Compact(member.Topics)
+	member.Topics = c.lists.sorted(subscription.Topics)
+}
 
-	// A history keeps every generation, so unchanged lists share their memory.
-	if previous != nil && slices.Equal(previous.member.Topics, member.Topics) {
-		member.Topics = previous.member.Topics
-	}
-
-	// A malformed assignment is decoded again, which yields its problem.
-	if previous != nil && previous.member.Problem == "" && bytes.Equal(previous.assignment, stored.Assignment) {
-		member.Assigned = previous.member.Assigned
-		member.Deploy = previous.member.Deploy
-		return
-	}
-
-	assignment, err := protocol.DecodeAssignment(stored.Assignment)
+func (c *classic) decodeAssignment(member *Member, stored []byte) {
+	assignment, err := protocol.DecodeAssignment(stored)
 	if err != nil {
 		member.Problem = err.Error()
 	}

@@ -18,6 +18,7 @@ type consumer struct {
 	last    *Snapshot
 	ids     map[string]grouplog.TopicID // keyed by the ID's string form, which is the topic's temporary name
 	topics  map[string]bool             // every topic that a member ever subscribed to
+	lists   *subscriptions
 }
 
 type consumerMember struct {
@@ -31,6 +32,7 @@ type consumerMember struct {
 func newConsumer() *consumer {
 	return &consumer{
 		members: map[string]*consumerMember{}, ids: map[string]grouplog.TopicID{}, topics: map[string]bool{},
+		lists: newSubscriptions(),
 	}
 }
 
@@ -118,7 +120,7 @@ func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {
 		if m.current == nil {
 			m.current = &Member{
 				ID: id, InstanceID: m.meta.InstanceID, ClientID: m.meta.ClientID, Host: m.meta.Host, Rack: m.meta.Rack,
-				Topics: slices.Compact(slices.Sorted(slices.Values(m.meta.Topics))), Pattern: m.meta.Pattern,
+				Topics: c.lists.sorted(m.meta.Topics), Pattern: m.meta.Pattern,
 				Session: m.meta.SessionTimeout, Rebalance: m.meta.RebalanceTimeout, Assigned: m.target,
 			}
 		}
@@ -202,18 +204,36 @@ func (c *consumer) rename(m *Member, names map[grouplog.TopicID]string) {
 // subscribeByPattern infers the topics of members that subscribe by pattern,
 // because their records do not list the matching topics. It assumes that a
 // pattern matches every topic assigned to any member with that pattern.
-func subscribeByPattern(members []*Member) {
-	matched := map[string][]string{}
+func (c *consumer) subscribeByPattern(members []*Member) {
+	matched := map[string]map[string]bool{}
 	for _, m := range members {
-		if m.Pattern != "" {
-			for i := range m.Assigned {
-				matched[m.Pattern] = append(matched[m.Pattern], m.Assigned[i].Topic)
-			}
+		if m.Pattern == "" {
+			continue
+		}
+		if matched[m.Pattern] == nil {
+			matched[m.Pattern] = map[string]bool{}
+		}
+		for i := range m.Assigned {
+			matched[m.Pattern][m.Assigned[i].Topic] = true
 		}
 	}
+
+	// Members with the same pattern and list get the same result.
+	type input struct {
+		pattern string
+		topics  listID
+	}
+	results := map[input][]string{}
 	for _, m := range members {
-		if list := matched[m.Pattern]; m.Pattern != "" && len(list) > 0 {
-			m.Topics = slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Topics, list))))
+		if len(matched[m.Pattern]) == 0 {
+			continue
 		}
+		key := input{m.Pattern, idOf(m.Topics)}
+		if results[key] == nil {
+			all := slices.AppendSeq(slices.Clone(m.Topics), maps.Keys(matched[m.Pattern]))
+			slices.Sort(all)
+			results[key] = c.lists.sorted(slices.Compact(all))
+		}
+		m.Topics = results[key]
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
+	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -100,7 +101,8 @@ func TestNotesAreToldOnce(t *testing.T) {
 // The reversed order must not be mistaken for a recreated group.
 func TestLinesInAnyOrder(t *testing.T) {
 	var text strings.Builder
-	if _, err := build(t, script(time.Second, "a1=01", "a1=0 b1=1", "a1=0 c1=1")).WriteTrace(&text); err != nil {
+	saved := build(t, script(time.Second, "a1=01", "a1=0 b1=1", "a1=0 c1=1"))
+	if err := saved.TraceLines(trace.NewWriter(&text).Write); err != nil {
 		t.Fatal(err)
 	}
 	lines := slices.Collect(strings.Lines(text.String()))

@@ -118,7 +118,7 @@ func (r *Records) Snapshots() (list []*Snapshot, dropped int) {
 				r.consumer.rename(m, r.names)
 			}
 		}
-		subscribeByPattern(s.Members)
+		r.consumer.subscribeByPattern(s.Members)
 	}
 	return r.kept.list, r.kept.dropped
 }

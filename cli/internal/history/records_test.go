@@ -139,9 +139,9 @@ func TestRecorded(t *testing.T) {
 // A history saved as a trace can be replayed.
 func TestSaved(t *testing.T) {
 	var out bytes.Buffer
-	lines, err := build(t, recorded(t, "offsets-log.jsonl", "hist-coop")).WriteTrace(&out)
-	if err != nil || lines != 6 {
-		t.Fatalf("%d, %v", lines, err)
+	err := build(t, recorded(t, "offsets-log.jsonl", "hist-coop")).TraceLines(trace.NewWriter(&out).Write)
+	if lines := strings.Count(out.String(), "\n"); err != nil || lines != 6 {
+		t.Fatalf("TraceLines() wrote %d lines and returned %v, want 6 and no error", lines, err)
 	}
 	p, err := replay.Read("saved.jsonl", &out, "g")
 	if err != nil {
@@ -156,7 +156,7 @@ func TestSaved(t *testing.T) {
 func TestReadBack(t *testing.T) {
 	var out bytes.Buffer
 	h := build(t, recorded(t, "offsets-log.jsonl", "hist-range"))
-	if _, err := h.WriteTrace(&out); err != nil {
+	if err := h.TraceLines(trace.NewWriter(&out).Write); err != nil {
 		t.Fatal(err)
 	}
 	snapshots, notes, err := history.ReadTrace("saved.jsonl", &out, "g")

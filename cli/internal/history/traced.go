@@ -77,14 +77,15 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 	}
 
 	var snapshots []*Snapshot
+	lists := newSubscriptions()
 	for _, r := range leaders.List() {
-		snapshots = append(snapshots, traced(r))
+		snapshots = append(snapshots, traced(r, lists))
 	}
 	return snapshots, notes, cut
 }
 
 // traced converts a leader's trace line to a snapshot.
-func traced(r *trace.Rebalance) *Snapshot {
+func traced(r *trace.Rebalance, lists *subscriptions) *Snapshot {
 	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
 	s.Topics = r.Asked.Topics
 	if s.Topics == nil {
@@ -92,7 +93,7 @@ func traced(r *trace.Rebalance) *Snapshot {
 	}
 	for i := range r.Asked.Members {
 		m := &r.Asked.Members[i]
-		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: slices.Compact(slices.Sorted(slices.Values(m.Topics)))}
+		n := &Member{ID: m.ID, InstanceID: m.InstanceID, Rack: m.Rack, Topics: lists.sorted(m.Topics)}
 		n.Deploy = r.Deploy[m.ID]
 		n.Capacity = m.Capacity
 		n.Draining = n.Deploy.IsDraining(m.Draining)
@@ -127,17 +128,15 @@ func Join(sources ...[]*Snapshot) []*Snapshot {
 	return all
 }
 
-// WriteTrace writes the history as a trace, and returns the number of lines.
-// Each selected generation with known members and topics becomes one line, as
-// the group leader would write it. A KIP-848 group has no leader, so the member
+// TraceLines passes the history to the callback as the lines of a trace. Each
+// selected generation with known members and topics becomes one line, as the
+// group leader would write it. A KIP-848 group has no leader, so the member
 // field of its lines is empty.
-func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
-	w := trace.NewWriter(out)
-	err = h.Groups(func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error {
+func (h *History) TraceLines(each func(*trace.Rebalance) error) error {
+	return h.Groups(func(g *Generation, asked *strategy.Group, given *strategy.Assignment) error {
 		if len(asked.Topics) == 0 {
 			return nil
 		}
-		lines++
 		r := &trace.Rebalance{
 			Time: g.Time, Group: h.Group, Generation: g.Generation, Assignor: g.Assignor, Reason: g.Reason,
 			Member: g.Leader, Leader: g.Leader != "", Asked: asked, Answer: given, Deploy: deploy.Roles{},
@@ -158,7 +157,6 @@ func (h *History) WriteTrace(out io.Writer) (lines int, err error) {
 				r.Removed = partitionlist.Difference(m.Owned, r.Assigned)
 			}
 		}
-		return w.Write(r)
+		return each(r)
 	})
-	return lines, err
 }

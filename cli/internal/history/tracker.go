@@ -16,7 +16,10 @@ type tracker struct {
 	number map[string]int32 // member number by [Member.Key]
 	ids    []string         // each member's latest ID, indexed by member number
 	step   int32
-	room   int // how many more partitions can be tracked within maxTracked
+	room   int    // how many more partitions can be tracked within maxTracked
+	moves  []Move // the buffer of the last change
+
+	subscribers subscribers
 }
 
 // maxTracked limits the partitions over all topics, in case records are
@@ -37,7 +40,7 @@ func newTracker() *tracker {
 // A change describes how one generation changed the partitions and their
 // owners.
 type change struct {
-	moves            []Move
+	moves            []Move // valid until the tracker follows the next snapshot
 	placed, withheld int
 	grown            []Growth
 }
@@ -45,7 +48,7 @@ type change struct {
 // follow advances to the next snapshot. An empty group clears all owners, so
 // partitions in the next assignment count as newly assigned, not as moved.
 func (t *tracker) follow(snapshot *Snapshot) change {
-	var changes change
+	changes := change{moves: t.moves[:0]}
 	t.step++
 	if len(snapshot.Members) == 0 {
 		for _, topic := range t.topics {
@@ -65,17 +68,13 @@ func (t *tracker) follow(snapshot *Snapshot) change {
 
 	// Register all members first: whether a move is forced depends on the old
 	// owner's current subscription.
-	for _, topic := range t.topics {
-		topic.reads = false
+	t.subscribers.update(snapshot.Members)
+	for name, topic := range t.topics {
+		topic.reads = t.subscribers.topics[name] > 0
 	}
 	present := make(map[int32]*Member, len(snapshot.Members))
 	for _, m := range snapshot.Members {
 		present[t.member(m)] = m
-		for _, name := range m.Topics {
-			if topic := t.topics[name]; topic != nil {
-				topic.reads = true
-			}
-		}
 	}
 
 	for _, m := range snapshot.Members {
@@ -97,7 +96,7 @@ func (t *tracker) follow(snapshot *Snapshot) change {
 		}
 	}
 
-	slices.SortFunc(changes.moves, func(a, b Move) int { return a.Compare(b.TopicPartition) })
+	t.moves = changes.moves
 	return changes
 }
 
@@ -202,8 +201,8 @@ func (t *tracker) growth(before map[string]int32) (list []Growth) {
 	return list
 }
 
-// group reconstructs the assignor's input for s. Each member owns the
-// partitions that it had in the previous snapshot.
+// group reconstructs the assignor's input for s, which the tracker has just
+// followed. Each member owns what it had in the previous snapshot.
 func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 	g := &strategy.Group{Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members))}
 	had := map[string]*Member{}
@@ -212,7 +211,6 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 			had[m.Key()] = m
 		}
 	}
-	reads := map[string]bool{}
 	for i, m := range s.Members {
 		to := &g.Members[i]
 		*to = strategy.Member{
@@ -223,11 +221,8 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 		if old := had[m.Key()]; old != nil && len(old.Assigned) > 0 {
 			to.Owned, to.Generation = old.Assigned, before.Generation
 		}
-		for _, topic := range m.Topics {
-			reads[topic] = true
-		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(reads)) {
+	for _, topic := range slices.Sorted(maps.Keys(t.subscribers.topics)) {
 		if known := t.topics[topic]; known != nil && len(known.owner) > 0 {
 			g.Topics = append(g.Topics, strategy.Topic{Name: topic, Partitions: int32(len(known.owner))})
 		}
@@ -240,29 +235,34 @@ func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
 // [strategy.ReasonIneligible] if no member does.
 func assignmentOf(g *strategy.Group, s *Snapshot) *strategy.Assignment {
 	a := &strategy.Assignment{Members: make(map[string][]strategy.TopicPartitions, len(s.Members))}
-	given := map[strategy.TopicPartition]bool{}
-	owned := map[strategy.TopicPartition]bool{}
-	mark := func(set map[strategy.TopicPartition]bool, list []strategy.TopicPartitions) {
-		for i := range list {
-			for _, p := range list[i].Partitions {
-				set[strategy.TopicPartition{Topic: list[i].Topic, Partition: p}] = true
+
+	// An assigned partition has no reason.
+	reasons := make(map[string][]strategy.Reason, len(g.Topics))
+	for _, t := range g.Topics {
+		reasons[t.Name] = slices.Repeat([]strategy.Reason{strategy.ReasonIneligible}, int(t.Partitions))
+	}
+	mark := func(list []strategy.TopicPartitions, reason strategy.Reason) {
+		for _, tp := range list {
+			ofTopic := reasons[tp.Topic]
+			for _, p := range tp.Partitions {
+				if int(p) < len(ofTopic) {
+					ofTopic[p] = reason
+				}
 			}
 		}
 	}
-	for i, m := range s.Members {
-		a.Members[m.ID] = m.Assigned
-		mark(given, m.Assigned)
-		mark(owned, g.Members[i].Owned)
+	for i := range g.Members {
+		mark(g.Members[i].Owned, strategy.ReasonWithheld)
 	}
-	for i := range g.Topics {
-		for p := range g.Topics[i].Partitions {
-			at := strategy.TopicPartition{Topic: g.Topics[i].Name, Partition: p}
-			switch {
-			case given[at]:
-			case owned[at]:
-				a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: at.Topic, Partition: p, Reason: strategy.ReasonWithheld})
-			default:
-				a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: at.Topic, Partition: p, Reason: strategy.ReasonIneligible})
+	for _, m := range s.Members {
+		a.Members[m.ID] = m.Assigned
+		mark(m.Assigned, "")
+	}
+
+	for _, t := range g.Topics {
+		for p, reason := range reasons[t.Name] {
+			if reason != "" {
+				a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: t.Name, Partition: int32(p), Reason: reason})
 			}
 		}
 	}

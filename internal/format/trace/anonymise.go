@@ -22,13 +22,35 @@ import (
 // specifications), unknown fields and a truncated last line. It returns errors
 // from writing to out and from [Read]. The file name is used only in errors.
 func Anonymise(out io.Writer, file string, text []byte, group string) error {
-	p := pseudonyms{}
+	return AnonymiseLines(out, func(each func(*Rebalance) error) error {
+		for r, err := range Read(file, bytes.NewReader(text)) {
+			if err == nil && r.Group == group {
+				err = each(r)
+			}
+			if err != nil && !errors.Is(err, ErrCut) {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// AnonymiseLines is like [Anonymise], for the lines that walk passes to its
+// callback. It calls walk twice, which must pass the same lines each time.
+func AnonymiseLines(out io.Writer, walk func(each func(*Rebalance) error) error) error {
 	// The first pass only collects the names.
-	if err := p.rewrite(file, text, group, func(*Rebalance) error { return nil }); err != nil {
+	p := pseudonyms{}
+	err := walk(func(r *Rebalance) error {
+		p.line(r)
+		return nil
+	})
+	if err != nil {
 		return err
 	}
+
 	p.number()
-	return p.rewrite(file, text, group, NewWriter(out).Write)
+	w := NewWriter(out)
+	return walk(func(r *Rebalance) error { return w.Write(p.line(r)) })
 }
 
 // pseudonyms holds the replacement for each name, by kind of name, such as
@@ -56,18 +78,6 @@ var public = map[string][]string{
 	"callback": {"assign", "revoke", "lost"},
 	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
 	"reason":   {string(strategy.ReasonWithheld), string(strategy.ReasonIneligible), string(strategy.ReasonLimit), string(strategy.ReasonDraining)},
-}
-
-func (p pseudonyms) rewrite(file string, text []byte, group string, each func(*Rebalance) error) error {
-	for r, err := range Read(file, bytes.NewReader(text)) {
-		if err == nil && r.Group == group {
-			err = each(p.line(r))
-		}
-		if err != nil && !errors.Is(err, ErrCut) {
-			return err
-		}
-	}
-	return nil
 }
 
 // number assigns the pseudonyms. Zero padding preserves their sort order.

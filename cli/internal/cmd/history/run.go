@@ -1,7 +1,6 @@
 package history
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -351,15 +350,15 @@ func (a *findings) remark(format string, args ...any) {
 // write writes the files requested with --save and --html.
 func (o *options) write(a *findings) error {
 	if o.save != "" {
-		lines := 0
+		written := false
 		err := output.WriteFile(o.save, func(w io.Writer) (err error) {
-			lines, err = o.writeTrace(w, a)
+			written, err = o.writeTrace(w, a)
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}
-		if lines == 0 {
+		if !written {
 			a.remark("%s is empty: no generation has members with known subscriptions", o.save)
 		}
 	}
@@ -376,16 +375,20 @@ func (o *options) write(a *findings) error {
 	return nil
 }
 
-func (o *options) writeTrace(w io.Writer, a *findings) (lines int, err error) {
-	if !o.anonymise {
-		return a.WriteTrace(w)
+// writeTrace reports whether the trace has a line.
+func (o *options) writeTrace(w io.Writer, a *findings) (written bool, err error) {
+	walk := func(each func(*trace.Rebalance) error) error {
+		return a.TraceLines(func(r *trace.Rebalance) error {
+			written = true
+			return each(r)
+		})
 	}
-	var plain bytes.Buffer
-	lines, err = a.WriteTrace(&plain)
-	if err != nil {
-		return 0, err
+	if o.anonymise {
+		err = trace.AnonymiseLines(w, walk)
+	} else {
+		err = walk(trace.NewWriter(w).Write)
 	}
-	return lines, trace.Anonymise(w, o.save, plain.Bytes(), a.Group)
+	return written, err
 }
 
 // page builds the HTML report, presenting each generation as a simulation step.
