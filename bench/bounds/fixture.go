@@ -26,9 +26,8 @@ type fixture struct {
 	dir   string
 	group *strategy.Group
 
-	written map[string]bool
+	written map[string]bool // the files and stored groups so far
 	cluster *embedded.Cluster
-	stored  bool // the cluster has the group's history
 }
 
 func newFixture(ctx context.Context, dir string, seed uint64, s shape, d dimensions) (*fixture, error) {
@@ -84,29 +83,12 @@ func (f *fixture) broker(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	topics := []embedded.Topic{{Name: grouplog.Topic, Partitions: 1}}
+	topics := []embedded.Topic{{Name: grouplog.Topic, Partitions: 50}}
 	for _, t := range f.group.Topics {
 		topics = append(topics, embedded.Topic{Name: t.Name, Partitions: t.Partitions})
 	}
 	return f.cluster.Addrs()[0], f.cluster.Create(ctx, topics...)
 }
 
-// brokerWithHistory is like broker, but __consumer_offsets also has a record for
-// each generation of a rolling deploy.
-func (f *fixture) brokerWithHistory(ctx context.Context) (string, error) {
-	addr, err := f.broker(ctx)
-	if err != nil || f.stored {
-		return addr, err
-	}
-	f.stored = true
-
-	stored := embedded.StoredGroup{Group: groupName, Topic: embedded.Topic{Name: "orders"}}
-	for _, t := range f.group.Topics {
-		stored.Topic.Partitions += t.Partitions
-	}
-	for step := range f.deploys(1) {
-		stored.Generations = append(stored.Generations,
-			embedded.Generation{Number: step.generation, At: step.time.Sub(start), Members: step.ids()})
-	}
-	return addr, f.cluster.Store(ctx, stored)
-}
+// topicID needs the cluster that [fixture.broker] starts.
+func (f *fixture) topicID(name string) []byte { return f.cluster.Fake().TopicInfo(name).TopicID[:] }

@@ -90,7 +90,7 @@ func (f *fixture) request(ctx context.Context, kind pipe.Kind) (*pipe.Request, e
 		index[t.Name] = int32(i)
 		topic := pipe.Topic{Name: t.Name, Partitions: t.Partitions, Racks: t.Racks}
 		if kind == pipe.Broker {
-			topic.Name, topic.ID = "", f.cluster.Fake().TopicInfo(t.Name).TopicID
+			topic.Name, topic.ID = "", [16]byte(f.topicID(t.Name))
 		}
 		request.Topics = append(request.Topics, topic)
 	}
@@ -135,7 +135,7 @@ func writeForJava(ctx context.Context, f *fixture, w io.Writer) error {
 	numbers := func(list []int32) string { return strings.Trim(fmt.Sprint(list), "[]") }
 
 	for _, t := range request.Topics {
-		fmt.Fprintf(w, "topic\t%s\t%x\t%d\n", t.Name, f.cluster.Fake().TopicInfo(t.Name).TopicID, t.Partitions)
+		fmt.Fprintf(w, "topic\t%s\t%x\t%d\n", t.Name, f.topicID(t.Name), t.Partitions)
 	}
 	for _, m := range request.Members {
 		fmt.Fprintf(w, "member\t%s\t%s\t%s\t%x\t%s", m.ID, m.InstanceID, m.Rack, m.UserData, numbers(m.Subscribed))

@@ -53,13 +53,15 @@ const endless = "endless"
 
 type endlessLine struct{}
 
-func (endlessLine) Read(p []byte) (int, error) { return copy(p, bytes.Repeat([]byte("1"), len(p))), nil }
+func (endlessLine) Read(p []byte) (int, error) {
+	return copy(p, bytes.Repeat([]byte("1"), len(p))), nil
+}
 
 // A usage is what a command and its descendants cost, and what they printed.
 type usage struct {
 	CPU    time.Duration
 	Memory int // the peak resident bytes of the largest process
-	Exit   int   // -1 after a signal
+	Exit   int // -1 after a signal
 
 	cutOff         bool
 	stdout, stderr capture

@@ -77,7 +77,9 @@ func (r row) prepare(ctx context.Context, built *programs, f *fixture) (command,
 		"self":      os.Executable,
 		"classpath": func() (string, error) { return built.classPath(ctx) },
 		"broker":    func() (string, error) { return f.broker(ctx) },
-		"history":   func() (string, error) { return f.brokerWithHistory(ctx) },
+		"classic":   func() (string, error) { return f.stored(ctx, "classic") },
+		"names":     func() (string, error) { return f.stored(ctx, "names") },
+		"pattern":   func() (string, error) { return f.stored(ctx, "pattern") },
 	}
 	expand := func(name string) string {
 		value, cause := variables[name]()

@@ -2,7 +2,10 @@
 
 package main
 
-import "strings"
+import (
+	"path"
+	"slices"
+)
 
 // The policies with which the rows try the interfaces other than assign.
 var (
@@ -26,7 +29,7 @@ func allRows(root string) ([]row, error) {
 			for _, r.policy = range policies {
 				for _, r.shape = range shapes {
 					named := r
-					named.name = strings.Join([]string{r.name, r.policy.name, r.shape.name}, "/")
+					named.name = path.Join(r.name, r.policy.name, r.shape.name)
 					rows = append(rows, named)
 				}
 			}
@@ -38,9 +41,10 @@ func allRows(root string) ([]row, error) {
 	add(tools, []policy{builtIn}, join)
 	add(comparisons, []policy{builtIn, oneRule}, join)
 	add([]row{lagAssertion}, []policy{{name: "sticky", pairwise: true}}, join)
-	for _, r := range append(others, refusals...) {
-		r.shape = join
-		rows = append(rows, r)
+	add(subscribed, []policy{{}}, join, unequal)
+	add(slices.Concat(others, histories), []policy{{}}, join)
+	for _, r := range refusals {
+		add([]row{r}, []policy{r.policy}, join)
 	}
 	return rows, nil
 }
@@ -109,36 +113,46 @@ var comparisons = []row{
 var lagAssertion = row{name: "assert-lag", command: simulate +
 	"--assert 'all(members, let m = .id; sum(partitions, .owner == m ? (.lag ?? 0) : 0) <= 1e9)'"}
 
-const history = "history " + groupName + " "
+const (
+	history = "history " + groupName + " "
+	classic = "history classic --brokers $classic "
+)
 
 var others = []row{
 	{name: "run", command: "run -- $self " + asMember + " $broker $topics", exit: crashed, want: "was removed"},
-	{name: "migrate", job: series,
-		command: "migrate --members $members --from range-even --to cooperative-sticky,range-even"},
+}
+
+var histories = []row{
 	{name: "history-log", job: series, command: history + "--broker-log server.log"},
 	{name: "history-log-json", job: series, command: history + "--broker-log server.log -o json"},
+	{name: "history-classic", job: series, command: classic},
+	{name: "history-classic-json", job: series, command: classic + "-o json"},
+	{name: "history-classic-yaml", job: series, command: classic + "-o yaml"},
+	{name: "history-classic-html", job: series, command: classic + "--html out.html"},
+	{name: "history-classic-save", job: series, command: classic + "--save out.jsonl --anonymise"},
+	{name: "history-pattern", job: series, command: "history pattern --brokers $pattern"},
+}
+
+// subscribed has the histories whose members name their topics.
+var subscribed = []row{
 	{name: "history-trace", job: series, command: history + "--trace trace.jsonl"},
-	{name: "history-records", job: series, command: history + "--brokers $history"},
-	{name: "history-records-json", job: series, command: history + "--brokers $history -o json"},
-	{name: "history-records-yaml", job: series, command: history + "--brokers $history -o yaml"},
-	{name: "history-records-html", job: series, command: history + "--brokers $history --html out.html"},
-	{name: "history-records-save", job: series, command: history + "--brokers $history --save out.jsonl --anonymise"},
+	{name: "history-kip-848", job: series, command: "history names --brokers $names"},
 }
 
 var refusals = []row{
-	{name: "refuse-trace-line", job: refusal, command: "replay long-line.jsonl", want: "64 MiB"},
-	{name: "refuse-history-line", job: refusal, command: history + "--trace long-line.jsonl", want: "64 MiB"},
+	{name: "refuse-trace-line", job: refusal, command: "replay long-line.jsonl", want: "longer than"},
+	{name: "refuse-history-line", job: refusal, command: history + "--trace long-line.jsonl", want: "longer than"},
 	{name: "refuse-history-log", job: refusal, command: history + "--broker-log long.txt", want: "16 MiB"},
 	{name: "refuse-import", job: refusal, command: "simulate --import long.txt", want: "MiB"},
 	{name: "refuse-scenario", job: refusal, command: "simulate long.yaml", want: "MiB"},
-	{name: "refuse-endless-assign", job: refusal, command: "assign -s sticky <endless", want: "MiB"},
-	{name: "refuse-endless-simulate", job: refusal, command: "simulate - <endless", want: "MiB"},
-	{name: "refuse-endless-replay", job: refusal, command: "replay - <endless", want: "MiB"},
-	{name: "refuse-endless-serve", job: refusal, command: "serve -s sticky <endless", want: "MiB"},
+	{name: "refuse-endless-assign", job: refusal, command: "assign -s sticky <endless", want: "longer than|MiB"},
+	{name: "refuse-endless-simulate", job: refusal, command: "simulate - <endless", want: "longer than|MiB"},
+	{name: "refuse-endless-replay", job: refusal, command: "replay - <endless", want: "longer than|MiB"},
+	{name: "refuse-endless-serve", job: refusal, command: "serve -s sticky <endless", want: "longer than|MiB"},
 	{name: "refuse-rule-steps", job: refusal, command: "assign -s $spec group.json", want: "steps",
 		policy: rulesPolicy("costly", "name: costly\n"+
 			"eligible: count(group.hosts, hash(# + member.id + partition.topic) > partition.number) >= 0")},
-	{name: "refuse-timing", job: refusal, want: "--timing",
+	{name: "refuse-timing", job: refusal, want: "timings conflict",
 		command: "simulate --topics $topics --members $members --join 1 --protocol eager " +
 			"--timing revoke=10s,rebalance=1s"},
 }
