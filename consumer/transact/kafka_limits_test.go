@@ -17,7 +17,8 @@ import (
 )
 
 // TestKafkaLimits checks how sessions handle a real broker's quotas, size
-// limits, ACLs and missing topics. Each case uses its own group and client id.
+// limits, codecs, ACLs and missing topics. Each case uses its own group and
+// client id.
 func TestKafkaLimits(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
@@ -82,6 +83,13 @@ func TestKafkaLimits(t *testing.T) {
 	t.Run("large record", func(t *testing.T) {
 		wantFatal(t, begin(t, "record", longTimeout, lastTo("small", 30_000)), "small", sarama.ErrMessageSizeTooLarge)
 	})
+	for codec := sarama.CompressionGZIP; codec <= sarama.CompressionZSTD; codec++ {
+		t.Run(codec.String(), func(t *testing.T) { // the broker decompresses each batch to validate it
+			cfg := realConfig(c.Addrs(), codec.String(), codec.String())
+			cfg.Consumer.SessionTimeout, cfg.Consumer.Sarama.Producer.Compression = 10*time.Second, codec
+			awaitCommitted(t, start(t, cfg, copyingTo(allTo("small"))))
+		})
+	}
 	t.Run("denied", func(t *testing.T) {
 		client.Create(t, "denied", 1)
 		err := client.Admin.CreateACLs([]*sarama.ResourceAcls{{
