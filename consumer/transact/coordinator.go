@@ -52,7 +52,9 @@ func (p *producer) initialize() error {
 
 // addPartitions adds the partitions of sorted queues to the transaction.
 func (p *producer) addPartitions(queues []*queue) error {
-	request := &kmsg.AddPartitionsToTxnRequest{TransactionalID: p.transactionalID, ProducerID: p.id, ProducerEpoch: p.epoch}
+	request := &kmsg.AddPartitionsToTxnRequest{
+		TransactionalID: p.transactionalID, ProducerID: p.id, ProducerEpoch: p.epoch,
+	}
 	first := map[string]*queue{}
 	for _, q := range queues {
 		if first[q.to.Topic] == nil {
@@ -127,7 +129,9 @@ func (p *producer) end(commit bool) error {
 	request := &kmsg.EndTxnRequest{
 		TransactionalID: p.transactionalID, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: commit,
 	}
-	return coordinate(p, p.ownCoordinator(), request, func(r *kmsg.EndTxnResponse) error { return errorOf(r.ErrorCode) })
+	return coordinate(p, p.ownCoordinator(), request, func(r *kmsg.EndTxnResponse) error {
+		return errorOf(r.ErrorCode)
+	})
 }
 
 // coordinate sends a request to a coordinator, with retries. check returns the

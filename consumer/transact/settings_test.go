@@ -226,7 +226,8 @@ func TestRetriesOfABatch(t *testing.T) {
 			start(t, cfg, copying)
 			waitCommitted(t, c, 1, 1)
 			if producers.Load() != wantProducers || backoffs.Load() != 4 {
-				t.Errorf("%d producers backed off %d times, want %d and 4", producers.Load(), backoffs.Load(), wantProducers)
+				t.Errorf("%d producers backed off %d times, want %d and 4",
+					producers.Load(), backoffs.Load(), wantProducers)
 			}
 		})
 	}

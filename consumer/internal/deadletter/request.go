@@ -36,7 +36,8 @@ func produceRequest(writes []write) (*kmsg.ProduceRequest, error) {
 		}
 	}
 	return &kmsg.ProduceRequest{
-		Acks: int16(sarama.WaitForAll), TimeoutMillis: int32(replicationTimeout.Milliseconds()), Topics: encoder.Topics(),
+		Acks: int16(sarama.WaitForAll), TimeoutMillis: int32(replicationTimeout.Milliseconds()),
+		Topics: encoder.Topics(),
 	}, nil
 }
 
