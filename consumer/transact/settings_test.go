@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -59,11 +60,11 @@ func TestRecordsAreSaramas(t *testing.T) {
 			if len(m.Headers) > 0 {
 				m.Headers[0].Key = fmt.Append(nil, string(m.Headers[0].Key), "-changed")
 			}
-			m.Value = sarama.StringEncoder(fmt.Sprint(m.ByteSize(2)))
+			m.Value = sarama.StringEncoder(strconv.Itoa(m.ByteSize(2)))
 		}),
 	}
 	for seed := range uint64(15) {
-		embeddedtest.RunVirtual(t, fmt.Sprint(seed), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) {
 			codec := sarama.CompressionCodec(seed % 5)
 			configure := func(conf *sarama.Config) {
 				conf.Producer.Compression, conf.Producer.Partitioner = codec, partitioners[seed%3]
@@ -205,7 +206,7 @@ func TestNewOutputPartitionsAreUsed(t *testing.T) {
 // is given up.
 func TestRetriesOfABatch(t *testing.T) {
 	for failures, wantProducers := range map[int]int64{4: 1, 5: 2} {
-		embeddedtest.RunVirtual(t, fmt.Sprint(failures), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.Itoa(failures), func(t *testing.T) {
 			c := startCluster(t, 1, 1)
 			answer(t, c, kmsg.Produce, failures, produce(kerr.NotEnoughReplicas))
 			var producers, backoffs atomic.Int64
