@@ -151,7 +151,8 @@ var refusals = []row{
 	{name: "refuse-endless-serve", job: refusal, command: "serve -s sticky <endless", want: "longer than|MiB"},
 	{name: "refuse-rule-steps", job: refusal, command: "assign -s $spec group.json", want: "steps",
 		policy: rulesPolicy("costly", "name: costly\n"+
-			"eligible: count(group.hosts, hash(# + member.id + partition.topic) > partition.number) >= 0")},
+			"eligible: |\n  count(group.hosts, hash(# + member.id) > partition.number) +\n"+
+			"  count(group.hosts, hash(member.id + # + partition.topic) > 0) >= 0")},
 	{name: "refuse-timing", job: refusal, want: "timings conflict",
 		command: "simulate --topics $topics --members $members --join 1 --protocol eager " +
 			"--timing revoke=10s,rebalance=1s"},

@@ -1,7 +1,6 @@
 package standard_test
 
 import (
-	"bytes"
 	"os"
 	"regexp"
 	"strconv"
@@ -74,17 +73,11 @@ func TestEveryStrategyKeepsItsNameInTraces(t *testing.T) {
 
 		protocol := newAssignor(t, name).Name()
 		line := &trace.Rebalance{Time: time.Unix(1, 0), Group: "g", Generation: 1, Member: "m", Assignor: protocol}
-		var in, out bytes.Buffer
-		if err := trace.NewWriter(&in).Write(line); err != nil {
-			t.Fatalf("Write = %v, want no error", err)
-		}
+		var a trace.Anonymiser
+		a.Learn(line)
 
-		if err := trace.Anonymise(&out, "trace", in.Bytes(), "g"); err != nil {
-			t.Fatalf("Anonymise = %v, want no error", err)
-		}
-
-		if !strings.Contains(out.String(), `"assignor":`+strconv.Quote(protocol)) {
-			t.Errorf("Anonymise hides %q, want that name in public of internal/format/trace/anonymise.go", protocol)
+		if got := a.Line(line).Assignor; got != protocol {
+			t.Errorf("Line hides %q, want that name in public of internal/format/trace/anonymise.go", protocol)
 		}
 	}
 }

@@ -32,7 +32,7 @@ type Case struct {
 	// Past is the group's history if the case comes from a trace, or else nil.
 	// Past.Scenario does not include the events that flags add.
 	Past      *replay.Past
-	Anonymous []byte  // the anonymised trace, if Options.Anonymise is set
+	Anonymous *Spool  // the anonymised trace, if Options.Anonymise is set
 	Origin    *Origin // nil unless the group is live or imported
 
 	roles   deploy.Roles // see Roles

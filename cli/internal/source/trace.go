@@ -2,12 +2,12 @@ package source
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"regexp"
 	"strings"
 	"time"
@@ -39,7 +39,7 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 	if o.Subscriptions != "" {
 		return nil, cmdutil.Usage("--subscriptions does not apply to a trace, which records the real subscriptions")
 	}
-	p, err := o.readPast(file, text, o.Group)
+	p, err := o.readPast(file, trace.Read(file, text), o.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -55,11 +55,13 @@ func (o *Options) importTrace(file string, text io.Reader) ([]Case, error) {
 // replayTrace turns a group's history into a scenario. It includes the recorded
 // result for comparison, unless flags add further events.
 func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) ([]Case, error) {
-	var plain, anonymous bytes.Buffer
+	var plain, anonymous Spool
+	var names trace.Anonymiser
+	lines := trace.Read(file, text)
 	if o.Anonymise {
-		text = io.TeeReader(text, &plain)
+		lines = learning(&names, trace.Read(file, io.TeeReader(text, &plain)))
 	}
-	past, err := o.readPast(file, text, o.Group)
+	past, err := o.readPast(file, lines, o.Group)
 	if err != nil {
 		return nil, err
 	}
@@ -67,10 +69,10 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	// Replay the anonymised copy, so that the output has no real names either.
 	// The copy holds only this group, under a new name.
 	if o.Anonymise {
-		if err := trace.Anonymise(&anonymous, file, plain.Bytes(), past.Group); err != nil {
+		if err := names.Copy(&anonymous, file, plain.Open(), past.Group); err != nil {
 			return nil, err
 		}
-		past, err = o.readPast(file, bytes.NewReader(anonymous.Bytes()), "")
+		past, err = o.readPast(file, trace.Read(file, anonymous.Open()), "")
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +80,7 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	o.Say(o.pastNote(past))
 
 	// The scenario is useful even if the recorded result cannot be shown.
-	replayed := Case{Scenario: past.Scenario, Past: past, Anonymous: anonymous.Bytes()}
+	replayed := Case{Scenario: past.Scenario, Past: past, Anonymous: &anonymous}
 	switch {
 	case len(o.Events) > 0: // the trace has no result for added events
 	case past.Answers == nil:
@@ -99,10 +101,26 @@ func (o *Options) replayTrace(ctx context.Context, file string, text io.Reader) 
 	return []Case{replayed}, nil
 }
 
+type traceLines = iter.Seq2[*trace.Rebalance, error]
+
+// learning passes on the lines, after names has learned them.
+func learning(names *trace.Anonymiser, lines traceLines) traceLines {
+	return func(yield func(*trace.Rebalance, error) bool) {
+		for r, err := range lines {
+			if err == nil {
+				names.Learn(r)
+			}
+			if !yield(r, err) {
+				return
+			}
+		}
+	}
+}
+
 // readPast reads a group's history from a trace. If group is "", the trace must
 // contain only one group.
-func (o *Options) readPast(file string, text io.Reader, group string) (*replay.Past, error) {
-	p, err := replay.Read(file, text, group)
+func (o *Options) readPast(file string, lines traceLines, group string) (*replay.Past, error) {
+	p, err := replay.FromLines(file, lines, group)
 	var other *replay.GroupError
 	if errors.As(err, &other) && other.Wanted == "" && len(other.Groups) > 0 {
 		return nil, cmdutil.Usage("%s; choose one with --group", output.Clean(other.Error()))

@@ -15,17 +15,28 @@ func Decode(line []byte) (*strategy.Group, error) {
 	return decode(line, strategy.MaxPartitions)
 }
 
+// DecodeValid is like [Decode], for text that has passed json.Valid. That check
+// is a third of the work, so the readers of larger documents do not repeat it.
+func DecodeValid(text []byte) (*strategy.Group, error) {
+	d := decoder{limit: strategy.MaxPartitions}
+	return d.decodeValid(text)
+}
+
 // decode is like Decode, with a custom limit on the total number of partitions.
 func decode(line []byte, limit int) (*strategy.Group, error) {
 	d := decoder{limit: limit}
 	return d.decode(line)
 }
 
-func (d *decoder) decode(line []byte) (_ *strategy.Group, err error) {
-	d.Reader, err = newReader(line)
-	if err != nil {
+func (d *decoder) decode(line []byte) (*strategy.Group, error) {
+	if err := checkSyntax(line); err != nil {
 		return nil, err
 	}
+	return d.decodeValid(line)
+}
+
+func (d *decoder) decodeValid(line []byte) (*strategy.Group, error) {
+	d.Reader = &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: line}, Names: map[string]string{}, StrictUTF8: true}
 	if d.Peek() != '{' {
 		return nil, d.Expected("an object with topics and members")
 	}

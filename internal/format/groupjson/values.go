@@ -15,18 +15,18 @@ type Error = jsonscan.Error
 
 func problem(format string, args ...any) error { return jsonscan.Errorf(0, format, args...) }
 
-// newReader checks the syntax of text, which also limits its nesting depth.
-func newReader(text []byte) (*jsonscan.Reader, error) {
+// checkSyntax also limits the nesting depth of text.
+func checkSyntax(text []byte) error {
 	if !json.Valid(text) {
 		var raw json.RawMessage
 		err := json.Unmarshal(text, &raw)
 		var syntax *json.SyntaxError
 		if errors.As(err, &syntax) {
-			return nil, problem("not JSON: %s (byte %d)", jsonscan.Unquoted(syntax), syntax.Offset)
+			return problem("not JSON: %s (byte %d)", jsonscan.Unquoted(syntax), syntax.Offset)
 		}
-		return nil, problem("not JSON")
+		return problem("not JSON")
 	}
-	return &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: text}, Names: map[string]string{}, StrictUTF8: true}, nil
+	return nil
 }
 
 // optional reads a string, or "" for null.

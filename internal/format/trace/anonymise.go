@@ -1,7 +1,6 @@
 package trace
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -14,43 +13,54 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Anonymise writes one group's trace lines with every name replaced by a
-// consistent pseudonym. Pseudonyms sort like the original names, so assignors
-// that depend only on the order give the same result.
+// An Anonymiser replaces every name in a group's trace lines by a consistent
+// pseudonym. Pseudonyms sort like the original names, so assignors that depend
+// only on the order give the same result. It must therefore learn all lines
+// before it anonymises the first. The zero value is ready to use.
 //
 // It keeps times, counts and measurements. It drops free text (reasons, errors,
-// specifications), unknown fields and a truncated last line. It returns errors
-// from writing to out and from [Read]. The file name is used only in errors.
-func Anonymise(out io.Writer, file string, text []byte, group string) error {
-	return AnonymiseLines(out, func(each func(*Rebalance) error) error {
-		for r, err := range Read(file, bytes.NewReader(text)) {
-			if err == nil && r.Group == group {
-				err = each(r)
-			}
-			if err != nil && !errors.Is(err, ErrCut) {
-				return err
-			}
-		}
-		return nil
-	})
+// specifications) and unknown fields.
+type Anonymiser struct {
+	groups   map[string]pseudonyms
+	numbered bool
 }
 
-// AnonymiseLines is like [Anonymise], for the lines that walk passes to its
-// callback. It calls walk twice, which must pass the same lines each time.
-func AnonymiseLines(out io.Writer, walk func(each func(*Rebalance) error) error) error {
-	// The first pass only collects the names.
-	p := pseudonyms{}
-	err := walk(func(r *Rebalance) error {
-		p.line(r)
-		return nil
-	})
-	if err != nil {
-		return err
+// Learn collects the names in a line. It does not retain r.
+func (a *Anonymiser) Learn(r *Rebalance) {
+	if a.groups == nil {
+		a.groups = map[string]pseudonyms{}
 	}
+	if a.groups[r.Group] == nil {
+		a.groups[r.Group] = pseudonyms{}
+	}
+	a.groups[r.Group].line(r)
+}
 
-	p.number()
+// Line returns the anonymised copy of a line that a has learned.
+func (a *Anonymiser) Line(r *Rebalance) *Rebalance {
+	if !a.numbered {
+		a.numbered = true
+		for _, p := range a.groups {
+			p.number()
+		}
+	}
+	return a.groups[r.Group].line(r)
+}
+
+// Copy anonymises one group's lines of a trace that a has learned. It drops a
+// truncated last line. It returns errors from writing to out and from [Read].
+// The file name is used only in errors.
+func (a *Anonymiser) Copy(out io.Writer, file string, in io.Reader, group string) error {
 	w := NewWriter(out)
-	return walk(func(r *Rebalance) error { return w.Write(p.line(r)) })
+	for r, err := range Read(file, in) {
+		if err == nil && r.Group == group {
+			err = w.Write(a.Line(r))
+		}
+		if err != nil && !errors.Is(err, ErrCut) {
+			return err
+		}
+	}
+	return nil
 }
 
 // pseudonyms holds the replacement for each name, by kind of name, such as
@@ -91,16 +101,18 @@ func (p pseudonyms) number() {
 }
 
 func (p pseudonyms) of(kind, name string) string {
+	if known := p[kind][name]; known != "" {
+		return known
+	}
 	if name == "" || slices.Contains(public[kind], name) {
 		return name
 	}
+
 	if p[kind] == nil {
 		p[kind] = map[string]string{}
 	}
-	if p[kind][name] == "" {
-		p[kind][name] = name
-	}
-	return p[kind][name]
+	p[kind][name] = name
+	return name
 }
 
 // line returns an anonymised copy of r. It copies fields one by one, so that a
@@ -156,15 +168,21 @@ func (p pseudonyms) group(g *strategy.Group) *strategy.Group {
 		}
 		c.Topics = append(c.Topics, hidden)
 	}
+	var topics []string
 	for i := range g.Members {
+		// Subscriptions are most of a large group, and mostly equal.
 		m := &g.Members[i]
+		if i == 0 || !slices.Equal(m.Topics, g.Members[i-1].Topics) {
+			topics = p.list("topic", m.Topics)
+		}
 		labels := keys(p, "label", m.Labels)
 		for key, value := range labels {
 			labels[key] = p.of("value", value)
 		}
 		c.Members = append(c.Members, strategy.Member{
-			ID: p.of("member", m.ID), InstanceID: p.of("instance", m.InstanceID), Rack: p.of("rack", m.Rack), Topics: p.list("topic", m.Topics),
-			Owned: p.partitions(m.Owned), Generation: m.Generation, Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime,
+			ID: p.of("member", m.ID), InstanceID: p.of("instance", m.InstanceID), Rack: p.of("rack", m.Rack),
+			Topics: topics,
+			Owned:  p.partitions(m.Owned), Generation: m.Generation, Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime,
 			Signals: keys(p, "signal", m.Signals), Labels: labels,
 		})
 	}

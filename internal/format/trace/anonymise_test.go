@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"strings"
 	"testing"
@@ -23,6 +24,16 @@ const secret = `{"v":1,"kind":"rebalance","source":"records","time":"2026-01-02T
 	`{"id":"Xa","topics":["Xt"],"capacity":0}]},` +
 	`"answer":{"assignment":{"Xb":{"Xt":[0]},"Xa":{}},"unassigned":{"withheld":{"Xt":[1]}},"stopped":"X"}}` + "\n"
 
+func anonymise(out io.Writer, text, group string) error {
+	var a trace.Anonymiser
+	for r, err := range trace.Read("t", strings.NewReader(text)) {
+		if err == nil {
+			a.Learn(r)
+		}
+	}
+	return a.Copy(out, "t", strings.NewReader(text), group)
+}
+
 func TestAnonymise(t *testing.T) {
 	for r, err := range trace.Read("t", strings.NewReader(secret)) {
 		if err != nil {
@@ -36,7 +47,7 @@ func TestAnonymise(t *testing.T) {
 	}
 	var out bytes.Buffer
 	other, cut := strings.Replace(secret, `"group":"X"`, `"group":"X2"`, 1), secret[:90]
-	if err := trace.Anonymise(&out, "t", []byte(secret+other+cut), "X"); err != nil {
+	if err := anonymise(&out, secret+other+cut, "X"); err != nil {
 		t.Fatal(err)
 	}
 	if strings.Contains(out.String(), "X") {
@@ -44,7 +55,7 @@ func TestAnonymise(t *testing.T) {
 	}
 	golden.Check(t, "testdata/anonymous.jsonl", out.Bytes())
 
-	if err := trace.Anonymise(&out, "t", []byte(`{"v":2}`+"\n"), "X"); !errors.Is(err, trace.ErrVersion) {
+	if err := anonymise(&out, `{"v":2}`+"\n", "X"); !errors.Is(err, trace.ErrVersion) {
 		t.Errorf("a later version: %v", err)
 	}
 }
@@ -56,7 +67,7 @@ func TestAnonymiseKeepsOrder(t *testing.T) {
 	for _, name := range "lkjihgfedcbal" {
 		fmt.Fprintf(&in, `{"kind":"rebalance","time":"2026-01-02T03:00:01Z","group":"g","generation":%d,"member":"%c"}`+"\n", name-'a'+1, name)
 	}
-	if err := trace.Anonymise(&out, "t", in.Bytes(), "g"); err != nil || bytes.Count(out.Bytes(), []byte("\n")) != 13 {
+	if err := anonymise(&out, in.String(), "g"); err != nil || bytes.Count(out.Bytes(), []byte("\n")) != 13 {
 		t.Fatal(err, &out)
 	}
 	for r, err := range trace.Read("t", &out) {
@@ -72,7 +83,7 @@ func TestAnonymiseAnyText(t *testing.T) {
 	for i := 1; i < len(parts); i += 2 {
 		line := strings.Join(parts[:i], `"`) + `"Xnew"` + strings.Join(parts[i+1:], `"`)
 		var out bytes.Buffer
-		if err := trace.Anonymise(&out, "t", []byte(line), "X"); err == nil && strings.Contains(out.String(), "X") {
+		if err := anonymise(&out, line, "X"); err == nil && strings.Contains(out.String(), "X") {
 			t.Errorf("what stands in place of %q is left: %s", parts[i], &out)
 		}
 	}

@@ -176,7 +176,7 @@ func (d *decoder) asked() (*strategy.Group, error) {
 		return nil, nil
 	}
 	d.Skip()
-	g, err := groupjson.Decode(d.Text[at:d.Pos])
+	g, err := groupjson.DecodeValid(d.Text[at:d.Pos])
 	if err != nil {
 		return nil, jsonscan.Errorf(at, "%v", err)
 	}

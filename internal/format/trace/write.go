@@ -40,23 +40,22 @@ func (w *Writer) Write(r *Rebalance) error {
 	return nil
 }
 
-// line adds the encoded group and assignment to a Rebalance.
-type line struct {
-	*Rebalance
-
-	Asked  json.RawMessage `json:"asked,omitempty"`
-	Answer json.RawMessage `json:"answer,omitempty"`
-}
-
+// encode appends the group and the assignment to the other fields. As a
+// json.RawMessage, they would be parsed again.
 func encode(r *Rebalance) ([]byte, error) {
-	l := line{Rebalance: r}
+	text, err := json.Marshal(r)
+	if err != nil {
+		return nil, err
+	}
+
+	text = text[:len(text)-len("}")]
 	if r.Asked != nil {
-		l.Asked = groupjson.AppendGroup(nil, r.Asked)
+		text = groupjson.AppendGroup(append(text, `,"asked":`...), r.Asked)
 	}
 	if r.Answer != nil {
-		l.Answer = groupjson.AppendAnswer(nil, r.Answer)
+		text = groupjson.AppendAnswer(append(text, `,"answer":`...), r.Answer)
 	}
-	return json.Marshal(l)
+	return append(text, '}'), nil
 }
 
 // Partitions lists partition numbers by topic.

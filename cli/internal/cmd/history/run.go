@@ -377,17 +377,25 @@ func (o *options) write(a *findings) error {
 
 // writeTrace reports whether the trace has a line.
 func (o *options) writeTrace(w io.Writer, a *findings) (written bool, err error) {
-	walk := func(each func(*trace.Rebalance) error) error {
-		return a.TraceLines(func(r *trace.Rebalance) error {
-			written = true
-			return each(r)
-		})
-	}
+	var names trace.Anonymiser
 	if o.anonymise {
-		err = trace.AnonymiseLines(w, walk)
-	} else {
-		err = walk(trace.NewWriter(w).Write)
+		err = a.TraceLines(func(r *trace.Rebalance) error {
+			names.Learn(r)
+			return nil
+		})
+		if err != nil {
+			return false, err
+		}
 	}
+
+	lines := trace.NewWriter(w)
+	err = a.TraceLines(func(r *trace.Rebalance) error {
+		written = true
+		if o.anonymise {
+			r = names.Line(r)
+		}
+		return lines.Write(r)
+	})
 	return written, err
 }
 

@@ -155,7 +155,7 @@ func strip(r *simulation.Result) {
 func (o *options) print(r *replayed) error {
 	if o.save != "" {
 		if err := output.WriteFile(o.save,
-			func(w io.Writer) error { _, err := w.Write(r.loaded.Anonymous); return err }); err != nil {
+			func(w io.Writer) error { _, err := io.Copy(w, r.loaded.Anonymous.Open()); return err }); err != nil {
 			return fmt.Errorf("--save: %w", err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -99,7 +100,12 @@ func (e *GroupError) Error() string {
 // impossible history. Read streams the lines, and keeps only each leader's
 // input and assignment.
 func Read(file string, in io.Reader, group string) (*Past, error) {
-	lines, cut, err := leaders(file, in, group)
+	return FromLines(file, trace.Read(file, in), group)
+}
+
+// FromLines is like [Read], for the result of [trace.Read].
+func FromLines(file string, all iter.Seq2[*trace.Rebalance, error], group string) (*Past, error) {
+	lines, cut, err := leaders(file, all, group)
 	if err != nil {
 		return nil, err
 	}
@@ -131,12 +137,14 @@ func Read(file string, in io.Reader, group string) (*Past, error) {
 }
 
 // leaders reads the lines that the group's leaders wrote.
-func leaders(file string, in io.Reader, group string) (lines *Generations, cut, err error) {
+func leaders(
+	file string, all iter.Seq2[*trace.Rebalance, error], group string,
+) (lines *Generations, cut, err error) {
 	groups := map[string]bool{}
 	wanted := group
 	byBroker := false
 	lines = &Generations{}
-	for line, err := range trace.Read(file, in) {
+	for line, err := range all {
 		if errors.Is(err, trace.ErrCut) {
 			cut = err
 			break
