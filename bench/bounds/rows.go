@@ -149,7 +149,7 @@ var refusals = []row{
 	{name: "refuse-endless-simulate", job: refusal, command: "simulate - <endless", want: "longer than|MiB"},
 	{name: "refuse-endless-replay", job: refusal, command: "replay - <endless", want: "longer than|MiB"},
 	{name: "refuse-endless-serve", job: refusal, command: "serve -s sticky <endless", want: "longer than|MiB"},
-	{name: "refuse-rule-steps", job: refusal, command: "assign -s $spec group.json", want: "steps",
+	{name: "refuse-rule-steps", job: refusal, command: "assign -s $spec group.json", want: "step budget",
 		policy: rulesPolicy("costly", "name: costly\n"+
 			"eligible: |\n  count(group.hosts, hash(# + member.id) > partition.number) +\n"+
 			"  count(group.hosts, hash(member.id + # + partition.topic) > 0) >= 0")},

@@ -87,7 +87,8 @@ func (e *Evaluator) Close() { e.stop() }
 
 // count charges one step. It fails if the budget is spent or the context is
 // done. An evaluation that exceeds [MaxSteps] spends the whole budget.
-func (e *Evaluator) count() error {
+func (e *Evaluator) count(work int) error {
+	e.forecast.work += int64(work)
 	e.left--
 	e.taken++
 	if e.taken > MaxSteps {
@@ -108,7 +109,7 @@ func step(arguments ...any) (any, error) {
 	if e == nil {
 		return nil, errors.New("the environment is not attached to an evaluator")
 	}
-	if err := e.count(); err != nil {
+	if err := e.count(arguments[1].(int)); err != nil {
 		return nil, err
 	}
 	return true, nil
@@ -156,7 +157,7 @@ const (
 func (e *Evaluator) runAs(mode readMode, p *Program, env any) (any, error) {
 	e.mode = mode
 	e.taken = 0
-	if err := e.count(); err != nil {
+	if err := e.count(1); err != nil {
 		return nil, err
 	}
 	return e.vm.Run(p.program, env)

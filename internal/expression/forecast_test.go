@@ -7,11 +7,15 @@ func TestForecastRefusesOnlyASeriesThatWouldExceedTheBudget(t *testing.T) {
 	for name, c := range map[string]struct {
 		evaluations int64
 		first       int64 // the further steps of the first evaluation
+		work        int64 // of each step
 		wantDone    int64
 	}{
-		"just within":          {evaluations: budget / each, wantDone: budget / each},
-		"just beyond":          {evaluations: budget/each + 1, wantDone: forecastAfter / each},
-		"a costly first alone": {evaluations: budget / each / 4, first: MaxSteps, wantDone: budget / each / 4},
+		"just within":              {evaluations: budget / each, work: maxWork, wantDone: budget / each},
+		"just beyond":              {evaluations: budget/each + 1, work: 1, wantDone: 1 + forecastAfter/each},
+		"beyond, with long bodies": {evaluations: budget, work: 5, wantDone: 1 + forecastAfter/each/5},
+		"a costly first alone": {
+			evaluations: budget / each / 2, first: MaxSteps, work: maxWork, wantDone: budget / each / 2,
+		},
 	} {
 		e := NewEvaluator(t.Context(), budget)
 		e.Expect(func() int64 { return c.evaluations })
@@ -19,6 +23,7 @@ func TestForecastRefusesOnlyASeriesThatWouldExceedTheBudget(t *testing.T) {
 		done := int64(0)
 		for ; done < c.evaluations && !e.forecast.exceeds(e.left); done++ {
 			e.left -= each
+			e.forecast.work += each * c.work
 			if done == 0 {
 				e.left -= c.first
 			}
