@@ -60,15 +60,27 @@ func (c *copier) copy(messages []Message) []Message {
 	c.lists = c.lists[:0]
 
 	for i := range c.messages {
-		msg := &c.messages[i]
-		msg.Place = nil
-		msg.Key = c.copyBytes(msg.Key)
-		msg.Value = c.copyBytes(msg.Value)
-		if msg.headers != nil {
-			msg.headers = c.copyHeaders(*msg.headers)
-		}
+		c.copyFields(&c.messages[i])
 	}
 	return c.messages
+}
+
+// copyFields replaces a message's key, value and headers by copies, and clears
+// its Place field.
+func (c *copier) copyFields(msg *Message) {
+	msg.Place = nil
+	msg.Key = c.copyBytes(msg.Key)
+	msg.Value = c.copyBytes(msg.Value)
+	if msg.headers != nil {
+		msg.headers = c.copyHeaders(*msg.headers)
+	}
+}
+
+// detach makes m share no memory with any other message. It clears m's Place
+// field.
+func (m *Message) detach() {
+	c := copier{data: make([]byte, 0, m.size())}
+	c.copyFields(m)
 }
 
 // save stores a message's key, value and headers, so that restore can rebuild

@@ -94,7 +94,11 @@ func (s *sink) isPlace(p *Place) bool {
 // read converts the next n fetched records into messages. It returns fewer if a
 // Reader's range ends among them.
 func (s *sink) read(fetched *fetch.Batch, n int) []Message {
-	messages := make([]Message, n)
+	return s.readInto(make([]Message, n), fetched)
+}
+
+// readInto is like read, but fills the given zero messages.
+func (s *sink) readInto(messages []Message, fetched *fetch.Batch) []Message {
 	place := s.sharedPlace()
 	var record fetch.Record
 	var newest int64
@@ -130,11 +134,15 @@ func (s *sink) read(fetched *fetch.Batch, n int) []Message {
 	return messages
 }
 
+func (s *sink) hasInterceptors() bool {
+	return s.cfg.Sarama != nil && len(s.cfg.Sarama.Consumer.Interceptors) > 0
+}
+
 // intercept runs Sarama's interceptors, and keeps their changes. It logs a
 // panic, as Sarama's own consumers do. If an interceptor exits its goroutine,
 // intercept stops the partition, ends Run and returns false.
 func (s *sink) intercept(messages []Message) bool {
-	if s.cfg.Sarama == nil || len(s.cfg.Sarama.Consumer.Interceptors) == 0 {
+	if !s.hasInterceptors() {
 		return true
 	}
 

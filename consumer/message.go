@@ -69,8 +69,8 @@ func (m *Message) Headers() []*sarama.RecordHeader {
 // Clone returns a copy that shares no memory with m, and so stays valid with
 // [Config.ReuseMessages]. Its methods, such as Commit, work as those of m do.
 func (m *Message) Clone() *Message {
-	var c copier
-	clone := &c.copy([]Message{*m})[0]
+	clone := new(*m)
+	clone.detach()
 	if m.Place != nil {
 		clone.Place = new(*m.Place)
 		clone.lease.reused = m.expired() // it is then too late for a copy

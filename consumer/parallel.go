@@ -100,19 +100,19 @@ func (c *Config) checkWorkers() error {
 	return errors.Join(errs...)
 }
 
-// keyOf returns the ordering key of m. The argument original is an unmodified
-// copy of m. keyOf clones the result of p.Key, because that function may reuse
-// a buffer.
-func (p *Parallel) keyOf(s *sink, m, original *Message) (key []byte, err error) {
+// keyOf returns the ordering key of m. p.Key may keep or modify m, but not
+// the caller's copy. keyOf clones the result of p.Key, because that function
+// may share a buffer between partitions.
+func (p *Parallel) keyOf(s *sink, m Message) (key []byte, err error) {
 	switch {
 	case p.Unordered:
 		return nil, nil
 	case p.Key == nil:
-		return original.Key, nil
+		return m.Key, nil
 	}
 
 	err = enterInline(s, m.offset, func() error {
-		key = bytes.Clone(p.Key(m))
+		key = bytes.Clone(p.Key(new(m)))
 		return nil
 	})
 	return key, err

@@ -66,42 +66,60 @@ type workerDispatcher struct {
 
 func (d *workerDispatcher) Ledger() *finished.Ledger { return d.ledger }
 
-// Dispatch queues the next record for the pool, once the queue has room.
+// Dispatch queues the next records for the pool, once the queue has room.
 func (d *workerDispatcher) Dispatch(fetched *fetch.Batch) bool {
 	hasRoom := d.await(d.queue.HasRoom)
 	if !hasRoom {
 		return d.reading()
 	}
 
-	messages := d.read(fetched, 1)
-	msg := &messages[0]
-	ticket, unfinished := d.ledger.Add(msg.offset, fetched.LeaderEpoch)
+	// The application's code may be slow, so a record does not wait while that
+	// runs for later ones.
+	singly := d.cfg.Parallel.Key != nil || d.hasInterceptors()
+	ok, more := true, true
+	d.queue.Add(func() (record pool.Record, found bool) {
+		if more {
+			record, ok = d.readRecord(fetched)
+			more = !singly && fetched.Len() > 0
+		}
+		return record, record.Job != nil
+	})
+	return ok
+}
+
+// readRecord makes a job of the next fetched record. The result has no job if
+// the record must not be queued. ok is false if the partition must stop.
+func (d *workerDispatcher) readRecord(fetched *fetch.Batch) (_ pool.Record, ok bool) {
+	work := &job{workerDispatcher: d, attempt: 1}
+	messages := d.readInto(work.original[:], fetched)
+	original := &messages[0]
+	ticket, unfinished := d.ledger.Add(original.offset, fetched.LeaderEpoch)
 	if !unfinished {
 		// An earlier owner has finished this record, and said so in its commit.
-		return true
+		return pool.Record{}, true
 	}
+	work.ticket = ticket
 	if !d.intercept(messages) {
-		return false
+		return pool.Record{}, false
 	}
 
 	// Copying the record also lets the fetch response be garbage collected
 	// while the record waits.
-	work := &job{workerDispatcher: d, original: new(copier).copy(messages), ticket: ticket, attempt: 1}
-	original := &work.original[0]
+	msg := *original
+	original.detach()
 
 	// If Parallel.Key fails, the job is queued only if the failure
 	// policy can skip or dead-letter it.
-	key, err := d.cfg.Parallel.keyOf(d.sink, msg, original)
+	key, err := d.cfg.Parallel.keyOf(d.sink, msg)
 	if err != nil {
 		work.keyErr = Permanent(fmt.Errorf("Parallel.Key: %w", err))
 		if !d.cfg.Failure.canSkip() { // stop at once, so that no later record overtakes this one
-			d.failRun(d.handlerError(work.keyErr, work.original), 1)
-			return false
+			d.failRun(d.handlerError(work.keyErr, messages), 1)
+			return pool.Record{}, false
 		}
 	}
 
-	d.queue.Add(pool.Record{Offset: original.offset, Key: key, Bytes: int64(original.size()), Job: work})
-	return true
+	return pool.Record{Offset: original.offset, Key: key, Bytes: int64(original.size()), Job: work}, true
 }
 
 // await blocks until reached() returns true. await returns false if the
@@ -233,7 +251,7 @@ func (d *workerDispatcher) Oldest() partition.Call {
 // A job implements [pool.Job]. It is the work of handling one record.
 type job struct {
 	*workerDispatcher
-	original []Message // a private copy of the job's single record
+	original [1]Message // a private copy of the job's single record
 	ticket   finished.Ticket
 	keyErr   error // the failure of Parallel.Key, which takes the place of the handler's result
 	called   bool
@@ -258,9 +276,16 @@ func (j *job) Handle(call *pool.Call) error {
 	}
 	j.called = true
 
-	// Message.Defer finds this attempt through the lease.
-	msg := &j.clone(j.original)[0]
-	msg.lease.call = call
+	// One allocation holds the message and its Place. It is apart from the job,
+	// as the application may keep it.
+	own := &struct {
+		msg   Message
+		place Place
+	}{j.original[0], j.ownPlace()}
+	msg := &own.msg
+	msg.detach()
+	msg.Place = &own.place
+	msg.lease.call = call // for Message.Defer
 
 	if j.Account != nil {
 		timing := j.Account.BeginCall()
@@ -269,7 +294,7 @@ func (j *job) Handle(call *pool.Call) error {
 
 	err := enterRecord(j.sink, j.handle, msg)
 	if err == nil {
-		call.YieldIfOver()
+		call.Succeeded()
 	}
 	return err
 }
@@ -292,13 +317,13 @@ func (j *job) Failed(err error, repeated, skipped bool) (pool.Verdict, time.Dura
 		return pool.Postpone, delay
 	case stepRetry:
 		j.setProblem(err)
-		j.failed(j.handlerError(err, j.original), j.attempt, "retry")
+		j.failed(j.handlerError(err, j.original[:]), j.attempt, "retry")
 		j.attempt++
 		return pool.Retry, delay
 	case stepStop:
-		j.failRun(j.handlerError(err, j.original), j.attempt)
+		j.failRun(j.handlerError(err, j.original[:]), j.attempt)
 	case stepGiveUp:
-		processed := j.giveUp(err, j.attempt, j.original)
+		processed := j.giveUp(err, j.attempt, j.original[:])
 		if processed {
 			return pool.Finish, 0
 		}
@@ -340,7 +365,7 @@ func (j *job) setProblem(err error) {
 		j.problems.SetFailure(j, min(j.cfg.StuckAfter, failingTime), retryProblem{
 			err: fmt.Errorf("consumer: retrying without success: handling %s: %w",
 				name(j.At), readiness.Redact(err)),
-			failure: j.handlerError(err, j.original),
+			failure: j.handlerError(err, j.original[:]),
 		})
 		if !j.failing[j] {
 			j.problems.Pause(j)

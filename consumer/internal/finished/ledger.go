@@ -9,7 +9,8 @@
 package finished
 
 import (
-	"container/list"
+	"cmp"
+	"slices"
 	"sync"
 )
 
@@ -26,10 +27,11 @@ type Ledger struct {
 	advance func(next int64)
 
 	mu sync.Mutex
-	// The entries list begins with the first unfinished record. Adjacent
-	// finished records are merged, so the list's length depends only on the
-	// number of unfinished records.
-	entries   list.List
+	// entries begins with the first unfinished record. Adjacent finished records
+	// are merged from time to time, so its length depends only on the number of
+	// unfinished records.
+	entries   []entry
+	issued    Ticket // the last one
 	pending   int
 	end       int64   // the offset after the last record added
 	through   int64   // the next offset to read; -1 if unknown
@@ -41,13 +43,12 @@ type Ledger struct {
 // no space in commit metadata.
 type entry struct {
 	Range
-	done bool
+	ticket Ticket // of its first record
+	done   bool
 }
 
-func entryOf(e *list.Element) *entry { return e.Value.(*entry) }
-
 // A Ticket identifies an unfinished record until the next Reset.
-type Ticket struct{ element *list.Element }
+type Ticket uint64
 
 // NewLedger returns an empty ledger. The ledger passes each new committable
 // offset to the advance function, while holding its own lock.
@@ -58,7 +59,7 @@ func NewLedger(advance func(next int64)) *Ledger { return &Ledger{advance: advan
 func (l *Ledger) Reset(inherited []Range) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.entries.Init()
+	l.entries = nil
 	l.pending = 0
 	l.end = 0
 	l.through = -1
@@ -71,7 +72,9 @@ func (l *Ledger) Add(offset int64, epoch int32) (t Ticket, unfinished bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
-	t = Ticket{l.entries.PushBack(&entry{Range: Range{l.end, offset + 1, epoch}})}
+	l.issued++
+	t = l.issued
+	l.entries = append(l.entries, entry{Range: Range{l.end, offset + 1, epoch}, ticket: t})
 	l.end, l.through = offset+1, offset+1
 	l.pending++
 	defer l.report()
@@ -84,8 +87,8 @@ func (l *Ledger) Add(offset int64, epoch int32) (t Ticket, unfinished bool) {
 	case l.inherited[0].Epoch != epoch: // the log was truncated and has grown again
 		l.inherited = nil
 	default:
-		l.finish(t.element)
-		return Ticket{}, false
+		l.finish(t)
+		return 0, false
 	}
 	return t, true
 }
@@ -102,35 +105,47 @@ func (l *Ledger) Read(next int64) {
 func (l *Ledger) Finish(t Ticket) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.finish(t.element)
+	l.finish(t)
 	l.report()
 }
 
-func (l *Ledger) finish(e *list.Element) {
-	this := entryOf(e)
-	this.done = true
+func (l *Ledger) finish(t Ticket) {
+	i := 0
+	if l.entries[0].ticket != t { // most records finish in order
+		i, _ = slices.BinarySearchFunc(l.entries, t, func(e entry, t Ticket) int { return cmp.Compare(e.ticket, t) })
+	}
+	l.entries[i].done = true
 	l.pending--
 
-	for _, neighbour := range [...]*list.Element{e.Prev(), e.Next()} {
-		if neighbour == nil {
-			continue
-		}
-		if other := entryOf(neighbour); other.done && other.Epoch == this.Epoch {
-			this.From, this.To = min(this.From, other.From), max(this.To, other.To)
-			l.entries.Remove(neighbour)
-		}
+	for len(l.entries) > 0 && l.entries[0].done {
+		l.entries = l.entries[1:]
 	}
 
-	for e := l.entries.Front(); e != nil && entryOf(e).done; e = l.entries.Front() {
-		l.entries.Remove(e)
+	// Merging leaves about two entries for each unfinished record. Waiting for
+	// twice as many makes its cost per record constant.
+	if len(l.entries) > 4*l.pending {
+		l.merge()
 	}
+}
+
+// merge joins adjacent finished entries that have the same epoch.
+func (l *Ledger) merge() {
+	merged := l.entries[:1]
+	for _, e := range l.entries[1:] {
+		if last := &merged[len(merged)-1]; last.done && e.done && last.Epoch == e.Epoch {
+			last.To = e.To
+		} else {
+			merged = append(merged, e)
+		}
+	}
+	l.entries = merged
 }
 
 func (l *Ledger) report() { l.advance(l.first()) }
 
 func (l *Ledger) first() int64 {
-	if e := l.entries.Front(); e != nil {
-		return entryOf(e).To - 1
+	if len(l.entries) > 0 {
+		return l.entries[0].To - 1
 	}
 	return l.through
 }
@@ -155,9 +170,9 @@ func (l *Ledger) Snapshot() (first int64, ranges []Range) {
 		}
 	}
 
-	for e := l.entries.Front(); e != nil; e = e.Next() {
-		if entryOf(e).done {
-			add(entryOf(e).Range)
+	for _, e := range l.entries {
+		if e.done {
+			add(e.Range)
 		}
 	}
 

@@ -50,3 +50,21 @@ func TestOwnersFinishEachRecordOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestFinishedRecordsAfterAStuckOneTakeNoMemory(t *testing.T) {
+	l := NewLedger(func(int64) {})
+	l.Add(0, 0)
+
+	for offset := int64(1); offset < 1000; offset++ {
+		ticket, _ := l.Add(offset, 0)
+		l.Finish(ticket)
+	}
+
+	first, ranges := l.Snapshot()
+	if want := []Range{{From: 1, To: 1000}}; first != 0 || !slices.Equal(ranges, want) {
+		t.Errorf("Snapshot() = %d, %v, want 0, %v", first, ranges, want)
+	}
+	if len(l.entries) > 4 {
+		t.Errorf("the ledger has %d entries, want at most 4", len(l.entries))
+	}
+}

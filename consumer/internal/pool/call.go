@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"container/list"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/process"
@@ -12,12 +11,13 @@ import (
 // acknowledgement has been processed as well.
 type Call struct {
 	queue     *Queue
-	task      *task         // nil once the call has ended
-	element   *list.Element // this call's entry in Queue.inFlight
+	task      *task      // nil once the call has ended
+	link      link[Call] // in Queue.inFlight
 	began     time.Time
 	goroutine string        // id of the worker goroutine that is running the call, if any
 	turn      *process.Turn // of that goroutine
 
+	quick                            bool // the handler returned nil within quickCall; only the worker uses it
 	returned, deferred, acknowledged bool
 	err                              error
 
@@ -27,9 +27,12 @@ type Call struct {
 	expired   bool // the acknowledgement is no longer awaited
 }
 
-// YieldIfOver yields the processor if the worker's turn is over. Only
-// [Job.Handle] may call it.
-func (c *Call) YieldIfOver() { c.turn.YieldIfOver(1) }
+// Succeeded notes that the handler has returned nil, and yields the processor
+// if the worker's turn is over. Only [Job.Handle] may call it.
+func (c *Call) Succeeded() {
+	c.quick = time.Since(c.began) < quickCall
+	c.turn.YieldIfOver(1)
+}
 
 // Defer keeps the call in flight until Acknowledge. It returns false if the
 // handler has already returned.
@@ -128,9 +131,9 @@ func (c *Call) conclude(v Verdict, delay time.Duration) {
 // message does not keep other records in memory.
 func (c *Call) end() (t *task) {
 	q := c.queue
-	q.inFlight.Remove(c.element)
+	q.inFlight.remove(&c.link)
 	q.reportInFlight()
-	q.changed.Notify()
+	q.notify()
 	if c.expiry != nil {
 		c.expiry.Stop()
 	}

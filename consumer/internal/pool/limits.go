@@ -4,6 +4,15 @@ package pool
 // its payload.
 const recordOverhead = 512
 
+// refill is how many records one Add call takes at most. The partition's
+// goroutine wakes and takes the lock once for that many, and the workers find
+// them in the CPU's cache.
+const refill = 64
+
+// refillBytes ends an Add call early, so that a record does not wait while many
+// large ones are copied.
+const refillBytes = 64 << 10
+
 // A Limit identifies the resource that blocks a queue.
 type Limit uint8
 
@@ -16,8 +25,11 @@ const (
 	Workers
 )
 
-// HasRoom reports whether another record may be added. An empty queue always
+// HasRoom reports whether another record should be added. An empty queue always
 // has room.
+//
+// A queue that has enough work has no room, even below its limits. Lower
+// offsets start first, so another record could only wait.
 func (q *Queue) HasRoom() bool {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
@@ -25,7 +37,43 @@ func (q *Queue) HasRoom() bool {
 	if q.full == PoolBytes {
 		q.pool.starved[q] = true
 	}
-	return q.full == NoLimit
+	q.room = q.measureRoom()
+	return q.full == NoLimit && !q.isSupplied(refill/2)
+}
+
+// A room is how much one Add call may add. Its first record always fits.
+type room struct {
+	records int
+	memory  int64
+}
+
+// measureRoom returns a room that keeps the limits, even if all queues fill
+// theirs at once.
+func (q *Queue) measureRoom() room {
+	p := q.pool
+	queues := int64(max(1, p.queues))
+	shared, own := (p.maxBytes/4*3-p.bytes)/queues, p.maxBytes/4/queues-q.memory()
+	return room{
+		records: min(refill, q.opts.MaxRecords-q.tasks.len),
+		memory:  min(refillBytes, q.opts.MaxBytes-q.bytes, max(shared, own)),
+	}
+}
+
+// isSupplied reports whether the queue has more ready records than its share of
+// the workers, and more records than spare plus all workers. A suspended queue
+// is never supplied, because its probes must get past the records that fail.
+func (q *Queue) isSupplied(spare int) bool {
+	p := q.pool
+	exceedsShare := (len(q.ready)-1)*max(1, p.turns.len+p.streaks.len) >= p.size
+	return exceedsShare && q.tasks.len > p.size+spare && !q.suspended
+}
+
+// notify wakes the partition's goroutine, unless that could only add records
+// that the queue does not need yet.
+func (q *Queue) notify() {
+	if q.draining || !q.isSupplied(0) {
+		q.changed.Notify()
+	}
 }
 
 // limit returns the limit that the queue has reached, if any. Three quarters of
@@ -33,7 +81,7 @@ func (q *Queue) HasRoom() bool {
 // equally, so that blocked queues cannot starve the others.
 func (q *Queue) limit() Limit {
 	switch p := q.pool; {
-	case q.tasks.Len() >= q.opts.MaxRecords:
+	case q.tasks.len >= q.opts.MaxRecords:
 		return Records
 	case q.bytes >= q.opts.MaxBytes:
 		return QueueBytes
@@ -43,7 +91,7 @@ func (q *Queue) limit() Limit {
 	return NoLimit
 }
 
-func (q *Queue) memory() int64 { return q.bytes + int64(q.tasks.Len())*recordOverhead }
+func (q *Queue) memory() int64 { return q.bytes + int64(q.tasks.len)*recordOverhead }
 
 // free releases the memory of records that have left a queue. Queues that wait
 // for memory are woken only when usage is well below the limit, because they

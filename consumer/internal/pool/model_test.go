@@ -42,22 +42,47 @@ func TestModel(t *testing.T) {
 	}
 }
 
+// TestModelInABacklog has enough records with quick calls for streaks, and for
+// queues that stop taking records below their limits.
+func TestModelInABacklog(t *testing.T) {
+	for seed := range tune.Cases(64) {
+		tune.Bubble(t, func(t *testing.T) {
+			random := rand.New(rand.NewPCG(uint64(seed), 0))
+			playScripts(t, random, New(1+random.IntN(8), plenty), false, 600, func() step {
+				s := step{key: "aabcdefghijklm.."[random.IntN(16)], takes: time.Duration(random.IntN(1000))}
+				if random.IntN(200) == 0 {
+					s.takes, s.failures = time.Millisecond, random.IntN(2)
+					s.deferred = random.IntN(2) == 0
+				}
+				return s
+			})
+		})
+	}
+}
+
 func playModel(t *testing.T, random *rand.Rand) {
 	p, seeks := New(1+random.IntN(8), 1000<<random.IntN(8)), random.IntN(2) == 0
+	playScripts(t, random, p, seeks, 30, func() step {
+		s := step{
+			key: "aabc.."[random.IntN(6)], takes: time.Duration(random.Int64N(int64(time.Second / 2))),
+			failures: max(0, random.IntN(10)-7), deferred: random.IntN(3) == 0,
+		}
+		if seeks && random.IntN(4) == 0 {
+			s.skip = 1 + random.Int64N(8)
+		}
+		return s
+	})
+}
+
+// playScripts feeds a few queues with scripts of at most the given length.
+func playScripts(t *testing.T, random *rand.Rand, p *Pool, seeks bool, length int, draw func() step) {
 	var running atomic.Int32
 	var feeding sync.WaitGroup
 	for range 1 + random.IntN(3) {
 		f := &feeder{rig: newRig(t, p), running: &running, busy: map[byte]bool{}, sought: wait.NewSignal(), target: -1}
 		f.handle = f.attempt
-		for range 1 + random.IntN(30) {
-			s := step{
-				key: "aabc.."[random.IntN(6)], takes: time.Duration(random.Int64N(int64(time.Second / 2))),
-				failures: max(0, random.IntN(10)-7), deferred: random.IntN(3) == 0,
-			}
-			if seeks && random.IntN(4) == 0 {
-				s.skip = 1 + random.Int64N(8)
-			}
-			f.script = append(f.script, s)
+		for range 1 + random.IntN(length) {
+			f.script = append(f.script, draw())
 		}
 		feeding.Go(func() {
 			f.feed()
@@ -96,8 +121,13 @@ func (f *feeder) feed() {
 			f.closed.Store(false)
 			f.seeking.Unlock()
 		case next < int64(len(f.script)) && f.HasRoom():
-			f.Add(f.record(next, f.script[next].key))
-			next++
+			f.Add(func() (Record, bool) {
+				if next == int64(len(f.script)) {
+					return Record{}, false
+				}
+				next++
+				return f.record(next-1, f.script[next-1].key), true
+			})
 		default:
 			select {
 			case <-f.Changes():
@@ -186,7 +216,7 @@ func (f *feeder) compare(seeks bool) {
 	}
 	equal(f.t, "handled records", len(f.handled), len(want))
 	equal(f.t, "finished records", len(f.finished), len(want))
-	for _, key := range []byte("abc") {
+	for _, key := range []byte("abcdefghijklm") {
 		own := slices.DeleteFunc(slices.Clone(f.handled), func(o int64) bool { return f.script[o].key != key })
 		if !slices.IsSorted(own) {
 			f.t.Errorf("key %c was handled in the order %v", key, own)

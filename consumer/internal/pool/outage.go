@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"container/heap"
 	"math/rand/v2"
 	"time"
 
@@ -131,11 +130,10 @@ func (q *Queue) takeProbe() *task {
 				continue
 			}
 			untried++
-			if untried == 1 || p.size == 1 && t.Offset < q.ready[chosen].Offset ||
-				p.size > 1 && rand.N(untried) == 0 {
+			if untried == 1 || p.size > 1 && rand.N(untried) == 0 {
 				chosen = i
 			}
 		}
 	}
-	return heap.Remove(&q.ready, chosen).(*task)
+	return q.ready.remove(chosen)
 }

@@ -5,7 +5,6 @@
 package pool
 
 import (
-	"container/list"
 	"context"
 	"sync"
 
@@ -22,10 +21,14 @@ type Pool struct {
 
 	mu       sync.Mutex // guards the pool, its queues and their calls
 	queues   int
-	unserved int       // number of queues without a running call
-	turns    list.List // round-robin list of *Queue; holds every queue with work, and may hold idle queues
-	running  int       // number of calls that occupy a worker
-	returned uint64    // count of calls that have freed their worker
+	unserved int    // number of queues without a running call
+	running  int    // number of calls that occupy a worker
+	started  uint64 // count of calls that have got a worker
+	returned uint64 // count of calls that have freed their worker
+
+	// Every queue with work is in one of these round-robin lists. They may hold
+	// idle queues too.
+	turns, streaks list[Queue]
 
 	idle     sync.Cond // goroutines without work wait here
 	sleeping int
@@ -77,36 +80,6 @@ func (p *Pool) NewQueue(opts Options) *Queue {
 	return q
 }
 
-// choose returns the queue that gets the next worker, or nil. It picks the
-// queue with the fewest running calls, and breaks ties round-robin. Reserved
-// workers go only to queues without a running call, so a partition whose
-// handlers hang can take at most one reserved worker.
-func (p *Pool) choose() (best *Queue) {
-	if p.running == p.size {
-		return nil
-	}
-
-	for e := p.turns.Front(); e != nil; {
-		q := e.Value.(*Queue)
-		e = e.Next()
-		switch {
-		case !q.hasWork():
-			p.turns.Remove(q.turn)
-			q.turn = nil
-		case q.awaitsProbe():
-		case q.running == 0:
-			return q
-		case best == nil || q.running < best.running:
-			best = q
-		}
-	}
-
-	if p.size-p.running <= min(p.reserve, p.unserved) {
-		return nil
-	}
-	return best
-}
-
 // wake wakes or starts a worker goroutine if there is work. The worker picks
 // its record only once it is running. A record that was picked earlier could
 // start long after a pause or a seek.
@@ -131,7 +104,7 @@ func (p *Pool) work() {
 	for {
 		p.starting = false
 		for q := p.choose(); q != nil; q = p.choose() {
-			p.turns.MoveToBack(q.turn)
+			q.useTurn()
 			p.runNext(q, self, &turn)
 		}
 
@@ -159,7 +132,8 @@ func (p *Pool) runNext(q *Queue, goroutine string, turn *process.Turn) {
 		c.goroutine = ""
 		p.returned++
 		p.occupy(q, -1)
-		q.changed.Notify()
+		q.noteSpeed(c.quick && c.err == nil)
+		q.notify()
 		if !returned {
 			c.conclude(Leave, 0)
 			p.wake()

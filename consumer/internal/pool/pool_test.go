@@ -120,6 +120,63 @@ func TestLimits(t *testing.T) {
 	}
 }
 
+// fillInRuns adds records with one key until the queue has no room. It returns
+// the number of Add calls.
+func (r *rig) fillInRuns(key byte) (runs int) {
+	for next := r.end; r.HasRoom(); runs++ {
+		r.Add(func() (Record, bool) {
+			next++
+			return r.record(next-1, key), true
+		})
+		synctest.Wait()
+	}
+	return runs
+}
+
+func TestRunsOfRecordsKeepTheLimits(t *testing.T) {
+	for name, set := range map[string]func(*rig){
+		"records":     func(r *rig) { r.opts.MaxRecords = 6 },
+		"queue bytes": func(r *rig) { r.opts.MaxBytes = 6 * (1000 - recordOverhead) },
+		"pool bytes":  func(r *rig) { r.pool.maxBytes = 8000 },
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			r := newRig(t, New(1, plenty))
+			set(r)
+			r.fillInRuns('a')
+			equal(t, name, r.end, 6)
+		})
+	}
+}
+
+func TestQueueTakesRecordsOnlyIfItNeedsThem(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, New(1, plenty))
+		results := r.hang()
+		equal(t, "Add calls", r.fillInRuns('.'), 1)
+		equal(t, "records", r.end, refill)
+
+		for range refill / 2 {
+			results <- nil
+		}
+		synctest.Wait()
+		equal(t, "signals while records are ready", len(r.Changes()), 0)
+
+		for range refill/2 - 1 {
+			results <- nil
+		}
+		synctest.Wait()
+		equal(t, "signals at the last record", len(r.Changes()), 1)
+	})
+}
+
+func TestQueueLooksPastABlockedKey(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := newRig(t, New(1, plenty))
+		r.fillInRuns('a')
+		equal(t, "records", int(r.end), r.opts.MaxRecords)
+	})
+}
+
 func TestBlockedByWorkers(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		p := New(1, plenty)

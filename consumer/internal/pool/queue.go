@@ -1,9 +1,10 @@
 package pool
 
 import (
-	"container/heap"
-	"container/list"
+	"cmp"
 	"context"
+	"hash/maphash"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -41,7 +42,7 @@ type Options struct {
 // A Record is the unit of work that a queue schedules.
 type Record struct {
 	Offset int64
-	Key    []byte // nil if the record may be handled in any order
+	Key    []byte // nil if the record may be handled in any order; Add does not keep it
 	Bytes  int64
 	Job    Job
 }
@@ -73,19 +74,33 @@ const (
 // A task is an unfinished record, or a skipped record that still blocks later
 // records with its key.
 type task struct {
-	Record
-	element   *list.Element // this task's entry in Queue.tasks
-	next      *task         // the next task with the same key
-	awaitsKey bool
-	call      *Call       // the call in flight, or nil
-	timer     *time.Timer // schedules the retry
-	called    bool
-	failed    bool // at least one attempt has failed
-	skipped   bool
-	overruled bool // skipped by a caller other than its own handler
+	Offset, Bytes int64
+	Job           Job
+	key           uint64     // from hashKey
+	link          link[task] // in Queue.tasks
+	next          *task      // the next task with the same key
+	awaitsKey     bool
+	call          *Call       // the call in flight, or nil
+	timer         *time.Timer // schedules the retry
+	called        bool
+	failed        bool // at least one attempt has failed
+	skipped       bool
+	overruled     bool // skipped by a caller other than its own handler
 }
 
-func taskOf(e *list.Element) *task { return e.Value.(*task) }
+// noKey is the hash of a nil key.
+const noKey = 0
+
+var keySeed = maphash.MakeSeed()
+
+// hashKey returns the number that stands for a key. If two keys ever get the
+// same one, their records merely wait for each other.
+func hashKey(key []byte) uint64 {
+	if key == nil {
+		return noKey
+	}
+	return maphash.Bytes(keySeed, key) | 1
+}
 
 func (t *task) stopTimer() {
 	if t.timer != nil {
@@ -95,22 +110,28 @@ func (t *task) stopTimer() {
 }
 
 // A Queue holds one partition's unfinished records. Only the partition's
-// goroutine may call Add and Drain, or receive from Changes.
+// goroutine may call HasRoom, Add and Drain, or receive from Changes.
 type Queue struct {
 	pool    *Pool
 	opts    Options
 	changed wait.Signal
-	turn    *list.Element // this queue's entry in Pool.turns, or nil
-	left    bool          // the queue has left the pool
+	left    bool // the queue has left the pool
 
-	tasks    list.List // tasks in offset order
+	turn       link[Queue] // in Pool.streaks if streak is positive, or else in Pool.turns or in neither
+	due        uint64      // the value of Pool.started from which its turn comes before streaks
+	streak     int         // calls left in its streak
+	quickCalls int         // in a row, up to streakCalls
+	backlog    bool        // the last Add call brought enough work for a streak
+
+	tasks    list[task] // tasks in offset order
 	bytes    int64
 	end      int64            // the offset after the last record added
 	full     Limit            // the limit that was reached at the last HasRoom call, if any
+	room     room             // at the last HasRoom call; only the partition's goroutine uses it
 	released uint64           // number of tasks removed so far
-	last     map[string]*task // the newest task of each key
+	last     map[uint64]*task // the newest task of each key
 	ready    byOffset         // tasks that wait only for a worker
-	inFlight list.List        // holds each *Call that is running or awaits its acknowledgement, oldest first
+	inFlight list[Call]       // calls that are running or await their acknowledgement, oldest first
 	rejected []*Call          // calls that were acknowledged with an error and now wait for a worker
 	running  int
 	highest  int64
@@ -127,18 +148,18 @@ type Queue struct {
 
 // clear forgets all records.
 func (q *Queue) clear() {
-	for q.inFlight.Len() > 0 {
-		q.inFlight.Front().Value.(*Call).end()
+	for c := range q.inFlight.all() {
+		c.end()
 	}
-	for e := q.tasks.Front(); e != nil; e = e.Next() {
-		taskOf(e).stopTimer()
+	for t := range q.tasks.all() {
+		t.stopTimer()
 	}
 
 	delete(q.pool.starved, q)
 	q.pool.free(q.memory())
-	q.tasks.Init()
+	q.tasks = list[task]{}
 	q.jumps = nil
-	q.last = map[string]*task{}
+	q.last = map[uint64]*task{}
 	q.ready = nil
 	q.rejected = nil
 	q.barrier = noBarrier
@@ -146,26 +167,52 @@ func (q *Queue) clear() {
 	q.bytes = 0
 	q.end = 0
 	q.full = NoLimit
+	q.backlog = false
 	q.highest = -1
 	q.draining = false
 }
 
-// Changes returns a channel that is signalled when a call ends or memory is
-// freed.
+// Changes returns a channel that is signalled when the queue needs more
+// records and may have room for them, or has become empty.
 func (q *Queue) Changes() <-chan struct{} { return q.changed }
 
-// Add adds the partition's next record.
-func (q *Queue) Add(r Record) {
+// Add adds the partition's next records: one, and as many more as the last
+// HasRoom call found room for, or until next returns false. It calls next
+// without the pool's lock, and takes that only once.
+func (q *Queue) Add(next func() (r Record, ok bool)) {
+	tasks := make([]*task, 0, refill)
+	filled := false
+	for !filled {
+		r, ok := next()
+		if !ok {
+			break
+		}
+		tasks = append(tasks, &task{Offset: r.Offset, Bytes: r.Bytes, Job: r.Job, key: hashKey(r.Key)})
+		q.room.records--
+		q.room.memory -= r.Bytes + recordOverhead
+		filled = q.room.records <= 0 || q.room.memory <= 0
+	}
+
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
-	t := &task{Record: r}
-	t.element, q.end = q.tasks.PushBack(t), r.Offset+1
-	q.bytes += r.Bytes
-	q.pool.bytes += r.Bytes + recordOverhead
+	for _, t := range tasks {
+		q.addTask(t)
+	}
 
-	if r.Key != nil {
-		before := q.last[string(r.Key)]
-		q.last[string(r.Key)] = t
+	// Records that wait for a stuck key or an acknowledgement are no backlog.
+	q.noteBacklog(q.isSupplied(refill/2) && (filled || len(q.ready) > refill/2))
+	q.pool.wake()
+}
+
+func (q *Queue) addTask(t *task) {
+	q.tasks.push(t, &t.link)
+	q.end = t.Offset + 1
+	q.bytes += t.Bytes
+	q.pool.bytes += t.Bytes + recordOverhead
+
+	if t.key != noKey {
+		before := q.last[t.key]
+		q.last[t.key] = t
 		if before != nil {
 			before.next, t.awaitsKey = t, true
 			return
@@ -173,15 +220,14 @@ func (q *Queue) Add(r Record) {
 	}
 
 	q.makeReady(t)
-	q.pool.wake()
 }
 
 // Began returns when the oldest call in flight began, or zero.
 func (q *Queue) Began() time.Time {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
-	if e := q.inFlight.Front(); e != nil {
-		return e.Value.(*Call).began
+	if c := q.inFlight.first(); c != nil {
+		return c.began
 	}
 	return time.Time{}
 }
@@ -201,7 +247,7 @@ func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	q.draining = true
-	for q.running > 0 || q.inFlight.Len() > 0 && expired != nil {
+	for q.running > 0 || q.inFlight.len > 0 && expired != nil {
 		q.pool.unlocked(func() {
 			select {
 			case <-q.changed:
@@ -211,7 +257,7 @@ func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 		})
 	}
 
-	unacknowledged = q.inFlight.Len() - len(q.rejected)
+	unacknowledged = q.inFlight.len - len(q.rejected)
 	q.clear()
 	return unacknowledged
 }
@@ -219,14 +265,6 @@ func (q *Queue) Drain(expired <-chan struct{}) (unacknowledged int) {
 func (q *Queue) hasWork() bool {
 	return !q.left && (len(q.rejected) > 0 ||
 		len(q.ready) > 0 && q.ready[0].Offset < q.barrier && !q.draining && q.opts.Open())
-}
-
-// enlist adds the queue to the pool's round-robin list, unless it is listed
-// already.
-func (q *Queue) enlist() {
-	if q.turn == nil {
-		q.turn = q.pool.turns.PushBack(q)
-	}
 }
 
 // take returns the next call. It picks the lowest ready offset, so that a
@@ -241,39 +279,41 @@ func (q *Queue) take() (c *Call) {
 	if q.suspended {
 		c.task = q.takeProbe()
 	} else {
-		c.task = heap.Pop(&q.ready).(*task)
+		c.task = q.ready.remove(0)
 	}
 
 	c.task.called = true
-	c.task.call, c.element = c, q.inFlight.PushBack(c)
+	c.task.call = c
+	q.inFlight.push(c, &c.link)
 	q.highest = max(q.highest, c.task.Offset)
 	q.reportInFlight()
+	q.notify()
 	return c
 }
 
 func (q *Queue) reportInFlight() {
 	oldest := int64(-1)
-	if e := q.inFlight.Front(); e != nil {
-		oldest = e.Value.(*Call).task.Offset
+	if c := q.inFlight.first(); c != nil {
+		oldest = c.task.Offset
 	}
 	q.opts.InFlight(oldest, q.highest)
 }
 
 // makeReady queues a task for a worker. The caller must wake a worker.
 func (q *Queue) makeReady(t *task) {
-	heap.Push(&q.ready, t)
+	q.ready.add(t)
 	q.enlist()
 }
 
 // release removes a finished task, and lets its key's next record begin.
 func (q *Queue) release(t *task) {
 	for ; t != nil; t = t.next {
-		q.tasks.Remove(t.element)
+		q.tasks.remove(&t.link)
 		q.bytes -= t.Bytes
 		q.pool.free(t.Bytes + recordOverhead)
 		q.released++
-		if t.next == nil && t.Key != nil {
-			delete(q.last, string(t.Key))
+		if t.next == nil && t.key != noKey {
+			delete(q.last, t.key)
 		} else if t.next != nil && !t.next.skipped {
 			t.next.awaitsKey = false
 			q.makeReady(t.next)
@@ -282,7 +322,7 @@ func (q *Queue) release(t *task) {
 	}
 
 	q.seekIfDue()
-	q.changed.Notify()
+	q.notify()
 }
 
 func (q *Queue) retry(t *task, delay time.Duration) {
@@ -297,17 +337,23 @@ func (q *Queue) retry(t *task, delay time.Duration) {
 	})
 }
 
-// byOffset is a [heap.Interface].
+// byOffset holds tasks in offset order. Most are added last and removed first,
+// which unlike a heap reads no other tasks.
 type byOffset []*task
 
-func (b *byOffset) Len() int           { return len(*b) }
-func (b *byOffset) Less(i, j int) bool { return (*b)[i].Offset < (*b)[j].Offset }
-func (b *byOffset) Swap(i, j int)      { (*b)[i], (*b)[j] = (*b)[j], (*b)[i] }
-func (b *byOffset) Push(t any)         { *b = append(*b, t.(*task)) }
+func (b *byOffset) add(t *task) {
+	i := len(*b)
+	if i > 0 && (*b)[i-1].Offset > t.Offset {
+		i, _ = slices.BinarySearchFunc(*b, t, func(x, y *task) int { return cmp.Compare(x.Offset, y.Offset) })
+	}
+	*b = slices.Insert(*b, i, t)
+}
 
-func (b *byOffset) Pop() any {
-	last := len(*b) - 1
-	t := (*b)[last]
-	(*b)[last], *b = nil, (*b)[:last]
+func (b *byOffset) remove(i int) *task {
+	tasks := *b
+	t := tasks[i]
+	copy(tasks[1:], tasks[:i])
+	tasks[0] = nil
+	*b = tasks[1:]
 	return t
 }

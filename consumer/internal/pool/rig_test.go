@@ -66,7 +66,11 @@ func (j job) Handle(c *Call) error {
 		j.called = append(j.called, j.offset)
 		j.calls[j.offset] = c
 	})
-	return j.handle(j.offset, c)
+	err := j.handle(j.offset, c)
+	if err == nil {
+		c.Succeeded()
+	}
+	return err
 }
 
 func (job) Failed(error, bool, bool) (Verdict, time.Duration) { return Retry, retryAfter }
@@ -76,9 +80,15 @@ func (j job) Finished() { j.locked(func() { j.finished = append(j.finished, j.of
 // add adds one record for each letter, which is its key. A dot is no key.
 func (r *rig) add(keys string) {
 	for _, key := range keys {
-		r.Add(r.record(r.end, byte(key)))
+		r.addOne(byte(key))
 		synctest.Wait()
 	}
+}
+
+// addOne adds a record, whether or not the queue has room.
+func (r *rig) addOne(key byte) {
+	r.room = room{}
+	r.Add(func() (Record, bool) { return r.record(r.end, key), true })
 }
 
 func (r *rig) record(offset int64, key byte) Record {

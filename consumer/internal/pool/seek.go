@@ -1,7 +1,6 @@
 package pool
 
 import (
-	"container/heap"
 	"math"
 	"slices"
 	"time"
@@ -67,8 +66,8 @@ func (q *Queue) Seek(seek Seek) SeekResult {
 	if seek.ByRecord {
 		return q.seekFrom(q.find(seek.Record), seek)
 	}
-	for e := q.inFlight.Front(); e != nil; e = e.Next() {
-		if c := e.Value.(*Call); c.goroutine == self {
+	for c := range q.inFlight.all() {
+		if c.goroutine == self {
 			return q.seekFrom(c.task, seek)
 		}
 	}
@@ -108,7 +107,10 @@ func (q *Queue) Seek(seek Seek) SeekResult {
 	if seek.Revoking { // the last commit stops at the first unfinished record
 		return result
 	}
-	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < seek.Offset; e = e.Next() {
+	for t := range q.tasks.all() {
+		if t.Offset >= seek.Offset {
+			break
+		}
 		result.Skipped++
 	}
 	return result
@@ -171,7 +173,7 @@ func (q *Queue) jumpedOver(from, to int64) bool {
 // noteJump remembers j, and forgets the jumps that no handler can override any
 // more.
 func (q *Queue) noteJump(j jump) {
-	oldest := taskOf(q.tasks.Front()).Offset
+	oldest := q.tasks.first().Offset
 	q.jumps = slices.DeleteFunc(q.jumps, func(j jump) bool { return j.from < oldest })
 	if j.to > j.from+1 {
 		q.jumps = append(q.jumps, j)
@@ -203,8 +205,10 @@ func (q *Queue) skip(from, to int64) (n int) {
 	}
 
 	var free []*task
-	for e := q.tasks.Front(); e != nil && taskOf(e).Offset < to; e = e.Next() {
-		t := taskOf(e)
+	for t := range q.tasks.all() {
+		if t.Offset >= to {
+			break
+		}
 		t.overruled = t.overruled || t.Offset > from
 		if t.Offset < from || t.skipped {
 			continue
@@ -219,7 +223,6 @@ func (q *Queue) skip(from, to int64) (n int) {
 	}
 
 	q.ready = slices.DeleteFunc(q.ready, func(t *task) bool { return t.skipped })
-	heap.Init(&q.ready)
 	for _, t := range free {
 		t.stopTimer()
 		q.release(t)
@@ -251,8 +254,8 @@ func (c *Call) expire(after time.Duration) {
 // firstUnfinished returns the lowest unfinished offset, or noBarrier if all
 // records are finished.
 func (q *Queue) firstUnfinished() int64 {
-	for e := q.tasks.Front(); e != nil; e = e.Next() {
-		if t := taskOf(e); !t.skipped {
+	for t := range q.tasks.all() {
+		if !t.skipped {
 			return t.Offset
 		}
 	}
@@ -262,9 +265,12 @@ func (q *Queue) firstUnfinished() int64 {
 // find returns the task at an offset, or nil. It also finds a skipped task
 // whose call is still in flight, so that a repeated seek does not reposition.
 func (q *Queue) find(offset int64) *task {
-	for e := q.tasks.Front(); e != nil && taskOf(e).Offset <= offset; e = e.Next() {
-		if t := taskOf(e); t.Offset == offset {
+	for t := range q.tasks.all() {
+		if t.Offset == offset {
 			return t
+		}
+		if t.Offset > offset {
+			break
 		}
 	}
 	return nil

@@ -71,6 +71,7 @@ var (
 		TestStalledFetchResumesAfterABatch,
 		TestStopFinishesOnlyTheRecordInFlight,
 		TestUnansweredDeadLetterIsReportedAndResent,
+		TestWorkersKeepMessagesApart,
 		TestWorkersNeedRun,
 		TestWorkersOrderByTheRecordKey,
 	}

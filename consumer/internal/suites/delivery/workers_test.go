@@ -2,9 +2,14 @@ package delivery
 
 import (
 	"context"
+	"runtime"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/IBM/sarama"
 
@@ -111,4 +116,49 @@ func TestWorkersOrderByTheRecordKey(t *testing.T) {
 			a.Closes()
 		})
 	}
+}
+
+// A message that a handler keeps stays as it is, and holds no other record in
+// memory.
+func TestWorkersKeepMessagesApart(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		const records = 200
+		value := func(offset int) string { return strings.Repeat(strconv.Itoa(offset), 32) }
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 1})
+		var written []*sarama.ProducerMessage
+		for i := range records {
+			written = append(written, &sarama.ProducerMessage{
+				Topic: "orders", Key: sarama.StringEncoder("k"), Value: sarama.StringEncoder(value(i)),
+			})
+		}
+		embeddedtest.Send(t, cluster.Addrs(), embeddedtest.NewConfig(), written...)
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Workers = 4
+
+		var kept *consumer.Message
+		var messages []weak.Pointer[consumer.Message]
+		var values []weak.Pointer[byte]
+		a := start(t, "a", cfg, func(_ context.Context, m *consumer.Message) error {
+			if m.Offset == 0 {
+				kept = m
+			} else {
+				messages = append(messages, weak.Make(m))
+				values = append(values, weak.Make(&m.Value[0]))
+			}
+			return nil
+		})
+		apitest.OnceEach(t, records, a)
+		synctest.Wait()
+		runtime.GC()
+
+		for i := range messages {
+			if messages[i].Value() != nil || values[i].Value() != nil {
+				t.Fatalf("the record at offset %d has survived a collection, want it freed", i+1)
+			}
+		}
+		if kept.Offset != 0 || kept.Topic != "orders" || string(kept.Key) != "k" || string(kept.Value) != value(0) {
+			t.Errorf("the kept message is %+v, want the first record", kept)
+		}
+		a.Closes()
+	})
 }
