@@ -37,7 +37,7 @@ func TestRowsEndAsExpected(t *testing.T) {
 	}
 	for _, r := range results {
 		if r.problem != "" || r.Memory == 0 {
-			t.Errorf("%s used %d bytes and has the problem %q, want a measurement and none", r.name, r.Memory, r.problem)
+			t.Errorf("%s: %d bytes and the problem %q, want some bytes and no problem", r.name, r.Memory, r.problem)
 		}
 	}
 }

@@ -122,7 +122,7 @@ func (c command) measure(ctx context.Context, bound time.Duration) (*usage, erro
 		return nil, ctx.Err()
 	case running.Err() != nil:
 		used.cutOff = true
-		return used, nil //nolint:nilerr // the row has failed, and the others can still run
+		return used, nil // the row has failed, and the others can still run
 	case err != nil:
 		return nil, fmt.Errorf("%w: %s", err, used.stderr.head)
 	}

@@ -109,7 +109,8 @@ func (e *entry) absorb(n *Note) {
 // because a recreated group reuses the numbers.
 func nearest(list []*entry, at time.Time) (best *entry) {
 	for _, e := range list {
-		if e.time().Sub(at).Abs() < sameGeneration && (best == nil || e.time().Sub(at).Abs() < best.time().Sub(at).Abs()) {
+		distance := e.time().Sub(at).Abs()
+		if distance < sameGeneration && (best == nil || distance < best.time().Sub(at).Abs()) {
 			best = e
 		}
 	}
@@ -133,7 +134,10 @@ func (b *builder) generation(group string, e *entry) *Generation {
 	g := &Generation{Snapshot: e.snapshot, Count: -1}
 	if g.Snapshot == nil {
 		g.Noted = true
-		g.Snapshot = &Snapshot{Generation: e.note.Generation, Time: e.note.Time, Offset: -1, Protocol: e.note.Protocol, Assignor: e.note.Assignor, Leader: e.note.Leader}
+		g.Snapshot = &Snapshot{
+			Generation: e.note.Generation, Time: e.note.Time, Offset: -1,
+			Protocol: e.note.Protocol, Assignor: e.note.Assignor, Leader: e.note.Leader,
+		}
 		g.Count = e.note.Count
 	} else {
 		g.Count = len(g.Members)
@@ -246,7 +250,8 @@ func (b *builder) recognise(g *Generation) {
 func modification(old, now *Member) Modification {
 	words := topicChanges(old.Topics, now.Topics)
 	for _, of := range []struct{ what, old, now string }{
-		{"pattern", old.Pattern, now.Pattern}, {"rack", old.Rack, now.Rack}, {"client id", old.ClientID, now.ClientID}, {"host", old.Host, now.Host},
+		{"pattern", old.Pattern, now.Pattern}, {"rack", old.Rack, now.Rack},
+		{"client id", old.ClientID, now.ClientID}, {"host", old.Host, now.Host},
 		{"session", old.Session.String(), now.Session.String()}, {"capacity", capacity(old), capacity(now)},
 	} {
 		if of.old != of.now {

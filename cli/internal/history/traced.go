@@ -86,7 +86,10 @@ func ReadTrace(file string, in io.Reader, group string) ([]*Snapshot, []*Note, e
 
 // traced converts a leader's trace line to a snapshot.
 func traced(r *trace.Rebalance, lists *subscriptions) *Snapshot {
-	s := &Snapshot{Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer", Assignor: r.Assignor, Leader: r.Asked.Leader}
+	s := &Snapshot{
+		Generation: r.Generation, Time: r.Time, Offset: -1, Protocol: Classic, Type: "consumer",
+		Assignor: r.Assignor, Leader: r.Asked.Leader,
+	}
 	s.Topics = r.Asked.Topics
 	if s.Topics == nil {
 		s.Topics = []strategy.Topic{}
@@ -117,7 +120,9 @@ func Join(sources ...[]*Snapshot) []*Snapshot {
 		for _, s := range all {
 			known[s.Generation] = append(known[s.Generation], &entry{snapshot: s})
 		}
-		added := slices.DeleteFunc(slices.Clone(source), func(s *Snapshot) bool { return nearest(known[s.Generation], s.Time) != nil })
+		added := slices.DeleteFunc(slices.Clone(source), func(s *Snapshot) bool {
+			return nearest(known[s.Generation], s.Time) != nil
+		})
 		if len(all) == 0 || len(added) == 0 {
 			all = append(all, added...)
 			continue

@@ -155,7 +155,8 @@ func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, presen
 			old := present[from]
 			_, reads := slices.BinarySearch(topicsOf(old), tp.Topic)
 			c.moves = append(c.moves, Move{
-				TopicPartition: strategy.TopicPartition{Topic: tp.Topic, Partition: p}, From: t.ids[from], To: t.ids[to], Forced: !reads,
+				TopicPartition: strategy.TopicPartition{Topic: tp.Topic, Partition: p},
+				From:           t.ids[from], To: t.ids[to], Forced: !reads,
 			})
 		}
 		topic.owner[p], topic.held[p] = to, t.step
@@ -204,7 +205,9 @@ func (t *tracker) growth(before map[string]int32) (list []Growth) {
 // group reconstructs the assignor's input for s, which the tracker has just
 // followed. Each member owns what it had in the previous snapshot.
 func (t *tracker) group(name string, s, before *Snapshot) *strategy.Group {
-	g := &strategy.Group{Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members))}
+	g := &strategy.Group{
+		Name: name, Generation: s.Generation, Leader: s.Leader, Members: make([]strategy.Member, len(s.Members)),
+	}
 	had := map[string]*Member{}
 	if before != nil {
 		for _, m := range before.Members {
@@ -262,7 +265,8 @@ func assignmentOf(g *strategy.Group, s *Snapshot) *strategy.Assignment {
 	for _, t := range g.Topics {
 		for p, reason := range reasons[t.Name] {
 			if reason != "" {
-				a.Unassigned = append(a.Unassigned, strategy.Unassigned{Topic: t.Name, Partition: int32(p), Reason: reason})
+				a.Unassigned = append(a.Unassigned,
+					strategy.Unassigned{Topic: t.Name, Partition: int32(p), Reason: reason})
 			}
 		}
 	}

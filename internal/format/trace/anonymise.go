@@ -86,8 +86,14 @@ var public = map[string][]string{
 		deploy.AwaitsPredecessor, deploy.AwaitsSuccessor, deploy.Successor, deploy.Predecessor, deploy.HandsBack,
 	},
 	"callback": {"assign", "revoke", "lost"},
-	"cause":    {string(strategy.CausePanic), string(strategy.CauseError), string(strategy.CauseDeadline), string(strategy.CauseInvalid)},
-	"reason":   {string(strategy.ReasonWithheld), string(strategy.ReasonIneligible), string(strategy.ReasonLimit), string(strategy.ReasonDraining)},
+	"cause": {
+		string(strategy.CausePanic), string(strategy.CauseError),
+		string(strategy.CauseDeadline), string(strategy.CauseInvalid),
+	},
+	"reason": {
+		string(strategy.ReasonWithheld), string(strategy.ReasonIneligible),
+		string(strategy.ReasonLimit), string(strategy.ReasonDraining),
+	},
 }
 
 // number assigns the pseudonyms. Zero padding preserves their sort order.
@@ -181,8 +187,8 @@ func (p pseudonyms) group(g *strategy.Group) *strategy.Group {
 		}
 		c.Members = append(c.Members, strategy.Member{
 			ID: p.of("member", m.ID), InstanceID: p.of("instance", m.InstanceID), Rack: p.of("rack", m.Rack),
-			Topics: topics,
-			Owned:  p.partitions(m.Owned), Generation: m.Generation, Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime,
+			Topics: topics, Owned: p.partitions(m.Owned), Generation: m.Generation,
+			Capacity: m.Capacity, Draining: m.Draining, Uptime: m.Uptime,
 			Signals: keys(p, "signal", m.Signals), Labels: labels,
 		})
 	}
