@@ -141,8 +141,21 @@ func (t *Table) eachPartition(list []TopicPartitions, visit func(i int32)) {
 // reports such duplicates.
 func (t *Table) Owners(a *Assignment) []int32 {
 	owner := t.Unowned()
+	unchanged := make([]bool, len(t.Group.Members))
 	for m := range t.Group.Members {
-		t.eachPartition(a.Members[t.Group.Members[m].ID], func(i int32) { owner[i] = int32(m) })
+		list := a.Members[t.Group.Members[m].ID]
+
+		// Most members keep their very list, whose topics need no second lookup.
+		unchanged[m] = t.keepsAll(m, list)
+		if !unchanged[m] {
+			t.eachPartition(list, func(i int32) { owner[i] = int32(m) })
+		}
+	}
+
+	for i, keeper := range t.owner {
+		if keeper >= 0 && unchanged[keeper] {
+			owner[i] = max(owner[i], keeper)
+		}
 	}
 	return owner
 }
