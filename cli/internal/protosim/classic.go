@@ -37,6 +37,7 @@ type classic struct {
 	ledger  *ledger
 	unread  map[string]bool // topics with no remaining subscriber
 
+	unsettled *process // the member that last kept the group from being stable
 	setbacks  setbacks // of the current change
 	requests  int
 	refreshes int             // metadata updates in flight
@@ -234,8 +235,14 @@ func (c *classic) settled() bool {
 	if c.withheld || c.refreshes > 0 || !stable {
 		return false
 	}
+
+	// This runs after every event, and the same member tends to be the cause.
+	if c.unsettled != nil && !c.unsettled.settled() {
+		return false
+	}
 	for _, p := range c.order {
 		if !p.settled() {
+			c.unsettled = p
 			return false
 		}
 		if !p.gone {

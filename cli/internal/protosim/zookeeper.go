@@ -64,7 +64,10 @@ type watcher struct {
 }
 
 func newRegistry(cfg Config, topics []strategy.Topic) *registry {
-	r := &registry{cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), ledger: newLedger(), members: map[string]*watcher{}, owners: map[strategy.TopicPartition]*watcher{}}
+	r := &registry{
+		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 2)), ledger: newLedger(),
+		members: map[string]*watcher{}, owners: map[strategy.TopicPartition]*watcher{},
+	}
 	r.ledger.setTopics(nil, topics, 0)
 	r.topics = topics
 	r.versions = []*version{{topics: topics}}
