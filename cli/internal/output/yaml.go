@@ -3,6 +3,7 @@ package output
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -14,27 +15,44 @@ var errJSON = errors.New("not JSON")
 // JSON, so that the two formats cannot diverge.
 func AppendYAML(dst, json []byte) ([]byte, error) {
 	y := yamlWriter{in: json, out: dst}
-	if err := y.value(0, true); err != nil {
+	if err := y.document(); err != nil {
 		return nil, err
-	}
-	y.space()
-	if len(y.in) > 0 {
-		return nil, errJSON
 	}
 	return y.out, nil
 }
 
-type yamlWriter struct{ in, out []byte }
+type yamlWriter struct {
+	in, out []byte
+	// refill, if not nil, replaces an empty in, and reports whether it could. It
+	// may write and empty out.
+	refill func() bool
+}
 
-func (y *yamlWriter) space() { y.in = bytes.TrimLeft(y.in, " \t\r\n") }
+// document converts all the input, which must be one value.
+func (y *yamlWriter) document() error {
+	if err := y.value(0, true); err != nil {
+		return err
+	}
+	if y.peek() != 0 || len(y.in) > 0 {
+		return errJSON
+	}
+	return nil
+}
+
+func isSpace(c byte) bool { return c == ' ' || c == '\t' || c == '\r' || c == '\n' }
 
 // peek returns the next non-whitespace byte, or 0 at the end of the input.
 func (y *yamlWriter) peek() byte {
-	y.space()
-	if len(y.in) == 0 {
-		return 0
+	for {
+		switch {
+		case len(y.in) > 0 && !isSpace(y.in[0]):
+			return y.in[0]
+		case len(y.in) > 0:
+			y.in = y.in[1:]
+		case y.refill == nil || !y.refill():
+			return 0
+		}
 	}
-	return y.in[0]
 }
 
 func (y *yamlWriter) indent(n int) {
@@ -104,11 +122,7 @@ func (y *yamlWriter) object(depth int, first bool) error {
 }
 
 func (y *yamlWriter) array(depth int, first bool) error {
-	if line := y.flow(); line != nil {
-		if !first {
-			y.out = append(y.out, ' ')
-		}
-		y.out = append(append(y.out, line...), '\n')
+	if y.flow(first) {
 		return nil
 	}
 	y.in = y.in[1:]
@@ -132,20 +146,29 @@ func (y *yamlWriter) array(depth int, first bool) error {
 	}
 }
 
-// flow consumes a list of unquoted scalars and returns it in YAML's one-line
-// form, such as [1, 2]. It returns nil for any other list.
-func (y *yamlWriter) flow() []byte {
-	i := bytes.IndexAny(y.in[1:], `]{["`)
-	if i < 0 {
-		return nil
+// flow converts a list of unquoted scalars to YAML's one-line form, such as
+// [1, 2]. For any other list, it does nothing and returns false.
+func (y *yamlWriter) flow(first bool) bool {
+	end := 1 + slices.IndexFunc(y.in[1:], func(c byte) bool { return c == ']' || c == '{' || c == '[' || c == '"' })
+	if y.in[end] != ']' {
+		return false
 	}
-	i++
-	if y.in[i] == ']' {
-		line := append([]byte{'['}, bytes.ReplaceAll(bytes.ReplaceAll(y.in[1:i], []byte(" "), nil), []byte(","), []byte(", "))...)
-		y.in = y.in[i+1:]
-		return append(line, ']')
+
+	if !first {
+		y.out = append(y.out, ' ')
 	}
-	return nil
+	for _, c := range y.in[:end+1] {
+		switch c {
+		case ' ':
+		case ',':
+			y.out = append(y.out, ',', ' ')
+		default:
+			y.out = append(y.out, c)
+		}
+	}
+	y.out = append(y.out, '\n')
+	y.in = y.in[end+1:]
+	return true
 }
 
 func (y *yamlWriter) empty(text string, first bool) {
@@ -205,9 +228,14 @@ func (y *yamlWriter) scalar() error {
 func plain(word []byte) bool {
 	for i, c := range word {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_'
-		if !letter && (i == 0 || !strings.ContainsRune("0123456789-./", rune(c))) {
+		if !letter && (i == 0 || (c < '0' || c > '9') && c != '-' && c != '.' && c != '/') {
 			return false
 		}
+	}
+
+	// Most words are told from those below without a copy.
+	if len(word) > len("false") || len(word) > 0 && word[len(word)-1] <= '9' {
+		return true
 	}
 	switch strings.ToLower(string(word)) {
 	case "", "true", "false", "null", "yes", "no", "on", "off", "y", "n", "nan", "inf":
