@@ -18,6 +18,10 @@ const (
 	// These are for each step that stays whole.
 	bytesPerKeptMember    = 512
 	bytesPerKeptPartition = 256
+
+	// These are for each compact step, if most partitions move in it.
+	bytesPerCompactMember    = 64
+	bytesPerCompactPartition = 6
 )
 
 // A footprint estimates the memory of a run, in bytes.
@@ -69,11 +73,14 @@ func (s runSize) footprint(options Options) footprint {
 		s.partitions*bytesPerPartition + s.members*s.topics*bytesPerSubscription
 
 	kept := s.steps * (s.members*bytesPerKeptMember + s.partitions*bytesPerKeptPartition)
+	compact := s.steps * (s.members*bytesPerCompactMember + s.partitions*bytesPerCompactPartition)
 	switch {
+	case options.Keep && options.Compact:
+		result += compact
 	case options.Keep:
 		result += kept
 	case s.asserts || len(options.Assertions) > 0:
-		running += kept
+		running += compact
 	}
 
 	result = min(result, suiteMemory)

@@ -150,9 +150,9 @@ func TestLargeRunsTakeFewerWorkers(t *testing.T) {
 		"small":          {group: groupOf(10, 20), least: processors, most: processors},
 		"large":          {group: groupOf(1000, 2000), least: 2, most: 8},
 		"large, as told": {group: groupOf(1000, 2000), parallel: processors, least: processors, most: processors},
-		"many steps":     {group: groupOf(10, 3000), events: deploy, least: processors, most: processors},
+		"many steps":     {group: groupOf(30, 5700), events: deploy, least: processors, most: processors},
 		"many steps, which assertions keep": {
-			group: groupOf(10, 3000), events: deploy, assertions: assertions(t, "true"), least: 2, most: processors - 1,
+			group: groupOf(30, 5700), events: deploy, assertions: assertions(t, "true"), least: 2, most: processors - 1,
 		},
 	}
 	for name, test := range tests {

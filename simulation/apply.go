@@ -64,44 +64,62 @@ func (s *state) update(step *change) (gone []strategy.Member, err error) {
 		return nil, nil
 	}
 
-	// Build a new slice, because earlier steps share the current one.
-	members := make([]strategy.Member, 0, len(s.members)+len(step.join))
-	if len(step.leave) > 0 {
-		for _, id := range step.leave {
-			delete(s.instances, s.known[id].instance)
-			delete(s.known, id)
-		}
-		for i := range s.members {
-			if _, stays := s.known[s.members[i].ID]; stays {
-				members = append(members, s.members[i])
-			} else {
-				gone = append(gone, s.members[i])
-			}
-		}
-	} else {
-		members = append(members, s.members...)
+	members := s.ownMembers()
+	for _, id := range step.leave {
+		gone = append(gone, *s.find(id, s.known[id].instance))
+	}
+	slices.SortFunc(gone, compareMembers)
+	members = without(members, gone)
+	for _, id := range step.leave {
+		delete(s.instances, s.known[id].instance)
+		delete(s.known, id)
 	}
 
 	if err := s.replace(members, step.replace); err != nil {
 		return nil, err
 	}
 
+	joined := make([]strategy.Member, len(step.join))
 	for i := range step.join {
 		joiner := s.place(step.join[i], step.hosts[step.join[i].ID])
-		m, err := s.admit(joiner)
+		joined[i], err = s.admit(joiner)
 		if err != nil {
 			return nil, err
 		}
-		members = append(members, m)
 	}
+	slices.SortFunc(joined, compareMembers)
 
-	// Only joining members disturb the canonical order.
-	if len(step.join) > 0 {
-		slices.SortFunc(members, func(a, b strategy.Member) int { return a.Compare(&b) })
-	}
-
-	s.members = members
+	s.members = merged(members, joined)
 	return gone, nil
+}
+
+func compareMembers(a, b strategy.Member) int { return a.Compare(&b) }
+
+// without removes some of the members in place. Both lists are in canonical
+// order.
+func without(members, gone []strategy.Member) []strategy.Member {
+	kept := 0 // the members before this index are in place
+	next := 0 // those from this index on have not moved yet
+	for i := range gone {
+		stay, _ := slices.BinarySearchFunc(members[next:], gone[i], compareMembers)
+		kept += copy(members[kept:], members[next:next+stay])
+		next += stay + 1
+	}
+	return slices.Delete(members, kept, next)
+}
+
+// merged adds members in place. Both lists are in canonical order, and so is the
+// result.
+func merged(members, joined []strategy.Member) []strategy.Member {
+	end := len(members) // the members before this index have not moved yet
+	members = append(members, joined...)
+	for i := range slices.Backward(joined) {
+		at, _ := slices.BinarySearchFunc(members[:end], joined[i], compareMembers)
+		copy(members[at+i+1:], members[at:end])
+		members[at+i] = joined[i]
+		end = at
+	}
+	return members
 }
 
 // replace overwrites each member with the update that has the same id, if there
@@ -203,13 +221,12 @@ func (s *state) complete(member strategy.Member) (strategy.Member, error) {
 // resubscribe updates subscriptions after the set of topics has changed. It
 // affects only the members that subscribe to all topics.
 func (s *state) resubscribe() {
-	members := slices.Clone(s.members)
+	members := s.ownMembers()
 	for i := range members {
 		if s.known[members[i].ID].allTopics {
 			members[i].Topics = s.topicNames
 		}
 	}
-	s.members = members
 }
 
 // editable returns a copy of m for use in a [change]. The copy's Topics is nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -169,10 +170,11 @@ func assert(
 	evaluator := expression.NewEvaluator(ctx, budget)
 	defer evaluator.Close()
 
-	// These two scan all steps, so compute them only if an assertion needs
+	// These scan all steps, so compute them only if an assertion needs
 	// them.
 	topics := sync.OnceValue(func() map[string]bool { return topicsOf(result) })
 	unmeasured := sync.OnceValue(func() map[string]error { return unmeasuredFigures(result) })
+	ranks := sync.OnceValue(func() idRanks { return ranksOf(result) })
 
 	vacuous, doubts := checkNames(result, assertions)
 
@@ -180,8 +182,8 @@ func assert(
 	// step that raises one.
 	doubted := make([]bool, len(assertions))
 
-	for step := range result.Steps {
-		vars, err := newVariables(result, step, assertions)
+	for step, expanded := range result.Expand(detailFor(assertions)) {
+		vars, err := newVariables(result.Strategy, step, expanded, assertions, ranks)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -223,6 +225,20 @@ func assert(
 	}
 
 	return failures, doubts, nil
+}
+
+// detailFor returns how much of each step the assertions read.
+func detailFor(assertions []*Assertion) Detail {
+	uses := func(name string) bool {
+		return slices.ContainsFunc(assertions, func(a *Assertion) bool { return a.program.LooksAt(name) })
+	}
+	switch {
+	case uses("members") || uses("partitions") || uses("owner"):
+		return Owners
+	case uses("rack_misses") || uses("leader_rack_misses"): // see rackDoubt
+		return Members
+	}
+	return Figures
 }
 
 func (a *Assertion) doubt(text string) string { return "assertion " + clipSource(a.text) + ": " + text }

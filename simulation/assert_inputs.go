@@ -36,12 +36,15 @@ func hasLag(g *strategy.Group) bool {
 // unmeasuredFigures returns an error for each figure whose input no step has,
 // by path.
 func unmeasuredFigures(result *Result) map[string]error {
-	errs := map[string]error{}
-	for _, input := range figureInputs {
-		has := func(s Step) bool { return len(s.Group.Members) > 0 && s.Metrics.Partitions > 0 && input.has(s.Group) }
-		if slices.ContainsFunc(result.Steps, has) {
-			continue
+	lacking := slices.Clone(figureInputs)
+	for _, step := range result.Expand(Members) {
+		if len(step.Group.Members) > 0 && step.Metrics.Partitions > 0 {
+			lacking = slices.DeleteFunc(lacking, func(input figureInput) bool { return input.has(step.Group) })
 		}
+	}
+
+	errs := map[string]error{}
+	for _, input := range lacking {
 		for _, path := range input.paths {
 			errs[path] = fmt.Errorf("%s has no value: %s at any step", path, input.absence)
 		}

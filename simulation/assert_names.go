@@ -95,21 +95,36 @@ func (x *nameIndex) valuesOf(field string) []string {
 		return values
 	}
 
-	found := map[string]bool{}
+	var found map[string]bool
 	if field == "topic" {
 		found = topicsOf(x.result)
-	}
-	for i := range x.result.Steps {
-		members := x.result.Steps[i].Group.Members
-		for k := range members {
-			for _, value := range memberValues(&members[k], field) {
-				found[value] = true
-			}
-		}
+	} else {
+		found = memberValuesOf(x.result, field)
 	}
 
 	x.values[field] = slices.Sorted(maps.Keys(found))
 	return x.values[field]
+}
+
+// memberValuesOf returns the values that a member's field has in any step.
+func memberValuesOf(result *Result, field string) map[string]bool {
+	found := map[string]bool{}
+	seen := map[string][]string{} // by member id; steps share unchanged subscriptions
+	for _, step := range result.Expand(Members) {
+		for k := range step.Group.Members {
+			member := &step.Group.Members[k]
+			values := memberValues(member, field)
+			if aliases(values, seen[member.ID]) {
+				continue
+			}
+
+			seen[member.ID] = values
+			for _, value := range values {
+				found[value] = true
+			}
+		}
+	}
+	return found
 }
 
 // memberValues returns a member's values for a field. The field "labels" stands

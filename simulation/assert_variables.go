@@ -114,8 +114,9 @@ type partitionVariable struct {
 
 // newVariables returns the assertion variables for the state after a step. It
 // builds the member and partition lists only if an assertion uses them.
-func newVariables(result *Result, number int, assertions []*Assertion) (*variables, error) {
-	step := &result.Steps[number]
+func newVariables(
+	spec string, number int, step *Step, assertions []*Assertion, ranks func() idRanks,
+) (*variables, error) {
 	metrics := &step.Metrics
 	policy := verdict.OfAssignment(metrics, &step.Assignment)
 	vars := &variables{
@@ -145,11 +146,11 @@ func newVariables(result *Result, number int, assertions []*Assertion) (*variabl
 			VoluntaryMinimum: metrics.VoluntaryMinimum,
 			Excess:           metrics.Excess,
 			Forced:           metrics.Forced,
-			Total:            len(step.Moved),
+			Total:            metrics.Voluntary + metrics.Forced,
 		},
 		Policy:   policyVariable(policy.PolicyMetrics),
 		Step:     stepVariable{Number: number, Event: step.Event},
-		Strategy: result.Strategy,
+		Strategy: spec,
 
 		verdict: policy,
 		group:   step.Group,
@@ -172,7 +173,7 @@ func newVariables(result *Result, number int, assertions []*Assertion) (*variabl
 	vars.table = table
 	vars.owners = table.Owners(&step.Assignment)
 	if usesMembers {
-		vars.addMembers()
+		vars.addMembers(ranks())
 	}
 	if usesPartitions {
 		vars.addPartitions()
@@ -181,12 +182,14 @@ func newVariables(result *Result, number int, assertions []*Assertion) (*variabl
 }
 
 // addMembers lists the members in natural id order (a-2 before a-10).
-func (v *variables) addMembers() {
+func (v *variables) addMembers(ranks idRanks) {
 	group := v.table.Group
 	v.Members = make([]memberVariable, len(group.Members))
-	for i := range group.Members {
+	listed := make([]*memberVariable, len(group.Members)) // in the group's order, as in v.owners
+	for place, i := range ranks.order(group.Members) {
 		member := &group.Members[i]
-		v.Members[i] = memberVariable{
+		listed[i] = &v.Members[place]
+		*listed[i] = memberVariable{
 			ID:       member.ID,
 			Instance: member.InstanceID,
 			Rack:     member.Rack,
@@ -202,8 +205,8 @@ func (v *variables) addMembers() {
 		base := v.table.Base(topicIndex)
 		for partition, owner := range v.owners[base : base+int(topic.Partitions)] {
 			if owner >= 0 {
-				v.Members[owner].Partitions++
-				v.Members[owner].Load += weightOf(topic, partition)
+				listed[owner].Partitions++
+				listed[owner].Load += weightOf(topic, partition)
 			}
 		}
 	}
@@ -217,14 +220,12 @@ func (v *variables) addMembers() {
 		}
 		member.Load /= float64(member.Capacity)
 	}
-
-	// Sort last, because v.owners refers to members in the group's order.
-	slices.SortFunc(v.Members, func(a, b memberVariable) int { return compareIDs(a.ID, b.ID) })
 }
 
 // addPartitions lists the subscribed partitions, sorted by topic and number.
 func (v *variables) addPartitions() {
 	group := v.table.Group
+	v.Partitions = make([]partitionVariable, 0, v.table.Len())
 	for topicIndex := range group.Topics {
 		if len(v.table.Subscribers(topicIndex)) == 0 {
 			continue

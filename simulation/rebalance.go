@@ -2,7 +2,6 @@ package simulation
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -61,9 +60,9 @@ func (r *runner) startHooks() {
 	// Real members sent the initial user data for one assignor. An assignor
 	// that cannot read that format must not get it.
 	reads := preview.Reads(r.assignor, current.userDataFor)
-	current.members = slices.Clone(current.members)
-	for i := range current.members {
-		member := &current.members[i]
+	members := current.ownMembers()
+	for i := range members {
+		member := &members[i]
 		switch {
 		case !current.known[member.ID].initial:
 		case reads:

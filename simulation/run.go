@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"slices"
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
@@ -21,6 +22,9 @@ type Result struct {
 	// Doubts says where a live group may differ from this result, as after a
 	// hook's failure.
 	Doubts []string
+
+	archive *archive      // nil if no step can be rebuilt
+	changes []func(*Step) // see [Result.Map]
 }
 
 // A Step is the state of the group after one event, or after one leave or join
@@ -128,7 +132,15 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 	defer r.closeHooks(ctx)
 	r.state = current
 	r.result = &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
+	r.trims = scenario.Compact
+	if r.watcher != nil && !r.watcher.KeepsSteps() {
+		r.trims = true
+	} else if scenario.Compact && steps > 2 {
+		r.archiver = newArchiver()
+		r.result.archive = r.archiver.archive
+	}
 
+	var goneBefore []strategy.Member // in the previous step
 	if err := r.step(ctx, &change{text: "start"}, nil); err != nil {
 		return nil, err
 	}
@@ -148,8 +160,9 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 
 			// Deploys runs a deploy again from the step before it.
 			if k > 0 || !isDeploy(event) {
-				r.trimPrevious()
+				r.trimPrevious(goneBefore)
 			}
+			goneBefore = gone
 		}
 	}
 
@@ -173,6 +186,9 @@ type runner struct {
 	watcher  preview.StepWatcher[Step] // may be nil
 	table    *strategy.Table           // the indexed assignor input of the current step's first round
 	moved    []Move                    // a buffer that is reused between steps
+
+	trims    bool      // steps do not stay whole
+	archiver *archiver // stores them before that; may be nil
 
 	restarted *strategy.Group // of the last step that restarted a static member, or nil
 
@@ -246,18 +262,36 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	return nil
 }
 
-// trimPrevious drops the group, assignment and moves of the step before the
-// last, unless that is the first step or the caller needs whole steps.
-func (r *runner) trimPrevious() {
+// trimPrevious drops the members, their assignment and the moves of the step
+// before the last, unless that is the first step or the caller needs whole steps.
+// gone holds the members that left in that step.
+func (r *runner) trimPrevious(gone []strategy.Member) {
 	previous := len(r.result.Steps) - 2
-	if previous == 0 || r.watcher == nil || r.watcher.KeepsSteps() {
+	if previous == 0 || !r.trims {
 		return
 	}
 
 	step := &r.result.Steps[previous]
-	step.Group = nil
-	step.Assignment = strategy.Assignment{}
+	if r.archiver == nil {
+		step.Group = nil
+		step.Assignment = strategy.Assignment{}
+		step.Moved = nil
+		return
+	}
+	r.archiver.add(previous, step, gone)
+
+	// A copy of the group would keep its table, and with that the members.
+	group := step.Group
+	step.Group = &strategy.Group{
+		Name: group.Name, Generation: group.Generation, Leader: group.Leader, Topics: group.Topics,
+	}
+	step.Assignment.Members = nil
 	step.Moved = nil
+
+	// Partitions that nobody can take tend to stay the same.
+	if before := r.result.Steps[previous-1].Assignment.Unassigned; slices.Equal(before, step.Assignment.Unassigned) {
+		step.Assignment.Unassigned = before
+	}
 }
 
 // metrics measures an assignment for the assignor that made it.

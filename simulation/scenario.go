@@ -68,6 +68,12 @@ type Scenario struct {
 	// Without it, assignors do not learn the hosts, as a real leader does not.
 	HostLabel string
 
+	// Compact saves most of the memory of a long scenario's [Result]. Only the
+	// first step, the last and the one before each deploy then stay whole. The
+	// others lack Group.Members, Assignment.Members and Moved, which
+	// [Result.Expand] and [Result.Step] rebuild.
+	Compact bool
+
 	strategiesAt []string // file:line:column of each strategy, if read from a file
 }
 

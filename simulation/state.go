@@ -15,7 +15,8 @@ import (
 )
 
 // A state is the group between two steps. Its slices are shared with the steps
-// of a [Result], so they are replaced and never changed in place.
+// of a [Result], so they are replaced and not changed in place. For the members,
+// see [state.ownMembers].
 type state struct {
 	name       string
 	generation int32 // generation of the last rebalance
@@ -26,6 +27,7 @@ type state struct {
 	partitions int64 // total partition count
 
 	members   []strategy.Member // in canonical order, with the partitions that they own
+	shared    bool              // a group or a clone may hold members
 	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
@@ -108,6 +110,7 @@ func newState(scenario *Scenario) (*state, error) {
 
 // clone returns a copy that later changes of s do not affect.
 func (s *state) clone() *state {
+	s.shared = true
 	c := *s
 	c.known = maps.Clone(s.known)
 	c.instances = maps.Clone(s.instances)
@@ -131,6 +134,7 @@ func inEvent(number int, text string, err error) error {
 
 // group returns the assignor's input for the current generation.
 func (s *state) group() *strategy.Group {
+	s.shared = true
 	group := &strategy.Group{
 		Name:       s.name,
 		Generation: s.generation,
@@ -154,17 +158,26 @@ func (s *state) group() *strategy.Group {
 	return group
 }
 
+// ownMembers returns s.members for changing in place. It copies them first if
+// they are shared, and leaves room for one to join.
+func (s *state) ownMembers() []strategy.Member {
+	if s.shared {
+		s.members = append(make([]strategy.Member, 0, len(s.members)+1), s.members...)
+		s.shared = false
+	}
+	return s.members
+}
+
 // settle records each member's assigned partitions as owned in the current
 // generation, and those that the hints announce as expected.
 func (s *state) settle(assignment *strategy.Assignment, hints map[string]protocol.UserData) {
-	members := slices.Clone(s.members)
+	members := s.ownMembers()
 	for i := range members {
 		members[i].Owned = assignment.Members[members[i].ID]
 		members[i].Generation = s.generation
 		members[i].Releasing = nil
 		members[i].Expecting = hints[members[i].ID].Coming
 	}
-	s.members = members
 }
 
 // spend adds n items to the work done so far, and fails if the total exceeds

@@ -10,12 +10,9 @@ import (
 )
 
 // Unmodelled says how the assignor of a group's client differs from the
-// strategy that stands for it in these steps, or returns "". group may be nil.
-func Unmodelled(group *description.Group, spec string, steps []simulation.Step) string {
+// strategy that stands for it in a result, or returns "". group may be nil.
+func Unmodelled(group *description.Group, spec string, result *simulation.Result) string {
 	uses := func(client clients.Client) bool { return group != nil && slices.Contains(group.Clients, client) }
-	ever := func(holds func(*strategy.Group) bool) bool {
-		return slices.ContainsFunc(steps, func(s simulation.Step) bool { return holds(s.Group) })
-	}
 
 	switch kind := kindOf(spec); {
 	case uses(clients.Streams):
@@ -25,10 +22,10 @@ func Unmodelled(group *description.Group, spec string, steps []simulation.Step) 
 		return "kafka-go takes partitions in the order in which the broker lists them, which is not modelled. " +
 			"The counts hold, but the owners may differ."
 	case !uses(clients.Librdkafka) || isBrokers(group):
-	case kind == sticky && ever(sharesTopics):
+	case kind == sticky && result.Ever(sharesTopics):
 		return "librdkafka's cooperative-sticky tends to give a member a whole topic, which is not modelled. " +
 			"The totals hold, but topics may be less even."
-	case (kind == kafkaRange || kind == roundRobin) && ever(mixesStatic):
+	case (kind == kafkaRange || kind == roundRobin) && result.Ever(mixesStatic):
 		return "librdkafka orders a dynamic and a static member by their member IDs, which is not modelled: " +
 			"static members come first here. Owners and moves may differ."
 	}

@@ -137,3 +137,5 @@ func TestScriptRepeatsScenario(t *testing.T) {
 		}
 	})
 }
+
+func sameOwners(a, b simulation.Step) bool { return SameOwners(a.Group, &a.Assignment, &b.Assignment) }

@@ -10,18 +10,51 @@ import (
 
 // A renaming maps member IDs to others. Its methods return copies, because
 // results share memory with their scenarios.
-type renaming map[string]string
+type renaming map[string]newID
 
-func (r renaming) id(id string) string { return cmp.Or(r[id], id) }
+type newID struct {
+	text string
+	rank int // its place among the new IDs, from 1
+}
+
+// newRenaming maps each of the IDs in from to the one at the same index of to.
+func newRenaming(from, to []string) renaming {
+	sorted := slices.Sorted(slices.Values(to))
+	r := make(renaming, len(from))
+	for i, id := range from {
+		before, _ := slices.BinarySearch(sorted, to[i])
+		r[id] = newID{text: to[i], rank: before + 1}
+	}
+	return r
+}
+
+func (r renaming) id(id string) string { return cmp.Or(r[id].text, id) }
 
 // members renames members, and returns them in canonical order.
 func (r renaming) members(members []strategy.Member) []strategy.Member {
-	renamed := slices.Clone(members)
-	for i := range renamed {
-		renamed[i].ID = r.id(renamed[i].ID)
+	// This runs for each step, and integers sort much faster than members. Each
+	// key has the rank above the index.
+	ids := make([]string, len(members))
+	keys := make([]int64, len(members))
+	for i := range members {
+		id := r[members[i].ID]
+		ids[i] = cmp.Or(id.text, members[i].ID)
+		keys[i] = int64(id.rank)<<32 | int64(i)
+	}
+	slices.Sort(keys)
+
+	sorted := true
+	renamed := make([]strategy.Member, len(members))
+	for i, key := range keys {
+		renamed[i] = members[int32(key)]
+		renamed[i].ID = ids[int32(key)]
+		sorted = sorted && (i == 0 || renamed[i-1].Compare(&renamed[i]) < 0)
 	}
 
-	slices.SortFunc(renamed, func(a, b strategy.Member) int { return a.Compare(&b) })
+	// Ranks suffice if only the static members keep their IDs.
+	if !sorted {
+		slices.SortFunc(renamed, func(a, b strategy.Member) int { return a.Compare(&b) })
+	}
 	return renamed
 }
 
@@ -54,7 +87,7 @@ func (r renaming) event(c *simulation.Change) simulation.Event {
 }
 
 // step renames the members in all that figures and assertions read of a step.
-func (r renaming) step(s simulation.Step) simulation.Step {
+func (r renaming) step(s *simulation.Step) {
 	s.Group = r.group(s.Group)
 
 	owned := make(map[string][]strategy.TopicPartitions, len(s.Assignment.Members))
@@ -69,5 +102,4 @@ func (r renaming) step(s simulation.Step) simulation.Step {
 		move.From = r.id(move.From)
 		move.To = r.id(move.To)
 	}
-	return s
 }

@@ -3,6 +3,8 @@ package chance
 import (
 	"context"
 	"fmt"
+	"iter"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -32,8 +34,12 @@ func NewScript(scenario *simulation.Scenario, result *simulation.Result) *Script
 		m.Topics = subscribed[m.ID].Topics
 	}
 
-	for i := 1; i < len(result.Steps); i++ {
-		s.changes = append(s.changes, changeOf(result.Steps[i-1].Group, &result.Steps[i]))
+	var before *strategy.Group
+	for i, step := range result.Expand(simulation.Owners) { // a member may join with claims
+		if i > 0 {
+			s.changes = append(s.changes, changeOf(before, step))
+		}
+		before = step.Group
 	}
 	return s
 }
@@ -58,7 +64,7 @@ func changeOf(before *strategy.Group, step *simulation.Step) *simulation.Change 
 		switch {
 		case !stays:
 			c.Join = append(c.Join, m)
-		case !reflect.DeepEqual(metadata(*old), metadata(m)):
+		case !sameMetadata(old, &m):
 			c.Set = append(c.Set, m)
 		}
 		delete(gone, m.ID)
@@ -80,25 +86,22 @@ func byID(members []strategy.Member) map[string]*strategy.Member {
 	return index
 }
 
-// metadata returns a member without what rebalances change.
-func metadata(m strategy.Member) strategy.Member {
-	m.Owned = nil
-	m.Releasing = nil
-	m.Expecting = nil
-	m.Generation = 0
-	m.UserData = nil
-	return m
+// sameMetadata compares two states of a member, except for what rebalances change.
+func sameMetadata(a, b *strategy.Member) bool {
+	shared := len(a.Topics) > 0 && len(a.Topics) == len(b.Topics) && &a.Topics[0] == &b.Topics[0]
+	return a.InstanceID == b.InstanceID && a.Rack == b.Rack && (shared || slices.Equal(a.Topics, b.Topics)) &&
+		a.Capacity == b.Capacity && a.Draining == b.Draining && a.Uptime == b.Uptime &&
+		maps.Equal(a.Labels, b.Labels) && maps.Equal(a.Signals, b.Signals)
 }
 
 // Run repeats the simulation with IDs that sort in the given order. Members that
 // the order lacks keep their IDs. The result has the original IDs and events.
 func (s *Script) Run(ctx context.Context, order []string, a strategy.Assignor) (*simulation.Result, error) {
-	forth, back := make(renaming, len(order)), make(renaming, len(order))
+	ranked := make([]string, len(order))
 	for rank, id := range order {
-		ranked := fmt.Sprintf("%07d-%s", rank, id)
-		forth[id] = ranked
-		back[ranked] = id
+		ranked[rank] = fmt.Sprintf("%07d-%s", rank, id)
 	}
+	forth, back := newRenaming(order, ranked), newRenaming(ranked, order)
 
 	scenario := s.start
 	scenario.Group = *forth.group(&scenario.Group)
@@ -112,9 +115,9 @@ func (s *Script) Run(ctx context.Context, order []string, a strategy.Assignor) (
 		return nil, err
 	}
 
+	result = result.Map(back.step)
 	result.Hosts = s.result.Hosts
 	for i := range result.Steps {
-		result.Steps[i] = back.step(result.Steps[i])
 		result.Steps[i].Event = s.result.Steps[i].Event
 	}
 	return result, nil
@@ -134,10 +137,17 @@ func (s *Script) Repeats(ctx context.Context, o Orders, a strategy.Assignor) boo
 	if err != nil {
 		return false
 	}
-	return slices.EqualFunc(again.Steps, s.result.Steps, sameOwners)
-}
 
-func sameOwners(a, b simulation.Step) bool { return SameOwners(a.Group, &a.Assignment, &b.Assignment) }
+	next, stop := iter.Pull2(again.Expand(simulation.Owners))
+	defer stop()
+	for _, step := range s.result.Expand(simulation.Owners) {
+		_, repeated, _ := next()
+		if !SameOwners(step.Group, &step.Assignment, &repeated.Assignment) {
+			return false
+		}
+	}
+	return true
+}
 
 // SameOwners reports whether two assignments give each member of g the same partitions.
 func SameOwners(g *strategy.Group, a, b *strategy.Assignment) bool {

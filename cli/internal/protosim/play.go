@@ -32,14 +32,14 @@ func Play(ctx context.Context, cfg Config, r *simulation.Result, a strategy.Assi
 	defer g.Close(ctx)
 	costs := make([]Cost, len(r.Steps))
 	var before *strategy.Group
-	for i := range r.Steps {
-		after := visible(cfg.Protocol, r.Steps[i].Group)
+	for i, played := range r.Expand(simulation.Owners) {
+		after := visible(cfg.Protocol, played.Group)
 		if len(after.Members) > MaxMembers {
 			return nil, fmt.Errorf("%w: %d members; the maximum is %d", ErrConfig, len(after.Members), MaxMembers)
 		}
-		past.goal = &r.Steps[i].Assignment
+		past.goal = &played.Assignment
 		c := difference(before, after, crash)
-		step := fmt.Sprintf("step %d (%s)", i, r.Steps[i].Event)
+		step := fmt.Sprintf("step %d (%s)", i, played.Event)
 		costs[i], err = g.Apply(guard.At(ctx, step), c)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", step, err)
@@ -69,7 +69,7 @@ func visible(p Protocol, g *strategy.Group) *strategy.Group {
 // ChangeOf returns the change that leads to the given step. The step number
 // must be at least 1.
 func ChangeOf(r *simulation.Result, step int, crash bool) Change {
-	return difference(r.Steps[step-1].Group, r.Steps[step].Group, crash)
+	return difference(r.Step(step-1, simulation.Owners).Group, r.Step(step, simulation.Owners).Group, crash)
 }
 
 // difference returns the change that turns the first group into the second.

@@ -109,6 +109,10 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 		table.Columns = append(table.Columns, output.Column{Title: m.title, Right: true})
 	}
 
+	detail := simulation.Figures
+	if t.Lag {
+		detail = simulation.Owners
+	}
 	for _, step := range t.shown {
 		if step == skipped {
 			table.Heading(fmt.Sprintf("... %d more steps; --full shows them", len(t.Results[0].Steps)-len(t.shown)+1))
@@ -126,8 +130,9 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 
 		for k := range t.Results {
 			row := t.intro(step, k, above)
+			expanded := t.Results[k].Step(step, detail)
 			for _, m := range columns {
-				row = append(row, m.cell(&t.Results[k].Steps[step]))
+				row = append(row, m.cell(expanded))
 			}
 			table.Row(row...)
 		}

@@ -20,13 +20,14 @@ var restarted = regexp.MustCompile(`~\d+$`)
 // Predecessor returns the ID with which a simulated member first joined.
 func Predecessor(id string) string { return restarted.ReplaceAllString(id, "") }
 
-// Orders says which of the members in the steps can sort in another order. Static
+// Orders says which of the members in a result can sort in another order. Static
 // members cannot, because they sort by instance ID.
-func (s *Case) Orders(steps []simulation.Step) (orders chance.Orders) {
+func (s *Case) Orders(result *simulation.Result) (orders chance.Orders) {
 	ids := s.givenIDs()
 	seen := map[string]bool{}
-	for i := range steps {
-		for _, m := range steps[i].Group.Members {
+	for _, step := range result.Expand(simulation.Members) {
+		for i := range step.Group.Members {
+			m := &step.Group.Members[i]
 			if m.InstanceID != "" || seen[m.ID] {
 				continue
 			}

@@ -26,10 +26,7 @@ func (s *Case) Doubts(
 ) (names, doubts []string) {
 	spec, steps := result.Strategy, result.Steps
 	ctx = guard.ForStrategy(ctx, spec)
-	groups := make([]*strategy.Group, len(steps))
-	for i := range steps {
-		groups[i] = steps[i].Group
-	}
+	groups, probed := survey(assignor, result)
 
 	doubts = append(s.inputDoubts(), s.unlikeLeader(ctx, spec, assignor, steps)...)
 	doubts = append(doubts, result.Doubts...)
@@ -43,7 +40,7 @@ func (s *Case) Doubts(
 
 	// A leader measures only declared signals, so more input would not help
 	// here.
-	for _, signal := range preview.Undeclared(ctx, assignor, groups...) {
+	for _, signal := range preview.Undeclared(ctx, assignor, probed...) {
 		names = append(names, diagnose.UndeclaredPrefix+signal)
 		doubts = append(doubts, "strategy "+spec+" reads the signal "+signal+
 			", and gets it neither here nor in a live group; "+diagnose.DeclareAdvice)
@@ -54,7 +51,7 @@ func (s *Case) Doubts(
 
 	// One doubt about the missing load reports replaces those about each
 	// signal.
-	if note := s.unmeasured(spec, assignor, steps); note != "" {
+	if note := s.unmeasured(spec, assignor, result); note != "" {
 		names = append(names, "measured load")
 		doubts = append(doubts, note)
 		absent = slices.DeleteFunc(absent, func(name string) bool {
@@ -81,6 +78,25 @@ func (s *Case) Doubts(
 	names = append(names, absent...)
 	doubts = append(doubts, note)
 	return names, doubts
+}
+
+// survey returns the few states of a result that show which inputs it has, and
+// those that [preview.Undeclared] would choose among all.
+func survey(assignor strategy.Assignor, result *simulation.Result) (witnesses, probed []*strategy.Group) {
+	var found diagnose.Witnesses
+	var candidates []int
+	declared := strategy.SignalsOf(assignor)
+	for i, step := range result.Expand(simulation.Members) {
+		found.Add(assignor, step.Group)
+		if preview.CanProbe(step.Group, declared) {
+			candidates = append(candidates, i)
+		}
+	}
+
+	for _, i := range preview.Probed(candidates) {
+		probed = append(probed, result.Step(i, simulation.Owners).Group)
+	}
+	return found.States, probed
 }
 
 func isLabel(input string) bool { return strings.HasPrefix(input, strategy.InputLabels) }

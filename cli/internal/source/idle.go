@@ -36,5 +36,10 @@ func (s *Case) IdleDoubts(ctx context.Context, a strategy.Assignor, result *simu
 	if err != nil {
 		return []string{fmt.Sprintf("strategy %s could not be checked %s: %v", result.Strategy, condition, err)}
 	}
-	return s.Recheck(ctx, result).On(ctx, crowded, condition)
+
+	failures, err := simulation.Assert(ctx, result, s.Scenario.Assertions)
+	if err != nil {
+		return nil // checking the result itself reports that
+	}
+	return s.Recheck(result, failures).On(ctx, crowded, condition)
 }

@@ -58,6 +58,7 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 
 	for i := range inputs {
 		scenario := &inputs[i].Scenario
+		scenario.Compact = true
 		if table.Table != nil {
 			scenario.Describe = table.Cached()
 		}

@@ -29,12 +29,12 @@ func Measured(g *strategy.Group) (*strategy.Table, *workload.Model) {
 
 // unmeasured returns a doubt if an assignor uses load signals but no step has
 // load measurements. In all other cases, it returns "".
-func (s *Case) unmeasured(spec string, a strategy.Assignor, steps []simulation.Step) string {
-	measured := func(step simulation.Step) bool {
-		_, model := Measured(step.Group)
+func (s *Case) unmeasured(spec string, a strategy.Assignor, result *simulation.Result) string {
+	measured := func(g *strategy.Group) bool {
+		_, model := Measured(g)
 		return model != nil
 	}
-	if !slices.ContainsFunc(strategy.SignalsOf(a), workload.IsSignal) || slices.ContainsFunc(steps, measured) {
+	if !slices.ContainsFunc(strategy.SignalsOf(a), workload.IsSignal) || result.Ever(measured) {
 		return ""
 	}
 	note := "strategy " + output.Clean(spec) + " has no measurements of this group"

@@ -15,16 +15,13 @@ type Recheck struct {
 	holding []*simulation.Assertion
 }
 
-// Recheck starts with the case's assertions that are true in every step of a result.
-func (s *Case) Recheck(ctx context.Context, result *simulation.Result) *Recheck {
-	r := &Recheck{subject: Prefix(s.Name) + "strategy " + result.Strategy}
-
-	// Checking the result itself reports an error.
-	failures, err := simulation.Assert(ctx, result, s.Scenario.Assertions)
-	if err == nil {
-		r.holding = withoutFailed(s.Scenario.Assertions, failures)
+// Recheck starts with the case's assertions that are true in every step of a
+// result. failures holds those of the result, with the excused ones.
+func (s *Case) Recheck(result *simulation.Result, failures []simulation.Failure) *Recheck {
+	return &Recheck{
+		subject: Prefix(s.Name) + "strategy " + result.Strategy,
+		holding: withoutFailed(s.Scenario.Assertions, failures),
 	}
-	return r
 }
 
 // On returns a doubt for each assertion that another result is the first to break.

@@ -199,15 +199,19 @@ func unweigh(p *replay.Past) {
 
 // playBack measures the assignments that a trace recorded.
 func playBack(ctx context.Context, p *replay.Past) (*simulation.Result, error) {
-	r, err := simulation.PlayBack(ctx, &p.Scenario, RecordedName, p.Answers)
+	scenario := p.Scenario
+	scenario.Compact = true
+	r, err := simulation.PlayBack(ctx, &scenario, RecordedName, p.Answers)
 	if err != nil {
 		return nil, err
 	}
-	for i := range r.Steps {
-		err = cmp.Or(ctx.Err(), judge.Recorded(&r.Steps[i], p.Moments[i].Assignor))
+	for i, step := range r.Expand(simulation.Owners) {
+		judged := *step
+		err = cmp.Or(ctx.Err(), judge.Recorded(&judged, p.Moments[i].Assignor))
 		if err != nil {
 			return nil, err
 		}
+		r.Steps[i].Metrics = judged.Metrics
 	}
 	return r, nil
 }

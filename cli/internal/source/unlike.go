@@ -37,7 +37,7 @@ func (s *Case) unlikeLeader(
 
 // Notes names the inputs of a real group that any preview can only estimate.
 func (s *Case) Notes(a strategy.Assignor, result *simulation.Result) (notes []string) {
-	if s.needsUserData(a) && preview.Reads(a, s.Scenario.UserDataFor) && s.addsMembers(result.Steps) {
+	if s.needsUserData(a) && preview.Reads(a, s.Scenario.UserDataFor) && s.addsMembers(result) {
 		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
 	}
 	if s.Origin != nil && declaresRate(a) && s.Origin.roughRates {
@@ -72,12 +72,12 @@ func readsWeights(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 }
 
 // addsMembers reports whether a step has a member that the input lacks.
-func (s *Case) addsMembers(steps []simulation.Step) bool {
+func (s *Case) addsMembers(result *simulation.Result) bool {
 	known := map[string]bool{}
 	for _, m := range s.Scenario.Group.Members {
 		known[m.ID] = true
 	}
-	return slices.ContainsFunc(steps, func(step simulation.Step) bool {
-		return slices.ContainsFunc(step.Group.Members, func(m strategy.Member) bool { return !known[m.ID] })
+	return result.Ever(func(g *strategy.Group) bool {
+		return slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return !known[m.ID] })
 	})
 }

@@ -35,7 +35,7 @@ func NewSurvey(a strategy.Assignor) *Survey { return &Survey{assignor: a, stride
 // Add adds the group's next state, which the caller must not modify afterwards.
 func (s *Survey) Add(g *strategy.Group) {
 	s.witnesses.Add(s.assignor, g)
-	if !canProbe(g, strategy.SignalsOf(s.assignor)) {
+	if !CanProbe(g, strategy.SignalsOf(s.assignor)) {
 		return
 	}
 

@@ -31,13 +31,10 @@ func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
 // the group's states that have other signals, and only a sample of a large one.
 func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Group) []string {
 	declared := strategy.SignalsOf(a)
-	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool { return !canProbe(g, declared) })
-	if n := len(states); n > 3 {
-		states = []*strategy.Group{states[0], states[n/2], states[n-1]}
-	}
+	states = slices.DeleteFunc(slices.Clone(states), func(g *strategy.Group) bool { return !CanProbe(g, declared) })
 
 	probe := ProbeOf(ctx, a)
-	for _, g := range states {
+	for _, g := range Probed(states) {
 		names := probe.Undeclared(probe.Sample(g), declared)
 		if len(names) > 0 {
 			return names
@@ -46,8 +43,17 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 	return nil
 }
 
-// canProbe reports whether g has members, and signals that are not declared.
-func canProbe(g *strategy.Group, declared []string) bool {
+// Probed returns the first, the middle and the last of the states that can be
+// probed.
+func Probed[State any](states []State) []State {
+	if n := len(states); n > 3 {
+		return []State{states[0], states[n/2], states[n-1]}
+	}
+	return states
+}
+
+// CanProbe reports whether g has members, and signals that are not declared.
+func CanProbe(g *strategy.Group, declared []string) bool {
 	return len(g.Members) > 0 && len(diagnose.OtherSignals(g, declared)) > 0
 }
 

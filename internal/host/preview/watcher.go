@@ -6,7 +6,8 @@ package preview
 type StepWatcher[Step any] interface {
 	// WatchStep gets the whole step, which it must not modify or retain.
 	WatchStep(step *Step)
-	// KeepsSteps reports whether the result must have whole steps. If not, only
-	// the first, the last and the one before each deploy stay whole.
+	// KeepsSteps reports whether the result must have all steps, whole or compact.
+	// If not, it has only figures, except for the first step, the last and the
+	// one before each deploy.
 	KeepsSteps() bool
 }

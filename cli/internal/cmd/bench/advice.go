@@ -55,7 +55,7 @@ func (g *ownGroup) examinePresent(ctx context.Context, width int) error {
 func (o *options) noteUnmodelled() {
 	present := &o.own.present
 	for _, spec := range append([]string{present.spec}, o.strategies...) {
-		o.note(advice.Unmodelled(o.own.description, spec, present.start))
+		o.note(advice.Unmodelled(o.own.description, spec, &simulation.Result{Steps: present.start}))
 	}
 }
 

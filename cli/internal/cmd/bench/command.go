@@ -75,9 +75,6 @@ are partition counts unless you add --weights lag, but strategies still get the
 signal lag. --label and --racks work with --members, and --member-table with any
 group.
 
-Tables and JSON take under 500 MB for any group within the limits. --assert and
---html keep the steps of a run, which takes gigabytes for the largest groups.
-
 Required ACLs for a live group: Describe on the group and on its topics. To use
 measured load, also Describe on the group GROUP.assignkit-load. Nothing in the
 cluster is changed.

@@ -48,7 +48,7 @@ func (h *htmlReport) add(r *bench.Result) error {
 // close adds the current workload to the page.
 func (h *htmlReport) close() error {
 	name := h.first[0].Workload
-	c, err := caseOf(h.first)
+	c, err := caseOf(h.first, len(h.suite.Workloads)*len(h.suite.Strategies))
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
@@ -62,8 +62,9 @@ func (h *htmlReport) close() error {
 }
 
 // caseOf converts one workload's results to a section of the HTML report. The
-// section shows each step's assignment if the results include assignments.
-func caseOf(results []*bench.Result) (section page.Case, err error) {
+// section shows each step's assignment if the results include assignments. For
+// total, see [page.OfResults].
+func caseOf(results []*bench.Result, total int) (section page.Case, err error) {
 	var kept []*simulation.Result
 	for _, r := range results {
 		if r.Simulation != nil {
@@ -72,7 +73,7 @@ func caseOf(results []*bench.Result) (section page.Case, err error) {
 	}
 
 	if len(kept) == len(results) {
-		section, err = page.OfResults("", kept)
+		section, err = page.OfResults("", kept, total)
 		if err != nil {
 			return section, err
 		}

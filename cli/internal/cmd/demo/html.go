@@ -40,7 +40,7 @@ func (s *show) writeHTML() error {
 		for i, g := range s.groups {
 			results = append(results, &simulation.Result{Strategy: g.spec, Steps: s.steps[i][:completed]})
 		}
-		section, err := page.OfResults("", results)
+		section, err := page.OfResults("", results, 0)
 		if err != nil {
 			return fmt.Errorf("--html: %w", err)
 		}

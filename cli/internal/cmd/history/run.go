@@ -424,7 +424,7 @@ func (o *options) page(a *findings) (*page.Data, error) {
 	d := &page.Data{Title: "History of " + a.Group, Command: o.io.Command(), Facts: append(sentences(a), a.remarks...)}
 	d.Facts = append(d.Facts, flags(a, false)...)
 	if len(r.Steps) > 0 {
-		c, err := page.OfResults("", []*simulation.Result{r})
+		c, err := page.OfResults("", []*simulation.Result{r}, 1)
 		if err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ import (
 
 // writeHTML writes the report requested with --html.
 func (o *options) writeHTML(r *replayed) error {
-	c, err := page.OfResults("", r.results)
+	c, err := page.OfResults("", r.results, len(r.results))
 	if err != nil {
 		return err
 	}

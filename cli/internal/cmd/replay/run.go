@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
@@ -83,7 +81,7 @@ func run(ctx context.Context, o *options) (err error) {
 		if err != nil {
 			return err
 		}
-		if err := replays.add(ctx, o, result, assignor, failed); err != nil {
+		if err := replays.add(ctx, o, result, assignor, failed.Reported); err != nil {
 			return err
 		}
 		o.doubts.Add(rerunDoubts()...)
@@ -117,8 +115,7 @@ func (r *replayed) relabel(list []string, assignors []strategy.Assignor) {
 	}
 }
 
-// add adds a result. It drops unneeded step details, which could exhaust
-// memory.
+// add adds a result, with its cost under each protocol.
 func (r *replayed) add(
 	ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure,
 ) error {
@@ -126,28 +123,10 @@ func (r *replayed) add(
 	if err != nil {
 		return fmt.Errorf("%s: %w", result.Strategy, err)
 	}
-	if o.html == "" {
-		strip(result)
-	}
 	r.results = append(r.results, result)
 	r.failed = append(r.failed, failed)
 	r.costs = append(r.costs, costs)
 	return nil
-}
-
-// strip keeps each step's metrics, topics, and withheld and intended partitions,
-// but only the first and last assignment.
-func strip(r *simulation.Result) {
-	for i := 1; i < len(r.Steps)-1; i++ {
-		s := &r.Steps[i]
-		s.Group, s.Moved = &strategy.Group{Topics: s.Group.Topics}, nil
-		kept := strategy.Assignment{Stopped: s.Assignment.Stopped}
-		if v := judge.OfStep(s); v.Withheld+v.Intended > 0 {
-			kept.Unassigned = s.Assignment.Unassigned
-		}
-		s.Assignment = kept
-	}
-	r.Steps = slices.Clip(r.Steps)
 }
 
 // print writes the --save, --junit and --html files, and prints the report only

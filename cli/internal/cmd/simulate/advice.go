@@ -19,7 +19,7 @@ func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
 	for _, result := range out.results {
 		// The advice has said what the default strategy does in the group's client.
 		if r.advice == nil || result.Strategy != defaultStrategy {
-			r.note(advice.Unmodelled(r.group, result.Strategy, result.Steps))
+			r.note(advice.Unmodelled(r.group, result.Strategy, result))
 		}
 	}
 

@@ -12,11 +12,13 @@ import (
 )
 
 // tryOrders repeats a result with other orders of the member IDs. It returns
-// the spans of its figures, or nil if none varies.
+// the spans of its figures, or nil if none varies. For failures, see
+// [source.Case.Recheck].
 func (r *runner) tryOrders(
-	ctx context.Context, input *source.Case, tested candidate, result *simulation.Result, out *outcomes,
+	ctx context.Context, input *source.Case, tested candidate, result *simulation.Result,
+	failures []simulation.Failure, out *outcomes,
 ) (*report.Chance, error) {
-	orders := input.Orders(result.Steps)
+	orders := input.Orders(result)
 	if !leftToChance(input, result, orders) {
 		return nil, nil
 	}
@@ -34,14 +36,14 @@ func (r *runner) tryOrders(
 	// Other orders are made with new IDs. They say nothing about an assignor
 	// that matches or hashes the IDs.
 	script := chance.NewScript(&input.Scenario, result)
-	if !sortsByID(tested.assignor) && !script.Repeats(ctx, orders, tested.assignor) {
+	if !goesByOrder(tested) && !script.Repeats(ctx, orders, tested.assignor) {
 		out.remark("With " + tested.spec +
 			", the result depends on more than the order of member IDs, so other orders " +
 			"were not tried.")
 		return nil, ctx.Err()
 	}
 
-	found, err := r.measureOrders(ctx, input, tested, script, orders, limit, result)
+	found, err := r.measureOrders(ctx, input, tested, script, orders, limit, result, input.Recheck(result, failures))
 	if err != nil || !found.Varies() {
 		return nil, err
 	}
@@ -69,7 +71,7 @@ func leftToChance(s *source.Case, result *simulation.Result, orders chance.Order
 // measureOrders runs up to limit orders, and adds a doubt for each assertion that
 // one of them breaks.
 func (r *runner) measureOrders(ctx context.Context, input *source.Case, tested candidate, script *chance.Script,
-	orders chance.Orders, limit int, result *simulation.Result,
+	orders chance.Orders, limit int, result *simulation.Result, recheck *source.Recheck,
 ) (*report.Chance, error) {
 	const other = "if a broker makes up other member IDs"
 
@@ -79,7 +81,6 @@ func (r *runner) measureOrders(ctx context.Context, input *source.Case, tested c
 		return nil, err
 	}
 	found := report.NewChance(shown)
-	recheck := input.Recheck(ctx, result)
 
 	tried, all := orders.Try(limit)
 	found.All = all
@@ -99,11 +100,13 @@ func (r *runner) measureOrders(ctx context.Context, input *source.Case, tested c
 			r.doubts.Add(text + ". If the real members' order is fixed, name them")
 		}
 
-		shown, err = r.asShown(again)
+		shown, err := r.asShown(again)
 		if err != nil {
 			return nil, err
 		}
-		found.Add(shown)
+
+		// found may keep the result, but needs no step rebuilt.
+		found.Add(&simulation.Result{Strategy: shown.Strategy, Steps: shown.Steps, Hosts: shown.Hosts})
 	}
 	return found, nil
 }

@@ -68,3 +68,10 @@ func sortsByID(a strategy.Assignor) bool {
 	name := strings.TrimPrefix(a.Name(), "cooperative-")
 	return name == "range" || name == "roundrobin"
 }
+
+// goesByOrder reports whether a strategy is known to read nothing of the member
+// IDs but their order. That spares the run that would show it.
+func goesByOrder(c candidate) bool {
+	name, _, _ := strings.Cut(c.spec, "?")
+	return name == "sticky" || sortsByID(c.assignor)
+}

@@ -18,15 +18,9 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 	if !hasWeights(r) {
 		return r, nil
 	}
-	counted := &simulation.Result{Strategy: r.Strategy, Steps: slices.Clone(r.Steps), Hosts: r.Hosts}
-	for i := range counted.Steps {
-		s := &counted.Steps[i]
-		g := *s.Group
-		g.Topics = slices.Clone(g.Topics)
-		for k := range g.Topics {
-			g.Topics[k].Weights = nil
-		}
-		m, err := strategy.Measure(&g, &s.Assignment)
+	counted := r.Map(dropWeights)
+	for i, s := range counted.Expand(simulation.Owners) {
+		m, err := strategy.Measure(s.Group, &s.Assignment)
 		if err != nil {
 			return nil, err
 		}
@@ -35,9 +29,18 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 		// recomputed here.
 		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed
 		m.Policy = s.Metrics.Policy
-		s.Group, s.Metrics = &g, m
+		counted.Steps[i].Metrics = m
 	}
 	return counted, nil
+}
+
+func dropWeights(s *simulation.Step) {
+	g := *s.Group
+	g.Topics = slices.Clone(g.Topics)
+	for k := range g.Topics {
+		g.Topics[k].Weights = nil
+	}
+	s.Group = &g
 }
 
 func hasWeights(r *simulation.Result) bool {

@@ -48,7 +48,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 		}
 		ctx, rerunDoubts := preview.Reruns(ctx, tested.spec, result.Doubts)
 		sim.doubtRun(ctx, &inputs[0], tested, result)
-		sim.note(kafkaRangeNote(ctx, tested, result.Steps))
+		sim.note(kafkaRangeNote(ctx, tested, result))
 		sim.note(dynamicJoinerNote(&inputs[0], result))
 
 		step := firstRebalance(result)
@@ -61,7 +61,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 
 		// Replay that rebalance once for each protocol and phase, and crash the
 		// coordinator in that phase.
-		before := &result.Steps[step-1]
+		before := result.Step(step-1, simulation.Owners)
 		for _, protocol := range o.failoverProtocols() {
 			crashes := failover{strategy: tested.spec, protocol: protocol, event: result.Steps[step].Event}
 			cfg := o.protocols.Config
@@ -121,7 +121,7 @@ func (o *options) failoverProtocols() []protosim.Protocol {
 // non-empty group, or 0 if there is none.
 func firstRebalance(r *simulation.Result) int {
 	for i := 1; i < len(r.Steps); i++ {
-		if r.Steps[i].Rounds > 0 && len(r.Steps[i-1].Group.Members) > 0 {
+		if r.Steps[i].Rounds > 0 && r.Steps[i-1].Metrics.Members > 0 {
 			return i
 		}
 	}

@@ -16,6 +16,7 @@ import (
 // An htmlReport collects the cases for --html.
 type htmlReport struct {
 	wanted  bool
+	cases   int // how many will be added; all have the same number of results
 	data    page.Data
 	deploys report.Deploys
 	facts   []string
@@ -23,7 +24,7 @@ type htmlReport struct {
 
 // add converts one case's results. It does not retain them.
 func (b *htmlReport) add(out *outcomes) error {
-	c, err := page.OfResults(out.name, out.results)
+	c, err := page.OfResults(out.name, out.results, b.cases*len(out.results))
 	if err != nil {
 		return err
 	}

@@ -15,12 +15,13 @@ func (c *outcomes) assertionSentences() (sentences []string) {
 	for i, f := range c.findings {
 		spec := c.results[i].Strategy
 		switch {
-		case f.failed == nil:
-		case len(f.failed) == 0:
+		case f.failed.Reported == nil:
+		case len(f.failed.Reported) == 0:
 			sentences = append(sentences, "With "+spec+", all assertions hold.")
 		default:
-			checks := output.Count(len(f.failed), "check")
-			sentences = append(sentences, fmt.Sprintf("With %s, %s failed, first in %s", spec, checks, &f.failed[0]))
+			checks := output.Count(len(f.failed.Reported), "check")
+			first := &f.failed.Reported[0]
+			sentences = append(sentences, fmt.Sprintf("With %s, %s failed, first in %s", spec, checks, first))
 		}
 	}
 	return sentences
@@ -33,8 +34,8 @@ func (b *htmlReport) addFindings(out *outcomes) {
 	failed.Columns = []page.Column{{Title: "Strategy"}, {Title: "Failure"}}
 	for i, f := range out.findings {
 		spec := out.results[i].Strategy
-		for k := range f.failed {
-			failed.Rows = append(failed.Rows, []page.Cell{page.Text(spec), page.Text(f.failed[k].String())})
+		for k := range f.failed.Reported {
+			failed.Rows = append(failed.Rows, []page.Cell{page.Text(spec), page.Text(f.failed.Reported[k].String())})
 		}
 		if f.explained != nil {
 			b.facts = append(b.facts, prefix+"With "+spec+", "+f.explained.Why)

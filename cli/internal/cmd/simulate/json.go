@@ -15,8 +15,7 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// printJSON runs all cases and prints one document. To save memory, it encodes
-// and releases each case before running the next.
+// printJSON runs all cases and then prints one document.
 func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Case) error {
 	var doc document
 	var notes []string
@@ -36,7 +35,7 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 				doc.last = append(doc.last, ',')
 			}
 			first = false
-			if err := doc.result(cases.name, result, sim.candidateOf(result), cases.findings[k]); err != nil {
+			if err := doc.result(ctx, cases.name, result, sim.candidateOf(result), cases.findings[k]); err != nil {
 				return err
 			}
 		}
@@ -58,15 +57,7 @@ func (o *options) printJSON(ctx context.Context, sim *runner, inputs []source.Ca
 	if err := o.finish(ctx, sim); err != nil {
 		return err
 	}
-	if o.format == output.YAML {
-		return output.Print(o.IO.Out, output.YAML, bytes.Join(doc.pieces(), nil))
-	}
-	for _, piece := range doc.pieces() {
-		if _, err := o.IO.Out.Write(piece); err != nil {
-			return err
-		}
-	}
-	return nil
+	return output.Stream(o.IO.Out, o.format, doc.parts(ctx))
 }
 
 // field adds a field to the open object, unless it is absent.
@@ -86,7 +77,9 @@ func (d *document) field(name string, value any, present bool) error {
 
 // result encodes a result. The other arguments are optional, and each adds
 // fields.
-func (d *document) result(name string, result *simulation.Result, tested candidate, found findings) error {
+func (d *document) result(
+	ctx context.Context, name string, result *simulation.Result, tested candidate, found findings,
+) error {
 	d.last = append(d.last, '{')
 	if name != "" {
 		d.last = groupjson.AppendString(append(d.last, `"case":`...), name)
@@ -101,14 +94,8 @@ func (d *document) result(name string, result *simulation.Result, tested candida
 	}
 
 	d.last = append(d.last, `,"steps":[`...)
-	d.written = map[string]written{}
-	for i := range result.Steps {
-		if i > 0 {
-			d.last = append(d.last, ',')
-		}
-		if err := d.writeStep(&result.Steps[i], protocols.Documents(found.costs, i)); err != nil {
-			return err
-		}
+	if err := d.addSteps(ctx, result, found.costs); err != nil {
+		return err
 	}
 	d.last = append(d.last, ']')
 
@@ -126,8 +113,8 @@ func (d *document) result(name string, result *simulation.Result, tested candida
 
 	// An empty list means that all assertions hold, and nil that there are
 	// none.
-	if found.failed != nil {
-		d.last = appendFailures(d.last, found.failed)
+	if found.failed.Reported != nil {
+		d.last = appendFailures(d.last, found.failed.Reported)
 	}
 	err = d.field("explanation", found.explained, found.explained != nil)
 	d.last = append(d.last, '}')
@@ -151,44 +138,43 @@ func appendFailures(dst []byte, failed []simulation.Failure) []byte {
 }
 
 // writeStep encodes a step, with its cost under each simulated protocol.
-func (d *document) writeStep(step *simulation.Step, costs []protocols.Cost) error {
-	d.roll()
-	d.last = groupjson.AppendString(append(d.last, `{"event":`...), step.Event)
-	d.last = append(d.last, `,"assignment":`...)
-	d.assignment(step.Assignment.Members)
+func (e *stepEncoder) writeStep(step *simulation.Step, costs []protocols.Cost) error {
+	e.text = groupjson.AppendString(append(e.text, `{"event":`...), step.Event)
+	e.text = append(e.text, `,"assignment":`...)
+	e.assignment(step.Assignment.Members)
 
-	d.last = append(d.last, `,"moved":[`...)
+	e.text = append(e.text, `,"moved":[`...)
 	for i := range step.Moved {
 		if i > 0 {
-			d.last = append(d.last, ',')
+			e.text = append(e.text, ',')
 		}
-		d.last = appendMove(d.last, &step.Moved[i])
+		e.text = appendMove(e.text, &step.Moved[i])
 	}
 
 	metrics, err := json.Marshal(step.Metrics)
 	if err != nil {
 		return err
 	}
-	d.last = append(append(d.last, `],"metrics":`...), metrics...)
-	d.last = groupjson.AppendUnassigned(append(d.last, `,"unassigned":`...), step.Assignment.Unassigned)
-	d.last = groupjson.AppendIntended(d.last, step.Assignment.Unassigned)
-	d.last = strconv.AppendInt(append(d.last, `,"rounds":`...), int64(step.Rounds), 10)
+	e.text = append(append(e.text, `],"metrics":`...), metrics...)
+	e.text = groupjson.AppendUnassigned(append(e.text, `,"unassigned":`...), step.Assignment.Unassigned)
+	e.text = groupjson.AppendIntended(e.text, step.Assignment.Unassigned)
+	e.text = strconv.AppendInt(append(e.text, `,"rounds":`...), int64(step.Rounds), 10)
 
 	if idle := report.Idle(step); idle > 0 {
-		d.last = strconv.AppendInt(append(d.last, `,"idle":`...), int64(idle), 10)
+		e.text = strconv.AppendInt(append(e.text, `,"idle":`...), int64(idle), 10)
 	}
-	d.last = groupjson.AppendStopped(d.last, &step.Assignment)
+	e.text = groupjson.AppendStopped(e.text, &step.Assignment)
 	if step.Fallback != "" {
-		d.last = groupjson.AppendString(append(d.last, `,"fallback":`...), step.Fallback)
+		e.text = groupjson.AppendString(append(e.text, `,"fallback":`...), step.Fallback)
 	}
 	if len(costs) > 0 {
 		text, err := json.Marshal(costs)
 		if err != nil {
 			return err
 		}
-		d.last = append(append(d.last, `,"protocols":`...), text...)
+		e.text = append(append(e.text, `,"protocols":`...), text...)
 	}
-	d.last = append(d.last, '}')
+	e.text = append(e.text, '}')
 	return nil
 }
 

@@ -18,17 +18,19 @@ import (
 // kafkaRangeNote says how Kafka's range assignor differs from our strategy
 // range, in the latest step in which it does. It returns "" for any other
 // strategy.
-func kafkaRangeNote(ctx context.Context, c candidate, steps []simulation.Step) string {
+func kafkaRangeNote(ctx context.Context, c candidate, result *simulation.Result) string {
 	ours, isRange := strategy.As[rangeassignor.Assignor](c.assignor)
 	if !isRange || ours.Even {
 		return ""
 	}
 
-	for i, step := range slices.Backward(steps) {
+	for i, figures := range slices.Backward(result.Steps) {
 		// A step without a rebalance has no new assignment to compare.
-		if step.Rounds == 0 {
+		if figures.Rounds == 0 {
 			continue
 		}
+
+		step := result.Step(i, simulation.Owners)
 		kafkas, err := rangeassignor.Assignor{Even: true}.Assign(ctx, step.Group)
 		if err != nil { // the group is valid, so ctx has ended, and the caller stops
 			return ""
@@ -45,7 +47,7 @@ func kafkaRangeNote(ctx context.Context, c candidate, steps []simulation.Step) s
 		switch {
 		case i > 0:
 			difference += fmt.Sprintf(", after step %d", i)
-		case len(steps) > 1:
+		case len(result.Steps) > 1:
 			difference += ", at the start"
 		}
 		return "Kafka's range assignor is range-even, not range. It gives " + difference + "."

@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
@@ -34,7 +35,7 @@ type outcomes struct {
 
 // findings holds what is known of a result beyond its steps. Any field may be nil.
 type findings struct {
-	failed    []simulation.Failure // nil if there are no assertions
+	failed    verdict.Failures
 	explained *explanation.Account // for --explain
 	costs     []protocols.Costs    // for --protocol
 	deploys   []simulation.DeployMoves
@@ -159,9 +160,9 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 		tested := r.candidateOf(result)
 		found := &out.findings[i]
 
-		out.remark(kafkaRangeNote(ctx, tested, result.Steps))
+		out.remark(kafkaRangeNote(ctx, tested, result))
 		r.doubts.Add(input.IdleDoubts(ctx, tested.assignor, result)...)
-		found.chance, err = r.tryOrders(ctx, input, tested, result, out)
+		found.chance, err = r.tryOrders(ctx, input, tested, result, found.failed.All, out)
 		if err != nil {
 			return err
 		}

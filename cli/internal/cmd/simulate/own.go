@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -90,7 +91,8 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 func (c *outcomes) beats(i, k int) (bool, error) {
 	var regret, moves [2]float64
 	for side, index := range []int{i, k} {
-		counted, err := byCounts(c.chanceOf(index).LeastEven)
+		worst := c.chanceOf(index).LeastEven
+		counted, err := byCounts(&simulation.Result{Steps: []simulation.Step{worst.Steps[0], *report.LastStep(worst)}})
 		if err != nil {
 			return false, err
 		}

@@ -50,30 +50,32 @@ func partitionRows(results []*simulation.Result) [][]partitionRow {
 	return rows
 }
 
-// movesByName collects each partition's moves since the baseline assignment.
-func movesByName(r *simulation.Result) map[strategy.TopicPartition][]simulation.MoveKind {
-	steps := r.Steps
-	if startsSettled(r) {
-		steps = steps[1:]
-	}
-	moves := map[strategy.TopicPartition][]simulation.MoveKind{}
-	for i := range steps {
-		for _, m := range steps[i].Moved {
+// A moveTally counts a partition's moves, and has the kind of the last.
+type moveTally struct {
+	count int
+	kind  simulation.MoveKind
+}
+
+// movesByName counts each partition's moves since the baseline assignment.
+func movesByName(r *simulation.Result) map[strategy.TopicPartition]moveTally {
+	moves := map[strategy.TopicPartition]moveTally{}
+	for _, step := range r.Expand(simulation.Moves) { // a settled start has none
+		for _, m := range step.Moved {
 			id := strategy.TopicPartition{Topic: m.Topic, Partition: m.Partition}
-			moves[id] = append(moves[id], m.Kind)
+			moves[id] = moveTally{count: moves[id].count + 1, kind: m.Kind}
 		}
 	}
 	return moves
 }
 
-func moveNote(moves []simulation.MoveKind) string {
-	switch len(moves) {
+func moveNote(moves moveTally) string {
+	switch moves.count {
 	case 0:
 		return ""
 	case 1:
-		return moves[0].String()
+		return moves.kind.String()
 	}
-	return output.Count(len(moves), "move")
+	return output.Count(moves.count, "move")
 }
 
 func ownersByName(members map[string][]strategy.TopicPartitions) map[strategy.TopicPartition]string {

@@ -80,9 +80,9 @@ func (o *options) names(r *simulation.Result, term output.Terminal) *output.Name
 		return output.FullNames()
 	}
 	ids := map[string]bool{}
-	for i := range r.Steps {
-		for id := range r.Steps[i].Assignment.Members {
-			ids[id] = true
+	for _, step := range r.Expand(simulation.Members) {
+		for i := range step.Group.Members {
+			ids[step.Group.Members[i].ID] = true
 		}
 	}
 	return output.ShortNames(slices.Collect(maps.Keys(ids)), term.Width).Prefixed(o.clients)

@@ -236,6 +236,7 @@ func (o *options) runMode(ctx context.Context, r *runner, inputs []source.Case) 
 		return o.runFailover(ctx, r, inputs)
 	}
 	r.htmlReport.wanted = o.html != ""
+	r.htmlReport.cases = len(inputs)
 	if r.verdicts.Keep && !o.doubts.Strict() &&
 		!slices.ContainsFunc(inputs, func(s source.Case) bool { return len(s.Scenario.Assertions) > 0 }) {
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")

@@ -200,7 +200,7 @@ func (r *runner) compareSizes(
 			out.WhatIf = append(out.WhatIf, judged)
 		}
 		if size >= sizes.from && rangeNote == "" {
-			rangeNote = kafkaRangeNote(ctx, tested, result.Steps)
+			rangeNote = kafkaRangeNote(ctx, tested, result)
 		}
 	}
 

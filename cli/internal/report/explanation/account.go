@@ -44,7 +44,7 @@ func Of(
 	ctx context.Context, result *simulation.Result, assignor strategy.Assignor, step int,
 	partition strategy.TopicPartition,
 ) (*Account, error) {
-	played := &result.Steps[step]
+	played := result.Step(step, simulation.Owners)
 	if err := check(played, partition); err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func Of(
 	// An owner that has left is not in the assignor's input, so look for it in
 	// the previous step.
 	if explained.Before == "" && step > 0 {
-		previous := ownerOf(result.Steps[step-1].Assignment.Members, partition)
+		previous := ownerOf(result.Step(step-1, simulation.Owners).Assignment.Members, partition)
 		if previous != "" && explained.Find(previous) == nil {
 			account.Left = previous
 		}
@@ -173,12 +173,20 @@ func nameHint(written string, names []string) string {
 // since finds the partition's owner at the given step, and returns the step in
 // which that member got the partition. It returns -1 if that was before step 0.
 func since(r *simulation.Result, step int, of strategy.TopicPartition) int {
-	owner := ownerOf(r.Steps[step].Assignment.Members, of)
-	for i := step; i > 0; i-- {
-		if ownerOf(r.Steps[i-1].Assignment.Members, of) != owner {
-			return i
+	owner := ownerOf(r.Step(step, simulation.Owners).Assignment.Members, of)
+	got := 0
+	for i, earlier := range r.Expand(simulation.Owners) {
+		if i == step {
+			break
+		}
+		if ownerOf(earlier.Assignment.Members, of) != owner {
+			got = i + 1
 		}
 	}
+	if got > 0 {
+		return got
+	}
+
 	for i := range r.Steps[0].Group.Members {
 		if m := &r.Steps[0].Group.Members[i]; m.ID == owner && partitionlist.Contains(m.Owned, of) {
 			return -1

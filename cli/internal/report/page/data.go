@@ -58,6 +58,9 @@ type Case struct {
 	Topics  []Topic
 	Series  []Series
 
+	// bounds, if not nil, fixes the chart columns; see [plan.columns]. Only the
+	// last step of each then has Loads and Owners.
+	bounds   []int
 	stripped bool // members and topics were dropped to limit the page size
 }
 
@@ -174,6 +177,7 @@ func (c *Case) strip() {
 	}
 	c.Members = nil
 	c.Topics = nil
+	c.bounds = nil
 	c.stripped = true
 	c.Series = slices.Clone(c.Series)
 	for i := range c.Series {

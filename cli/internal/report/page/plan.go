@@ -27,6 +27,11 @@ func newPlan(d *Data) plan {
 	for i := range d.Cases {
 		n += len(d.Cases[i].Series)
 	}
+	return planFor(n)
+}
+
+// planFor returns the plan of a page with n strategy results.
+func planFor(n int) plan {
 	p := plan{mapped: n <= maxMapped, series: max(1, min(n, maxSeries))}
 	p.cells, p.tabled = maxCells/p.series, maxTabled/p.series
 	if !p.mapped {

@@ -13,32 +13,40 @@ import (
 // OfResults builds a case from one or more results of [simulation.Run] for the
 // same scenario. The caller fills in Summary. It fails only for an invalid
 // group.
-func OfResults(name string, results []*simulation.Result) (Case, error) {
+//
+// total is the number of results in all cases of the page, or 0 if that is not
+// known. It tells which steps the heatmaps show, so the case need not hold all.
+func OfResults(name string, results []*simulation.Result, total int) (Case, error) {
 	c := Case{Name: name}
-	first := results[0].Steps
 	collector := newCollector()
-	for i := range first {
-		t, err := strategy.Tabulate(first[i].Group)
+	for _, step := range results[0].Expand(simulation.Members) {
+		t, err := strategy.Tabulate(step.Group)
 		if err != nil {
 			return Case{}, err
 		}
-		c.Events = append(c.Events, first[i].Event)
-		c.Optimum = append(c.Optimum, optimalSkew(t, &first[i].Metrics))
+		c.Events = append(c.Events, step.Event)
+		c.Optimum = append(c.Optimum, optimalSkew(t, &step.Metrics))
 		collector.register(t.Group)
 	}
 	collector.number()
 	c.Members, c.Topics = collector.members, collector.topics
+
+	bounds := split(len(c.Events), len(c.Events))
+	switch budget := planFor(total); {
+	case !budget.mapped:
+		c.strip()
+		bounds = []int{0}
+	case total > 0:
+		c.bounds = budget.columns(len(c.Events))
+		bounds = c.bounds
+	}
+
 	for _, r := range results {
-		s := Series{Name: r.Strategy, Steps: make([]Step, len(r.Steps))}
-		collector.forget()
-		for i := range r.Steps {
-			var err error
-			s.Steps[i], err = collector.step(&r.Steps[i])
-			if err != nil {
-				return Case{}, err
-			}
+		series, err := collector.series(r, bounds[1:])
+		if err != nil {
+			return Case{}, err
 		}
-		c.Series = append(c.Series, s)
+		c.Series = append(c.Series, series)
 	}
 	return c, nil
 }
@@ -52,7 +60,8 @@ func optimalSkew(t *strategy.Table, m *strategy.Metrics) float64 {
 	}
 	start, subscribers := t.Subscriptions()
 	best, err := balance.Optimum(&balance.Problem{
-		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Start: start, Subscribers: subscribers,
+		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(),
+		Start: start, Subscribers: subscribers,
 	}, balance.Options{})
 	if err != nil || best.Stopped != balance.Complete {
 		return math.NaN()
@@ -127,14 +136,34 @@ func (c *collector) forget() {
 	}
 }
 
-// step converts source, keeping only the loads and owners that changed.
-func (c *collector) step(source *simulation.Step) (Step, error) {
+// series converts a result. Only the step before each of the ends gets its loads
+// and owners.
+func (c *collector) series(result *simulation.Result, ends []int) (Series, error) {
+	s := Series{Name: result.Strategy, Steps: make([]Step, len(result.Steps))}
+	for i := range result.Steps {
+		source := &result.Steps[i]
+		verdict := judge.OfStep(source)
+		s.Steps[i] = Step{
+			Metrics: source.Metrics, Rounds: source.Rounds, Withheld: verdict.Withheld, Intended: verdict.Intended,
+		}
+	}
+
+	c.forget()
+	for _, end := range ends {
+		if err := c.addChanges(&s.Steps[end-1], result.Step(end-1, simulation.Owners)); err != nil {
+			return Series{}, err
+		}
+	}
+	return s, nil
+}
+
+// addChanges gives out the loads and owners of source that have changed since
+// the last call.
+func (c *collector) addChanges(out *Step, source *simulation.Step) error {
 	table, err := strategy.Tabulate(source.Group)
 	if err != nil {
-		return Step{}, err
+		return err
 	}
-	verdict := judge.OfStep(source)
-	out := Step{Metrics: source.Metrics, Rounds: source.Rounds, Withheld: verdict.Withheld, Intended: verdict.Intended}
 
 	// Members and partitions are numbered across all steps. Those that this
 	// step lacks stay Gone.
@@ -184,8 +213,8 @@ func (c *collector) step(source *simulation.Step) (Step, error) {
 		}
 	}
 
-	c.compare(&out, loads, owners)
-	return out, nil
+	c.compare(out, loads, owners)
+	return nil
 }
 
 // compare appends the changed loads and owners to out, and saves the new state.

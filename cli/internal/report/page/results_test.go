@@ -49,7 +49,7 @@ func results(t *testing.T, scenario string, specs ...string) []*simulation.Resul
 // Applying each step's differences reproduces the assignments.
 func TestOfResults(t *testing.T) {
 	list := results(t, eventful, "sticky", "range", "roundrobin")
-	c, err := OfResults("eventful", list)
+	c, err := OfResults("eventful", list, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +113,8 @@ func TestOfResults(t *testing.T) {
 
 // Loads use partition weights if there are any.
 func TestWeights(t *testing.T) {
-	c, err := OfResults("", results(t, `{topics: {t: {partitions: 2, weights: [4, 1]}, u: 1}, members: [{id: a, capacity: 2}]}`, "range"))
+	const scenario = `{topics: {t: {partitions: 2, weights: [4, 1]}, u: 1}, members: [{id: a, capacity: 2}]}`
+	c, err := OfResults("", results(t, scenario, "range"), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,7 +127,7 @@ func TestWeights(t *testing.T) {
 // optimum that the page shows.
 func TestOptimum(t *testing.T) {
 	list := results(t, eventful, "sticky")
-	c, err := OfResults("", list)
+	c, err := OfResults("", list, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

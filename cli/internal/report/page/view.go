@@ -301,7 +301,10 @@ func (c *Case) check() error {
 // draw makes the charts of a case.
 func (v *caseView) draw(source *Case, budget *plan) scriptCase {
 	// The strategies share one scale, so all are measured before any is drawn.
-	bounds := budget.columns(len(source.Events))
+	bounds := source.bounds
+	if bounds == nil {
+		bounds = budget.columns(len(source.Events))
+	}
 	columns := make([][]column, len(source.Series))
 	histories := make([]*history, len(source.Series))
 	var limits scale

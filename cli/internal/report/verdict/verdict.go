@@ -40,12 +40,18 @@ type failure struct {
 	text string
 }
 
+// Failures holds the failed assertions of one result.
+type Failures struct {
+	// Reported is empty if all assertions pass, and nil if there are none.
+	Reported []simulation.Failure
+	All      []simulation.Failure // also those that another input excuses
+}
+
 // Check evaluates assertions on one strategy's result, and returns the
 // failures. The subject string is prepended to messages and to the JUnit suite
-// name. If all assertions pass, the slice is empty but not nil. If there are no
-// assertions, it is nil.
+// name.
 func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation.Result,
-	assertions []*simulation.Assertion) ([]simulation.Failure, error) {
+	assertions []*simulation.Assertion) (Failures, error) {
 	if len(assertions) > 0 {
 		v.Doubts.Checking()
 	}
@@ -54,16 +60,16 @@ func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation
 	if len(assertions) > 0 && !hasPartitions(result) {
 		const text = "the assertions have nothing to check: no member subscribes to an existing topic at any step"
 		if slices.ContainsFunc(assertions, func(a *simulation.Assertion) bool { return !v.Subjects.exists(ctx, a) }) {
-			return nil, errors.New(subject + text)
+			return Failures{}, errors.New(subject + text)
 		}
 		v.Note(subject + text)
 	}
 
-	failures, doubts, err := simulation.AssertWithDoubts(ctx, result, assertions)
+	all, doubts, err := simulation.AssertWithDoubts(ctx, result, assertions)
 	if err != nil {
-		return nil, fmt.Errorf("%s%w", subject, err)
+		return Failures{}, fmt.Errorf("%s%w", subject, err)
 	}
-	failures, excused := v.Subjects.Excuse(ctx, assertions, failures)
+	failures, excused := v.Subjects.Excuse(ctx, assertions, slices.Clone(all))
 	for _, text := range excused {
 		v.Note(subject + text)
 	}
@@ -72,7 +78,7 @@ func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation
 	}
 
 	if len(assertions) == 0 {
-		return nil, nil
+		return Failures{}, nil
 	}
 	if failures == nil {
 		failures = []simulation.Failure{} // nil would mean that there were no assertions
@@ -89,7 +95,7 @@ func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation
 	if v.Keep {
 		v.suites = append(v.suites, newSuite(subject, result, assertions, failures))
 	}
-	return failures, nil
+	return Failures{Reported: failures, All: all}, nil
 }
 
 // Settle finishes a case and sorts its listed failures by step. Call it after
