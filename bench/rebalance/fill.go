@@ -52,7 +52,8 @@ type loadWriter struct {
 	topic   string
 	value   func() []byte
 	stamped bool
-	written uint64 // the number of stamped records
+	written uint64            // the number of stamped records
+	number  func(*kgo.Record) // nil unless the load is keyed
 	failed  atomic.Pointer[error]
 }
 
@@ -63,11 +64,15 @@ func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
 		random := rand.New(rand.NewPCG(1, 2))
 		w.value, codec = func() []byte { return jsonValue(random, l.Size) }, kgo.ZstdCompression()
 	}
+	if l.Keyed {
+		order, random := newKeyOrder(l), rand.New(rand.NewPCG(1, 2))
+		w.number = func(r *kgo.Record) { order.number(r, l.Partitions, random) }
+	}
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(l.Brokers...), kgo.ProducerBatchCompression(codec),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100),
 	}
-	if l.Memory {
+	if l.Memory || l.Keyed {
 		opts = append(opts, kgo.ProducerBatchMaxBytes(memoryBatch))
 	}
 	var err error
@@ -77,6 +82,9 @@ func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
 
 func (w *loadWriter) write(ctx context.Context, partition int32) {
 	record := &kgo.Record{Topic: w.topic, Partition: partition, Value: w.value()}
+	if w.number != nil {
+		w.number(record)
+	}
 	if w.stamped {
 		record.Key = fmt.Append(nil, w.written)
 		record.Value = stamp(record.Value, w.written)

@@ -51,6 +51,16 @@ type load struct {
 	Stamped bool `json:"stamped"`
 	// Memory selects a [slowHandler] and a memory limit.
 	Memory bool `json:"memory"`
+	// Keyed records of a backlog have a key, and numbers for a [keyOrder].
+	Keyed bool `json:"keyed"`
+}
+
+// copies describes the topic to which a transactional reader writes.
+func (l *load) copies() load {
+	if l.Keyed {
+		return load{Brokers: l.Brokers, Topic: l.Topic + "-copies", Partitions: l.Partitions}
+	}
+	return load{Brokers: l.Brokers, Topic: "copies", Partitions: loadPartitions}
 }
 
 const (
@@ -61,7 +71,7 @@ const (
 
 // A reader reads all partitions of a topic until ctx or the process ends. It
 // calls tally.add for each record, in a backlog never concurrently for one
-// partition.
+// partition, unless the load is keyed.
 type reader struct {
 	name string
 	read func(ctx context.Context, l load, t *tally) error
@@ -92,6 +102,7 @@ type tally struct {
 	complete   sync.WaitGroup            // counts the partitions that are not fully read
 	first      atomic.Pointer[time.Time] // when the first record arrived
 	slow       *slowHandler              // nil unless memory is measured
+	keys       *keyOrder                 // nil unless the load is keyed
 
 	// If the load has a Rate, only these fields are used. They can be
 	// sampled while the reader runs.
@@ -116,6 +127,9 @@ func newTally(l load) *tally {
 	if l.Stamped {
 		t.arrivals = newArrivals(l)
 	}
+	if l.Keyed {
+		t.keys = newKeyOrder(l)
+	}
 	if l.Memory {
 		t.slow = newSlowHandler(l)
 	}
@@ -123,6 +137,10 @@ func newTally(l load) *tally {
 }
 
 func (t *tally) add(partition int32, value []byte) {
+	if t.keys != nil {
+		t.keys.add(value)
+		return
+	}
 	if t.slow != nil {
 		t.slow.handle(value)
 		return
@@ -347,7 +365,7 @@ func child(text string, out, stderr io.Writer) int {
 	started := time.Now()
 	counts := newTally(workload)
 	failed := make(chan error, 1)
-	for _, r := range slices.Concat(readers, dropInReaders, logEndReaders, memoryReaders) {
+	for _, r := range slices.Concat(readers, dropInReaders, logEndReaders, memoryReaders, deliveryReaders) {
 		if r.name == workload.Reader {
 			go func() { failed <- r.read(context.Background(), workload, counts) }()
 		}
@@ -361,6 +379,8 @@ func child(text string, out, stderr io.Writer) int {
 		switch {
 		case workload.Memory:
 			wait = counts.slow.measure
+		case workload.Keyed:
+			wait = func() (usage, error) { return counts.keys.measure(started) }
 		case workload.Stamped:
 			wait = func() (usage, error) { return measureLogEnd(workload, counts) }
 		case workload.Rate > 0:

@@ -121,21 +121,37 @@ func readTransact(ctx context.Context, l load, t *tally) error {
 	if err != nil {
 		return err
 	}
-	return s.Run(ctx, func(_ context.Context, b *consumer.Batch, out *transact.Output) error {
+
+	topic := l.copies().Topic
+	if l.Keyed {
+		t.keys.commits.Add(1)
+		go func() {
+			<-t.keys.done
+			s.Stop()
+		}()
+	}
+	err = s.Run(ctx, func(_ context.Context, b *consumer.Batch, out *transact.Output) error {
 		for i := range b.Messages {
-			value := b.Messages[i].Value
-			t.add(b.Partition, value)
-			err := out.Produce(&sarama.ProducerMessage{Topic: copiesTopic, Value: sarama.ByteEncoder(value)})
-			if err != nil {
+			m := &b.Messages[i]
+			t.add(b.Partition, m.Value)
+			record := &sarama.ProducerMessage{Topic: topic, Value: sarama.ByteEncoder(m.Value)}
+			if l.Keyed {
+				record.Key = sarama.ByteEncoder(m.Key)
+			}
+			if err := out.Produce(record); err != nil {
 				return err
 			}
 		}
 		return nil
 	})
-}
+	if err != nil || !l.Keyed {
+		return err
+	}
 
-// copiesTopic gets the output of [readTransact].
-const copiesTopic = "copies"
+	t.keys.commits.Done()
+	<-ctx.Done()
+	return ctx.Err()
+}
 
 // memoryTable returns a row for each memory workload.
 func (r *Report) memoryTable() table {

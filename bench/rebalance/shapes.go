@@ -22,6 +22,7 @@ type shape struct {
 	dropIn      bool    // the readers are dropInReaders
 	logEnd      bool    // the results are in logEndTable
 	memory      bool    // the results are in memoryTable
+	keyed       bool    // the readers are those of deliveryColumns
 
 	round time.Duration // estimated time to run every reader once
 }
@@ -50,6 +51,7 @@ var shapes = []shape{
 		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
 		partitions: 2000, size: 200, rate: 100, round: 28 * time.Second,
 	},
+	deliveriesShape(12), deliveriesShape(600),
 	dropInShape(1), dropInShape(8), dropInShape(64),
 	{
 		name: logEndName + "-500", title: "500 records/s", logEnd: true,
@@ -106,6 +108,12 @@ func (s *shape) readers() []string {
 			names = append(names, c.reader)
 		}
 		return names
+	case s.keyed:
+		var names []string
+		for _, c := range deliveryColumns {
+			names = append(names, c.against, c.reader)
+		}
+		return names
 	case s.dropIn:
 		return []string{dropInBaseline, dropInReader}
 	case s.logEnd && s.rate > 0:
@@ -143,6 +151,10 @@ func (s *shape) load(opts *options, brokers []string) load {
 	if s.dropIn {
 		workload.Topic = s.name
 		workload.FromFirst = true
+	}
+	if s.keyed {
+		workload.Topic = s.name
+		workload.Keyed = true
 	}
 	if s.memory {
 		workload.Topic = s.name
@@ -189,9 +201,8 @@ func (m *runner) throughput(ctx context.Context, brokers []string, list []shape,
 		if err := fill(ctx, workload); err != nil {
 			return err
 		}
-		if workload.Memory {
-			// The transactional reader needs a topic for its output.
-			if err := fill(ctx, load{Brokers: brokers, Topic: copiesTopic, Partitions: loadPartitions}); err != nil {
+		if workload.Memory || workload.Keyed {
+			if err := fill(ctx, workload.copies()); err != nil {
 				return err
 			}
 		}
@@ -274,7 +285,7 @@ func (m *runner) takeTurns(ctx context.Context, spec *shape, workload load, roun
 func (o *options) profileFile(s *shape, reader string) string {
 	switch {
 	case o.profiles == "":
-	case s.logEnd:
+	case s.logEnd, s.keyed:
 		return filepath.Join(o.profiles, s.name+"-"+strings.ReplaceAll(reader, " ", "-")+".pprof")
 	case reader == dropInReader || reader == recordReader:
 		return filepath.Join(o.profiles, s.name+".pprof")
@@ -355,6 +366,11 @@ func trickleTable(s *shape, result Shape) table {
 
 // franzPeer returns the franz-go reader whose handler does the same work.
 func franzPeer(reader string) string {
+	for _, c := range deliveryColumns {
+		if reader == c.reader || reader == c.against {
+			return c.against
+		}
+	}
 	if readsValues(reader) {
 		return franzValueReader
 	}

@@ -13,8 +13,8 @@ import (
 func (r *Report) writeSummary(w io.Writer) error {
 	tables := []table{
 		r.pauseSummary(""), r.pauseSummary("consumer-"), r.applicationSummary(),
-		r.costSummary(costColumns), r.costSummary(reuseColumns), r.dropInTable(),
-		r.logEndTable(), r.networkTable(), r.memoryTable(),
+		r.costSummary(costColumns, false), r.costSummary(reuseColumns, false), r.costSummary(deliveryColumns, true),
+		r.dropInTable(), r.logEndTable(), r.networkTable(), r.memoryTable(),
 	}
 	separator := ""
 	for _, t := range tables {
@@ -131,9 +131,9 @@ var costColumns = []costColumn{
 	{"CPU: MeasureLoad ÷ Run", loadReader, recordReader, ofCPU},
 }
 
-// costSummary returns a row for each throughput workload, with assignkit's CPU
-// time and throughput relative to the other clients'.
-func (r *Report) costSummary(columns []costColumn) table {
+// costSummary returns a row for each keyed or each other throughput workload,
+// with assignkit's CPU time and throughput relative to the other clients'.
+func (r *Report) costSummary(columns []costColumn, keyed bool) table {
 	t := table{head: []string{"records"}}
 	for _, column := range columns {
 		t.head = append(t.head, column.head)
@@ -143,7 +143,7 @@ func (r *Report) costSummary(columns []costColumn) table {
 		if i > 0 {
 			loads = r.shape(s.name).Loads
 		}
-		if len(loads) == 0 || s.dropIn || s.memory || s.logEnd {
+		if len(loads) == 0 || s.keyed != keyed || s.dropIn || s.memory || s.logEnd {
 			continue
 		}
 		row := []string{s.title}
