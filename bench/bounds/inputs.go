@@ -27,6 +27,7 @@ var inputs = map[string]input{
 	"broker.bin":   writeRequest(pipe.Broker),
 	"group.tsv":    writeForJava,
 
+	"least.json":      writeRepeated("", `{"topics":{"t":1},"members":[{"id":"a","topics":["t"]}]}`, 1, "\n"),
 	"long-line.jsonl": writeRepeated(`{"v":1,"kind":"rebalance","reason":"`, "x", 70<<20, "\"}\n"),
 	"long.txt":        writeRepeated("", "a line of something else\n", 3<<20, ""),
 	"long.yaml":       writeRepeated("topics: {orders: 1}\nmembers:\n", "  - a-member-with-a-name\n", 3<<20, ""),

@@ -110,17 +110,12 @@ func measureAll(ctx context.Context, o options) ([]result, error) {
 				fixtures[dir] = created
 			}
 
-			c, err := r.prepare(ctx, built, fixtures[dir])
-			if err != nil {
-				return results, fmt.Errorf("preparing %s: %w", name, err)
-			}
-			fmt.Fprintf(o.progress, "%s: %s\n", name, c)
-
 			bound := r.job.bound(size)
-			used, err := c.measure(ctx, bound)
+			used, err := r.measure(ctx, built, fixtures[dir], bound)
 			if err != nil {
-				return results, fmt.Errorf("running %s: %w", name, err)
+				return results, fmt.Errorf("%s: %w", name, err)
 			}
+			fmt.Fprintf(o.progress, "%s: %s\n", name, used.command)
 			results = append(results, result{name: name, group: d, bound: bound, usage: used, problem: r.check(used)})
 		}
 	}

@@ -63,6 +63,7 @@ type usage struct {
 	Memory int // the peak resident bytes of the largest process
 	Exit   int // -1 after a signal
 
+	command        command
 	cutOff         bool
 	stdout, stderr capture
 }
@@ -96,7 +97,7 @@ func (c command) measure(ctx context.Context, bound time.Duration) (*usage, erro
 	running, cancel := context.WithTimeout(ctx, 10*limit)
 	defer cancel()
 
-	used := &usage{}
+	used := &usage{command: c}
 	file := filepath.Join(c.dir, "usage.json")
 	cmd := exec.CommandContext(running, self,
 		append([]string{asMeter, file, strconv.Itoa(int(limit.Seconds()))}, c.args...)...)

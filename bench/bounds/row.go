@@ -57,6 +57,30 @@ type row struct {
 	served bool   // standard output has the messages of package pipe
 }
 
+// measure runs the row. It leaves out the start of a plugin, which a host pays
+// once and not in each rebalance.
+func (r row) measure(ctx context.Context, built *programs, f *fixture, bound time.Duration) (*usage, error) {
+	c, err := r.prepare(ctx, built, f)
+	if err != nil {
+		return nil, err
+	}
+	used, err := c.measure(ctx, bound)
+	if err != nil || !strings.HasPrefix(r.policy.name, "plugin:") {
+		return used, err
+	}
+
+	c, err = row{policy: r.policy, command: "assign -s $spec least.json"}.prepare(ctx, built, f)
+	if err != nil {
+		return nil, err
+	}
+	start, err := c.measure(ctx, bound)
+	if err != nil {
+		return nil, err
+	}
+	used.CPU = max(0, used.CPU-start.CPU)
+	return used, nil
+}
+
 var word = regexp.MustCompile(`'[^']*'|\S+`)
 
 // prepare builds the programs and writes the files that the row needs.
