@@ -235,6 +235,16 @@ func TestLargeGroupIsBalancedWithinTheBudget(t *testing.T) {
 	}
 }
 
+func TestLocalSearchBalancesALargeGroupWithinTheBudget(t *testing.T) {
+	policy := mustNew(t, rules.Config{Eligible: goldOnly, Prefer: `member.labels.tier == "gold" ? 1 : 0`})
+
+	got, err := policy.Assign(t.Context(), doubled())
+
+	if err != nil || got.Stopped != "" {
+		t.Errorf("Stopped, error = %q, %v, want neither", got.Stopped, err)
+	}
+}
+
 func BenchmarkDoubledGroup(b *testing.B) {
 	g := doubled()
 	policy := mustNew(b, rules.Config{Eligible: goldOnly})

@@ -105,6 +105,13 @@ func (s *solver) tryMoves(best *proposal, giver, receiver int32, ideal float64) 
 // items, it tries the two swaps whose net weight is closest to the ideal, from
 // below and from above.
 func (s *solver) trySwaps(best *proposal, giver, receiver int32, ideal float64) {
+	// A swap lowers the giver's load only if it gets a lighter item back. With
+	// equal weights none does, and the search would use up the budget.
+	gives, gets := s.held[giver], s.held[receiver]
+	if len(gives) == 0 || len(gets) == 0 || s.item[gives[len(gives)-1]].weight <= s.item[gets[0]].weight {
+		return
+	}
+
 	s.given = s.listMovable(giver, receiver, s.given)
 	s.got = s.listMovable(receiver, giver, s.got)
 	s.spend(len(s.held[giver]) + len(s.held[receiver]) + 2*len(s.got))
