@@ -16,9 +16,10 @@ import (
 // allowed because an assignor may choose a different assignment in the second.
 const maxRounds = 3
 
-// maxRoundsIfStable replaces maxRounds if the assignor would keep its first
-// result. A leader completes that result without a warning, whatever the later
-// rounds choose. [strategy.Choose] may need this in a large [Options.Like].
+// maxRoundsIfStable replaces maxRounds if the second round chooses other moves,
+// but the assignor would keep its first result. A leader then completes that
+// result without a warning. [strategy.Choose] may need this in a large
+// [Options.Like].
 const maxRoundsIfStable = 2 * maxRounds
 
 // checkCooperative repeats rebalances until the assignment is stable. In each
@@ -50,6 +51,7 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 	// shows that the assignor keeps its own result.
 	group := start
 	first := assignment
+	var second strategy.Assignment
 	limit := maxRounds
 	for round := 2; round <= limit+1; round++ {
 		group = testGroup{fmt.Sprintf("%s, round %d", start.name, round), nextRound(group.Group, &assignment)}
@@ -62,7 +64,10 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 		if owns(group.Group, &assignment) && !assignment.Withholds() {
 			return
 		}
-		if round == maxRounds+1 && c.wouldKeep(start, &first) {
+		if round == 2 {
+			second = assignment
+		}
+		if round == maxRounds+1 && c.leaderCompletes(start, &first, &second) {
 			limit = maxRoundsIfStable
 		}
 	}
@@ -71,15 +76,19 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 	c.faultAt(start, p)
 }
 
-// wouldKeep reports whether an assignment moves partitions, and the assignor
-// changes nothing once each has reached the member that it is withheld for.
-func (c *checker) wouldKeep(start testGroup, assignment *strategy.Assignment) bool {
+// leaderCompletes reports whether the second round has chosen other moves than
+// the first, although the assignor changes nothing once those are complete.
+func (c *checker) leaderCompletes(start testGroup, first, second *strategy.Assignment) bool {
 	table, err := strategy.Tabulate(start.Group)
-	if err != nil || !assignment.Withholds() {
+	if err != nil || !first.Withholds() {
+		return false
+	}
+	owners := handover.Destinations(table, first)
+	if slices.Equal(owners, handover.Destinations(table, second)) {
 		return false
 	}
 
-	complete := table.Assignment(handover.Destinations(table, assignment))
+	complete := table.Assignment(owners)
 	group := testGroup{start.name + ", once its moves are complete", nextRound(start.Group, &complete)}
 	got := c.assign(context.Background(), c.shared, group)
 	return got.err == nil && owns(group.Group, &got.answer) && !got.answer.Withholds()

@@ -1,6 +1,8 @@
 package strategytest
 
 import (
+	"context"
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -44,6 +46,53 @@ func TestStillMovingNamesTheFirstPartitionThatChanges(t *testing.T) {
 
 		if got := stillMoving(group, &assignment); got != c.want {
 			t.Errorf("%s: stillMoving = %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+// A wanderer looks up its result by the present owners. Each has a letter for
+// each partition, or "-" for no owner. It keeps what it does not know.
+type wanderer map[string]string
+
+func (wanderer) Name() string { return "wanderer" }
+
+func (w wanderer) Assign(_ context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	table, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+
+	owners := slices.Clone(table.Keepers())
+	present := make([]byte, len(owners))
+	for i, owner := range owners {
+		present[i] = "-ab"[owner+1]
+	}
+	for i, letter := range w[string(present)] {
+		owners[i] = letter - 'a'
+	}
+	return table.Assignment(owners), nil
+}
+
+func TestMoreRoundsAreAllowedIfTheFirstResultIsStable(t *testing.T) {
+	group := decode(t, `{"topics":{"t":4},"members":[
+		{"id":"a","topics":["t"],"owned":{"t":[0,1,2,3]}}, {"id":"b","topics":["t"]}]}`)
+	for name, c := range map[string]struct {
+		afterFirst string // the result once the first one is complete
+		wantFault  bool
+	}{
+		"stable":   {afterFirst: "baaa"},
+		"unstable": {afterFirst: "abaa", wantFault: true},
+	} {
+		assignor := strategy.Cooperative(wanderer{
+			"aaaa": "baaa", "-aaa": "abaa", "a-aa": "aaba", "aa-a": "aaab", "aaa-": "aaab", "baaa": c.afterFirst,
+		})
+		checks := newChecker(Options{}, func() strategy.Assignor { return assignor })
+		checks.groups = []testGroup{{name, group}}
+
+		faults := checks.apply(rule{name: "cooperative", check: checkCooperative})
+
+		if (len(faults) > 0) != c.wantFault {
+			t.Errorf("%s: faults = %v, want some: %t", name, faults, c.wantFault)
 		}
 	}
 }
