@@ -92,6 +92,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Function(lookupName, opts.lookup, (func(any, any, any) any)(nil)),
 		expr.Function(emptyName, nilIfEmpty, (func(any) any)(nil)),
 		expr.Function(checkName, opts.check, (func(any, string, any) bool)(nil)),
+		expr.Function(containsName, contains, (func(any, any) bool)(nil)),
 		expr.Function(inRangeName, inRange, (func(any, int, int, any) bool)(nil)),
 	)
 
@@ -106,6 +107,7 @@ func options(opts Options, visitor *guard) []expr.Option {
 		expr.Patch(arithmetic{visitor.root, visitor.comparisons}),
 		expr.Patch(characters{}),
 		expr.Patch(counterexamples{visitor, opts}),
+		expr.Patch(textLists{}),
 		expr.Patch(hoisting),
 		expr.Patch(hoisting.trigger()),
 		expr.Patch(ranges{}),
