@@ -1,10 +1,9 @@
 package history
 
 import (
-	"bufio"
 	"bytes"
-	"encoding/json"
-	"io"
+	"errors"
+	"iter"
 
 	"github.com/assignkit/assignkit/cli/internal/history"
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -13,7 +12,7 @@ import (
 )
 
 // doc is the stable JSON format described in docs/reference/formats.md. It
-// omits the generations, which writeJSON streams separately.
+// omits the generations, which [parts] streams separately.
 type doc struct {
 	Group   string     `json:"group"`
 	Summary summaryDoc `json:"summary"`
@@ -136,41 +135,35 @@ type moveDoc struct {
 	Kind      string `json:"kind"`
 }
 
-// writeJSON streams one generation at a time, as the whole document can be
-// large.
-func writeJSON(w io.Writer, a *findings) error {
-	head, err := output.EncodeJSON(document(a))
-	if err != nil {
-		return err
-	}
-	b := bufio.NewWriterSize(w, 1<<16)
-	_, _ = b.Write(bytes.TrimSuffix(head, []byte("}\n"))) // Flush reports any write error
-	_, _ = b.WriteString(`,"generations":[`)
-	first := true
-	err = a.Walk(func(g *history.Generation, moves []history.Move) error {
-		if !first {
-			_ = b.WriteByte(',')
-		}
-		first = false
-		text, err := output.EncodeJSON(generation(g, moves))
-		if err == nil {
-			_, err = b.Write(bytes.TrimSuffix(text, []byte("\n")))
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	_, _ = b.WriteString("]}\n")
-	return b.Flush()
-}
+// errStopped ends a walk whose reader wants no more.
+var errStopped = errors.New("stopped")
 
-func writeYAML(w io.Writer, a *findings) error {
-	var b bytes.Buffer
-	if err := writeJSON(&b, a); err != nil {
-		return err
+// parts returns the JSON document one generation at a time, as the whole can be
+// large.
+func parts(a *findings) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		text, err := output.EncodeJSON(document(a))
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+
+		// The head waits for what follows, so that an empty list is in one part.
+		text = append(bytes.TrimSuffix(text, []byte("}\n")), `,"generations":[`...)
+		separator := ""
+		err = a.Walk(func(g *history.Generation, moves []history.Move) error {
+			encoded, err := output.EncodeJSON(generation(g, moves))
+			text = append(append(text, separator...), bytes.TrimSuffix(encoded, []byte("\n"))...)
+			if !yield(text, err) || err != nil {
+				return errStopped
+			}
+			text, separator = text[:0], ","
+			return nil
+		})
+		if err == nil {
+			yield(append(text, "]}\n"...), nil)
+		}
 	}
-	return output.Print(w, output.YAML, json.RawMessage(b.Bytes()))
 }
 
 func document(a *findings) doc {

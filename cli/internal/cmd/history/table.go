@@ -16,11 +16,8 @@ import (
 const shown = 20
 
 func (o *options) print(a *findings) error {
-	switch o.format {
-	case output.JSON:
-		return writeJSON(o.io.Out, a)
-	case output.YAML:
-		return writeYAML(o.io.Out, a)
+	if o.format == output.JSON || o.format == output.YAML {
+		return output.Stream(o.io.Out, o.format, parts(a))
 	}
 	r := &report{findings: a, term: output.Terminal{Color: o.io.Color}, wide: o.format == output.Wide}
 	if !r.wide {
