@@ -135,7 +135,7 @@ func (c command) measure(ctx context.Context, bound time.Duration) (*usage, erro
 	if err := json.Unmarshal(text, used); err != nil {
 		return nil, err
 	}
-	used.cutOff = used.Exit != 0 && used.CPU > limit*95/100
+	used.cutOff = used.Exit != 0 && used.CPU > limit*3/4 // the kernel counts the limit only roughly
 	if match := setup.FindSubmatch(used.stdout.head); match != nil {
 		spent, err := time.ParseDuration(string(match[1]))
 		used.CPU -= spent
