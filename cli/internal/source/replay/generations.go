@@ -67,6 +67,7 @@ func (g *Generations) Add(file string, r *trace.Rebalance) error {
 	if at > g.first {
 		share(kept.Asked, g.list[at-1])
 	}
+	shareKept(kept)
 	g.list = slices.Insert(g.list, at, kept)
 	return nil
 }
@@ -106,6 +107,20 @@ func share(g *strategy.Group, before *trace.Rebalance) {
 		}
 		if list := before.Answer.Members[m.ID]; len(list) > 0 && partitionlist.Equal(m.Owned, list) {
 			m.Owned = list
+		}
+	}
+}
+
+// shareKept saves memory by reusing the lists of the members whose assignment
+// is what they own.
+func shareKept(r *trace.Rebalance) {
+	if r.Answer == nil {
+		return
+	}
+	for i := range r.Asked.Members {
+		m := &r.Asked.Members[i]
+		if len(m.Owned) > 0 && partitionlist.Equal(m.Owned, r.Answer.Members[m.ID]) {
+			r.Answer.Members[m.ID] = m.Owned
 		}
 	}
 }
