@@ -157,7 +157,8 @@ func watchBatches(t *testing.T, c *embedded.Cluster, see func([]kmsg.RecordBatch
 
 func TestLimitsOfARequest(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
-		const records, mostRecords, mostBytes = 200, 7, 1000
+		const records = 200
+		const mostRecords, mostBytes = 7, 1000
 		c := startCluster(t, 1, records)
 		watchBatches(t, c, func(batches []kmsg.RecordBatch) {
 			var sum int32
