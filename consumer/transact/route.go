@@ -37,6 +37,9 @@ func (p *producer) route(parts []*part) ([]*queue, error) {
 	var view sarama.ProducerMessage // shared, as each would be an allocation
 	for _, from := range parts {
 		for i := range from.messages {
+			if err := p.gate.Cause(); err != nil { // the partitioner may be slow
+				return nil, err
+			}
 			m := &from.messages[i]
 			m.copyTo(&view)
 			q, err := p.topics[m.topic].choose(&view)
@@ -64,6 +67,9 @@ func (p *producer) intercept(parts []*part) ([]*part, error) {
 	for n, from := range parts {
 		changed[n] = &part{at: from.at, first: from.first, messages: make([]message, len(from.messages))}
 		for i := range from.messages {
+			if err := p.gate.Cause(); err != nil {
+				return nil, err
+			}
 			m := new(sarama.ProducerMessage)
 			from.messages[i].copyTo(m)
 			m.Headers = slices.Clone(m.Headers)

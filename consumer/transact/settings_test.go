@@ -2,6 +2,7 @@ package transact_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/transact"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -233,4 +235,41 @@ func TestRetriesOfABatch(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSlowHooksDoNotHoldUpAStop(t *testing.T) {
+	slow := func(*sarama.ProducerMessage) { time.Sleep(time.Second) }
+	for name, configure := range map[string]func(*sarama.Config){
+		"interceptor": func(c *sarama.Config) { c.Producer.Interceptors = []sarama.ProducerInterceptor{onSend(slow)} },
+		"partitioner": func(c *sarama.Config) {
+			c.Producer.Partitioner = func(string) sarama.Partitioner { return firstPartition(slow) }
+		},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			c := startCluster(t, 1, 100)
+			cfg := config(c, "a")
+			cfg.Consumer.CloseTimeout = 10 * time.Second
+			configure(cfg.Consumer.Sarama)
+			a := start(t, cfg, copying)
+			time.Sleep(10 * time.Second)
+
+			began := time.Now()
+			a.Stop()
+			err := a.Result()
+			took := time.Since(began)
+			if took > cfg.Consumer.CloseTimeout || !errors.As(err, new(*callbacks.CommitError)) {
+				t.Errorf("Run returned %v after %v, want a CommitError within CloseTimeout", err, took)
+			}
+		})
+	}
+}
+
+// firstPartition is a partitioner that calls itself for each message.
+type firstPartition func(*sarama.ProducerMessage)
+
+func (firstPartition) RequiresConsistency() bool { return true }
+
+func (f firstPartition) Partition(m *sarama.ProducerMessage, _ int32) (int32, error) {
+	f(m)
+	return 0, nil
 }

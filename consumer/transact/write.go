@@ -14,8 +14,8 @@ import (
 )
 
 // requestBytes bounds the batches that share a Produce request, and so the
-// buffers for each broker.
-const requestBytes = 4 << 20
+// buffers for each broker. Less would slow a backlog to a distant broker.
+const requestBytes = 16 << 20
 
 // write sends the messages of parts, and waits until all are acknowledged or one
 // has failed for good. That failure is a [*ProduceError].

@@ -12,6 +12,10 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
+// zstdWindow covers a batch of the default size. The library's own would cost
+// 16 MiB for each broker.
+const zstdWindow = 1 << 20
+
 // A compressor appends the compressed src to dst.
 type compressor func(dst, src []byte) ([]byte, error)
 
@@ -53,7 +57,8 @@ func newCompressor(codec sarama.CompressionCodec, level int) (compressor, error)
 		if level != sarama.CompressionLevelDefault {
 			speed = zstd.EncoderLevelFromZstd(level)
 		}
-		w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1))
+		w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1),
+			zstd.WithWindowSize(zstdWindow))
 		return func(dst, src []byte) ([]byte, error) { return w.EncodeAll(src, dst), nil }, err
 	}
 	return nil, fmt.Errorf("unknown compression codec %d", codec)
