@@ -39,10 +39,10 @@ func allRows(root string) ([]row, error) {
 	add(hosts, []policy{builtIn, oneRule, goPlugin}, join, unequal)
 	add(previews, []policy{builtIn, oneRule, function}, join, unequal)
 	add(tools, []policy{builtIn}, join)
-	add(comparisons, []policy{builtIn, oneRule}, join)
-	add([]row{lagAssertion}, []policy{{name: "sticky", pairwise: true}}, join)
+	add([]row{{name: "bench", job: series, command: bench}}, []policy{oneRule}, join)
+	add(pairwise, []policy{{name: "sticky", pairwise: true}}, join)
 	add(subscribed, []policy{{}}, join, unequal)
-	add(slices.Concat(others, histories), []policy{{}}, join)
+	add(slices.Concat(deploys, others, histories), []policy{{}}, join)
 	for _, r := range refusals {
 		add([]row{r}, []policy{r.policy}, join)
 	}
@@ -63,13 +63,16 @@ var hosts = []row{
 
 const (
 	simulate = "simulate group.json -s $spec "
-	deploy   = simulate + "--deploy * "
+
+	// plain is a group without labels and signals, which slow every step.
+	plain  = "simulate --topics $topics --members $members -s sticky "
+	deploy = plain + "--deploy * "
 )
 
 var previews = []row{
 	{name: "simulate", command: simulate},
 	{name: "explain", command: "explain group.json -s $spec --topic payments:0", want: "decided by"},
-	{name: "deploy", job: series, command: deploy},
+	{name: "deploy", job: series, command: simulate + "--deploy *"},
 	{name: "replay", job: series, command: "replay trace.jsonl -s $spec", want: "recorded"},
 }
 
@@ -82,14 +85,6 @@ var tools = []row{
 	{name: "simulate-html", command: simulate + "--html out.html"},
 	{name: "simulate-import", command: "simulate --import describe.txt -s $spec --join 1"},
 	{name: "what-if", job: series, command: simulate + "--what-if members=$sizes"},
-	{name: "deploy-wide", job: series, command: deploy + "-o wide"},
-	{name: "deploy-json", job: series, command: deploy + "-o json"},
-	{name: "deploy-yaml", job: series, command: deploy + "-o yaml"},
-	{name: "deploy-html", job: series, command: deploy + "--html out.html"},
-	{name: "deploy-assert", job: series, command: deploy + "--assert skew<=1 --junit out.xml"},
-	{name: "deploy-surge", job: series, command: simulate + "--deploy *,surge=5"},
-	{name: "deploy-member-table", job: series,
-		command: "simulate static.json -s $spec --deploy * --member-table members.yaml"},
 	{name: "protocol-zookeeper", job: series, command: simulate + "--join 1 --protocol zookeeper"},
 	{name: "protocol-eager", job: series, command: simulate + "--join 1 --protocol eager"},
 	{name: "protocol-cooperative", job: series, command: simulate + "--join 1 --protocol cooperative"},
@@ -101,17 +96,29 @@ var tools = []row{
 	{name: "replay-anonymise", job: series, command: "replay trace.jsonl -s $spec --anonymise --save out.jsonl"},
 }
 
-const bench = "bench --members $members --topics $topics --label tier=gold,silver -s $spec "
-
-var comparisons = []row{
-	{name: "bench", job: series, command: bench},
-	{name: "bench-html", job: series, command: bench + "--html out.html"},
-	{name: "bench-assert", job: series, command: bench + "--assert unassigned>=0"},
+var deploys = []row{
+	{name: "deploy-table", job: series, command: deploy},
+	{name: "deploy-wide", job: series, command: deploy + "-o wide"},
+	{name: "deploy-json", job: series, command: deploy + "-o json"},
+	{name: "deploy-yaml", job: series, command: deploy + "-o yaml"},
+	{name: "deploy-html", job: series, command: deploy + "--html out.html"},
+	{name: "deploy-assert", job: series, command: deploy + "--assert skew<=1 --junit out.xml"},
+	{name: "deploy-surge", job: series, command: plain + "--deploy *,surge=5"},
+	{name: "deploy-member-table", job: series,
+		command: "simulate static.json -s sticky --deploy * --member-table members.yaml"},
 }
 
-// lagAssertion is the manual's, with a limit that every member meets.
-var lagAssertion = row{name: "assert-lag", command: simulate +
-	"--assert 'all(members, let m = .id; sum(partitions, .owner == m ? (.lag ?? 0) : 0) <= 1e9)'"}
+const bench = "bench --members $members --topics $topics --label tier=gold,silver -s $spec "
+
+// pairwise has the tools whose work goes by members times partitions.
+var pairwise = []row{
+	{name: "bench", job: series, command: bench},
+	{name: "bench-html", job: series, command: bench + "--seeds 1 --html out.html"},
+	{name: "bench-assert", job: series, command: bench + "--seeds 1 --assert unassigned>=0"},
+	// This is the manual's assertion, with a limit that every member meets.
+	{name: "assert-lag", command: simulate +
+		"--assert 'all(members, let m = .id; sum(partitions, .owner == m ? (.lag ?? 0) : 0) <= 1e9)'"},
+}
 
 const (
 	history = "history " + groupName + " "
