@@ -22,13 +22,25 @@ func OtherSignals(g *strategy.Group, declared []string) []string {
 			found[name] = true
 		}
 	}
+
+	// Members tend to have the same signals, and lookups cost less than
+	// iterating over a map.
+	var last []string
+	uptime := false
 	for i := range g.Members {
-		for name := range g.Members[i].Signals {
+		member := &g.Members[i]
+		uptime = uptime || member.Uptime > 0
+		if hasOnly(member.Signals, last) {
+			continue
+		}
+		last = last[:0]
+		for name := range member.Signals {
 			found[name] = true
+			last = append(last, name)
 		}
-		if g.Members[i].Uptime > 0 {
-			found[strategy.SignalUptime] = true
-		}
+	}
+	if uptime {
+		found[strategy.SignalUptime] = true
 	}
 
 	for _, name := range declared {
@@ -43,6 +55,7 @@ func WithoutSignals(g *strategy.Group, names ...string) *strategy.Group {
 		return g
 	}
 
+	names = slices.Compact(slices.Sorted(slices.Values(names)))
 	rest := *g
 	rest.Topics, rest.Members = slices.Clone(g.Topics), slices.Clone(g.Members)
 	for i := range rest.Topics {
@@ -57,13 +70,27 @@ func WithoutSignals(g *strategy.Group, names ...string) *strategy.Group {
 	return &rest
 }
 
+// hasOnly reports whether all keys of m are among keys, which must be distinct.
+func hasOnly[V any](m map[string]V, keys []string) bool {
+	others := len(m)
+	for i := 0; i < len(keys) && others > 0; i++ {
+		if _, ok := m[keys[i]]; ok {
+			others--
+		}
+	}
+	return others == 0
+}
+
+// withoutKeys returns a copy of m without the distinct keys, or nil if that is
+// empty.
 func withoutKeys[V any](m map[string]V, keys []string) map[string]V {
+	if hasOnly(m, keys) {
+		return nil
+	}
+
 	m = maps.Clone(m)
 	for _, key := range keys {
 		delete(m, key)
-	}
-	if len(m) == 0 {
-		return nil
 	}
 	return m
 }
