@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // Constraints are the conditions that a policy puts on every assignment of one
@@ -75,7 +76,7 @@ func ConstraintsOf(ctx context.Context, assignor Assignor, table *Table) (Constr
 }
 
 // constrainedProblem returns the solvers' input with an assignor's constraints,
-// or nil if it states none. That takes a call for each subscriber of each
+// or nil if it states none. That can take a call for each subscriber of each
 // partition, so callers that need the problem do not use [ConstraintsOf].
 func constrainedProblem(ctx context.Context, assignor Assignor, table *Table) (_ *weighted.Problem, err error) {
 	defer Recover(&err)
@@ -85,11 +86,19 @@ func constrainedProblem(ctx context.Context, assignor Assignor, table *Table) (_
 		return nil, nil //nolint:nilnil // no constraints
 	}
 
-	within, err := constrainer.Constraints(ctx, table)
+	bulk := &call.Eligibility{Of: constrainer}
+	within, err := constrainer.Constraints(call.With(ctx, func(c *call.Call) { c.Eligibility = bulk }), table)
 	if err != nil || within.IsZero() {
 		return nil, err
 	}
-	return table.problem(within), nil
+
+	problem := table.problem(Constraints{})
+	if bulk.Known {
+		problem.SetEligible(bulk.Rows)
+		within.Eligible = nil
+	}
+	problem.Constrain(weighted.Constraints(within))
+	return problem, nil
 }
 
 // evaluate calls c's functions now, and returns equivalent constraints that

@@ -29,10 +29,24 @@ type Call struct {
 	// Judged is the policy whose edit this dry run judges, or nil. It must
 	// return the errors that it would otherwise work around.
 	Judged Policy
+	// Eligibility, if not nil, asks one constrainer for its eligible members in
+	// bulk.
+	Eligibility *Eligibility
 
 	excuse *atomic.Int32
 	doubts *Doubts
 	pins   *pin
+}
+
+// Eligibility receives all results of a constrainer's function Eligible, which
+// saves a call for each subscriber of each partition.
+type Eligibility struct {
+	// Of is the constrainer that the host calls. No other may set the fields
+	// below, as a wrapper may change the constraints that it gets.
+	Of any
+
+	Known bool
+	Rows  []uint64 // as in weighted.Problem.Eligible, with bits only for subscribers
 }
 
 type key struct{}

@@ -2,11 +2,9 @@ package rules
 
 import (
 	"encoding/binary"
-	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategy"
@@ -148,6 +146,9 @@ func measured(rule *expression.Program, topic *strategy.Topic) (numbers [][]floa
 		add(list)
 	}
 
+	if !rule.LooksAt("partition.signals") {
+		return numbers
+	}
 	for _, name := range slices.Sorted(maps.Keys(topic.Signals)) {
 		if rule.LooksAt("partition.signals." + name) {
 			add(topic.Signals[name])
@@ -171,58 +172,94 @@ func (r *run) kinds(rule *expression.Program) (kindOf []int32, count int) {
 		return kindOf, len(kindOf)
 	}
 
+	describe := describer(rule)
 	kindByKey := map[string]int32{}
-	var key strings.Builder
+	var key []byte
 	for m := range members {
-		key.Reset()
-		r.describe(&key, rule, &members[m])
-		kind, known := kindByKey[key.String()]
+		key = describe(key[:0], &members[m])
+		kind, known := kindByKey[string(key)]
 		if !known {
 			kind = int32(len(kindByKey))
-			kindByKey[key.String()] = kind
+			kindByKey[string(key)] = kind
 		}
 		kindOf[m] = kind
 	}
 	return kindOf, len(kindByKey)
 }
 
-// describe writes the values that the rule reads from a member, for use as a
-// map key.
-func (r *run) describe(key *strings.Builder, rule *expression.Program, member *strategy.Member) {
-	if rule.LooksAt("member.rack") {
-		fmt.Fprintf(key, "%q", member.Rack)
+// describer returns a function that appends the values that the rule reads from
+// a member, for use as a map key.
+func describer(rule *expression.Program) func(key []byte, member *strategy.Member) []byte {
+	var (
+		rack     = rule.LooksAt("member.rack")
+		capacity = rule.LooksAt("member.capacity")
+		topics   = rule.LooksAt("member.topics")
+		uptime   = rule.LooksAt("member.uptime")
+		host     = rule.LooksAt("member.host")
+		labels   = entriesRead[string](rule, "member.labels")
+		signals  = entriesRead[float64](rule, "member.signals")
+	)
+	return func(key []byte, member *strategy.Member) []byte {
+		if rack {
+			key = appendText(key, member.Rack)
+		}
+		if capacity {
+			key = binary.AppendVarint(key, int64(member.Share()))
+		}
+		if uptime {
+			key = binary.AppendVarint(key, int64(member.Uptime))
+		}
+		if topics {
+			key = binary.AppendVarint(key, int64(len(member.Topics)))
+			for _, topic := range member.Topics {
+				key = appendText(key, topic)
+			}
+		}
+
+		names := labels(member.Labels)
+		key = binary.AppendVarint(key, int64(len(names)))
+		for _, name := range names {
+			key = appendText(appendText(key, name), member.Labels[name])
+		}
+
+		names = signals(member.Signals)
+		key = binary.AppendVarint(key, int64(len(names)))
+		for _, name := range names {
+			key = binary.NativeEndian.AppendUint64(appendText(key, name), math.Float64bits(member.Signals[name]))
+		}
+
+		if !host {
+			return key
+		}
+		if name, ok := member.Labels[hostLabel]; ok {
+			key = appendText(key, name)
+		}
+		return key
 	}
-	if rule.LooksAt("member.capacity") {
-		fmt.Fprintf(key, "%d;", member.Share())
-	}
-	if rule.LooksAt("member.topics") {
-		fmt.Fprintf(key, "%q", member.Topics)
+}
+
+// entriesRead returns a function that lists, in order, the keys that the rule
+// reads of the map at path. A list is valid until the next call.
+func entriesRead[V any](rule *expression.Program, path string) func(map[string]V) []string {
+	// A rule depends on an entry that it does not name only if it reads all.
+	if rule.LooksAt(path + ".") {
+		return func(entries map[string]V) []string { return slices.Sorted(maps.Keys(entries)) }
 	}
 
-	if rule.LooksAt("member.labels") {
-		names := make([]string, 0, len(member.Labels))
-		for name := range member.Labels {
-			if rule.LooksAt("member.labels." + name) {
+	named := rule.Entries(path)
+	var names []string
+	return func(entries map[string]V) []string {
+		names = names[:0]
+		for _, name := range named {
+			if _, ok := entries[name]; ok {
 				names = append(names, name)
 			}
 		}
-		slices.Sort(names)
-		for _, name := range names {
-			fmt.Fprintf(key, "%q:%q", name, member.Labels[name])
-		}
+		return names
 	}
+}
 
-	if rule.LooksAt("member.uptime") {
-		fmt.Fprintf(key, "%d;", member.Uptime)
-	}
-	if rule.LooksAt("member.signals") {
-		for _, name := range slices.Sorted(maps.Keys(member.Signals)) {
-			if rule.LooksAt("member.signals." + name) {
-				fmt.Fprintf(key, "%q=%v;", name, member.Signals[name])
-			}
-		}
-	}
-	if host, ok := member.Labels[hostLabel]; ok && rule.LooksAt("member.host") {
-		fmt.Fprintf(key, "%q", host)
-	}
+// appendText appends text after its length, so that keys stay distinct.
+func appendText(key []byte, text string) []byte {
+	return append(binary.AppendVarint(key, int64(len(text))), text...)
 }

@@ -23,16 +23,24 @@ var (
 // is not affected. Values that compare wrongly, as in "8Gi" >= "16Gi", only
 // cause a warning, and the rule applies as written.
 func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
-	return a.constraints(ctx, table, true)
+	return a.constraints(ctx, table, a, true)
 }
 
-func (a *Assignor) constraints(ctx context.Context, table *strategy.Table, lenient bool) (strategy.Constraints, error) {
+// constraints evaluates the constraints for called, which is a or its [File].
+func (a *Assignor) constraints(
+	ctx context.Context, table *strategy.Table, called strategy.Constrainer, lenient bool,
+) (strategy.Constraints, error) {
 	evaluation := newRun(ctx, a, table)
 	defer evaluation.evaluator.Close()
 	evaluation.lenient = lenient
 	problem, err := evaluation.problem(evaluation.eligibility, evaluation.units, evaluation.limits)
 	if err != nil {
 		return strategy.Constraints{}, err
+	}
+
+	if bulk := call.From(ctx).Eligibility; bulk != nil && bulk.Of == called && len(evaluation.pinned) == 0 {
+		bulk.Known = true
+		bulk.Rows = problem.Eligible
 	}
 
 	constraints := strategy.Constraints(problem.Constraints())
@@ -52,7 +60,7 @@ func (a *Assignor) constraints(ctx context.Context, table *strategy.Table, lenie
 // [Assignor.Constraints].
 func (f *File) Constraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	judged := call.From(ctx).Judged == filePolicy{f} // an edit whose rule fails must be rejected
-	return f.rulesFor(ctx).constraints(ctx, t, !judged)
+	return f.rulesFor(ctx).constraints(ctx, t, f, !judged)
 }
 
 // constraintFailed returns the error of a constraint's rule. In a lenient run,

@@ -118,12 +118,18 @@ func (c *classes) of(problem *Problem) []int32 {
 			continue
 		}
 
+		// Neighbouring partitions tend to have equal rows.
+		var previous []uint64
+		var class int32
 		for range count {
 			offset := len(classOf) * c.words
-			for j, word := range problem.Eligible[offset : offset+c.words] {
-				row[j] = word & subscribed[j]
+			if eligible := problem.Eligible[offset : offset+c.words]; !slices.Equal(eligible, previous) {
+				for j, word := range eligible {
+					row[j] = word & subscribed[j]
+				}
+				class = c.number(row)
+				previous = eligible
 			}
-			class := c.number(row)
 			classOf = append(classOf, class)
 		}
 	}

@@ -2,6 +2,7 @@ package weighted
 
 import (
 	"math"
+	"math/bits"
 	"strconv"
 )
 
@@ -25,6 +26,27 @@ func (p *Problem) Constrain(c Constraints) {
 		for m := range p.Limits {
 			p.Limits[m] = int32(min(max(0, c.Limit(m)), math.MaxInt32))
 		}
+	}
+}
+
+// SetEligible sets [Problem.Eligible] to rows, which have bits only for
+// subscribers. Like [Problem.Constrain], it sets nil if they exclude nobody.
+func (p *Problem) SetEligible(rows []uint64) {
+	var excluded int64
+	for topic, partitions := range p.Partitions {
+		subscribers := int64(p.Members)
+		if p.Start != nil {
+			subscribers = int64(p.Start[topic+1] - p.Start[topic])
+		}
+		excluded += int64(partitions) * subscribers
+	}
+	for _, word := range rows {
+		excluded -= int64(bits.OnesCount64(word))
+	}
+
+	p.Eligible = rows
+	if excluded == 0 {
+		p.Eligible = nil
 	}
 }
 

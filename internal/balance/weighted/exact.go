@@ -130,6 +130,10 @@ func reorder(p *balance.Problem, order []int32) {
 
 // staying returns the members that are not leaving, or all if none stays.
 func (p *Problem) staying(members []int32) []int32 {
+	if p.leaving == nil {
+		return members
+	}
+
 	list := slices.DeleteFunc(slices.Clone(members), p.isLeaving)
 	if len(list) == 0 {
 		return members
@@ -141,8 +145,10 @@ func (p *Problem) staying(members []int32) []int32 {
 // same members form a topic.
 func (p *Problem) unitProblem(units []Unit) *balance.Problem {
 	problem := &balance.Problem{Members: p.Members, Capacity: p.shares(), Host: p.Host, Start: []int32{0}}
-	for k, unit := range units {
-		if k == 0 || !slices.Equal(unit.Members, units[k-1].Members) {
+	problem.Owner = slices.Grow(problem.Owner, len(units))
+	for k := range units {
+		unit := &units[k]
+		if k == 0 || unit.class != units[k-1].class && !slices.Equal(unit.Members, units[k-1].Members) {
 			problem.Subscribers = append(problem.Subscribers, unit.Members...)
 			problem.Start = append(problem.Start, int32(len(problem.Subscribers)))
 			problem.Partitions = append(problem.Partitions, 0)

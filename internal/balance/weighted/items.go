@@ -38,11 +38,15 @@ func (s *solver) items(classOf []int32) {
 		}
 	}
 
+	s.item = list
+	if s.p.Together == nil && s.p.Weight == nil {
+		return // the items are alike, and in order
+	}
+
 	// The first partition breaks ties, so that the order is fully determined.
 	slices.SortFunc(list, func(a, b item) int {
 		return cmp.Or(cmp.Compare(a.weight, b.weight), cmp.Compare(s.parts[a.first], s.parts[b.first]))
 	})
-	s.item = list
 }
 
 // partitions returns the partitions of an item, ascending.

@@ -33,7 +33,10 @@ func Optimum(problem *Problem, owner []int32) (Optimal, error) {
 
 	// Package balance can stand in only if balancing means counting units, and
 	// if no unit is on a draining member as a last resort.
-	units := slices.DeleteFunc(slices.Clone(all), func(u Unit) bool { return u.Weight == 0 })
+	units := all
+	if problem.Weight != nil {
+		units = slices.DeleteFunc(slices.Clone(all), func(u Unit) bool { return u.Weight == 0 })
+	}
 	differs := func(u Unit) bool {
 		return u.Weight != units[0].Weight || len(u.Partitions) != len(units[0].Partitions)
 	}
@@ -140,19 +143,20 @@ type comparison struct {
 	shares  []int32
 	hosts   []int32
 	limits  []int32
-	counts  []int32   // units per member
-	held    [][]*Unit // per member
+	units   []Unit
+	owner   []int32 // per partition
+	counts  []int32 // units per member
 	unowned []*Unit
 }
 
-// newComparison groups units by their owner in an assignment, so that [Optimum]
+// newComparison counts units by their owner in an assignment, so that [Optimum]
 // can compare it with the best one. There must be at least one unit, and all
 // must have the same weight and size.
 func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 	c := &comparison{
 		problem: problem.unitProblem(units),
 		size:    int32(len(units[0].Partitions)), shares: problem.shares(), hosts: problem.Host,
-		counts: make([]int32, problem.Members), held: make([][]*Unit, problem.Members),
+		units: units, owner: owner, counts: make([]int32, problem.Members),
 	}
 	c.limits, _ = problem.limits() // math.MaxInt32 where there is none
 
@@ -162,7 +166,6 @@ func newComparison(problem *Problem, units []Unit, owner []int32) *comparison {
 			c.unowned = append(c.unowned, &units[k])
 			continue
 		}
-		c.held[member] = append(c.held[member], &units[k])
 		c.counts[member]++
 	}
 	return c
@@ -201,8 +204,15 @@ func (c *comparison) marginal(m int, n int32) float64 { return float64(2*n-1) / 
 // improvable reports whether a chain of moves would place an unowned unit or
 // lower the sum of squares. The sum is convex, so it is minimal if none does.
 func (c *comparison) improvable() bool {
+	held := make([][]*Unit, len(c.counts))
+	for k := range c.units {
+		if member := c.owner[c.units[k].Partitions[0]]; member >= 0 {
+			held[member] = append(held[member], &c.units[k])
+		}
+	}
+
 	reached := make([]bool, len(c.counts))
-	if c.findsRoom(c.unowned, reached, func(int) bool { return true }) {
+	if c.findsRoom(c.unowned, held, reached, func(int) bool { return true }) {
 		return true
 	}
 
@@ -218,7 +228,7 @@ func (c *comparison) improvable() bool {
 
 	for _, from := range givers {
 		cheaper := func(m int) bool { return c.marginal(m, c.counts[m]+1) < saving(from) }
-		if c.findsRoom(c.held[from], reached, cheaper) {
+		if c.findsRoom(held[from], held, reached, cheaper) {
 			return true
 		}
 	}
@@ -226,8 +236,9 @@ func (c *comparison) improvable() bool {
 }
 
 // findsRoom reports whether a chain of moves leads from one of the units to an
-// accepted member below its limit. It marks the members that it reaches.
-func (c *comparison) findsRoom(units []*Unit, reached []bool, accepts func(m int) bool) bool {
+// accepted member below its limit. It marks the members that it reaches. held
+// lists each member's units.
+func (c *comparison) findsRoom(units []*Unit, held [][]*Unit, reached []bool, accepts func(m int) bool) bool {
 	queue := slices.Clone(units)
 	for k := 0; k < len(queue); k++ {
 		for _, member := range queue[k].Members {
@@ -238,7 +249,7 @@ func (c *comparison) findsRoom(units []*Unit, reached []bool, accepts func(m int
 			if (c.counts[member]+1)*c.size <= c.limits[member] && accepts(int(member)) {
 				return true
 			}
-			queue = append(queue, c.held[member]...)
+			queue = append(queue, held[member]...)
 		}
 	}
 	return false

@@ -15,18 +15,20 @@ type Unit struct {
 	Members []int32
 	Home    int32 // the previous owner if it is among Members, or None
 
-	class int32 // units of one class have the same Members
+	class   int32 // units of one class have the same Members
+	classes *classes
 }
 
 // Admits reports whether m is among u.Members.
-func (u *Unit) Admits(m int32) bool {
-	_, found := slices.BinarySearch(u.Members, m)
-	return found
-}
+func (u *Unit) Admits(m int32) bool { return m >= 0 && u.classes.has(u.class, m) }
 
 // Units returns the items that have an eligible member, in the order of their
 // first partitions.
 func (p *Problem) Units() []Unit {
+	if p.Together == nil {
+		return p.withoutZeroWeights().singleUnits()
+	}
+
 	s := newSolver(context.Background(), p.withoutZeroWeights(), Options{})
 	s.findHomes()
 
@@ -37,12 +39,37 @@ func (p *Problem) Units() []Unit {
 		if len(members) > 0 {
 			units = append(units, Unit{
 				Partitions: s.partitions(item), Weight: item.weight, Members: members, Home: item.home,
-				class: item.class,
+				class: item.class, classes: s.classes,
 			})
 		}
 	}
 
 	slices.SortFunc(units, func(a, b Unit) int { return cmp.Compare(a.Partitions[0], b.Partitions[0]) })
+	return units
+}
+
+// singleUnits is [Problem.Units] for a problem without Together, which needs no
+// solver.
+func (p *Problem) singleUnits() []Unit {
+	classes := newClasses(p.Words())
+	classOf := classes.of(p)
+	classes.close(p.shares(), p.leaving)
+
+	numbers := make([]int32, len(classOf))
+	units := make([]Unit, 0, len(classOf))
+	for i, class := range classOf {
+		numbers[i] = int32(i)
+		unit := Unit{
+			Partitions: numbers[i : i+1], Weight: p.weight(int32(i)), Members: classes.list(class), Home: None,
+			class: class, classes: classes,
+		}
+		if owner := p.owner(int32(i)); unit.Admits(owner) {
+			unit.Home = owner
+		}
+		if len(unit.Members) > 0 {
+			units = append(units, unit)
+		}
+	}
 	return units
 }
 
