@@ -14,10 +14,10 @@ type Call struct {
 	task      *task      // nil once the call has ended
 	link      link[Call] // in Queue.inFlight
 	began     time.Time
+	took      time.Duration // by a handler that returned nil; only the worker uses it
 	goroutine string        // id of the worker goroutine that is running the call, if any
 	turn      *process.Turn // of that goroutine
 
-	quick                            bool // the handler returned nil within quickCall; only the worker uses it
 	returned, deferred, acknowledged bool
 	err                              error
 
@@ -30,7 +30,7 @@ type Call struct {
 // Succeeded notes that the handler has returned nil, and yields the processor
 // if the worker's turn is over. Only [Job.Handle] may call it.
 func (c *Call) Succeeded() {
-	c.quick = time.Since(c.began) < quickCall
+	c.took = time.Since(c.began)
 	c.turn.YieldIfOver(1)
 }
 

@@ -1,5 +1,7 @@
 package pool
 
+import "time"
+
 // recordOverhead is the approximate memory of an unfinished record, excluding
 // its payload.
 const recordOverhead = 512
@@ -60,12 +62,25 @@ func (q *Queue) measureRoom() room {
 }
 
 // isSupplied reports whether the queue has more ready records than its share of
-// the workers, and more records than spare plus all workers. A suspended queue
-// is never supplied, because its probes must get past the records that fail.
+// the workers, and more records than spare plus all workers.
+//
+// Only a queue that runs smoothly counts. Any other needs all that it may hold:
+// probes must get past the records that fail, and a seek beyond the queue's end
+// waits for its oldest record, and then fetches again.
 func (q *Queue) isSupplied(spare int) bool {
 	p := q.pool
 	exceedsShare := (len(q.ready)-1)*max(1, p.turns.len+p.streaks.len) >= p.size
-	return exceedsShare && q.tasks.len > p.size+spare && !q.suspended
+	quick := q.pace.isQuick() || p.pace.isQuick() // the pool is the first to recover from a pause
+	return exceedsShare && q.tasks.len > p.size+spare && quick && !q.suspended && !q.sought && !q.isHeldUp()
+}
+
+// heldUpAfter is longer than a quick call waits for a processor.
+const heldUpAfter = 100 * time.Millisecond
+
+// isHeldUp reports whether the oldest record is retried, or takes long.
+func (q *Queue) isHeldUp() bool {
+	t := q.tasks.first()
+	return t.called && (t.failed || t.call == nil || q.pool.lastBegan.Sub(t.call.began) > heldUpAfter)
 }
 
 // notify wakes the partition's goroutine, unless that could only add records

@@ -7,6 +7,7 @@ package pool
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
@@ -23,12 +24,14 @@ type Pool struct {
 	queues   int
 	unserved int    // number of queues without a running call
 	running  int    // number of calls that occupy a worker
-	started  uint64 // count of calls that have got a worker
+	streaked uint64 // count of calls in streaks
 	returned uint64 // count of calls that have freed their worker
 
 	// Every queue with work is in one of these round-robin lists. They may hold
 	// idle queues too.
 	turns, streaks list[Queue]
+	pace           pace      // of all queues' calls
+	lastBegan      time.Time // of the latest call; saves reading the clock
 
 	idle     sync.Cond // goroutines without work wait here
 	sleeping int
@@ -132,7 +135,7 @@ func (p *Pool) runNext(q *Queue, goroutine string, turn *process.Turn) {
 		c.goroutine = ""
 		p.returned++
 		p.occupy(q, -1)
-		q.noteSpeed(c.quick && c.err == nil)
+		q.noteSpeed(c)
 		q.notify()
 		if !returned {
 			c.conclude(Leave, 0)

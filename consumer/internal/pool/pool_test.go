@@ -169,6 +169,29 @@ func TestQueueTakesRecordsOnlyIfItNeedsThem(t *testing.T) {
 	})
 }
 
+func TestQueueFillsUnlessItRunsSmoothly(t *testing.T) {
+	for name, disturb := range map[string]func(r, other *rig){
+		"slow calls": func(r, _ *rig) { r.noteSpeed(&Call{took: slowCall}) },
+		"a seek":     func(r, _ *rig) { r.Seek(Seek{Offset: 2}) },
+		"a call that hangs": func(_, other *rig) {
+			time.Sleep(2 * heldUpAfter)
+			other.add(".")
+		},
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			r := newRig(t, New(2, plenty))
+			other := newRig(t, r.pool)
+			r.hang()
+			r.fillInRuns('.')
+			equal(t, "records before "+name, r.end, refill)
+
+			disturb(r, other)
+			r.fillInRuns('.')
+			equal(t, "records after "+name, r.tasks.len, r.opts.MaxRecords)
+		})
+	}
+}
+
 func TestQueueLooksPastABlockedKey(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		r := newRig(t, New(1, plenty))

@@ -117,11 +117,11 @@ type Queue struct {
 	changed wait.Signal
 	left    bool // the queue has left the pool
 
-	turn       link[Queue] // in Pool.streaks if streak is positive, or else in Pool.turns or in neither
-	due        uint64      // the value of Pool.started from which its turn comes before streaks
-	streak     int         // calls left in its streak
-	quickCalls int         // in a row, up to streakCalls
-	backlog    bool        // the last Add call brought enough work for a streak
+	turn    link[Queue] // in Pool.streaks if streak is positive, or else in Pool.turns or in neither
+	due     uint64      // the value of Pool.streaked from which its turn comes before streaks
+	streak  int         // calls left in its streak
+	pace    pace
+	backlog bool // the last Add call brought enough work for a streak
 
 	tasks    list[task] // tasks in offset order
 	bytes    int64
@@ -140,6 +140,7 @@ type Queue struct {
 	barrier int64  // offset of the record whose handler called Seek; no call starts at or after it
 	later   func() // performs the handler's seek once the records before the barrier are finished
 	jumps   []jump
+	sought  bool // Seek was ever called
 
 	failures     int // records that failed since the last success
 	suspended    bool
@@ -276,6 +277,7 @@ func (q *Queue) take() (c *Call) {
 	}
 
 	c = &Call{queue: q, began: time.Now()}
+	q.pool.lastBegan = c.began
 	if q.suspended {
 		c.task = q.takeProbe()
 	} else {

@@ -60,6 +60,7 @@ func (q *Queue) Seek(seek Seek) SeekResult {
 	q.pool.mu.Lock()
 	defer q.pool.mu.Unlock()
 	defer q.pool.wake()
+	q.sought = true
 
 	// The seeking handler is known if the seek names its record, or runs on its
 	// goroutine.

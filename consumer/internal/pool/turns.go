@@ -8,13 +8,25 @@ import "time"
 //
 // So the queues that have both a backlog and quick calls put their turns
 // together, and spend them on one queue after the other, in streaks. Any other
-// queue keeps its turn: it waits for no more calls than there are queues.
+// queue keeps its turn: it waits for no more calls than there are queues. Slow
+// calls of any queue end the streaks, as the wait for one could then be long.
+const streakCalls = refill
+
+// quickCall is the most that quick calls take on average.
+const quickCall = 20 * time.Microsecond
+
+// A pace is the time by which recent calls have exceeded quickCall. The zero
+// value is quick.
+type pace time.Duration
+
 const (
-	// streakCalls is the length of a streak. As many quick calls in a row make
-	// a queue's calls count as quick.
-	streakCalls = refill
-	quickCall   = 20 * time.Microsecond
+	slowPace    = pace(streakCalls * quickCall) // less is forgiven, as it may be a garbage collection
+	slowestPace = 2 * slowPace                  // a streak's worth of calls can recover from it
 )
+
+func (p *pace) note(took time.Duration) { *p = min(max(*p+pace(took-quickCall), 0), slowestPace) }
+
+func (p *pace) isQuick() bool { return *p < slowPace }
 
 // choose returns the queue that gets the next worker, or nil. It picks the
 // queue with the fewest running calls, and breaks ties by turns. Reserved
@@ -28,7 +40,7 @@ func (p *Pool) choose() *Queue {
 	best, other := leastServed(&p.turns), leastServed(&p.streaks)
 	switch {
 	case other == nil:
-	case best == nil, other.running < best.running, other.running == best.running && p.started < best.due:
+	case best == nil, other.running < best.running, other.running == best.running && p.streaked < best.due:
 		best = other
 	}
 
@@ -59,8 +71,10 @@ func leastServed(queues *list[Queue]) (best *Queue) {
 // useTurn counts a call that is about to start. It moves the queue to the back
 // of a list, unless its streak goes on.
 func (q *Queue) useTurn() {
-	q.pool.started++
-	quick := q.quickCalls == streakCalls
+	if q.streak > 0 {
+		q.pool.streaked++
+	}
+	quick := q.pace.isQuick() && q.pool.pace.isQuick()
 	if quick && q.streak > 1 {
 		q.streak--
 		return
@@ -85,19 +99,26 @@ func (q *Queue) noteBacklog(backlog bool) {
 	}
 }
 
-// noteSpeed counts a call that has freed its worker.
-func (q *Queue) noteSpeed(quick bool) {
-	if quick {
-		q.quickCalls = min(q.quickCalls+1, streakCalls)
-	} else {
-		q.quickCalls = 0
+// noteSpeed counts a call that has freed its worker. A failure counts as slow.
+// So does a deferred call, for its queue: its key stays blocked, so the queue
+// could not use a whole streak.
+func (q *Queue) noteSpeed(c *Call) {
+	switch {
+	case c.err != nil:
+		q.pace, q.pool.pace = slowestPace, slowestPace
+	case c.deferred:
+		q.pace = slowestPace
+		q.pool.pace.note(c.took)
+	default:
+		q.pace.note(c.took)
+		q.pool.pace.note(c.took)
 	}
 }
 
 // enlist makes the queue wait for a turn, unless it is listed already.
 func (q *Queue) enlist() {
 	if p := q.pool; q.turn.value == nil {
-		q.due = p.started + uint64(p.turns.len+p.streaks.len)
+		q.due = p.streaked + uint64(p.streaks.len)
 		p.turns.push(q, &q.turn)
 	}
 }

@@ -14,7 +14,7 @@ import (
 const (
 	busyQueues  = 10
 	busyRecords = 8 * streakCalls
-	slowCall    = time.Millisecond
+	slowCall    = 5 * time.Millisecond
 )
 
 // A rota records the order in which a pool's queues get their calls.
@@ -143,7 +143,7 @@ func TestRecordsBehindAStuckKeyAreNoBacklog(t *testing.T) {
 	})
 }
 
-func TestSlowQueueKeepsItsTurnBesideStreaks(t *testing.T) {
+func TestNoStreaksBesideASlowQueue(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		r := &rota{t: t, pool: New(1, plenty)}
 		slow := r.queue(busyRecords, slowCall)
@@ -154,9 +154,30 @@ func TestSlowQueueKeepsItsTurnBesideStreaks(t *testing.T) {
 
 		equal(t, "the slow queue's longest wait", longestWait(order, slow), busyQueues)
 		for _, q := range queues {
-			if got, want := longestWait(order, q), (busyQueues+1)*streakCalls; got > want {
+			if got, want := longestWait(order, q), busyQueues; got > want {
 				t.Errorf("a quick queue waited for %d calls, want at most %d", got, want)
 			}
+		}
+	})
+}
+
+func TestQueueThatDefersKeepsItsTurn(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		r := &rota{t: t, pool: New(1, plenty)}
+		queues := r.busyQueues(time.Microsecond)
+		deferring, record := queues[0], queues[0].handle
+		deferring.handle = func(offset int64, c *Call) error {
+			c.Defer()
+			c.Acknowledge(nil)
+			return record(offset, c)
+		}
+
+		open(queues...)
+		order := r.after(time.Minute)
+
+		order = order[slices.Index(order, deferring):]
+		if got := longestWait(order, deferring); got > busyQueues {
+			t.Errorf("the queue waited for %d calls, want at most %d", got, busyQueues)
 		}
 	})
 }
