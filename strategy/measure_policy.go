@@ -134,9 +134,10 @@ func (t *Table) splitUnits(assignor Assignor, within Constraints, answer *Assign
 			continue
 		}
 		unit := unitOf(i)
-		first, seen := ownerOf[unit]
-		switch {
-		case unit == "":
+		if unit == "" {
+			continue
+		}
+		switch first, seen := ownerOf[unit]; {
 		case !seen:
 			ownerOf[unit] = owner
 		case first != counted && first != owner:

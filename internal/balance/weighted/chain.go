@@ -26,7 +26,8 @@ func (s *solver) chain(giver int32, ceiling float64) bool {
 	seen := make([]bool, s.classes.len())
 	unseen := s.classes.len()
 
-	for queue := []int32{giver}; len(queue) > 0 && unseen > 0; queue = queue[1:] {
+	queue := append(make([]int32, 0, s.p.Members), giver)
+	for ; len(queue) > 0 && unseen > 0; queue = queue[1:] {
 		member := queue[0]
 		held := s.held[member]
 

@@ -77,11 +77,17 @@ func (p *Problem) solvePartitions(options balance.Options) (balance.Result, erro
 		return balance.Solve(&pooled, options)
 	}
 
-	var order []int32 // p's number of each partition in pooled
+	pools := p.pools()
+	pairs := 0
+	for _, pool := range pools {
+		pairs += len(pool.Members)
+	}
+
+	order := make([]int32, 0, p.Base(len(p.Partitions))) // p's number of each partition in pooled
 	pooled.Partitions = nil
 	pooled.Start = []int32{0}
-	pooled.Subscribers = nil
-	for _, pool := range p.pools() {
+	pooled.Subscribers = slices.Grow([]int32(nil), pairs)
+	for _, pool := range pools {
 		order = append(order, pool.Partitions...)
 		pooled.Partitions = append(pooled.Partitions, int32(len(pool.Partitions)))
 		pooled.Subscribers = append(pooled.Subscribers, pool.Members...)
