@@ -3,6 +3,7 @@ package simulation
 import (
 	"bytes"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -212,8 +213,12 @@ func sameProfile(a, b *strategy.Member) bool {
 		bytes.Equal(a.UserData, b.UserData) && (a.UserData == nil) == (b.UserData == nil)
 }
 
-// sameMap spares most members the cost of an iterator.
-func sameMap[V comparable](a, b map[string]V) bool { return len(a)+len(b) == 0 || maps.Equal(a, b) }
+// sameMap spares most members the cost of an iterator, as steps share the maps
+// that do not change.
+func sameMap[V comparable](a, b map[string]V) bool {
+	return len(a)+len(b) == 0 || reflect.ValueOf(a).UnsafePointer() == reflect.ValueOf(b).UnsafePointer() ||
+		maps.Equal(a, b)
+}
 
 // aliases reports whether two slices are the same memory.
 func aliases[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }

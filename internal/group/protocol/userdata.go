@@ -219,7 +219,8 @@ const itemHead = 1 + 4
 
 // measure validates u and computes its encoded sizes.
 func (u *UserData) measure() (sizes userDataSizes, err error) {
-	if err := u.checkLabels(); err != nil {
+	sizes.keys, err = u.labelKeys()
+	if err != nil {
 		return sizes, err
 	}
 	if u.Capacity < 0 || u.Capacity > strategy.MaxCapacity {
@@ -229,9 +230,8 @@ func (u *UserData) measure() (sizes userDataSizes, err error) {
 	// Each size must match what append writes, because the total precedes the
 	// items.
 	if len(u.Labels) > 0 {
-		sizes.keys = slices.Sorted(maps.Keys(u.Labels))
-		for key, value := range u.Labels {
-			sizes.labels += 2 + len(key) + 2 + len(value)
+		for _, key := range sizes.keys {
+			sizes.labels += 2 + len(key) + 2 + len(u.Labels[key])
 		}
 		sizes.framework += itemHead + sizes.labels
 	}
@@ -346,17 +346,21 @@ func (u *UserData) measureLists(s *userDataSizes) (err error) {
 	return nil
 }
 
-// checkLabels returns an error for the first invalid label in key order.
-func (u *UserData) checkLabels() error {
+// labelKeys returns the labels' keys in order, or an error for the first
+// invalid label.
+func (u *UserData) labelKeys() ([]string, error) {
 	if len(u.Labels) > MaxLabels {
-		return fmt.Errorf("%d labels; the maximum is %d: %w", len(u.Labels), MaxLabels, ErrLimit)
+		return nil, fmt.Errorf("%d labels; the maximum is %d: %w", len(u.Labels), MaxLabels, ErrLimit)
 	}
-	for _, key := range slices.Sorted(maps.Keys(u.Labels)) {
+
+	keys := slices.AppendSeq(make([]string, 0, len(u.Labels)), maps.Keys(u.Labels))
+	slices.Sort(keys)
+	for _, key := range keys {
 		if err := checkLabel(key, u.Labels[key]); err != nil {
-			return fmt.Errorf("label %q: %w", key, err)
+			return nil, fmt.Errorf("label %q: %w", key, err)
 		}
 	}
-	return nil
+	return keys, nil
 }
 
 func checkLabel(key, value string) error {
