@@ -106,17 +106,22 @@ func TestRecordsAreSaramas(t *testing.T) {
 }
 
 func sendWithSarama(t *testing.T, c *embedded.Cluster, conf *sarama.Config, messages []*sarama.ProducerMessage) {
-	conf.Producer.Return.Successes = false
+	conf.Producer.Return.Successes = true
 	conf.Producer.Compression = sarama.CompressionNone // Sarama keeps zstd's encoders across bubbles
 	p, err := sarama.NewAsyncProducer(c.Addrs(), conf)
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer p.Close()
+
+	// Close would fail the messages that are still in the input's buffer.
 	for _, m := range messages {
 		p.Input() <- m
-	}
-	if err := p.Close(); err != nil {
-		t.Fatal(err)
+		select {
+		case <-p.Successes():
+		case err := <-p.Errors():
+			t.Fatal(err)
+		}
 	}
 }
 
