@@ -131,6 +131,7 @@ linters:
           list-mode: lax
           files:
             - "${config-path}/internal/balance/**"
+            - "${config-path}/internal/delay/**"
             - "${config-path}/internal/eventqueue/**"
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"

@@ -1,6 +1,10 @@
 package plugin
 
-import "time"
+import (
+	"time"
+
+	"github.com/assignkit/assignkit/internal/delay"
+)
 
 // The minimum and maximum restart delays. A restart is delayed only after two
 // or more consecutive failures.
@@ -37,13 +41,5 @@ func backoffDelay(failures int) time.Duration {
 	if failures < 2 {
 		return 0
 	}
-
-	delay := minBackoff
-	for range failures - 2 {
-		delay *= 2
-		if delay >= maxBackoff {
-			return maxBackoff
-		}
-	}
-	return delay
+	return delay.Doubled(minBackoff, maxBackoff, failures-2)
 }

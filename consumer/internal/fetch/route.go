@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/internal/delay"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
@@ -80,7 +81,7 @@ func (f *Fetcher) retry(p *Partition) {
 	p.move(nil)
 
 	turn := p.turn
-	time.AfterFunc(min(f.cfg.Backoff<<min(max(p.failures-2, 0), 10), f.cfg.MaxBackoff), func() {
+	time.AfterFunc(delay.Doubled(f.cfg.Backoff, f.cfg.MaxBackoff, min(p.failures-2, 10)), func() {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if p.turn == turn {

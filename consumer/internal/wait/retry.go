@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/delay"
 )
 
 // Backoff returns the delay before retry number n, counting from 1. The delay
@@ -12,12 +14,7 @@ import (
 // keeps members from retrying at the same time. The jitter lengthens the first
 // delay and shortens later delays.
 func Backoff(first, most time.Duration, n int) time.Duration {
-	d := first
-	for i := 1; i < n && d < most; i++ {
-		d *= 2
-	}
-	d = min(d, max(first, most))
-
+	d := delay.Doubled(first, max(first, most), n-1)
 	if d == first {
 		return d + rand.N(d/5+1)
 	}

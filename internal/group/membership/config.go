@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/delay"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -221,11 +222,7 @@ func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.s
 
 // backoff returns the delay before a retry. Attempts are numbered from 1.
 func (c *Config) backoff(attempt int, salt uint64) time.Duration {
-	d := c.RetryMin
-	for i := 1; i < attempt && d < c.RetryMax; i++ {
-		d *= 2
-	}
-	d = min(d, c.RetryMax)
+	d := delay.Doubled(c.RetryMin, c.RetryMax, attempt-1)
 
 	x := c.Seed + salt*0x9e3779b97f4a7c15 + uint64(attempt) // splitmix64
 	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9

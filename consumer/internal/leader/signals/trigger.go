@@ -3,6 +3,8 @@ package signals
 import (
 	"math"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/delay"
 )
 
 const (
@@ -128,9 +130,5 @@ func (t *Trigger) Settled() { t.showing = 0 }
 // wait returns the current minimum time between rebalances, which grows
 // exponentially from HoldDown.
 func (t *Trigger) wait() time.Duration {
-	times := max(0, t.vain-1)
-	if wait := t.HoldDown << times; wait>>times == t.HoldDown {
-		return wait
-	}
-	return math.MaxInt64
+	return delay.Doubled(t.HoldDown, math.MaxInt64, t.vain-1)
 }
