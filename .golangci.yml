@@ -38,7 +38,6 @@ linters:
             - "${config-path}/clientprops/**"
             - "${config-path}/franzbalancer/**"
             - "!$test"
-            - "!**/bench/rebalance/**"
           deny:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
         layer-3:

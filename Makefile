@@ -35,7 +35,7 @@ check:
 	.ci/run
 
 bench:
-	bench/compare '$(BASE)' '$(PKG)' '$(BENCH)' '$(COUNT)'
+	internal/measure/compare '$(BASE)' '$(PKG)' '$(BENCH)' '$(COUNT)'
 
 # Gremlins would also mutate the subfolders of a package.
 mutate:

@@ -85,4 +85,4 @@ installs() {
 
 benchmarks() { go test -vet=off ./strategies/sticky ./strategies/rules ./internal/group/protocol ./internal/expression -run '^$' -bench . -benchtime 1x >/dev/null; }
 
-peers() { go -C bench/peers run . -quick -require-java >/dev/null; }
+peers() { go -C internal/measure/peers run . -quick -require-java >/dev/null; }

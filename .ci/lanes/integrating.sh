@@ -22,12 +22,12 @@ java() {
 clients() {
 	local scenarios=
 	$long || scenarios='^join$'
-	go -C bench/rebalance run . -quick -scenario "$scenarios" >/dev/null
+	go -C internal/measure/rebalance run . -quick -scenario "$scenarios" >/dev/null
 }
 
 clients_inputs() {
-	printf '%s\n' bench/rebalance internal/testkit/kafkatest
-	go_files bench/rebalance .
+	printf '%s\n' internal/measure/rebalance internal/testkit/kafkatest
+	go_files internal/measure/rebalance .
 }
 
 # With --long, the model of sqlstate plays nearly 2,000 cases.

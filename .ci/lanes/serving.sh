@@ -36,10 +36,10 @@ others() {
 	(cd cli/internal/docgen && gotest ./...)
 	(cd examples/kafkago && gotest .)
 	(cd examples/libraries && gotest .)
-	(cd bench/peers && gotest . -require-java)
+	(cd internal/measure/peers && gotest . -require-java)
 	local skip=TestClients # they take a minute, and the step clients runs the same programs
 	! $long || skip=
-	(cd bench/rebalance && gotest -skip "$skip" ./...)
+	(cd internal/measure/rebalance && gotest -skip "$skip" ./...)
 }
 
 # recorded is about Kafka itself, and what starts and stops it: no other code of ours can change what it finds.
@@ -50,10 +50,10 @@ kubernetes() (
 	servers=$cache/tools/kubernetes-$kubernetes_version
 	PATH=$PATH:$servers/bin
 	if ! hash etcd kube-apiserver kube-controller-manager kubectl prometheus 2>/dev/null; then
-		command -v micromamba >/dev/null || { echo "install micromamba, or the servers that bench/kubernetes/README.md names" >&2; exit 1; }
+		command -v micromamba >/dev/null || { echo "install micromamba, or the servers that internal/measure/kubernetes/README.md names" >&2; exit 1; }
 		micromamba create -q -y -p "$servers" -c conda-forge kubernetes-{server,client}="$kubernetes_version" etcd prometheus >/dev/null
 	fi
 	logs=$cache/kubernetes-logs # of the latest run
 	rm -rf "$logs"
-	go run ./bench/kubernetes -controls=false -keep "$logs" hpa-stuck-rollout bad-oom bad-retries sidecar crash-loop restart
+	go run ./internal/measure/kubernetes -controls=false -keep "$logs" hpa-stuck-rollout bad-oom bad-retries sidecar crash-loop restart
 )

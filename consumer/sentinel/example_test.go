@@ -13,9 +13,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/sentinel"
 )
 
-// This example runs a member with a sentinel process. bench/rebalance/takeover
-// kills such a member, and measures how soon another member takes over its
-// partitions.
+// This example runs a member with a sentinel process.
 func Example() {
 	sentinel.Main() // call this first in main; it never returns in the sentinel process
 

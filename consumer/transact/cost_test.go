@@ -29,7 +29,7 @@ const (
 
 // BenchmarkCost measures throughput and latency with and without transactions,
 // and the cost of one producer per partition. It ignores b.N, so use -benchtime
-// 1x. bench/README.md explains the output.
+// 1x. internal/measure/README.md explains the output.
 func BenchmarkCost(b *testing.B) {
 	c := kafkatest.Start(b, kafkatest.Config{Properties: brokerProperties})
 	client := c.Client()

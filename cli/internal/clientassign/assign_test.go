@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
-// This module does not require kafka-go, so TestKafkaGoModels in bench/peers
-// compares those models with the library.
+// This module does not require kafka-go, so TestKafkaGoModels in
+// internal/measure/peers compares those models with the library.
 
 func TestConformance(t *testing.T) {
 	for _, a := range []strategy.Assignor{SaramaRange{}, SaramaRoundRobin{}, KafkaGoRange{}, KafkaGoRoundRobin{}} {

@@ -39,9 +39,9 @@ func medianGap(t *testing.T, p Protocol, before int, change Change) time.Duratio
 }
 
 // TestMeasured compares simulated processing gaps with the medians that
-// bench/report measured on a real broker. It covers a third member joining, and
-// one of three members leaving. The benchmark produced a record every 10 ms,
-// with a baseline latency of 35 to 100 ms.
+// internal/measure/report measured on a real broker. It covers a third member
+// joining, and one of three members leaving. The benchmark produced a record
+// every 10 ms, with a baseline latency of 35 to 100 ms.
 func TestMeasured(t *testing.T) {
 	for _, m := range []struct {
 		protocol Protocol

@@ -41,7 +41,7 @@ func (s *solver) place() (balance.Result, error) {
 // if it holds an extra. All counts must be 0 beforehand.
 func (p *pool) count(counts []int32) {
 	// A small topic has only floors of 0. Writing those too makes
-	// BenchmarkPerTopic in bench/peers up to a fifth slower.
+	// BenchmarkPerTopic in internal/measure/peers up to a fifth slower.
 	if p.floor > 0 || p.floors != nil {
 		for k, m := range p.Members {
 			counts[m] = p.floorOf(k)

@@ -1,5 +1,0 @@
-// Package compat is empty.
-//
-// Deprecated: It stays only for compatibility. Its tests are in
-// internal/e2e/compat.
-package compat

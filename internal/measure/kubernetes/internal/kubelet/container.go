@@ -1,0 +1,106 @@
+package kubelet
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/local"
+)
+
+// runContainer runs the container's process once, and waits for its exit.
+func (p *pod) runContainer(ctx context.Context) error {
+	address, err := local.FreeAddress()
+	if err != nil {
+		return err
+	}
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	cmd, err := p.startProcess(running, address)
+	if err != nil {
+		return err
+	}
+	p.log("started as process %d", cmd.Process.Pid)
+	p.update(func(state *Pod) { state.Address = address })
+	exited := make(chan struct{})
+	go func() {
+		_ = cmd.Wait() // the timeline gets the exit status
+		close(exited)
+	}()
+	err = p.supervise(running, cmd.Process, address, exited)
+	stop()
+	<-exited
+	p.update(func(state *Pod) { state.Address = "" })
+	p.log("ended: %s", cmd.ProcessState)
+	if err != nil || p.isDeleted() {
+		return err
+	}
+	return p.reportReady(ctx, false)
+}
+
+func (p *pod) startProcess(ctx context.Context, address string) (*exec.Cmd, error) {
+	config := &p.kubelet.config
+	env, err := p.object.environment()
+	if err != nil {
+		return nil, err
+	}
+	cmd, err := config.Command(ctx, p.container.Image, p.container.Args, address)
+	if err != nil {
+		return nil, err
+	}
+	path := filepath.Join(config.Logs, p.object.Metadata.Name+".log")
+	output, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o644)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = output.Close() }() // the child has its own copy
+	cmd.Env = append(cmd.Env, env...)
+	cmd.Stdout = output
+	cmd.Stderr = output
+	return cmd, cmd.Start()
+}
+
+// supervise probes a process until it exits. If the pod is deleted or fails its
+// liveness probe, it runs the preStop sleep, and sends SIGTERM and SIGKILL.
+func (p *pod) supervise(ctx context.Context, process *os.Process, address string, exited <-chan struct{}) error {
+	readiness := p.container.ReadinessProbe.watch(ctx, address, false)
+	liveness := p.container.LivenessProbe.watch(ctx, address, true)
+
+	// Termination begins only once, so it disables both of its triggers. As in
+	// Kubernetes, the preStop sleep counts against the grace period.
+	deleted := p.deleted
+	var term, kill <-chan time.Time
+	terminate := func(grace time.Duration) {
+		deleted = nil
+		liveness = nil
+		term = time.After(p.container.Lifecycle.PreStop.Sleep.Seconds.duration())
+		kill = time.After(grace)
+	}
+
+	err := p.reportReady(ctx, false)
+	for err == nil {
+		select {
+		case ready := <-readiness:
+			p.log("ready: %t", ready)
+			err = p.reportReady(ctx, ready)
+		case <-liveness: // it starts as passing, so its first change is a failure
+			p.log("failed its liveness probe")
+			terminate(p.object.gracePeriod())
+		case <-deleted:
+			terminate(p.grace)
+		case <-term:
+			p.log("gets SIGTERM")
+			_ = process.Signal(syscall.SIGTERM) // it may just have exited
+		case <-kill:
+			p.log("gets SIGKILL")
+			p.update(func(state *Pod) { state.Killed = true })
+			_ = process.Kill()
+		case <-exited:
+			return nil
+		}
+	}
+	return err
+}

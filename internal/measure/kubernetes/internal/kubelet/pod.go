@@ -1,0 +1,147 @@
+package kubelet
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/cluster"
+)
+
+// A pod takes one Pod object from its creation to its removal.
+type pod struct {
+	kubelet   *Kubelet
+	object    podObject
+	container container
+	startUp   time.Duration
+	deleted   chan struct{} // closed when deletion is requested
+	grace     time.Duration // set before deleted is closed
+	state     Pod           // guarded by the kubelet's mutex
+}
+
+func (p *pod) run(ctx context.Context) error {
+	p.log("created with %s", p.container.Image)
+	err := p.bind(ctx)
+	if err != nil {
+		return err
+	}
+	err = p.keepRunning(ctx)
+	if err != nil {
+		return fmt.Errorf("pod %s: %w", p.object.Metadata.Name, err)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	p.update(func(state *Pod) { state.Gone = time.Now() })
+	p.log("gone")
+	return p.send(ctx, http.MethodDelete, "", cluster.Object{
+		"gracePeriodSeconds": 0, "preconditions": cluster.Object{"uid": p.object.Metadata.UID},
+	})
+}
+
+// bind waits for room on a node, unless the pod is deleted first.
+func (p *pod) bind(ctx context.Context) error {
+	for wait := time.Duration(0); p.survives(ctx, wait); wait = 500 * time.Millisecond {
+		node, err := p.kubelet.reserveNode(ctx, p)
+		if err != nil {
+			return err
+		}
+		if node != "" {
+			p.log("bound to %s", node)
+			return p.send(ctx, http.MethodPost, "/binding", cluster.Object{
+				"metadata": cluster.Object{"name": p.object.Metadata.Name, "uid": p.object.Metadata.UID},
+				"target":   cluster.Object{"kind": "Node", "name": node},
+			})
+		}
+	}
+	return nil
+}
+
+// keepRunning starts the container, and restarts it until the pod is deleted.
+func (p *pod) keepRunning(ctx context.Context) error {
+	wait := p.startUp
+	for restarts := 0; p.survives(ctx, wait); restarts++ {
+		p.update(func(state *Pod) { state.Restarts = restarts })
+		err := p.runContainer(ctx)
+		if err != nil {
+			return err
+		}
+		wait = backOff(restarts)
+	}
+	return nil
+}
+
+// backOff returns the wait after an exit, given the restarts before it. As in
+// Kubernetes, the first restart is immediate.
+func backOff(restarts int) time.Duration {
+	var wait time.Duration
+	for range restarts {
+		wait = min(max(2*wait, 10*time.Second), 5*time.Minute)
+	}
+	return wait
+}
+
+// survives waits for the given time. It returns false as soon as the pod is
+// deleted or ctx ends.
+func (p *pod) survives(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-p.deleted:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil && !p.isDeleted()
+}
+
+func (p *pod) isDeleted() bool {
+	select {
+	case <-p.deleted:
+		return true
+	default:
+		return false
+	}
+}
+
+// markDeleted starts the termination. Only the watch's goroutine may call it.
+func (p *pod) markDeleted(grace time.Duration) {
+	if p.isDeleted() {
+		return
+	}
+	p.log("terminating")
+	p.update(func(state *Pod) { state.Deleted = time.Now() })
+	p.grace = grace
+	close(p.deleted)
+}
+
+// reportReady writes the status, from which the controllers pace a rollout.
+func (p *pod) reportReady(ctx context.Context, ready bool) error {
+	status := "False"
+	if ready {
+		status = "True"
+	}
+	now := time.Now().Format(time.RFC3339)
+	condition := cluster.Object{"type": "Ready", "status": status, "lastTransitionTime": now}
+	return p.send(ctx, http.MethodPatch, "/status", cluster.Object{
+		"status": cluster.Object{"phase": "Running", "conditions": []cluster.Object{condition}},
+	})
+}
+
+// send sends a request about the pod, which may have been removed meanwhile.
+func (p *pod) send(ctx context.Context, method, subresource string, body cluster.Object) error {
+	path := p.kubelet.podsPath() + "/" + p.object.Metadata.Name + subresource
+	err := p.kubelet.config.Cluster.Send(ctx, method, path, body)
+	if cluster.IsGone(err) {
+		return nil
+	}
+	return err
+}
+
+func (p *pod) update(change func(*Pod)) {
+	p.kubelet.mu.Lock()
+	defer p.kubelet.mu.Unlock()
+	change(&p.state)
+}
+
+func (p *pod) log(format string, args ...any) {
+	p.kubelet.config.Timeline.Print(p.object.Metadata.Name, " ", fmt.Sprintf(format, args...))
+}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+const manualPath = "../../../docs/guide/production.md,../../../docs/operate/run-on-kubernetes.md"
+
+func TestPlan(t *testing.T) {
+	for _, c := range []struct {
+		args     string
+		controls bool
+		want     string
+	}{
+		{"restart", true, "[restart restart/plain restart/franz]"},
+		{"restart restart/franz restart", false, "[restart restart/franz]"},
+		{"statefulset/static", true, "[statefulset/static]"},
+		{"bad-retries", false, "[bad-retries bad-retries/plain]"},
+	} {
+		got, err := plan(strings.Fields(c.args), c.controls)
+		if err != nil || fmt.Sprint(got) != c.want {
+			t.Errorf("%+v: got %v, %v", c, got, err)
+		}
+	}
+}
+
+func TestAllSetupsFitTheManual(t *testing.T) {
+	setups, err := plan([]string{"all"}, true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	page, err := readPage(manualPath, setups)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range setups {
+		manifest, err := s.manifest(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		has := func(text string) bool { return strings.Contains(string(manifest), text) }
+		if has(revisionVariable) != (s.control != plain && !s.statefulSet) ||
+			has("ASSIGNKIT_INSTANCE_ID") != (s.control == static) || has("StatefulSet") != s.statefulSet {
+			t.Errorf("%s has the manifest %s", s, manifest)
+		}
+	}
+}
+
+func TestReadmeNamesAllScenariosAndFigures(t *testing.T) {
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, sc := range scenarios {
+		names = append(names, sc.name)
+	}
+	for _, c := range columns {
+		names = append(names, c.title)
+	}
+	for _, name := range names {
+		if !strings.Contains(string(readme), "`"+name+"`") {
+			t.Errorf("README.md lacks `%s`", name)
+		}
+	}
+}
