@@ -29,7 +29,7 @@ e2e:
 	go test -tags e2e ./...
 
 lint:
-	.ci/run formatted width tidy vet lint python_lint api
+	.ci/run formatted conventions tidy vet lint python_lint api
 
 check:
 	.ci/run

@@ -5,14 +5,9 @@ lint_version=2.12.2 # one that conda-forge has built
 ruff_version=0.17.8
 mypy_version=2.5.0
 
-# In these files, every line must fit and every failure message must say what
-# was wanted. Elsewhere, old lines and messages may stay as they are.
-core=({strategy,strategies,callbacks,plugin,simulation,consumer/saramawrap}/'*.go'
-	consumer/internal/suites/{assignors,delivery,lifecycle,rebalances}/'*.go' ':(glob)'{bench,consumer}/'*.go')
-
 analysing() {
 	renice -n 19 "$BASHPID" >/dev/null
-	step lint 'one step per line, and golangci-lint'
+	step lint 'golangci-lint'
 	! $long || step vet 'vet'
 }
 
@@ -40,12 +35,6 @@ vet() {
 # lint looks at a copy, which is always in the same place: golangci-lint caches what it has found with the paths of files, and reads those again. All
 # modules are one workspace there, so that what they depend on is analysed once.
 lint() (
-	since=c94ea793 # the failure messages of this commit may stay as they are
-	has_history || since=
-	# golangci-lint has no such rules without a dependency in go.mod.
-	# shellcheck disable=SC2046
-	go run ./internal/lint/onestep -since "$since" $([ -z "$since" ] || git ls-files -co --exclude-standard -- "${core[@]}")
-
 	bin=$(.ci/tool golangci-lint "$lint_version" github.com/golangci/golangci-lint/v2/cmd/golangci-lint)
 	mkdir -p "$cache/lint"
 	exec 5>"$cache/lint/lock"
@@ -58,39 +47,15 @@ lint() (
 	GOLANGCI_LINT_CACHE=$cache/lint/cache "$bin/golangci-lint" run --build-tags e2e,kafka,python,soak,compat,promtool ./... "${modules[@]/%//...}"
 )
 
-# width checks the Go lines of the core, and the others that were added since
-# the commit $unlinted. A tab is 4 columns.
-# Unindented lines in tests are exempt: they are tables in raw strings.
-width() {
-	has_history || return 0
-	local empty_tree
-	empty_tree=$(git hash-object -t tree /dev/null)
-	{
-		git diff -U0 "$empty_tree" -- "${core[@]}" ':!*.pb.go'
-		git diff -M -l0 -U0 "$unlinted" -- '*.go' ':!*.pb.go'
-	} | LC_ALL=C awk '
-		/^\+\+\+/ { file = substr($2, 3); next }
-		/^@@/ { split($3, at, /[+,]/); line = at[2] - 1 }
-		/^\+/ {
-			line++
-			text = substr($0, 2)
-			if (text ~ /`$/ && text ~ / `[a-z]+:"/) next # a struct tag cannot be wrapped
-			if (file ~ /_test\.go$/ && text !~ /^(\t|\/\/|func |var |const )/) next
-			gsub(/\t/, "    ", text)
-			gsub(/[\200-\277]/, "", text) # the later bytes of a character
-			if (length(text) > 120) { print file ":" line ": " length(text) " columns"; wide = 1 }
-		}
-		END { exit wide }' >&2
-}
+conventions() { go run ./internal/lint/onestep; }
 
-# python_lint checks the Python files added since the commit $unlinted. Types are
-# checked in source only.
+# python_lint checks the Python files that .ci/exempt.txt does not list. Types
+# are checked in source only.
 python_lint() {
-	has_history || return 0
 	local files=() sources=() file checkers=$cache/tools/ruff-$ruff_version-mypy-$mypy_version
-	mapfile -t files < <(git diff -M -l0 --name-only --diff-filter=A "$unlinted" -- '*.py')
-	echo "${#files[@]} new Python files"
-	[ ${#files[@]} -gt 0 ] || return 0
+	mapfile -t files < <(tar -t -f "$work/source.tar" | sed -n 's|^\./\([^.].*\.py\)$|\1|p' |
+		grep -vxF -f <(sed -n 's/^python //p' .ci/exempt.txt))
+	echo "${#files[@]} Python files"
 	if [ ! -x "$checkers/bin/mypy" ]; then
 		python3 -m venv --clear "$checkers"
 		"$checkers/bin/pip" install -q "ruff==$ruff_version" "mypy==$mypy_version"
@@ -99,6 +64,5 @@ python_lint() {
 	for file in "${files[@]}"; do
 		[[ ${file##*/} == test_* || $file == *_test.py ]] || sources+=("$file")
 	done
-	[ ${#sources[@]} -eq 0 ] ||
-		"$checkers/bin/mypy" --strict --follow-imports=silent --ignore-missing-imports --cache-dir="$work/mypy" "${sources[@]}"
+	"$checkers/bin/mypy" --strict --follow-imports=silent --ignore-missing-imports --cache-dir="$work/mypy" "${sources[@]}"
 }

@@ -9,7 +9,7 @@ building() {
 	step main_job 'the main job, as in the README'
 	step protocol 'the plugin protocol'
 	step api 'the exported API'
-	step python_lint 'new Python files'
+	step python_lint 'ruff and mypy'
 	step builds 'build for linux, darwin and windows'
 	step_if_changed licences 'licences of dependencies'
 	step_if_changed release 'a release, as a dry run'

@@ -1,63 +1,17 @@
 package main
 
 import (
-	"archive/tar"
-	"bytes"
-	"errors"
-	"fmt"
 	"go/ast"
-	"go/parser"
 	"go/token"
-	"io"
-	"os"
-	"os/exec"
 	"slices"
 	"strings"
 )
 
-// messages is a set of failure messages.
-type messages map[string]bool
-
-// messagesAt returns the failure messages in a commit's tests. They are known by
-// their text, so moving or editing the code around one does not make it new.
-func messagesAt(commit string) (messages, error) {
-	git := exec.Command("git", "archive", commit, "--", "*_test.go")
-	git.Stderr = os.Stderr
-	archive, err := git.Output()
-	if err != nil {
-		return nil, fmt.Errorf("reading the tests of %s: %w", commit, err)
-	}
-	return readMessages(tar.NewReader(bytes.NewReader(archive)))
-}
-
-func readMessages(archive *tar.Reader) (messages, error) {
-	found := messages{}
-	for {
-		header, err := archive.Next()
-		if errors.Is(err, io.EOF) {
-			return found, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if header.Typeflag != tar.TypeReg {
-			continue
-		}
-		file, err := parser.ParseFile(token.NewFileSet(), header.Name, archive, parser.SkipObjectResolution)
-		if err != nil {
-			return nil, err
-		}
-		for node := range ast.Preorder(file) {
-			found[messageOf(node)] = true
-		}
-	}
-}
-
-// checkMessage returns advice for a new failure message that does not say what
-// was wanted.
-func checkMessage(node ast.Node, old messages) string {
+// checkMessage returns advice for a failure message that does not say what was
+// wanted.
+func checkMessage(node ast.Node) string {
 	text := messageOf(node)
-	if text == "" || old[text] || strings.Contains(strings.ToLower(text), "want") {
+	if text == "" || strings.Contains(strings.ToLower(text), "want") {
 		return ""
 	}
 	return `say what the test wanted, as in "X = %v, want %v"`
