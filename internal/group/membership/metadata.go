@@ -87,7 +87,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 		u.Policy = o.Policy()
 	}
 
-	j := protocol.Joiner{Name: o.Name, Protocol: o.Protocol, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
+	j := protocol.Joiner{Name: o.Name, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
 	j.Previous.Generation = m.generation
 	if !m.cfg.cooperative() || o.Name == protocol.StickyName {
 		j.Previous.Partitions = m.previous.lists()

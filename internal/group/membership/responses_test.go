@@ -360,7 +360,7 @@ func TestReportsAttributes(t *testing.T) {
 		{"eager", []Offer{{Name: "c"}}, []int32{0}, true},
 		{"eager, and had nothing", []Offer{{Name: "c"}}, nil, false},
 		{"cooperative", []Offer{{Name: "c", Protocol: strategy.ProtocolCooperative}}, []int32{0, 1}, false},
-		{"the cooperative one of a mixed list", []Offer{{Name: "c", Protocol: strategy.ProtocolCooperative}, {Name: "d"}}, []int32{0, 1}, false},
+		{"the cooperative one of a mixed list", []Offer{{Name: "c", Protocol: strategy.ProtocolCooperative}, {Name: "d"}}, []int32{0, 1}, true},
 		{"the eager one of a mixed list", []Offer{{Name: "c"}, {Name: "d", Protocol: strategy.ProtocolCooperative}}, []int32{0, 1}, true},
 	} {
 		cfg.Offers = c.offers

@@ -4,9 +4,8 @@ import "github.com/assignkit/assignkit/strategy"
 
 // A Joiner is what a member reports in the user data of one subscription.
 type Joiner struct {
-	Name     string            // the assignor's protocol name
-	Protocol strategy.Protocol // the assignor's rebalance protocol
-	Raw      bool              // see [DecodeRawJoin]
+	Name string // the assignor's protocol name
+	Raw  bool   // see [DecodeRawJoin]
 
 	Self UserData // without lists of partitions
 	// Previous is the last assignment of a member that has revoked it.
@@ -59,12 +58,9 @@ func (j *Joiner) envelope() ([]byte, error) {
 		return nil, err
 	}
 
-	// Some older leaders would take a previous assignment as still
-	// owned, unless the assignor's name says that it is cooperative. The
-	// generation takes 4 bytes.
+	// The generation of the last assignment takes 4 bytes.
 	room := MaxUserData - len(data)
-	understood := j.Protocol != strategy.ProtocolCooperative || NamedCooperative(j.Name)
-	if len(j.Previous.Partitions) > 0 && understood {
+	if len(j.Previous.Partitions) > 0 {
 		fields.Previous = &Previous{
 			Generation: j.Previous.Generation, Partitions: Fit(j.Previous.Partitions, room-4),
 		}

@@ -171,7 +171,6 @@ func userData(t *rapid.T) UserData {
 	}
 	if rapid.Bool().Draw(t, "previous") {
 		u.Previous = &Previous{Generation: rapid.Int32().Draw(t, "generation"), Partitions: partitionLists(t, "partitions")}
-		u.Previous.Released = rapid.Bool().Draw(t, "released")
 	}
 	if rapid.Bool().Draw(t, "follow-up") {
 		u.FollowUp = &FollowUp{

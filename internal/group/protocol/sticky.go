@@ -14,7 +14,6 @@ package protocol
 import (
 	"encoding/binary"
 	"fmt"
-	"strings"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -109,8 +108,3 @@ func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions,
 	}
 	return s.Owned, s.Generation, nil
 }
-
-// NamedCooperative reports whether a protocol name marks a cooperative
-// assignor. Under any other name, older leaders treat
-// [UserData.Previous] as partitions that the member still owns.
-func NamedCooperative(name string) bool { return strings.HasPrefix(name, cooperativePrefix) }

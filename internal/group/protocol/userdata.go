@@ -66,7 +66,7 @@ const (
 //	23   starts     reserved: older leaders send it, and members ignore it
 //	24   baselines  int64 selector | int32 count | first added partitions, as zigzag varints of at least -1
 //	25   policy     int16 length | version
-//	26   released   as previous, and in its place; see [Previous.Released]
+//	26   released   as previous; only decoded, as older members send it in that tag's place
 //	27   siblings   for each: int16 length | member id | as previous
 //
 // In tags 19 and 20, the uint8 fields after the size are left out if only zeros
@@ -137,10 +137,6 @@ type UserData struct {
 type Previous struct {
 	Generation int32 // the generation of the assignment
 	Partitions []strategy.TopicPartitions
-	// Released selects a tag that older leaders ignore. A cooperative
-	// assignor needs it unless it is [NamedCooperative]: some of those leaders
-	// would withhold the partitions for a rebalance that never comes.
-	Released bool
 }
 
 // FollowUp announces the second rebalance of a cooperative move, which assigns
@@ -394,11 +390,6 @@ func (u *UserData) append(dst []byte, sizes userDataSizes) []byte {
 			dst = appendPartitions(dst, list, size.topics)
 		}
 	}
-	previous := func(tag byte) {
-		item(tag, sizes.previous.bytes)
-		dst = binary.BigEndian.AppendUint32(dst, uint32(u.Previous.Generation))
-		dst = appendPartitions(dst, u.Previous.Partitions, sizes.previous.topics)
-	}
 
 	dst = append(dst, userDataHead...)
 	dst = append(dst, userDataVersion)
@@ -427,8 +418,10 @@ func (u *UserData) append(dst []byte, sizes userDataSizes) []byte {
 	}
 	list(tagComing, u.Coming, sizes.coming)
 	list(tagReleasing, u.Releasing, sizes.releasing)
-	if u.Previous != nil && !u.Previous.Released {
-		previous(tagPrevious)
+	if u.Previous != nil {
+		item(tagPrevious, sizes.previous.bytes)
+		dst = binary.BigEndian.AppendUint32(dst, uint32(u.Previous.Generation))
+		dst = appendPartitions(dst, u.Previous.Partitions, sizes.previous.topics)
 	}
 	list(tagExpecting, u.Expecting, sizes.expecting)
 	if u.Follows {
@@ -471,9 +464,6 @@ func (u *UserData) append(dst []byte, sizes userDataSizes) []byte {
 	if u.Policy != "" {
 		item(tagPolicy, 2+len(u.Policy))
 		dst = appendText(dst, u.Policy)
-	}
-	if u.Previous != nil && u.Previous.Released {
-		previous(tagReleased)
 	}
 	dst = append(dst, sizes.siblings...)
 

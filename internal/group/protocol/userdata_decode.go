@@ -106,7 +106,7 @@ func (u *UserData) item(tag uint8, value *reader, shared *pool) {
 	case tagPrevious, tagReleased:
 		generation := value.int32("previous")
 		partitions := value.partitions("previous", shared)
-		u.Previous = &Previous{Generation: generation, Partitions: partitions, Released: tag == tagReleased}
+		u.Previous = &Previous{Generation: generation, Partitions: partitions}
 	case tagSiblings:
 		u.Siblings = value.siblings(shared)
 	case tagExpecting:

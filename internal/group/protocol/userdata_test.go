@@ -35,8 +35,6 @@ func TestUserData(t *testing.T) {
 		{"releasing", head + "00000014 06 0000000f 00000001 0001 74 00000001 00000002 ffffffff", UserData{Releasing: []strategy.TopicPartitions{tp("t", 2)}}},
 		{"previous", head + "00000018 07 00000013 00000009 00000001 0001 74 00000001 00000002 ffffffff",
 			UserData{Previous: &Previous{Generation: 9, Partitions: []strategy.TopicPartitions{tp("t", 2)}}}},
-		{"released", head + "0000000d 1a 00000008 00000009 00000000 ffffffff",
-			UserData{Previous: &Previous{Generation: 9, Released: true}}},
 		{"previously nothing", head + "0000000d 07 00000008 00000009 00000000 ffffffff", UserData{Previous: &Previous{Generation: 9}}},
 		{"expecting", head + "00000014 08 0000000f 00000001 0001 74 00000001 00000002 ffffffff", UserData{Expecting: []strategy.TopicPartitions{tp("t", 2)}}},
 		{"watched", head + "0000000d 16 00000008 0000000000000107 ffffffff", UserData{Watched: 263}},

@@ -56,7 +56,6 @@ func (h *Host) userData(topics []string, last protocol.Previous) []byte {
 	// An eager member owns nothing when it joins, so report its last assignment
 	// in the user data. Its generation takes 4 bytes.
 	last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-4)
-	last.Released = h.Cooperative() && !protocol.NamedCooperative(h.name)
 	switch {
 	case len(last.Partitions) > 0:
 		envelope.Previous = &last

@@ -75,7 +75,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 
 func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []byte) ([]byte, error) {
 	joiner := protocol.Joiner{
-		Name: f.Name, Raw: f.Raw, Protocol: e.protocol, Expecting: m.Expecting,
+		Name: f.Name, Raw: f.Raw, Expecting: m.Expecting,
 		Self:     protocol.UserData{Assignor: data, Follows: e.protocol == strategy.ProtocolCooperative},
 		Previous: protocol.Previous{Generation: m.Generation},
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -138,6 +139,38 @@ func TestMemberWithEagerAndCooperativeAssignorsRevokesAll(t *testing.T) {
 		const want = "revoke orders-0 orders-1 orders-2 orders-3"
 		if got := a.Noted(); len(got) != 3 || got[1] != want {
 			t.Errorf("callbacks = %q, want %q between two assignments", got, want)
+		}
+	})
+}
+
+// unprefixed is a cooperative assignor whose name does not say so.
+type unprefixed struct{ strategy.Assignor }
+
+func (unprefixed) Name() string                { return "gold" }
+func (unprefixed) Protocol() strategy.Protocol { return strategy.ProtocolCooperative }
+
+func TestEagerMembersOfACooperativeAssignorKeepPartitions(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		cluster := startCluster(t, embedded.Topic{Name: "orders", Partitions: 12})
+		cfg := config(cluster.Addrs(), "g", "orders")
+		cfg.Assignors = []strategy.Assignor{unprefixed{strategy.Cooperative(sticky.Assignor{})}, rangeassign.Assignor{}}
+
+		var members []*member
+		had := map[*member][]strategy.TopicPartition{}
+		for _, name := range []string{"d", "c", "b", "a"} {
+			members = append(members, start(t, name, cfg, nil))
+			for _, m := range slices.Backward(members) {
+				m.WaitOwned(12 / len(members))
+			}
+
+			for _, m := range members {
+				has := partitionlist.Flatten(m.Owned())
+				gained := func(p strategy.TopicPartition) bool { return !slices.Contains(had[m], p) }
+				if had[m] != nil && slices.ContainsFunc(has, gained) {
+					t.Errorf("after %s joined, a member owns %v, want a part of %v", name, has, had[m])
+				}
+				had[m] = has
+			}
 		}
 	})
 }

@@ -90,6 +90,7 @@ var (
 	// oneProtocol is keyed by the reason why the tests run under only one.
 	oneProtocol = map[string][]func(*testing.T){
 		"It needs a client-side assignor.": {
+			TestEagerMembersOfACooperativeAssignorKeepPartitions,
 			TestGroupRecoversFromMembersThatLeaveWhileJoining,
 			TestMemberWithEagerAndCooperativeAssignorsRevokesAll,
 			TestNewPartitionIsNotReportedAsDeleted,
