@@ -1,7 +1,6 @@
 package consumer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -49,28 +48,17 @@ func troubleLine(err error, failed, recovered string, args ...any) logLine {
 	return line(slog.LevelWarn, failed, args...).withError(err)
 }
 
-// plainReasons maps some rebalance causes to clearer text for the log. The
-// original reasons cannot change, because traces store them.
-var plainReasons = map[string]string{
-	"announced":         "second round: carrying out the announced moves",
-	"follow_up":         "second round: reassigning the revoked partitions",
-	"follow_up_missing": "the expected second round did not start",
-	"interrupted":       "the previous rebalance was interrupted",
-	"leaving":           "handing over partitions before leaving",
-}
-
 func groupLine(e Event) logLine {
 	switch e := e.(type) {
 	case RebalanceBegan:
-		return line(slog.LevelInfo, "rebalance began",
-			"generation", e.Generation, "reason", cmp.Or(plainReasons[e.Cause], e.Reason))
+		return line(slog.LevelInfo, "rebalance began", "generation", e.Generation, "reason", e.Reason)
 	case RebalanceEnded:
 		if e.ByBroker {
 			e.Assignor = "broker"
 		}
 		return line(slog.LevelInfo, "rebalance ended",
 			"member", e.MemberID, "generation", e.Generation, "assignor", e.Assignor, "leader", e.Leader,
-			"reason", cmp.Or(plainReasons[e.Cause], e.Reason), "joined", e.Joined, "took", e.Took)
+			"reason", e.Reason, "joined", e.Joined, "took", e.Took)
 	case PartitionsUnassigned:
 		return line(slog.LevelWarn, diagnose.UnassignedMessage,
 			"generation", e.Generation, "assignor", e.Assignor, "count", strategy.Count(e.Partitions),

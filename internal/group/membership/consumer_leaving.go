@@ -12,7 +12,7 @@ import (
 // the group.
 func (m *ConsumerMachine) beginParting() {
 	m.draining = true
-	m.setReason(Reason{ShuttingDown, "leaving"})
+	m.setReason(partingReason)
 }
 
 func (m *ConsumerMachine) mayPart() bool { return m.state == Stable && m.mayDescribe() }

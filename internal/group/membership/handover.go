@@ -62,9 +62,9 @@ func (m *Machine) follow(given set, userData []byte) {
 	case len(m.retained) > 0 && m.next.at > 0:
 		m.next.at += max(m.next.grace, m.roundCost())
 	case len(m.retained) > 0 && m.next.since > 0:
-		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.revokeWait())
+		m.becomeRevoking(followUpReason, m.now+m.revokeWait())
 	default: // the leader has scheduled no second rebalance, so finish revoking before the join
-		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, Never)
+		m.becomeRevoking(followUpReason, Never)
 	}
 }
 
@@ -96,9 +96,9 @@ func (m *Machine) followUp() {
 	case m.parting != nil && m.drainReported && !m.keepsPartitions():
 		m.becomeLeaving(*m.parting)
 	case len(m.retained) > 0:
-		m.becomeRevoking(Reason{FollowUp, "partitions were given up"}, m.now+m.revokeWait())
+		m.becomeRevoking(followUpReason, m.now+m.revokeWait())
 	default:
-		m.becomeRevoking(Reason{Announced, "the round that was announced"}, m.now)
+		m.becomeRevoking(announcedReason, m.now)
 	}
 }
 
@@ -172,7 +172,7 @@ func (m *Machine) heartbeatDelay() time.Duration {
 func (m *Machine) beginParting() {
 	if !m.draining {
 		m.draining = true
-		m.requestRejoin(Reason{ShuttingDown, "leaving"})
+		m.requestRejoin(partingReason)
 	}
 }
 

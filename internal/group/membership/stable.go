@@ -21,7 +21,7 @@ func (m *Machine) advanceStable() {
 	default:
 		// The member that should have revoked and rejoined may be a static one
 		// that stopped without leaving.
-		m.requestRejoin(Reason{FollowUpMissing, "the follow-up did not come"})
+		m.requestRejoin(noFollowUpReason)
 	}
 
 	// In a deploy, the leader learns of a member's progress only from a join.
@@ -123,7 +123,7 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		// During a round, the member joins again instead of losing its
 		// partitions.
 		if m.state == Assigning || m.state == Joining {
-			m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
+			m.becomeRevoking(interruptedReason, m.now)
 			return
 		}
 		if m.state == Leaving && m.roundOver(request) {

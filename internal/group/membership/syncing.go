@@ -24,18 +24,18 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		// the leader has died.
 		m.contact = m.now
 		m.bounce()
-		m.becomeRevoking(Reason{Interrupted, "another rebalance began"}, m.now)
+		m.becomeRevoking(interruptedReason, m.now)
 		return
 	case reply.Code == wire.IllegalGeneration:
 		// The group is in a later generation, or the coordinator has lost this
 		// rebalance's state. The coordinator still knows the member, so the
 		// member keeps its partitions.
 		m.retry()
-		m.becomeRevoking(Reason{Interrupted, "the round is over"}, m.now)
+		m.becomeRevoking(interruptedReason, m.now)
 		return
 	case reply.Code.Kind() == wire.Transient, m.outlasts(reply.Code):
 		m.retry()
-		m.becomeRevoking(Reason{Interrupted, "the round was interrupted"}, m.now)
+		m.becomeRevoking(interruptedReason, m.now)
 		return
 	default:
 		m.handleError(reply.Code, "sync refused")

@@ -63,7 +63,8 @@ func (r rule) fits(p *Process, body any) bool {
 
 // send carries a request to its broker, and opens a connection if necessary.
 func (w *World) send(p *Process, r membership.Request) {
-	if j, ok := r.Body.(wire.Join); ok && w.opts.Strict && j.Reason == "the follow-up did not come" && !w.someStatic() {
+	const noFollowUp = "the expected second round did not start"
+	if j, ok := r.Body.(wire.Join); ok && w.opts.Strict && j.Reason == noFollowUp && !w.someStatic() {
 		w.fault("%s: %s, though nothing went wrong", p.Name, j.Reason)
 	}
 	if j, ok := r.Body.(wire.Join); ok && p.spec.Garbage {
