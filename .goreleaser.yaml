@@ -29,7 +29,6 @@ archives:
       - {src: README.md, info: *text}
       - {src: CHANGELOG.md, info: *text}
       - {src: SECURITY.md, info: *text}
-      - {src: docs/upgrade.md, info: *text}
 
 sboms:
   - artifacts: archive

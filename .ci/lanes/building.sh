@@ -74,7 +74,7 @@ licences_inputs() {
 release() { release/build --dry-run; }
 
 release_inputs() {
-	printf '%s\n' release '.goreleaser*' java LICENSE README.md CHANGELOG.md SECURITY.md docs/upgrade.md
+	printf '%s\n' release '.goreleaser*' java LICENSE README.md CHANGELOG.md SECURITY.md
 	go_files . ./cmd/assignctl
 }
 

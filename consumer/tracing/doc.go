@@ -13,8 +13,7 @@
 // messaging.
 //
 // The package is a separate module, so only programs that import it depend on
-// OpenTelemetry. The conventions are not stable yet, but the compatibility
-// promises in docs/releases.md cover this package.
+// OpenTelemetry. The conventions are not stable yet.
 //
 // Each wrapper can be used without the others. The handler and observer
 // wrappers also work with a [consumer.Reader]. Shut the tracer provider down

@@ -28,6 +28,12 @@ type Config struct {
 	// acks=all and one in-flight request per broker. New rejects conflicting
 	// settings unless they are Sarama's defaults. Of the Flush settings only
 	// MaxMessages applies, as a transaction's records never wait for more.
+	// ChannelBufferSize and the limits of the retry buffer do not apply either.
+	//
+	// A partitioner must neither change nor keep its message. Sarama's
+	// MetricRegistry gets the totals of requests and bytes, but no producer
+	// metrics for records, batches, compression or single brokers. To count
+	// records, use an interceptor.
 	Consumer consumer.Config
 
 	// Prefix is the start of each member's transactional ID. The rest is random
