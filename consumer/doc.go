@@ -142,6 +142,11 @@
 //   - If a handler seeks by time during a revocation and the partition's leader
 //     does not respond, the partition moves about 10 s later. With package
 //     transact, it takes 25 s.
+//   - With a timestamp as Start, every member of a new group searches every
+//     partition. A broker queues only 100 remote reads by default
+//     (remote.log.reader.max.pending.tasks), for searches and all clients'
+//     fetches together. For a large group, commit the offsets first with
+//     kafka-consumer-groups --reset-offsets --to-datetime.
 //
 // # Rare cases
 //
@@ -161,4 +166,6 @@
 //     join, its first record comes up to 5 s later.
 //   - If an assignor's OnAssignment takes 5 s or more, its calls queue up
 //     during a deploy. The member then mostly joins with older user data.
+//   - If the network delays a static member's commit until the member has
+//     stopped, it can overwrite that member's final commit. Records then repeat.
 package consumer

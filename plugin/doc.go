@@ -36,13 +36,18 @@
 //
 // A UserData or OnAssignment call that exceeds [Config.NoticeTimeout] ends the
 // process, which restarts at once. Repeated timeouts of those two methods make
-// the host skip only them, for up to 30 s.
+// the host skip only them, for up to 30 s. If the restart is slow, the
+// fallback may assign. A hung hook proves nothing about Assign, so a plugin
+// that hangs in every call costs each rebalance its whole [Config.CallTimeout].
 //
 // If the plugin has user data, a member's first join waits up to
 // [Config.StartTimeout] for it to start. After a restart, the new process gets
 // the last OnAssignment again before it is asked for user data. Another version
 // does not. So in its first join after an upgrade, a consumer sends the older
 // version's data, and other hosts send that of a plugin without memory.
+//
+// If a plugin has never started, its member joins without its user data. The
+// leader gets that data only at the next rebalance.
 //
 // # Signals and child processes
 //

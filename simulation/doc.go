@@ -30,7 +30,9 @@
 //     topics.
 //   - A strategy's UserData or OnAssignment has failed.
 //   - A static member restarts, and the strategy assigns differently with the
-//     new member ids that Kafka would give. Use the instance id instead.
+//     new member ids that Kafka would give. Use the instance id instead. The
+//     check tries only a first assignment, so it misses an assignor that
+//     remembers owners by member id.
 //   - An assertion reads a lag or counts rack misses, and some lags or racks
 //     are unknown. Supply them. In a scenario, (.lag ?? 0) counts any unknown
 //     lag as 0, even if no topic has lag.

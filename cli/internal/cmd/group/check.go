@@ -73,6 +73,9 @@ member without any commit stays undecided on a quiet topic, as it may have
 started at the end of the log. A client that commits only delivered records
 stays behind aborted records at the end of a quiet log, and can look stalled.
 
+A member that stores its offsets outside Kafka looks like one that never
+commits. For such a group, pass --ignore uncommitted.
+
 With revisions, unstable ignores six rebalances for each replaced member. The
 command counts those members by comparing the revisions at the start and end of
 the checked period. So a crash loop is still reported, and a deploy that was

@@ -34,7 +34,8 @@ broker computes it (KIP-848). PROTOCOL is the kind of client, such as
 
 Kafka cannot list the groups of an offline partition of __consumer_offsets. This
 command and group check then show the other groups, and fail. They need Describe
-on that topic to notice it.
+on that topic to notice it. For a moment after a coordinator fails, Kafka can
+also omit its groups without an error. Both commands then miss them.
 
 Required ACLs: Describe on the groups. Brokers omit groups that you are not
 authorized to describe.`,

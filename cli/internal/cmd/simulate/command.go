@@ -129,6 +129,11 @@ If all pods have the same client IDs, a new pod of their size gets those too.
 Under sticky?host=LABEL, the moves that even the hosts count as needed, unless
 there is a tolerance. If the members are even, regret then measures the hosts.
 
+A pod's stop and its start get one rebalance each. If its consumers start a
+second or more apart, a real group can rebalance more often, and range then
+moves several times as much. Without default client IDs, several gateways look
+like pods.
+
 A broker makes up the IDs of dynamic members, and many strategies go by their
 order. Where that order is left to chance, the report gives the span of the
 figures over other orders, and judges by the worst. Names that you choose keep
@@ -148,6 +153,7 @@ The rules for those orders are:
   - A preview of 10,000 partitions, or of many steps and members, tries none
     without --full, and says so for range and roundrobin. Assertions, and
     --join N in a real group, always try the first and the last place.
+  - An assertion can be false in an order that was not tried.
   - A strategy that matches or hashes the IDs gets a note, and no span.
 
 --member-table gives labels and capacities to members by instance ID or rack,
@@ -198,7 +204,7 @@ gets the median speed, scaled by its capacity.
 --html replaces its file atomically, so that must be a regular file. The same
 run produces the same bytes, except with bench --time. To stay below 5 MiB, a
 report condenses more than 250 rows of partitions, 500 members, 240 steps or 24
-strategies.
+strategies. On a phone, wide tables and diagrams need horizontal scrolling.
 
 If one call of a strategy takes 4 s, the command names the strategy on standard
 error. After a minute, it exits with 1. --timeout 10m raises that limit. A
