@@ -6,9 +6,8 @@
 //
 // [Profiles] models churn that has been reported from production groups, and
 // [ProfilesFor] plays it on your own group. [Grid] covers groups of many sizes,
-// each described by a [Shape]. In [Leaders], partition leaders move between
-// racks. To add a workload, fill in a Workload, or convert a scenario with
-// [Of].
+// each described by a [Shape]. [All] returns every built-in workload. To add
+// one, fill in a Workload, or convert a scenario with [Of].
 //
 // Apart from time and memory, all results depend only on the workload, the seed
 // and the assignor. They are the same on every machine.

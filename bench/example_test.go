@@ -53,10 +53,10 @@ func ExampleSuite() {
 
 // Which strategy moves fewer partitions in a group of six pods?
 func ExampleProfilesFor() {
-	workloads, err := bench.ProfilesFor(&strategy.Group{
+	workloads, err := bench.ProfilesFor(&simulation.Scenario{Group: strategy.Group{
 		Topics:  []strategy.Topic{{Name: "orders", Partitions: 24}},
 		Members: simulation.NewMembers(nil, 6),
-	})
+	}})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -56,7 +56,7 @@ func drawGroup(t *rapid.T) *strategy.Group {
 
 func profilesFor(t rapid.TB, group *strategy.Group) map[string]Workload {
 	t.Helper()
-	list, err := ProfilesFor(group)
+	list, err := ProfilesFor(&simulation.Scenario{Group: *group})
 	if err != nil {
 		t.Fatalf("ProfilesFor = %v, want no error", err)
 	}
@@ -269,7 +269,7 @@ func TestProfilesForRefusesInvalidAndOversizedGroups(t *testing.T) {
 		"at most 20000 part":   {Topics: topics(1, 20_001), Members: named("a")},
 		"at most 4000 part":    {Topics: topics(1, 4001), Members: simulation.NewMembers(nil, 500)},
 	} {
-		_, err := ProfilesFor(group)
+		_, err := ProfilesFor(&simulation.Scenario{Group: *group})
 
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("ProfilesFor = %v, want an error with %q", err, want)

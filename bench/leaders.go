@@ -5,14 +5,14 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Leaders returns a workload that shows whether rack locality lasts. It has 12
-// members and 360 partitions, spread evenly over three racks. Before each of 25
-// rebalances, a tenth of the partitions get a leader in a random rack, which
-// may be the previous leader's rack.
+// movingLeaders returns a workload that shows whether rack locality lasts. It
+// has 12 members and 360 partitions, spread evenly over three racks. Before
+// each of 25 rebalances, a tenth of the partitions get a leader in a random
+// rack, which may be the previous leader's rack.
 //
 // Each partition has one replica, so [Total.RackMisses] counts the partitions
 // whose leader is outside their owner's rack.
-func Leaders() Workload {
+func movingLeaders() Workload {
 	return Workload{
 		Name: "leaders",
 		Summary: "12 members, 12 topics of 30 partitions, 3 racks: a tenth of the leaders move " +

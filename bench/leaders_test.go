@@ -1,6 +1,7 @@
 package bench_test
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
@@ -10,7 +11,7 @@ import (
 )
 
 func TestLeadersMoveATenthEachRound(t *testing.T) {
-	sequence, err := bench.Leaders().New(1)
+	sequence, err := leaders().New(1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,4 +64,9 @@ func TestLocalityMovesLimitsAWholeRebalance(t *testing.T) {
 			t.Errorf("step %d: Skew = %v, want 0", i+1, step.Metrics.Skew)
 		}
 	}
+}
+
+func leaders() bench.Workload {
+	all := bench.All()
+	return all[slices.IndexFunc(all, func(w bench.Workload) bool { return w.Name == "leaders" })]
 }

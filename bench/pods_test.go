@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 )
@@ -21,11 +22,11 @@ func TestEveryWorkloadPlaysWholePods(t *testing.T) {
 			}
 		}
 		start := &simulation.Scenario{
-			Group: *groupOf(members), Hosts: simulation.NewHosts(members, count), HostLabel: "host",
+			Group: *groupOf(members), Hosts: preview.Pods(members, count), HostLabel: "host",
 		}
-		workloads, err := ProfilesForPods(start)
+		workloads, err := ProfilesFor(start)
 		if err != nil {
-			t.Fatalf("ProfilesForPods = %v, want no error", err)
+			t.Fatalf("ProfilesFor = %v, want no error", err)
 		}
 
 		workload := rapid.SampledFrom(workloads).Draw(t, "workload")
@@ -55,12 +56,12 @@ func TestEveryWorkloadPlaysWholePods(t *testing.T) {
 func TestPodsOfOneMemberPlayAsWithoutHosts(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		group := drawGroup(t)
-		start := &simulation.Scenario{Group: *group, Hosts: simulation.NewHosts(group.Members, len(group.Members))}
+		start := &simulation.Scenario{Group: *group, Hosts: preview.Pods(group.Members, len(group.Members))}
 		plain := profilesFor(t, group)
 
-		hosted, err := ProfilesForPods(start)
+		hosted, err := ProfilesFor(start)
 		if err != nil {
-			t.Fatalf("ProfilesForPods = %v, want no error", err)
+			t.Fatalf("ProfilesFor = %v, want no error", err)
 		}
 
 		for _, workload := range hosted {
@@ -75,7 +76,7 @@ func TestPodsOfOneMemberPlayAsWithoutHosts(t *testing.T) {
 
 func TestMembersOfAPodShareTheirTraits(t *testing.T) {
 	members := simulation.NewMembers(nil, 6)
-	start := &simulation.Scenario{Group: *groupOf(members), Hosts: simulation.NewHosts(members, 3)}
+	start := &simulation.Scenario{Group: *groupOf(members), Hosts: preview.Pods(members, 3)}
 
 	workload, err := Of("pods", "", start).With(Traits{Racks: []string{"a", "b"}})
 	if err != nil {

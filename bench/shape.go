@@ -94,7 +94,7 @@ func (s Shape) Group(ctx context.Context, phase string, assignor strategy.Assign
 	if err != nil {
 		return nil, err
 	}
-	group := Own(fresh, &assignment)
+	group := preview.Own(fresh, &assignment)
 
 	change := generator.change(phase, group)
 	group.Members = applyMembership(group.Members, change)
@@ -293,21 +293,6 @@ func (m *maker) change(phase string, group *strategy.Group) simulation.Change {
 	return change
 }
 
-// Own returns the group in the next generation, with each member owning its
-// partitions from the given assignment. The result shares memory with both
-// arguments.
-func Own(g *strategy.Group, a *strategy.Assignment) *strategy.Group {
-	next := *g
-	next.Members = slices.Clone(g.Members)
-	for i := range next.Members {
-		member := &next.Members[i]
-		member.Owned = a.Members[member.ID]
-		member.Generation = g.Generation
-	}
-	next.Generation++
-	return &next
-}
-
 // arbitrary gives each partition to a random subscriber.
 func arbitrary(g *strategy.Group, seed uint64) (*strategy.Group, error) {
 	random := rand.New(rand.NewPCG(63, 64+seed))
@@ -325,7 +310,7 @@ func arbitrary(g *strategy.Group, seed uint64) (*strategy.Group, error) {
 	}
 
 	assignment := table.Assignment(owner)
-	return Own(table.Group, &assignment), nil
+	return preview.Own(table.Group, &assignment), nil
 }
 
 // Grid returns the standard shapes for comparing assignors. They combine

@@ -35,8 +35,8 @@ type Suite struct {
 // deploySeeds keeps [Options.Deploys] from doubling the time of a large suite.
 const deploySeeds = 5
 
-// Runs returns the number of runs in the suite.
-func (s *Suite) Runs() int { return len(s.Workloads) * len(s.Strategies) * s.seeds() }
+// runs returns the number of runs in the suite.
+func (s *Suite) runs() int { return len(s.Workloads) * len(s.Strategies) * s.seeds() }
 
 func (s *Suite) seeds() int { return max(1, s.Seeds) }
 
@@ -62,7 +62,7 @@ func (s *Suite) Run(ctx context.Context, each func(*Result) error) error {
 	pending.running.Go(func() { pending.startAll(ctx) })
 
 	// Deliver the results in order, whichever run finishes first.
-	for range s.Runs() {
+	for range s.runs() {
 		finished, err := pending.next(ctx)
 		if err != nil {
 			return err
@@ -177,7 +177,7 @@ func (s *Suite) workers() int {
 	case workers <= 0:
 		workers = runtime.GOMAXPROCS(0)
 	}
-	return min(workers, s.Runs())
+	return min(workers, s.runs())
 }
 
 // optionsFor returns the options for the seed with the given index.

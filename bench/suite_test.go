@@ -51,8 +51,8 @@ func TestSuiteIsDeterministic(t *testing.T) {
 
 		results := resultsOf(t, &suite)
 
-		if want := 4 * 3 * 2; len(results) != want || suite.Runs() != want {
-			t.Fatalf("results, Runs = %d, %d, want both %d", len(results), suite.Runs(), want)
+		if want := 4 * 3 * 2; len(results) != want {
+			t.Fatalf("results = %d, want %d", len(results), want)
 		}
 		var order []string
 		for _, result := range results[:3] {
@@ -174,8 +174,8 @@ func TestSuiteStopsWhenCancelled(t *testing.T) {
 	}
 
 	// Runs that have already finished may still be delivered.
-	if results < 3 || results == suite.Runs() {
-		t.Errorf("results = %d, want at least 3, but not all %d", results, suite.Runs())
+	if all := len(suite.Workloads) * len(suite.Strategies) * suite.Seeds; results < 3 || results == all {
+		t.Errorf("results = %d, want at least 3, but not all %d", results, all)
 	}
 }
 

@@ -18,7 +18,7 @@ func TestTraitsReachEveryStepAndSurviveRestarts(t *testing.T) {
 	}
 	shape := Shape{Topics: 4, Partitions: 3, Members: 6, Subscriptions: Nested, Racks: 3}
 
-	for _, plain := range append(Profiles(), Leaders(), shape.Workload()) {
+	for _, plain := range append(Profiles(), movingLeaders(), shape.Workload()) {
 		t.Run(plain.Name, func(t *testing.T) {
 			workload, err := plain.With(traits)
 			if err != nil {

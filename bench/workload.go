@@ -50,12 +50,13 @@ func Of(name, summary string, s *simulation.Scenario) Workload {
 }
 
 // All returns every built-in workload: first [Profiles], then one for each
-// shape in [Grid], then [Leaders].
+// shape in [Grid], then "leaders", in which partition leaders move between
+// racks.
 func All() []Workload {
 	list := Profiles()
 	for _, s := range Grid() {
 		list = append(list, s.Workload())
 	}
-	list = append(list, Leaders())
+	list = append(list, movingLeaders())
 	return list
 }

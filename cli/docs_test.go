@@ -50,7 +50,7 @@ func TestScenariosInDocs(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		failures, err := simulation.Assert(t.Context(), r, s.Assertions)
+		failures, _, err := simulation.Assert(t.Context(), r, s.Assertions)
 		if err != nil || len(failures) > 0 {
 			t.Errorf("%s: %v, %+v", name, err, failures)
 		}

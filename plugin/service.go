@@ -160,7 +160,7 @@ func (s *service) OnAssignment(
 		return nil, status.Errorf(codes.InvalidArgument, "invalid assignment: %v", err)
 	}
 
-	strategy.Notify(s.assignor, received)
+	describe.Notify(s.assignor, received)
 	return &pluginproto.OnAssignmentResponse{}, nil
 }
 
@@ -168,7 +168,7 @@ func (s *service) UserData(
 	_ context.Context, r *pluginproto.UserDataRequest,
 ) (_ *pluginproto.UserDataResponse, err error) {
 	defer recoverAsStatus(&err)
-	data, err := strategy.UserDataFor(s.assignor, wire.Topics(r))
+	data, err := describe.UserData(s.assignor, wire.Topics(r))
 	if err != nil {
 		return nil, statusOf(err)
 	}

@@ -132,22 +132,17 @@ func clipSource(source string) string {
 	return source
 }
 
-// Assert checks the assertions after every step of r, including the start. It
+// Assert checks the assertions after every step, including the start. It
 // returns the failures ordered by step, then by assertion. It does not modify
 // its arguments, and is safe for concurrent use.
+//
+// Each doubt is a line that says what the assertions could not know, such as an
+// unknown lag or a member that no step has.
 //
 // Assert returns an error if ctx is done, or if [MaxAssertions] or [MaxChecks]
 // is exceeded. It also fails if the assertions have nested loops that would run
 // for more than a few seconds.
-func Assert(ctx context.Context, r *Result, assertions []*Assertion) ([]Failure, error) {
-	failures, _, err := AssertWithDoubts(ctx, r, assertions)
-	return failures, err
-}
-
-// AssertWithDoubts is like [Assert], and also says what the assertions could not
-// know. Each doubt is a line for people, such as that an assertion reads an unknown
-// lag, or names a member that no step has.
-func AssertWithDoubts(ctx context.Context, result *Result, assertions []*Assertion) ([]Failure, []string, error) {
+func Assert(ctx context.Context, result *Result, assertions []*Assertion) (_ []Failure, doubts []string, _ error) {
 	switch {
 	case assertions == nil:
 		return nil, nil, nil
@@ -163,7 +158,7 @@ func AssertWithDoubts(ctx context.Context, result *Result, assertions []*Asserti
 	return assert(ctx, result, assertions, budget(result, len(assertions)))
 }
 
-// assert is like AssertWithDoubts, with a given limit on evaluation steps.
+// assert is like Assert, with a given limit on evaluation steps.
 func assert(
 	ctx context.Context, result *Result, assertions []*Assertion, budget int64,
 ) (failures []Failure, doubts []string, err error) {

@@ -57,10 +57,10 @@ func TestAssertReportsNamesThatNoStepHas(t *testing.T) {
 	}
 	for want, sources := range sourcesByOutcome {
 		for _, source := range sources {
-			failures, doubts, err := AssertWithDoubts(t.Context(), result, mustParse(t, source))
+			failures, doubts, err := Assert(t.Context(), result, mustParse(t, source))
 
 			if got := outcomeOf(failures, doubts); got != want || err != nil {
-				t.Errorf("AssertWithDoubts(%s) = %s (%v, %q, %v), want %s", source, got, failures, doubts, err, want)
+				t.Errorf("Assert(%s) = %s (%v, %q, %v), want %s", source, got, failures, doubts, err, want)
 			}
 		}
 	}

@@ -280,7 +280,7 @@ func TestAssertRefusesTooManyChecks(t *testing.T) {
 		MaxAssertions + 1: "1001, and the maximum is 1000",
 		MaxAssertions:     "the maximum is 1000000 checks",
 	} {
-		_, err := Assert(t.Context(), result, slices.Repeat(mustParse(t, "skew < 0"), count))
+		_, _, err := Assert(t.Context(), result, slices.Repeat(mustParse(t, "skew < 0"), count))
 
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Assert of %d assertions = %v, want an error with %q", count, err, want)
@@ -306,7 +306,7 @@ func TestAssertStopsWhenCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 
-	_, err := Assert(ctx, emptySteps(2000), mustParse(t, "skew < 0"))
+	_, _, err := Assert(ctx, emptySteps(2000), mustParse(t, "skew < 0"))
 
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("Assert = %v, want context.Canceled", err)

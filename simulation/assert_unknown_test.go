@@ -67,7 +67,7 @@ func TestAssertionsFailOnlyIfTheyReadAnUnknownFigure(t *testing.T) {
 				scenario := mustRead(t, "topics: {t: 6}\nmembers: 2\nassert:\n- '"+condition+"'")
 				result := mustRun(t, scenario, test.assignor)
 
-				failures, err := Assert(t.Context(), result, scenario.Assertions)
+				failures, _, err := Assert(t.Context(), result, scenario.Assertions)
 				if err != nil {
 					t.Fatalf("Assert(%s) = %v, want no error", condition, err)
 				}
@@ -122,9 +122,9 @@ func TestAssertDoubtsInputsThatOnlySomeHave(t *testing.T) {
 			scenario := mustRead(t, "topics: {"+test.topics+"}\nmembers: ["+test.members+"]\nevents: [grow: {t: 3}]")
 			result := mustRun(t, scenario, keep{})
 
-			failures, doubts, err := AssertWithDoubts(t.Context(), result, mustParse(t, test.condition))
+			failures, doubts, err := Assert(t.Context(), result, mustParse(t, test.condition))
 			if err != nil || len(failures) > 0 {
-				t.Fatalf("AssertWithDoubts = %+v, %v, want no failures", failures, err)
+				t.Fatalf("Assert = %+v, %v, want no failures", failures, err)
 			}
 
 			switch {
@@ -139,10 +139,10 @@ func TestAssertDoubtsInputsThatOnlySomeHave(t *testing.T) {
 
 func TestEmptyListOfAssertionsIsADoubtButNilIsNot(t *testing.T) {
 	for want, assertions := range [][]*Assertion{0: nil, 1: {}} {
-		failures, doubts, err := AssertWithDoubts(t.Context(), emptySteps(1), assertions)
+		failures, doubts, err := Assert(t.Context(), emptySteps(1), assertions)
 
 		if err != nil || len(failures) > 0 || len(doubts) != want {
-			t.Errorf("AssertWithDoubts(%#v) = %v, %q, %v, want only %d doubts",
+			t.Errorf("Assert(%#v) = %v, %q, %v, want only %d doubts",
 				assertions, failures, doubts, err, want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -155,7 +156,7 @@ func (d *decoder) pods(value *node, scenario *Scenario) error {
 	}
 
 	count, err := d.number(value, "pods", 1, int64(len(members)))
-	scenario.Hosts = NewHosts(members, int(count))
+	scenario.Hosts = preview.Pods(members, int(count))
 	return err
 }
 

@@ -45,14 +45,10 @@ type DeployOptions struct {
 	// CloseTimeout limits the members' waits as in the consumer. The default is
 	// 30 s.
 	CloseTimeout time.Duration
-	// AnySize runs even a large deploy with revisions, which takes several times
-	// as long as [Run]; see [DeployTooLarge].
+	// AnySize runs a deploy with revisions even if steps × (partitions + 10 ×
+	// members) exceeds a million. That takes several times as long as [Run].
 	AnySize bool
 }
-
-// DeployTooLarge is the [DeployMoves.Problem] of a deploy for which steps ×
-// (partitions + 10 × members) exceeds a million.
-const DeployTooLarge = "too large to run again with revisions"
 
 const maxDeploySize = 1_000_000
 

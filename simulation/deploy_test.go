@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
@@ -146,8 +147,8 @@ func TestDeploySaysWhyRevisionsAreMissing(t *testing.T) {
 // The limit is a million for steps × (partitions + 10 × members).
 func TestMembersCountTowardTheSizeOfADeploy(t *testing.T) {
 	for members, want := range map[int]string{
-		220: "a member drains",         // 440 × 2260 = 994,400
-		221: simulation.DeployTooLarge, // 442 × 2270 = 1,003,340
+		220: "a member drains",      // 440 × 2260 = 994,400
+		221: preview.DeployTooLarge, // 442 × 2270 = 1,003,340
 	} {
 		scenario := fourMembers(simulation.Deploy{Members: everyMember})
 		scenario.Group.Members = simulation.NewMembers(nil, members)

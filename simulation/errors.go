@@ -3,6 +3,8 @@ package simulation
 import (
 	"fmt"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/host/preview"
 )
 
 // SyntaxError reports a problem in a scenario file, with its position. It
@@ -58,7 +60,7 @@ func stepName(number int, event string) string { return fmt.Sprintf("step %d (%s
 func (e *RunError) Unwrap() error { return e.Err }
 
 // UnsettledError names the partitions that a cooperative assignor still withheld
-// when the simulation gave up; see [MaxRounds].
+// when the simulation gave up.
 type UnsettledError struct {
 	Partitions []string // the first few partitions, sorted, each as "topic-number"
 	More       int      // the number of partitions that are not listed
@@ -66,7 +68,7 @@ type UnsettledError struct {
 }
 
 func (e *UnsettledError) Error() string {
-	prefix := fmt.Sprintf("not settled after %d rounds", max(e.Rounds, MaxRounds))
+	prefix := fmt.Sprintf("not settled after %d rounds", max(e.Rounds, preview.MaxRounds))
 	if len(e.Partitions) == 0 {
 		return prefix + ": each round revokes partitions"
 	}

@@ -53,7 +53,7 @@ func mustParse(t *testing.T, sources ...string) (assertions []*Assertion) {
 // failuresOf checks the assertions in sources after each step of a result.
 func failuresOf(t *testing.T, result *Result, sources ...string) []Failure {
 	t.Helper()
-	failures, err := Assert(t.Context(), result, mustParse(t, sources...))
+	failures, _, err := Assert(t.Context(), result, mustParse(t, sources...))
 	if err != nil {
 		t.Fatalf("Assert(%q) = %v, want no error", sources, err)
 	}

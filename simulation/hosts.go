@@ -3,25 +3,9 @@ package simulation
 import (
 	"maps"
 	"slices"
-	"strconv"
 
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// NewHosts spreads members over n pods, named pod-1, pod-2 and so on, and
-// returns the value for [Scenario.Hosts]. The members take the pods in turn, in
-// the order of the list. It returns nil if n is less than 1.
-func NewHosts(members []strategy.Member, n int) map[string]string {
-	if n < 1 {
-		return nil
-	}
-
-	hosts := make(map[string]string, len(members))
-	for i := range members {
-		hosts[members[i].ID] = "pod-" + strconv.Itoa(i%n+1)
-	}
-	return hosts
-}
 
 // checkHosts refuses a host for a member that the initial group lacks.
 func (s *state) checkHosts(hosts map[string]string) error {

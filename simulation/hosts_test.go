@@ -10,6 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -20,7 +21,7 @@ func podsOf(pods, size int) *simulation.Scenario {
 	members := simulation.NewMembers(nil, pods*size)
 	return &simulation.Scenario{
 		Group: strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 24}}, Members: members},
-		Hosts: simulation.NewHosts(members, pods),
+		Hosts: preview.Pods(members, pods),
 	}
 }
 

@@ -43,7 +43,7 @@ func TestPolicyVariables(t *testing.T) {
 			scenario := mustRead(t, "topics: {t: 6}\nmembers: 2\nassert:\n- "+test.holds)
 			result := mustRun(t, scenario, test.assignor)
 
-			failures, err := Assert(t.Context(), result, scenario.Assertions)
+			failures, _, err := Assert(t.Context(), result, scenario.Assertions)
 
 			if err != nil || len(failures) > 0 {
 				t.Errorf("Assert(%s) = %+v, %v, want no failures", test.holds, failures, err)

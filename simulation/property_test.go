@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -178,7 +179,7 @@ func checkAssignment(step *Step) error {
 	}
 
 	switch {
-	case step.Rounds < 0 || step.Rounds > MaxRounds:
+	case step.Rounds < 0 || step.Rounds > preview.MaxRounds:
 		return fmt.Errorf("there are %d rounds", step.Rounds)
 	case step.Rounds < 2 && step.WithheldFirst > 0:
 		return fmt.Errorf("%d partitions are withheld, but no round follows", step.WithheldFirst)

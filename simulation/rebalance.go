@@ -11,11 +11,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// MaxRounds limits the rounds of a cooperative rebalance that make no progress.
-// Most assignors need two rounds in all. One that moves a few partitions at a
-// time may take up to 1,000, while each withholds a partition for the first time.
-const MaxRounds = 5
-
 // maxGradualRounds limits all rounds of a step.
 const maxGradualRounds = 1000
 
@@ -28,7 +23,7 @@ func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
 	}
 
 	withheld := map[strategy.TopicPartition]bool{}
-	for stalled := 0; stalled < MaxRounds && step.Rounds < maxGradualRounds; {
+	for stalled := 0; stalled < preview.MaxRounds && step.Rounds < maxGradualRounds; {
 		again, err := r.runRound(ctx, step)
 		if err != nil || !again {
 			return err

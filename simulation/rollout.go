@@ -27,7 +27,7 @@ func (s *deploySpan) runWithRevisions(
 	case describe.IsRaw(assignor):
 		return nil, errors.New("revisions have no effect on a strategy with its own wire format")
 	case size > maxDeploySize && !options.AnySize:
-		return nil, errors.New(DeployTooLarge)
+		return nil, errors.New(preview.DeployTooLarge)
 	}
 
 	// s.start has never been rebalanced, so take the leader, generation and

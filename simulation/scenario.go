@@ -62,7 +62,6 @@ type Scenario struct {
 	// Hosts maps the ids of initial members to their hosts. The members on one
 	// host form a pod: a deploy replaces them together, and events can select
 	// them by the host's name. A member without a host is a pod of its own.
-	// [NewHosts] makes pods of equal size.
 	Hosts map[string]string
 	// HostLabel, if not empty, is a label in which each member sends its host.
 	// Without it, assignors do not learn the hosts, as a real leader does not.

@@ -25,6 +25,10 @@ import (
 //   - It returns soon after ctx is done, with either ctx's error or a valid
 //     assignment.
 //
+// Start Assign with [Tabulate], which numbers the members and partitions and
+// resolves conflicting claims, and end it with [Table.Assignment]. Wrap the
+// assignor in [Cooperative] for cooperative rebalancing.
+//
 // An assignor may also implement these interfaces, which are found even through
 // wrappers (see [As]):
 //

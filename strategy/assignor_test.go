@@ -71,8 +71,8 @@ func TestOptionalInterfacesAreFoundBehindWrappers(t *testing.T) {
 			if got := ProtocolOf(a); got != ProtocolCooperative {
 				t.Errorf("ProtocolOf = %s, want cooperative", got)
 			}
-			if data, err := UserDataFor(a, []string{"t"}); string(data) != "t" || err != nil {
-				t.Errorf(`UserDataFor = %q, %v, want "t"`, data, err)
+			if _, ok := As[UserDataProvider](a); !ok {
+				t.Error("As[UserDataProvider] = false, want true")
 			}
 			if _, ok := As[UnitProvider](a); !ok {
 				t.Error("As[UnitProvider] = false, want true")
@@ -92,12 +92,13 @@ func TestOptionalInterfacesAreFoundBehindWrappers(t *testing.T) {
 				t.Errorf("MeasureFor = %+v, %v, want a constrained policy that balances heat", m.Policy, err)
 			}
 
-			Notify(a, Received{Member: "m"})
+			notifier, _ := As[Notifier](a)
+			notifier.OnAssignment(Received{Member: "m"})
 			if err := Close(a); err != nil {
 				t.Errorf("Close = %v, want no error", err)
 			}
 			if want := []string{"assigned m", "closed"}; !slices.Equal(calls, want) {
-				t.Errorf("calls after Notify and Close = %q, want %q", calls, want)
+				t.Errorf("calls after OnAssignment and Close = %q, want %q", calls, want)
 			}
 		})
 	}
@@ -168,11 +169,6 @@ func TestSignalsOfIncludesFallbacks(t *testing.T) {
 func TestAbsentOptionalInterfacesHaveDefaults(t *testing.T) {
 	a := plainWrapper{fixed{}}
 
-	Notify(a, Received{}) // must not panic
-
-	if data, err := UserDataFor(a, nil); data != nil || err != nil {
-		t.Errorf("UserDataFor = %#v, %v, want nil, nil", data, err)
-	}
 	if got := SignalsOf(a); len(got) > 0 {
 		t.Errorf("SignalsOf = %q, want none", got)
 	}

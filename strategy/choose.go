@@ -27,7 +27,7 @@ import (
 // moves in the first. It repeats this at most 4 times, or more often below 2,000
 // partitions. If that is too few, the second round asks for further moves. The
 // leader then completes the first round's assignment, or at times runs a third
-// round; see "Later rounds" in the package comment.
+// round; see "Later rounds" at [Cooperative].
 //
 // If the function panics or returns a member that was not offered, it is still
 // asked about the other partitions. Assign then fails with a [*PartialError],

@@ -32,6 +32,26 @@ import (
 // as from [Choose], keeps its name. If its result is invalid, as after changing
 // an owner, it runs again: the assignor inside then withholds nothing, and
 // Cooperative withholds afterwards.
+//
+// # Later rounds
+//
+// Assign runs in both rounds of a move. With hand-over, [Table.Keeper] already
+// names the new owner in the second.
+//
+// If Assign chooses other moves in the second round although its inputs are
+// unchanged, the leader warns and completes the first round's assignment.
+// It does not warn if Assign repeats that assignment for the first round's
+// group, and would keep it once it is complete. Changed user data does not
+// count as a changed input. The different result does apply in these cases:
+//
+//   - A member has called the consumer's Rejoin.
+//   - A failed assignor has recovered.
+//   - The earlier result breaks the constraints.
+//   - It keeps all earlier moves, and either assigns more partitions or is
+//     confirmed by a second call.
+//
+// To decide whether to warn, the leader may call Assign twice more. During a
+// rolling deploy it does not repeat the first round, and may not warn.
 func Cooperative(a Assignor) Assignor {
 	if a == nil {
 		return nil

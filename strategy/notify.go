@@ -17,11 +17,3 @@ type Notifier interface {
 	// must not block, and must not modify or retain r.
 	OnAssignment(r Received)
 }
-
-// Notify calls the assignor's OnAssignment method if the assignor is a
-// [Notifier].
-func Notify(a Assignor, r Received) {
-	if n, ok := As[Notifier](a); ok {
-		n.OnAssignment(r)
-	}
-}

@@ -7,18 +7,7 @@ import (
 	"github.com/assignkit/assignkit/internal/call"
 )
 
-// HasPromises reports whether an earlier round of the current cooperative
-// rebalance has already chosen new owners for some partitions. [Cooperative]
-// presents those partitions to Assign as owned by their new owners. The group
-// then looks stable, although a rebalance is in progress.
-func HasPromises(ctx context.Context) bool { return call.From(ctx).Promises }
-
-// IsCooperative reports whether [Cooperative] makes this call of Assign. A
-// partition without an owner may then have been revoked in an earlier round,
-// even without [HasPromises]: other clients do not report what they expect.
-func IsCooperative(ctx context.Context) bool { return call.From(ctx).Cooperative }
-
-// notePromises returns the context that [HasPromises] and [IsCooperative] read.
+// notePromises tells the built-in assignors that [Cooperative] calls them.
 func notePromises(ctx context.Context, some bool) context.Context {
 	return call.With(ctx, func(c *call.Call) { c.Cooperative, c.Promises = true, c.Promises || some })
 }

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/assignkit/assignkit/internal/call"
 )
 
 // groupRecorder is an assignor that records its input and moves no partitions.
@@ -163,8 +165,8 @@ func checkClaimsAreRespected(t *testing.T, g *Group, a Assignment) {
 func TestContextTellsOfTheCooperativeRound(t *testing.T) {
 	var isCooperative, hasPromises bool
 	inner := funcAssignor{"inner", func(ctx context.Context, g *Group) (Assignment, error) {
-		isCooperative = IsCooperative(ctx)
-		hasPromises = HasPromises(ctx)
+		isCooperative = call.From(ctx).Cooperative
+		hasPromises = call.From(ctx).Promises
 		return validAssign(ctx, g)
 	}}
 	plain := reader("a", "t")
@@ -182,7 +184,7 @@ func TestContextTellsOfTheCooperativeRound(t *testing.T) {
 		mustAssign(t, c.assignor, oneTopic(1, c.member))
 
 		if isCooperative != c.cooperative || hasPromises != c.promises {
-			t.Errorf("%s: IsCooperative, HasPromises = %t, %t, want %t, %t",
+			t.Errorf("%s: Cooperative, Promises = %t, %t, want %t, %t",
 				name, isCooperative, hasPromises, c.cooperative, c.promises)
 		}
 	}

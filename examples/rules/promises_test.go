@@ -56,7 +56,7 @@ func TestPromises(t *testing.T) {
 			if len(s.Assertions) == 0 && keeps == nil {
 				t.Errorf("%s: nothing says what it is to reach", name)
 			}
-			failures, err := simulation.Assert(t.Context(), result, s.Assertions)
+			failures, _, err := simulation.Assert(t.Context(), result, s.Assertions)
 			if err != nil {
 				t.Error(err)
 			}

@@ -13,9 +13,14 @@ import (
 // A Call holds what a host or a wrapper tells the assignors that it calls. The
 // zero value is a plain call.
 type Call struct {
-	// Cooperative is true inside strategy.Cooperative. Promises then says
-	// whether an earlier round has chosen owners.
-	Cooperative, Promises bool
+	// Cooperative is true inside strategy.Cooperative. A partition without an
+	// owner may then have been revoked in an earlier round, even without
+	// Promises: other clients do not report what they expect.
+	Cooperative bool
+	// Promises says that an earlier round has chosen new owners for some
+	// partitions. The assignor sees those as owned by them, so the group looks
+	// stable although a rebalance is in progress.
+	Promises bool
 	// WithholdsLater says that the caller withholds moving partitions itself.
 	WithholdsLater bool
 

@@ -83,7 +83,7 @@ func holds(field, source string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	failures, err := simulation.Assert(context.Background(), result, []*simulation.Assertion{assertion})
+	failures, _, err := simulation.Assert(context.Background(), result, []*simulation.Assertion{assertion})
 	if len(failures) > 0 && !failures[0].Vacuous {
 		return false, errors.New(failures[0].String())
 	}

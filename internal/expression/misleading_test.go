@@ -220,7 +220,7 @@ func remarksOn(t *testing.T, field string) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	failures, remarks, err := simulation.AssertWithDoubts(t.Context(), result, s.Assertions)
+	failures, remarks, err := simulation.Assert(t.Context(), result, s.Assertions)
 	if err != nil {
 		t.Fatal(err)
 	}

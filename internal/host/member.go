@@ -109,7 +109,7 @@ func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
 
 	return h.opts.Hooks.Add("OnAssignment", func() {
 		h.Guard("notifying an assignor", func() error {
-			strategy.Notify(h.Chain, r)
+			describe.Notify(h.Chain, r)
 			return nil
 		})
 	})

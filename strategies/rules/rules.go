@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/balance/weighted"
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategy"
@@ -138,14 +139,14 @@ func (a *Assignor) assign(ctx context.Context, group *strategy.Group) (strategy.
 func (a *Assignor) solve(ctx context.Context, problem *weighted.Problem) (weighted.Result, error) {
 	options := a.config.options(ctx)
 	result, err := weighted.Solve(ctx, problem, options)
-	if err != nil || options.MaxMoves <= 0 || !strategy.IsCooperative(ctx) {
+	if err != nil || options.MaxMoves <= 0 || !call.From(ctx).Cooperative {
 		return result, err
 	}
 
 	// A partition without an owner may have been revoked in an earlier round.
 	// Promises alone would miss that, because other clients do not report them.
 	placesUnowned := slices.ContainsFunc(result.Moves, func(m weighted.Move) bool { return m.From == weighted.None })
-	if result.Voluntary > 0 && (placesUnowned || strategy.HasPromises(ctx)) {
+	if result.Voluntary > 0 && (placesUnowned || call.From(ctx).Promises) {
 		options.MaxMoves = -1 // allows only forced moves
 		return weighted.Solve(ctx, problem, options)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
@@ -45,7 +46,7 @@ func (h *hooks) userData(group testGroup, member *strategy.Member, circumstances
 	given := slices.Clone(topics)
 	data := new([]byte)
 	err := h.callWithTimeout("UserData", func() (err error) {
-		*data, err = strategy.UserDataFor(h.assignor, given)
+		*data, err = describe.UserData(h.assignor, given)
 		return err
 	})
 

@@ -37,7 +37,7 @@ func (s *Case) IdleDoubts(ctx context.Context, a strategy.Assignor, result *simu
 		return []string{fmt.Sprintf("strategy %s could not be checked %s: %v", result.Strategy, condition, err)}
 	}
 
-	failures, err := simulation.Assert(ctx, result, s.Scenario.Assertions)
+	failures, _, err := simulation.Assert(ctx, result, s.Scenario.Assertions)
 	if err != nil {
 		return nil // checking the result itself reports that
 	}

@@ -31,7 +31,7 @@ func (r *Recheck) On(ctx context.Context, other *simulation.Result, condition st
 		return nil
 	}
 
-	failures, err := simulation.Assert(ctx, other, r.holding)
+	failures, _, err := simulation.Assert(ctx, other, r.holding)
 	if err != nil {
 		r.holding = nil
 		return []string{fmt.Sprintf("%s could not be checked %s: %v", r.subject, condition, err)}

@@ -35,9 +35,24 @@ func Hooks(a strategy.Assignor) (names []string) {
 	return names
 }
 
+// Notify calls the assignor's OnAssignment hook, if it has one.
+func Notify(a strategy.Assignor, r strategy.Received) {
+	if notifier, ok := strategy.As[strategy.Notifier](a); ok {
+		notifier.OnAssignment(r)
+	}
+}
+
+// UserData calls the assignor's UserData hook, or returns nil if it has none.
+func UserData(a strategy.Assignor, topics []string) ([]byte, error) {
+	if provider, ok := strategy.As[strategy.UserDataProvider](a); ok {
+		return provider.UserData(topics)
+	}
+	return nil, nil
+}
+
 // JoinData returns a copy of the assignor's user data for a JoinGroup request.
 func JoinData(a strategy.Assignor, topics []string) ([]byte, error) {
-	data, err := strategy.UserDataFor(a, topics)
+	data, err := UserData(a, topics)
 	if err != nil {
 		return nil, err
 	}

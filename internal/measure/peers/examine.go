@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/bench"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -211,7 +211,7 @@ func (e *examination) evaluate(ctx context.Context, t *strategy.Table, a *strate
 		if rounds == maxRounds {
 			return unsettledError{len(last.Unassigned)}
 		}
-		next, err := strategy.Tabulate(bench.Own(before, last))
+		next, err := strategy.Tabulate(preview.Own(before, last))
 		if err != nil {
 			return err
 		}

@@ -26,7 +26,7 @@ var localitySpecs = []string{
 }
 
 // compareLocality prints each assignor's rack locality and partition moves on
-// [bench.Leaders]. It runs the workload first with one replica of each
+// the workload "leaders". It runs it first with one replica of each
 // partition, then with a replica in every rack.
 func compareLocality(ctx context.Context, opts options, out io.Writer) error {
 	java := &javaLibrary{megabytes: opts.limits.Megabytes, racks: true}
@@ -86,8 +86,9 @@ func compareLocality(ctx context.Context, opts options, out io.Writer) error {
 type locality struct{ end, mean, moves, rebalances, skew float64 }
 
 func measureLocality(ctx context.Context, s bench.Strategy, everyRack bool, seeds int) (locality, error) {
+	leaders := slices.DeleteFunc(bench.All(), func(w bench.Workload) bool { return w.Name != "leaders" })
 	suite := bench.Suite{
-		Workloads: []bench.Workload{bench.Leaders()}, Strategies: []bench.Strategy{s},
+		Workloads: leaders, Strategies: []bench.Strategy{s},
 		First: 1, Seeds: seeds, Parallel: 1, Options: bench.Options{Keep: true},
 	}
 	if everyRack {

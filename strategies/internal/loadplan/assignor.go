@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -90,7 +91,7 @@ func solve(ctx context.Context, counter Counter, table *strategy.Table) (*plan, 
 	}
 
 	// A follow-up round only completes the moves of the previous one.
-	followUp := strategy.HasPromises(ctx)
+	followUp := call.From(ctx).Promises
 	if !followUp {
 		draft.fill(ctx, underused, placed)
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -12,7 +13,7 @@ import (
 // The limit covers all rounds of a cooperative rebalance. After the first
 // round, the result is therefore -1, which allows no such moves.
 func LocalityMoves(ctx context.Context, limit int32) int32 {
-	if limit > 0 && strategy.HasPromises(ctx) {
+	if limit > 0 && call.From(ctx).Promises {
 		return -1
 	}
 	return limit

@@ -243,8 +243,10 @@ func completeWorkloads(_ *cobra.Command, _ []string, written string) ([]string, 
 		before + all + "\teverything", before + profiles + "\tproduction-like workloads",
 		before + "grid\tgroups of all sizes",
 	}
-	for _, w := range append(bench.Profiles(), bench.Leaders()) {
-		out = append(out, before+w.Name+"\t"+w.Summary)
+	for _, w := range bench.All() {
+		if !strings.HasPrefix(w.Name, "grid/") {
+			out = append(out, before+w.Name+"\t"+w.Summary)
+		}
 	}
 	return out, cobra.ShellCompDirectiveNoSpace
 }

@@ -97,7 +97,7 @@ func (t *tables) finished() bool {
 	for _, r := range t.rows {
 		runs += len(r.totals)
 	}
-	return runs >= t.suite.Runs()
+	return runs >= countRuns(t.suite)
 }
 
 // upset says that s has beaten the best balanced strategy, though it is not known to

@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/host/round"
-	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -58,7 +58,7 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 		return outcome.Assignment, err
 	}
 
-	for range simulation.MaxRounds {
+	for range preview.MaxRounds {
 		// If every assignor fails, the Java assignor in the broker applies its
 		// own fallback, as configured by assignkit.unowned.
 		next := round.Round{Assignor: chain, Assign: try, Group: group, Memory: &memory, NoTimeouts: true}
@@ -87,7 +87,7 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 			group.Members[i].Owned = assignment.Members[group.Members[i].ID]
 		}
 	}
-	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), simulation.MaxRounds)
+	return nil, fmt.Errorf("%s still withholds partitions after %d rounds", s.assignor.Name(), preview.MaxRounds)
 }
 
 // warnOfSplit warns if the number of a group's split units has changed.

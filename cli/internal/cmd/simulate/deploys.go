@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -19,7 +20,7 @@ func (r *runner) measureDeploys(
 	list, err := simulation.Deploys(ctx, &s.Scenario, result, a, simulation.DeployOptions{AnySize: r.full})
 	for i := range list {
 		d := &list[i]
-		if d.Problem == simulation.DeployTooLarge {
+		if d.Problem == preview.DeployTooLarge {
 			d.Problem += "; --full runs it"
 		}
 		if d.WithRevisions != nil && s.Origin != nil && s.Origin.BrokerAssigned {

@@ -62,7 +62,7 @@ func hasSubject(ctx context.Context, scenario *simulation.Scenario, a *simulatio
 	if err != nil || !hasPartitions(r) {
 		return false
 	}
-	failures, err := simulation.Assert(ctx, r, []*simulation.Assertion{a})
+	failures, _, err := simulation.Assert(ctx, r, []*simulation.Assertion{a})
 	return err == nil && !slices.ContainsFunc(failures, func(f simulation.Failure) bool { return f.Vacuous })
 }
 

@@ -65,7 +65,7 @@ func (v *Verdicts) Check(ctx context.Context, subject string, result *simulation
 		v.Note(subject + text)
 	}
 
-	all, doubts, err := simulation.AssertWithDoubts(ctx, result, assertions)
+	all, doubts, err := simulation.Assert(ctx, result, assertions)
 	if err != nil {
 		return Failures{}, fmt.Errorf("%s%w", subject, err)
 	}
