@@ -3,6 +3,7 @@ package strategy_test
 import (
 	"cmp"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 	"github.com/assignkit/assignkit/strategy/strategytest"
@@ -22,4 +23,4 @@ func even() strategy.Assignor {
 	})
 }
 
-func TestEven(t *testing.T) { strategytest.Run(t, even) }
+func TestEven(t *testing.T) { strategytest.Options{Patience: time.Minute}.Run(t, even) }

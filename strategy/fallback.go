@@ -356,7 +356,7 @@ func (f *FallbackAssignor) timeout(ctx context.Context, remaining int) time.Dura
 	if deadline, ok := ctx.Deadline(); ok {
 		return time.Until(deadline) / time.Duration(remaining)
 	}
-	return 5 * time.Second
+	return call.DefaultTimeout
 }
 
 func (f *FallbackAssignor) logger() *slog.Logger { return cmp.Or(f.Logger, slog.Default()) }

@@ -8,7 +8,12 @@ package call
 import (
 	"context"
 	"sync/atomic"
+	"time"
 )
+
+// DefaultTimeout is the time that strategy.Fallback gives an assignor in a call
+// without a deadline.
+const DefaultTimeout = 5 * time.Second
 
 // A Call holds what a host or a wrapper tells the assignors that it calls. The
 // zero value is a plain call.

@@ -7,12 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// defaultTimeout is the time that [strategy.Fallback] gives an assignor in a
-// call without a deadline.
-const defaultTimeout = 5 * time.Second
 
 // derive returns a chain with new copies of the fallbacks, which change has
 // edited.
@@ -80,7 +77,7 @@ func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 		}
 		own.First, own.Then = chosen, nil
 		own.Timeout = timeout
-		timeout = cmp.Or(timeout, defaultTimeout) // for the fallbacks inside
+		timeout = cmp.Or(timeout, call.DefaultTimeout) // for the fallbacks inside
 	}
 	return only
 }
