@@ -24,15 +24,15 @@ func page(t *testing.T, name string) string {
 	return string(text)
 }
 
-// Every scenario in docs/assignctl/simulate.md runs, and its assertions hold. A
-// YAML block with a name field is a rules file, and must parse.
+// Every scenario in docs/reference/simulation.md runs, and its assertions hold.
+// A YAML block with a name field is a rules file, and must parse.
 func TestScenariosInDocs(t *testing.T) {
 	standard, err := strategy.Parse("sticky")
 	if err != nil {
 		t.Fatal(err)
 	}
 	asserted := false
-	const name = "docs/assignctl/simulate.md"
+	const name = "docs/reference/simulation.md"
 	for _, b := range regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page(t, name), -1) {
 		if regexp.MustCompile("(?m)^name: ").MatchString(b[1]) {
 			if _, err := rules.Parse(name, []byte(b[1])); err != nil {
@@ -61,13 +61,13 @@ func TestScenariosInDocs(t *testing.T) {
 	}
 }
 
-// Every metric has a name in JSON, and docs/assignctl/simulate.md defines it.
+// Every metric has a name in JSON, and docs/reference/simulation.md defines it.
 func TestMetricsInDocs(t *testing.T) {
-	text := page(t, "docs/assignctl/simulate.md")
+	text := page(t, "docs/reference/simulation.md")
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[strategy.Metrics]()) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
 		if name == "" || name == "-" || !strings.Contains(text, "`"+name+"`") {
-			t.Errorf("%s: want docs/assignctl/simulate.md to explain %q", field.Name, name)
+			t.Errorf("%s: want docs/reference/simulation.md to explain %q", field.Name, name)
 		}
 	}
 }

@@ -19,7 +19,7 @@ import (
 //   - A yaml or go block is saved as a file if its first line is a comment that
 //     holds only the file name.
 //   - An sh block must succeed. Outside the guide it runs only if it calls
-//     assignctl.
+//     assignctl or "go mod".
 //   - In a console block, a command starts with "$ " and continues with "> ".
 //     Its stdout and stderr must match the text below it, where "..." matches
 //     anything. The command must succeed, unless "echo $?" follows. With
@@ -89,6 +89,7 @@ var (
 	ownBrokers  = regexp.MustCompile("(?m)^assignctl consume --brokers localhost.*$")
 	clonePaths  = strings.NewReplacer(
 		"go run ./cmd/assignctl", "assignctl",
+		"/path/to/clone", `"$PROJECT"`,
 		"--replace ../assignkit", `--replace "$PROJECT"`,
 		"--replace .", `--replace "$PROJECT"`)
 	withPatience = strings.NewReplacer(
@@ -126,7 +127,8 @@ func (w *walkthrough) page(name, text string) {
 				fmt.Fprintf(&w.script, "cat >%s <<'END_OF_BLOCK'\n%sEND_OF_BLOCK\n", file[1], block)
 			}
 		case "sh":
-			if strings.HasPrefix(name, guide) || strings.Contains(block, "assignctl ") {
+			if strings.HasPrefix(name, guide) || strings.Contains(block, "assignctl ") ||
+				strings.Contains(block, "go mod ") {
 				w.commands++
 				// Check the status explicitly, because sh -e can ignore
 				// failures of "! command" and "a && b".

@@ -22,7 +22,7 @@ const (
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=
-// 1". docs/assignctl/simulate.md lists the available variables. An Assertion is
+// 1". docs/reference/simulation.md lists the available variables. An Assertion is
 // immutable and safe for concurrent use.
 type Assertion struct {
 	program *expression.Program

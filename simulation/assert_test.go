@@ -329,7 +329,7 @@ func TestAssertStopsNestedLoopsThatExceedTheBudget(t *testing.T) {
 
 // Package cli checks the table of metrics, so this test leaves those out.
 func TestDocsListEveryVariable(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "docs", "assignctl", "simulate.md"))
+	page, err := os.ReadFile(filepath.Join("..", "docs", "reference", "simulation.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,7 +23,7 @@
 //
 // # Doubts
 //
-// A doubt is something that a run could not know. docs/assignctl/simulate.md
+// A doubt is something that a run could not know. docs/reference/simulation.md
 // lists the common ones. This package and assignctl also report these:
 //
 //   - A strategy reads a signal that only some topics have. Give it to all

@@ -3,7 +3,7 @@ package strategy
 import "slices"
 
 // Names of optional data in a [Group], such as racks. They match the variable
-// names in docs/assign/write-rules.md. Runtime measurements have separate
+// names in docs/reference/rules.md. Runtime measurements have separate
 // names, such as [SignalLag].
 const (
 	InputGroupName   = "group.name"

@@ -171,10 +171,10 @@ type exception struct {
 	applies func(story) bool
 }
 
-// row returns the exception as the manual has it.
-func (e exception) row() string {
-	costs := strings.ReplaceAll(strings.Trim(fmt.Sprint(e.costs), "[]"), " ", ", ")
-	return fmt.Sprintf("| %s | %s | %s |", e.when, costs, e.why)
+// item returns the exception as the package comment lists it.
+func (e exception) item() string {
+	costs := strings.ReplaceAll(strings.Trim(fmt.Sprint(e.costs), "[]"), " ", " and ")
+	return fmt.Sprintf("- %s That costs %s. %s", e.when, costs, e.why)
 }
 
 var exceptions = []exception{
@@ -195,7 +195,7 @@ var exceptions = []exception{
 	{
 		when:  "The coordinator denies the last heartbeat, or is unavailable at a shutdown.",
 		costs: []cost{repeats},
-		why:   "Another member may own the state, so `OnLost` runs. The next owner starts from the last save.",
+		why:   "Another member may own the state, so OnLost runs. The next owner starts from the last save.",
 		applies: func(s story) bool {
 			stops := s.moment.trigger == cancellation || s.moment.trigger == restart
 			fails := s.fault == denied && s.request == kmsg.Heartbeat || s.fault == outage && stops
@@ -203,13 +203,13 @@ var exceptions = []exception{
 		},
 	},
 	{
-		when:    "A static leader with `Assignors` restarts.",
+		when:    "A static leader with Assignors restarts.",
 		costs:   []cost{rebalances},
 		why:     "Kafka does not tell it that it leads, so it joins again to watch the policy.",
 		applies: func(s story) bool { return s.joinsTwice() && s.leads },
 	},
 	{
-		when:  "The second join of a static member with `Assignors` fails.",
+		when:  "The second join of a static member with Assignors fails.",
 		costs: []cost{consumeErrors, rebalances},
 		why:   "Sarama joins only once.",
 		applies: func(s story) bool {
@@ -274,19 +274,19 @@ func TestNeverWorseThanSarama(t *testing.T) {
 	}
 }
 
-func TestManualListsTheExceptions(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/migrate/wrap-sarama.md")
+func TestPackageCommentListsTheExceptions(t *testing.T) {
+	source, err := os.ReadFile("doc.go")
 	if err != nil {
 		t.Fatal(err)
 	}
+	unwrapped := strings.Join(strings.Fields(strings.ReplaceAll(string(source), "//", "")), " ")
 
-	rows := []string{"| When | More | Why |", "|---|---|---|"}
+	var items []string
 	for _, e := range exceptions {
-		rows = append(rows, e.row())
+		items = append(items, e.item())
 	}
-	want := strings.Join(rows, "\n") + "\n"
 
-	if text := strings.ReplaceAll(string(manual), "\r\n", "\n"); !strings.Contains(text+"\n", want+"\n") {
-		t.Errorf("the manual has another table of exceptions, want:\n%s", want)
+	if !strings.HasSuffix(unwrapped, ": "+strings.Join(items, " ")+" package saramawrap") {
+		t.Errorf("doc.go ends in other exceptions, want:\n%s", strings.Join(items, "\n"))
 	}
 }

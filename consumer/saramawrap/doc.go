@@ -9,16 +9,37 @@
 //	group, err := options.NewConsumerGroup(brokers, "billing", config)
 //
 // If a library creates the group, use [Options.Attach] instead.
+// docs/migrate/wrap-sarama.md explains how to switch a live group, and back.
+//
+// # Assignors
 //
 // The strategies in config decide whether the group is eager or cooperative, and
 // never an assignor. The wrapper ends a session to apply an edited policy, an
 // assignor that works again, or a static member's new labels. Consume then
 // returns nil.
 //
-// Under sarama.OffsetNewest, an eager group from the constructors commits where
-// partitions without a commit have started, once the handler marks an offset or
-// fails. A restart then skips no records. A commit that retention has passed
-// resumes at the log's start.
+//   - A follower whose handler fails, or whose Consume is cancelled and called
+//     again, causes no rebalance. It sends its earlier user data again.
+//   - With a Version below 2.4, assignors get no instance IDs, and the leader
+//     warns of that in each rebalance.
+//   - Sarama does not give assignors the generation, so the leader logs its
+//     assignment with generation=-1.
+//   - In a cooperative group, a Notifier gets no member ID.
+//
+// # Offsets under OffsetNewest
+//
+// An eager group from the constructors commits where partitions without a
+// commit have started, once the handler marks an offset or fails. A restart
+// then skips no records, and a partition that the member sees appear is read
+// from its beginning. A member that neither marks nor fails learns of the
+// group's commits, and stores its starts, when its session ends.
+//
+// A commit that retention has passed resumes at the log's start, and so does
+// such an offset that Setup chooses. A claim cannot seek, so the session ends
+// before the handler gets that claim. Consume returns nil, and the next session
+// has the records.
+//
+// In a cooperative group, these offsets behave as in Sarama.
 //
 // # Callbacks
 //
@@ -42,5 +63,81 @@
 // OnPrepare is not called. An Assignment has no SeekFunc, TopicIDs or ClusterID.
 // OnReset is refused, and so is package sqlstate.
 //
-// docs/migrate/wrap-sarama.md explains how to switch a live group, and back.
+// # Time limits of callbacks
+//
+//   - OnAssign fails after Rebalance.Timeout less a heartbeat interval, 57 s by
+//     default. A shutdown waits for it.
+//   - In a rebalance, the handler and OnRevoke share that time, less
+//     MaxWaitTime.
+//   - Before OnRevoke, the wrapper waits up to a tenth of the session timeout
+//     for Sarama to commit the marks.
+//   - If the coordinator is unavailable after Cleanup, the wrapper waits 15 s
+//     for a new one, and then calls OnLost. It does not wait once Consume is
+//     cancelled or Close is called.
+//
+// # Starts
+//
+// A start that OnAssign sets becomes Sarama's mark, so it is committed even
+// before a record is handled. One before the log moves to the log's start, with
+// a warning. After the log's end, Sarama reads from Offsets.Initial. With
+// OffsetOldest, it then ignores marks below the start.
+//
+// If a partition has no leader, a FromOffset start holds up no other partition.
+// Should it then prove to be before the log, the session ends once. If the
+// session ends first, the wrapper puts the earlier commit back, and applies the
+// start in this member's next session. Should the member crash meanwhile, the
+// unchecked start can stay committed. Other starts need the leader, so the
+// whole session waits for it.
+//
+// # Costs
+//
+// Records go from Sarama straight to the handler. With callbacks or
+// OffsetNewest, the wrapper sees each mark, without a lock or an allocation.
+//
+// With Assignors, it adds these requests:
+//
+//   - DescribeGroups, on the leader in each rebalance. After an edit, a
+//     follower sends it too, with FindCoordinator and Metadata.
+//   - A second JoinGroup and SyncGroup at a static follower's start. They do
+//     not rebalance the group.
+//   - A Heartbeat before a follower joins again outside a rebalance.
+//
+// With Callbacks, it adds these:
+//
+//   - OffsetFetch and Heartbeat once in each session, and twice if it ends
+//     outside a rebalance.
+//   - A Heartbeat at each heartbeat interval during OnRevoke.
+//   - ListOffsets in each session that has starts.
+//
+// Under OffsetNewest, it adds these:
+//
+//   - While a start is not stored, OffsetFetch at a session's end, at a
+//     failure, and at a topic's first mark. Without AutoCommit, it sends
+//     OffsetCommit too, and both also at each partition's first mark.
+//   - OffsetFetch for each claim whose offset is out of range.
+//
+// After an offset was before the log, each session sends OffsetFetch and
+// ListOffsets, until one finds no such offset.
+//
+// # Where the wrapper does worse than Sarama
+//
+// A test refuses, cuts or holds up each of these requests, and those of Sarama
+// that the wrapper waits for. It runs plain Sarama with the same fault. With
+// eager strategies, the wrapper and its attachment have no more errors from
+// Consume, rebalances, skipped records or repeated records, except in these
+// cases:
+//
+//   - A request of the wrapper hangs for the session timeout. That costs
+//     rebalances and repeats. Sarama's heartbeats and commits wait behind it,
+//     on the same connection.
+//   - A broker denies the wrapper's OffsetFetch, or the lookup of a start
+//     fails. That costs errors and rebalances. Reading from another offset
+//     could skip records.
+//   - The coordinator denies the last heartbeat, or is unavailable at a
+//     shutdown. That costs repeats. Another member may own the state, so OnLost
+//     runs. The next owner starts from the last save.
+//   - A static leader with Assignors restarts. That costs rebalances. Kafka
+//     does not tell it that it leads, so it joins again to watch the policy.
+//   - The second join of a static member with Assignors fails. That costs
+//     errors and rebalances. Sarama joins only once.
 package saramawrap

@@ -106,13 +106,15 @@ func TestManualShowsThisCode(t *testing.T) {
 	for _, file := range files {
 		source.WriteString(read(file))
 	}
-	pages := read("../../docs/assign/write-an-assignor.md") + read("../../docs/assign/read-inputs.md")
+	pages := read("../../docs/assign/write-an-assignor.md") + read("../../docs/assign/read-inputs.md") +
+		read("../../docs/reference/assignors.md")
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(pages, -1)
 	if len(blocks) == 0 {
 		t.Fatal("the pages have no code, want some")
 	}
 	for _, block := range blocks {
-		if !strings.Contains(source.String(), block[1]) {
+		wholeFile := strings.Contains(block[1], "\npackage main\n") // package cli compiles those
+		if !wholeFile && !strings.Contains(source.String(), block[1]) {
 			t.Errorf("not in this package:\n%s", block[1])
 		}
 	}

@@ -52,9 +52,6 @@ func TestManualsRecipesFollowTheContract(t *testing.T) {
 		}
 
 		for _, block := range rulesFile.FindAllStringSubmatch(string(text), -1) {
-			if strings.Contains(block[1], "member.label.") {
-				continue // the guide makes this typo to show the error
-			}
 			found++
 			t.Run(strings.TrimSuffix(filepath.Base(page), ".md")+"/"+block[2], func(t *testing.T) {
 				t.Parallel()

@@ -16,7 +16,7 @@ import (
 // sticky assignor.
 //
 // Eligible, Weight, Capacity, Prefer, Together, Limit and AllowUnread are
-// expressions, as described in docs/assign/write-rules.md. An empty string
+// expressions, as described in docs/reference/rules.md. An empty string
 // means no rule. [New] compiles them and reports any errors.
 //
 // If both Tolerance and Hysteresis are disabled, the solver finds the best

@@ -14,10 +14,10 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 )
 
-// The variables, functions and errors in docs/assign/write-rules.md match the
+// The variables, functions and errors in docs/reference/rules.md match the
 // code, and its examples are valid.
 func TestDocs(t *testing.T) {
-	file := filepath.Join("..", "..", "docs", "assign", "write-rules.md")
+	file := filepath.Join("..", "..", "docs", "reference", "rules.md")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +43,7 @@ func TestDocs(t *testing.T) {
 
 	blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(page, -1)
 	for _, b := range blocks {
-		if _, err := Parse("docs/assign/write-rules.md", []byte(b[1])); err != nil {
+		if _, err := Parse("docs/reference/rules.md", []byte(b[1])); err != nil {
 			t.Errorf("Parse of an example = %v, want no error", err)
 		}
 	}

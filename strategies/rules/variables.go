@@ -11,7 +11,7 @@ import (
 )
 
 // memberVariables holds the fields that a rule can read from "member". The doc
-// tags appear in docs/assign/write-rules.md.
+// tags appear in docs/reference/rules.md.
 type memberVariables struct {
 	ID       string            `expr:"id" doc:"Member ID, which changes at every start, also if static."`
 	Instance string            `expr:"instance" doc:"Instance ID of a static member, otherwise empty."`

@@ -104,8 +104,8 @@ func format(rows [][]string) string {
 func TestTableIsComplete(t *testing.T) {
 	var names []string
 	for files, pattern := range map[string]string{
-		"docs/assign/write-rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // generated from the list of rule variables
-		"strategy/*.go":              `// (\w+) is an optional interface for an \[Assignor\]`,
+		"docs/reference/rules.md": "(?m)^\\| `(\\w+\\.\\w+)` \\|", // generated from the list of rule variables
+		"strategy/*.go":           `// (\w+) is an optional interface for an \[Assignor\]`,
 	} {
 		found := regexp.MustCompile(pattern).FindAllStringSubmatch(read(t, files), -1)
 		if len(found) == 0 {

@@ -41,7 +41,7 @@ const (
 	TopicSkewHelp = "largest difference in partition count within one topic"
 )
 
-// measures lists the columns. docs/assignctl/simulate.md defines them.
+// measures lists the columns. docs/reference/simulation.md defines them.
 var measures = []measure{
 	{"MAX", "highest member load (partitions or weight, divided by capacity)", evenness, false,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Max })},

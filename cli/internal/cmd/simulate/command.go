@@ -220,7 +220,7 @@ true after every step, including the start. For example:
 
 An assertion refers to a metric by its JSON name. It can also use these names:
 moved, members, partitions, owner(), step and strategy.
-See docs/assignctl/simulate.md.
+See docs/reference/simulation.md.
 Failed assertions are listed after the normal output, and the exit code is 3.
 
 What a run could not know, such as a missing input, is a doubt. Doubts precede

@@ -32,7 +32,7 @@ func fingerprint(part string) string {
 }
 
 // Write renders the page deterministically. It condenses or omits data beyond
-// the limits in docs/assignctl/simulate.md, and says so on the page. It fails
+// the limits in the help of simulate, and says so on the page. It fails
 // if w fails or d is inconsistent.
 func Write(w io.Writer, d *Data) error {
 	p, data, err := build(d)
