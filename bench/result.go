@@ -132,26 +132,17 @@ func disturbed(step *simulation.Step) (n int) {
 // total sums up the steps that the measured assignor handled.
 func total(steps []Step) Total {
 	var sum Total
-	var policy verdict.Total
-	first := true
+	var all verdict.Total
 	for i := range steps {
 		step := &steps[i]
 		if step.By != "" {
 			continue
 		}
-		metrics := &step.Metrics
 
 		sum.Steps++
 		sum.Rounds += step.Rounds
 		sum.FollowUps += max(0, step.Rounds-1)
 		sum.Most = max(sum.Most, step.Rounds)
-		if step.Rounds > 0 { // without a rebalance, no move was possible
-			sum.VoluntaryMinimum += metrics.VoluntaryMinimum
-		}
-		sum.Voluntary += metrics.Voluntary
-		sum.Excess += metrics.Excess
-		sum.Forced += metrics.Forced
-		sum.Placed += metrics.Placed
 		sum.Disturbed += step.Disturbed
 
 		if step.Stopped != "" {
@@ -161,31 +152,27 @@ func total(steps []Step) Total {
 			sum.Fallbacks++
 		}
 		sum.add(step.Cost)
-		policy.Add(metrics, step.Rounds)
-
-		// The remaining figures are the worst of any step. A group without
-		// members has no balance to measure.
-		if metrics.Members == 0 {
-			continue
-		}
-		if first {
-			sum.Min = metrics.Min
-			first = false
-		}
-		sum.Max = max(sum.Max, metrics.Max)
-		sum.Min = min(sum.Min, metrics.Min)
-		sum.Skew = max(sum.Skew, metrics.Skew)
-		sum.CV = max(sum.CV, metrics.CV)
-		sum.Regret = max(sum.Regret, metrics.Regret)
-		sum.RegretRatio = max(sum.RegretRatio, metrics.RegretRatio)
-		sum.Bound = sum.Bound || metrics.Bound
-		sum.TopicSkew = max(sum.TopicSkew, metrics.TopicSkew)
-		sum.Unassigned = max(sum.Unassigned, metrics.Unassigned)
-		sum.RackMisses = max(sum.RackMisses, metrics.RackMisses)
-		sum.Misplaced = max(sum.Misplaced, metrics.Misplaced)
-		sum.LeaderRackMisses = max(sum.LeaderRackMisses, metrics.LeaderRackMisses)
+		all.Add(&step.Metrics, step.Rounds)
 	}
 
-	sum.Policy = policy.Metrics()
+	metrics := all.Metrics()
+	sum.Voluntary = metrics.Voluntary
+	sum.VoluntaryMinimum = metrics.VoluntaryMinimum
+	sum.Excess = metrics.Excess
+	sum.Forced = metrics.Forced
+	sum.Placed = metrics.Placed
+	sum.Max = metrics.Max
+	sum.Min = metrics.Min
+	sum.Skew = metrics.Skew
+	sum.CV = metrics.CV
+	sum.Regret = metrics.Regret
+	sum.RegretRatio = metrics.RegretRatio
+	sum.Bound = metrics.Bound
+	sum.TopicSkew = metrics.TopicSkew
+	sum.Unassigned = metrics.Unassigned
+	sum.RackMisses = metrics.RackMisses
+	sum.LeaderRackMisses = metrics.LeaderRackMisses
+	sum.Misplaced = metrics.Misplaced
+	sum.Policy = metrics.Policy
 	return sum
 }

@@ -81,7 +81,7 @@ func (c *Chance) Add(result *simulation.Result) {
 // unevenness orders results by their end, and then by the way there.
 func unevenness(r *simulation.Result) []float64 {
 	end := judge.OfStep(LastStep(r))
-	return []float64{float64(end.Unassigned), end.Regret, Worst(r.Steps).Skew}
+	return []float64{float64(end.Unassigned), end.Regret, judge.Sum(r.Steps).Skew}
 }
 
 // Varies reports whether any figure does.

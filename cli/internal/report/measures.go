@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -50,7 +51,7 @@ var measures = []measure{
 	{"SKEW", "highest minus lowest member load", evenness, false,
 		number(func(s *simulation.Step) float64 { return s.Metrics.Skew })},
 	{"OWN SKEW", "skew in the strategy's own weights and capacities", evenness, true,
-		number(func(s *simulation.Step) float64 { return judge.Of(&s.Metrics).Skew })},
+		number(func(s *simulation.Step) float64 { return verdict.Of(&s.Metrics).Skew })},
 	{"CV", "standard deviation of the loads, divided by their mean", evenness, true,
 		number(func(s *simulation.Step) float64 { return s.Metrics.CV })},
 	{"JAIN", "Jain's fairness index of the loads; 1 is perfectly even", evenness, true,
@@ -130,7 +131,7 @@ func shownMeasures(results []*simulation.Result, titles []string, wide bool) []m
 // one.
 func hasOwnSkew(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps, func(s simulation.Step) bool {
-		return output.Number(judge.Of(&s.Metrics).Skew) != output.Number(s.Metrics.Skew)
+		return output.Number(verdict.Of(&s.Metrics).Skew) != output.Number(s.Metrics.Skew)
 	})
 }
 
@@ -203,7 +204,7 @@ func regret(s *simulation.Step) output.Cell {
 
 func voluntary(s *simulation.Step) output.Cell {
 	c := output.Cell{Text: strconv.Itoa(s.Metrics.Voluntary)}
-	if judge.Of(&s.Metrics).Wasteful() {
+	if verdict.Of(&s.Metrics).Wasteful() {
 		c.Style = output.Changed
 	}
 	return c

@@ -5,6 +5,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -48,15 +49,15 @@ func SummaryTable(results []*simulation.Result) page.Table {
 
 	addFaults(&table, results,
 		page.Column{Title: "Worst unassigned", Help: "The most unassigned partitions in any step."},
-		func(v judge.Verdict) int { return v.Unassigned })
+		func(v verdict.Verdict) int { return v.Unassigned })
 	addFaults(&table, results, page.Column{Title: "Violations", Help: "Breaches of the strategy's own constraints."},
-		func(v judge.Verdict) int { return v.Violations })
+		func(v verdict.Verdict) int { return v.Violations })
 	return table
 }
 
 func summaryRow(r *simulation.Result) []page.Cell {
 	sums := Sum(r.Steps[1:])
-	ever := Worst(r.Steps)
+	ever := judge.Sum(r.Steps)
 	last := &LastStep(r).Metrics
 	whole := judge.OfSteps(r.Steps)
 	moves := judge.OfSteps(r.Steps[1:])
@@ -80,7 +81,7 @@ func summaryRow(r *simulation.Result) []page.Cell {
 }
 
 // addFaults adds a column, unless it is 0 for every result.
-func addFaults(t *page.Table, results []*simulation.Result, c page.Column, of func(judge.Verdict) int) {
+func addFaults(t *page.Table, results []*simulation.Result, c page.Column, of func(verdict.Verdict) int) {
 	if !slices.ContainsFunc(results, func(r *simulation.Result) bool { return of(judge.OfSteps(r.Steps)) > 0 }) {
 		return
 	}

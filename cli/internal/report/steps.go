@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -39,7 +40,7 @@ func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 
 // notes explains the figures of the results that a table omits or qualifies.
 func notes(results []*simulation.Result) []string {
-	var verdicts []judge.Verdict
+	var verdicts []verdict.Verdict
 	for _, r := range results {
 		for i := range r.Steps {
 			verdicts = append(verdicts, judge.OfStep(&r.Steps[i]))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -45,7 +46,7 @@ func (s Summary) Append(dst []byte, term output.Terminal) []byte {
 
 	// The final balance alone would hide a worse one in an earlier step.
 	events := worst.Steps[1:]
-	switch skew := Worst(events).Skew; {
+	switch skew := judge.Sum(events).Skew; {
 	case len(events) > 1 && skew > last.Metrics.Skew:
 		add(fmt.Sprintf("; skew up to %s on the way; in the end ", output.Number(skew)))
 	case len(s.Result.Steps[0].Moved) > 0:
@@ -173,7 +174,7 @@ func balance(s *simulation.Step, chance *Chance) []output.Cell {
 }
 
 // verdictCell puts the verdict on a sound assignment into words.
-func verdictCell(v judge.Verdict, m *strategy.Metrics) output.Cell {
+func verdictCell(v verdict.Verdict, m *strategy.Metrics) output.Cell {
 	terms := " within its policy"
 	switch {
 	case v.Plain:

@@ -23,25 +23,13 @@ func (t *Totals) Moves() int { return t.Voluntary + t.Forced }
 
 // Sum returns the totals over the given steps.
 func Sum(steps []simulation.Step) Totals {
-	t := Totals{Steps: len(steps), Policy: judge.Sum(steps).Policy}
+	sum := judge.Sum(steps)
+	t := Totals{
+		Voluntary: sum.Voluntary, VoluntaryMinimum: sum.VoluntaryMinimum, Forced: sum.Forced, Placed: sum.Placed,
+		Steps: len(steps), Policy: sum.Policy,
+	}
 	for i := range steps {
-		s := &steps[i]
-		t.Voluntary += s.Metrics.Voluntary
-		t.Forced += s.Metrics.Forced
-		t.Placed += s.Metrics.Placed
-		t.Rounds += s.Rounds
-		if s.Rounds > 0 { // without a rebalance, no move was possible
-			t.VoluntaryMinimum += s.Metrics.VoluntaryMinimum
-		}
+		t.Rounds += steps[i].Rounds
 	}
 	return t
-}
-
-// Extremes holds the worst balance seen in any step.
-type Extremes struct{ Max, Min, Skew float64 }
-
-// Worst returns the extremes over all steps that have members.
-func Worst(steps []simulation.Step) Extremes {
-	m := judge.Sum(steps)
-	return Extremes{Max: m.Max, Min: m.Min, Skew: m.Skew}
 }

@@ -16,26 +16,57 @@ func OwnMetrics(m *strategy.Metrics) strategy.PolicyMetrics {
 	}
 }
 
-// A Total sums up the [OwnMetrics] of several steps. Move counts are sums, and
-// the other figures are the worst of any step. The zero value is ready.
+// A Total sums up the metrics of several steps. Move counts are sums, and the
+// other figures are the worst of any step. The zero value is ready.
 type Total struct {
-	sum     strategy.PolicyMetrics
+	sum     strategy.Metrics
+	own     strategy.PolicyMetrics
 	differs bool // some step has a Policy
 }
 
 // Add adds a step that had the given number of rebalances.
 func (t *Total) Add(m *strategy.Metrics, rounds int) {
+	s := &t.sum
+	s.Voluntary += m.Voluntary
+	s.Excess += m.Excess
+	s.Forced += m.Forced
+	s.Placed += m.Placed
+	if rounds > 0 { // without a rebalance, no move was possible
+		s.VoluntaryMinimum += m.VoluntaryMinimum
+	}
+
+	// A group without members has no balance to measure.
 	if m.Members == 0 {
 		return
 	}
+	if s.Members == 0 {
+		s.Min = m.Min
+	}
+	s.Members = max(s.Members, m.Members)
+	s.Unassigned = max(s.Unassigned, m.Unassigned)
+	s.Max = max(s.Max, m.Max)
+	s.Min = min(s.Min, m.Min)
+	s.Skew = max(s.Skew, m.Skew)
+	s.CV = max(s.CV, m.CV)
+	s.Regret = max(s.Regret, m.Regret)
+	s.RegretRatio = max(s.RegretRatio, m.RegretRatio)
+	s.Bound = s.Bound || m.Bound
+	s.TopicSkew = max(s.TopicSkew, m.TopicSkew)
+	s.RackMisses = max(s.RackMisses, m.RackMisses)
+	s.LeaderRackMisses = max(s.LeaderRackMisses, m.LeaderRackMisses)
+	s.Misplaced = max(s.Misplaced, m.Misplaced)
+	t.addOwn(m, rounds)
+}
 
+// addOwn adds a step's [OwnMetrics].
+func (t *Total) addOwn(m *strategy.Metrics, rounds int) {
 	own := OwnMetrics(m)
 	if rounds == 0 { // no move was possible
 		own.VoluntaryMinimum = 0
 	}
 	t.differs = t.differs || m.Policy != strategy.PolicyMetrics{}
 
-	s := &t.sum
+	s := &t.own
 	if s.Balances == "" {
 		*s = own
 		return
@@ -58,11 +89,12 @@ func (t *Total) Add(m *strategy.Metrics, rounds int) {
 	s.Bound = s.Bound || own.Bound
 }
 
-// Metrics returns the total. It is zero if [strategy.Metrics.Policy] was zero
-// in every step.
-func (t *Total) Metrics() strategy.PolicyMetrics {
-	if !t.differs {
-		return strategy.PolicyMetrics{}
+// Metrics returns the total. Its Policy is zero if that of every step was.
+// Partitions, Mean and Jain are always zero.
+func (t *Total) Metrics() strategy.Metrics {
+	sum := t.sum
+	if t.differs {
+		sum.Policy = t.own
 	}
-	return t.sum
+	return sum
 }

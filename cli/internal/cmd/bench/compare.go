@@ -41,19 +41,19 @@ type difference struct {
 	Seeds    int     `json:"seeds"`
 	Changed  int     `json:"changed"`     // number of seeds for which the figure changed
 	P        float64 `json:"p,omitempty"` // p-value, for time and memory
-	Verdict  verdict `json:"verdict"`
+	Verdict  trend   `json:"verdict"`
 
 	figure *figure
 }
 
-// A verdict classifies a difference.
-type verdict string
+// A trend classifies a difference.
+type trend string
 
 const (
-	better verdict = "better"
-	worse  verdict = "worse"
-	mixed  verdict = "mixed"   // better with some seeds, worse with others
-	other  verdict = "differs" // the metric changed, but has no better or worse direction
+	better trend = "better"
+	worse  trend = "worse"
+	mixed  trend = "mixed"   // better with some seeds, worse with others
+	other  trend = "differs" // the metric changed, but has no better or worse direction
 )
 
 // contrast is the comparison of two baselines.

@@ -41,7 +41,7 @@ func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 		dst = append(term.Wrap(dst, output.Cell{Text: fmt.Sprintf(format, args...)}), '\n')
 	}
 
-	counts := map[verdict]int{}
+	counts := map[trend]int{}
 	grid := &output.Grid{Columns: []output.Column{
 		{Title: "STRATEGY"}, {Title: "FIGURE"}, {Title: "BEFORE", Right: true}, {Title: "NOW", Right: true},
 		{Title: "CHANGE", Right: true}, {Title: "VERDICT"},
@@ -71,7 +71,7 @@ func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 	default:
 		dst = append(grid.Append(dst, term), '\n')
 		var parts []string
-		for _, v := range []verdict{better, worse, mixed, other} {
+		for _, v := range []trend{better, worse, mixed, other} {
 			if n := counts[v]; n > 0 {
 				label := string(v)
 				if v == other {
@@ -127,7 +127,7 @@ func keys(list []key) string {
 }
 
 func (d *difference) cells() []output.Cell {
-	style := map[verdict]output.Style{
+	style := map[trend]output.Style{
 		better: output.Good, worse: output.Bad, mixed: output.Changed, other: output.Changed,
 	}[d.Verdict]
 	change := ""

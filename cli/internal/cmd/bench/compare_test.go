@@ -62,7 +62,7 @@ func TestEveryFigure(t *testing.T) {
 			t.Errorf("%s: %+v", f.name, c.differences)
 			continue
 		}
-		want := map[[2]bool]verdict{{true, false}: worse, {false, true}: better, {false, false}: other}[[2]bool{f.lower, f.higher}]
+		want := map[[2]bool]trend{{true, false}: worse, {false, true}: better, {false, false}: other}[[2]bool{f.lower, f.higher}]
 		if d := c.differences[0]; d.Figure != f.name || d.Verdict != want || d.Before != 5 || d.Now != 7 || d.Seeds != 5 || d.Changed != 5 || (d.P > 0) != (f.kind == cost) {
 			t.Errorf("%s: %+v", f.name, d)
 		}
@@ -83,7 +83,7 @@ func TestVerdicts(t *testing.T) {
 	tests := []struct {
 		name          string
 		before, after *baseline
-		want          verdict // "" if no difference is expected
+		want          trend // "" if no difference is expected
 	}{
 		{"one seed of three", results(k, excess(1), excess(2), excess(3)), results(k, excess(1), excess(2), excess(2)), better},
 		{"both ways", results(k, excess(1), excess(2)), results(k, excess(2), excess(1)), mixed},
@@ -94,7 +94,7 @@ func TestVerdicts(t *testing.T) {
 		{"measured now only", results(k, time(0), time(0), time(0), time(0)), results(k, time(2), time(3), time(4), time(5)), ""},
 	}
 	for _, test := range tests {
-		got := verdict("")
+		got := trend("")
 		for _, d := range compare(test.before, test.after).differences {
 			got = d.Verdict
 		}

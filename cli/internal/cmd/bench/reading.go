@@ -2,14 +2,14 @@ package bench
 
 import (
 	"github.com/assignkit/assignkit/bench"
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // verdictOf returns the verdict on a run.
-func verdictOf(t *bench.Total) judge.Verdict {
-	return judge.Of(&strategy.Metrics{
+func verdictOf(t *bench.Total) verdict.Verdict {
+	return verdict.Of(&strategy.Metrics{
 		Unassigned: t.Unassigned, Max: t.Max, Min: t.Min, Skew: t.Skew, Regret: t.Regret, RegretRatio: t.RegretRatio,
 		VoluntaryMinimum: t.VoluntaryMinimum, Excess: t.Excess, Bound: t.Bound, Policy: t.Policy,
 	})
@@ -38,7 +38,7 @@ type reading struct {
 	median, worst float64
 	unknown       bool // for at least one seed
 	atMost        bool // the values are upper bounds
-	unsound       bool // for at least one seed; see [judge.Verdict.Sound]
+	unsound       bool // for at least one seed; see [verdict.Verdict.Sound]
 	unranked      bool // the figure gets [unrankedMark]
 }
 

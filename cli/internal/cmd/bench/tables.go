@@ -8,6 +8,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -138,7 +139,7 @@ func (t *tables) notes() (list []string) {
 	}
 	list = append(list, rangeNotes(t.suite)...)
 	list = append(list, unrankedNotes(t.rows)...)
-	var all []judge.Verdict
+	var all []verdict.Verdict
 	for _, r := range t.rows {
 		for i := range r.totals {
 			all = append(all, verdictOf(&r.totals[i]))

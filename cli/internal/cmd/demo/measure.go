@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -46,7 +46,7 @@ func (t *totals) add(o *outcome, kind string) {
 	t.skew = m.Skew
 	t.regret = m.Regret
 	t.worstSkew = max(t.worstSkew, m.Skew)
-	t.bound = t.bound || judge.Of(m).Bound
+	t.bound = t.bound || verdict.Of(m).Bound
 	t.unassigned = max(t.unassigned, m.Unassigned)
 	if kind == start {
 		return

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -126,7 +126,7 @@ func (r *report) stable(s *show, i int, o *outcome) error {
 	text := fmt.Sprintf("  %s  ", r.padded(s, i))
 	if s.current.kind != start {
 		text += fmt.Sprintf("moved %d, excess %s, gap %s, ",
-			o.moved(), excess(m.Excess, judge.Of(m).Bound), seconds(o.gap))
+			o.moved(), excess(m.Excess, verdict.Of(m).Bound), seconds(o.gap))
 	}
 	text += "skew " + output.Number(m.Skew)
 	if m.Unassigned > 0 {

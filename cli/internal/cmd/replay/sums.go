@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -27,8 +28,8 @@ type sums struct {
 
 	WorstUnassigned int `json:"worst_unassigned,omitempty"` // includes withheld partitions
 
-	moves judge.Verdict // on the steps after the first
-	whole judge.Verdict // on all steps
+	moves verdict.Verdict // on the steps after the first
+	whole verdict.Verdict // on all steps
 }
 
 // sum adds up the costs of a result's steps. Only the skew figures and the

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 )
 
 // chartHeight is the height of the moves and skew charts, in pixels.
@@ -70,11 +70,11 @@ func movesChart(columns []column, limits *scale, atStart int) *chart {
 		// If the minimum is only a lower bound, voluntary moves cannot be split
 		// into needed and avoidable ones.
 		metrics := &columns[i].metrics
-		verdict := judge.Of(metrics)
-		excess := pendingExcess + verdict.Excess
+		own := verdict.Of(metrics)
+		excess := pendingExcess + own.Excess
 		needed := metrics.Voluntary - min(excess, metrics.Voluntary)
 		class := "needed"
-		if verdict.Bound {
+		if own.Bound {
 			needed = metrics.Voluntary
 			class = "voluntary"
 		}
@@ -82,7 +82,7 @@ func movesChart(columns []column, limits *scale, atStart int) *chart {
 		// A group's history has the excess in the round that revokes partitions,
 		// and their moves in the next one.
 		pendingExcess = 0
-		if columns[i].withheld > 0 && !verdict.Bound {
+		if columns[i].withheld > 0 && !own.Bound {
 			pendingExcess = max(0, excess-metrics.Voluntary)
 		}
 

@@ -5,7 +5,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -16,7 +15,7 @@ type column struct {
 	from, to int // inclusive range of steps
 	event    string
 	metrics  strategy.Metrics // total moves and worst balance over the steps
-	own      verdict.Total
+	total    verdict.Total
 	rounds   int
 	withheld int     // most in any step; not part of metrics.Unassigned
 	optimum  float64 // optimal skew in the step with the worst skew
@@ -43,37 +42,26 @@ func optimum(c *Case, step int) float64 {
 }
 
 // add merges a step into the chart column. Move counts are summed, and the
-// worst balance is kept. Other metrics take the value of the latest step.
+// worst balance is kept. The group's size is that of the latest step.
 func (c *column) add(s *Step, optimum float64, first bool) {
-	c.rounds += s.Rounds
-	sum, m := s.Metrics, &c.metrics
-	sum.Unassigned -= s.Withheld + s.Intended
-	c.withheld = max(c.withheld, s.Withheld)
-	c.own.Add(&s.Metrics, s.Rounds)
-	sum.Policy = c.own.Metrics()
-	if v := judge.Of(&s.Metrics); !v.Plain || !v.Sound() {
+	if v := verdict.Of(&s.Metrics); !v.Plain || !v.Sound() {
 		optimum = math.NaN() // the case's optimum is not this strategy's
 	}
-	if first {
-		c.metrics, c.optimum = sum, optimum
-		return
-	}
-	sum.Voluntary += m.Voluntary
-	sum.VoluntaryMinimum += m.VoluntaryMinimum
-	sum.Excess += m.Excess
-	sum.Forced += m.Forced
-	sum.Placed += m.Placed
-	sum.Unassigned = max(sum.Unassigned, m.Unassigned)
-	sum.Bound = sum.Bound || m.Bound
-	sum.Max = max(sum.Max, m.Max)
-	sum.Min = min(sum.Min, m.Min)
-	sum.Regret = max(sum.Regret, m.Regret)
-	if sum.Skew < m.Skew {
-		sum.Skew = m.Skew
-	} else {
+	if s.Metrics.Skew >= c.metrics.Skew {
 		c.optimum = optimum
 	}
-	c.metrics = sum
+	c.rounds += s.Rounds
+	c.withheld = max(c.withheld, s.Withheld)
+	c.total.Add(&s.Metrics, s.Rounds)
+
+	merged := s.Metrics
+	if !first {
+		merged = c.total.Metrics()
+		merged.Members = s.Metrics.Members
+		merged.Partitions = s.Metrics.Partitions
+	}
+	merged.Unassigned = max(c.metrics.Unassigned, s.Metrics.Unassigned-s.Withheld-s.Intended)
+	c.metrics = merged
 }
 
 // A history holds the member loads and partition owners after the last step of

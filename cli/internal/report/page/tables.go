@@ -3,8 +3,8 @@ package page
 import (
 	"math"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 )
 
 // A tableView is a table formatted for the template.
@@ -129,8 +129,8 @@ func stepTable(strategy string, columns []column) Table {
 
 		// Balance cannot be judged while partitions wait for the next
 		// cooperative round.
-		verdict := judge.Of(metrics)
-		verdict.Withheld = step.withheld
+		own := verdict.Of(metrics)
+		own.Withheld = step.withheld
 
 		row := make([]Cell, len(stepColumns))
 		row[colStep] = Text(grouped(step.from))
@@ -143,8 +143,8 @@ func stepTable(strategy string, columns []column) Table {
 			colMembers: float64(metrics.Members), colPartitions: float64(metrics.Partitions),
 			colMax: metrics.Max, colMin: metrics.Min, colSkew: metrics.Skew, colOptimum: step.optimum,
 			colMoves: float64(metrics.Voluntary + metrics.Forced), colVoluntary: float64(metrics.Voluntary),
-			colMinimum: float64(verdict.VoluntaryMinimum),
-			colExcess:  float64(verdict.Excess),
+			colMinimum: float64(own.VoluntaryMinimum),
+			colExcess:  float64(own.Excess),
 			colForced:  float64(metrics.Forced), colPlaced: float64(metrics.Placed), colRounds: float64(step.rounds),
 			colUnassigned: float64(metrics.Unassigned),
 		} {
@@ -160,15 +160,15 @@ func stepTable(strategy string, columns []column) Table {
 		// Regret is the distance from the best balance, and excess counts the
 		// moves beyond the minimum. Bound means that only a lower bound of that
 		// minimum is known, which must not pass for the figure.
-		row[colRegret] = Regret(verdict)
-		if verdict.Bound {
+		row[colRegret] = Regret(own)
+		if own.Bound {
 			row[colMinimum] = Unknown()
 		}
-		if !verdict.HasExcess() {
+		if !own.HasExcess() {
 			row[colExcess] = Unknown()
 		}
 
-		if verdict.Wasteful() {
+		if own.Wasteful() {
 			row[colExcess].Mark = Bad
 		}
 		if metrics.Unassigned > 0 {
@@ -180,7 +180,7 @@ func stepTable(strategy string, columns []column) Table {
 }
 
 // Regret returns the cell for a verdict's regret.
-func Regret(v judge.Verdict) Cell {
+func Regret(v verdict.Verdict) Cell {
 	if !v.HasRegret() {
 		return Unknown()
 	}

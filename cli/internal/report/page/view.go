@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 )
 
 // A pageView is the template's input.
@@ -437,7 +437,7 @@ func (l *legend) fill(columns [][]column, s *scale, histories []*history) {
 	l.High = decimal(s.load)
 	for i := range columns {
 		for k := range columns[i] {
-			v := judge.Of(&columns[i][k].metrics)
+			v := verdict.Of(&columns[i][k].metrics)
 			l.Excess = l.Excess || v.Wasteful()
 			l.Needed = l.Needed || !v.Bound
 			l.Voluntary = l.Voluntary || v.Bound
