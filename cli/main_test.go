@@ -151,6 +151,7 @@ func TestTerminalFacts(t *testing.T) {
 		{true, 120, "COLUMNS=wide", true, 120},
 		{false, 0, "COLUMNS=160", false, 160},
 		{true, 80, "NO_COLOR=1", false, 80},
+		{true, 80, "NO_COLOR=yes", false, 80},
 		{true, 80, "CLICOLOR=0", false, 80},
 		{true, 80, "TERM=dumb", false, 80},
 		{false, 0, "CLICOLOR_FORCE=1", true, 80},

@@ -113,7 +113,8 @@ func columns(terminal int, getenv func(string) string) int {
 }
 
 // wantsColor reports whether output should use colour. It follows the
-// conventions at no-color.org and bixense.com/clicolors.
+// conventions at no-color.org and bixense.com/clicolors. Charm's colorprofile
+// does not: it ignores NO_COLOR=yes and CLICOLOR=0.
 func wantsColor(terminal bool, getenv func(string) string) bool {
 	switch force := getenv("CLICOLOR_FORCE"); {
 	case getenv("NO_COLOR") != "":

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/charmbracelet/x/ansi"
 )
 
 // ellipsis replaces the omitted part of a shortened name.
@@ -120,23 +122,7 @@ func replacer(shown map[string]string) *strings.Replacer {
 }
 
 // Fit truncates text to a width.
-func Fit(text string, columns int) string {
-	if width(text) <= columns {
-		return text
-	}
-	used, kept := 0, 0
-	for i, r := range text {
-		used += width(string(r))
-		if used > columns-1 {
-			break
-		}
-		kept = i + utf8.RuneLen(r)
-	}
-	if columns < 1 {
-		return ""
-	}
-	return text[:kept] + ellipsis
-}
+func Fit(text string, columns int) string { return ansi.Truncate(text, columns, ellipsis) }
 
 // Columns returns the display width of text.
 func Columns(text string) int { return width(text) }

@@ -29,6 +29,12 @@ func Clean(name string) string {
 // OneLine replaces each run of white space, including newlines, with one space.
 func OneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
 
+// Capitalise makes the first letter of text a capital.
+func Capitalise(text string) string {
+	_, size := utf8.DecodeRuneInString(text)
+	return strings.ToUpper(text[:size]) + text[size:]
+}
+
 // CleanText is like [Clean], but preserves newlines.
 func CleanText(text string) string {
 	lines := strings.Split(text, "\n")
@@ -87,36 +93,6 @@ func width(text string) int {
 		}
 	}
 	return len(text)
-}
-
-// fold wraps text into lines of at most limit columns, breaking after spaces
-// and commas. A word that is longer than the limit gets a line of its own.
-func fold(text string, limit int) []string {
-	var lines []string
-	line := ""
-	for _, word := range words(strings.TrimRight(text, " ")) {
-		joined := line + word
-		if line != "" && width(strings.TrimRight(joined, " ")) > limit {
-			lines = append(lines, strings.TrimRight(line, " "))
-			joined = strings.TrimLeft(word, " ") // drop the leading space that remains after a break at a comma
-		}
-		line = joined
-	}
-	return append(lines, strings.TrimRight(line, " "))
-}
-
-// words cuts text after each space and comma.
-func words(text string) []string {
-	var out []string
-	for text != "" {
-		i := strings.IndexAny(text, " ,")
-		if i < 0 {
-			return append(out, text)
-		}
-		out = append(out, text[:i+1])
-		text = text[i+1:]
-	}
-	return out
 }
 
 // Partitions formats a list as "orders:0-3 payments:1,5", with sign before each

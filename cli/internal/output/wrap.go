@@ -6,75 +6,78 @@ import "strings"
 const indent = "  "
 
 // Wrap appends styled text to dst, breaking it at spaces into lines that fit
-// the terminal. A word that is wider than the terminal gets a line of its own.
+// the terminal. A word may span cells, such as a coloured name and a plain comma.
 func (p Terminal) Wrap(dst []byte, pieces ...Cell) []byte {
-	var line phrase
-	column := 0
-	for i, word := range splitWords(pieces) {
-		size := 0
-		for _, piece := range word {
-			size += width(piece.Text)
-		}
-		switch {
-		case i == 0:
-		case p.Width > 0 && column > 0 && column+1+size > p.Width:
-			dst = append(line.append(dst, p), '\n')
-			line, column = phrase{{Text: indent}}, len(indent)
-		default:
-			line.space(word)
-			column++
-		}
-		for _, piece := range word {
-			line.add(piece)
-		}
-		column += size
+	var text strings.Builder
+	for _, piece := range pieces {
+		text.WriteString(piece.Text)
 	}
-	return line.append(dst, p)
-}
-
-// A phrase is styled text, in which adjacent cells of the same style are
-// merged.
-type phrase []Cell
-
-func (l *phrase) add(piece Cell) {
-	if n := len(*l); n > 0 && (*l)[n-1].Style == piece.Style {
-		(*l)[n-1].Text += piece.Text
-		return
+	lines := []span{{0, text.Len()}}
+	if p.Width > 0 {
+		lines = breakLines(text.String(), p.Width, p.Width-len(indent), " ")
 	}
-	*l = append(*l, piece)
-}
 
-// space appends a space. If the text before and after the space has the same
-// style, the space gets that style too.
-func (l *phrase) space(next []Cell) {
-	style := Plain
-	if n := len(*l); n > 0 && len(next) > 0 && (*l)[n-1].Style == next[0].Style {
-		style = next[0].Style
-	}
-	l.add(Cell{Text: " ", Style: style})
-}
-
-func (l *phrase) append(dst []byte, p Terminal) []byte {
-	for _, piece := range *l {
-		dst = p.append(dst, piece)
+	// Each line is styled on its own, so that a pager can begin at any.
+	for i, line := range lines {
+		if i > 0 {
+			dst = append(dst, "\n"+indent...)
+		}
+		start := 0
+		for _, piece := range pieces {
+			from, to := max(line.from-start, 0), min(line.to-start, len(piece.Text))
+			if from < to {
+				dst = p.Append(dst, piece.Style, piece.Text[from:to])
+			}
+			start += len(piece.Text)
+		}
 	}
 	return dst
 }
 
-// splitWords splits cells at spaces. A word may span cells, such as a coloured
-// name and a plain comma.
-func splitWords(pieces []Cell) [][]Cell {
-	words := [][]Cell{nil}
-	for _, piece := range pieces {
-		for i, text := range strings.Split(piece.Text, " ") {
-			if i > 0 {
-				words = append(words, nil)
-			}
-			if text != "" {
-				last := len(words) - 1
-				words[last] = append(words[last], Cell{Text: text, Style: piece.Style})
-			}
-		}
+// fold wraps a cell's text into lines of at most limit columns, breaking at
+// spaces and after commas.
+func fold(text string, limit int) (lines []string) {
+	for _, line := range breakLines(strings.TrimRight(text, " "), limit, limit, " ,") {
+		lines = append(lines, text[line.from:line.to])
 	}
-	return words
+	return lines
+}
+
+// A span is a range of bytes in a text.
+type span struct{ from, to int }
+
+// breakLines breaks text after any of the separators, and drops the spaces at a
+// break. The first line may be first columns wide, and the others rest. A word
+// that is wider gets a line of its own.
+//
+// ansi.Wordwrap cannot do this: it always breaks at hyphens, which would split
+// the flags, URLs and member IDs that users copy.
+func breakLines(text string, first, rest int, separators string) (lines []span) {
+	var line span
+	room := first
+	for line.to < len(text) {
+		word := nextWord(text, line.to, separators)
+		room -= width(text[line.to:word.to])
+		if room < 0 && line.from < line.to && word.from < word.to {
+			lines = append(lines, line)
+			line.from = word.from
+			room = rest - width(text[word.from:word.to])
+		}
+		line.to = word.to
+	}
+	return append(lines, line)
+}
+
+// nextWord finds the first word at or after an offset. It includes the
+// separator that ends the word, unless that is a space.
+func nextWord(text string, offset int, separators string) span {
+	from := len(text) - len(strings.TrimLeft(text[offset:], " "))
+	size := strings.IndexAny(text[from:], separators)
+	switch {
+	case size < 0:
+		return span{from, len(text)}
+	case text[from+size] == ' ':
+		return span{from, from + size}
+	}
+	return span{from, from + size + 1}
 }

@@ -18,6 +18,7 @@ func TestWrap(t *testing.T) {
 		{10, []Cell{{Text: "sticky", Style: Bold}, {Text: ": four moves"}}, "sticky:\n  four\n  moves"},
 		{9, []Cell{{Text: "ä ö ü ß ä ö ü"}}, "ä ö ü ß ä\n  ö ü"},
 		{80, []Cell{{Text: "  two  spaces"}}, "  two  spaces"},
+		{12, []Cell{{Text: "pass --fail-if-worse"}}, "pass\n  --fail-if-worse"},
 		{5, []Cell{{}}, ""},
 	}
 	for _, test := range tests {

@@ -13,6 +13,10 @@ var errJSON = errors.New("not JSON")
 // AppendYAML converts a JSON value to YAML, preserving the field order. Lists
 // of numbers or booleans stay on one line. Commands derive all YAML from their
 // JSON, so that the two formats cannot diverge.
+//
+// The writer is our own because go.yaml.in/yaml/v4 raised peak memory from 70 MB
+// to 742 MB, for 3.4 MB of output. It also left "yes" and "no" unquoted, which
+// YAML 1.1 reads as booleans.
 func AppendYAML(dst, json []byte) ([]byte, error) {
 	y := yamlWriter{in: json, out: dst}
 	if err := y.document(); err != nil {

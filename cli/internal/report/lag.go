@@ -2,10 +2,9 @@ package report
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -57,16 +56,18 @@ func (l Lags) Totals(a *strategy.Assignment) (totals []float64) {
 
 // lagMeasures returns the columns for the highest and lowest member lag, by the
 // lags at step 0.
-func lagMeasures(start *strategy.Group) []measure {
+func lagMeasures(start *strategy.Group) []measure.Column {
 	lags := LagsOf(start)
-	column := func(title string, pick func([]float64) float64) measure {
-		return measure{title: title, about: evenness, cell: func(s *simulation.Step) output.Cell {
+	column := func(title string, pick func([]float64) float64) measure.Column {
+		cell := func(s measure.Step) output.Cell {
 			totals := lags.Totals(&s.Assignment)
 			if totals == nil {
-				return output.Cell{Text: unknown, Style: output.Faint}
+				return output.Unknown()
 			}
-			return output.Cell{Text: strconv.FormatInt(int64(pick(totals)), 10)}
-		}}
+			return output.Figure(int64(pick(totals)))
+		}
+		const help = "highest and lowest total lag of a member"
+		return measure.Column{Title: title, Help: help, About: measure.Evenness, Cell: cell}
 	}
-	return []measure{column("MAX-LAG", slices.Max), column("MIN-LAG", slices.Min)}
+	return []measure.Column{column("MAX-LAG", slices.Max), column("MIN-LAG", slices.Min)}
 }

@@ -4,105 +4,97 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
 )
 
-// SummaryTable lists each strategy's moves and balance.
-func SummaryTable(results []*simulation.Result) page.Table {
-	table := page.Table{Caption: "Strategies", Columns: []page.Column{
-		{Title: "Strategy"},
-		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced. In the summary: in all steps " +
-			"after the start."},
-		{Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-		{Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
-		{Title: "Excess", Help: "Voluntary moves above the minimum."},
-		{Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
-		{Title: "Placed", Help: "Partitions assigned that had no owner before."},
-		{Title: "Rebalances", Help: "Number of rebalances."},
-		{Title: "Worst max", Help: "The highest member load after any step, including the start."},
-		{Title: "Worst skew", Help: "The highest skew after any step, including the start."},
-		{Title: "Skew at the end"},
-		{Title: "Regret at the end"},
-		{Title: "Unassigned at the end"},
-	}}
+// A run holds the figures of one row of [SummaryTable].
+type run struct {
+	*simulation.Result
+	sums              Totals            // of the steps after the start
+	worst             *strategy.Metrics // of all steps
+	whole, moves, end verdict.Verdict   // on all steps, those after the start, and the last
+}
+
+// SummaryTable lists each strategy's moves and balance, for an HTML report.
+func SummaryTable(results []*simulation.Result) output.Grid {
+	table := output.Grid{Caption: "Strategies", Columns: []output.Column{{Title: "STRATEGY"}}}
+	runs := make([]*run, len(results))
+	for i, r := range results {
+		table.Row(output.Cell{Text: output.Clean(r.Strategy)})
+		runs[i] = &run{
+			Result: r, sums: Sum(r.Steps[1:]), worst: judge.Sum(r.Steps),
+			whole: judge.OfSteps(r.Steps), moves: judge.OfSteps(r.Steps[1:]), end: judge.OfStep(LastStep(r)),
+		}
+	}
+	add := func(title, help string, cell func(*run) output.Cell) {
+		table.AddFigures(title, help, func(i int) output.Cell { return cell(runs[i]) })
+	}
 
 	// Moves in step 0 are the cost of switching to a strategy, not of running
 	// it, so they get their own column.
-	takeover := slices.ContainsFunc(results, func(r *simulation.Result) bool { return len(r.Steps[0].Moved) > 0 })
-	if takeover {
-		table.Columns = slices.Insert(table.Columns, 1, page.Column{
-			Title: "Moves at the start",
-			Help:  "Partitions that move in step 0, when the strategy takes over the present assignment.",
-		})
-		table.Columns[2].Title = "Moves after the start"
+	moves := "MOVES"
+	if slices.ContainsFunc(runs, func(r *run) bool { return len(r.Steps[0].Moved) > 0 }) {
+		add("MOVES AT THE START", "partitions that move in step 0, when the strategy takes over the present assignment",
+			func(r *run) output.Cell { return output.Figure(len(r.Steps[0].Moved)) })
+		moves = "MOVES AFTER THE START"
 	}
+	add(moves, measure.MovesHelp+". In the summary: in all steps after the start",
+		func(r *run) output.Cell { return output.Figure(r.sums.Moves()) })
+	add("VOLUNTARY", measure.VoluntaryHelp, func(r *run) output.Cell { return output.Figure(r.sums.Voluntary) })
+	add("MINIMUM", measure.MinimumHelp, (*run).minimum)
+	add("EXCESS", measure.ExcessHelp, (*run).excess)
+	add("FORCED", measure.ForcedHelp, func(r *run) output.Cell { return output.Figure(r.sums.Forced) })
+	add("PLACED", measure.PlacedHelp, func(r *run) output.Cell { return output.Figure(r.sums.Placed) })
+	add("REBALANCES", measure.RoundsHelp, func(r *run) output.Cell { return output.Figure(r.sums.Rounds) })
 
-	for _, r := range results {
-		row := summaryRow(r)
-		if takeover {
-			row = slices.Insert(row, 1, page.Number(float64(len(r.Steps[0].Moved))))
-		}
-		table.Rows = append(table.Rows, row)
+	add("WORST MAX", "the highest member load after any step, including the start",
+		func(r *run) output.Cell { return output.Figure(r.worst.Max) })
+	add("WORST SKEW", "the highest skew after any step, including the start",
+		func(r *run) output.Cell { return output.Figure(r.worst.Skew) })
+	add("SKEW AT THE END", "", func(r *run) output.Cell { return output.Figure(LastStep(r.Result).Metrics.Skew) })
+	add("REGRET AT THE END", "", (*run).regret)
+	add("UNASSIGNED AT THE END", "", func(r *run) output.Cell { return output.Faults(r.end.Unassigned) })
+
+	if slices.ContainsFunc(runs, func(r *run) bool { return r.whole.Unassigned > 0 }) {
+		add("WORST UNASSIGNED", "the most unassigned partitions in any step",
+			func(r *run) output.Cell { return output.Faults(r.whole.Unassigned) })
 	}
-
-	addFaults(&table, results,
-		page.Column{Title: "Worst unassigned", Help: "The most unassigned partitions in any step."},
-		func(v verdict.Verdict) int { return v.Unassigned })
-	addFaults(&table, results, page.Column{Title: "Violations", Help: "Breaches of the strategy's own constraints."},
-		func(v verdict.Verdict) int { return v.Violations })
+	if slices.ContainsFunc(runs, func(r *run) bool { return r.whole.Violations > 0 }) {
+		add("VIOLATIONS", "breaches of the strategy's own constraints",
+			func(r *run) output.Cell { return output.Faults(r.whole.Violations) })
+	}
 	return table
 }
 
-func summaryRow(r *simulation.Result) []page.Cell {
-	sums := Sum(r.Steps[1:])
-	ever := judge.Sum(r.Steps)
-	last := &LastStep(r).Metrics
-	whole := judge.OfSteps(r.Steps)
-	moves := judge.OfSteps(r.Steps[1:])
-	end := judge.OfStep(LastStep(r))
-	count := func(n int) page.Cell { return page.Number(float64(n)) }
-	minimum, excess := page.Unknown(), page.Unknown()
-	if !whole.Bound {
-		minimum = count(moves.VoluntaryMinimum)
+func (r *run) minimum() output.Cell {
+	if r.whole.Bound {
+		return output.Unknown()
 	}
-	if whole.HasExcess() {
-		excess = count(moves.Excess)
-		excess.Mark = mark(whole.Sound() && moves.Frugal(), moves.Wasteful())
-	}
-	regret := page.Regret(end)
-	regret.Mark = mark(whole.Sound() && end.Even(), end.HasRegret() && end.Known && !end.Even())
-	return []page.Cell{
-		page.Text(r.Strategy), count(sums.Moves()), count(sums.Voluntary), minimum, excess, count(sums.Forced),
-		count(sums.Placed), count(sums.Rounds), page.Number(ever.Max), page.Number(ever.Skew), page.Number(last.Skew),
-		regret, faultCell(end.Unassigned),
-	}
+	return output.Figure(r.moves.VoluntaryMinimum)
 }
 
-// addFaults adds a column, unless it is 0 for every result.
-func addFaults(t *page.Table, results []*simulation.Result, c page.Column, of func(verdict.Verdict) int) {
-	if !slices.ContainsFunc(results, func(r *simulation.Result) bool { return of(judge.OfSteps(r.Steps)) > 0 }) {
-		return
-	}
-	t.Columns = append(t.Columns, c)
-	for i, r := range results {
-		t.Rows[i] = append(t.Rows[i], faultCell(of(judge.OfSteps(r.Steps))))
-	}
-}
-
-func faultCell(n int) page.Cell {
-	c := page.Number(float64(n))
-	c.Mark = mark(false, n > 0)
-	return c
-}
-
-func mark(good, bad bool) page.Mark {
+func (r *run) excess() output.Cell {
+	cell := output.Figure(r.moves.Excess)
 	switch {
-	case good:
-		return page.Good
-	case bad:
-		return page.Bad
+	case !r.whole.HasExcess():
+		return output.Unknown()
+	case r.whole.Sound() && r.moves.Frugal():
+		return cell.In(output.Good)
+	case r.moves.Wasteful():
+		return cell.In(output.Bad)
 	}
-	return page.Plain
+	return cell
+}
+
+// regret is not marked as good if an earlier step was unsound.
+func (r *run) regret() output.Cell {
+	cell := measure.Regret(r.end)
+	if r.end.Even() && !r.whole.Sound() {
+		return cell.In(output.Plain)
+	}
+	return cell
 }

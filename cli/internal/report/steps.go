@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -28,10 +29,16 @@ func (t *StepTable) Append(dst []byte, term output.Terminal) []byte {
 	t.shown = selectSteps(len(t.Results[0].Steps), len(t.Results), t.Full)
 	columns := shownMeasures(t.Results, t.Titles, t.Wide)
 	if t.Lag {
-		at := slices.IndexFunc(columns, func(m measure) bool { return m.about != evenness })
+		at := slices.IndexFunc(columns, func(c measure.Column) bool { return c.About != measure.Evenness })
 		columns = slices.Insert(columns, at, lagMeasures(t.Results[0].Steps[0].Group)...)
 	}
-	dst = Legend().Append(t.appendRows(dst, columns, term), term, t.grid(columns, true))
+
+	// The table may be split, but has one legend.
+	legend := output.Legend{}
+	for _, c := range columns {
+		legend[c.Title] = c.Help
+	}
+	dst = legend.Append(t.appendRows(dst, columns, term), term, t.grid(columns, true))
 	for _, note := range notes(t.Results) {
 		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Faint}), '\n')
 	}
@@ -52,7 +59,7 @@ func notes(results []*simulation.Result) []string {
 // appendRows writes the table. If the table is too wide, each step becomes a
 // heading above its rows. If it is still too wide, it is split into separate
 // tables for balance, moves and violations.
-func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Terminal) []byte {
+func (t *StepTable) appendRows(dst []byte, columns []measure.Column, term output.Terminal) []byte {
 	for _, headings := range []bool{false, true} {
 		g := t.grid(columns, headings)
 		if term.Width == 0 || g.Width() <= term.Width {
@@ -61,7 +68,7 @@ func (t *StepTable) appendRows(dst []byte, columns []measure, term output.Termin
 	}
 	for from := 0; from < len(columns); {
 		to := from + 1
-		for to < len(columns) && columns[to].about == columns[from].about {
+		for to < len(columns) && columns[to].About == columns[from].About {
 			to++
 		}
 		if from > 0 {
@@ -97,7 +104,7 @@ func selectSteps(steps, strategies int, full bool) []int {
 // grid builds the table. If the parameter above is true, each step's
 // description is a heading over its rows. If it is false, the description fills
 // the first columns.
-func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
+func (t *StepTable) grid(columns []measure.Column, above bool) *output.Grid {
 	table := &output.Grid{}
 	if !above {
 		table.Columns = []output.Column{{Title: "STEP"}, {Title: "MEMBERS", Right: true},
@@ -107,7 +114,7 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 		table.Columns = append(table.Columns, output.Column{Title: "STRATEGY"})
 	}
 	for _, m := range columns {
-		table.Columns = append(table.Columns, output.Column{Title: m.title, Right: true})
+		table.Columns = append(table.Columns, output.Column{Title: m.Title, Right: true})
 	}
 
 	detail := simulation.Figures
@@ -131,9 +138,9 @@ func (t *StepTable) grid(columns []measure, above bool) *output.Grid {
 
 		for k := range t.Results {
 			row := t.intro(step, k, above)
-			expanded := t.Results[k].Step(step, detail)
+			expanded := measured(t.Results[k].Step(step, detail))
 			for _, m := range columns {
-				row = append(row, m.cell(expanded))
+				row = append(row, m.Cell(expanded))
 			}
 			table.Row(row...)
 		}

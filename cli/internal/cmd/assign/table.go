@@ -43,7 +43,7 @@ func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem 
 			output.Cell{Text: output.Partitions("", answer.Members[id])})
 	}
 	for _, u := range answer.Unassigned {
-		grid.Row(output.Cell{Text: "-", Style: output.Faint},
+		grid.Row(output.Unknown(),
 			output.Cell{Text: report.Reason(u), Style: output.Changed},
 			output.Cell{Text: output.Clean(u.Topic) + ":" + strconv.Itoa(int(u.Partition))})
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 )
 
 // A figure is one metric of a run, shown as a column and used in comparisons.
@@ -42,15 +42,15 @@ var figures = []figure{
 		kind: nonzero, lower: true, of: func(t *bench.Total) float64 { return float64(t.Fallbacks) }},
 	{name: "steps", title: "STEPS", help: "steps, including the start, unless handled by another strategy", kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Steps) }},
-	{name: "voluntary", title: "VOLUNTARY", help: report.VoluntaryHelp,
+	{name: "voluntary", title: "VOLUNTARY", help: measure.VoluntaryHelp,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Voluntary) }},
-	{name: "voluntary_minimum", title: "MINIMUM", help: report.MinimumHelp,
+	{name: "voluntary_minimum", title: "MINIMUM", help: measure.MinimumHelp,
 		kind: wide, of: func(t *bench.Total) float64 { return float64(t.VoluntaryMinimum) }},
-	{name: "excess", title: "EXCESS", help: report.ExcessHelp,
+	{name: "excess", title: "EXCESS", help: measure.ExcessHelp,
 		lower: true, of: func(t *bench.Total) float64 { return float64(t.Excess) }},
-	{name: "forced", title: "FORCED", help: report.ForcedHelp, kind: wide,
+	{name: "forced", title: "FORCED", help: measure.ForcedHelp, kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Forced) }},
-	{name: "placed", title: "PLACED", help: report.PlacedHelp, kind: wide,
+	{name: "placed", title: "PLACED", help: measure.PlacedHelp, kind: wide,
 		of: func(t *bench.Total) float64 { return float64(t.Placed) }},
 	{name: "skew", title: "SKEW", help: "highest minus lowest member load, in the worst step", lower: true,
 		of: func(t *bench.Total) float64 { return t.Skew }},
@@ -67,9 +67,9 @@ var figures = []figure{
 		of: func(t *bench.Total) float64 { return t.CV }},
 	{name: "regret", title: "REGRET", help: "sum of squared loads minus its optimum, in the worst step", kind: wide,
 		lower: true, of: func(t *bench.Total) float64 { return t.Regret }},
-	{name: "topic_skew", title: "TOPIC SKEW", help: report.TopicSkewHelp, kind: wide, lower: true,
+	{name: "topic_skew", title: "TOPIC SKEW", help: measure.TopicSkewHelp, kind: wide, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.TopicSkew) }},
-	{name: "rounds", title: "ROUNDS", help: report.RoundsHelp, lower: true,
+	{name: "rounds", title: "ROUNDS", help: measure.RoundsHelp, lower: true,
 		of: func(t *bench.Total) float64 { return float64(t.Rounds) }},
 	{name: "follow_ups", title: "FOLLOW-UPS", help: "extra rebalances needed to assign withheld partitions",
 		kind: wide, lower: true, of: func(t *bench.Total) float64 { return float64(t.FollowUps) }},
@@ -133,6 +133,15 @@ func (f *figure) format(x float64) string {
 		return f.text(x)
 	}
 	return output.Number(x)
+}
+
+// cell returns the cell for a value. That of a ratio is in percent, like its text.
+func (f *figure) cell(x float64) output.Cell {
+	c := output.Formatted(f.format(x), x)
+	if f.name == "regret_ratio" {
+		c.Value *= 100
+	}
+	return c
 }
 
 func duration(ns float64) string {

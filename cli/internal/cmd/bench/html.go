@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -116,7 +115,7 @@ func (h *htmlReport) write() error {
 	h.data.Advice = report.PageAdvice(h.advice())
 	h.data.Facts = slices.Concat([]string{h.facts()}, rangeNotes(h.suite), h.remarks)
 	if len(h.suite.Workloads) > 1 {
-		h.data.Tables = []page.Table{h.ofAll()}
+		h.data.Tables = []output.Grid{h.ofAll()}
 	}
 	h.deployTable().AddTo(&h.data)
 	if err := output.WriteFile(h.html, func(w io.Writer) error { return page.Write(w, &h.data) }); err != nil {
@@ -137,101 +136,37 @@ func (h *htmlReport) facts() string {
 }
 
 // ofAll returns the table that summarizes all workloads.
-func (h *htmlReport) ofAll() page.Table {
-	t := growing{page.Table{Caption: "All workloads and seeds", Columns: []page.Column{{Title: "Strategy"}}}}
-	t.Notes = unrankedNotes(h.rows)
-	sums := h.sums()
-	for _, s := range sums {
-		t.Rows = append(t.Rows, []page.Cell{page.Text(s.strategy)})
-	}
-	for _, c := range sumColumns(sums) {
-		var cells []page.Cell
-		for _, s := range sums {
-			cells = append(cells, c.of(s).pageCell())
-		}
-		t.add(page.Column{Title: titleCase(c.title), Help: sentence(legend()[c.title])}, cells)
-	}
-	return t.Table
+func (h *htmlReport) ofAll() output.Grid {
+	table := h.summary()
+	table.Caption = "All workloads and seeds"
+	table.Legend = legend()
+	table.Notes = unrankedNotes(h.rows)
+	return *table
 }
-
-func (t tally) pageCell() page.Cell {
-	if t.unknown {
-		return page.Unknown()
-	}
-	c := page.Number(float64(t.n))
-	c.Text = t.prefix
-	c.Mark = marks[t.style]
-	return c
-}
-
-// marks translates the styles of a table.
-var marks = map[output.Style]page.Mark{output.Good: page.Good, output.Changed: page.Bad, output.Bad: page.Bad}
-
-func titleCase(title string) string { return title[:1] + strings.ToLower(title[1:]) }
-
-func sentence(help string) string { return capitalise(help) + "." }
 
 // ofSeeds summarizes a workload with each figure's median and, if different,
 // its worst value.
-func (h *htmlReport) ofSeeds(workload string) page.Table {
-	t := growing{page.Table{Caption: workload, Columns: []page.Column{{Title: "Strategy"}}}}
+func (h *htmlReport) ofSeeds(workload string) output.Grid {
+	rows := h.of(workload)
+	table := output.Grid{Caption: workload, Columns: []output.Column{{Title: "STRATEGY"}}, Notes: unrankedNotes(rows)}
 	for _, w := range h.suite.Workloads {
 		if w.Name == workload {
-			t.Caption = h.summaryOf(&w)
+			table.Caption = h.summaryOf(&w)
 		}
 	}
-	rows := h.of(workload)
-	t.Notes = unrankedNotes(rows)
 	for _, r := range rows {
-		t.Rows = append(t.Rows, []page.Cell{page.Text(r.strategy)})
+		table.Row(output.Cell{Text: r.strategy})
 	}
+
 	for _, f := range h.shown([]bench.Workload{{Name: workload}}) {
-		title, differs := titleCase(f.title), false
-		middles, worsts := make([]page.Cell, len(rows)), make([]page.Cell, len(rows))
+		medians, worsts := make([]output.Cell, len(rows)), make([]output.Cell, len(rows))
 		for i, r := range rows {
-			middles[i], worsts[i] = r.figure(f)
-			differs = differs || middles[i].Text != worsts[i].Text || middles[i].Number < worsts[i].Number ||
-				middles[i].Number > worsts[i].Number
+			medians[i], worsts[i] = r.cells(f)
 		}
-		t.add(page.Column{Title: title, Help: sentence(f.help)}, middles)
-		if differs {
-			t.add(page.Column{Title: title + " at worst"}, worsts)
+		table.AddFigures(f.title, f.help, func(i int) output.Cell { return medians[i] })
+		if !slices.Equal(medians, worsts) {
+			table.AddFigures(f.title+" AT WORST", "", func(i int) output.Cell { return worsts[i] })
 		}
 	}
-	return t.Table
-}
-
-// growing is a table that is built one column at a time.
-type growing struct{ page.Table }
-
-func (t *growing) add(c page.Column, cells []page.Cell) {
-	t.Columns = append(t.Columns, c)
-	for i := range cells {
-		t.Rows[i] = append(t.Rows[i], cells[i])
-	}
-}
-
-// figure returns the cells for a figure's median and worst value.
-func (r *row) figure(f *figure) (middle, worst page.Cell) {
-	read := r.read(f)
-	cell := func(x float64) page.Cell {
-		switch {
-		case read.unknown:
-			return page.Unknown()
-		case f.kind == cost:
-			return page.Text(f.format(x))
-		case f.name == "regret_ratio":
-			x *= 100
-		}
-		c := page.Number(x)
-		c.Mark = marks[read.style(x)]
-		if read.unranked {
-			c.Text = unrankedMark
-		}
-		if read.atMost && x > 0 {
-			c.Text, c.Mark = "≤", page.Plain
-		}
-		return c
-	}
-	return cell(read.median), cell(read.worst)
+	return table
 }

@@ -1,11 +1,10 @@
 package bench
 
 import (
-	"math"
 	"testing"
 
 	"github.com/assignkit/assignkit/bench"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 // HTML tables show medians and worst values like text tables, and omit unknown
@@ -14,31 +13,23 @@ func TestPageFigures(t *testing.T) {
 	r := &row{totals: []bench.Total{{Excess: 1, RegretRatio: 0.5}, {Excess: 4, RegretRatio: 0.25}, {Excess: 3}}}
 	for i := range figures {
 		f := &figures[i]
-		middle, worst := r.figure(f)
-		switch f.name {
-		case "excess":
-			if middle != (page.Cell{Number: 3, Mark: page.Bad}) || worst != (page.Cell{Number: 4, Mark: page.Bad}) {
-				t.Errorf("%+v, %+v", middle, worst)
-			}
-		case "regret_ratio":
-			if middle != (page.Cell{Number: 25, Mark: page.Bad}) || worst != (page.Cell{Number: 50, Mark: page.Bad}) {
-				t.Errorf("%+v, %+v", middle, worst)
-			}
+		median, worst := r.cells(f)
+		want, ok := map[string][2]output.Cell{
+			"excess":       {output.Figure(3).In(output.Changed), output.Figure(4).In(output.Changed)},
+			"regret_ratio": {output.Figure(25).In(output.Changed), output.Figure(50).In(output.Changed)},
+		}[f.name]
+		if got := [2]output.Cell{median, worst}; ok && got != want {
+			t.Errorf("cells(%s) = %+v, want %+v", f.name, got, want)
 		}
 	}
+
 	r.totals[2].Bound = true
 	for i := range figures {
 		f := &figures[i]
-		middle, worst := r.figure(f)
-		switch f.name {
-		case "excess":
-			if !math.IsNaN(middle.Number) || !math.IsNaN(worst.Number) {
-				t.Errorf("%+v, %+v", middle, worst)
-			}
-		case "regret_ratio":
-			if middle != (page.Cell{Number: 25, Text: "≤"}) || worst != (page.Cell{Number: 50, Text: "≤"}) {
-				t.Errorf("%+v, %+v", middle, worst)
-			}
+		median, worst := r.cells(f)
+		want, ok := map[string][2]string{"excess": {"-", "-"}, "regret_ratio": {"<=25", "<=50"}}[f.name]
+		if got := [2]string{median.Text, worst.Text}; ok && got != want {
+			t.Errorf("with a bound, cells(%s) = %q, want %q", f.name, got, want)
 		}
 	}
 }

@@ -35,25 +35,20 @@ func (t *tables) appendOverview(dst []byte, term output.Terminal) []byte {
 		ranked := standings[slices.IndexFunc(standings, func(r standing) bool { return r.strategy == s.strategy })]
 		row := []output.Cell{{Text: output.Clean(s.strategy)}}
 		if anyUnassigned {
-			row = append(row, faults(s.unassigned).cell())
+			row = append(row, output.Faults(s.unassigned))
 		}
-		row = append(row, s.balancedRuns(), numberCell(ranked.skew))
-		row = append(row, numberCell(ranked.moves), numberCell(ranked.rounds))
+		row = append(row, s.balancedRuns(), output.Figure(ranked.skew))
+		row = append(row, output.Figure(ranked.moves), output.Figure(ranked.rounds))
 		if anyRackMisses {
-			row = append(row, numberCell(float64(s.rackMisses)))
+			row = append(row, output.Figure(s.rackMisses))
 		}
 		grid.Row(row...)
 	}
 
-	dst = append(term.Wrap(dst, output.Cell{Text: t.coverage() + ":", Style: output.Bold}), '\n')
-	dst = grid.Append(dst, term)
-	for _, note := range rangeNotes(t.suite) {
-		dst = append(term.Wrap(dst, output.Cell{Text: note, Style: output.Faint}), '\n')
-	}
-	return dst
+	grid.Caption = t.coverage()
+	grid.Notes = rangeNotes(t.suite)
+	return grid.Append(dst, term)
 }
-
-func numberCell(x float64) output.Cell { return output.Cell{Text: output.Number(x)} }
 
 // balancedRuns counts the runs that had the best balance in every step.
 func (s *sum) balancedRuns() output.Cell {

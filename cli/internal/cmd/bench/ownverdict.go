@@ -66,7 +66,7 @@ func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text
 	if own.uneven() && !own.ownAim && len(balanced) > 0 {
 		best := slices.MinFunc(balanced, bySkewAndMoves)
 		return fmt.Sprintf("%s, did not stay balanced. %s did, and so would do better. It made %s.",
-			capitalise(name), best.strategy, t.margin(best, own)), best.strategy
+			output.Capitalise(name), best.strategy, t.margin(best, own)), best.strategy
 	}
 
 	winsOne := where(rivals, func(s standing) bool { return s.moves < own.moves || s.isEvener(own) })
@@ -98,8 +98,6 @@ func (t *tables) rankAgainst(own standing, name string, rivals []standing) (text
 }
 
 func bySkewAndMoves(a, b standing) int { return cmp.Or(bySkew(a, b), cmp.Compare(a.moves, b.moves)) }
-
-func capitalise(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // margin sets the moves and the skew of s against those of the group's
 // strategy.

@@ -75,6 +75,27 @@ func (r *row) read(f *figure) reading {
 	return out
 }
 
+// cells returns the cells for a figure's median and worst value.
+func (r *row) cells(f *figure) (median, worst output.Cell) {
+	read := r.read(f)
+	return read.cell(read.median), read.cell(read.worst)
+}
+
+func (r *reading) cell(x float64) output.Cell {
+	if r.unknown {
+		return output.Unknown()
+	}
+
+	c := r.figure.cell(x).In(r.style(x))
+	if r.atMost && r.worst > 0 {
+		c = c.AtMost()
+	}
+	if r.unranked {
+		c.Text = unrankedMark + c.Text
+	}
+	return c
+}
+
 // style returns the colour of the median or the worst value.
 func (r *reading) style(x float64) output.Style {
 	switch r.figure.name {

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -67,61 +66,44 @@ func (t *tables) sums() []sum {
 	return list
 }
 
-// A tally is a cell of the summary.
-type tally struct {
-	n       int
-	prefix  string
-	unknown bool
-	style   output.Style
-}
-
 // ofRuns counts the runs that have a merit. Some may have no verdict on it.
-func (s *sum) ofRuns(n, noVerdict int) tally {
-	if n == s.runs {
-		return tally{n: n, style: output.Good}
+func (s *sum) ofRuns(n, noVerdict int) output.Cell {
+	switch s.runs {
+	case n:
+		return output.Figure(n).In(output.Good)
+	case noVerdict:
+		return output.Unknown()
 	}
-	return tally{n: n, unknown: noVerdict == s.runs}
+	return output.Figure(n)
 }
 
-func (s *sum) excessTally() tally {
-	t := tally{n: s.excess, unknown: s.bound}
+func (s *sum) excessCell() output.Cell {
+	if s.bound {
+		return output.Unknown()
+	}
+	c := output.Figure(s.excess)
 	if s.even < s.runs {
-		t.prefix = unrankedMark
+		c.Text = unrankedMark + c.Text
 	}
-	return t
+	return c
 }
 
-func faults(n int) tally {
-	if n > 0 {
-		return tally{n: n, style: output.Bad}
-	}
-	return tally{}
-}
-
-// A sumColumn is a column of the summary, in a table or a page.
-type sumColumn struct {
+// sumColumns lists the columns of the summary.
+var sumColumns = []struct {
 	title    string
 	optional bool // omitted if it is 0 in every row
-	of       func(sum) tally
-}
-
-// sumColumns returns the columns to show for the sums.
-func sumColumns(sums []sum) []sumColumn {
-	columns := []sumColumn{
-		{"RUNS", false, func(s sum) tally { return tally{n: s.runs} }},
-		{"MAX UNASSIGNED", true, func(s sum) tally { return faults(s.unassigned) }},
-		{"MAX VIOLATIONS", true, func(s sum) tally { return faults(s.violations) }},
-		{"EVEN", false, func(s sum) tally { return s.ofRuns(s.even, s.noBalance) }},
-		{"NO EXCESS", false, func(s sum) tally { return s.ofRuns(s.frugal, s.noMoves) }},
-		{"NO VERDICT", true, func(s sum) tally { return tally{n: s.noVerdict} }},
-		{"VOLUNTARY", false, func(s sum) tally { return tally{n: s.voluntary} }},
-		{"EXCESS", false, func(s sum) tally { return s.excessTally() }},
-		{"ROUNDS", false, func(s sum) tally { return tally{n: s.rounds} }},
-		{"DISTURBED", false, func(s sum) tally { return tally{n: s.disturbed} }},
-	}
-	return slices.DeleteFunc(columns, func(c sumColumn) bool {
-		return c.optional && !slices.ContainsFunc(sums, func(s sum) bool { return c.of(s).n > 0 })
-	})
+	cell     func(sum) output.Cell
+}{
+	{"RUNS", false, func(s sum) output.Cell { return output.Figure(s.runs) }},
+	{"MAX UNASSIGNED", true, func(s sum) output.Cell { return output.Faults(s.unassigned) }},
+	{"MAX VIOLATIONS", true, func(s sum) output.Cell { return output.Faults(s.violations) }},
+	{"EVEN", false, func(s sum) output.Cell { return s.ofRuns(s.even, s.noBalance) }},
+	{"NO EXCESS", false, func(s sum) output.Cell { return s.ofRuns(s.frugal, s.noMoves) }},
+	{"NO VERDICT", true, func(s sum) output.Cell { return output.Figure(s.noVerdict) }},
+	{"VOLUNTARY", false, func(s sum) output.Cell { return output.Figure(s.voluntary) }},
+	{"EXCESS", false, func(s sum) output.Cell { return s.excessCell() }},
+	{"ROUNDS", false, func(s sum) output.Cell { return output.Figure(s.rounds) }},
+	{"DISTURBED", false, func(s sum) output.Cell { return output.Figure(s.disturbed) }},
 }
 
 // summaryNote explains the first table at once, as the legend comes screens later.
@@ -132,24 +114,15 @@ const summaryNote = "This table covers all workloads and seeds. EVEN and NO EXCE
 // summary returns a table with each strategy's totals over all runs.
 func (t *tables) summary() *output.Grid {
 	sums := t.sums()
-	columns := sumColumns(sums)
 	g := &output.Grid{Columns: []output.Column{{Title: "STRATEGY"}}}
-	for _, c := range columns {
-		g.Columns = append(g.Columns, output.Column{Title: c.title, Right: true})
-	}
 	for _, s := range sums {
-		cells := []output.Cell{{Text: output.Clean(s.strategy)}}
-		for _, c := range columns {
-			cells = append(cells, c.of(s).cell())
+		g.Row(output.Cell{Text: output.Clean(s.strategy)})
+	}
+
+	for _, c := range sumColumns {
+		if !c.optional || slices.ContainsFunc(sums, func(s sum) bool { return c.cell(s).Value > 0 }) {
+			g.AddFigures(c.title, "", func(i int) output.Cell { return c.cell(sums[i]) })
 		}
-		g.Row(cells...)
 	}
 	return g
-}
-
-func (t tally) cell() output.Cell {
-	if t.unknown {
-		return output.Cell{Text: "-", Style: output.Faint}
-	}
-	return output.Cell{Text: t.prefix + strconv.Itoa(t.n), Style: t.style}
 }

@@ -229,23 +229,12 @@ func (t *tables) grid(workloads []bench.Workload, shown []*figure, below bool) *
 	return g
 }
 
-// cell formats a metric's median. It also returns the worst value, unless both
-// print as the same text.
-func (r *row) cell(f *figure) (c output.Cell, worst string) {
-	x := r.read(f)
-	if x.unknown {
-		return output.Cell{Text: "-", Style: output.Faint}, ""
+// cell returns a figure's median, in the colour of its worst value. It also
+// returns that value, unless both print as the same text.
+func (r *row) cell(f *figure) (c output.Cell, other string) {
+	median, worst := r.cells(f)
+	if worst.Text != median.Text {
+		other = strings.TrimPrefix(worst.Text, unrankedMark)
 	}
-	c = output.Cell{Text: f.format(x.median), Style: x.style(x.worst)}
-	worst = f.format(x.worst)
-	if x.atMost && x.worst > 0 {
-		c.Text, worst = "<="+c.Text, "<="+worst
-	}
-	if worst == c.Text {
-		worst = ""
-	}
-	if x.unranked {
-		c.Text = unrankedMark + c.Text
-	}
-	return c, worst
+	return median.In(worst.Style), other
 }

@@ -163,7 +163,7 @@ func ids(list []int32) string {
 
 func dash(text string) output.Cell {
 	if text == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: output.Clean(text)}
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -33,7 +34,7 @@ func (s *show) writeHTML() error {
 	}
 
 	if completed == 0 {
-		data.Tables = []page.Table{s.table()}
+		data.Tables = []output.Grid{s.table()}
 		data.Facts = append(data.Facts, "The demo ended before all groups had become stable.")
 	} else {
 		var results []*simulation.Result
@@ -54,48 +55,16 @@ func (s *show) writeHTML() error {
 	return nil
 }
 
-// table returns the summary table, with a row for each strategy.
-func (s *show) table() page.Table {
-	summary := page.Table{Caption: "Strategies", Columns: []page.Column{
-		{Title: "Strategy"},
-		{Title: "Changes", Help: "Changes after which the group became stable, not counting the start."},
-		{Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-		{Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-		{Title: "Excess", Help: "Voluntary moves above the minimum."},
-		{Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
-		{Title: "Rebalances", Help: "Number of rebalances."},
-		{Title: "Worst skew", Help: "The highest skew of the stable group, including the start."},
-		{Title: "Longest gap, ms", Help: "The longest time that any partition went unprocessed after a join or leave."},
-		{Title: "Killed, ms", Help: "The longest gap after a member was killed, including the session timeout."},
-		{Title: "Longest until stable, ms",
-			Help: "Time from a change until every partition was consumed by its new owner."},
-		{Title: "Records"},
-		{Title: "Repeated", Help: "Records processed again because a member died before committing them."},
-	}}
-
-	for i, g := range s.groups {
-		sum := &s.sums[i]
-		records, repeated := g.counts()
-		row := []page.Cell{page.Text(g.spec)}
-		for _, n := range []float64{
-			float64(sum.changes), float64(sum.moved()), float64(sum.voluntary), float64(sum.excess),
-			float64(sum.forced), float64(sum.rounds), sum.worstSkew,
-			float64(sum.gap.Milliseconds()), float64(sum.killed.Milliseconds()), float64(sum.took.Milliseconds()),
-			float64(records), float64(repeated),
-		} {
-			row = append(row, page.Number(n))
-		}
-
-		const excessColumn = 4
-		switch {
-		case sum.bound: // the excess of some change is unknown
-			row[excessColumn] = page.Unknown()
-		case sum.excess > 0:
-			row[excessColumn].Mark = page.Bad
-		default:
-			row[excessColumn].Mark = page.Good
-		}
-		summary.Rows = append(summary.Rows, row)
-	}
-	return summary
+// table returns the summary, with the figures that a terminal has no room for.
+func (s *show) table() output.Grid {
+	table := summary(s)
+	table.Caption = "Strategies"
+	table.AddFigures("VOLUNTARY", measure.VoluntaryHelp,
+		func(i int) output.Cell { return output.Figure(s.sums[i].voluntary) })
+	table.AddFigures("FORCED", measure.ForcedHelp, func(i int) output.Cell { return output.Figure(s.sums[i].forced) })
+	table.AddFigures("WORST SKEW", "the highest skew of the stable group, including the start",
+		func(i int) output.Cell { return output.Figure(s.sums[i].worstSkew) })
+	table.AddFigures("UNTIL STABLE", "longest time from a change until every partition was consumed by its new owner",
+		func(i int) output.Cell { return secondsCell(s.sums[i].took) })
+	return *table
 }

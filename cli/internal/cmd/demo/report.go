@@ -2,6 +2,7 @@ package demo
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -138,10 +139,12 @@ func (r *report) stable(s *show, i int, o *outcome) error {
 	return r.print(s, text+", in "+seconds(o.took), doc)
 }
 
-// excess formats the number of avoidable moves, or "?" if it is unknown.
+const unknownExcess = "?"
+
+// excess formats the number of avoidable moves, which may be unknown.
 func excess(n int, bound bool) string {
 	if bound {
-		return "?"
+		return unknownExcess
 	}
 	return strconv.Itoa(n)
 }
@@ -188,20 +191,22 @@ func summary(s *show) *output.Grid {
 		{Title: "STRATEGY"}, {Title: "CHANGES", Right: true}, {Title: "MOVED", Right: true}, {Title: "EXCESS", Right: true}, {Title: "REBALANCES", Right: true},
 		{Title: "SKEW", Right: true}, {Title: "GAP", Right: true}, {Title: "KILLED", Right: true}, {Title: "RECORDS", Right: true}, {Title: "REPEATED", Right: true},
 	}}
-	grid.Legend = legend
+	grid.Legend = maps.Clone(legend)
 	for i, g := range s.groups {
 		t := &s.sums[i]
 		records, repeated := g.counts()
-		over := output.Cell{Text: excess(t.excess, t.bound)}
+		over := output.Faults(t.excess)
 		switch {
 		case t.bound:
-		case t.excess > 0:
-			over.Style = output.Bad
-		case t.unassigned == 0:
+			over = output.Cell{Text: unknownExcess}
+		case t.excess == 0 && t.unassigned == 0:
 			over.Style = output.Good
 		}
-		grid.Row(output.Cell{Text: output.Clean(g.spec)}, cell(t.changes), cell(t.moved()), over, cell(t.rounds), output.Cell{Text: output.Number(t.skew)},
-			output.Cell{Text: seconds(t.gap)}, output.Cell{Text: seconds(t.killed)}, cell(records), cell(repeated))
+		grid.Row(
+			output.Cell{Text: output.Clean(g.spec)}, output.Figure(t.changes), output.Figure(t.moved()), over,
+			output.Figure(t.rounds), output.Figure(t.skew), secondsCell(t.gap), secondsCell(t.killed),
+			output.Figure(records), output.Figure(repeated),
+		)
 		if t.unassigned > 0 {
 			grid.Heading(fmt.Sprintf("  up to %d unassigned", t.unassigned))
 		}
@@ -209,7 +214,7 @@ func summary(s *show) *output.Grid {
 	return grid
 }
 
-func cell[T int | int64](n T) output.Cell { return output.Cell{Text: fmt.Sprint(n)} }
+func secondsCell(d time.Duration) output.Cell { return output.Formatted(seconds(d), d.Seconds()) }
 
 // counts returns the numbers of processed and of repeated records.
 func (g *group) counts() (records, repeated int64) {

@@ -67,7 +67,7 @@ func address(addr string, id int32) string { return fmt.Sprintf("%s (%d)", addr,
 
 func dash(text string) output.Cell {
 	if text == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: output.Clean(text)}
 }

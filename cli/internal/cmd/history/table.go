@@ -393,7 +393,7 @@ func number(n int, known bool) output.Cell {
 
 func dash(text string) output.Cell {
 	if text == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: output.Clean(text)}
 }

@@ -59,7 +59,7 @@ func table(m *migration) *output.Grid {
 
 func dash(text string) output.Cell {
 	if text == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: output.Clean(text)}
 }

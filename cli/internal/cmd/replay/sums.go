@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -73,11 +74,11 @@ var sumColumns = []sumColumn{
 	{unassigned, "most partitions without an owner in any step; omitted if 0",
 		func(s *sums) float64 { return float64(s.whole.Unassigned) }, false, false},
 	{"MOVED", "partitions moved", func(s *sums) float64 { return float64(s.Moved) }, true, false},
-	{"VOLUNTARY", report.VoluntaryHelp, func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
-	{"EXCESS", report.ExcessHelp, func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
-	{"FORCED", report.ForcedHelp, func(s *sums) float64 { return float64(s.Forced) }, false, false},
-	{"PLACED", report.PlacedHelp, func(s *sums) float64 { return float64(s.Placed) }, false, false},
-	{"REBALANCES", report.RoundsHelp, func(s *sums) float64 { return float64(s.Rounds) }, true, false},
+	{"VOLUNTARY", measure.VoluntaryHelp, func(s *sums) float64 { return float64(s.Voluntary) }, false, false},
+	{"EXCESS", measure.ExcessHelp, func(s *sums) float64 { return float64(s.moves.Excess) }, false, true},
+	{"FORCED", measure.ForcedHelp, func(s *sums) float64 { return float64(s.Forced) }, false, false},
+	{"PLACED", measure.PlacedHelp, func(s *sums) float64 { return float64(s.Placed) }, false, false},
+	{"REBALANCES", measure.RoundsHelp, func(s *sums) float64 { return float64(s.Rounds) }, true, false},
 	{"WORST SKEW", "highest skew after any step", func(s *sums) float64 { return s.WorstSkew }, false, false},
 	{"MEAN SKEW", "mean skew over all steps", func(s *sums) float64 { return s.MeanSkew }, false, false},
 }
@@ -142,7 +143,7 @@ func sumTable(r *replayed, wide bool) *output.Grid {
 // result follows in parentheses, as in "4 (-2)".
 func (c *sumColumn) cell(s, recorded *sums) output.Cell {
 	if c.exact && !s.moves.HasExcess() {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	cell := output.Cell{Text: output.Number(c.of(s))}
 	if c.title == unassigned && s.whole.Unassigned > 0 {

@@ -14,8 +14,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/protosim"
-	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
+	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -273,8 +273,8 @@ func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) erro
 	cmd := &cobra.Command{
 		Use:   "simulate [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short: "Simulate how strategies assign partitions as a group changes",
-		Long: long + report.MeasureHelp(false) +
-			"\nIt has these too, unless they are 0 in every row:\n\n" + report.MeasureHelp(true),
+		Long: long + measure.Help(measure.Always) +
+			"\nIt has these too, unless they are 0 in every row:\n\n" + measure.Help(measure.Wide),
 		Example: example,
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -152,9 +152,7 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 		if i > 0 {
 			dst = append(dst, '\n')
 		}
-		title := fmt.Sprintf("%s, %s, %s: the coordinator dies",
-			output.Clean(f.event), output.Clean(f.strategy), f.protocol)
-		dst = append(term.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
+		dst = append(term.Wrap(dst, output.Cell{Text: f.title(), Style: output.Bold}), '\n')
 		g := f.grid(o.format == output.Wide)
 		if i == len(all)-1 || o.format == output.Wide {
 			g.Legend = failoverLegend
@@ -177,6 +175,10 @@ func (o *options) appendFailover(dst []byte, all []failover) []byte {
 	return dst
 }
 
+func (f *failover) title() string {
+	return fmt.Sprintf("%s, %s, %s: the coordinator dies", output.Clean(f.event), output.Clean(f.strategy), f.protocol)
+}
+
 // grid returns a row for each phase. A wide one has the other costs of JSON too.
 func (f *failover) grid(wide bool) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{
@@ -189,23 +191,22 @@ func (f *failover) grid(wide bool) *output.Grid {
 		}
 	}
 
-	addRow := func(when, after, reads string, cost *protosim.Cost, ends string) {
+	addRow := func(when string, after output.Cell, reads string, cost *protosim.Cost, ends string) {
 		row := []output.Cell{
-			{Text: when}, {Text: after}, {Text: reads},
-			{Text: protocols.Span(cost.Settle)}, {Text: protocols.Span(cost.LongestGap)}, {Text: ends},
-			{Text: strconv.Itoa(cost.Rounds)}, {Text: protocols.Span(cost.Unowned)},
-			{Text: protocols.Span(cost.Double)}, {Text: strconv.Itoa(cost.Disturbed)},
-			{Text: strconv.Itoa(cost.Requests)},
+			{Text: when}, after, {Text: reads},
+			protocols.SpanCell(cost.Settle), protocols.SpanCell(cost.LongestGap), {Text: ends},
+			output.Figure(cost.Rounds), protocols.SpanCell(cost.Unowned), protocols.SpanCell(cost.Double),
+			output.Figure(cost.Disturbed), output.Figure(cost.Requests),
 		}
 		g.Row(row[:len(g.Columns)]...)
 	}
 
 	for k, s := range f.results {
 		if k == 0 {
-			addRow(neverDies, "", "", &s.Calm, "")
+			addRow(neverDies, output.Cell{}, "", &s.Calm, "")
 		}
 		ends := "generation " + strconv.Itoa(int(s.Final))
-		addRow(phaseText[s.Phase], protocols.Span(s.Died), recoveredState(s), &s.Cost, ends)
+		addRow(phaseText[s.Phase], protocols.SpanCell(s.Died), recoveredState(s), &s.Cost, ends)
 	}
 	return g
 }
@@ -218,34 +219,15 @@ func (o *options) writeFailover(all []failover, sim *runner) error {
 	}
 	for i := range all {
 		crashes := &all[i]
-		caption := fmt.Sprintf("%s, %s, %s: the coordinator dies", crashes.event, crashes.strategy, crashes.protocol)
-		table := page.Table{Caption: caption, Columns: []page.Column{
-			{Title: "Dies when"}, {Title: "After (s)"},
-			{Title: "Successor reads", Help: "The last generation whose assignment was stored."},
-			{Title: "Settled (s)", Help: "Time until the group is stable again."},
-			{Title: "Longest gap (s)", Help: "Longest time that any partition went unprocessed."},
-			{Title: "Unowned (s)", Help: "Time that partitions went unprocessed, summed over partitions."},
-			{Title: "Rounds"}, {Title: "Generation at the end"},
-		}}
+		table := crashes.grid(true)
+		table.Caption = crashes.title()
+		table.Legend = failoverLegend
+		data.Tables = append(data.Tables, *table)
 
-		for k, crash := range crashes.results {
-			// Every result has the cost without a crash, which is shown once.
-			if k == 0 {
-				table.Rows = append(table.Rows, []page.Cell{page.Text(neverDies), page.Text(""), page.Text(""),
-					page.Number(crash.Calm.Settle.Seconds()), page.Number(crash.Calm.LongestGap.Seconds()),
-					page.Number(crash.Calm.Unowned.Seconds()), page.Number(float64(crash.Calm.Rounds)), page.Text("")})
-			}
-			table.Rows = append(table.Rows, []page.Cell{
-				page.Text(phaseText[crash.Phase]), page.Number(crash.Died.Seconds()),
-				page.Text(recoveredState(crash)), page.Number(crash.Cost.Settle.Seconds()),
-				page.Number(crash.Cost.LongestGap.Seconds()), page.Number(crash.Cost.Unowned.Seconds()),
-				page.Number(float64(crash.Cost.Rounds)), page.Number(float64(crash.Final)),
-			})
-
+		for _, crash := range crashes.results {
 			title := fmt.Sprintf("%s, %s: %s", crashes.strategy, crashes.protocol, phaseText[crash.Phase])
 			data.Sequences = append(data.Sequences, sequence(crash).drawn(title))
 		}
-		data.Tables = append(data.Tables, table)
 	}
 
 	if err := output.WriteFile(o.html, func(w io.Writer) error { return page.Write(w, data) }); err != nil {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
 )
 
 // A hostColumn holds the hosts' loads at one moment, or under one strategy.
@@ -37,7 +36,7 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 
 	t := &hostTable{now: first.Now}
 	if first.Now.extremes().to > 0 {
-		t.columns = append(t.columns, hostColumn{"now", first.Now})
+		t.columns = append(t.columns, hostColumn{"NOW", first.Now})
 	}
 	for i, r := range c.results {
 		t.columns = append(t.columns, hostColumn{r.Strategy, c.findings[i].hosts.After})
@@ -94,21 +93,19 @@ func (t *hostTable) title() string {
 	return "partitions per host"
 }
 
-// texts returns the titles of the columns, and the rows.
-func (t *hostTable) texts() (titles []string, rows [][]string) {
-	titles = []string{"host", "members"}
-	for _, column := range t.columns {
-		titles = append(titles, column.title)
+// grid returns a row for each host.
+func (t *hostTable) grid() *output.Grid {
+	g := &output.Grid{Caption: t.title(), Columns: []output.Column{{Title: "HOST"}}}
+	for _, host := range t.hosts {
+		g.Row(output.Cell{Text: output.Clean(cmp.Or(host, "(unknown)"))})
 	}
 
-	for _, host := range t.hosts {
-		row := []string{cmp.Or(host, "(unknown)"), t.members(host)}
-		for _, column := range t.columns {
-			row = append(row, t.load(column, host))
-		}
-		rows = append(rows, row)
+	g.AddFigures("MEMBERS", "", func(i int) output.Cell { return output.Cell{Text: t.members(t.hosts[i])} })
+	for _, column := range t.columns {
+		load := func(i int) output.Cell { return output.Cell{Text: t.load(column, t.hosts[i])} }
+		g.AddFigures(output.Clean(column.title), "", load)
 	}
-	return titles, rows
+	return g
 }
 
 func (t *hostTable) omission() string {
@@ -121,46 +118,19 @@ func (t *hostTable) append(dst []byte, term output.Terminal) []byte {
 		return dst
 	}
 
-	titles, rows := t.texts()
-	g := &output.Grid{}
-	g.Columns = []output.Column{{Title: "HOST"}, {Title: "MEMBERS", Right: true}}
-	for _, title := range titles[len(g.Columns):] {
-		if title == "now" {
-			title = "NOW"
-		}
-		g.Columns = append(g.Columns, output.Column{Title: output.Clean(title), Right: true})
-	}
-	for _, row := range rows {
-		var cells []output.Cell
-		for _, text := range row {
-			cells = append(cells, output.Cell{Text: output.Clean(text)})
-		}
-		g.Row(cells...)
-	}
+	g := t.grid()
 	if t.omitted > 0 {
 		g.Heading(t.omission() + "; --full shows them")
 	}
-
-	dst = term.Wrap(append(dst, '\n'), output.Cell{Text: t.title() + ":", Style: output.Bold})
 	return g.Append(append(dst, '\n'), term)
 }
 
 // page returns the table for an HTML report.
-func (t *hostTable) page() page.Table {
-	titles, rows := t.texts()
-	table := page.Table{Caption: "Hosts: " + t.title()}
-	for _, title := range titles {
-		table.Columns = append(table.Columns, page.Column{Title: title})
-	}
-	for _, row := range rows {
-		var cells []page.Cell
-		for _, text := range row {
-			cells = append(cells, page.Text(text))
-		}
-		table.Rows = append(table.Rows, cells)
-	}
+func (t *hostTable) page() output.Grid {
+	g := t.grid()
+	g.Caption = "Hosts: " + g.Caption
 	if t.omitted > 0 {
-		table.Notes = []string{t.omission()}
+		g.Notes = []string{t.omission()}
 	}
-	return table
+	return *g
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/source"
 )
 
@@ -30,12 +29,12 @@ func (c *outcomes) assertionSentences() (sentences []string) {
 // addFindings adds the failed assertions, and the answer to --explain.
 func (b *htmlReport) addFindings(out *outcomes) {
 	prefix := source.Prefix(out.name)
-	failed := page.Table{Caption: prefix + "Failed assertions"}
-	failed.Columns = []page.Column{{Title: "Strategy"}, {Title: "Failure"}}
+	failed := output.Grid{Caption: prefix + "Failed assertions"}
+	failed.Columns = []output.Column{{Title: "STRATEGY"}, {Title: "FAILURE"}}
 	for i, f := range out.findings {
 		spec := out.results[i].Strategy
 		for k := range f.failed.Reported {
-			failed.Rows = append(failed.Rows, []page.Cell{page.Text(spec), page.Text(f.failed.Reported[k].String())})
+			failed.Row(output.Cell{Text: spec}, output.Cell{Text: f.failed.Reported[k].String()})
 		}
 		if f.explained != nil {
 			b.facts = append(b.facts, prefix+"With "+spec+", "+f.explained.Why)
@@ -53,17 +52,18 @@ func (b *htmlReport) addLags(out *outcomes) {
 		return
 	}
 
-	t := page.Table{Caption: "Lag per member at the end", Columns: []page.Column{
-		{Title: "Strategy"},
-		{Title: "Highest lag", Help: "The highest total lag of a member, by the lags in the input."},
-		{Title: "Lowest lag", Help: "The lowest total lag of a member."},
-	}}
+	t := output.Grid{Caption: "Lag per member at the end", Columns: []output.Column{{Title: "STRATEGY"}}}
+	var lags [][]float64
 	for _, r := range out.results {
-		totals := report.LagsOf(r.Steps[0].Group).Totals(&report.LastStep(r).Assignment)
-		if totals != nil {
-			highest, lowest := page.Number(slices.Max(totals)), page.Number(slices.Min(totals))
-			t.Rows = append(t.Rows, []page.Cell{page.Text(r.Strategy), highest, lowest})
+		if totals := report.LagsOf(r.Steps[0].Group).Totals(&report.LastStep(r).Assignment); totals != nil {
+			t.Row(output.Cell{Text: r.Strategy})
+			lags = append(lags, totals)
 		}
 	}
+
+	t.AddFigures("HIGHEST LAG", "the highest total lag of a member, by the lags in the input",
+		func(i int) output.Cell { return output.Figure(slices.Max(lags[i])) })
+	t.AddFigures("LOWEST LAG", "the lowest total lag of a member",
+		func(i int) output.Cell { return output.Figure(slices.Min(lags[i])) })
 	b.data.Tables = append(b.data.Tables, t)
 }

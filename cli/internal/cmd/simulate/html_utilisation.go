@@ -1,11 +1,7 @@
 package simulate
 
 import (
-	"math"
-	"strings"
-
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/source"
 )
 
@@ -17,44 +13,14 @@ func (b *htmlReport) addUtilisation(out *outcomes) {
 		return
 	}
 	prefix := source.Prefix(out.name)
-	t := page.Table{Caption: prefix + "Utilisation by measured load, in percent"}
-	t.Columns = []page.Column{{Title: "Member"}}
-	for _, c := range columns {
-		title := strings.ToLower(c.title)
-		if c.strategy != "" {
-			title = c.strategy + ": " + title
-		}
-		t.Columns = append(t.Columns, page.Column{Title: title, Help: utilisationHelp[c.title]})
-	}
-	rows, _ := utilisationRows(columns, false)
-	for _, r := range rows {
-		cells := []page.Cell{page.Text(r.title)}
-		for _, share := range r.shares {
-			cells = append(cells, percentCell(share))
-		}
-		t.Rows = append(t.Rows, cells)
-	}
-	b.data.Tables = append(b.data.Tables, t)
+	t, _ := utilisationGrid(columns, output.FullNames(), false)
+	t.Caption = prefix + "Utilisation by measured load"
+	t.Legend["BEFORE"] = "utilisation after the first step"
+	t.Legend["AFTER"] = "utilisation after the last step. At 100%, a member cannot keep up"
+	b.data.Tables = append(b.data.Tables, *t)
 	b.facts = append(b.facts, prefix+"Skew and regret do not measure utilisation. In all, "+
 		output.MembersNeeded(last.MembersNeeded, len(last.After))+".")
 	if len(last.hot) > 0 {
 		b.facts = append(b.facts, prefix+output.TooHot(last.hot, false)+".")
 	}
-}
-
-var utilisationHelp = map[string]string{
-	"NOW":    "Utilisation with the partitions that members own in the input.",
-	"BEFORE": "Utilisation after the first step.",
-	"AFTER":  "Utilisation after the last step. At 100 percent, a member cannot keep up.",
-}
-
-func percentCell(share float64) page.Cell {
-	if math.IsNaN(share) {
-		return page.Unknown()
-	}
-	c := page.Number(math.RoundToEven(100 * share))
-	if share >= 1 {
-		c.Mark = page.Bad
-	}
-	return c
 }

@@ -47,7 +47,7 @@ func (v *view) loadGrid(ks ...int) *output.Grid {
 
 func membersCell(n int) output.Cell {
 	if n == 0 {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: output.Count(n, "member")}
 }

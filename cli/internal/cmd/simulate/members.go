@@ -111,7 +111,7 @@ func loadCell(n int, missing string) output.Cell {
 
 func signed(sign string, n int, style output.Style) output.Cell {
 	if n == 0 {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: sign + strconv.Itoa(n), Style: style}
 }

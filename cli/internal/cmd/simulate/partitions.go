@@ -126,7 +126,7 @@ func (v *view) partitionGrid(k int, rows []int) *output.Grid {
 
 func (v *view) nameCell(id string, style output.Style) output.Cell {
 	if id == "" {
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	return output.Cell{Text: v.names.Show(id), Style: style}
 }

@@ -157,8 +157,12 @@ func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, na
 	}
 	dst = append(dst, '\n')
 	if o.format == output.Wide {
-		say("utilisation by measured load, which skew and regret above do not measure:", output.Bold)
-		dst = append(utilisationGrid(columns, names, o.full).Append(dst, term), '\n')
+		grid, summarised := utilisationGrid(columns, names, o.full)
+		grid.Caption = "utilisation by measured load, which skew and regret above do not measure"
+		if summarised > 0 {
+			grid.Heading(fmt.Sprintf("--full shows all %d members", summarised))
+		}
+		dst = append(grid.Append(dst, term), '\n')
 	}
 	say(output.MembersNeeded(last.MembersNeeded, len(last.After)), output.Plain)
 	if len(last.hot) > 0 {
@@ -168,8 +172,8 @@ func (o *options) appendUtilisation(dst []byte, results []*simulation.Result, na
 }
 
 // utilisationGrid returns a row for each member, or statistics for a large
-// group.
-func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool) *output.Grid {
+// group. It also returns the number of members that those stand for.
+func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool) (*output.Grid, int) {
 	grid := &output.Grid{Columns: []output.Column{{Title: "MEMBER"}}, Legend: output.Legend{
 		"NOW": "with the partitions that members own in the input, before any rebalance",
 	}}
@@ -185,7 +189,7 @@ func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool
 		}
 		for _, share := range row.shares {
 			// NaN stands for a member that is not in the group at that moment.
-			cell := output.Cell{Text: "-", Style: output.Faint}
+			cell := output.Unknown()
 			if !math.IsNaN(share) {
 				cell = output.Utilisation(share)
 			}
@@ -194,7 +198,7 @@ func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool
 		grid.Row(cells...)
 	}
 	if summarised == 0 {
-		return grid
+		return grid, 0
 	}
 
 	// The statistics do not show how many members cannot keep up.
@@ -205,8 +209,7 @@ func utilisationGrid(columns []utilisationColumn, names *output.Names, full bool
 		cells = append(cells, membersCell(len(overloaded)))
 	}
 	grid.Row(cells...)
-	grid.Heading(fmt.Sprintf("--full shows all %d members", summarised))
-	return grid
+	return grid, summarised
 }
 
 // noteWhatIf warns that --what-if ignores utilisation.

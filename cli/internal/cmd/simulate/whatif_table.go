@@ -116,7 +116,7 @@ func badCell(n int) output.Cell {
 func helpsCell(o *outcome) output.Cell {
 	switch {
 	case !o.Helps:
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	case o.Unassigned > o.Intended:
 		return output.Cell{Text: "yes"}
 	}

@@ -226,7 +226,7 @@ func (x *Account) verdict(c *strategy.Candidate) output.Cell {
 	case holder != nil && holder.Member == c.Member:
 		return output.Cell{Text: "(has it)", Style: output.Changed}
 	case c.Effect == "":
-		return output.Cell{Text: "-", Style: output.Faint}
+		return output.Unknown()
 	}
 	e := effects[c.Effect]
 	if c.Member == x.Before {

@@ -6,9 +6,9 @@
 package page
 
 import (
-	"math"
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -24,10 +24,10 @@ type Data struct {
 	Verdict     string   // on all cases; a page's only case has it in its Lead
 	Advice      []Advice // how to act on the verdict
 
-	Facts   []string // introductory sentences
-	Tables  []Table  // tables shown above the cases, such as medians of many runs
+	Facts   []string      // introductory sentences
+	Tables  []output.Grid // tables shown above the cases, such as medians of many runs
 	Cases   []Case
-	Details []Table // tables shown below the cases
+	Details []output.Grid // tables shown below the cases
 
 	Sequences []Sequence // diagrams shown below the tables
 }
@@ -48,9 +48,9 @@ type Case struct {
 	// Optimum is the skew of an optimal assignment after each step, or NaN if
 	// unknown. It may be nil.
 	Optimum []float64
-	Lead    []string // the result in sentences, shown first; may be empty
-	Notes   []string // remarks on the result, shown as ordinary text
-	Summary Table    // a row for each strategy; may be empty
+	Lead    []string    // the result in sentences, shown first; may be empty
+	Notes   []string    // remarks on the result, shown as ordinary text
+	Summary output.Grid // a row for each strategy; may be empty
 
 	// Members and Topics cover all steps. If both are nil, the page draws
 	// charts but no heatmaps.
@@ -107,48 +107,6 @@ const (
 	Nobody = -1 // the partition is unassigned
 	Gone   = -2 // the member or partition is absent, or the partition has no subscriber
 )
-
-// A Table holds text and numbers. The first column names the rows.
-type Table struct {
-	Caption string
-	Columns []Column
-	Rows    [][]Cell
-	Notes   []string // sentences shown below the first table that has them
-}
-
-// A Column describes one column of a [Table].
-type Column struct {
-	Title string
-	Help  string // optional description
-}
-
-// A Cell holds either text or a number.
-type Cell struct {
-	Text   string  // the text, or a prefix for the number, such as "≤"
-	Number float64 // NaN in a cell of text
-	Mark   Mark
-}
-
-// A Mark highlights a cell as good or bad.
-type Mark uint8
-
-// Cell marks. Bad cells are bold, so they stand out without colour.
-const (
-	Plain Mark = iota
-	Good
-	Bad
-)
-
-// Text returns a cell that holds text.
-func Text(s string) Cell { return Cell{Text: s, Number: math.NaN()} }
-
-// Number returns a cell that holds a number.
-func Number(x float64) Cell { return Cell{Number: x} }
-
-// Unknown returns the placeholder for an unknown number.
-func Unknown() Cell { return Text(unknown) }
-
-const unknown = "–"
 
 // Add appends a case and discards details that will not fit on the page. If the
 // page has more than maxMapped strategy results ([Series]), Add drops all

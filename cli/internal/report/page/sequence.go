@@ -56,11 +56,7 @@ type rowView struct {
 // drawSequence lays a diagram out.
 func drawSequence(sequence *Sequence) sequenceView {
 	rows := sequence.Rows[:min(len(sequence.Rows), maxRows)]
-	diagram := sequenceView{Caption: output.Clean(sequence.Caption), Note: output.Clean(sequence.Note)}
-	if sequence.Note == "" {
-		// Clean turns an empty string into a pair of quotes.
-		diagram.Note = ""
-	}
+	diagram := sequenceView{Caption: output.Clean(sequence.Caption), Note: cleanOptional(sequence.Note)}
 
 	laneX := func(lane int) int { return timeWidth + laneWidth/2 + lane*laneWidth }
 	for i, name := range sequence.Lanes {
@@ -71,8 +67,9 @@ func drawSequence(sequence *Sequence) sequenceView {
 	diagram.Bottom = diagram.Height - lineHeight/2
 
 	// Each message is both a row of the table and an arrow in the diagram.
-	table := Table{
-		Caption: sequence.Caption, Columns: []Column{{Title: "Time"}, {Title: "From"}, {Title: "To"}, {Title: "What"}},
+	table := output.Grid{
+		Caption: sequence.Caption,
+		Columns: []output.Column{{Title: "TIME"}, {Title: "FROM"}, {Title: "TO"}, {Title: "WHAT"}},
 	}
 	for i, message := range rows {
 		to := sequence.Lanes[message.To]
@@ -80,7 +77,7 @@ func drawSequence(sequence *Sequence) sequenceView {
 			to = ""
 		}
 		from := sequence.Lanes[message.From]
-		table.Rows = append(table.Rows, []Cell{Text(message.At), Text(from), Text(to), Text(message.Text)})
+		table.Row([]output.Cell{{Text: message.At}, {Text: from}, {Text: to}, {Text: message.Text}}...)
 
 		y := headHeight + lineHeight*(i+1) - 6
 		row := rowView{

@@ -1,27 +1,31 @@
 package page
 
 import (
-	"math"
+	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/internal/group/verdict"
 )
 
-// A tableView is a table formatted for the template.
+// A tableView is a grid formatted for the template. Its first column names the
+// rows.
 type tableView struct {
-	Notes   []string
-	Class   string
 	Caption string
 	Columns []columnView
-	Rows    [][]cellView
+	Rows    []tableRow
+	Notes   []string
 }
 
 type columnView struct {
 	Title  string
+	Help   string // for the glossary
 	Number bool
 }
 
-// A cellView is a cell formatted for the template.
+type tableRow struct {
+	Heading string
+	Cells   []cellView
+}
+
 type cellView struct {
 	Text   string
 	Exact  string // the full value, if Text is rounded
@@ -29,181 +33,77 @@ type cellView struct {
 	Class  string
 }
 
-func view(t *Table) tableView {
-	v := tableView{
-		Caption: output.Clean(t.Caption), Columns: make([]columnView, len(t.Columns)),
-		Rows: make([][]cellView, len(t.Rows)),
-	}
-	for i := range t.Columns {
-		v.Columns[i].Title = output.Clean(t.Columns[i].Title)
-	}
-	for r, row := range t.Rows {
-		v.Rows[r] = make([]cellView, len(row))
-		for i := range row {
-			v.Rows[r][i] = row[i].view()
-			if v.Rows[r][i].Number && i < len(v.Columns) {
-				v.Columns[i].Number = true
-			}
+// view formats a grid.
+func view(g *output.Grid) tableView {
+	v := tableView{Caption: output.Clean(g.Caption), Notes: cleanAll(g.Notes)}
+	for _, c := range g.Columns {
+		column := columnView{Title: columnTitle(c), Number: c.Right}
+		if help := g.Legend[c.Title]; help != "" {
+			column.Help = output.Clean(output.Capitalise(strings.TrimSuffix(help, ".")) + ".")
 		}
+		v.Columns = append(v.Columns, column)
 	}
-	for _, row := range v.Rows {
-		for i := range row {
-			row[i].Number = i < len(v.Columns) && v.Columns[i].Number
+
+	for _, r := range g.Rows {
+		row := tableRow{Heading: cleanOptional(r.Heading)}
+		for i, c := range r.Cells {
+			cell := viewCell(c)
+			cell.Number = g.Columns[i].Right
+			row.Cells = append(row.Cells, cell)
 		}
+		v.Rows = append(v.Rows, row)
 	}
 	return v
 }
 
-func (c *Cell) view() cellView {
-	v := cellView{Class: [...]string{Plain: "", Good: "good", Bad: "bad"}[c.Mark]}
-	if math.IsNaN(c.Number) {
-		v.Text = c.Text
-		if v.Text != "" {
-			v.Text = output.Clean(c.Text)
-		}
-		v.Number = c.Text == unknown // align the placeholder like a number
+// columnTitle joins the parts of a title, in sentence case.
+func columnTitle(c output.Column) string {
+	title := strings.TrimSpace(c.Above + " " + c.Title)
+	if c.Group != "" {
+		return output.Clean(sentenceCase(c.Group) + ": " + strings.ToLower(title))
+	}
+	return output.Clean(sentenceCase(title))
+}
+
+// sentenceCase converts a title in capitals. Any other is a strategy's spec,
+// and stays as it is.
+func sentenceCase(title string) string {
+	if title != strings.ToUpper(title) {
+		return title
+	}
+	return output.Capitalise(strings.ToLower(title))
+}
+
+// classes holds the CSS classes of styles. Bad cells are bold, so they stand
+// out without colour.
+var classes = map[output.Style]string{output.Good: "good", output.Bad: "bad", output.Changed: "bad"}
+
+// viewCell typesets a figure, and leaves other text as it is.
+func viewCell(c output.Cell) cellView {
+	v := cellView{Text: cleanOptional(c.Text), Class: classes[c.Style]}
+	switch c.Kind {
+	case output.Verbatim:
 		return v
+	case output.Missing:
+		return cellView{Text: "–"}
+	case output.Bounded:
+		v.Text = strings.Replace(v.Text, "<=", "≤", 1)
+		v.Class = "" // an upper bound proves no fault
+	case output.Numeric:
 	}
-	v.Number = true
-	v.Text = c.Text + decimal(c.Number)
-	v.Exact = exact(c.Number, v.Text)
+
+	v.Text = strings.Replace(v.Text, output.Number(c.Value), decimal(c.Value), 1)
+	v.Exact = exact(c.Value, v.Text)
 	return v
 }
 
-// Columns of the table of steps.
-const (
-	colStep = iota
-	colEvent
-	colMembers
-	colPartitions
-	colMax
-	colMin
-	colSkew
-	colOptimum
-	colRegret
-	colMoves
-	colVoluntary
-	colMinimum
-	colExcess
-	colForced
-	colPlaced
-	colRounds
-	colUnassigned
-)
-
-var stepColumns = []Column{
-	colStep:       {Title: "Step"},
-	colEvent:      {Title: "Event"},
-	colMembers:    {Title: "Members"},
-	colPartitions: {Title: "Partitions", Help: "Partitions of topics that have a subscriber."},
-	colMax:        {Title: "Max", Help: "Highest member load: partitions or weight, divided by capacity."},
-	colMin:        {Title: "Min", Help: "Lowest member load."},
-	colSkew:       {Title: "Skew", Help: "Highest minus lowest member load."},
-	colOptimum: {Title: "Optimum", Help: "The skew of the best balanced assignment; unknown for weighted " +
-		"partitions, and for a strategy with its own aim or constraints."},
-	colRegret: {Title: "Regret", Help: "Sum of squared loads minus its optimum; 0 is the best possible balance. " +
-		"It goes by what the strategy balances, within its constraints. ≤ marks a comparison with a lower bound. " +
-		"A dash means no verdict: the optimum is not known, partitions are unassigned or withheld, " +
-		"or constraints are broken."},
-	colMoves:     {Title: "Moves", Help: "Partitions that changed owner, voluntary and forced."},
-	colVoluntary: {Title: "Voluntary", Help: "Partitions moved although their owner could have kept them."},
-	colMinimum:   {Title: "Minimum", Help: "Fewest voluntary moves for the strategy's own best balance, if known."},
-	colExcess:    {Title: "Excess", Help: "Voluntary moves above the minimum."},
-	colForced:    {Title: "Forced", Help: "Partitions moved because their owner left or unsubscribed."},
-	colPlaced:    {Title: "Placed", Help: "Partitions assigned that had no owner before."},
-	colRounds:    {Title: "Rebalances", Help: "Number of rebalances."},
-	colUnassigned: {Title: "Unassigned", Help: "Partitions of subscribed topics that have no owner " +
-		"and are not withheld for the next round."},
-}
-
-// readouts are the metrics shown beside a strategy's name for the selected
-// step.
-var readouts = []int{colUnassigned, colMoves, colExcess, colSkew, colOptimum, colMax, colMin}
-
-// stepTable returns a table with a row for each column of the charts.
-func stepTable(strategy string, columns []column) Table {
-	table := Table{Caption: "Steps of " + strategy, Columns: stepColumns, Rows: make([][]Cell, len(columns))}
-	for i := range columns {
-		step := &columns[i]
-		metrics := &step.metrics
-
-		// Balance cannot be judged while partitions wait for the next
-		// cooperative round.
-		own := verdict.Of(metrics)
-		own.Withheld = step.withheld
-
-		row := make([]Cell, len(stepColumns))
-		row[colStep] = Text(grouped(step.from))
-		if step.to > step.from {
-			row[colStep] = Text(grouped(step.from) + "–" + grouped(step.to))
-		}
-		row[colEvent] = Text(step.event)
-
-		for index, value := range [...]float64{
-			colMembers: float64(metrics.Members), colPartitions: float64(metrics.Partitions),
-			colMax: metrics.Max, colMin: metrics.Min, colSkew: metrics.Skew, colOptimum: step.optimum,
-			colMoves: float64(metrics.Voluntary + metrics.Forced), colVoluntary: float64(metrics.Voluntary),
-			colMinimum: float64(own.VoluntaryMinimum),
-			colExcess:  float64(own.Excess),
-			colForced:  float64(metrics.Forced), colPlaced: float64(metrics.Placed), colRounds: float64(step.rounds),
-			colUnassigned: float64(metrics.Unassigned),
-		} {
-			switch {
-			case index < colMembers: // the text columns are already filled in
-			case math.IsNaN(value):
-				row[index] = Unknown()
-			default:
-				row[index] = Number(value)
-			}
-		}
-
-		// Regret is the distance from the best balance, and excess counts the
-		// moves beyond the minimum. Bound means that only a lower bound of that
-		// minimum is known, which must not pass for the figure.
-		row[colRegret] = Regret(own)
-		if own.Bound {
-			row[colMinimum] = Unknown()
-		}
-		if !own.HasExcess() {
-			row[colExcess] = Unknown()
-		}
-
-		if own.Wasteful() {
-			row[colExcess].Mark = Bad
-		}
-		if metrics.Unassigned > 0 {
-			row[colUnassigned].Mark = Bad
-		}
-		table.Rows[i] = row
-	}
-	return table
-}
-
-// Regret returns the cell for a verdict's regret.
-func Regret(v verdict.Verdict) Cell {
-	if !v.HasRegret() {
-		return Unknown()
-	}
-	c := Number(v.Regret)
-	if !v.Known {
-		c.Text = "≤"
-	}
-	return c
-}
-
-// A term is a glossary entry.
-type term struct{ Title, Help string }
-
-// glossary returns one entry for each distinct column title that has help text.
-func glossary(tables ...[]Column) []term {
-	var terms []term
+// glossary returns one column for each distinct title that has help text.
+func glossary(columns []columnView) (terms []columnView) {
 	seen := map[string]bool{}
-	for _, columns := range tables {
-		for _, c := range columns {
-			if c.Help != "" && !seen[c.Title] {
-				seen[c.Title] = true
-				terms = append(terms, term{output.Clean(c.Title), output.Clean(c.Help)})
-			}
+	for _, c := range columns {
+		if c.Help != "" && !seen[c.Title] {
+			seen[c.Title] = true
+			terms = append(terms, c)
 		}
 	}
 	return terms

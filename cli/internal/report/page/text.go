@@ -3,8 +3,11 @@ package page
 import (
 	"encoding/json"
 	"math"
-	"strconv"
 	"strings"
+
+	"golang.org/x/text/language"
+	"golang.org/x/text/message"
+	numbers "golang.org/x/text/number"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 )
@@ -13,34 +16,15 @@ import (
 const separator = "\u202f"
 
 // grouped formats an integer with thousands separators.
-func grouped[T int | int32 | int64](n T) string { return group(strconv.FormatInt(int64(n), 10)) }
+func grouped[T int | int32 | int64](n T) string { return decimal(float64(n)) }
 
 // decimal formats a number with thousands separators and up to two decimals.
 func decimal(x float64) string {
-	whole, rest, decimals := strings.Cut(output.Number(x), ".")
-	if !decimals {
-		return group(whole)
+	if math.Abs(x) < 10_000 { // four digits need no separator
+		return output.Number(x)
 	}
-	return group(whole) + "." + rest
-}
-
-func group(digits string) string {
-	sign := ""
-	if strings.HasPrefix(digits, "-") {
-		sign, digits = "-", digits[1:]
-	}
-	if len(digits) < 5 { // four digits need no separator
-		return sign + digits
-	}
-	head := len(digits) % 3
-	parts := []string{}
-	if head > 0 {
-		parts = append(parts, digits[:head])
-	}
-	for i := head; i < len(digits); i += 3 {
-		parts = append(parts, digits[i:i+3])
-	}
-	return sign + strings.Join(parts, separator)
+	text := message.NewPrinter(language.English).Sprint(numbers.Decimal(x, numbers.MaxFractionDigits(2)))
+	return strings.ReplaceAll(text, ",", separator)
 }
 
 // count formats a number with a singular or plural noun.
@@ -54,9 +38,6 @@ func count(n int, noun string) string {
 // exact formats x at full precision. It returns "" if the displayed text
 // already has full precision.
 func exact(x float64, shown string) string {
-	if math.IsNaN(x) {
-		return ""
-	}
 	text, err := json.Marshal(x)
 	if err != nil || string(text) == strings.ReplaceAll(shown, separator, "") {
 		return ""

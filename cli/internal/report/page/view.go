@@ -3,7 +3,6 @@ package page
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
@@ -21,7 +20,7 @@ type pageView struct {
 	Sequences       []sequenceView
 	Cases           []caseView
 	Left            string // notice about omitted cases
-	Terms           []term
+	Terms           []columnView
 }
 
 type caseView struct {
@@ -103,8 +102,8 @@ type builder struct {
 	budget plan
 	rows   int // how many more table rows the page may have
 
-	terms         [][]Column
-	undrawn, left int // undrawn counts cases without charts; left counts cases omitted entirely
+	terms         []columnView // the columns of all tables
+	undrawn, left int          // undrawn counts cases without charts; left counts cases omitted entirely
 }
 
 // build converts a report to the inputs of the template and of the page's
@@ -151,12 +150,11 @@ func build(report *Data) (*pageView, *scriptData, error) {
 	out.page.dropRepeatedNotes()
 	out.page.Left = missing(out.undrawn, out.left)
 
-	// Only a case with charts has a table of steps, whose terms need
-	// explaining.
-	if len(out.page.Cases) > out.undrawn {
-		out.terms = append(out.terms, stepColumns)
+	// The tables of steps all have the same columns.
+	if i := slices.IndexFunc(out.page.Cases, func(c caseView) bool { return len(c.Series) > 0 }); i >= 0 {
+		out.terms = append(out.terms, out.page.Cases[i].Series[0].Table.Columns...)
 	}
-	out.page.Terms = glossary(out.terms...)
+	out.page.Terms = glossary(out.terms)
 	return out.page, out.data, nil
 }
 
@@ -213,10 +211,13 @@ func cleanAll(sentences []string) (list []string) {
 }
 
 // table formats t, truncating it if the page reaches its limit on table rows.
-func (b *builder) table(t *Table) *tableView {
-	b.terms = append(b.terms, t.Columns)
-	v := view(cut(t, &b.rows))
-	v.Notes = cleanAll(t.Notes)
+func (b *builder) table(t *output.Grid) *tableView {
+	short := *t
+	short.Rows = t.Rows[:min(len(t.Rows), b.rows)]
+	b.rows -= len(short.Rows)
+
+	v := view(&short)
+	b.terms = append(b.terms, v.Columns...)
 	return &v
 }
 
@@ -246,15 +247,6 @@ func (b *builder) add(c *Case) {
 		b.undrawn++
 	}
 	b.data.Cases, b.page.Cases = append(b.data.Cases, drawn), append(b.page.Cases, v)
-}
-
-// cut truncates t to at most *rows rows, and subtracts the number of kept rows
-// from *rows.
-func cut(t *Table, rows *int) *Table {
-	short := *t
-	short.Rows = t.Rows[:min(len(t.Rows), max(0, *rows))]
-	*rows -= len(short.Rows)
-	return &short
 }
 
 func missing(undrawn, left int) string {
@@ -364,8 +356,7 @@ func (v *caseView) script(c *Case, columns []column) scriptCase {
 // title returns the column's step number and event, in the same format as
 // script.js.
 func (c *column) title(last int) string {
-	name := c.name()
-	return strings.ToUpper(name[:1]) + name[1:] + " of " + grouped(last) + ": " + output.Clean(c.event)
+	return output.Capitalise(c.name()) + " of " + grouped(last) + ": " + output.Clean(c.event)
 }
 
 // rowNames labels the rows of the load heatmap.
@@ -388,16 +379,9 @@ func (v *caseView) series(
 	table := stepTable(source.Series[index].Name, columns)
 	drawn := seriesView{
 		ID: fmt.Sprintf("c%d-s%d", v.ID, index), Case: v.ID, Index: index,
-		Name: output.Clean(source.Series[index].Name), Table: view(&table),
+		Name: output.Clean(source.Series[index].Name), Table: view(table),
 	}
-
-	// The readouts show the last step until the reader selects another.
-	last := drawn.Table.Rows[len(drawn.Table.Rows)-1]
-	for _, k := range readouts {
-		if (k != colOptimum || limits.optimum) && (k != colUnassigned || limits.unassigned) {
-			drawn.Readouts = append(drawn.Readouts, readout{stepColumns[k].Title, k, last[k].Text})
-		}
-	}
+	drawn.Readouts = readouts(&drawn.Table, limits)
 
 	start := &source.Series[index].Steps[0].Metrics
 	drawn.Charts = []*chart{movesChart(columns, limits, start.Voluntary+start.Forced), skewChart(columns, limits)}

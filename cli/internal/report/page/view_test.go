@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/assignkit/assignkit/cli/internal/output"
 )
 
 func TestOrderOfOpening(t *testing.T) {
@@ -43,7 +45,7 @@ func TestFootnoteStandsBelowItsFirstTable(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 50 {
 		var want []string
-		table := func() Table {
+		table := func() output.Grid {
 			table := small().Tables[0]
 			want = append(want, "<table")
 			for range rng.IntN(3) {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/testkit/golden"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategy"
@@ -42,14 +43,27 @@ func small() *Data {
 		Title: "A <title>", Command: "assignctl simulate 'a&b'", Facts: []string{"One fact."},
 		Description: []Fact{{"group", "mill"}, {"now", "loads of 2 and 2"}}, Doubts: []string{"One doubt."},
 		Verdict: "The verdict.", Advice: []Advice{{"Set this:", "a=<b>"}, {Text: "No line."}},
-		Tables: []Table{{Caption: "Medians", Columns: []Column{{Title: "Strategy"}, {Title: "Moves", Help: "All moves."}}, Rows: [][]Cell{{Text("sticky"), Number(1234567.125)}, {Text(""), Unknown()}}}},
+		Tables: []output.Grid{{
+			Caption: "Medians", Columns: []output.Column{{Title: "STRATEGY"}, {Title: "MOVES", Right: true}},
+			Legend: output.Legend{"MOVES": "all moves"},
+			Rows: []output.Row{
+				{Cells: []output.Cell{{Text: "sticky"}, output.Figure(1234567.125)}},
+				{Cells: []output.Cell{{}, output.Unknown()}},
+				{Heading: "a heading"},
+			},
+		}},
 		Cases: []Case{
 			{
 				Name: "first", Events: []string{"start", "join c"}, Optimum: []float64{0, 1}, Members: []string{"a", "b", "c"},
 				Topics: []Topic{{"t", 2}, {"empty", 0}, {"u", 3}}, Series: []Series{{"sticky", steps(1)}, {"range", steps(2)}},
-				Summary: Table{Caption: "Strategies", Columns: []Column{{Title: "Strategy"}, {Title: "Excess", Help: "Too much."}}, Rows: [][]Cell{
-					{Text("sticky"), {Number: 0, Mark: Good}}, {Text("range"), {Text: "≤", Number: 2.5, Mark: Bad}},
-				}},
+				Summary: output.Grid{
+					Caption: "Strategies", Columns: []output.Column{{Title: "STRATEGY"}, {Title: "EXCESS", Right: true}},
+					Legend: output.Legend{"EXCESS": "too much"},
+					Rows: []output.Row{
+						{Cells: []output.Cell{{Text: "sticky"}, output.Figure(0).In(output.Good)}},
+						{Cells: []output.Cell{{Text: "range"}, output.Figure(2.5).AtMost().In(output.Changed)}},
+					},
+				},
 			},
 			{Name: "measures alone", Events: []string{"start", "later"}, Optimum: []float64{nan, nan}, Series: []Series{{"sticky", []Step{
 				{Metrics: strategy.Metrics{Members: 1, Skew: 2, Bound: true, Voluntary: 3}}, {},
@@ -118,8 +132,11 @@ func TestHostileNames(t *testing.T) {
 		d.Advice[0] = Advice{name, name}
 		d.Cases[0].Notes = []string{name}
 		d.Tables[0].Caption = name
-		d.Tables[0].Columns[1] = Column{name, name}
-		d.Tables[0].Rows[0][0] = Text(name)
+		d.Tables[0].Columns[1] = output.Column{Title: name, Above: name, Group: name}
+		d.Tables[0].Legend[name] = name
+		d.Tables[0].Notes = []string{name}
+		d.Tables[0].Rows[2].Heading = name
+		d.Tables[0].Rows[0].Cells[0].Text = name
 		c := &d.Cases[0]
 		c.Name = name
 		c.Events[1] = name
@@ -232,7 +249,7 @@ func TestTooMuch(t *testing.T) {
 	}
 	rows := small()
 	for range maxTableRows {
-		rows.Tables[0].Rows = append(rows.Tables[0].Rows, []Cell{Text("row")})
+		rows.Tables[0].Row(output.Cell{Text: "row"})
 	}
 	rows.Cases = nil
 	if n := strings.Count(write(t, rows), "<tr>"); n != maxTableRows+1 {

@@ -2,13 +2,12 @@ package protocols
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/protosim"
-	"github.com/assignkit/assignkit/cli/internal/report/page"
 )
 
 // Milliseconds converts a duration to fractional milliseconds, for JSON output.
@@ -27,27 +26,35 @@ func Span(d time.Duration) string {
 	return strconv.FormatFloat(d.Minutes(), 'f', 1, 64) + " min"
 }
 
+// SpanCell returns a cell that shows a duration as [Span] does. Its value is in
+// seconds.
+func SpanCell(d time.Duration) output.Cell { return output.Formatted(Span(d), d.Seconds()) }
+
 // columns lists the cost columns, which follow the strategy and protocol.
-var columns = []struct{ title, short, help string }{
-	{"Rounds", "ROUNDS", "rebalances (zookeeper: most attempts by a member; consumer: epochs)"},
-	{"Settled", "SETTLED", "time until the group is stable again, in the slowest step"},
-	{"Longest gap", "LONGEST GAP", "longest time that any partition went unprocessed"},
-	{"Unowned", "UNOWNED", "time that partitions went unprocessed, summed over partitions"},
-	{"Twice", "TWICE", "time that two members processed the same partition, summed"},
-	{"Disturbed", "DISTURBED", "members that had to stop a partition, even if they got it back"},
-	{"Requests", "REQUESTS", "requests sent by members, not counting routine heartbeats"},
+var columns = []struct {
+	title, help string
+	cell        func(protosim.Cost) output.Cell
+}{
+	{"ROUNDS", "rebalances (zookeeper: most attempts by a member; consumer: epochs)",
+		func(c protosim.Cost) output.Cell { return output.Figure(c.Rounds) }},
+	{"SETTLED", "time until the group is stable again, in the slowest step",
+		func(c protosim.Cost) output.Cell { return SpanCell(c.Settle) }},
+	{"LONGEST GAP", "longest time that any partition went unprocessed",
+		func(c protosim.Cost) output.Cell { return SpanCell(c.LongestGap) }},
+	{"UNOWNED", "time that partitions went unprocessed, summed over partitions",
+		func(c protosim.Cost) output.Cell { return SpanCell(c.Unowned) }},
+	{"TWICE", "time that two members processed the same partition, summed", twice},
+	{"DISTURBED", "members that had to stop a partition, even if they got it back",
+		func(c protosim.Cost) output.Cell { return output.Figure(c.Disturbed) }},
+	{"REQUESTS", "requests sent by members, not counting routine heartbeats",
+		func(c protosim.Cost) output.Cell { return output.Figure(c.Requests) }},
 }
 
-func cells(c *protosim.Cost) []output.Cell {
-	row := []output.Cell{
-		{Text: strconv.Itoa(c.Rounds)}, {Text: Span(c.Settle)}, {Text: Span(c.LongestGap)},
-		{Text: Span(c.Unowned)}, {Text: Span(c.Double)},
-		{Text: strconv.Itoa(c.Disturbed)}, {Text: strconv.Itoa(c.Requests)},
-	}
+func twice(c protosim.Cost) output.Cell {
 	if c.Double > 0 {
-		row[4].Style = output.Bad
+		return SpanCell(c.Double).In(output.Bad)
 	}
-	return row
+	return SpanCell(c.Double)
 }
 
 // Append writes each protocol's total cost over all steps after step 0. Wide
@@ -57,55 +64,58 @@ func Append(dst []byte, all []Costs, events []string, wide bool, term output.Ter
 		return dst
 	}
 
-	title := "rebalance cost by protocol:"
+	severalStrategies := slices.ContainsFunc(all, func(c Costs) bool { return c.Strategy != all[0].Strategy })
+	table := grid(all, severalStrategies, total)
+	table.Caption = "rebalance cost by protocol"
 	if n := len(events) - 1; n > 1 {
-		title = fmt.Sprintf("rebalance cost by protocol, over the %d steps after the start:", n)
+		table.Caption += fmt.Sprintf(", over the %d steps after the start", n)
 	}
-	severalStrategies := false
+	dst = append(table.Append(dst, term), '\n')
 	for i := range all {
-		severalStrategies = severalStrategies || all[i].Strategy != all[0].Strategy
-	}
-
-	// Step 0 counts only if there is no other step.
-	from := min(1, len(events)-1)
-	dst = append(term.Wrap(dst, output.Cell{Text: title, Style: output.Bold}), '\n')
-	total := grid(all, severalStrategies, func(c *Costs) protosim.Cost { return Sum(c.Steps[from:]) })
-	total.Legend = output.Legend{}
-	for _, c := range columns {
-		total.Legend[c.short] = c.help
-	}
-	dst = append(total.Append(dst, term), '\n')
-	for i := range all {
-		dst = remarks(dst, &all[i], Sum(all[i].Steps[from:]), term)
+		dst = remarks(dst, &all[i], total(&all[i]), term)
 	}
 
 	// With a single step after the start, its table would repeat the total.
 	if wide && len(events) > 2 {
 		for step := 1; step < len(events); step++ {
-			dst = append(term.Wrap(dst, output.Cell{Text: output.Clean(events[step]) + ":", Style: output.Bold}), '\n')
 			table := grid(all, severalStrategies, func(c *Costs) protosim.Cost { return c.Steps[step] })
+			table.Caption = output.Clean(events[step])
+			table.Legend = nil
 			dst = append(table.Append(dst, term), '\n')
 		}
 	}
 	return dst
 }
 
-func grid(all []Costs, several bool, cost func(*Costs) protosim.Cost) *output.Grid {
+// Table returns the total costs as a table for an HTML page.
+func Table(caption string, all []Costs) output.Grid {
+	table := grid(all, true, total)
+	table.Caption = caption
+	return *table
+}
+
+// total sums up the steps. Step 0 counts only if there is no other.
+func total(c *Costs) protosim.Cost { return Sum(c.Steps[min(1, len(c.Steps)-1):]) }
+
+func grid(all []Costs, withStrategy bool, cost func(*Costs) protosim.Cost) *output.Grid {
 	g := &output.Grid{}
-	if several {
+	if withStrategy {
 		g.Columns = append(g.Columns, output.Column{Title: "STRATEGY"})
 	}
 	g.Columns = append(g.Columns, output.Column{Title: "PROTOCOL"})
-	for _, c := range columns {
-		g.Columns = append(g.Columns, output.Column{Title: c.short, Right: true})
-	}
+
+	costs := make([]protosim.Cost, len(all))
 	for i := range all {
 		var row []output.Cell
-		if several {
+		if withStrategy {
 			row = append(row, output.Cell{Text: output.Clean(all[i].Strategy)})
 		}
-		c := cost(&all[i])
-		g.Row(append(append(row, output.Cell{Text: string(all[i].Protocol)}), cells(&c)...)...)
+		g.Row(append(row, output.Cell{Text: string(all[i].Protocol)})...)
+		costs[i] = cost(&all[i])
+	}
+
+	for _, c := range columns {
+		g.AddFigures(c.title, c.help, func(i int) output.Cell { return c.cell(costs[i]) })
 	}
 	return g
 }
@@ -123,31 +133,4 @@ func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []by
 		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	return dst
-}
-
-// Table returns the total costs as a table for an HTML page.
-func Table(caption string, all []Costs) page.Table {
-	t := page.Table{Caption: caption, Columns: []page.Column{{Title: "Protocol"}, {Title: "Strategy"}}}
-	for _, c := range columns {
-		unit := ""
-		switch c.title {
-		case "Settled", "Longest gap", "Unowned", "Twice":
-			unit = " (s)"
-		}
-		t.Columns = append(t.Columns, page.Column{Title: c.title + unit, Help: strings.ToUpper(c.help[:1]) +
-			c.help[1:] + "."})
-	}
-	for i := range all {
-		sum := Sum(all[i].Steps[min(1, len(all[i].Steps)-1):])
-		row := []page.Cell{page.Text(string(all[i].Protocol)), page.Text(all[i].Strategy),
-			page.Number(float64(sum.Rounds))}
-		for _, d := range []time.Duration{sum.Settle, sum.LongestGap, sum.Unowned, sum.Double} {
-			row = append(row, page.Number(d.Seconds()))
-		}
-		if sum.Double > 0 {
-			row[6].Mark = page.Bad
-		}
-		t.Rows = append(t.Rows, append(row, page.Number(float64(sum.Disturbed)), page.Number(float64(sum.Requests))))
-	}
-	return t
 }

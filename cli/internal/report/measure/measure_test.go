@@ -1,10 +1,12 @@
-package report
+package measure
 
 import (
 	"reflect"
 	"slices"
 	"testing"
 
+	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -13,11 +15,14 @@ func TestMeasuresAreMetrics(t *testing.T) {
 	// These metrics appear in a step's description or in the summary, not in a
 	// metric column.
 	elsewhere := []string{"Members", "Partitions", "RegretRatio"}
-	fed := map[string]bool{}
+	fed := map[string]bool{"OPTIMUM": true} // a page computes it from the group
+	cell := func(c *Column, s *simulation.Step) output.Cell {
+		return c.Cell(Step{Step: s, Own: verdict.Of(&s.Metrics)})
+	}
 	changed := func(s simulation.Step) (some bool) {
-		for i := range measures {
-			if measures[i].cell(&s) != measures[i].cell(&simulation.Step{}) {
-				fed[measures[i].title], some = true, true
+		for i := range Columns {
+			if cell(&Columns[i], &s) != cell(&Columns[i], &simulation.Step{}) {
+				fed[Columns[i].Title], some = true, true
 			}
 		}
 		return some
@@ -38,12 +43,12 @@ func TestMeasuresAreMetrics(t *testing.T) {
 			f.SetFloat(7)
 		}
 		if name := v.Type().Field(i).Name; changed(s) == slices.Contains(elsewhere, name) {
-			t.Errorf("%s is in no column, or is in one and need not be excepted", name)
+			t.Errorf("%s is in no column, or in one and excepted; want one or the other", name)
 		}
 	}
-	for i := range measures {
-		if !fed[measures[i].title] {
-			t.Errorf("%s shows what JSON lacks", measures[i].title)
+	for i := range Columns {
+		if !fed[Columns[i].Title] {
+			t.Errorf("%s shows what JSON lacks, want a metric", Columns[i].Title)
 		}
 	}
 }
