@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/assignkit/assignkit/internal/format/topicname"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -138,6 +139,9 @@ func (d *decoder) topicList(value *node) ([]strategy.Topic, error) {
 		name, err := d.name(entry.key, "a topic's name")
 		if err != nil {
 			return nil, err
+		}
+		if err := topicname.Check(name); err != nil {
+			return nil, d.at(entry.key, "%v", err)
 		}
 		topic, err := d.topic(name, entry.value)
 		if err != nil {

@@ -3,6 +3,7 @@ package source
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -110,10 +111,14 @@ func splitBatches(text string) ([]*batch, error) {
 	}
 	var batches []*batch
 	var last *batch
+	var odd string // the first name that reads as something else
 	for _, item := range items {
 		name, property := cutMember(item.text)
 		if isYAML(name) {
 			return nil, fmt.Errorf("%q is not a member's name; write properties as in c,rack=a", name)
+		}
+		if odd == "" && !item.quoted && (notOneName.MatchString(name) || isDigits(name) && last.endsInWord()) {
+			odd = name
 		}
 		if name != "" {
 			if last == nil || last.properties != nil {
@@ -130,7 +135,15 @@ func splitBatches(text string) ([]*batch, error) {
 			last.properties = append(last.properties, property)
 		}
 	}
-	return batches, checkLabelList(batches)
+
+	if err := checkLabelList(batches); err != nil {
+		return nil, err
+	}
+	if odd != "" {
+		return nil, fmt.Errorf("%q is not a member's name; give a number such as 12, or each name as in a,b,rack=x; "+
+			"put an unusual name in double quotes", odd)
+	}
+	return batches, nil
 }
 
 // checkLabelList rejects bare names after a final label, as in
@@ -148,6 +161,16 @@ func checkLabelList(batches []*batch) error {
 	return fmt.Errorf(`%s,%s: a label takes one value; write "%[1]s,%[3]s" with the quotes, or if %[2]s is a member, `+
 		"give it a property, such as capacity=1", property, last.names[0], strings.Join(last.names, ","))
 }
+
+// notOneName matches what reads as several names or as a property, such as
+// "a b", p{1..8}, p[1-8], 3x4 or a full-width number.
+var notOneName = regexp.MustCompile(`[\s;=*×{}]|\.\.|\[\d+-\d+\]|^(label|signal)\.|^[1-9]\d*[xX]\d+$|^[０-９]+$`)
+
+func isDigits(name string) bool { return name != "" && strings.Trim(name, "0123456789") == "" }
+
+// endsInWord reports whether the batch's last name is no number. A number after
+// it reads as a count, or as a further value of a label. b may be nil.
+func (b *batch) endsInWord() bool { return b != nil && !isDigits(b.names[len(b.names)-1]) }
 
 // isYAML reports whether a name is a piece of a scenario file's syntax.
 func isYAML(name string) bool {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/format/topicname"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -79,6 +80,11 @@ func setProperty(event *simulation.Set, key, value string) error {
 		event.Topics = strings.Split(value, "+")
 		if slices.Contains(event.Topics, "") {
 			return fmt.Errorf("topics %q is not a list such as orders+payments", value)
+		}
+		for _, topic := range event.Topics {
+			if err := topicname.Check(topic); err != nil {
+				return fmt.Errorf("%w, as in topics=orders+payments", err)
+			}
 		}
 
 	case key == "capacity":

@@ -8,6 +8,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/format/topicname"
 )
 
 // A Subscription selects the topics that a member reads. It is immutable.
@@ -49,10 +51,8 @@ func (s *Subscription) digest() uint64 {
 
 // CheckName refuses a name that Kafka does not allow for a topic.
 func CheckName(name string) error {
-	const allowed = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-	if name == "" || name == "." || name == ".." || len(name) > 249 || strings.Trim(name, allowed) != "" {
-		return fmt.Errorf(
-			"consumer: invalid topic name %q: use at most 249 letters, digits, dots, dashes and underscores", name)
+	if err := topicname.Check(name); err != nil {
+		return fmt.Errorf("consumer: %w", err)
 	}
 	return nil
 }

@@ -215,7 +215,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... "+
 		"(default sticky,range-even,range,roundrobin)",
 		func(s string) error { return add(&o.strategies, s) })
-	o.traits.addFlags(flags, o.io)
+	o.traits.addFlags(flags)
 	o.groupFlags.addFlags(cmd)
 	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")
 	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; further seeds count up from it")
