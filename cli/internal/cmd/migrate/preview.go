@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"al.essio.dev/pkg/shellescape"
+
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -130,7 +132,7 @@ func (m *migration) failure() error {
 	}
 	var flags []string
 	for _, list := range m.instead() {
-		flags = append(flags, "--to '"+joinSpecs(list)+"'")
+		flags = append(flags, "--to "+shellescape.Quote(joinSpecs(list)))
 	}
 	return cmdutil.Assertion("deploy %d fails: %s is rejected with INCONSISTENT_GROUP_PROTOCOL\nuse two deploys "+
 		"instead, and finish the first before starting the second: %s", s.deploy, name(s.member),
