@@ -142,8 +142,8 @@ group still matches after a restart or a rebalance. It does not if a client ID,
 a member's property, a partition's racks, or a signal that the strategy reads
 has changed.
 
-If a baseline has no number of pods, each member is a pod. If it records no
-topics, it is taken to match --topics unless its figures show others.
+A baseline without a number of pods needs --pods none. One that records no
+topics is taken to match --topics unless its figures show others.
 
 More fallbacks are worse. With more of them, more unassigned partitions or a
 newly missing input, nothing counts as better. If both results know the policy's
