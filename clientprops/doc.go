@@ -22,8 +22,8 @@
 //     PKCS11, separate JAAS files, and ssl.crl.location.
 //   - A misspelled security setting is an error, unless the correct one is also
 //     present.
-//   - The file may be UTF-8, ISO 8859-1 or UTF-16. Java reads only ISO 8859-1,
-//     so write µ as \u00b5 in a shared file.
+//   - The file may be UTF-8, ISO 8859-1, or UTF-16 with a byte order mark. Java
+//     reads only ISO 8859-1, so write µ as \u00b5 in a shared file.
 //   - A credential keeps pasted no-break spaces and invisible characters, with
 //     a warning. Elsewhere they do no harm.
 //   - A PKCS12 store may hold only one key, which must use the store's

@@ -12,6 +12,8 @@ import (
 	krb5config "github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/credentials"
 	"github.com/jcmturner/gokrb5/v8/keytab"
+
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // kerberosConfig translates the options of Java's Krb5LoginModule.
@@ -43,7 +45,7 @@ func (p Properties) kerberosConfig(options Properties) (sarama.GSSAPIConfig, err
 
 		// Sarama needs only the path, but a bad file should fail now.
 		// Unmarshal's error is dropped, because it would reveal the keys.
-		data, err := readFile(config.KeyTabPath)
+		data, err := limited.ReadFile(config.KeyTabPath, maxFile)
 		if err == nil && keytab.New().Unmarshal(data) != nil {
 			err = fmt.Errorf("%s is not a keytab", config.KeyTabPath)
 		}

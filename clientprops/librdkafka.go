@@ -14,6 +14,7 @@ import (
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/kafka/scram"
 	"github.com/assignkit/assignkit/internal/lazy"
 )
@@ -169,18 +170,17 @@ func readPEM(path string) ([]byte, error) {
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		text, err := readFile(path)
-		return decode(text), err
+		return readText(path)
 	}
 	var all []byte
 	for _, entry := range entries {
 		name := filepath.Join(path, entry.Name())
 		if info, err := os.Stat(name); err == nil && info.Mode().IsRegular() {
-			text, err := readFile(name)
-			if err != nil {
+			text, err := readText(name)
+			if err != nil && !errors.Is(err, plaintext.ErrEncoding) { // a directory may also hold binary files
 				return nil, err
 			}
-			all = append(all, decode(text)...)
+			all = append(all, text...)
 			if len(all) > maxFile {
 				return nil, errors.New(path + " is larger than 16 MiB")
 			}

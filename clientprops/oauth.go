@@ -81,11 +81,11 @@ func (t *tokenProvider) Token() (*sarama.AccessToken, error) {
 	switch {
 	case t.endpoint == nil:
 	case t.endpoint.Scheme == "file":
-		text, err := readFile(cmp.Or(t.endpoint.Opaque, t.endpoint.Path))
+		text, err := readText(cmp.Or(t.endpoint.Opaque, t.endpoint.Path))
 		if err != nil {
 			return nil, fmt.Errorf("reading the OAuth token: %w", err)
 		}
-		token = string(decode(text))
+		token = string(text)
 	default:
 		var err error
 		token, err = t.cache.get(t.fetch)

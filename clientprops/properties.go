@@ -3,19 +3,15 @@ package clientprops
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/magiconair/properties"
 	"golang.org/x/text/encoding/charmap"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/lazy"
 )
 
@@ -40,12 +36,11 @@ var (
 // In keys, keywords and addresses, it reads Unicode spaces as spaces and skips
 // invisible characters. Credentials keep them; see [Properties.Warnings].
 func Read(path string) (Properties, error) {
-	text, err := readFile(path)
+	text, err := readText(path)
 	if err != nil {
 		return nil, err
 	}
 
-	text = decode(text)
 	if !utf8.Valid(text) {
 		text, _ = charmap.ISO8859_1.NewDecoder().Bytes(text) // cannot fail: ISO 8859-1 defines every byte
 	}
@@ -107,21 +102,8 @@ func (p Properties) under(prefix string) Properties {
 	return found
 }
 
-// decode drops a byte order mark, and converts UTF-16 to UTF-8.
-func decode(text []byte) []byte {
-	text, _, _ = transform.Bytes(unicode.BOMOverride(transform.Nop), text) // cannot fail: invalid input is replaced
-	return bytes.TrimSpace(text)
-}
-
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }() // the error is irrelevant, because the file was only read
-	data, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if len(data) > maxFile {
-		return nil, errors.New(path + " is larger than 16 MiB")
-	}
-	return data, err
+// readText reads a text file, without the space around it.
+func readText(path string) ([]byte, error) {
+	text, err := plaintext.ReadFile(path, maxFile)
+	return bytes.TrimSpace(text), err
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
 	"software.sslmate.com/src/go-pkcs12"
 
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // A store is the content of a keystore or a truststore.
@@ -53,7 +55,7 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 			return nil, fmt.Errorf("%s.location runs into the next setting; put each on its own line", prefix)
 		}
 		var err error
-		data, err = readFile(path)
+		data, err = limited.ReadFile(path, maxFile)
 		if err != nil {
 			return nil, fmt.Errorf("%s.location: %w", prefix, err)
 		}
@@ -62,13 +64,16 @@ func (p Properties) openStore(prefix, inline string, withKeys bool) (*store, err
 
 	opened := &store{}
 	var err error
-	switch text := decode(data); {
+	text, textErr := plaintext.Decode(data) // matters only if the store is not binary
+	switch {
 	case bytes.HasPrefix(data, []byte("\xfe\xed\xfe\xed")): // the magic number of JKS
 		err = opened.addJKS(data, password, cmp.Or(keyPassword, password), withKeys)
 	case bytes.Contains(text, []byte("-----BEGIN")):
-		err = opened.addPEM(text, keyPassword, withKeys)
+		err = opened.addPEM(bytes.TrimSpace(text), keyPassword, withKeys)
 	case bytes.HasPrefix(data, []byte{0x30}): // a PKCS12 file begins with an ASN.1 sequence tag
 		err = opened.addPKCS12(data, password)
+	case textErr != nil:
+		err = fmt.Errorf("not a PEM, PKCS12 or JKS store: it %w", textErr)
 	default:
 		err = errors.New("not a PEM, PKCS12 or JKS store")
 	}

@@ -69,7 +69,7 @@ func TestReadLockRefusesInvalidFiles(t *testing.T) {
 		{
 			name: "too large",
 			text: "version: 1\n#" + strings.Repeat("x", maxLock),
-			want: "larger than 1048576 bytes",
+			want: "larger than 1 MiB",
 		},
 		{name: "Latin-1", text: lockText("team-pinned", "caf\xe9"), want: "not in UTF-8"},
 		{name: "zero bytes", text: "version: 1\x00\n", want: "control characters"},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 const (
@@ -44,8 +44,10 @@ func ReadLock(path string) (*Lock, error) {
 		return nil, err
 	}
 
-	// The extra byte lets parseLock detect a file that is too large.
-	data, err := io.ReadAll(io.LimitReader(file, maxLock+1))
+	data, err := limited.ReadAll(file, maxLock)
+	if errors.Is(err, limited.ErrTooLarge) {
+		return nil, fmt.Errorf("%w: %s %w", ErrLock, path, err)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +98,11 @@ func parseLock(data []byte) (*Lock, error) {
 	if len(data) > maxLock {
 		return nil, fmt.Errorf("it is larger than %d bytes", maxLock)
 	}
-	data = plaintext.Decode(data)
+	data, err := plaintext.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("it %w", err)
+	}
+	data = plaintext.Clean(data)
 	if !utf8.Valid(data) {
 		return nil, errors.New("it is not in UTF-8")
 	}

@@ -62,8 +62,9 @@
 //
 // # File encodings
 //
-// A scenario may be UTF-8 or UTF-16, with or without a byte order mark, and
-// with any line endings. Outside quotes, no-break spaces become spaces and
-// zero-width characters are dropped. The same holds for rules files and plugin
-// lock files. A scenario or rules file may be wrapped in a Markdown code fence.
+// A scenario may be UTF-8, or UTF-16 with a byte order mark, with any line
+// endings. Outside quotes, no-break spaces become spaces and zero-width
+// characters are dropped. The same holds for rules files and plugin lock files.
+// A scenario or rules file may be wrapped in a Markdown code fence. A topic's
+// name must be one that Kafka allows.
 package simulation

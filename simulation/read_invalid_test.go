@@ -35,7 +35,8 @@ func TestReadRefusesWhatIsNoScenario(t *testing.T) {
 	checkRefused(t, []invalidFile{
 		{text: "", want: "x: is empty: a scenario needs at least the field topics"},
 		{text: "# nothing\n", want: "x: is empty: a scenario needs at least the field topics"},
-		{text: "a\x00b", want: "x: is not a text file"},
+		{text: "ab\x00c", want: "x: is not a text file"},
+		{text: "a\x00:\x00", want: "x: is not a text file, or is UTF-16 without a byte order mark; save it as UTF-8"},
 		{text: "a\n\xffb", want: "x: is not a text file in UTF-8 or UTF-16 (line 2); save it as UTF-8"},
 		{text: "just text", want: "x:1:1: not a scenario: found a text" + expectedFields},
 		{text: "- a", want: "x:1:1: not a scenario: found a list" + expectedFields},

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/assignkit/assignkit/internal/format/plaintext"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // A node is a value in a YAML document, with its position in the file.
@@ -137,16 +139,19 @@ func oneLine(s string) string {
 func load(file string, r io.Reader) (*source, error) {
 	src := &source{file: file}
 
-	// One byte beyond the limit is enough to detect an oversized file.
-	data, err := io.ReadAll(io.LimitReader(r, MaxFile+1))
-	switch {
-	case err != nil:
+	data, err := limited.ReadAll(r, MaxFile)
+	if errors.Is(err, limited.ErrTooLarge) {
+		return nil, src.whole("%v", err)
+	}
+	if err != nil {
 		return nil, err
-	case len(data) > MaxFile:
-		return nil, src.whole("is larger than %d MiB", MaxFile>>20)
+	}
+	text, err := plaintext.Decode(data)
+	if err != nil {
+		return nil, src.whole("%v", err)
 	}
 
-	src.text = string(plaintext.Decode(data))
+	src.text = string(plaintext.Clean(text))
 	if strings.ContainsRune(src.text, 0) {
 		return nil, src.whole("is not a text file")
 	}

@@ -26,7 +26,7 @@ imports() {
 	local foreign
 	foreign=$(go list -deps ./strategy ./strategy/strategytest $(go list ./strategies/... | grep -vE '/(rules|standard)$') | grep '\.' | grep -v '^github.com/assignkit/assignkit/' | grep -v '^vendor/' || true)
 	[ -z "$foreign" ] || { echo "imported: $foreign" >&2; return 1; }
-	foreign=$(go list -deps -f '{{if not .Standard}}{{.ImportPath}}{{end}}' ./strategies/standard | grep -vE '^(github.com/assignkit/assignkit|vendor|github.com/expr-lang/expr|go.yaml.in/yaml/v4)(/|$)' || true)
+	foreign=$(go list -deps -f '{{if not .Standard}}{{.ImportPath}}{{end}}' ./strategies/standard | grep -vE '^(github.com/assignkit/assignkit|vendor|github.com/expr-lang/expr|go.yaml.in/yaml/v4|golang.org/x/text)(/|$)' || true)
 	[ -z "$foreign" ] || { echo "imported: $foreign" >&2; return 1; }
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/limited"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -69,7 +70,7 @@ func parseEdition(path string, text []byte) (edition, error) {
 // warnings described at [Config.Logger]. A nil logger means slog.Default().
 func Open(path string, logger *slog.Logger) (*File, error) {
 	piped := checkRegular(path) != nil
-	text, err := read(path)
+	text, err := limited.ReadFile(path, MaxFile)
 	if err != nil {
 		return nil, err
 	}
@@ -182,7 +183,7 @@ func (f *File) reload() {
 	err := checkRegular(f.path)
 	var text []byte
 	if err == nil {
-		text, err = read(f.path)
+		text, err = limited.ReadFile(f.path, MaxFile)
 	}
 
 	// Act only on a change, so that each problem is logged once.

@@ -2,9 +2,7 @@ package rules
 
 import (
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // MaxFile is the maximum size of a rules file, in bytes.
@@ -21,22 +20,11 @@ const MaxFile = 64 << 10
 
 // Load reads and compiles a rules file.
 func Load(path string) (*Assignor, error) {
-	text, err := read(path)
+	text, err := limited.ReadFile(path, MaxFile)
 	if err != nil {
 		return nil, err
 	}
 	return Parse(path, text)
-}
-
-// read reads at most MaxFile+1 bytes, enough for [Parse] to detect a larger
-// file.
-func read(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }()
-	return io.ReadAll(io.LimitReader(f, MaxFile+1))
 }
 
 // Parse compiles the text of a rules file. Errors give the file name and the
@@ -48,8 +36,13 @@ func Parse(file string, text []byte) (*Assignor, error) {
 		return nil, decoder.fail(1, 1, "the file has more than %d bytes", MaxFile)
 	}
 
+	text, err := plaintext.Decode(text)
+	if err != nil {
+		return nil, decoder.fail(1, 1, "the file %v", err)
+	}
+
 	// Accept rules that were pasted with their Markdown fences.
-	text = plaintext.Unfence(plaintext.Decode(text))
+	text = plaintext.Unfence(plaintext.Clean(text))
 	decoder.lines = strings.Split(string(text), "\n")
 	decoder.Reader = strictyaml.Reader{Fail: decoder.fail, Depth: 8, Quoting: quotes}
 	root, err := decoder.Load(text)

@@ -4,22 +4,20 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 
 	"github.com/charmbracelet/x/ansi"
 	"github.com/charmbracelet/x/ansi/parser"
-	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 // Read returns the source as UTF-8 text with LF line ends. The text is
-// decompressed, stripped of terminal escapes, and cleaned by a
-// [plaintext.Cleaner]. Read never waits for more than the current line, so a
+// decompressed, stripped of terminal escapes, and cleaned as by
+// [plaintext.Clean]. Read never waits for more than the current line, so a
 // command can respond to each line from a pipe at once.
 func (s *Source) Read(p []byte) (int, error) {
 	// decode may block. Call it here rather than in Open, because the caller
@@ -27,7 +25,12 @@ func (s *Source) Read(p []byte) (int, error) {
 	if s.text == nil {
 		s.text = s.decode()
 	}
-	return s.text.Read(p)
+
+	n, err := s.text.Read(p)
+	if errors.Is(err, plaintext.ErrEncoding) {
+		err = fmt.Errorf("%s %w", s.Name, err)
+	}
+	return n, err
 }
 
 func (s *Source) decode() io.Reader {
@@ -43,16 +46,12 @@ func (s *Source) decode() io.Reader {
 		if s.expandsPastLimit() {
 			return failing(s.limit.tooLarge)
 		}
-		start, in = sniff(gunzip(s.Name, in))
+		in = gunzip(s.Name, in)
 	}
 	if s.limit != nil {
 		s.limit.in, in = in, s.limit
 	}
-	if order := plaintext.UTF16(start); order != nil {
-		endianness := unicode.Endianness(order == binary.LittleEndian)
-		in = unicode.UTF16(endianness, unicode.IgnoreBOM).NewDecoder().Reader(in)
-	}
-	return transform.NewReader(transform.NewReader(in, &escapeStripper{}), &cleaner{})
+	return plaintext.NewCleanReader(transform.NewReader(plaintext.NewReader(in), &escapeStripper{}))
 }
 
 // expandsPastLimit reports whether a gzipped file exceeds the limit when
@@ -77,15 +76,14 @@ func (s *Source) expandsPastLimit() bool {
 	return n+rest > s.limit.left
 }
 
-// sniff peeks at the first bytes of r, waiting for at least two unless r ends.
-// It also returns a reader that reads r from the beginning.
+// sniff peeks at the first two bytes of r. It also returns a reader that reads
+// r from the beginning.
 func sniff(r io.Reader) ([]byte, io.Reader) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	start, err := in.Peek(2)
 	if err != nil { // remember the error: a terminal reports EOF only once
 		return start, io.MultiReader(bytes.NewReader(start), failing(err))
 	}
-	start, _ = in.Peek(in.Buffered())
 	return start, in
 }
 
@@ -139,23 +137,4 @@ func (e *escapeStripper) Transform(dst, src []byte, _ bool) (nDst, nSrc int, err
 		}
 	}
 	return nDst, len(src), err
-}
-
-// cleaner adapts [plaintext.Cleaner] to a stream.
-type cleaner struct {
-	transform.NopResetter
-	plaintext.Cleaner
-}
-
-func (c *cleaner) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
-	if len(src) > len(dst) {
-		src = src[:len(dst)]
-		atEOF = false
-		err = transform.ErrShortDst
-	}
-	out, used := c.Append(dst[:0], src, atEOF)
-	if err == nil && used < len(src) {
-		err = transform.ErrShortSrc
-	}
-	return len(out), used, err
 }

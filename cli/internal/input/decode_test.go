@@ -33,8 +33,6 @@ func TestOpenDecodes(t *testing.T) {
 		"CR":                strings.ReplaceAll(want, "\n", "\r"),
 		"UTF-16 LE":         encode(crlf, unicode.LittleEndian, unicode.UseBOM),
 		"UTF-16 BE":         encode(crlf, unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 LE, no BOM": encode(crlf, unicode.LittleEndian, unicode.IgnoreBOM),
-		"UTF-16 BE, no BOM": encode(crlf, unicode.BigEndian, unicode.IgnoreBOM),
 		"gzip":              compress(want),
 		"two gzip members":  compress(want[:4]) + compress(want[4:]),
 		"gzip of UTF-16":    compress(encode(crlf, unicode.LittleEndian, unicode.UseBOM)),
@@ -48,6 +46,17 @@ func TestOpenDecodes(t *testing.T) {
 				t.Errorf("%s: got %.40q, %v", name, got, err)
 			}
 		}
+	}
+}
+
+func TestUTF16WithoutMarkIsNamed(t *testing.T) {
+	src, _ := Open(Stdin, strings.NewReader(encode("a: 1\n", unicode.LittleEndian, unicode.IgnoreBOM)))
+
+	_, err := io.ReadAll(src)
+
+	const want = "standard input is not a text file, or is UTF-16 without a byte order mark; save it as UTF-8"
+	if err == nil || err.Error() != want {
+		t.Errorf("ReadAll() = %v, want %s", err, want)
 	}
 }
 

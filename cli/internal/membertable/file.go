@@ -3,10 +3,11 @@ package membertable
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/spf13/cobra"
+
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 const maxFile = 1 << 20
@@ -43,7 +44,7 @@ func (f *File) Reload() error {
 	if f.path == "" {
 		return nil
 	}
-	text, err := read(f.path)
+	text, err := limited.ReadFile(f.path, maxFile)
 	if err != nil {
 		return fmt.Errorf("member table: %w", err)
 	}
@@ -55,17 +56,4 @@ func (f *File) Reload() error {
 		f.Table, f.text = t, text
 	}
 	return err
-}
-
-func read(path string) ([]byte, error) {
-	in, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = in.Close() }() // the error is irrelevant, because the file was only read
-	text, err := io.ReadAll(io.LimitReader(in, maxFile+1))
-	if len(text) > maxFile {
-		return nil, fmt.Errorf("%s is larger than %d MiB", path, maxFile>>20)
-	}
-	return text, err
 }

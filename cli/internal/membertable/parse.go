@@ -15,8 +15,13 @@ import (
 )
 
 // Parse reads the text of a table. Errors start with file, line and column.
-func Parse(file string, text []byte) (*Table, error) {
-	t, err := parse(plaintext.Unfence(plaintext.Decode(text)))
+func Parse(file string, data []byte) (*Table, error) {
+	text, err := plaintext.Decode(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s:1:1: the file %w", file, err)
+	}
+
+	t, err := parse(plaintext.Unfence(plaintext.Clean(text)))
 	if err != nil {
 		return nil, fmt.Errorf("%s:%w", file, err)
 	}

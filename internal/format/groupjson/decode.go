@@ -36,7 +36,7 @@ func (d *decoder) decode(line []byte) (*strategy.Group, error) {
 }
 
 func (d *decoder) decodeValid(line []byte) (*strategy.Group, error) {
-	d.Reader = &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: line}, Names: map[string]string{}, StrictUTF8: true}
+	d.Reader = &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: line}, Names: map[string]string{}}
 	if d.Peek() != '{' {
 		return nil, d.Expected("an object with topics and members")
 	}

@@ -47,8 +47,6 @@ type Reader struct {
 	// Names interns short strings, because topics and member ids repeat often.
 	// It must not be nil.
 	Names map[string]string
-	// StrictUTF8 rejects invalid UTF-8 instead of replacing it with U+FFFD.
-	StrictUTF8 bool
 }
 
 // maxName is the length in bytes of the longest string that is interned.
@@ -115,7 +113,7 @@ func List[T any](r *Reader, read func() (T, error)) (list []T, err error) {
 	return list, nil
 }
 
-// ReadString reads a string.
+// ReadString reads a string, which must be UTF-8.
 func (r *Reader) ReadString() (string, error) {
 	offset := r.Start()
 	if r.Text[offset] != '"' {
@@ -133,7 +131,7 @@ func (r *Reader) ReadString() (string, error) {
 			r.Names[s] = s
 		}
 		return s, nil
-	case !valid && r.StrictUTF8:
+	case !valid:
 		return "", Errorf(offset, "a string is not UTF-8")
 	}
 	var s string

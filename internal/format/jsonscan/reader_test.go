@@ -29,11 +29,7 @@ func TestObjectRejectsDuplicateAtAnyPosition(t *testing.T) {
 
 func TestInvalidUTF8(t *testing.T) {
 	r := newReader("\"a\xff\"")
-	if s, err := r.ReadString(); s != "a\ufffd" || err != nil {
-		t.Errorf("got %q, %v, want a replacement character", s, err)
-	}
-	r.Pos, r.StrictUTF8 = 0, true
 	if s, err := r.ReadString(); err == nil {
-		t.Errorf("a strict reader accepted %q", s)
+		t.Errorf("ReadString() = %q, want an error", s)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"regexp"
 
 	"github.com/assignkit/assignkit/internal/format/jsonscan"
-	"github.com/assignkit/assignkit/internal/format/plaintext"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // maxLine is the maximum length of a line, in bytes.
@@ -46,21 +46,16 @@ var (
 
 // Read iterates over the lines of a trace. The file name is used only in
 // errors. Read skips empty lines and lines whose kind is not "rebalance". It
-// stops at the first error, which is an [*Error]. The caller must limit the
-// total size of the input.
+// stops at the first error, which is an [*Error]. The input must be UTF-8
+// without a byte order mark, and the caller must limit its total size.
 func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	return func(yield func(*Rebalance, error) bool) {
-		lines := plaintext.Lines(in, maxLine)
+		lines := limited.Lines(in, maxLine)
 		lineNumber := 0
 		names := map[string]string{}
 		for lines.Scan() {
 			lineNumber++
-			text := lines.Bytes()
-			if lineNumber == 1 {
-				text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf")) // a byte order mark
-			}
-
-			rebalance, err := read(text, names)
+			rebalance, err := read(lines.Bytes(), names)
 			if err != nil && lines.Err() != nil && errors.Is(err, ErrCut) {
 				lineNumber-- // report the I/O error that truncated the line
 				break
@@ -182,7 +177,7 @@ var errFound = errors.New("found")
 // Is reports whether the input starts with a trace line. It consumes nothing.
 func Is(in *bufio.Reader) bool {
 	start, _ := in.Peek(512)
-	return bytes.HasPrefix(bytes.TrimLeft(start, "\ufeff \t\r\n"), []byte("{")) && kindField.Match(start)
+	return bytes.HasPrefix(bytes.TrimLeft(start, " \t\r\n"), []byte("{")) && kindField.Match(start)
 }
 
 var kindField = regexp.MustCompile(`"kind"\s*:\s*"` + kind + `"`)

@@ -10,6 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
 	"github.com/assignkit/assignkit/internal/suggest"
 )
@@ -31,7 +32,7 @@ var configFormat = strictyaml.Format{Name: "a file of profiles", Keys: []string{
 
 // readConfig reads all profiles of a file.
 func readConfig(path string) (map[string]settings, error) {
-	text, err := readSmall(path, maxConfig)
+	text, err := plaintext.ReadFile(path, maxConfig)
 	if err != nil {
 		return nil, err
 	}

@@ -171,7 +171,7 @@ func TestConfigErrors(t *testing.T) {
 		{"profiles: {proud: {}}\n", []string{`: no profile "prod"; did you mean proud?`}},
 		{"profiles: {somewhere: {}, else: {}}\n", []string{`: no profile "prod"; available profiles: else, somewhere`}},
 		{"profiles: " + strings.Repeat("[", 500000), []string{":"}},
-		{strings.Repeat("# too long\n", 100000), []string{" is larger than 1024 KiB"}},
+		{strings.Repeat("# too long\n", 100000), []string{" is larger than 1 MiB"}},
 	}
 	for _, test := range tests {
 		path := write(t, "config.yaml", test.text)

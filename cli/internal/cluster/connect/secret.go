@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 // maxSecret limits the size of a password or token file, so that naming the
@@ -43,7 +45,7 @@ func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 // readSecret reads a secret from a file and strips the trailing newline. Errors
 // never include the content.
 func readSecret(what, path string) (Secret, error) {
-	text, err := readSmall(path, maxSecret)
+	text, err := plaintext.ReadFile(path, maxSecret)
 	if err != nil {
 		return Secret{}, fmt.Errorf("reading the %s: %w", what, err)
 	}

@@ -4,6 +4,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+
+	"github.com/assignkit/assignkit/internal/format/plaintext"
 )
 
 // maxPEM limits the size of a certificate or key file.
@@ -29,7 +31,7 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 	// The file replaces the system's certificate authorities; it does not add
 	// to them.
 	if t.tlsCA != "" {
-		text, err := readSmall(t.tlsCA, maxPEM)
+		text, err := plaintext.ReadFile(t.tlsCA, maxPEM)
 		if err != nil {
 			return nil, fmt.Errorf("--tls-ca: %w", err)
 		}
@@ -51,11 +53,11 @@ func (t *target) tlsConfig() (*tls.Config, error) {
 }
 
 func keyPair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := readSmall(certFile, maxPEM)
+	cert, err := plaintext.ReadFile(certFile, maxPEM)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	key, err := readSmall(keyFile, maxPEM)
+	key, err := plaintext.ReadFile(keyFile, maxPEM)
 	if err != nil {
 		return tls.Certificate{}, err
 	}

@@ -75,11 +75,15 @@ a JSON string, as Ansible prints it. Without partition counts, the highest
 partition shown is the topic's last. Without instance IDs, a member counts as
 static if its ID ends in a UUID and does not begin with its client ID.
 
-Scenarios, cases, imports, traces, baselines and logs may be UTF-8 or UTF-16,
-and may be gzipped. Size limits apply after decompression. Terminal escape
-sequences are removed. A JSON object with "events" or "assert" is a scenario.
-One that is valid both as a scenario and as a case counts as a case, unless the
-file name ends in .yaml or .yml.
+Scenarios, cases, imports, traces, baselines and logs may be UTF-8, or UTF-16
+with a byte order mark, and may be gzipped. Size limits apply after
+decompression. Terminal escape sequences are removed. A JSON object with
+"events" or "assert" is a scenario. One that is valid both as a scenario and as
+a case counts as a case, unless the file name ends in .yaml or .yml.
+
+In flags and scenarios, a topic's name must be one that Kafka allows. Flags have
+no shorthand for several names, and refuse 3x4 or pod-{1..8}. If you mean such a
+name, put its item in double quotes, as in --members '"3x4",b'.
 
 --trace replays recorded rebalances under each strategy. The row "recorded"
 shows what really happened. --import also accepts a trace. The simulation then

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // maxRecord limits the size of a line or JSON object. It is large because one
@@ -24,7 +24,7 @@ const maxRecord = 64 << 20
 // JSON object into one line. It calls the check function after every line and
 // stops at the first error. It returns the number of the last line read.
 func records(in io.Reader, each func(number int, text string), check func() error) (number int, err error) {
-	lines := plaintext.Lines(in, maxRecord)
+	lines := limited.Lines(in, maxRecord)
 
 	// A pretty-printed object is recognized by its layout: an opening brace on
 	// its own line, lines that are indented further, and a closing brace.

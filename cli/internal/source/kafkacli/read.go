@@ -2,12 +2,14 @@ package kafkacli
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/assignkit/assignkit/internal/lazy"
+	"github.com/assignkit/assignkit/internal/limited"
 )
 
 // Limits on the size of the input.
@@ -41,12 +43,12 @@ func (e *Error) Error() string {
 // Read returns an [*Error] if the data is missing or damaged, and returns
 // errors from r unchanged.
 func Read(name string, r io.Reader) ([]Group, error) {
-	data, err := io.ReadAll(io.LimitReader(r, MaxText+1))
+	data, err := limited.ReadAll(r, MaxText)
 	switch {
+	case errors.Is(err, limited.ErrTooLarge):
+		return nil, &Error{File: name, Problem: err.Error()}
 	case err != nil:
 		return nil, err
-	case len(data) > MaxText:
-		return nil, &Error{File: name, Problem: fmt.Sprintf("is larger than %d MiB", MaxText>>20)}
 	case bytes.IndexByte(data, 0) >= 0:
 		return nil, &Error{File: name, Problem: "is not a text file"}
 	}

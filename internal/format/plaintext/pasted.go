@@ -1,31 +1,14 @@
-// Package plaintext normalizes the line endings, Unicode spaces and invisible
-// characters that Windows, editors and chat programs add to text files. It
-// depends only on the standard library, so any package that reads users' files
-// can import it.
 package plaintext
 
 import (
 	"bytes"
-	"encoding/binary"
+	"io"
 	"regexp"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
-)
 
-// Decode converts a whole file from UTF-16, if it is in that encoding, and
-// applies a [Cleaner]. Invalid UTF-8 is left for the caller to report.
-func Decode(data []byte) []byte {
-	if order := UTF16(data); order != nil && len(data)%2 == 0 {
-		units := make([]uint16, len(data)/2)
-		for i := range units {
-			units[i] = order.Uint16(data[2*i:])
-		}
-		data = []byte(string(utf16.Decode(units)))
-	}
-	out, _ := new(Cleaner).Append(make([]byte, 0, len(data)), data, true)
-	return out
-}
+	"golang.org/x/text/transform"
+)
 
 var (
 	fence = regexp.MustCompile("(?m)^```.*$")
@@ -47,39 +30,40 @@ func Unfence(text []byte) []byte {
 	return append(blank, text[at[0][1]:at[1][0]]...)
 }
 
-// UTF16 detects a text's byte order from its first bytes. It returns nil if the
-// text is not UTF-16. Without a byte order mark, detection works only for text
-// that is mostly ASCII.
-func UTF16(start []byte) binary.ByteOrder {
-	start = start[:min(len(start), 512)]
-	var zeros [2]int // counts of zero bytes at even and at odd offsets
-	for i, b := range start {
-		if b == 0 {
-			zeros[i%2]++
-		}
-	}
-	switch {
-	case bytes.HasPrefix(start, []byte("\xff\xfe")), zeros[1]-zeros[0] > len(start)/4:
-		return binary.LittleEndian
-	case bytes.HasPrefix(start, []byte("\xfe\xff")), zeros[0]-zeros[1] > len(start)/4:
-		return binary.BigEndian
-	}
-	return nil
+// Clean turns CRLF and CR into LF, and Unicode spaces into ASCII spaces. It
+// drops invisible characters. Inside quotes it keeps spaces and invisible
+// characters, because they may be part of a name.
+func Clean(text []byte) []byte {
+	cleaned, _ := new(cleaner).clean(make([]byte, 0, len(text)), text, true)
+	return cleaned
 }
 
-// A Cleaner turns CRLF and CR into LF, and Unicode spaces into ASCII spaces. It
-// drops byte order marks and other invisible characters. Inside quotes it keeps
-// spaces and invisible characters, because they may be part of a name.
-type Cleaner struct {
+// NewCleanReader is [Clean] for a stream.
+func NewCleanReader(in io.Reader) io.Reader { return transform.NewReader(in, new(cleaner)) }
+
+type cleaner struct {
+	transform.NopResetter
 	previous rune
 	quote    rune // opening quote of the current string; 0 outside strings
 	escaped  bool // the previous character began a backslash escape
 }
 
-// Append cleans src and appends the result to dst. The cleaned text is never
-// longer than src. Append also returns the number of bytes consumed. Only an
-// incomplete last character is left unconsumed.
-func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
+func (c *cleaner) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if len(src) > len(dst) {
+		src = src[:len(dst)]
+		atEOF = false
+		err = transform.ErrShortDst
+	}
+	out, used := c.clean(dst[:0], src, atEOF)
+	if err == nil && used < len(src) {
+		err = transform.ErrShortSrc
+	}
+	return len(out), used, err
+}
+
+// clean appends the cleaned form of src, which is never longer, to dst. It uses
+// all of src but an incomplete last character.
+func (c *cleaner) clean(dst, src []byte, atEOF bool) (out []byte, used int) {
 	if c.skipPlain(src) {
 		dst = append(dst, src...)
 		return dst, len(src)
@@ -125,7 +109,7 @@ func (c *Cleaner) Append(dst, src []byte, atEOF bool) (out []byte, used int) {
 
 // skipPlain reports whether src is ASCII that needs no change, and if so moves
 // past it. Large JSON inputs are mostly such text.
-func (c *Cleaner) skipPlain(src []byte) bool {
+func (c *cleaner) skipPlain(src []byte) bool {
 	var bits byte
 	for _, b := range src {
 		bits |= b
@@ -145,7 +129,7 @@ func (c *Cleaner) skipPlain(src []byte) bool {
 	return true
 }
 
-func (c *Cleaner) trackQuotes(r rune) {
+func (c *cleaner) trackQuotes(r rune) {
 	switch {
 	case c.escaped:
 		c.escaped = false

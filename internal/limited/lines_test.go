@@ -1,4 +1,4 @@
-package plaintext
+package limited
 
 import (
 	"slices"
