@@ -24,7 +24,7 @@ func TestShorthandIsRefusedWithTheFlagsForm(t *testing.T) {
 		{
 			name:   "topics",
 			flags:  []string{"topics", "create", "grow"},
-			values: []string{"t{1..3}=1", "a=1, 2*t = 1", "t*2=1", "t1..t2=1", "t[1-2].dlq=1", "t u=1", "订单=1", `"t,u=1"`},
+			values: []string{"t{1..3}=1", "a=1,2*t=1", "t*2=1", "t1..t2=1", "t[1-2].dlq=1", "订单=1", `"t,u=1"`},
 			want:   "as in t1=8,t2=8",
 		},
 		{

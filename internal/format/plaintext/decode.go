@@ -77,8 +77,8 @@ func (d *decoder) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err er
 	return nDst, nSrc, err
 }
 
-// addsReplacement reports whether text has a U+FFFD that its source, in UTF-8 or
-// UTF-16, lacks. The library writes that character for invalid UTF-16.
+// addsReplacement reports whether text has a U+FFFD that its source, in UTF-8
+// or UTF-16, lacks. The library writes that character for invalid UTF-16.
 func addsReplacement(text, source []byte) bool {
 	count := func(in []byte, char string) int { return bytes.Count(in, []byte(char)) }
 	found := count(text, "\ufffd")

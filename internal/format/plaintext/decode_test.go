@@ -31,7 +31,8 @@ func TestReaderDecodes(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			for _, in := range []io.Reader{strings.NewReader(test.in), iotest.OneByteReader(strings.NewReader(test.in))} {
+			byteByByte := iotest.OneByteReader(strings.NewReader(test.in))
+			for _, in := range []io.Reader{strings.NewReader(test.in), byteByByte} {
 				got, err := io.ReadAll(NewReader(in))
 
 				if !errors.Is(err, test.wantErr) || err == nil && string(got) != test.want {

@@ -199,7 +199,8 @@ func TestReadRefuses(t *testing.T) {
 }
 
 func TestReadPassesOver(t *testing.T) {
-	text := "\r\n" + `{"v":1,"kind":"another","group":3}` + "\r\n\n" + start + `,"GROUP":"h","later":{"t":[1,{}]},"asked":null,"answer":null,"added":null}` + "\n"
+	text := "\r\n" + `{"v":1,"kind":"another","group":3}` + "\r\n\n" +
+		start + `,"GROUP":"h","later":{"t":[1,{}]},"asked":null,"answer":null,"added":null}` + "\n"
 	lines, err := read([]byte(text))
 	if err != nil || len(lines) != 1 || lines[0].Group != "g" || lines[0].Asked != nil || lines[0].Answer != nil {
 		t.Errorf("%v, %v", lines, err)

@@ -122,7 +122,7 @@ without a cluster.`,
 	)
 	cmd.SetHelpCommand(helpCommand(io.Name))
 	cmd.SetHelpFunc(func(cmd *cobra.Command, _ []string) { cmd.Print(helpText(cmd, essentials)) })
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return unknownFlag(cmd, err) })
+	cmd.SetFlagErrorFunc(unknownFlag)
 
 	// Cobra writes the name into the help of completion, so that comes later.
 	rename(cmd, io.Name)
