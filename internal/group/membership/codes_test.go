@@ -1,129 +1,265 @@
 package membership
 
 import (
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
-	"github.com/assignkit/assignkit/strategy"
 )
 
-// follows runs the member until it shuts down, completes a commit or sends a
-// request, and describes that action. It skips heartbeats unless its argument
-// is true.
-func (r *rig) follows(beats bool) string {
-	r.t.Helper()
-	for range 50 {
-		switch {
-		case r.out.Ended != nil && r.out.Ended.Err != nil:
-			return "ends: " + r.out.Ended.Err.Error()
-		case r.out.Ended != nil:
-			return "ends"
-		case r.m.callbacks.running != nil:
-			r.step(CallbackDone{ID: r.m.callbacks.running.ID})
-		case len(r.out.Answers) > 0:
-			return "answers " + r.out.Answers[0].Codes[0].String()
-		case len(r.out.Requests) > 0:
-			last := r.out.Requests[len(r.out.Requests)-1].Body
-			if _, beat := last.(wire.Heartbeat); !beat || beats {
-				return strings.Fields(wire.Describe(last))[0]
-			}
-			r.reply(wire.HeartbeatReply{})
-		case r.out.Wake == Never:
-			return "nothing"
-		default:
-			r.now = r.out.Wake
-			r.step(Tick{})
-		}
+func TestNewMemberLooksForItsGroupsCoordinator(t *testing.T) {
+	r := newRig(t, Config{})
+
+	if got, want := wantRequest[wire.FindCoordinator](r), (wire.FindCoordinator{Group: "g"}); got != want {
+		t.Errorf("FindCoordinator = %+v, want %+v", got, want)
 	}
-	return "heartbeats"
 }
 
-// For every request, transient errors and coordinator moves lead to a retry,
-// and fatal errors end the member. An unknown code causes rediscovery, except
-// for commits and LeaveGroup.
-func TestKindsOfCodes(t *testing.T) {
-	const find = "FindCoordinator"
-	join := func(r *rig) { r.reply(wire.FindCoordinatorReply{Node: 1}) }
-	again := func(r *rig) { r.stable(); r.step(Rejoin{Reason: "test"}) }
-	for _, test := range []struct {
-		name                  string
-		arrive                func(r *rig)
-		reply                 func(c wire.Code) wire.Reply
-		passing, moved, final string // the expected next action
-		ofRequest             string
+func TestDeniedFindCoordinatorEndsMember(t *testing.T) {
+	r := newRig(t, Config{})
+
+	r.reply(wire.FindCoordinatorReply{Code: wire.GroupAuthorizationFailed})
+
+	r.wantEnd(wire.GroupAuthorizationFailed)
+}
+
+func TestJoinIsRepeatedAtOnceWithRequiredMemberID(t *testing.T) {
+	r := newJoiningRig(t, Config{})
+
+	r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "named"})
+
+	r.wantState(Joining)
+	if got, want := wantRequest[wire.Join](r).MemberID, "named"; got != want {
+		t.Errorf("JoinGroup.MemberID = %q, want %q", got, want)
+	}
+}
+
+func TestRetriableJoinErrorStartsBackoff(t *testing.T) {
+	tests := map[wire.Code]struct{ want State }{
+		wire.RebalanceInProgress: {want: Joining},
+		wire.IllegalGeneration:   {want: Joining},
+		wire.UnknownMemberID:     {want: Joining},
+		wire.CoordinatorLoading:  {want: Joining},
+		wire.NotCoordinator:      {want: Discovering},
+	}
+	for code, test := range tests {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newJoiningRig(t, Config{})
+
+			r.reply(wire.JoinReply{Code: code, MemberID: "named"})
+
+			r.wantState(test.want)
+			r.wantNoRequest()
+			r.awaitRequest()
+			if r.now < 80*time.Millisecond || r.now > 150*time.Millisecond {
+				t.Errorf("backoff = %v, want 80ms to 150ms", r.now)
+			}
+		})
+	}
+}
+
+func TestFatalJoinErrorEndsMember(t *testing.T) {
+	for _, code := range []wire.Code{wire.InconsistentGroupProtocol, wire.GroupMaxSizeReached} {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newJoiningRig(t, Config{})
+
+			r.reply(wire.JoinReply{Code: code, MemberID: "named"})
+
+			r.wantState(Ended)
+			r.wantNoRequest()
+			r.wantEnd(code)
+		})
+	}
+}
+
+func TestSyncErrorLosesPartitionsOnlyIfMemberWasRemoved(t *testing.T) {
+	tests := map[wire.Code]struct {
+		wantState      State
+		wantLost       bool
+		wantJoinAtOnce bool
 	}{
-		{"find", func(*rig) {}, func(c wire.Code) wire.Reply { return wire.FindCoordinatorReply{Code: c, Node: -1} }, find, find, "ends: ", find},
-		{"join", join, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find, "ends: ",
-			find},
-		{"join again", again, func(c wire.Code) wire.Reply { return wire.JoinReply{Code: c} }, "JoinGroup", find,
-			"ends: ", find},
-		{"sync", func(r *rig) {
-			again(r)
-			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-		}, func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "JoinGroup", find, "ends: ", find},
-		{"sync while leaving", func(r *rig) { *r = *leavesInRound(r.t, 2) },
-			func(c wire.Code) wire.Reply { return wire.SyncReply{Code: c} }, "LeaveGroup", find, "ends: ", find},
-		{"heartbeat", func(r *rig) { r.stable(); r.beat() },
-			func(c wire.Code) wire.Reply { return wire.HeartbeatReply{Code: c} }, "Heartbeat", find, "ends: ", find},
-		{"commit", func(r *rig) {
-			r.stable()
-			r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: 1}}})
-		}, func(c wire.Code) wire.Reply { return wire.CommitReply{Codes: []wire.Code{c}} }, "OffsetCommit", find, "ends: ", "answers "},
-		{"leave", func(r *rig) { r.stable(); r.step(Leave{}); r.step(CallbackDone{ID: r.m.callbacks.running.ID}) },
-			func(c wire.Code) wire.Reply { return wire.LeaveReply{Code: c} }, "LeaveGroup", find, "ends", "ends"},
-	} {
-		for code := wire.Code(-2); code < 200; code++ {
-			kind := code.Kind()
-			if code == wire.None || kind == wire.OfMember || code == wire.GroupIDNotFound {
-				continue
+		wire.RebalanceInProgress: {wantState: Joining, wantJoinAtOnce: true},
+		wire.IllegalGeneration:   {wantState: Joining},
+		wire.CoordinatorLoading:  {wantState: Joining},
+		wire.NotCoordinator:      {wantState: Rediscovering},
+		wire.UnknownMemberID:     {wantState: Joining, wantLost: true},
+		wire.FencedInstanceID:    {wantState: Leaving, wantLost: true},
+	}
+	for code, test := range tests {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newStableRig(t, Config{})
+			r.rejoin()
+			r.reply(asFollower(2))
+
+			r.reply(wire.SyncReply{Code: code})
+
+			r.wantState(test.wantState)
+			r.wantLostIf(test.wantLost)
+			wantRequestIf[wire.Join](r, test.wantJoinAtOnce)
+		})
+	}
+}
+
+func TestHeartbeatErrorLosesPartitionsOnlyIfMemberWasRemoved(t *testing.T) {
+	tests := map[wire.Code]struct {
+		wantState State
+		wantLost  bool
+	}{
+		wire.None:                    {wantState: Stable},
+		wire.CoordinatorLoading:      {wantState: Stable},
+		wire.RebalanceInProgress:     {wantState: Joining},
+		wire.NotCoordinator:          {wantState: Rediscovering},
+		wire.CoordinatorNotAvailable: {wantState: Rediscovering},
+		wire.Code(99):                {wantState: Rediscovering},
+		wire.IllegalGeneration:       {wantState: Joining, wantLost: true},
+		wire.UnknownMemberID:         {wantState: Joining, wantLost: true},
+	}
+	for code, test := range tests {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newStableRig(t, Config{})
+
+			r.heartbeat(code)
+
+			r.wantState(test.wantState)
+			r.wantLostIf(test.wantLost)
+			if test.wantLost {
+				r.wantPartitions("Step().Stop", r.out.Stop, "t[0-1]")
 			}
-			want := map[wire.Kind]string{wire.Transient: test.passing, wire.Moved: test.moved,
-				wire.Final: test.final, wire.OfRequest: test.ofRequest}[kind]
-			if strings.HasSuffix(want, " ") {
-				want += code.String()
+		})
+	}
+}
+
+func TestFatalHeartbeatErrorEndsMemberAfterLostCallback(t *testing.T) {
+	for _, code := range []wire.Code{wire.FencedInstanceID, wire.GroupAuthorizationFailed, wire.UnsupportedVersion} {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newStableRig(t, Config{})
+
+			r.heartbeat(code)
+
+			r.wantState(Leaving)
+			r.wantPartitions("Step().Stop", r.out.Stop, "t[0-1]")
+			r.wantCallback(Lost, "t[0-1]")
+			r.finishCallback()
+			r.wantEnd(code)
+		})
+	}
+}
+
+func TestCommitErrorIsReportedOrRetriedOrLosesPartitions(t *testing.T) {
+	tests := map[string]struct {
+		code       wire.Code
+		joining    bool
+		wantAnswer bool
+		wantLost   bool
+	}{
+		"success":                  {code: wire.None, wantAnswer: true},
+		"success in a join":        {code: wire.None, joining: true, wantAnswer: true},
+		"denied":                   {code: wire.TopicAuthorizationFailed, wantAnswer: true},
+		"denied in a join":         {code: wire.TopicAuthorizationFailed, joining: true, wantAnswer: true},
+		"rebalance":                {code: wire.RebalanceInProgress},
+		"rebalance in a join":      {code: wire.RebalanceInProgress, joining: true},
+		"loading":                  {code: wire.CoordinatorLoading},
+		"loading in a join":        {code: wire.CoordinatorLoading, joining: true},
+		"old generation":           {code: wire.IllegalGeneration, wantAnswer: true, wantLost: true},
+		"old generation in a join": {code: wire.IllegalGeneration, joining: true},
+		"unknown member":           {code: wire.UnknownMemberID, wantAnswer: true, wantLost: true},
+		"unknown member in a join": {code: wire.UnknownMemberID, joining: true, wantAnswer: true, wantLost: true},
+		"fenced":                   {code: wire.FencedInstanceID, wantAnswer: true, wantLost: true},
+		"fenced in a join":         {code: wire.FencedInstanceID, joining: true, wantAnswer: true, wantLost: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{})
+			if test.joining {
+				r.rejoin()
 			}
-			r := newRig(t, Config{})
-			test.arrive(r)
-			owned, began := len(r.m.Owned()), r.now
-			r.reply(test.reply(code))
-			if got := r.follows(test.name == "heartbeat"); got != want {
-				t.Errorf("%v answers a %s: %s, want %s", code, test.name, got, want)
+			r.commit(5, 0, 1)
+
+			r.reply(commitReply(test.code))
+
+			r.wantLostIf(test.wantLost)
+			if test.wantLost {
+				r.wantLossCode(test.code)
 			}
-			if soon := r.now-began < r.m.cfg.Heartbeat; !soon || len(r.m.Owned()) < owned && !strings.HasPrefix(want, "ends") {
-				t.Errorf("%v answers a %s: has %d of %d partitions after %v", code, test.name, len(r.m.Owned()), owned, r.now-began)
+			if answered := len(r.out.Answers) > 0; answered != test.wantAnswer {
+				t.Errorf("Step().Answers = %v, want an answer: %t", r.out.Answers, test.wantAnswer)
 			}
-		}
+		})
+	}
+}
+
+// newLeaveGroupRig returns a member whose LeaveGroup request is in flight.
+func newLeaveGroupRig(t *testing.T) *rig {
+	t.Helper()
+	r := newStableRig(t, Config{})
+	r.step(Leave{Reason: "test", Prompt: true})
+	r.finishCallback()
+	return r
+}
+
+func TestLeaveGroupEndsMemberThatIsOutOfGroup(t *testing.T) {
+	for _, code := range []wire.Code{wire.None, wire.UnknownMemberID} {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newLeaveGroupRig(t)
+
+			r.reply(wire.LeaveReply{Code: code})
+
+			r.wantEnd(nil)
+		})
+	}
+}
+
+func TestRetriableLeaveGroupErrorStartsBackoff(t *testing.T) {
+	tests := map[wire.Code]struct{ wantNext wire.Request }{
+		wire.NotCoordinator:     {wantNext: wire.FindCoordinator{Group: "g"}},
+		wire.CoordinatorLoading: {wantNext: wire.Leave{Group: "g", MemberID: "me", Reason: "test"}},
+	}
+	for code, test := range tests {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newLeaveGroupRig(t)
+
+			r.reply(wire.LeaveReply{Code: code})
+
+			r.wantNoEnd()
+			r.wantNoRequest()
+			r.awaitRequest()
+			if got := wantRequest[wire.Request](r); got != test.wantNext {
+				t.Errorf("next request = %s, want %s", wire.Describe(got), wire.Describe(test.wantNext))
+			}
+		})
 	}
 }
 
 // A group that does not exist has no members. A first join cannot get that
 // response from a consumer group, so the member reports it.
-func TestGroupNotFound(t *testing.T) {
-	for name, refuse := range map[string]func(r *rig){
-		"heartbeat": func(r *rig) {
-			r.beat()
-			r.reply(wire.HeartbeatReply{Code: wire.GroupIDNotFound})
-		},
-		"sync": func(r *rig) {
-			r.step(Rejoin{Reason: "test"})
-			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
+func TestMemberOfMissingGroupJoinsWithoutID(t *testing.T) {
+	tests := map[string]struct{ refuse func(*rig) }{
+		"heartbeat": {refuse: func(r *rig) { r.heartbeat(wire.GroupIDNotFound) }},
+		"sync": {refuse: func(r *rig) {
+			r.rejoin()
+			r.reply(asFollower(2))
 			r.reply(wire.SyncReply{Code: wire.GroupIDNotFound})
-		},
-	} {
-		r := newRig(t, Config{})
-		r.stable()
-		refuse(r)
-		if len(r.m.Owned()) > 0 || r.m.LossCode() != wire.UnknownMemberID {
-			t.Errorf("%s: owns %v with loss code %v, want UNKNOWN_MEMBER_ID", name, r.m.Owned(), r.m.LossCode())
-		}
-		if got := r.follows(false); got != "JoinGroup" || r.m.memberID != "" {
-			t.Fatalf("%s: got %s as member %q, want JoinGroup without an id", name, got, r.m.memberID)
-		}
+		}},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{})
 
-		r.reply(wire.JoinReply{Code: wire.GroupIDNotFound})
-		if r.out.Unexpected != wire.GroupIDNotFound {
-			t.Errorf("%s: the join reports %v, want GROUP_ID_NOT_FOUND", name, r.out.Unexpected)
-		}
+			test.refuse(r)
+
+			r.wantPartitions("Owned()", r.m.Owned(), "nothing")
+			r.wantLossCode(wire.UnknownMemberID)
+			r.finishCallback()
+			r.awaitRequest()
+			if got := wantRequest[wire.Join](r).MemberID; got != "" {
+				t.Fatalf("JoinGroup.MemberID = %q, want none", got)
+			}
+
+			r.reply(wire.JoinReply{Code: wire.GroupIDNotFound})
+
+			if r.out.Unexpected != wire.GroupIDNotFound {
+				t.Errorf("Step().Unexpected = %v, want %v", r.out.Unexpected, wire.GroupIDNotFound)
+			}
+		})
 	}
 }

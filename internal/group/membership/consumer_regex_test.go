@@ -1,7 +1,7 @@
 package membership_test
 
 import (
-	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -9,48 +9,65 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// regexRig returns a member with a regex, which has just found the topic t2.
-func regexRig(t *testing.T) *consumerRig {
-	r := joinedRig(t, membership.Config{})
+// newRegexRig returns a member with a regex, which has just found the topic t2.
+func newRegexRig(t *testing.T) *consumerRig {
+	t.Helper()
+	r := newJoinedRig(t, membership.Config{})
 	r.step(membership.Subscribe{Topics: []string{"t"}, Regex: "t.*"})
 	r.step(membership.Subscribe{Topics: []string{"t", "t2"}, Created: []string{"t2"}, Regex: "t.*"})
-	r.wantSubscription(`[t] "t.*"`)
+	r.wantSubscription([]string{"t"}, "t.*")
 	return r
 }
 
-func (r *consumerRig) wantSubscription(want string) {
+// wantSubscription checks the last full heartbeat.
+func (r *consumerRig) wantSubscription(topics []string, regex string) {
 	r.t.Helper()
-	var got string
-	for _, h := range r.heartbeats {
-		if h.State != nil {
-			got = fmt.Sprintf("%v %q", h.State.Topics, h.State.Regex)
+	for _, heartbeat := range slices.Backward(r.heartbeats) {
+		got := heartbeat.State
+		if got == nil {
+			continue
 		}
+		if !slices.Equal(got.Topics, topics) || got.Regex != regex {
+			r.t.Errorf("subscription = %q and regex %q, want %q and %q", got.Topics, got.Regex, topics, regex)
+		}
+		return
 	}
-	if got != want {
-		r.t.Errorf("the subscription is %s, want %s", got, want)
-	}
+	r.t.Errorf("heartbeats = %+v, want a full one", r.heartbeats)
 }
 
-func TestConsumerNamesTopicThatItDoesNotGet(t *testing.T) {
-	r := regexRig(t)
+func TestConsumerSubscribesByNameIfRegexDoesNotBringTopic(t *testing.T) {
+	r := newRegexRig(t)
+
 	r.run(time.Minute)
-	r.wantSubscription(`[t t2] "t.*"`)
+
+	r.wantSubscription([]string{"t", "t2"}, "t.*")
 }
 
-func TestConsumerDropsRegex(t *testing.T) {
-	for name, c := range map[string]struct {
-		cause func(*consumerRig)
-		want  string
+func TestConsumerDropsRegexThatItCannotUse(t *testing.T) {
+	tests := map[string]struct {
+		event      func(*consumerRig)
+		wantTopics []string
 	}{
-		"refused": {func(r *consumerRig) { r.refusals = []wire.Code{wire.InvalidRegularExpression} }, `[t t2] ""`},
-		"unread":  {func(r *consumerRig) { r.step(membership.Metadata{}) }, `[t t2] ""`},
-		"drained": {func(r *consumerRig) { r.step(membership.Drain{}) }, `[] ""`},
-	} {
+		"broker refuses it": {
+			event:      func(r *consumerRig) { r.heartbeatCodes = []wire.Code{wire.InvalidRegularExpression} },
+			wantTopics: []string{"t", "t2"},
+		},
+		"granted topic is unknown": {
+			event:      func(r *consumerRig) { r.step(membership.Metadata{}) },
+			wantTopics: []string{"t", "t2"},
+		},
+		"member drains": {
+			event: func(r *consumerRig) { r.step(membership.Drain{}) },
+		},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := regexRig(t)
-			c.cause(r)
+			r := newRegexRig(t)
+
+			test.event(r)
 			r.run(20 * time.Second)
-			r.wantSubscription(c.want)
+
+			r.wantSubscription(test.wantTopics, "")
 		})
 	}
 }

@@ -9,151 +9,188 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// completeRound responds to a JoinGroup and its SyncGroup. An empty leader
-// means that the group was converted to the consumer protocol.
-func (r *rig) completeRound(generation int32, leader string, data []byte) {
+// noLeader in a JoinGroup response means that the broker has converted the
+// group to the consumer protocol.
+const noLeader = ""
+
+// replyWithLeader responds to JoinGroup.
+func (r *rig) replyWithLeader(generation int32, leader string) {
 	r.t.Helper()
-	r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: "c", Leader: leader})
-	r.reply(wire.SyncReply{Assignment: data})
+	join := asFollower(generation)
+	join.Leader = leader
+	r.reply(join)
 }
 
-// convertedRig returns a classic member whose group was converted to the
-// consumer protocol. The member owns t-0 and t-1 in epoch 5.
-func convertedRig(t *testing.T, cfg Config) *rig {
-	r := newRig(t, cfg)
-	r.stable()
-	r.beat()
-	r.reply(wire.HeartbeatReply{Code: wire.RebalanceInProgress})
-	r.completeRound(5, "", assignment(t, 0, 1))
+// completeConvertedRound is like completeRound, in a converted group.
+func (r *rig) completeConvertedRound(epoch int32, partitions ...int32) {
+	r.t.Helper()
+	r.replyWithLeader(epoch, noLeader)
+	r.sync(partitions...)
+}
+
+// newConvertedRig returns a classic member of a converted group. It owns t-0
+// and t-1 in epoch 5.
+func newConvertedRig(t *testing.T, cfg Config) *rig {
+	t.Helper()
+	r := newStableRig(t, cfg)
+	r.heartbeat(wire.RebalanceInProgress)
+	r.completeConvertedRound(5, 0, 1)
 	return r
 }
 
-func TestSkippedEpochsLoseNothing(t *testing.T) {
-	for name, test := range map[string]struct {
-		code   wire.Code
-		leader string
-		wait   time.Duration // delay of the JoinGroup response
-		want   Kind
+func TestSkippedEpochsLosePartitionsOnlyAfterRebalanceTimeout(t *testing.T) {
+	tests := map[string]struct {
+		code      wire.Code // of the heartbeat
+		leader    string
+		joinTakes time.Duration
+		want      Kind
 	}{
-		"converted":      {wire.RebalanceInProgress, "", 0, Revoke},
-		"downgraded":     {wire.IllegalGeneration, "other", 0, Revoke},
-		"missed a round": {wire.IllegalGeneration, "other", time.Minute, Lost},
-	} {
+		"still converted": {code: wire.RebalanceInProgress, leader: noLeader, want: Revoke},
+		"downgraded":      {code: wire.IllegalGeneration, leader: "other", want: Revoke},
+		"missed a round":  {code: wire.IllegalGeneration, leader: "other", joinTakes: time.Minute, want: Lost},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := convertedRig(t, Config{})
-			r.beat()
-			r.reply(wire.HeartbeatReply{Code: test.code})
-			if owned := r.said().Owned; len(owned) != 1 || r.out.Callback != nil {
-				t.Fatalf("claims %v: %s", owned, DescribeOutput(&r.out))
-			}
-			r.now += test.wait
-			r.completeRound(9, test.leader, assignment(t, 0))
-			if c := r.out.Callback; c == nil || c.Kind != test.want || DescribePartitions(c.Partitions) != "t[1]" {
-				t.Error(DescribeOutput(&r.out))
-			}
+			r := newConvertedRig(t, Config{})
+			r.heartbeat(test.code)
+			r.wantJoinClaiming("t[0-1]")
+			r.wantNoCallback()
+
+			r.now += test.joinTakes
+			r.replyWithLeader(9, test.leader)
+			r.sync(0)
+
+			r.wantCallback(test.want, "t[1]")
 		})
 	}
 }
 
-// After its group returns to the classic protocol, an eager member must guess
-// the generation in order to commit. It tries a limited number of generations.
-func TestEagerMemberSearchesGeneration(t *testing.T) {
-	r := newRig(t, Config{Offers: []Offer{{Name: "c"}}})
-	r.reply(wire.FindCoordinatorReply{Node: 1})
-	r.completeRound(1, "", assignment(t, 0, 1))
-	r.step(CallbackDone{ID: r.out.Callback.ID})
-	r.beat()
+// The member needs the generation in order to commit, and no response names it.
+func TestEagerMemberTriesLimitedNumberOfGenerationsAfterDowngrade(t *testing.T) {
+	r := newJoiningRig(t, Config{Offers: []Offer{eager("c")}})
+	r.completeConvertedRound(1, 0, 1)
+	r.finishCallback()
+	r.awaitRequest()
+
 	for want := int32(2); want <= 1+maxEpochLag; want++ {
 		r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+
 		if r.m.generation != want || r.m.callbacks.running.Kind != Revoke {
-			t.Fatalf("want generation %d: %s", want, r.m.Describe())
+			t.Fatalf("Describe() = %q, want generation %d and a running Revoke", r.m.Describe(), want)
 		}
 	}
 	r.reply(wire.HeartbeatReply{Code: wire.IllegalGeneration})
+
 	if r.m.generation != strategy.NoGeneration {
-		t.Errorf("searches on: %s", r.m.Describe())
+		t.Errorf("Describe() = %q, want no generation", r.m.Describe())
 	}
 }
 
-func TestShutdownInConvertedGroup(t *testing.T) {
-	r := convertedRig(t, Config{HandOver: true})
+func TestShutdownInConvertedGroupAwaitsNoHandOver(t *testing.T) {
+	r := newConvertedRig(t, Config{HandOver: true})
+
 	r.step(Leave{})
-	r.completeRound(5, "", assignment(t, 0, 1))
-	if r.m.state != Leaving {
-		t.Errorf("waits for a hand-over: %s", r.m.Describe())
-	}
+	r.completeConvertedRound(5, 0, 1)
+
+	r.wantState(Leaving)
 }
 
-func TestDrainInConvertedGroup(t *testing.T) {
-	r := newRig(t, Config{})
-	r.stable()
+func TestMemberOfConvertedGroupUnsubscribesWhileDraining(t *testing.T) {
+	r := newStableRig(t, Config{})
+
 	r.step(Drain{})
-	r.completeRound(2, "", assignment(t, 0, 1))
-	if topics := r.said().Topics; len(topics) > 0 {
-		t.Errorf("subscribes to %v", topics)
-	}
-	r.completeRound(3, "", assignment(t, 0, 1))
+	r.completeConvertedRound(2, 0, 1)
+
+	r.wantJoinWithTopics()
+
+	r.completeConvertedRound(3, 0, 1)
 	r.step(Capacity{To: 1})
-	if len(r.said().Topics) != 1 {
-		t.Error("does not subscribe again")
-	}
+
+	r.wantJoinWithTopics("t")
 }
 
-func TestStaticRestartAndConversion(t *testing.T) {
-	for name, test := range map[string]struct {
-		leader     string
-		heard, own protocol.Conversion
-		rejoins    bool
+func TestRestartedStaticMemberRejoinsIfItsConversionSettingChanged(t *testing.T) {
+	const (
+		allowed  = protocol.ConversionAllowed
+		refused  = protocol.ConversionRefused
+		unstated = protocol.ConversionUnstated
+	)
+	tests := map[string]struct {
+		leader      string
+		echoed, own protocol.Conversion // echoed is the previous instance's, as the leader saw it
+		want        State
 	}{
-		"unchanged":           {"other", protocol.ConversionAllowed, protocol.ConversionAllowed, false},
-		"still unstated":      {"other", protocol.ConversionUnstated, 0, false},
-		"an earlier leader":   {"other", 0, protocol.ConversionAllowed, false},
-		"upgraded":            {"other", protocol.ConversionUnstated, protocol.ConversionAllowed, true},
-		"refuses now":         {"other", protocol.ConversionAllowed, protocol.ConversionRefused, true},
-		"possibly downgraded": {"", 0, protocol.ConversionAllowed, true},
-	} {
-		r := newRig(t, Config{InstanceID: "i", Conversion: test.own})
-		r.reply(wire.FindCoordinatorReply{Node: 1})
-		u := protocol.UserData{Conversion: test.heard, Checksum: protocol.Checksum([]string{"t"}, "", r.m.described())}
-		var a protocol.Assignment
-		a.UserData, _ = u.AppendBinary(nil)
-		data, _ := a.AppendBinary(nil)
-		r.completeRound(1, test.leader, data)
-		if r.m.state == Joining != test.rejoins {
-			t.Errorf("%s: %s", name, r.m.Describe())
-		}
+		"unchanged":             {leader: "other", echoed: allowed, own: allowed, want: Stable},
+		"still unstated":        {leader: "other", echoed: unstated, want: Stable},
+		"leader echoes nothing": {leader: "other", own: allowed, want: Stable},
+		"newly allowed":         {leader: "other", echoed: unstated, own: allowed, want: Joining},
+		"newly refused":         {leader: "other", echoed: allowed, own: refused, want: Joining},
+		"possibly downgraded":   {leader: noLeader, own: allowed, want: Joining},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newJoiningRig(t, Config{InstanceID: "i", Conversion: test.own})
+			checksum := protocol.Checksum([]string{"t"}, "", r.m.described())
+			hints := protocol.UserData{Conversion: test.echoed, Checksum: checksum}
+			assignment := protocol.Assignment{UserData: encode(t, &hints)}
+
+			r.replyWithLeader(1, test.leader)
+			r.reply(wire.SyncReply{Assignment: encode(t, &assignment)})
+
+			r.wantState(test.want)
+		})
 	}
 }
 
-func TestStaticRestartWithoutChecksum(t *testing.T) {
-	// This is a version 3 assignment that lists the topic "t" without
-	// partitions.
-	const listed, null = "\x00\x03\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00", "\xff\xff\xff\xff"
+func TestRestartedStaticMemberWithoutChecksumRejoinsIfItMayHaveChanged(t *testing.T) {
+	// These are the parts of an encoded assignment without partitions.
+	const (
+		version0, version3  = "\x00\x00", "\x00\x03"
+		noTopics, topicT    = "\x00\x00\x00\x00", "\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00"
+		nullData, emptyData = "\xff\xff\xff\xff", "\x00\x00\x00\x00"
+
+		usual = version3 + topicT + nullData
+	)
 	plain := Config{Conversion: protocol.ConversionIfPlain}
-	for name, test := range map[string]struct {
-		cfg     Config
-		data    string
-		rejoins bool
+	tests := map[string]struct {
+		cfg        Config
+		assignment string
+		want       State
 	}{
-		"unchanged":      {plain, listed + null, false},
-		"allows now":     {Config{Conversion: protocol.ConversionAllowed}, listed + null, false},
-		"a new topic":    {plain, "\x00\x03\x00\x00\x00\x00" + null, true},
-		"another client": {plain, "\x00\x00\x00\x00\x00\x00" + null, false},
-		"was not plain":  {plain, listed + "\x00\x00\x00\x00", true},
-		"capacity":       {Config{Conversion: protocol.ConversionAllowed, Capacity: 2}, listed + null, true},
-		"own assignors":  {Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true}, listed + null, true},
-		"refuses now":    {Config{Conversion: protocol.ConversionRefused}, listed + null, true},
+		"unchanged":            {cfg: plain, assignment: usual, want: Stable},
+		"new topic":            {cfg: plain, assignment: version3 + noTopics + nullData, want: Joining},
+		"another client leads": {cfg: plain, assignment: version0 + noTopics + nullData, want: Stable},
+		"was not plain":        {cfg: plain, assignment: version3 + topicT + emptyData, want: Joining},
+		"newly allowed":        {cfg: Config{Conversion: protocol.ConversionAllowed}, assignment: usual, want: Stable},
+		"newly refused":        {cfg: Config{Conversion: protocol.ConversionRefused}, assignment: usual, want: Joining},
+		"capacity": {
+			cfg:        Config{Conversion: protocol.ConversionAllowed, Capacity: 2},
+			assignment: usual,
+			want:       Joining,
+		},
+		"own assignors": {
+			cfg:        Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true},
+			assignment: usual,
+			want:       Joining,
+		},
 
 		// A Sarama leader uses capacities, but sends no checksum if it cannot
 		// look up instance ids.
-		"Sarama leads": {Config{OwnAssignors: true, Capacity: 2}, "\x00\x00\x00\x00\x00\x00" + null, true},
-	} {
-		test.cfg.InstanceID = "i"
-		r := newRig(t, test.cfg)
-		r.reply(wire.FindCoordinatorReply{Node: 1})
-		r.completeRound(1, "other", []byte(test.data))
-		if r.m.state == Joining != test.rejoins {
-			t.Errorf("%s: %s", name, r.m.Describe())
-		}
+		"Sarama leads": {
+			cfg:        Config{OwnAssignors: true, Capacity: 2},
+			assignment: version0 + noTopics + nullData,
+			want:       Joining,
+		},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			test.cfg.InstanceID = "i"
+			r := newJoiningRig(t, test.cfg)
+
+			r.reply(asFollower(1))
+			r.reply(wire.SyncReply{Assignment: []byte(test.assignment)})
+
+			r.wantState(test.want)
+		})
 	}
 }

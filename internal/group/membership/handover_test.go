@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -9,122 +10,220 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// hinted encodes an assignment of partitions of t with the leader's hints.
-func hinted(t *testing.T, u *protocol.UserData, partitions ...int32) []byte {
-	t.Helper()
-	data, err := u.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
+const ms = time.Millisecond
+
+func TestFollowUpDelaysAreCapped(t *testing.T) {
+	const now = time.Minute
+	tests := map[string]struct {
+		followUp protocol.FollowUp
+		want     announcedRound
+	}{
+		"short": {
+			followUp: protocol.FollowUp{After: time.Second, Grace: time.Second},
+			want:     announcedRound{since: now, at: now + time.Second, grace: time.Second},
+		},
+		"too long": {
+			followUp: protocol.FollowUp{After: time.Hour, Grace: time.Hour},
+			want:     announcedRound{since: now, at: now + 30*time.Second, grace: 15 * time.Second},
+		},
+		"shortest": {
+			followUp: protocol.FollowUp{After: 1},
+			want:     announcedRound{since: now, at: now + 1},
+		},
+		"no time": {
+			followUp: protocol.FollowUp{Grace: time.Second},
+			want:     announcedRound{since: now, grace: time.Second},
+		},
 	}
-	a := protocol.Assignment{Partitions: []strategy.TopicPartitions{{Topic: "t", Partitions: partitions}}, UserData: data}
-	data, err = a.AppendBinary(nil)
-	if err != nil {
-		t.Fatal(err)
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, Config{HandOver: true})
+			r.m.now = now
+
+			r.m.schedule(&test.followUp)
+
+			if r.m.next != test.want {
+				t.Errorf("schedule() sets %+v, want %+v", r.m.next, test.want)
+			}
+		})
 	}
-	return data
 }
 
-// If Assign returns in the step that revokes its partitions, delivery must not
-// start. Nothing would stop it later.
-func TestNothingBeginsThatIsRevoked(t *testing.T) {
+func TestFollowUpWithoutTimeBringsHeartbeatForward(t *testing.T) {
 	r := newRig(t, Config{HandOver: true})
-	r.stable()
-	r.step(Rejoin{Reason: "test"})
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1, 2)})
-	assign := r.out.Callback
-	r.step(Rejoin{Reason: "test"})
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 3, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: hinted(t, &protocol.UserData{FollowUp: &protocol.FollowUp{After: 400 * time.Millisecond, Grace: 60 * time.Millisecond}}, 0, 1)})
-	r.now += 460 * time.Millisecond
+	r.m.now = time.Minute
+
+	r.m.schedule(&protocol.FollowUp{Grace: time.Second})
+
+	if got, want := r.m.heartbeatAt, time.Minute+30*ms; got != want {
+		t.Errorf("schedule() sets the next heartbeat to %v, want %v", got, want)
+	}
+}
+
+// A long grace period means that some member ignores hand-over hints. The owner
+// then waits longer for its Revoke.
+func TestFollowUpWithoutTimeMakesOwnerRevokeAtOnceAndJoinSoon(t *testing.T) {
+	tests := map[string]struct{ grace, wantJoinAfter time.Duration }{
+		"short grace period": {grace: time.Second - 1, wantJoinAfter: 10 * ms},
+		"long grace period":  {grace: time.Second, wantJoinAfter: time.Second},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{HandOver: true})
+			r.rejoin()
+			r.reply(asFollower(2))
+			start := r.now
+
+			r.syncWithHints(followUpIn(0, test.grace), 0)
+
+			r.wantCallback(Revoke, "t[1]")
+			r.wantState(Revoking)
+			for !sends[wire.Join](r) && r.now-start < test.wantJoinAfter {
+				r.wakeAndAcceptHeartbeat()
+			}
+			r.wantElapsed(start, test.wantJoinAfter)
+			r.wantJoinClaiming("t[0-1]")
+		})
+	}
+}
+
+func TestOwnerKeepsItsGracePeriodIfFollowUpBeginsEarly(t *testing.T) {
+	const grace = 300 * ms
+	r := newStableRig(t, Config{HandOver: true, Heartbeat: time.Second})
+	r.rejoin()
+	r.reply(asFollower(2))
+	r.syncWithHints(followUpIn(20*time.Second, grace), 0)
+
+	r.heartbeat(wire.RebalanceInProgress)
+	start := r.now
+	r.awaitCallback()
+
+	r.wantCallback(Revoke, "t[1]")
+	r.wantElapsed(start, grace)
+}
+
+// The owner processes for longer before it revokes. It also waits longer for
+// Revoke before it joins, to avoid a third rebalance.
+func TestSlowSyncLengthensOwnersWaits(t *testing.T) {
+	const after = 400 * ms
+	tests := map[string]struct{ syncTakes, wantGrace, wantRevokeWait time.Duration }{
+		"fast":      {syncTakes: 5 * ms, wantGrace: 60 * ms, wantRevokeWait: 10 * ms},
+		"slow":      {syncTakes: 200 * ms, wantGrace: 800 * ms, wantRevokeWait: 800 * ms},
+		"very slow": {syncTakes: 2000 * ms, wantGrace: 2000 * ms, wantRevokeWait: 2000 * ms},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{HandOver: true, Heartbeat: 20 * time.Second})
+			r.rejoin()
+			r.reply(asFollower(2))
+
+			r.now += test.syncTakes
+			r.syncWithHints(followUpIn(after, 60*ms), 0)
+
+			r.wantWakeAt(r.now + after + test.wantGrace)
+			r.wake()
+			r.wantCallback(Revoke, "t[1]")
+			r.wantWakeAt(r.now + test.wantRevokeWait)
+		})
+	}
+}
+
+// Nothing would stop the delivery later.
+func TestPartitionRevokedAsItsAssignReturnsIsNotStarted(t *testing.T) {
+	const after, grace = 400 * ms, 60 * ms
+	r := newStableRig(t, Config{HandOver: true})
+	r.rejoin()
+	r.completeRound(2, 0, 1, 2)
+	assign := r.wantCallback(Assign, "t[2]")
+	r.rejoin()
+	r.reply(asFollower(3))
+	r.syncWithHints(followUpIn(after, grace), 0, 1)
+
+	r.now += after + grace
 	r.step(CallbackDone{ID: assign.ID})
-	if c := r.out.Callback; c == nil || c.Kind != Revoke || len(r.out.Start) > 0 || len(r.out.Stop) > 0 {
-		t.Errorf("%q", DescribeOutput(&r.out))
-	}
+
+	r.wantCallback(Revoke, "t[2]")
+	r.wantPartitions("Step().Start", r.out.Start, "nothing")
+	r.wantPartitions("Step().Stop", r.out.Stop, "nothing")
 }
 
-// A join may wait past this member's rebalance timeout, if another member's
-// timeout is longer. If the member shuts down then, its Revoke callback still
-// gets a deadline in the future.
-func TestRevokeWhileOthersAreWaitedFor(t *testing.T) {
-	r := newRig(t, Config{Rebalance: 10 * time.Second})
-	r.stable()
-	r.step(Rejoin{Reason: "test"})
-	r.now += 12 * time.Second
-	r.step(Leave{Prompt: true})
-	if c := r.out.Callback; c == nil || c.Kind != Revoke || c.Deadline <= r.now {
-		t.Errorf("at %v %q, %+v", r.now, DescribeOutput(&r.out), c)
-	}
+// newJoiningInRevokeRig returns a member that has sent JoinGroup during the
+// returned Revoke of t-1.
+func newJoiningInRevokeRig(t *testing.T) (*rig, *Callback) {
+	t.Helper()
+	r := newStableRig(t, Config{HandOver: true})
+	r.rejoin()
+	r.completeRound(2, 0)
+	revoke := r.wantCallback(Revoke, "t[1]")
+
+	r.heartbeat(wire.RebalanceInProgress)
+	r.awaitRequest()
+	return r, revoke
 }
 
-// A static member leaves before its first join response. It has no member id,
-// but the group may already know its instance.
-func TestStaticLeavesBeforeItIsNamed(t *testing.T) {
-	r := newRig(t, Config{InstanceID: "i"})
-	r.reply(wire.FindCoordinatorReply{Node: 1})
-	r.step(Leave{AlwaysLeave: true})
-	if len(r.out.Requests) != 1 || r.out.Requests[0].Body != (wire.Leave{Group: "g", InstanceID: "i"}) {
-		t.Fatalf("%q", DescribeOutput(&r.out))
-	}
-	r.reply(wire.LeaveReply{})
-	if r.out.Ended == nil {
-		t.Errorf("%q", DescribeOutput(&r.out))
-	}
+func TestPartitionIsNotRetainedOnceItsRevokeHasBegun(t *testing.T) {
+	r, _ := newJoiningInRevokeRig(t)
+	r.reply(asFollower(3))
+
+	r.syncWithHints(followUpIn(time.Second, time.Second), 0)
+
+	r.wantState(Revoking)
 }
 
-// Invalid partitions in the leader's hint are neither prefetched nor echoed.
-func TestInvalidComingHint(t *testing.T) {
-	r := newRig(t, Config{HandOver: true})
-	r.stable()
+func TestPartitionIsNotRetainedBeforeItsAssignHasBegun(t *testing.T) {
+	r := newStableRig(t, Config{HandOver: true})
+	r.rejoin()
+	r.completeRound(2, 0, 1, 2) // the Assign of t-2 keeps running
+	r.rejoin()
+	r.completeRound(3, 0, 1, 2, 3)
+	r.rejoin()
+	r.reply(asFollower(4))
+
+	r.syncWithHints(followUpIn(time.Second, time.Second), 0, 1, 2)
+
+	r.wantState(Joining)
+}
+
+func TestLostPartitionIsNoLongerRetained(t *testing.T) {
+	r := newStableRig(t, Config{HandOver: true})
+	r.step(incarnationOfT(1)) // starts a rebalance
+	r.reply(asFollower(2))
+	r.syncWithHints(followUpIn(time.Minute, time.Minute), 0)
+	if got, want := r.m.Describe(), "on t[1]"; !strings.HasSuffix(got, want) {
+		t.Fatalf("Describe() = %q, want the suffix %q", got, want)
+	}
+
+	r.step(incarnationOfT(2))
+
+	if got := r.wantCallback(Lost, "t[0-1]").Generation; got != 2 {
+		t.Errorf("Callback.Generation = %d, want 2", got)
+	}
+	r.heartbeat(wire.RebalanceInProgress)
+	r.wantState(Joining)
+}
+
+// The partition's Assign must wait for another callback.
+func TestPartitionReassignedDuringItsRevokeIsPrefetchedAfterIt(t *testing.T) {
+	r, revoke := newJoiningInRevokeRig(t)
+	r.completeRound(3, 1)
+
+	r.step(CallbackDone{ID: revoke.ID})
+
+	r.wantCallback(Revoke, "t[0]")
+	r.wantComing("t[1]")
+}
+
+func TestInvalidPartitionsInHintAreNotPrefetched(t *testing.T) {
+	r := newStableRig(t, Config{HandOver: true})
 	r.step(Metadata{Topics: []TopicCount{{Topic: "t", Partitions: 4}, {Topic: "u", Partitions: 4}}})
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: hinted(t, &protocol.UserData{Coming: []strategy.TopicPartitions{
-		{Topic: "", Partitions: []int32{0}}, {Topic: "t", Partitions: []int32{-1, 1, 3, 3, 4}}, {Topic: "u", Partitions: []int32{0}},
-	}}, 0, 1)})
-	if r.out.Coming == nil || len(*r.out.Coming) != 1 || (*r.out.Coming)[0] != (strategy.TopicPartition{Topic: "t", Partition: 3}) {
-		t.Errorf("%q", DescribeOutput(&r.out))
+	r.reply(asFollower(2))
+	coming := []strategy.TopicPartitions{
+		{Topic: "", Partitions: []int32{0}},
+		{Topic: "t", Partitions: []int32{-1, 1, 3, 3, 4}},
+		{Topic: "u", Partitions: []int32{0}},
 	}
-}
 
-// A member shuts down while it rejoins after an interrupted rebalance. It
-// commits in that rebalance's generation, without waiting for the join.
-func TestLeavingAfterAnInterruptedRound(t *testing.T) {
-	r := newRig(t, Config{})
-	r.stable()
-	r.step(Rejoin{Reason: "test"})
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Code: wire.RebalanceInProgress}) // the member joins again
-	r.step(Leave{Prompt: true})
-	r.step(Commit{ID: 1, Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: 1}}})
-	r.reply(wire.CommitReply{Codes: []wire.Code{wire.IllegalGeneration}})
-	if len(r.out.Requests) == 0 {
-		t.Fatalf("commits nothing: %s", r.m.Describe())
-	}
-	if c, ok := r.out.Requests[0].Body.(wire.Commit); !ok || c.Generation != 2 {
-		t.Errorf("sends %s", wire.Describe(r.out.Requests[0].Body))
-	}
-}
+	r.syncWithHints(protocol.UserData{Coming: coming}, 0, 1)
 
-// If SyncGroup is slow, the old owner processes for longer before it revokes.
-// It also delays its join until Revoke returns, to avoid a third rebalance.
-func TestSlowGroupMovesInTwoRounds(t *testing.T) {
-	const ms = time.Millisecond
-	for _, c := range []struct{ sync, grace, patience time.Duration }{
-		{5 * ms, 60 * ms, 10 * ms}, {200 * ms, 800 * ms, 800 * ms}, {2000 * ms, 2000 * ms, 2000 * ms},
-	} {
-		r := newRig(t, Config{HandOver: true, Heartbeat: 20 * time.Second})
-		r.stable()
-		r.step(Rejoin{Reason: "test"})
-		r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-		r.now += c.sync
-		hint := &protocol.UserData{FollowUp: &protocol.FollowUp{After: 400 * ms, Grace: 60 * ms}}
-		r.reply(wire.SyncReply{Assignment: hinted(t, hint, 0)})
-		grace := r.out.Wake - r.now - 400*ms
-		r.now = r.out.Wake
-		r.step(Tick{})
-		if r.out.Callback == nil || grace != c.grace || r.out.Wake-r.now != c.patience {
-			t.Errorf("after a sync of %v: grace %v, patience %v, %q",
-				c.sync, grace, r.out.Wake-r.now, DescribeOutput(&r.out))
-		}
-	}
+	r.wantComing("t[3]")
 }

@@ -4,209 +4,271 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
-// sentAlong returns the assignor's user data in the last join, or "nothing". It
-// returns false if no join was sent.
-func (r *rig) sentAlong() (string, bool) {
-	r.t.Helper()
-	for _, q := range r.out.Requests {
-		if join, ok := q.Body.(wire.Join); ok {
-			s, err := protocol.DecodeSubscription(join.Offers[0].Metadata)
-			if err != nil {
-				r.t.Fatal(err)
-			}
-			u, _, err := protocol.DecodeUserData(s.UserData)
-			if err != nil {
-				r.t.Fatal(err)
-			}
-			if u.Assignor == nil {
-				return "nothing", true
-			}
-			return string(u.Assignor), true
-		}
-	}
-	return "", false
-}
+// dataWait is Config.UserData in these tests.
+const dataWait = 2 * time.Second
 
+// userData returns an input with the data of assignor c.
 func userData(text string) UserData { return UserData{ByName: map[string][]byte{"c": []byte(text)}} }
 
-// After Start and after each assignment, a join waits up to Config.UserData for
-// fresh user data.
-func TestJoinWaitsForUserData(t *testing.T) {
-	const wait = 2 * time.Second
-	expect := func(r *rig, want string, sent bool) {
-		t.Helper()
-		if got, ok := r.sentAlong(); got != want || ok != sent {
-			t.Fatalf("at %v it says %q, %v, and should %q, %v; %q", r.now, got, ok, want, sent, DescribeOutput(&r.out))
-		}
-	}
-	r := newRig(t, Config{UserData: wait})
-	r.reply(wire.FindCoordinatorReply{Node: 1})
-	expect(r, "", false)
-	if r.out.Wake != wait {
-		t.Errorf("it is to be woken at %v", r.out.Wake)
-	}
-	r.step(userData("first"))
-	expect(r, "first", true)
-	r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
-	expect(r, "first", true) // no fresh user data is needed
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-	r.step(CallbackDone{ID: r.out.Callback.ID})
-
-	r.now += wait - 1
-	r.step(Rejoin{Reason: "test"})
-	expect(r, "", false)
-	if r.out.Wake != r.now+1 {
-		t.Errorf("at %v it is to be woken at %v", r.now, r.out.Wake)
-	}
-	r.now++
-	r.step(Tick{})
-	expect(r, "first", true) // the earlier data stands in
-	r.reply(wire.JoinReply{Code: wire.CoordinatorLoading})
-	r.step(userData("late"))
-	r.now += time.Minute / 30
-	r.step(Tick{})
-	expect(r, "late", true)
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-	r.step(userData("in time"))
-	r.step(Rejoin{Reason: "test"})
-	expect(r, "in time", true)
-}
-
-// Only assignors that ask for the start time get it, and it never changes.
-func TestStartedIsTold(t *testing.T) {
-	began := time.UnixMilli(1_700_000_000_123)
-	for _, told := range [][]string{nil, {"other"}, {"c"}} {
-		r := newRig(t, Config{UserData: time.Second, Started: began})
-		r.reply(wire.FindCoordinatorReply{Node: 1})
-		r.now += time.Second / 2
-		r.step(UserData{ByName: map[string][]byte{}, Uptime: told})
-		r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
-		r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-		r.step(CallbackDone{ID: r.out.Callback.ID})
-		r.step(UserData{}) // a hook hangs
-		r.step(Rejoin{Reason: "test"})
-		join := r.out.Requests[0].Body.(wire.Join) //nolint:forcetypeassert // it panics, then
-		s, err := protocol.DecodeSubscription(join.Offers[0].Metadata)
-		if err != nil {
-			t.Fatal(err)
-		}
-		u, _, err := protocol.DecodeUserData(s.UserData)
-		if want := len(told) > 0 && told[0] == "c"; err != nil ||
-			want != u.Started.Equal(began) || want == u.Started.IsZero() {
-			t.Errorf("where %q is told, it began at %v, %v", told, u.Started, err)
-		}
-	}
-}
-
+// changingData is like userData, for data that may change between assignments.
 func changingData(text string) UserData {
 	in := userData(text)
 	in.Changing = true
 	return in
 }
 
-// newRefreshRig returns a member that got its assignment, and then the user data
-// "earlier".
-func newRefreshRig(t *testing.T) *rig {
-	r := newRig(t, Config{UserData: time.Second})
-	r.reply(wire.FindCoordinatorReply{Node: 1})
-	r.step(changingData("first"))
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 1, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-	r.step(CallbackDone{ID: r.out.Callback.ID})
-	r.step(changingData("earlier"))
-	return r
-}
-
-func (r *rig) wantSent(want string) {
+// wantJoinWithData wants a JoinGroup with this data of assignor c, and no
+// request for a refresh. The text "nothing" stands for nil.
+func (r *rig) wantJoinWithData(want string) {
 	r.t.Helper()
-	if got, _ := r.sentAlong(); got != want || r.out.RefreshUserData != (want == "") {
-		r.t.Fatalf("the join has %q, want %q or else a refresh; output: %q", got, want, DescribeOutput(&r.out))
+	got := "nothing"
+	if data := r.sentUserData().Assignor; data != nil {
+		got = string(data)
+	}
+
+	if got != want {
+		r.t.Fatalf("UserData.Assignor = %q, want %q", got, want)
+	}
+	if r.out.RefreshUserData {
+		r.t.Fatal("Step().RefreshUserData = true, want false")
 	}
 }
 
-func TestJoinRefreshesUserData(t *testing.T) {
-	for name, test := range map[string]struct {
-		result Input
-		want   string
+// wantRefresh wants a request for fresh user data in place of a JoinGroup.
+func (r *rig) wantRefresh() {
+	r.t.Helper()
+	r.wantNoRequest()
+	if !r.out.RefreshUserData {
+		r.t.Fatal("Step().RefreshUserData = false, want true")
+	}
+}
+
+// configuredData is the configuration of a member with the user data "first".
+func configuredData() Config {
+	offer := cooperative("c")
+	offer.UserData = []byte("first")
+	return Config{Offers: []Offer{offer}}
+}
+
+func TestFirstJoinSendsConfiguredUserData(t *testing.T) {
+	r := newRig(t, configuredData())
+
+	r.findCoordinator()
+
+	r.wantJoinWithData("first")
+}
+
+func TestNewUserDataWaitsForNextRebalance(t *testing.T) {
+	r := newStableRig(t, configuredData())
+
+	r.step(userData("second"))
+
+	r.wantNoRequest()
+	r.rejoin()
+	r.wantJoinWithData("second")
+}
+
+func TestNewUserDataInSubscribeStartsRebalance(t *testing.T) {
+	r := newStableRig(t, configuredData())
+
+	r.step(Subscribe{Topics: []string{"t"}, UserData: userData("second").ByName})
+
+	r.wantJoinWithData("second")
+}
+
+func TestFirstJoinWaitsForUserData(t *testing.T) {
+	r := newJoiningRig(t, Config{UserData: dataWait})
+	r.wantNoRequest()
+	r.wantWakeAt(dataWait)
+
+	r.step(userData("first"))
+
+	r.wantJoinWithData("first")
+}
+
+func TestJoinWithRequiredMemberIDDoesNotWaitForUserData(t *testing.T) {
+	r := newJoiningRig(t, Config{UserData: dataWait})
+	r.step(userData("first"))
+
+	r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
+
+	r.wantJoinWithData("first")
+}
+
+// newAwaitingDataRig returns a member that joined with this user data. It has
+// just got its assignment, and waits for new data.
+func newAwaitingDataRig(t *testing.T, first UserData) *rig {
+	t.Helper()
+	r := newJoiningRig(t, Config{UserData: dataWait})
+	r.step(first)
+	r.completeRound(1, 0, 1)
+	r.finishCallback()
+	return r
+}
+
+func TestJoinSendsEarlierUserDataOnceWaitIsOver(t *testing.T) {
+	r := newAwaitingDataRig(t, userData("first"))
+	r.now += dataWait - 1
+	r.rejoin()
+	r.wantNoRequest()
+	r.wantWakeAt(r.now + 1)
+
+	r.wake()
+
+	r.wantJoinWithData("first")
+}
+
+func TestRetriedJoinSendsUserDataThatCameLate(t *testing.T) {
+	r := newAwaitingDataRig(t, userData("first"))
+	r.rejoin()
+	r.advance(dataWait)
+	r.reply(wire.JoinReply{Code: wire.CoordinatorLoading})
+
+	r.step(userData("late"))
+	r.advance(2 * time.Second) // longer than the backoff
+
+	r.wantJoinWithData("late")
+}
+
+func TestJoinDoesNotWaitIfUserDataCameAfterAssignment(t *testing.T) {
+	r := newAwaitingDataRig(t, userData("first"))
+	r.step(userData("in time"))
+
+	r.rejoin()
+
+	r.wantJoinWithData("in time")
+}
+
+func TestStartTimeGoesOnlyToAssignorsThatAskForIt(t *testing.T) {
+	started := time.UnixMilli(1_700_000_000_123)
+	tests := map[string]struct {
+		askedBy []string
+		want    time.Time
 	}{
-		"fresh":   {changingData("fresh"), "fresh"},
-		"emptied": {UserData{ByName: map[string][]byte{"c": nil}, Changing: true}, "nothing"},
-		"failed":  {UserData{ByName: map[string][]byte{}, Changing: true}, "earlier"},
-		"stuck":   {UserData{}, "earlier"},
-		"late":    {Tick{}, "earlier"},
-	} {
+		"no assignor":      {},
+		"another assignor": {askedBy: []string{"other"}},
+		"this assignor":    {askedBy: []string{"c"}, want: started},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := newRefreshRig(t)
-			r.step(Rejoin{Reason: "test"})
-			r.wantSent("")
-			r.now += time.Second
-			r.step(test.result)
-			r.wantSent(test.want)
-			r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
-			r.wantSent(test.want)
+			r := newJoiningRig(t, Config{UserData: time.Second, Started: started})
+			r.now += time.Second / 2
+			r.step(UserData{ByName: map[string][]byte{}, Uptime: test.askedBy})
+			r.completeRound(1, 0, 1)
+			r.finishCallback()
+			r.step(UserData{}) // a hook hangs
+
+			r.rejoin()
+
+			if got := r.sentUserData().Started; !got.Equal(test.want) {
+				t.Errorf("UserData.Started = %v, want %v", got, test.want)
+			}
 		})
 	}
 }
 
-func TestSecondRoundKeepsUserData(t *testing.T) {
-	for name, test := range map[string]struct {
+// newRefreshingRig returns a member that has asked for fresh user data before
+// it rejoins. Its latest data is "earlier".
+func newRefreshingRig(t *testing.T) *rig {
+	t.Helper()
+	r := newAwaitingDataRig(t, changingData("first"))
+	r.step(changingData("earlier"))
+
+	r.rejoin()
+	r.wantRefresh()
+	return r
+}
+
+func TestChangingUserDataIsRefreshedOnceBeforeJoin(t *testing.T) {
+	tests := map[string]struct {
+		result Input
+		want   string
+	}{
+		"fresh":      {result: changingData("fresh"), want: "fresh"},
+		"emptied":    {result: UserData{ByName: map[string][]byte{"c": nil}, Changing: true}, want: "nothing"},
+		"hook fails": {result: UserData{ByName: map[string][]byte{}, Changing: true}, want: "earlier"},
+		"hook hangs": {result: UserData{}, want: "earlier"},
+		"late":       {result: Tick{}, want: "earlier"},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newRefreshingRig(t)
+
+			r.now += dataWait
+			r.step(test.result)
+
+			r.wantJoinWithData(test.want)
+			r.reply(wire.JoinReply{Code: wire.MemberIDRequired, MemberID: "me"})
+			r.wantJoinWithData(test.want)
+		})
+	}
+}
+
+// newSecondRoundRig returns a member that joined with the user data "fresh",
+// and has revoked t-1. It waits for new data before the follow-up rebalance.
+func newSecondRoundRig(t *testing.T) *rig {
+	t.Helper()
+	r := newRefreshingRig(t)
+	r.step(changingData("fresh"))
+	r.completeRound(2, 0)
+	r.finishCallback()
+	return r
+}
+
+func TestSecondRoundSendsLatestUserData(t *testing.T) {
+	tests := map[string]struct {
 		results []Input
 		want    string
 	}{
-		"emptied":  {[]Input{UserData{ByName: map[string][]byte{"c": nil}}}, "nothing"},
-		"failed":   {[]Input{UserData{ByName: map[string][]byte{}}}, "fresh"},
-		"stuck":    {[]Input{UserData{}}, "fresh"},
-		"late":     {nil, "fresh"},
-		"outdated": {[]Input{OutdatedUserData{map[string][]byte{"c": []byte("outdated")}}}, "outdated"},
-		"replaced": {[]Input{OutdatedUserData{map[string][]byte{"c": nil}}, userData("latest")}, "latest"},
-	} {
+		"emptied":    {results: []Input{UserData{ByName: map[string][]byte{"c": nil}}}, want: "nothing"},
+		"hook fails": {results: []Input{UserData{ByName: map[string][]byte{}}}, want: "fresh"},
+		"hook hangs": {results: []Input{UserData{}}, want: "fresh"},
+		"late":       {want: "fresh"},
+		"outdated":   {results: []Input{OutdatedUserData{ByName: userData("outdated").ByName}}, want: "outdated"},
+		"outdated, then replaced": {
+			results: []Input{OutdatedUserData{ByName: map[string][]byte{"c": nil}}, userData("latest")},
+			want:    "latest",
+		},
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			r := newRefreshRig(t)
-			r.step(Rejoin{Reason: "test"})
-			r.step(changingData("fresh"))
-			r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-			r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
-			r.step(CallbackDone{ID: r.out.Callback.ID})
+			r := newSecondRoundRig(t)
 
 			for _, result := range test.results {
 				r.step(result)
 			}
-			if _, sent := r.sentAlong(); !sent {
-				r.now += time.Second
-				r.step(Tick{})
+			if !sends[wire.Join](r) {
+				r.advance(dataWait)
 			}
-			r.wantSent(test.want)
+
+			r.wantJoinWithData(test.want)
 		})
 	}
 }
 
-func TestSecondRoundRefreshesNoUserData(t *testing.T) {
-	r := newRefreshRig(t)
-	r.step(Rejoin{Reason: "test"})
-	r.step(changingData("fresh"))
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0)})
-	r.step(CallbackDone{ID: r.out.Callback.ID})
+func TestSecondRoundDoesNotRefreshUserData(t *testing.T) {
+	r := newSecondRoundRig(t)
+
 	r.step(changingData("after the first round"))
-	r.wantSent("after the first round")
+
+	r.wantJoinWithData("after the first round")
 }
 
-func TestRejoinDuringARefreshGetsItsOwn(t *testing.T) {
-	r := newRefreshRig(t)
-	r.step(Rejoin{Reason: "one change"})
-	r.step(Rejoin{Reason: "another"})
-	r.step(changingData("one change"))
-	r.wantSent("one change")
-	r.reply(wire.JoinReply{MemberID: "me", Generation: 2, Protocol: "c", Leader: "other"})
-	r.reply(wire.SyncReply{Assignment: assignment(t, 0, 1)})
-	r.step(changingData("both"))
-	r.wantSent("")
-	r.step(changingData("both"))
-	r.wantSent("both")
+func TestRejoinDuringRefreshGetsItsOwnRefreshAndRound(t *testing.T) {
+	r := newRefreshingRig(t)
+
+	r.rejoin()
+	r.step(changingData("first change"))
+
+	r.wantJoinWithData("first change")
+
+	r.completeRound(2, 0, 1)
+	r.step(changingData("both changes"))
+
+	r.wantRefresh()
+	r.step(changingData("both changes"))
+	r.wantJoinWithData("both changes")
 }

@@ -1,0 +1,120 @@
+package membership
+
+import (
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/group/wire"
+)
+
+func TestObserversGetWholeAssignment(t *testing.T) {
+	r := newJoiningRig(t, Config{})
+	r.reply(asFollower(3))
+
+	r.syncWithHints(protocol.UserData{Assignor: []byte("x")}, 0)
+
+	got := r.out.Assigned
+	if got == nil || got.Generation != 3 || got.Protocol != "c" || got.Leader != "other" || len(got.UserData) == 0 {
+		t.Fatalf("Step().Assigned = %+v, want generation 3, protocol c, leader other and user data", got)
+	}
+	r.wantPartitions("Step().Assigned.Partitions", got.Partitions, "t[0]")
+	r.wantLossCode(wire.None)
+}
+
+func TestMalformedAssignmentMakesDynamicMemberLeave(t *testing.T) {
+	r := newJoiningRig(t, Config{})
+	r.reply(asFollower(1))
+
+	r.reply(wire.SyncReply{Assignment: []byte{0}})
+
+	if got, want := wantRequest[wire.Leave](r).Reason, "bad assignment"; got != want {
+		t.Errorf("LeaveGroup.Reason = %q, want %q", got, want)
+	}
+	r.reply(wire.LeaveReply{})
+	r.wantEndWithAnyError()
+}
+
+func TestMalformedAssignmentEndsStaticMember(t *testing.T) {
+	r := newJoiningRig(t, Config{InstanceID: "i"})
+	r.reply(asFollower(1))
+
+	r.reply(wire.SyncReply{Assignment: []byte{0}})
+
+	r.wantEndWithAnyError()
+}
+
+// The assignment in a slow response may be stale.
+func TestHeartbeatFollowsSlowSyncAtOnce(t *testing.T) {
+	tests := map[string]struct {
+		syncTakes     time.Duration
+		wantHeartbeat bool
+	}{
+		"one heartbeat interval": {syncTakes: 3 * time.Second},
+		"longer":                 {syncTakes: 3*time.Second + 1, wantHeartbeat: true},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newJoiningRig(t, Config{})
+			r.reply(asFollower(1))
+
+			r.now += test.syncTakes
+			r.sync(0)
+
+			wantRequestIf[wire.Heartbeat](r, test.wantHeartbeat)
+		})
+	}
+}
+
+// After a missed rebalance, the partitions may have had another owner.
+func TestRemovedPartitionsAreLostAfterMissedRound(t *testing.T) {
+	tests := map[string]struct {
+		generation int32
+		want       Kind
+	}{
+		"next generation":    {generation: 2, want: Revoke},
+		"skipped generation": {generation: 3, want: Lost},
+	}
+	for name, test := range tests {
+		t.Run(name, func(t *testing.T) {
+			r := newStableRig(t, Config{})
+			r.rejoin()
+
+			r.completeRound(test.generation, 0)
+
+			r.wantCallback(test.want, "t[1]")
+		})
+	}
+}
+
+func TestMissedRoundAffectsOnlyNextAssignment(t *testing.T) {
+	r := newStableRig(t, Config{})
+	r.rejoin()
+	r.completeRound(3, 0)
+	lost := r.wantCallback(Lost, "t[1]")
+	r.wantLossCode(wire.IllegalGeneration)
+	r.stepKeepingOutput(CallbackDone{ID: lost.ID})
+
+	r.completeRound(4)
+
+	r.wantCallback(Revoke, "t[0]")
+}
+
+func TestAssignmentResetsBackoff(t *testing.T) {
+	r := newJoiningRig(t, Config{Session: 20 * time.Second})
+	for range 3 {
+		r.reply(wire.JoinReply{Code: wire.CoordinatorLoading})
+		r.awaitRequest()
+	}
+	r.completeRound(1, 0)
+
+	for r.m.State() == Stable { // until a heartbeat times out
+		r.wake()
+	}
+	failed := r.now
+	r.awaitRequest()
+
+	if got, most := r.now-failed, 120*time.Millisecond; got > most {
+		t.Errorf("backoff = %v, want at most %v", got, most)
+	}
+}
