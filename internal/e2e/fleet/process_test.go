@@ -126,7 +126,7 @@ func samePartition(response []byte) []byte {
 	for range members {
 		body = append(body, ints(1, 0, 1, 0, null)...) // partition 0 of topic 0, no user data
 	}
-	return body
+	return append(body, 0) // no fallback assigned
 }
 
 func ints(values ...int32) []byte {

@@ -5,26 +5,29 @@
 // [Response] for each [Request], in order, until its input ends. A process that
 // cannot start writes the reason to standard error and exits.
 //
+// The jar and assignctl are upgraded together, so every change to a message
+// needs a new version. The greeting of any version starts with the same two
+// fields, by which the jar refuses a process of another version.
+//
 // # Encoding
 //
 // Integers are big-endian, as java.io.DataOutputStream writes them. A message
-// is an int32 size, at most [MaxMessage], and a body. Readers ignore bytes
-// after the last field that they know. A missing optional field is 0 or null.
+// is an int32 size, at most [MaxMessage], and a body.
 //
+//	bool    int8, 1 or 0
 //	bytes   int32 length, -1 for null, and so many bytes
 //	string  the same, in UTF-8
 //	[x]     int32 count, and so many x
 //
-// # Messages of version 1
+// # Messages of version 2
 //
 //	greeting
 //	  string  "assignkit"
 //	  int32   version
 //	  string  protocol name
-//	  int8    1 if cooperative, else 0
-//	  bytes   user data for the subscription of a classic member
-//	  int8    optional: features, the sum of 1 for member requests, 2 for hooks
-//	          and 4 for polls
+//	  bool    cooperative
+//	  bool    hooks: the strategy needs every join and assigned request
+//	  bool    polls: the policy can change, so a leader should poll
 //
 //	request
 //	  int8    kind: 1 from a classic leader, 2 from a broker
@@ -44,7 +47,7 @@
 //	    [int32 topic index, [int32 partition]]  owned partitions; from a
 //	             broker, the member's last target
 //	    bytes    user data
-//	  string  optional: the group's name
+//	  string  the group's name; null from a broker
 //
 //	response
 //	  string  error; nothing follows unless it is null
@@ -52,9 +55,9 @@
 //	  [member], in the order of the request
 //	    [int32 topic index, [int32 partition]]  assigned partitions
 //	    bytes  user data
-//	  int8    optional: 1 if a fallback or the last resort assigned
+//	  bool    a fallback or the last resort assigned
 //
-//	member request, if the greeting has the feature
+//	member request
 //	  int8      kind: 3 describe, 4 join, 5 assigned, 6 poll
 //	  int32     timeout in milliseconds
 //	  [string]  labels, as KEY=VALUE
@@ -62,8 +65,8 @@
 //	  string    conversion
 //	  string    rack
 //	  [string]  subscribed topics; nothing follows if the kind is 3
-//	  bytes     optional, and only if the kind is 4: user data of the response
-//	            to the member's last join; nothing follows
+//	  bytes     only if the kind is 4: user data of the response to the
+//	            member's last join, or null; nothing follows
 //	  string    group; nothing follows unless the kind is 5
 //	  string    member id
 //	  int32     generation
@@ -73,8 +76,8 @@
 //	member response
 //	  string  error; nothing follows unless it is null
 //	  bytes   user data for the subscription
-//	  int8    optional: 1 if a static member may have changed; after a poll,
-//	          1 if a new policy would move partitions
+//	  bool    a static member may have changed; after a poll,
+//	          a new policy would move partitions
 //
 // The directory testdata has samples, for other implementations.
 //

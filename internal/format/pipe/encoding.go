@@ -83,8 +83,7 @@ func (r *reader) bytes() []byte {
 
 func (r *reader) string() string { return string(r.bytes()) }
 
-// flag reads an optional boolean at the end of a message.
-func (r *reader) flag() bool { return r.offset < len(r.data) && r.fixed(1)[0] != 0 }
+func (r *reader) bool() bool { return r.fixed(1)[0] != 0 }
 
 func (r *reader) rack() string {
 	b := r.bytes()
@@ -149,10 +148,11 @@ func (w *writer) message() []byte {
 func (w *writer) int8(n int8)   { w.data = append(w.data, byte(n)) }
 func (w *writer) int32(n int32) { w.data = binary.BigEndian.AppendUint32(w.data, uint32(n)) }
 
-// flag writes an optional boolean at the end of a message.
-func (w *writer) flag(set bool) {
+func (w *writer) bool(set bool) {
 	if set {
 		w.int8(1)
+	} else {
+		w.int8(0)
 	}
 }
 

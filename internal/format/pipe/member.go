@@ -30,7 +30,7 @@ type MemberRequest struct {
 	Topics []string
 
 	// LastJoin is the user data of the response to the member's last Join. It is
-	// set only if Kind is Join, and is optional.
+	// set only if Kind is Join, and is nil before the first.
 	LastJoin []byte
 
 	// The remaining fields are set only if Kind is Assigned. Poll has Group too.
@@ -65,7 +65,7 @@ func (q *MemberRequest) Encode() []byte {
 	w.string(q.Conversion)
 	w.string(q.Rack)
 	writeList(w, q.Topics, w.string)
-	if q.Kind == Join && q.LastJoin != nil {
+	if q.Kind == Join {
 		w.bytes(q.LastJoin)
 	}
 	if q.Kind >= Assigned {
@@ -91,7 +91,7 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 		Labels: readList(r, 4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
 		Topics: readList(r, 4, r.string),
 	}
-	if q.Kind == Join && r.offset < len(r.data) {
+	if q.Kind == Join {
 		q.LastJoin = r.bytes()
 	}
 	if q.Kind >= Assigned {
@@ -116,7 +116,7 @@ func (p *MemberResponse) Encode() []byte {
 	w.nullable(p.Error)
 	if p.Error == "" {
 		w.bytes(p.UserData)
-		w.flag(p.Changed)
+		w.bool(p.Changed)
 	}
 	return w.message()
 }
@@ -126,7 +126,7 @@ func DecodeMemberResponse(body []byte) (*MemberResponse, error) {
 	r := &reader{data: body}
 	p := &MemberResponse{Error: r.string()}
 	if p.Error == "" {
-		p.UserData, p.Changed = r.bytes(), r.flag()
+		p.UserData, p.Changed = r.bytes(), r.bool()
 	}
 	if r.err != nil {
 		return nil, fmt.Errorf("invalid response: %w", r.err)

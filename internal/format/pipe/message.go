@@ -7,7 +7,7 @@ import (
 
 const (
 	magic   = "assignkit"
-	version = 1
+	version = 2
 )
 
 // A Greeting is the first message from "assignctl serve". It signals that the
@@ -15,20 +15,9 @@ const (
 type Greeting struct {
 	Protocol    string
 	Cooperative bool
-	UserData    []byte
-	Features    Features
+	Hooks       bool // the strategy needs every Join and Assigned request
+	Polls       bool // the policy can change, so a leader should send Poll requests
 }
-
-// Features is a bit set of the extensions to protocol version 1 that a process
-// supports or needs.
-type Features int8
-
-// The bits of [Features].
-const (
-	MemberRequests Features = 1 << iota // the process responds to a [MemberRequest]
-	Hooks                               // the strategy needs every Join and Assigned request
-	Polls                               // the policy can change, so a leader should send Poll requests
-)
 
 // A Kind is the type of a request.
 type Kind int8
@@ -45,7 +34,7 @@ type Request struct {
 	Timeout time.Duration
 	Topics  []Topic
 	Members []Member
-	Group   string // empty if the sender is a broker, or a jar that does not support [MemberRequest]
+	Group   string // empty if the sender is a broker
 }
 
 // A Topic has a name in a [Classic] request, and an id in a [Broker] request.
@@ -90,15 +79,9 @@ func (g *Greeting) Encode() []byte {
 	w.string(magic)
 	w.int32(version)
 	w.string(g.Protocol)
-	if g.Cooperative {
-		w.int8(1)
-	} else {
-		w.int8(0)
-	}
-	w.bytes(g.UserData)
-	if g.Features != 0 {
-		w.int8(int8(g.Features))
-	}
+	w.bool(g.Cooperative)
+	w.bool(g.Hooks)
+	w.bool(g.Polls)
 	return w.message()
 }
 
@@ -122,9 +105,7 @@ func (q *Request) Encode() []byte {
 		writeList(w, m.Owned, w.partitions)
 		w.bytes(m.UserData)
 	})
-	if q.Group != "" {
-		w.string(q.Group)
-	}
+	w.nullable(q.Group)
 	return w.message()
 }
 
@@ -140,7 +121,7 @@ func (p *Response) Encode() []byte {
 		writeList(w, a.Partitions, w.partitions)
 		w.bytes(a.UserData)
 	})
-	w.flag(p.Degraded)
+	w.bool(p.Degraded)
 	return w.message()
 }
 
@@ -168,9 +149,7 @@ func DecodeRequest(body []byte) (*Request, error) {
 			Subscribed: r.subscription(), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
 		}
 	})
-	if r.offset < len(body) {
-		q.Group = r.string()
-	}
+	q.Group = r.string()
 	if r.err != nil {
 		return nil, fmt.Errorf("invalid request: %w", r.err)
 	}
@@ -186,7 +165,7 @@ func DecodeResponse(body []byte, q *Request) (*Response, error) {
 		p.Members = readList(r, 8, func() Assignment {
 			return Assignment{Partitions: readList(r, 8, r.partitions), UserData: r.bytes()}
 		})
-		p.Degraded = r.flag()
+		p.Degraded = r.bool()
 	}
 	if r.err != nil {
 		return nil, fmt.Errorf("invalid response: %w", r.err)

@@ -23,7 +23,7 @@ const (
 	// forgetAfter is how long a group is kept without a request from its leader.
 	forgetAfter = time.Hour
 	// trustFor is how long after a poll the accepted policy still holds. Another
-	// leader may have accepted a newer one since, and an old jar never polls.
+	// leader may have accepted a newer one since.
 	trustFor = time.Minute
 )
 

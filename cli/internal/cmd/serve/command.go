@@ -20,13 +20,13 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 const long = `Compute assignments for the assignors in assignkit-assignor.jar, which run in a
 Java consumer or in a broker. The jar starts this command and exchanges binary
-messages with it. For JSON lines, use 'assignctl assign'.
+messages with it, so upgrade the two together. For JSON lines, use
+'assignctl assign'.
 
 Logs go to standard error. The command exits when its standard input ends.
 
@@ -54,8 +54,6 @@ type options struct {
 	io       *iostreams.Streams
 	strategy string
 	table    string
-	labels   []string
-	capacity int32
 	connect  connect.Options
 }
 
@@ -69,7 +67,7 @@ func newCommand(o *options) *cobra.Command {
 		Use:   "serve --strategy SPEC",
 		Short: "Compute assignments for a Java consumer or a broker",
 		Long:  long,
-		Example: `  assignctl serve --strategy 'rules:policy.yaml?cooperative' --label tier=gold
+		Example: `  assignctl serve --strategy 'rules:policy.yaml?cooperative'
   assignctl serve --strategy rules:policy.yaml --member-table members.yaml \
     --brokers localhost:9092`,
 		Args: cobra.NoArgs,
@@ -79,35 +77,18 @@ func newCommand(o *options) *cobra.Command {
 	flags.SortFlags = false
 	flags.StringVarP(&o.strategy, "strategy", "s", "", "the strategy, as a `SPEC` such as rules:policy.yaml")
 	membertable.AddFlag(cmd, &o.table)
-	flags.StringArrayVar(&o.labels, "label", nil, "a label of the Java consumer, `KEY=VALUE`; may be repeated")
-	flags.Int32Var(&o.capacity, "capacity", 1,
-		"the Java consumer takes `N` times as much load as a member with capacity 1")
 	connect.AddFlags(cmd, &o.connect)
 	specs.CompleteMemberFlag(cmd, "strategy", false)
 	return cmd
 }
 
-// check validates the command line, and returns the member's labels and
-// capacity.
-func (o *options) check() (*protocol.UserData, error) {
-	if o.strategy == "" {
-		return nil, cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
-	}
-	self, err := settingsOf(o.labels, o.capacity, "--label", "--capacity")
-	if err != nil {
-		return nil, &cmdutil.UsageError{Err: err}
-	}
-	if o.io.InTerminal || o.io.OutTerminal {
-		return nil, cmdutil.Usage("serve reads and writes binary messages, so it cannot use a terminal")
-	}
-	return self, nil
-}
-
 // run sets up the server, and responds to requests until its input ends.
 func (o *options) run(ctx context.Context) (err error) {
-	self, err := o.check()
-	if err != nil {
-		return err
+	if o.strategy == "" {
+		return cmdutil.Usage("--strategy is missing; see '%s strategies'", o.io.Name)
+	}
+	if o.io.InTerminal || o.io.OutTerminal {
+		return cmdutil.Usage("serve reads and writes binary messages, so it cannot use a terminal")
 	}
 
 	service := &server{log: slog.New(slog.NewTextHandler(o.io.Err, nil)), led: map[string]*ledGroup{}}
@@ -142,7 +123,7 @@ func (o *options) run(ctx context.Context) (err error) {
 		service.background.Go(func() { service.names.run(ctx) })
 	}
 
-	greeting, err := service.start(ctx, self.Labels, self.Capacity)
+	greeting, err := service.start(ctx)
 	if err != nil {
 		return err
 	}

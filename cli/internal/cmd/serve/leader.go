@@ -13,12 +13,6 @@ import (
 
 // assignForLeader assigns a classic group as assignkit's consumer would.
 func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]pipe.Assignment, error) {
-	if request.Group == "" && features(s.assignor)&pipe.Hooks != 0 {
-		s.oldJar.Do(func() {
-			s.log.Warn("the jar is too old to call a strategy's UserData at each join, or its OnAssignment")
-		})
-	}
-
 	// The host takes members as JoinGroup carries them, so encode their
 	// subscriptions again.
 	sent := groupOf(request)

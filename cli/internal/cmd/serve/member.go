@@ -9,41 +9,32 @@ import (
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/adapter"
-	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// settingsOf validates a member's labels and capacity, and returns them as user
-// data. labelName and capacityName name the two settings in errors.
-func settingsOf(labels []string, capacity int32, labelName, capacityName string) (*protocol.UserData, error) {
-	if capacity < 1 || capacity > strategy.MaxCapacity {
-		return nil, fmt.Errorf("%s %d: must be from 1 to %d", capacityName, capacity, strategy.MaxCapacity)
+// settingsOf validates a member's settings, and returns them as user data.
+func settingsOf(q *pipe.MemberRequest) (*protocol.UserData, error) {
+	if q.Capacity < 1 || q.Capacity > strategy.MaxCapacity {
+		return nil, fmt.Errorf("assignkit.capacity %d: must be from 1 to %d", q.Capacity, strategy.MaxCapacity)
 	}
-	u := &protocol.UserData{Labels: map[string]string{}}
-	if capacity > 1 { // omit the default capacity, as assignkit's consumer does
-		u.Capacity = capacity
+	conversion, known := protocol.Conversions[q.Conversion]
+	if !known {
+		return nil, fmt.Errorf("assignkit.conversion %q: must be auto, allow or refuse", q.Conversion)
 	}
-	for _, label := range labels {
+
+	u := &protocol.UserData{Labels: map[string]string{}, Conversion: conversion}
+	if q.Capacity > 1 { // omit the default capacity, as assignkit's consumer does
+		u.Capacity = q.Capacity
+	}
+	for _, label := range q.Labels {
 		key, value, ok := strings.Cut(label, "=")
 		key, value = strings.TrimSpace(key), strings.TrimSpace(value) // a properties file may have spaces around "="
 		if !ok || key == "" {
-			return nil, fmt.Errorf("%s %s: must be KEY=VALUE", labelName, label)
+			return nil, fmt.Errorf("assignkit.labels %s: must be KEY=VALUE", label)
 		}
 		u.Labels[key] = value
 	}
 	return u, nil
-}
-
-func features(a strategy.Assignor) pipe.Features {
-	all := pipe.MemberRequests
-	_, provides := strategy.As[strategy.UserDataProvider](a)
-	if _, listens := strategy.As[strategy.Notifier](a); provides || listens {
-		all |= pipe.Hooks
-	}
-	if describe.CanChange(a) {
-		all |= pipe.Polls
-	}
-	return all
 }
 
 func (s *server) respondToMember(ctx context.Context, body []byte) (response pipe.MemberResponse, err error) {
@@ -55,14 +46,9 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 		response.Changed = s.poll(ctx, q.Group)
 		return response, nil
 	}
-	self, err := settingsOf(q.Labels, q.Capacity, "assignkit.labels", "assignkit.capacity")
+	self, err := settingsOf(q)
 	if err != nil {
 		return response, err
-	}
-	var known bool
-	self.Conversion, known = protocol.Conversions[q.Conversion]
-	if !known {
-		return response, fmt.Errorf("assignkit.conversion %q: must be auto, allow or refuse", q.Conversion)
 	}
 	slices.Sort(q.Topics)
 	if q.Kind == pipe.Assigned {

@@ -122,6 +122,15 @@ func TestInvalidMembers(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+
+	for _, capacity := range []int32{0, -1, strategy.MaxCapacity + 1} {
+		q := memberRequest(pipe.Describe, "auto")
+		q.Capacity = capacity
+		want := fmt.Sprintf("assignkit.capacity %d: must be from 1", capacity)
+		if got := p.askMember(q).Error; !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 func TestStaticRestart(t *testing.T) {

@@ -210,14 +210,20 @@ func clusterWith(t testing.TB, options embedded.Options) *embedded.Cluster {
 
 func TestLeader(t *testing.T) {
 	spec, _ := policy(t)
-	p := start(t, "-s", spec, "--label", "tier = gold", "--capacity", "3")
-	data, _ := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3}).AppendBinary(nil)
-	want := pipe.Greeting{
-		Protocol: "cooperative-gold", Cooperative: true, UserData: data, Features: pipe.MemberRequests | pipe.Polls,
+	p := start(t, "-s", spec)
+	greeting := pipe.Greeting{Protocol: "cooperative-gold", Cooperative: true, Polls: true}
+	if want := greeting.Encode()[4:]; !bytes.Equal(p.greeting, want) {
+		t.Errorf("greeting = %q, want %q", p.greeting, want)
 	}
-	if !bytes.Equal(p.greeting, want.Encode()[4:]) {
-		t.Errorf("greeting %q", p.greeting)
+
+	gold := memberRequest(pipe.Describe, "auto", "tier = gold")
+	gold.Capacity = 3
+	data := p.askMember(gold).UserData
+	want, _ := (&protocol.UserData{Labels: map[string]string{"tier": "gold"}, Capacity: 3}).AppendBinary(nil)
+	if !bytes.Equal(data, want) {
+		t.Errorf("user data = %q, want %q", data, want)
 	}
+
 	q := request(nil)
 	p.expect(q, "[0 4] [0 4]", "4 ineligible")
 	q.Members[1].UserData = data
@@ -431,10 +437,6 @@ func TestCannotStart(t *testing.T) {
 		"-s nonsense":                       "nonsense",
 		"-s rules:missing.yaml":             "missing.yaml",
 		"-s range --member-table missing":   "member table: open missing",
-		"-s range --capacity 0":             "must be from 1",
-		"-s range --label tier":             "must be KEY=VALUE",
-		"-s range --capacity -1":            "--capacity -1",
-		"-s sticky --label a=b":             "sticky?cooperative",
 		"-s range --command-config missing": "missing",
 		"-s range --brokers embedded":       "does not support",
 	} {

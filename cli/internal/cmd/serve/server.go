@@ -27,7 +27,6 @@ type server struct {
 	table    *membertable.File
 	names    *topicNames // nil without --brokers
 	log      *slog.Logger
-	oldJar   sync.Once // warns once that the calling Java assignor is outdated
 
 	ledMu      sync.Mutex
 	led        map[string]*ledGroup // by name
@@ -40,19 +39,22 @@ type server struct {
 }
 
 // start prepares the assignor, so that the first request does not wait for it.
-func (s *server) start(ctx context.Context, labels map[string]string, capacity int32) (*pipe.Greeting, error) {
+func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 	describe.LogTo(s.assignor, s.log)
 	var err error
-	s.host, err = adapter.New(s.assignor, adapter.Options{Labels: labels, Capacity: capacity, Logger: s.log})
+	s.host, err = adapter.New(s.assignor, adapter.Options{Logger: s.log})
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
 	if err := s.startPlugins(ctx); err != nil {
 		return nil, err
 	}
+
+	_, provides := strategy.As[strategy.UserDataProvider](s.assignor)
+	_, listens := strategy.As[strategy.Notifier](s.assignor)
 	return &pipe.Greeting{
-		Protocol: s.host.Name(), Cooperative: s.host.Cooperative(), UserData: s.host.UserData(nil),
-		Features: features(s.assignor),
+		Protocol: s.host.Name(), Cooperative: s.host.Cooperative(),
+		Hooks: provides || listens, Polls: describe.CanChange(s.assignor),
 	}, nil
 }
 

@@ -82,15 +82,10 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         settings = Settings.parse(Side.CLIENT, properties);
         groupId = String.valueOf(properties.get("group.id"));
         self = Settings.self(properties);
-        String clientId = String.valueOf(properties.get("client.id"));
-        lease = new ConsumerLease(settings, clientId, this);
+        lease = new ConsumerLease(settings, String.valueOf(properties.get("client.id")), this);
         try {
             greeting = lease.supervisor().greeting();
-            if (greeting.takesMemberRequests()) {
-                description = check(lease.supervisor().callPatiently(self.describe())).userData();
-            } else {
-                useOldProcess(clientId);
-            }
+            description = check(lease.supervisor().callPatiently(self.describe())).userData();
         } catch (IOException e) {
             lease.release();
             throw new ConfigException("Starting " + settings.command() + " failed: " + e.getMessage());
@@ -101,20 +96,6 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
             LOG.warn("This kafka-clients is too old to read racks from subscriptions. As leader of group {}, it sees "
                     + "member.rack only of members that put it into their user data, as this jar does.", groupId);
         }
-    }
-
-    private void useOldProcess(String clientId) throws IOException {
-        if (!self.conversion().equals("auto")) {
-            throw new IOException("assignkit.conversion needs a newer assignctl");
-        }
-        LOG.warn("{} is older than this jar. Upgrade it for a plugin's UserData and OnAssignment, and for rebalances "
-                + "after a last resort or a static member's change.", settings.command().get(0));
-        ConsumerLease shared = lease;
-        lease = new ConsumerLease(settings.withFlags(self), clientId, this);
-        Supervisor supervisor = lease.supervisor();
-        shared.release();
-        greeting = supervisor.greeting();
-        description = greeting.memberData();
     }
 
     @Override
@@ -139,7 +120,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         led = false;
         failed = null;
         try {
-            if (greeting.hasHooks()) {
+            if (greeting.hooks()) {
                 lastJoin = check(lease.supervisor().call(self.join(topics, lastJoin), System.nanoTime())).userData();
             }
         } catch (IOException e) {
@@ -161,7 +142,7 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         if (failed != null) { // retry only now, as Kafka clears rejoin requests when a rebalance ends
             recoverLater(lease.supervisor(), failed);
             failed = null;
-        } else if (led && greeting.takesPolls()) {
+        } else if (led && greeting.polls()) {
             background = Child.daemon("policy",
                     new PolicyPoller(lease, lease.supervisor(), self.poll(groupId), groupId));
             background.start();
@@ -169,11 +150,10 @@ public final class ClientAssignor implements ConsumerPartitionAssignor, Configur
         previous = mayBeEager ? new Previous(metadata.generationId(), List.copyOf(assignment.partitions())) : null;
         // A restarted static member may have received its previous instance's
         // assignment.
-        boolean suspect = greeting.takesMemberRequests() && !led && metadata.groupInstanceId().isPresent()
-                && !metadata.memberId().equals(memberId);
+        boolean suspect = !led && metadata.groupInstanceId().isPresent() && !metadata.memberId().equals(memberId);
         memberId = metadata.memberId();
         try {
-            if (suspect || greeting.hasHooks()) {
+            if (suspect || greeting.hooks()) {
                 var request = self.assigned(subscribed, assignment, metadata);
                 suspect &= check(lease.supervisor().call(request, System.nanoTime())).changed();
             }

@@ -55,18 +55,6 @@ record Settings(List<String> command, Duration timeout, boolean placeUnowned, St
                 properties.get("client.rack") instanceof String rack ? rack.trim() : "");
     }
 
-    /**
-     * Returns settings that pass labels and capacity as command-line flags. An
-     * older assignctl needs the flags, because it cannot receive these values
-     * in a request.
-     */
-    Settings withFlags(Self self) {
-        List<String> longer = new ArrayList<>(command);
-        self.labels().forEach(label -> addFlag(longer, "--label", label));
-        addFlag(longer, "--capacity", self.capacity() == 1 ? null : self.capacity());
-        return new Settings(List.copyOf(longer), timeout, placeUnowned, name, resources);
-    }
-
     private static ConfigDef definition(Side side) {
         Validator text = new ConfigDef.NonEmptyString();
         ConfigDef all = new ConfigDef();

@@ -17,24 +17,17 @@ import java.util.function.IntFunction;
 
 /** The messages of the pipe protocol that "assignctl serve" speaks. */
 final class Wire {
+    static final int VERSION = 2;
     static final int MAX_GREETING = 1 << 20;
     private static final int MAX_MESSAGE = 256 << 20;
-    private static final int VERSION = 1;
 
-    /** The first message that assignctl sends after it starts. */
-    record Greeting(String name, boolean cooperative, byte[] memberData, int features) {
-        boolean takesMemberRequests() {
-            return (features & 1) != 0;
-        }
-
-        boolean hasHooks() {
-            return (features & 2) != 0;
-        }
-
-        boolean takesPolls() {
-            return (features & 4) != 0;
-        }
-    }
+    /**
+     * The first message that assignctl sends after it starts.
+     *
+     * @param hooks whether the strategy needs to hear of every join and assignment
+     * @param polls whether the policy can change while the process runs
+     */
+    record Greeting(String name, boolean cooperative, boolean hooks, boolean polls) { }
 
     /** Either an error, or an assignment for each member with an optional warning. */
     record Response(String error, String warning, List<Share> shares, boolean degraded) { }
@@ -61,13 +54,15 @@ final class Wire {
         }
         int version = need(in, Integer.BYTES).getInt();
         if (version != VERSION) {
-            throw new ProtocolException("pipe protocol version " + version + "; this jar needs " + VERSION);
+            throw new ProtocolException("assignctl has version " + version + " of the pipe protocol, and "
+                    + "assignkit-assignor.jar has version " + VERSION + "; upgrade "
+                    + (version < VERSION ? "assignctl to the jar's release" : "the jar to assignctl's release"));
         }
         String name = string(in);
         if (name == null || name.isEmpty()) {
             throw new ProtocolException("the greeting names no protocol");
         }
-        return new Greeting(name, need(in, 1).get() != 0, bytes(in), optional(in));
+        return new Greeting(name, bool(in), bool(in), bool(in));
     }
 
     static Request<Response> request(Group group) {
@@ -78,7 +73,8 @@ final class Wire {
         return new Request<>(ms -> sized(new Output().int32(0).int8(kind).int32(ms).raw(fields.toArray())),
                 MAX_GREETING, in -> {
                     String error = string(in);
-                    return new MemberResponse(error, error == null ? bytes(in) : null, optional(in) != 0);
+                    return error != null ? new MemberResponse(error, null, false)
+                            : new MemberResponse(null, bytes(in), bool(in));
                 });
     }
 
@@ -104,7 +100,7 @@ final class Wire {
             member.owned().forEach((topic, partitions) -> out.int32(topic).int32s(partitions));
             out.bytes(member.userData());
         }
-        return sized(group.name() == null ? out : out.string(group.name()));
+        return sized(out.string(group.name()));
     }
 
     private static byte[] sized(Output out) {
@@ -158,7 +154,7 @@ final class Wire {
             }
             shares.add(new Share(partitions, bytes(in)));
         }
-        return new Response(null, warning, shares, optional(in) != 0);
+        return new Response(null, warning, shares, bool(in));
     }
 
     /** Reads the length of a list whose elements have four bytes or more. */
@@ -183,8 +179,8 @@ final class Wire {
         return bytes;
     }
 
-    private static int optional(ByteBuffer in) {
-        return in.hasRemaining() ? in.get() : 0;
+    private static boolean bool(ByteBuffer in) throws ProtocolException {
+        return need(in, 1).get() != 0;
     }
 
     private static byte[] bytes(ByteBuffer in) throws ProtocolException {

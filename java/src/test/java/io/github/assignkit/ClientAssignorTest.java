@@ -1,6 +1,7 @@
 package io.github.assignkit;
 
 import static io.github.assignkit.FakeProcess.eventually;
+import static org.junit.jupiter.api.Assertions.assertArrayEquals;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
@@ -38,6 +39,9 @@ import org.junit.jupiter.params.provider.ValueSource;
 import org.slf4j.Logger;
 
 class ClientAssignorTest {
+    /** The bytes of a request's size, kind and timeout. */
+    private static final int REQUEST_HEAD = 9;
+
     private final ClientAssignor assignor = new ClientAssignor();
     private FakeProcess process;
 
@@ -48,11 +52,15 @@ class ClientAssignorTest {
 
     @Test
     void followsTheProcess() throws IOException {
-        process.greet("cooperative-gold", true, new byte[] {1, 2});
+        process.greet("cooperative-gold", true, false);
+        process.send("description", FakeProcess.memberResponse(new byte[] {1, 2}));
         process.send("response", FakeProcess.response(List.of(List.of(0), List.of(2, 3))));
-        assignor.configure(process.properties("assignkit.labels", "tier=gold, zone=a", "assignkit.capacity", 3));
-        assertEquals(List.of("serve", "--strategy", "fake", "--label", "tier=gold", "--label", "zone=a",
-                "--capacity", "3"), process.lines("arguments"));
+        assignor.configure(process.properties("assignkit.labels", "tier=gold, zone=a", "assignkit.capacity", 3,
+                "assignkit.conversion", "refuse"));
+        assertEquals(List.of("serve", "--strategy", "fake"), process.lines("arguments"));
+        byte[] described = process.bytes("described");
+        assertArrayEquals(new Output().int32(2).string("tier=gold").string("zone=a").int32(3).string("refuse")
+                .string("").int32(0).toArray(), Arrays.copyOfRange(described, REQUEST_HEAD, described.length));
         assertEquals("cooperative-gold", assignor.name());
         assertTrue(assignor.supportedProtocols().contains(RebalanceProtocol.COOPERATIVE));
         assertEquals(ByteBuffer.wrap(new byte[] {1, 2}), assignor.subscriptionUserData(Set.of()));
@@ -62,14 +70,11 @@ class ClientAssignorTest {
     @ParameterizedTest
     @ValueSource(strings = {"cat refusal", "exit 1"})
     void failedJoinKeepsTheUserData(String failure) throws IOException {
-        int memberRequestsAndHooks = 3;
-        process.send("greeting", new Output().string("assignkit").int32(1).string("cooperative-fake").int8(1)
-                .bytes(null).int8(memberRequestsAndHooks));
-        process.send("response", new Output().string(null).bytes(new byte[] {1}));
+        process.greet("cooperative-fake", true, true);
         assignor.configure(process.properties());
 
         byte[] supplied = "supplied".getBytes(StandardCharsets.UTF_8);
-        process.send("response", new Output().string(null).bytes(supplied));
+        process.send("response", FakeProcess.memberResponse(supplied));
         assertEquals(ByteBuffer.wrap(supplied), assignor.subscriptionUserData(Set.of()));
 
         process.send("refusal", new Output().string("no data"));
@@ -114,7 +119,7 @@ class ClientAssignorTest {
     @ParameterizedTest
     @ValueSource(strings = {"sticky", "gold"})
     void eagerMembersKeepTheirLastAssignment(String protocol) throws IOException {
-        process.greet(protocol, false, null);
+        process.greet(protocol, false, false);
         process.send("response", new Output().string("bad rule"));
         assignor.configure(process.properties());
         assertEquals(List.of(RebalanceProtocol.EAGER), assignor.supportedProtocols());
@@ -130,15 +135,26 @@ class ClientAssignorTest {
     }
 
     @Test
-    void oldProcessCannotTakeConversion() {
-        String message = assertThrows(ConfigException.class,
-                () -> assignor.configure(process.properties("assignkit.conversion", "refuse"))).getMessage();
-        assertTrue(message.contains("assignkit.conversion needs a newer assignctl"), message);
+    void processOfVersion1FailsTheConstruction() throws IOException {
+        ByteBuffer greeting = WireTest.sample("greeting-v1");
+        process.send("greeting", new Output().raw(Wire.take(greeting, greeting.remaining())));
+        String message = assertThrows(ConfigException.class, () -> assignor.configure(process.properties()))
+                .getMessage();
+        assertTrue(message.endsWith("assignctl has version 1 of the pipe protocol, and assignkit-assignor.jar has "
+                + "version 2; upgrade assignctl to the jar's release"), message);
+    }
+
+    @Test
+    void refusedDescriptionFailsTheConstruction() throws IOException {
+        process.send("description", new Output().string("bad label"));
+        String message = assertThrows(ConfigException.class, () -> assignor.configure(process.properties()))
+                .getMessage();
+        assertTrue(message.endsWith("bad label"), message);
     }
 
     @Test
     void stickyUserDataIsKafkas() throws IOException {
-        process.greet("sticky", false, null);
+        process.greet("sticky", false, false);
         assignor.configure(process.properties());
         assertEquals(rejoin(new StickyAssignor(), 1, 3).userData(), rejoin(assignor, 1, 3).userData());
     }

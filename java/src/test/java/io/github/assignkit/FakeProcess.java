@@ -24,6 +24,11 @@ final class FakeProcess {
             . ./on-ready
             while dd bs=65536 count=1 of=next 2>/dev/null && [ -s next ]; do
                 mv next request
+                if [ $(od -An -tu1 -j4 -N1 request) = 3 ]; then # a consumer asks for its description
+                    cp request described
+                    cat description
+                    continue
+                fi
                 echo >>requests
                 . ./on-request
             done
@@ -43,7 +48,8 @@ final class FakeProcess {
         on("start", "");
         on("ready", "");
         on("request", RESPOND);
-        greet("cooperative-fake", true, null);
+        greet("cooperative-fake", true, false);
+        send("description", memberResponse(null));
     }
 
     Map<String, Object> properties(Object... more) {
@@ -59,9 +65,9 @@ final class FakeProcess {
         replace("on-" + event, (script + "\n").getBytes(StandardCharsets.UTF_8));
     }
 
-    void greet(String name, boolean cooperative, byte[] memberData) throws IOException {
-        send("greeting", new Output().string("assignkit").int32(1).string(name).int8(cooperative ? 1 : 0)
-                .bytes(memberData));
+    void greet(String name, boolean cooperative, boolean hooks) throws IOException {
+        send("greeting", new Output().string("assignkit").int32(Wire.VERSION).string(name).int8(cooperative ? 1 : 0)
+                .int8(hooks ? 1 : 0).int8(0));
     }
 
     void send(String message, Output body) throws IOException {
@@ -78,7 +84,15 @@ final class FakeProcess {
     static Output response(List<List<Integer>> members) {
         Output out = new Output().string(null).string(null).int32(members.size());
         members.forEach(partitions -> out.int32(1).int32(0).int32s(partitions).bytes(null));
-        return out;
+        return out.int8(0);
+    }
+
+    static Output memberResponse(byte[] userData) {
+        return new Output().string(null).bytes(userData).int8(0);
+    }
+
+    byte[] bytes(String file) throws IOException {
+        return Files.readAllBytes(dir.resolve(file));
     }
 
     List<String> lines(String file) throws IOException {

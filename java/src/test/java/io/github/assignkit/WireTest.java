@@ -47,9 +47,10 @@ class WireTest {
     }
 
     @Test
-    void anotherVersionIsRejected() {
-        ByteBuffer greeting = ByteBuffer.wrap(new Output().string("assignkit").int32(2).toArray());
-        assertEquals("pipe protocol version 2; this jar needs 1",
+    void laterVersionIsRejected() {
+        ByteBuffer greeting = ByteBuffer.wrap(new Output().string("assignkit").int32(3).toArray());
+        assertEquals("assignctl has version 3 of the pipe protocol, and assignkit-assignor.jar has version 2; "
+                + "upgrade the jar to assignctl's release",
                 assertThrows(ProtocolException.class, () -> Wire.decodeGreeting(greeting)).getMessage());
     }
 
@@ -59,21 +60,23 @@ class WireTest {
                 List.of(new Topic("orders", Uuid.ZERO_UUID, 2, List.of(List.of("a", "b"), List.of("b"))),
                         new Topic("payments", Uuid.ZERO_UUID, 1, List.of(List.of()))),
                 List.of(new Member("m1", "gold-1", "a", 7, bits(3), Map.of(0, List.of(0, 1)), new byte[] {1, 2, 3}),
-                        new Member("m2", null, null, -1, bits(1), Map.of(), null)));
+                        new Member("m2", null, null, -1, bits(1), Map.of(), null)), "g");
         Group broker = new Group(Side.BROKER, false,
                 List.of(new Topic(null, new Uuid(1, 2), 2, List.of(List.of("a"), List.of("b")))),
                 List.of(new Member("m1", "gold-1", "a", -1, bits(1), Map.of(0, List.of(1)), null)));
         assertArrayEquals(sample("request-classic").array(), Wire.encodeRequest(classic, 5000));
         assertArrayEquals(sample("request-broker").array(), Wire.encodeRequest(broker, 500));
-        assertEquals("cooperative-sticky", Wire.decodeGreeting(sample("greeting")).name());
+        assertEquals(new Wire.Greeting("cooperative-sticky", true, false, true),
+                Wire.decodeGreeting(sample("greeting")));
         assertEquals("it failed", Wire.decodeResponse(sample("response-error"), classic).error());
         Wire.Response response = Wire.decodeResponse(sample("response"), classic);
         assertEquals("careful", response.warning());
+        assertTrue(response.degraded());
         assertEquals(Map.of(0, List.of(0), 1, List.of(0)), response.shares().get(0).partitions());
         assertArrayEquals(new byte[] {4, 5}, response.shares().get(0).userData());
     }
 
-    private static ByteBuffer sample(String name) throws IOException {
+    static ByteBuffer sample(String name) throws IOException {
         byte[] message = Files.readAllBytes(Path.of("../internal/format/pipe/testdata", name + ".bin"));
         return ByteBuffer.wrap(message).position(Integer.BYTES);
     }
@@ -92,7 +95,7 @@ class WireTest {
         return new Output().string(null).string(null).int32(3)
                 .int32(1).int32(0).int32s(first).bytes(null)
                 .int32(1).int32(0).int32s(second).bytes(null)
-                .int32(0).bytes(null);
+                .int32(0).bytes(null).int8(0);
     }
 
     private static Member member(String id, long topicBits, List<Integer> owned) {
