@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
+	"github.com/assignkit/assignkit/internal/atomicfile"
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/strictyaml"
 	"github.com/assignkit/assignkit/internal/limited"
@@ -222,22 +224,10 @@ func (l *Lock) Write(path string) error {
 		return err
 	}
 
-	// A rename is atomic only within a file system, so write next to the
-	// target.
-	temp, err := os.CreateTemp(filepath.Dir(path), ".assignors-*.lock")
-	if err != nil {
+	return atomicfile.Write(path, 0o644, func(w io.Writer) error {
+		_, err := w.Write(data)
 		return err
-	}
-	defer os.Remove(temp.Name()) //nolint:errcheck // after a successful rename, the file no longer exists
-	_, err = temp.Write(data)
-	chmodErr := temp.Chmod(0o644)
-	syncErr := temp.Sync()
-	closeErr := temp.Close()
-	err = errors.Join(err, chmodErr, syncErr, closeErr)
-	if err != nil {
-		return err
-	}
-	return os.Rename(temp.Name(), path)
+	})
 }
 
 // encode returns the content of the lock file. It does not modify l.
