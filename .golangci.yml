@@ -96,6 +96,7 @@ linters:
             - "${config-path}/internal/host/**"
             - "${config-path}/internal/offsetstore/**"
             - "${config-path}/internal/partitionlist/**"
+            - "${config-path}/internal/pluginfile/**"
             - "!$test"
           deny:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}
@@ -129,6 +130,7 @@ linters:
         layer-8:
           list-mode: lax
           files:
+            - "${config-path}/internal/atomicfile/**"
             - "${config-path}/internal/balance/**"
             - "${config-path}/internal/delay/**"
             - "${config-path}/internal/eventqueue/**"
@@ -136,6 +138,7 @@ linters:
             - "${config-path}/internal/lazy/**"
             - "${config-path}/internal/call/**"
             - "${config-path}/internal/owner/**"
+            - "${config-path}/internal/pluginerr/**"
             - "${config-path}/internal/suggest/**"
             - "!$test"
           deny:

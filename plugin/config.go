@@ -3,8 +3,11 @@ package plugin
 import (
 	"cmp"
 	"log/slog"
-	"path/filepath"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/plugin/internal/private"
+	"github.com/assignkit/assignkit/plugin/internal/supervisor"
 )
 
 // Config selects the plugins that may run and sets their limits. The zero value
@@ -42,14 +45,26 @@ type Config struct {
 
 // withDefaults replaces unset fields with their defaults.
 func (c Config) withDefaults() Config {
-	c.Lock = cmp.Or(c.Lock, DefaultLock)
-	if len(c.Folders) == 0 {
-		c.Folders = []string{filepath.Dir(c.Lock)}
-	}
+	c.Lock, c.Folders = pluginfile.Defaults(c.Lock, c.Folders)
 	c.StartTimeout = cmp.Or(c.StartTimeout, 5*time.Second)
 	c.CallTimeout = cmp.Or(c.CallTimeout, 5*time.Second)
 	c.NoticeTimeout = cmp.Or(c.NoticeTimeout, time.Second)
-	c.Memory = max(0, cmp.Or(c.Memory, 2<<30))
+	c.Memory = cmp.Or(c.Memory, 2<<30)
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return c
+}
+
+// forSupervisors returns the settings of supervisors that share a new private
+// folder.
+func (c Config) forSupervisors() supervisor.Config {
+	c = c.withDefaults()
+	return supervisor.Config{
+		StartTimeout:  c.StartTimeout,
+		CallTimeout:   c.CallTimeout,
+		NoticeTimeout: c.NoticeTimeout,
+		Memory:        max(0, c.Memory),
+		Private:       &private.Folder{Base: c.Private},
+		Logger:        c.Logger,
+		NewError:      newError,
+	}
 }

@@ -1,51 +1,52 @@
 package plugin
 
 import (
-	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/pluginerr"
 )
 
 // Errors that this package wraps. Test for them with [errors.Is].
 var (
 	// ErrNotLocked means that the lock file has no entry for the plugin on this
 	// platform.
-	ErrNotLocked = errors.New("the plugin is not locked")
+	ErrNotLocked = pluginerr.ErrNotLocked
 	// ErrChanged means that the executable's SHA-256, or the description that
 	// it reports, differs from the lock file.
-	ErrChanged = errors.New("the plugin is not the one that was locked")
+	ErrChanged = pluginerr.ErrChanged
 	// ErrNotFound means that no folder has an executable of that name.
-	ErrNotFound = errors.New("no such plugin")
+	ErrNotFound = pluginerr.ErrNotFound
 	// ErrUnsafe means that a name, folder or file was rejected as unsafe, for
 	// example because other users could replace the plugin.
-	ErrUnsafe = errors.New("not safe")
+	ErrUnsafe = pluginerr.ErrUnsafe
 	// ErrLock means that the lock file is malformed or has a newer format
 	// version.
-	ErrLock = errors.New("malformed lock file")
+	ErrLock = pluginerr.ErrLock
 	// ErrStart means that the plugin did not become ready. It could not be
 	// executed, exited, timed out, or uses another version of the plugin
 	// protocol.
-	ErrStart = errors.New("the plugin did not start")
+	ErrStart = pluginerr.ErrStart
 	// ErrPrivate means that the [Config.Private] folder is missing, full or not
 	// writable, or that its path is too long. An error that wraps it also wraps
 	// ErrStart.
-	ErrPrivate = errors.New("the folder that plugins are copied to cannot be used")
+	ErrPrivate = pluginerr.ErrPrivate
 	// ErrCrashed means that the plugin exited or closed the connection during a
 	// call.
-	ErrCrashed = errors.New("the plugin crashed")
+	ErrCrashed = pluginerr.ErrCrashed
 	// ErrUnresponsive means that the plugin timed out and was killed.
-	ErrUnresponsive = errors.New("the plugin did not respond in time")
+	ErrUnresponsive = pluginerr.ErrUnresponsive
 	// ErrBackoff means that the plugin failed repeatedly, and its next restart
 	// is delayed.
-	ErrBackoff = errors.New("the plugin's restart is delayed")
+	ErrBackoff = pluginerr.ErrBackoff
 	// ErrAnswer means that the plugin's response is malformed or does not match
 	// the group.
-	ErrAnswer = errors.New("the plugin's response is invalid")
+	ErrAnswer = pluginerr.ErrAnswer
 	// ErrTooLarge means that a request or response exceeds the maximum message
 	// size.
-	ErrTooLarge = errors.New("message too large")
+	ErrTooLarge = pluginerr.ErrTooLarge
 	// ErrClosed means that the catalog or the assignor has been closed.
-	ErrClosed = errors.New("the plugin is closed")
+	ErrClosed = pluginerr.ErrClosed
 )
 
 // An Error reports a failed operation on a plugin.
@@ -69,3 +70,7 @@ func (e *Error) Error() string {
 }
 
 func (e *Error) Unwrap() error { return e.Err }
+
+func newError(plugin, op string, cause error, output string) error {
+	return &Error{Plugin: plugin, Op: op, Err: cause, Stderr: output}
+}

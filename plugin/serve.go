@@ -1,24 +1,9 @@
 package plugin
 
 import (
-	"fmt"
-	"io"
-	"log/slog"
-	"os"
-	"os/signal"
-	"path/filepath"
-	"syscall"
-	"time"
-
-	hclog "github.com/hashicorp/go-hclog"
-	goplugin "github.com/hashicorp/go-plugin"
-	"google.golang.org/grpc"
-
+	"github.com/assignkit/assignkit/plugin/internal/server"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// closeTime limits how long an assignor's Close may take at shutdown.
-const closeTime = 300 * time.Millisecond
 
 // Serve is a plugin's entire main function. It passes the host's calls to the
 // given assignor. When the host stops the plugin or dies, Serve returns or
@@ -50,61 +35,9 @@ const closeTime = 300 * time.Millisecond
 //
 // Unless GOGC is set, Serve lets up to 32 MiB more garbage accumulate between
 // collections.
-func Serve(assignor strategy.Assignor) {
-	if assignor == nil {
-		panic("plugin: Serve: no assignor")
-	}
-	if os.Getenv(handshake.MagicCookieKey) != handshake.MagicCookieValue {
-		fmt.Fprintf(os.Stderr, "%[1]s is an assignor plugin (%[2]s) and must be started by a host. To use it, lock "+
-			"it:\n  assignctl plugin lock %[1]s\n",
-			filepath.Base(os.Args[0]), assignor.Name())
-		os.Exit(1)
-	}
+func Serve(assignor strategy.Assignor) { server.Serve(assignor) }
 
-	stdout, stderr := os.Stdout, os.Stderr
-	slog.SetDefault(slog.New(newLogHandler(os.Stderr)))
-
-	// Discard SIGTERM through a channel that nobody reads, because children
-	// would inherit signal.Ignore.
-	signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
-	collectLate()
-	go exitWithHost(os.Stdin, assignor)
-
-	goplugin.Serve(&goplugin.ServeConfig{
-		HandshakeConfig: handshake,
-		VersionedPlugins: pluginSets(&grpcPlugin{served: assignor, began: func() {
-			// Restore the original stdout and stderr, because go-plugin's pipes
-			// lose the last output before a crash.
-			os.Stdout, os.Stderr = stdout, stderr
-		}}),
-		GRPCServer: func(o []grpc.ServerOption) *grpc.Server { return grpc.NewServer(serverOptions(o)...) },
-		Logger:     hclog.New(&hclog.LoggerOptions{Level: hclog.Error, Output: os.Stderr, JSONFormat: true}),
-	})
-}
-
-// exitWithHost exits when standard input closes, which means that the host has
-// stopped the plugin or died.
-func exitWithHost(stdin io.Reader, assignor strategy.Assignor) {
-	_, _ = io.Copy(io.Discard, stdin)
-
-	// The process must exit even if the assignor's Close hangs or panics.
-	closed := make(chan struct{})
-	go func() {
-		defer close(closed)
-		var err error
-		defer func() {
-			if err != nil {
-				slog.Error("closing the assignor failed", "error", err)
-			}
-		}()
-		defer strategy.Recover(&err)
-		err = strategy.Close(assignor)
-	}()
-
-	select {
-	case <-closed:
-	case <-time.After(closeTime):
-		slog.Warn("the assignor did not close in time", "time", closeTime)
-	}
-	os.Exit(0)
-}
+// Versioner is an optional interface through which a served assignor reports a
+// human-readable version, such as "1.4.0". The default is the main module's
+// version from the build information, or "0.0.0" if there is none.
+type Versioner interface{ Version() string }

@@ -100,13 +100,13 @@ func (s *specLoader) load(spec strategy.Spec) (*Assignor, error) {
 	}
 
 	if spec.Value("timeout", "") != "" {
-		assignor.timeouts.call = time.Duration(millis) * time.Millisecond
-		assignor.supervisor.extendStartTimeout(assignor.timeouts.call)
+		assignor.inner.Timeouts.Call = time.Duration(millis) * time.Millisecond
+		assignor.inner.Supervisor.ExtendStartTimeout(assignor.inner.Timeouts.Call)
 	}
 
 	// Closing the assignor also gives up its share of the catalog.
-	releasePlugin := assignor.release
-	assignor.release = func() error {
+	releasePlugin := assignor.inner.Release
+	assignor.inner.Release = func() error {
 		pluginErr := releasePlugin()
 		catalogErr := catalogs.release(shared)
 		return errors.Join(pluginErr, catalogErr)

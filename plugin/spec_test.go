@@ -9,10 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/assignkit/assignkit/plugin/internal/plugintest"
+	"github.com/assignkit/assignkit/plugin/internal/supervisor"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -20,8 +20,8 @@ import (
 // registerPlugin registers the "plugin" specification once.
 var registerPlugin = sync.OnceFunc(func() {
 	strategy.Register("plugin", Definition(Config{
-		CallTimeout:  patience,
-		StartTimeout: patience,
+		CallTimeout:  plugintest.Patience,
+		StartTimeout: plugintest.Patience,
 		Logger:       slog.New(slog.DiscardHandler),
 	}))
 })
@@ -31,8 +31,8 @@ var registerPlugin = sync.OnceFunc(func() {
 func lockedFolder(t *testing.T) string {
 	t.Helper()
 	registerPlugin()
-	dir := folder(t)
-	executable(t, dir, "sticky")
+	dir := plugintest.Folder(t)
+	plugintest.Install(t, dir, "sticky")
 	lockAgain(t, dir)
 	return filepath.Join(dir, DefaultLock)
 }
@@ -40,8 +40,8 @@ func lockedFolder(t *testing.T) string {
 func lockAgain(t *testing.T, dir string) {
 	t.Helper()
 	p, err := Describe(context.Background(), Config{
-		CallTimeout:  patience,
-		StartTimeout: patience,
+		CallTimeout:  plugintest.Patience,
+		StartTimeout: plugintest.Patience,
 		Logger:       slog.New(slog.DiscardHandler),
 	}, filepath.Join(dir, "assignor-sticky"))
 	if err != nil {
@@ -73,7 +73,7 @@ func parse(t *testing.T, spec, lock string) (strategy.Assignor, *Assignor) {
 
 func askOnce(t *testing.T, a strategy.Assignor) {
 	t.Helper()
-	for _, g := range testGroups() {
+	for _, g := range supervisor.SelfTestGroups() {
 		answer, err := a.Assign(context.Background(), g)
 		if err == nil {
 			err = strategy.Validate(g, &answer, strategy.ProtocolOf(a))
@@ -96,13 +96,13 @@ func TestSpecsShareAProcess(t *testing.T) {
 	first, firstPlugin := parse(t, "plugin:sticky", lock)
 	second, secondPlugin := parse(t, "plugin:sticky?cooperative&timeout=123456", lock)
 
-	if firstPlugin.supervisor != secondPlugin.supervisor {
+	if firstPlugin.inner.Supervisor != secondPlugin.inner.Supervisor {
 		t.Error("the specifications have two supervisors, want one")
 	}
 	if opened() != 1 {
 		t.Errorf("%d catalogs are open, want 1", opened())
 	}
-	firstTimeout, secondTimeout := firstPlugin.timeouts.call, secondPlugin.timeouts.call
+	firstTimeout, secondTimeout := firstPlugin.inner.Timeouts.Call, secondPlugin.inner.Timeouts.Call
 	if secondTimeout.Milliseconds() != 123456 || firstTimeout == secondTimeout {
 		t.Errorf("call timeouts = %v and %v, want 123456 ms for the second only", firstTimeout, secondTimeout)
 	}
@@ -232,25 +232,3 @@ var registerFallback = sync.OnceFunc(func() {
 		New: func(strategy.Spec) (strategy.Assignor, error) { return sticky.Assignor{}, nil },
 	})
 })
-
-// Specifications may be parsed concurrently, and share one supervisor.
-func TestStartTimeoutNeverShrinks(t *testing.T) {
-	s := newSupervisor("p", slog.New(slog.DiscardHandler), nil)
-	defer s.close()
-
-	var next atomic.Int64
-	var parsers sync.WaitGroup
-	for range 4 {
-		parsers.Go(func() {
-			for range 100_000 {
-				timeout := time.Duration(next.Add(1))
-				s.extendStartTimeout(timeout)
-				if got := s.leastStartTimeout(); got < timeout {
-					t.Errorf("the start timeout is %v, want at least %v", got, timeout)
-					return
-				}
-			}
-		})
-	}
-	parsers.Wait()
-}

@@ -1,9 +1,9 @@
 package plugin
 
 import (
-	"errors"
-	"slices"
 	"time"
+
+	"github.com/assignkit/assignkit/plugin/internal/supervisor"
 )
 
 // Stats holds a plugin's state and counters. The state is that of the latest
@@ -38,48 +38,19 @@ type Causes struct {
 	Other        int64
 }
 
-// refusals lists the errors for a plugin that is missing or not allowed to run.
-var refusals = []error{ErrNotFound, ErrNotLocked, ErrChanged, ErrUnsafe}
-
-// count counts a failure under the first cause that it matches.
-func (c *Causes) count(err error) {
-	switch {
-	case isAny(err, refusals...):
-		c.Refused++
-	case isAny(err, ErrStart):
-		c.Start++
-	case isAny(err, ErrCrashed):
-		c.Crash++
-	case isAny(err, ErrUnresponsive):
-		c.Unresponsive++
-	case isAny(err, ErrAnswer, ErrTooLarge):
-		c.Answer++
-	default:
-		c.Other++
+func statsOf(stats supervisor.Stats) Stats {
+	return Stats{
+		Plugin:          stats.Plugin,
+		Version:         stats.Version,
+		Running:         stats.Running,
+		Starts:          stats.Starts,
+		Answers:         stats.Answers,
+		Failures:        stats.Failures,
+		Causes:          Causes(stats.Causes),
+		LastFailure:     stats.LastFailure,
+		LastFailureTime: stats.LastFailureTime,
+		Retry:           stats.Retry,
+		Assigns:         stats.Assigns,
+		AssignTime:      stats.AssignTime,
 	}
-}
-
-func isAny(err error, targets ...error) bool {
-	return slices.ContainsFunc(targets, func(e error) bool { return errors.Is(err, e) })
-}
-
-// recordAssign counts a finished Assign call and records its duration.
-func (s *supervisor) recordAssign(began time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.stats.Assigns++
-	s.stats.AssignTime += time.Since(began)
-}
-
-func (s *supervisor) snapshot() Stats {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-
-	out := s.stats
-	out.Plugin = s.name
-	if s.image != nil {
-		out.Running = s.image.current != nil
-		out.Retry = s.image.backoff.until
-	}
-	return out
 }

@@ -2,10 +2,8 @@ package plugin
 
 import (
 	"context"
-	"errors"
-	"log/slog"
-	"path/filepath"
-	"strings"
+
+	"github.com/assignkit/assignkit/plugin/internal/supervisor"
 )
 
 // Unlocked starts the executable at path as a plugin and returns it as an
@@ -14,35 +12,18 @@ import (
 // pass to the plugin. cfg.Lock and cfg.Folders are ignored. The caller must
 // close the assignor.
 func Unlocked(ctx context.Context, cfg Config, path string, environment ...string) (*Assignor, error) {
-	a, _, err := startUnlocked(ctx, cfg, path, environment)
-	return a, err
+	inner, err := supervisor.Unlocked(ctx, cfg.forSupervisors(), path, environment...)
+	if err != nil {
+		return nil, err
+	}
+	return &Assignor{inner}, nil
 }
 
-// startUnlocked is like [Unlocked], but also returns the [image] that describes
-// the running executable.
-func startUnlocked(ctx context.Context, cfg Config, path string, environment []string) (*Assignor, *image, error) {
-	cfg = cfg.withDefaults()
-	name := strings.TrimPrefix(filepath.Base(path), FilePrefix)
-	folder := &private{base: cfg.Private}
-	img := &image{cfg: cfg, private: folder, path: path, environment: environment}
-	supervisor := newSupervisor(name, cfg.Logger.With(slog.String("plugin", name)), img)
-	closeAll := func() error {
-		supervisor.close()
-		return folder.remove()
-	}
-
-	// Without a lock file, only a running process can supply the description.
-	proc, err := supervisor.acquire(ctx)
-	if err != nil {
-		closeErr := closeAll()
-		return nil, nil, errors.Join(err, closeErr)
-	}
-	supervisor.release(proc)
-
-	described := decodeDescription(proc.described)
-	if err := described.check(); err != nil {
-		closeErr := closeAll()
-		return nil, nil, errors.Join(supervisor.fail("describe", err), closeErr)
-	}
-	return newAssignor(supervisor, described, cfg, closeAll), img, nil
+// Describe runs the executable at path, without checking it against a lock
+// file. It reads the plugin's description, runs a self-test, and returns a lock
+// file entry. environment names the host's environment variables to pass to the
+// plugin. cfg.Lock and cfg.Folders are ignored.
+func Describe(ctx context.Context, cfg Config, path string, environment ...string) (Locked, error) {
+	entry, err := supervisor.Describe(ctx, cfg.forSupervisors(), path, environment...)
+	return Locked(entry), err
 }

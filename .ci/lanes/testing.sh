@@ -24,7 +24,8 @@ race() (
 	export CGO_ENABLED=1
 	$long || GOFLAGS=${GOFLAGS/ -tags=e2e/}
 	GOFLAGS+=' -gcflags=all=-dwarf=false'
-	packages=(./consumer/... ./franzbalancer ./plugin ./plugin/metrics ./callbacks/... ./strategy ./internal/expression
+	packages=(./consumer/... ./franzbalancer ./plugin ./plugin/metrics ./plugin/internal/{logs,private,process,server,suite,supervisor}
+		./callbacks/... ./strategy ./internal/expression
 		./internal/testkit/tune ./internal/kafka/{conn,embedded,transport} ./internal/format/trace ./cli/internal/cluster/{connect,live})
 	if $long; then
 		packages+=(./cli/internal/{cmd,report,input,output}/... ./cli/internal/cluster/listoffsets ./simulation ./strategies/standard ./examples/tested)

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -55,7 +55,7 @@ func Completions(before string) []string {
 		}
 		out = append(out, before+name+"\t"+d.Summary)
 	}
-	lock, err := plugin.ReadLock(plugin.DefaultLock)
+	lock, err := pluginfile.ReadLock(pluginfile.DefaultLock)
 	if err != nil {
 		return out
 	}

@@ -107,13 +107,7 @@ func (s *site) install(version string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	lock, err := plugin.ReadLock(s.lock())
-	if os.IsNotExist(err) {
-		lock, err = &plugin.Lock{}, nil
-	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	var lock plugin.Lock
 	lock.Add(locked)
 	if err := lock.Write(s.lock()); err != nil {
 		s.t.Fatal(err)

@@ -31,7 +31,7 @@ func TestLocked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if locked.SHA256[plugin.AnyPlatform] == "" || locked.Version != "1.0.0" || !slices.Equal(locked.Environment, []string{"PATH"}) {
+	if locked.SHA256["any"] == "" || locked.Version != "1.0.0" || !slices.Equal(locked.Environment, []string{"PATH"}) {
 		t.Errorf("locked is %+v", locked)
 	}
 	var lock plugin.Lock

@@ -85,7 +85,7 @@ func lockPlugin(t *testing.T) string {
 	must(os.WriteFile(path, binary, 0o700))
 	locked, err := plugin.Describe(t.Context(), plugin.Config{StartTimeout: patience, CallTimeout: patience}, path, dirVariable)
 	must(err)
-	lock := plugin.Lock{Version: plugin.LockVersion}
+	var lock plugin.Lock
 	lock.Add(locked)
 	must(lock.Write(file))
 	return file

@@ -12,13 +12,14 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func main() {
-	switch name := strings.TrimPrefix(filepath.Base(os.Args[0]), plugin.FilePrefix); name {
+	switch name := strings.TrimPrefix(filepath.Base(os.Args[0]), pluginfile.FilePrefix); name {
 	case "broken":
 		fmt.Fprintln(os.Stderr, "out of order")
 		os.Exit(7)

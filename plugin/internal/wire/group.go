@@ -2,7 +2,8 @@
 // messages. Decoders check all indexes and counts, so that another process
 // cannot cause a panic or an unbounded allocation.
 //
-// All functions are pure. Package plugin manages connections and processes.
+// It also has the settings on which a host and a plugin must agree. All
+// functions are pure.
 package wire
 
 import (

@@ -4,14 +4,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 // A build is a plugin's executable for one platform.
 type build struct{ path, platform, sum string }
 
 func readBuild(path string) (build, error) {
-	platform, sum, err := host.Sum(path)
+	platform, sum, err := pluginfile.Sum(path)
 	return build{path, platform, sum}, err
 }
 
@@ -35,15 +35,17 @@ func readBuilds(paths []string) ([]build, error) {
 }
 
 func (b build) runsHere() bool {
-	return b.platform == host.Platform() || b.platform == host.AnyPlatform
+	return b.platform == pluginfile.Platform() || b.platform == pluginfile.AnyPlatform
 }
 
 // isListed reports whether a lock file has the build's checksum for its plugin
 // and platform.
-func (b build) isListed(l *host.Lock) bool {
+func (b build) isListed(l *pluginfile.Lock) bool {
 	p, ok := l.Find(nameOf(b.path))
 	return ok && p.SHA256[b.platform] == b.sum
 }
 
 // isPluginPath reports whether a file is named like a plugin's executable.
-func isPluginPath(path string) bool { return strings.HasPrefix(filepath.Base(path), host.FilePrefix) }
+func isPluginPath(path string) bool {
+	return strings.HasPrefix(filepath.Base(path), pluginfile.FilePrefix)
+}

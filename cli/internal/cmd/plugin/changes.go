@@ -8,13 +8,13 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 // clone copies a lock file's contents, so that they can be compared after
 // edits.
-func clone(l *host.Lock) *host.Lock {
-	out := &host.Lock{Version: l.Version, Plugins: slices.Clone(l.Plugins)}
+func clone(l *pluginfile.Lock) *pluginfile.Lock {
+	out := &pluginfile.Lock{Version: l.Version, Plugins: slices.Clone(l.Plugins)}
 	for i := range out.Plugins {
 		out.Plugins[i].SHA256 = maps.Clone(out.Plugins[i].SHA256)
 	}
@@ -22,7 +22,7 @@ func clone(l *host.Lock) *host.Lock {
 }
 
 // appendChanges describes the named plugins' lock entries and how they changed.
-func appendChanges(dst []byte, before, after *host.Lock, names []string) []byte {
+func appendChanges(dst []byte, before, after *pluginfile.Lock, names []string) []byte {
 	for _, name := range names {
 		was, known := before.Find(name)
 		is, there := after.Find(name)
@@ -41,7 +41,7 @@ func appendChanges(dst []byte, before, after *host.Lock, names []string) []byte 
 }
 
 // changed describes the differences between two entries.
-func changed(was, is host.Locked) string {
+func changed(was, is pluginfile.Locked) string {
 	var changes []string
 	differs := func(name, was, is string) {
 		if was != is {
@@ -84,7 +84,7 @@ func changed(was, is host.Locked) string {
 
 // appendAllowed appends a lock entry's assignor, protocol version, environment
 // variables and checksums.
-func appendAllowed(dst []byte, p host.Locked) []byte {
+func appendAllowed(dst []byte, p pluginfile.Locked) []byte {
 	dst = fmt.Appendf(dst, "  assignor     %s\n  protocol     %d\n  environment  %s\n", output.Clean(kind(p)), p.Protocol, environment(p))
 	for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
 		dst = fmt.Appendf(dst, "  sha256 for %s\n    %s\n", platform, p.SHA256[platform])
@@ -94,7 +94,7 @@ func appendAllowed(dst []byte, p host.Locked) []byte {
 
 // kind describes a plugin's assignor name, rebalance protocol, hooks and
 // signals.
-func kind(p host.Locked) string {
+func kind(p pluginfile.Locked) string {
 	text := p.Assignor + ", " + p.Rebalance
 	if p.UserData {
 		text += ", sends user data when joining"
@@ -111,7 +111,7 @@ func kind(p host.Locked) string {
 	return text
 }
 
-func environment(p host.Locked) string {
+func environment(p pluginfile.Locked) string {
 	if len(p.Environment) == 0 {
 		return "empty"
 	}

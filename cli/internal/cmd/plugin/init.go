@@ -20,7 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	"github.com/assignkit/assignkit/plugin/python"
 )
 
@@ -86,7 +86,7 @@ func languages() []string {
 
 func (o *initOptions) check() error {
 	switch {
-	case !host.ValidName(o.name):
+	case !pluginfile.ValidName(o.name):
 		return cmdutil.Usage("invalid plugin name %q; use up to 63 lowercase letters and digits, with \"-\", \"_\" "+
 			"or \".\" between them", o.name)
 	case !slices.Contains(languages(), o.language):
@@ -132,7 +132,7 @@ func runInit(o *initOptions) error {
 
 	dir := o.dir
 	if dir == "" {
-		dir = host.FilePrefix + o.name
+		dir = pluginfile.FilePrefix + o.name
 	}
 	files, err := project(o.language, data)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 // listOptions holds the flags and arguments.
@@ -53,14 +53,14 @@ func runList(o *listOptions) error {
 	if err := o.place.checkNamed(); err != nil {
 		return err
 	}
-	found, err := host.Find(o.place.config())
+	found, err := pluginfile.Find(o.place.lock, o.place.folders)
 	if err != nil {
 		return err
 	}
 
 	if advice := lockAdvice(o.io, ""); advice != "" {
 		fmt.Fprintf(o.io.Err, "%s: this list covers only the default lock file, %s%s\n",
-			o.io.Name, host.DefaultLock, output.CleanText(advice))
+			o.io.Name, pluginfile.DefaultLock, output.CleanText(advice))
 	}
 
 	if o.format == output.JSON || o.format == output.YAML {
@@ -74,7 +74,7 @@ func runList(o *listOptions) error {
 	return err
 }
 
-func appendList(dst []byte, found []host.Found, wide bool, p output.Terminal) []byte {
+func appendList(dst []byte, found []pluginfile.Found, wide bool, p output.Terminal) []byte {
 	if len(found) == 0 {
 		return append(dst, "no plugins found: none is locked, and no file is named assignor-NAME\n"...)
 	}
@@ -87,7 +87,7 @@ func appendList(dst []byte, found []host.Found, wide bool, p output.Terminal) []
 	for _, f := range found {
 		l := f.Locked
 		if l == nil {
-			l = &host.Locked{}
+			l = &pluginfile.Locked{}
 		}
 		row := []output.Cell{{Text: output.Clean(f.Name)}, dash(l.Version), dash(l.Assignor), dash(l.Rebalance), dash(platforms(l)), {Text: state(f), Style: styleOf(f)}}
 		if wide {
@@ -102,7 +102,7 @@ func appendList(dst []byte, found []host.Found, wide bool, p output.Terminal) []
 	return g.Append(dst, p)
 }
 
-func styleOf(f host.Found) (s output.Style) {
+func styleOf(f pluginfile.Found) (s output.Style) {
 	if f.Err != nil {
 		return output.Bold
 	}
@@ -129,7 +129,7 @@ type listed struct {
 	SHA256       map[string]string `json:"sha256"`
 }
 
-func document(found []host.Found) ([]byte, error) {
+func document(found []pluginfile.Found) ([]byte, error) {
 	list := make([]listed, len(found))
 	for i, f := range found {
 		e := listed{Name: f.Name, State: state(f), Why: reason(f), Path: f.Path, Signals: []string{}, Environment: []string{}, SHA256: map[string]string{}}

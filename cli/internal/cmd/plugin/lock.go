@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 )
 
@@ -97,15 +98,15 @@ func (o *lockOptions) check() error {
 	}
 	for _, path := range o.paths {
 		if !isPluginPath(path) {
-			return cmdutil.Usage("%s: a plugin executable must be named %sNAME", path, host.FilePrefix)
+			return cmdutil.Usage("%s: a plugin executable must be named %sNAME", path, pluginfile.FilePrefix)
 		}
 	}
 	if o.lock != "" {
 		return nil
 	}
-	o.lock = host.DefaultLock
+	o.lock = pluginfile.DefaultLock
 	for i, path := range o.paths {
-		beside := filepath.Join(filepath.Dir(path), host.DefaultLock)
+		beside := filepath.Join(filepath.Dir(path), pluginfile.DefaultLock)
 		if i > 0 && beside != o.lock {
 			return cmdutil.Usage("the executables are in different directories; choose the lock file with --lock")
 		}
@@ -116,9 +117,9 @@ func (o *lockOptions) check() error {
 
 func runLock(ctx context.Context, o *lockOptions) error {
 	linger(o.io)
-	l, err := host.ReadLock(o.lock)
+	l, err := pluginfile.ReadLock(o.lock)
 	if errors.Is(err, fs.ErrNotExist) {
-		l, err = &host.Lock{}, nil
+		l, err = &pluginfile.Lock{}, nil
 	}
 	if err != nil {
 		return err
@@ -147,7 +148,7 @@ func runLock(ctx context.Context, o *lockOptions) error {
 }
 
 // appendNotRun names the builds whose description could not be checked.
-func appendNotRun(dst []byte, l *host.Lock, builds []build) []byte {
+func appendNotRun(dst []byte, l *pluginfile.Lock, builds []build) []byte {
 	for _, b := range builds {
 		if !b.runsHere() {
 			p, _ := l.Find(nameOf(b.path))
@@ -162,7 +163,7 @@ func appendNotRun(dst []byte, l *host.Lock, builds []build) []byte {
 func (o *lockOptions) appendSpecs(dst []byte, builds []build) []byte {
 	for _, b := range builds {
 		spec := specName + ":" + nameOf(b.path)
-		if filepath.Clean(o.lock) != host.DefaultLock {
+		if filepath.Clean(o.lock) != pluginfile.DefaultLock {
 			spec = withPath(spec, "lock", o.lock)
 		}
 		if dir := filepath.Dir(b.path); dir != filepath.Dir(o.lock) {
@@ -187,13 +188,13 @@ func (o *lockOptions) touched() []string {
 
 // change applies the requested edits to lock, of which before is a copy. It
 // returns the builds that it has locked.
-func (o *lockOptions) change(ctx context.Context, lock, before *host.Lock) ([]build, error) {
+func (o *lockOptions) change(ctx context.Context, lock, before *pluginfile.Lock) ([]build, error) {
 	// Removals come first, so that one command can lock a plugin afresh.
 	for _, name := range o.remove {
 		if _, ok := lock.Find(name); !ok {
 			return nil, fmt.Errorf("%s has no plugin %q%s", o.lock, name, lockAdvice(o.io, name))
 		}
-		lock.Plugins = slices.DeleteFunc(lock.Plugins, func(p host.Locked) bool { return p.Name == name })
+		lock.Plugins = slices.DeleteFunc(lock.Plugins, func(p pluginfile.Locked) bool { return p.Name == name })
 	}
 
 	builds, err := readBuilds(o.paths)
@@ -226,7 +227,7 @@ func (o *lockOptions) change(ctx context.Context, lock, before *host.Lock) ([]bu
 }
 
 // addLocal runs a build, and locks it as it describes itself.
-func (o *lockOptions) addLocal(ctx context.Context, l *host.Lock, b build) error {
+func (o *lockOptions) addLocal(ctx context.Context, l *pluginfile.Lock, b build) error {
 	cfg := host.Config{Logger: logger(), StartTimeout: o.startTimeout, CallTimeout: o.timeout}
 	env := o.environment(l, b.path)
 	p, err := host.Describe(ctx, cfg, b.path, env...)
@@ -237,13 +238,13 @@ func (o *lockOptions) addLocal(ctx context.Context, l *host.Lock, b build) error
 		return fmt.Errorf("its version is %s, not %s", p.Version, o.version)
 	}
 
-	l.Add(p)
+	l.Add(pluginfile.Locked(p))
 	return nil
 }
 
 // environment returns the variables that a plugin is locked with already, and those
 // of --env.
-func (o *lockOptions) environment(l *host.Lock, path string) []string {
+func (o *lockOptions) environment(l *pluginfile.Lock, path string) []string {
 	locked, _ := l.Find(nameOf(path))
 	env := slices.Clone(locked.Environment)
 	for _, name := range o.env {
@@ -255,7 +256,7 @@ func (o *lockOptions) environment(l *host.Lock, path string) []string {
 }
 
 // addForeign adds the checksum of a build that cannot run here to its entry.
-func (o *lockOptions) addForeign(l, before *host.Lock, b build) error {
+func (o *lockOptions) addForeign(l, before *pluginfile.Lock, b build) error {
 	name := nameOf(b.path)
 	p, ok := l.Find(name)
 	was, _ := before.Find(name)
@@ -265,7 +266,7 @@ func (o *lockOptions) addForeign(l, before *host.Lock, b build) error {
 	case !ok:
 		return fmt.Errorf("it is built for %s and cannot run here, and %s has no plugin %q yet; lock the executable "+
 			"for %s first, or run this command on its own platform",
-			b.platform, o.lock, name, host.Platform())
+			b.platform, o.lock, name, pluginfile.Platform())
 	case o.version != "" && p.Version != o.version:
 		return fmt.Errorf("it is built for %s and cannot run here, and %s has version %s of %q, not %s", b.platform,
 			o.lock, p.Version, name, o.version)
@@ -283,8 +284,8 @@ func (o *lockOptions) addForeign(l, before *host.Lock, b build) error {
 // isOtherRelease reports whether a host would refuse the builds of one entry
 // under the other. An executable that is unchanged, but describes itself
 // differently, takes its description from outside, and so do the other builds.
-func isOtherRelease(was, is host.Locked) bool {
-	for _, platform := range []string{host.Platform(), host.AnyPlatform} {
+func isOtherRelease(was, is pluginfile.Locked) bool {
+	for _, platform := range []string{pluginfile.Platform(), pluginfile.AnyPlatform} {
 		if sum, ok := is.SHA256[platform]; ok && sum == was.SHA256[platform] {
 			return false
 		}
@@ -293,14 +294,14 @@ func isOtherRelease(was, is host.Locked) bool {
 }
 
 // description returns what a host compares with a plugin's own description.
-func description(p host.Locked) string {
+func description(p pluginfile.Locked) string {
 	p.Constraints = false
 	return output.Clean(fmt.Sprintf("version %s (%s)", p.Version, kind(p)))
 }
 
 // nameOf returns the plugin name for an executable's path.
 func nameOf(path string) string {
-	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), host.FilePrefix), ".exe")
+	return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), pluginfile.FilePrefix), ".exe")
 }
 
 // hint extends err with the flag that is most likely to fix it: a longer
@@ -315,7 +316,7 @@ func hint(err error, path string, env []string) error {
 	if !errors.Is(err, host.ErrStart) || slices.Contains(env, "PATH") {
 		return err
 	}
-	if platform, _, sumErr := host.Sum(path); sumErr != nil || platform != host.AnyPlatform {
+	if platform, _, sumErr := pluginfile.Sum(path); sumErr != nil || platform != pluginfile.AnyPlatform {
 		return err
 	}
 	return fmt.Errorf("%w\nthe plugin is a script and runs without PATH; add --env PATH so that it finds your "+

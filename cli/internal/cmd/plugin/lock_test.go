@@ -9,7 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 func TestLockOptions(t *testing.T) {
@@ -62,23 +62,23 @@ func TestLockOptions(t *testing.T) {
 
 // TestChanges checks the descriptions of changed entries.
 func TestChanges(t *testing.T) {
-	entry := func(change func(*host.Locked)) host.Locked {
-		p := host.Locked{Name: "x", Version: "1.0.0", Protocol: 1, Assignor: "x", Rebalance: "eager", SHA256: map[string]string{"linux/amd64": "aa"}}
+	entry := func(change func(*pluginfile.Locked)) pluginfile.Locked {
+		p := pluginfile.Locked{Name: "x", Version: "1.0.0", Protocol: 1, Assignor: "x", Rebalance: "eager", SHA256: map[string]string{"linux/amd64": "aa"}}
 		change(&p)
 		return p
 	}
-	same := func(*host.Locked) {}
-	for want, change := range map[string]func(*host.Locked){
+	same := func(*pluginfile.Locked) {}
+	for want, change := range map[string]func(*pluginfile.Locked){
 		"unchanged":         same,
-		"version was 1.0.0": func(p *host.Locked) { p.Version = "1.1.0" },
-		"assignor was x, eager": func(p *host.Locked) {
+		"version was 1.0.0": func(p *pluginfile.Locked) { p.Version = "1.1.0" },
+		"assignor was x, eager": func(p *pluginfile.Locked) {
 			p.Rebalance, p.UserData = "cooperative",
 				true
 		},
-		"environment was empty":        func(p *host.Locked) { p.Environment = []string{"A"} },
-		"linux/amd64 has a new sha256": func(p *host.Locked) { p.SHA256["linux/amd64"] = "bb" },
-		"linux/arm64 is new":           func(p *host.Locked) { p.SHA256["linux/arm64"] = "bb" },
-		"any is new, linux/amd64 is no longer locked": func(p *host.Locked) {
+		"environment was empty":        func(p *pluginfile.Locked) { p.Environment = []string{"A"} },
+		"linux/amd64 has a new sha256": func(p *pluginfile.Locked) { p.SHA256["linux/amd64"] = "bb" },
+		"linux/arm64 is new":           func(p *pluginfile.Locked) { p.SHA256["linux/arm64"] = "bb" },
+		"any is new, linux/amd64 is no longer locked": func(p *pluginfile.Locked) {
 			p.SHA256 = map[string]string{"any": "bb"}
 		},
 	} {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 // nearbyLocks returns the lock files in the working directory's folders, where
@@ -16,13 +16,13 @@ import (
 // that list the plugin. They are for messages only: a plugin runs from such a
 // file only if the user names it.
 func nearbyLocks(name string) []string {
-	paths, _ := filepath.Glob(filepath.Join("*", host.DefaultLock)) // the pattern is valid
+	paths, _ := filepath.Glob(filepath.Join("*", pluginfile.DefaultLock)) // the pattern is valid
 	return slices.DeleteFunc(paths, func(path string) bool { return name != "" && !lists(path, name) })
 }
 
 // lists reports whether a lock file has an entry for a plugin.
 func lists(path, name string) bool {
-	l, err := host.ReadLock(path)
+	l, err := pluginfile.ReadLock(path)
 	if err != nil {
 		return false
 	}

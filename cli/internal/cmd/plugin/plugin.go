@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 )
 
@@ -78,7 +79,7 @@ func wrongPlace(command, takes, arg string) error {
 	if info, err := os.Stat(lock); err != nil {
 		lock = "FILE"
 	} else if info.IsDir() {
-		lock = filepath.Join(lock, host.DefaultLock)
+		lock = filepath.Join(lock, pluginfile.DefaultLock)
 	}
 	return cmdutil.Usage("%s takes %s; name the lock file instead: assignctl plugin %s --lock %s (add "+
 		"--folder DIR if the executables are elsewhere)",
@@ -108,9 +109,9 @@ func (p *place) checkNamed() error {
 }
 
 // read reads the lock file. A missing file is an error.
-func (p *place) read() (*host.Lock, error) {
-	path := cmp.Or(p.lock, host.DefaultLock)
-	l, err := host.ReadLock(path)
+func (p *place) read() (*pluginfile.Lock, error) {
+	path := cmp.Or(p.lock, pluginfile.DefaultLock)
+	l, err := pluginfile.ReadLock(path)
 	if os.IsNotExist(err) {
 		return nil, noLock(path)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -62,9 +63,9 @@ func specAdvice(io *iostreams.Streams, spec string) (advice string) {
 	// The user may have given the executable's path instead of the plugin's
 	// name.
 	info, err := os.Stat(path)
-	if err == nil && !info.IsDir() && strings.HasPrefix(filepath.Base(path), host.FilePrefix) {
+	if err == nil && !info.IsDir() && strings.HasPrefix(filepath.Base(path), pluginfile.FilePrefix) {
 		advice = "a plugin is selected by its name and lock file, not by its path; if you trust it, run:"
-		lock := filepath.Join(filepath.Dir(path), host.DefaultLock)
+		lock := filepath.Join(filepath.Dir(path), pluginfile.DefaultLock)
 		if !lists(lock, name) {
 			advice += io.Suggest("plugin", "lock", path)
 		}
@@ -72,7 +73,7 @@ func specAdvice(io *iostreams.Streams, spec string) (advice string) {
 	}
 
 	// Otherwise, a lock file other than the default one may list the name.
-	if name == "" || lists(host.DefaultLock, name) {
+	if name == "" || lists(pluginfile.DefaultLock, name) {
 		return ""
 	}
 	var nearby strings.Builder
@@ -82,7 +83,7 @@ func specAdvice(io *iostreams.Streams, spec string) (advice string) {
 	if nearby.Len() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%v in the default lock file, %s%s", host.ErrNotLocked, host.DefaultLock, nearby.String())
+	return fmt.Sprintf("%v in the default lock file, %s%s", host.ErrNotLocked, pluginfile.DefaultLock, nearby.String())
 }
 
 func strategyFlags(args []string) []cmdutil.Flag {

@@ -6,11 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 )
 
 // state returns "ok", or a short label for why a plugin cannot run.
-func state(f host.Found) string {
+func state(f pluginfile.Found) string {
 	switch {
 	case f.Err == nil:
 		return "ok"
@@ -29,13 +30,13 @@ func state(f host.Found) string {
 }
 
 // reason returns why a plugin cannot run, or "" if it can.
-func reason(f host.Found) string {
+func reason(f pluginfile.Found) string {
 	if f.Err == nil {
 		return ""
 	}
 	return f.Err.Error()
 }
 
-func platforms(p *host.Locked) string {
+func platforms(p *pluginfile.Locked) string {
 	return strings.Join(slices.Sorted(maps.Keys(p.SHA256)), ", ")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/input"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 	host "github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -96,7 +97,7 @@ func (o *testOptions) byPath() bool {
 	if strings.ContainsRune(o.what, '/') || strings.ContainsRune(o.what, filepath.Separator) {
 		return true
 	}
-	return strings.HasPrefix(o.what, host.FilePrefix)
+	return strings.HasPrefix(o.what, pluginfile.FilePrefix)
 }
 
 // runTest checks a plugin against the rules of strategytest, and prints each

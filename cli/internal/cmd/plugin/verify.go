@@ -13,7 +13,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
-	host "github.com/assignkit/assignkit/plugin"
+	"github.com/assignkit/assignkit/internal/pluginfile"
 )
 
 // verifyOptions holds the flags and arguments.
@@ -60,7 +60,7 @@ with --strict.`,
 func (o *verifyOptions) check() error {
 	others := slices.DeleteFunc(slices.Clone(o.paths), isPluginPath)
 	if len(others) > 0 {
-		return wrongPlace("verify", "only executables named "+host.FilePrefix+"NAME", others[0])
+		return wrongPlace("verify", "only executables named "+pluginfile.FilePrefix+"NAME", others[0])
 	}
 	if len(o.paths) > 0 && len(o.place.folders) > 0 {
 		return cmdutil.Usage("--folder cannot be combined with executables; give one or the other")
@@ -81,8 +81,8 @@ func runVerify(o *verifyOptions) error {
 
 // verifyInstalled checks that a host on this platform would accept each locked
 // plugin.
-func (o *verifyOptions) verifyInstalled(lock *host.Lock) error {
-	found, err := host.Find(o.place.config())
+func (o *verifyOptions) verifyInstalled(lock *pluginfile.Lock) error {
+	found, err := pluginfile.Find(o.place.lock, o.place.folders)
 	if err != nil {
 		return err
 	}
@@ -123,8 +123,8 @@ func (o *verifyOptions) verifyInstalled(lock *host.Lock) error {
 
 // buildAdvice shows how to verify the executables in the folders, if any is
 // built for another platform. Otherwise it returns "".
-func (o *verifyOptions) buildAdvice(l *host.Lock) string {
-	lock := cmp.Or(o.place.lock, host.DefaultLock)
+func (o *verifyOptions) buildAdvice(l *pluginfile.Lock) string {
+	lock := cmp.Or(o.place.lock, pluginfile.DefaultLock)
 	folders := o.place.folders
 	if len(folders) == 0 {
 		folders = []string{filepath.Dir(lock)}
@@ -134,7 +134,7 @@ func (o *verifyOptions) buildAdvice(l *host.Lock) string {
 	foreign := false
 	for _, folder := range folders {
 		for _, p := range l.Plugins {
-			b, err := readBuild(filepath.Join(folder, host.FilePrefix+p.Name))
+			b, err := readBuild(filepath.Join(folder, pluginfile.FilePrefix+p.Name))
 			if err == nil {
 				args = append(args, b.path)
 				foreign = foreign || !b.runsHere()
@@ -150,7 +150,7 @@ func (o *verifyOptions) buildAdvice(l *host.Lock) string {
 
 // verifyBuilds compares the checksums of the named executables with the lock
 // file.
-func (o *verifyOptions) verifyBuilds(lock *host.Lock) error {
+func (o *verifyOptions) verifyBuilds(lock *pluginfile.Lock) error {
 	grid := output.Grid{Columns: []output.Column{
 		{Title: "NAME"}, {Title: "VERSION"}, {Title: "PLATFORM"}, {Title: "STATE", Fold: true},
 	}}
@@ -187,7 +187,7 @@ func (o *verifyOptions) verifyBuilds(lock *host.Lock) error {
 }
 
 // compareSum returns an error unless a plugin's entry has the build's checksum.
-func compareSum(b build, p host.Locked) error {
+func compareSum(b build, p pluginfile.Locked) error {
 	sum, ok := p.SHA256[b.platform]
 	if !ok {
 		return fmt.Errorf("%s is not locked: the lock file has no sha256 of this plugin for %s", b.path, b.platform)
@@ -200,7 +200,7 @@ func compareSum(b build, p host.Locked) error {
 
 // doubtUnnamed adds a doubt for each locked build that is not among the given
 // ones.
-func (o *verifyOptions) doubtUnnamed(l *host.Lock, builds []build) {
+func (o *verifyOptions) doubtUnnamed(l *pluginfile.Lock, builds []build) {
 	for _, p := range l.Plugins {
 		for _, platform := range slices.Sorted(maps.Keys(p.SHA256)) {
 			matches := func(b build) bool { return nameOf(b.path) == p.Name && b.platform == platform }

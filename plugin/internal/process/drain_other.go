@@ -1,0 +1,7 @@
+//go:build !unix
+
+package process
+
+import "os"
+
+func readBuffered(*os.File, []byte) int { return 0 }

@@ -1,0 +1,202 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/encoding/gzip"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/assignkit/assignkit/internal/call"
+	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/plugin/internal/wire"
+	pluginproto "github.com/assignkit/assignkit/plugin/proto"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// An Assignor is one user's handle on a plugin. It implements plugin.Assignor,
+// whose comments have the rules for callers, and the traits [call.Plugin] and
+// [call.Policy]. It is safe for concurrent use.
+type Assignor struct {
+	// These fields may change only before the first call.
+	Supervisor *Supervisor
+	Timeouts   Timeouts
+	Release    func() error // the first Close calls it
+
+	described   description
+	notices     notices
+	lastNotice  atomic.Pointer[notice]
+	constraints constraintCache
+	upgraded    versionChange // the last upgrade, unless it was rolled back; guarded by Supervisor.mu
+	closing     sync.Once
+	closed      atomic.Bool
+}
+
+// Timeouts limit an assignor's calls; see [Config].
+type Timeouts struct{ Call, Notice time.Duration }
+
+// NewAssignor returns an assignor with the name and protocol of entry.
+func (s *Supervisor) NewAssignor(entry *pluginfile.Locked, release func() error) *Assignor {
+	return s.newAssignor(lockedDescription(entry), release)
+}
+
+func (s *Supervisor) newAssignor(described description, release func() error) *Assignor {
+	return &Assignor{
+		Supervisor: s,
+		Timeouts:   Timeouts{Call: s.cfg.CallTimeout, Notice: s.cfg.NoticeTimeout},
+		Release:    release,
+		described:  described,
+	}
+}
+
+// Name returns the plugin's Kafka protocol name, as recorded in the lock file.
+func (a *Assignor) Name() string { return a.described.name }
+
+// Protocol returns the plugin's rebalance protocol.
+func (a *Assignor) Protocol() strategy.Protocol { return a.described.protocol }
+
+// Spec returns the assignor's specification, "plugin:NAME".
+func (a *Assignor) Spec() string { return "plugin:" + a.Supervisor.name }
+
+// Stats returns the plugin's state and counters.
+func (a *Assignor) Stats() Stats { return a.Supervisor.Stats() }
+
+// Start starts the plugin if it is not running, and waits until it is ready. A
+// failed start is retried in the background.
+func (a *Assignor) Start(ctx context.Context) error {
+	if err := a.keepRunning(); err != nil {
+		return err
+	}
+	return a.Supervisor.awaitStart(ctx)
+}
+
+// keepRunning has failed starts retried from now on.
+func (a *Assignor) keepRunning() error {
+	if a.closed.Load() {
+		return a.Supervisor.fail("start", pluginerr.ErrClosed)
+	}
+
+	a.Supervisor.mu.Lock()
+	defer a.Supervisor.mu.Unlock()
+	a.Supervisor.keepRunning = true
+	return nil
+}
+
+// Assign calls the plugin's Assign method.
+func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignment strategy.Assignment, err error) {
+	if a.closed.Load() {
+		return strategy.Assignment{}, a.Supervisor.fail("assign", pluginerr.ErrClosed)
+	}
+	if err := ctx.Err(); err != nil {
+		return strategy.Assignment{}, a.Supervisor.fail("assign", err)
+	}
+
+	table, err := strategy.Tabulate(group)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+
+	caller := ctx
+	ctx, cancel := context.WithTimeout(ctx, timeoutWithin(ctx, a.Timeouts.Call))
+	defer cancel()
+
+	request := wire.AssignRequest(table)
+	var options []grpc.CallOption
+	switch size := proto.Size(request); {
+	case size > wire.MaxMessage:
+		return strategy.Assignment{}, a.Supervisor.fail("assign", fmt.Errorf("%w: the request for %d members and %d "+
+			"partitions has %d bytes, and the maximum is %d",
+			pluginerr.ErrTooLarge, len(group.Members), table.Len(), size, wire.MaxMessage))
+	case wire.Compresses(size):
+		options = append(options, grpc.UseCompressor(gzip.Name))
+	}
+
+	defer a.Supervisor.recordAssign(time.Now())
+
+	// Fetch the constraints first, so that a fallback can keep them even if
+	// Assign crashes or hangs.
+	cached, err := a.rememberConstraints(ctx, table)
+	if err == nil {
+		var trailer metadata.MD
+		err = a.Supervisor.call(ctx, "assign", func(ctx context.Context, c wire.Client) (err error) {
+			assignment, err = askAssign(ctx, c, table, request, append(options, grpc.Trailer(&trailer))...)
+			return err
+		})
+		err = withDecided(err, table, trailer)
+	}
+	if cached != nil {
+		cached.assigned.Store(err == nil)
+	} else {
+		call.NoteExcuse(ctx, call.ExcuseUnknown) // it states no constraints
+	}
+
+	// The caller may have stopped waiting, and would then never see the error.
+	if err != nil && errors.Is(caller.Err(), context.DeadlineExceeded) {
+		a.Supervisor.log.Warn("plugin call failed after the caller's deadline", "error", err)
+	}
+	return assignment, err
+}
+
+// askAssign sends an Assign request and decodes the response.
+func askAssign(
+	ctx context.Context, c wire.Client, t *strategy.Table, request *pluginproto.AssignRequest,
+	options ...grpc.CallOption,
+) (strategy.Assignment, error) {
+	response, err := c.Assign(ctx, request, options...)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+
+	switch unassigned := response.GetUnassigned(); {
+	case unassigned.GetDeclined():
+		call.NoteExcuse(ctx, call.ExcuseDeclined)
+	case unassigned != nil && unassigned.Declined == nil:
+		call.NoteExcuse(ctx, call.ExcuseUnknown)
+	}
+
+	assignment, err := wire.Assignment(t, response)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", pluginerr.ErrAnswer, err)
+	}
+	return assignment, err
+}
+
+// Signals returns the names of the signals that the plugin uses. They come from
+// the lock file or, for an unlocked plugin, from the plugin itself.
+func (a *Assignor) Signals() []string {
+	return slices.Clone(a.Supervisor.description(context.Background()).signals)
+}
+
+// A call times out shortly before the caller's deadline. These constants limit
+// that margin to a fixed duration and to a fraction of the remaining time.
+const (
+	maxMargin     = 100 * time.Millisecond
+	marginDivisor = 10
+)
+
+// timeoutWithin returns the timeout for a call, allowing for ctx's deadline.
+func timeoutWithin(ctx context.Context, limit time.Duration) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return limit
+	}
+
+	left := time.Until(deadline)
+	margin := min(maxMargin, left/marginDivisor)
+	return min(limit, left-margin)
+}
+
+// Close makes later calls fail, and releases the plugin.
+func (a *Assignor) Close() (err error) {
+	a.closed.Store(true)
+	a.closing.Do(func() { err = a.Release() })
+	return err
+}

@@ -1,0 +1,51 @@
+//go:build unix
+
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
+	"github.com/assignkit/assignkit/plugin/internal/plugintest"
+)
+
+func TestTooLargeRequestStartsNoProcess(t *testing.T) {
+	fixture := newFixture(t)
+	assignor := fixture.plugin(t, Config{StartTimeout: plugintest.Patience}, "sticky")
+	g := plugintest.SmallGroup()
+	g.Members[0].UserData = make([]byte, 65<<20)
+
+	_, err := assignor.Assign(context.Background(), g)
+
+	const want = "2 members and 4 partitions has 68"
+	if !errors.Is(err, pluginerr.ErrTooLarge) || !strings.Contains(err.Error(), want) {
+		t.Errorf("Assign = %v, want ErrTooLarge with %q", err, want)
+	}
+	if st := assignor.Stats(); st.Starts != 0 {
+		t.Errorf("Starts = %d, want 0", st.Starts)
+	}
+}
+
+func TestTimeoutWithinEndsBeforeTheDeadline(t *testing.T) {
+	tune.Bubble(t, func(t *testing.T) {
+		for left, want := range map[time.Duration]time.Duration{
+			time.Hour: time.Minute, 10 * time.Second: 10*time.Second - maxMargin,
+			100 * time.Millisecond: 90 * time.Millisecond, -time.Second: 0,
+		} {
+			ctx, cancel := context.WithTimeout(context.Background(), left)
+			if got := timeoutWithin(ctx, time.Minute); got > want || left > 0 && got != want {
+				t.Errorf("timeoutWithin(1m) with %s left = %s, want %s", left, got, want)
+			}
+			cancel()
+		}
+
+		if got := timeoutWithin(context.Background(), time.Minute); got != time.Minute {
+			t.Errorf("timeoutWithin(1m) without a deadline = %s, want 1m", got)
+		}
+	})
+}

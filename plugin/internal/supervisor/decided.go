@@ -1,0 +1,31 @@
+package supervisor
+
+import (
+	"fmt"
+
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/assignkit/assignkit/plugin/internal/wire"
+	pluginproto "github.com/assignkit/assignkit/plugin/proto"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// withDecided makes the error of an Assign call partial, if it has the trailer.
+func withDecided(failure error, table *strategy.Table, trailer metadata.MD) error {
+	values := trailer.Get(wire.DecidedTrailer)
+	if failure == nil || len(values) == 0 {
+		return failure
+	}
+
+	var response pluginproto.AssignResponse
+	partial := &strategy.PartialError{Err: failure}
+	err := proto.Unmarshal([]byte(values[0]), &response)
+	if err == nil {
+		partial.Decided, err = wire.Assignment(table, &response)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; reading the decided partitions: %w", failure, err)
+	}
+	return partial
+}

@@ -1,0 +1,161 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/assignkit/assignkit/internal/call"
+)
+
+// Keep keeps a version running across upgrades until release is called. That
+// version gets this Assignor's calls of UserData and OnAssignment; for a
+// rollback, see [Assignor.UserData]. found is false if the version has already
+// ended.
+//
+// A version that has never run ends with an upgrade. All versions end when the
+// plugin is removed from the lock file.
+func (a *Assignor) Keep(version string) (release func(), found bool) {
+	supervisor := a.Supervisor
+	supervisor.mu.Lock()
+	defer supervisor.mu.Unlock()
+
+	kept := &keeper{a, version}
+	supervisor.keepers[kept] = true
+	found = supervisor.imageOf(version).version() == version
+	return func() { supervisor.dropKeeper(kept) }, found
+}
+
+// A keeper is a call of [Assignor.Keep] that has not been released.
+type keeper struct {
+	assignor *Assignor
+	version  string
+}
+
+// dropKeeper releases a kept version, which may move its assignor on to a later
+// one.
+func (s *Supervisor) dropKeeper(kept *keeper) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	before := kept.assignor.keptVersion()
+	delete(s.keepers, kept)
+	kept.assignor.recordUpgrade(before, kept.assignor.keptVersion())
+
+	// A closed supervisor stops all versions itself, and takes no new tasks.
+	if s.closed.Err() == nil {
+		s.retireUnkept()
+	}
+}
+
+func (s *Supervisor) pin(ctx context.Context, version string) context.Context {
+	return call.Pin(ctx, s, version)
+}
+
+// pinKept pins the oldest version that the assignor's hosts keep. It is for hooks,
+// which get no context from their caller.
+func (a *Assignor) pinKept(ctx context.Context) context.Context {
+	s := a.Supervisor
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.pin(ctx, a.keptVersion())
+}
+
+// A versionChange is a switch of an assignor's hosts to another version.
+type versionChange struct{ from, to string }
+
+// pinRollback pins the latest version, and reports whether it is a rollback of
+// the kept one that the hosts have not accepted yet.
+func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending bool) {
+	supervisor := a.Supervisor
+	supervisor.mu.Lock()
+	defer supervisor.mu.Unlock()
+
+	latest := supervisor.image.version()
+	kept := a.keptVersion()
+	pending = latest != kept && a.upgraded == versionChange{from: latest, to: kept}
+	return supervisor.pin(ctx, latest), pending
+}
+
+// recordUpgrade notes a change of the kept version. The caller holds the
+// supervisor's mu, as for the methods below.
+func (a *Assignor) recordUpgrade(from, to string) {
+	switch {
+	case from == to:
+	case a.upgraded == versionChange{from: to, to: from}:
+		// This is a rollback. Forget it, so that undoing it counts as an
+		// ordinary upgrade. The older version may have passed its dry run
+		// without reading the newer version's data.
+		a.upgraded = versionChange{}
+	default:
+		a.upgraded = versionChange{from: from, to: to}
+	}
+}
+
+// keptVersion returns the oldest version that the assignor's hosts keep, or
+// else the latest.
+func (a *Assignor) keptVersion() string {
+	supervisor := a.Supervisor
+	for _, img := range supervisor.replaced {
+		for kept := range supervisor.keepers {
+			if kept.assignor == a && kept.version == img.version() {
+				return kept.version
+			}
+		}
+	}
+	return supervisor.image.version()
+}
+
+// imageFor returns the version that ctx pins, or else the latest.
+func (s *Supervisor) imageFor(ctx context.Context) *image { return s.imageOf(s.pinned(ctx)) }
+
+// pinned returns the version that ctx pins, or "". It needs no lock.
+func (s *Supervisor) pinned(ctx context.Context) string {
+	version, _ := call.Pinned(ctx, s).(string)
+	return version
+}
+
+// imageOf returns the given version if it is kept, or else the latest. That is
+// nil if the plugin may no longer run.
+func (s *Supervisor) imageOf(version string) *image {
+	for _, img := range s.replaced {
+		if img.version() == version {
+			return img
+		}
+	}
+	return s.image
+}
+
+// inUse reports whether a version is the latest or is kept.
+func (s *Supervisor) inUse(img *image) bool {
+	return img == s.image || slices.Contains(s.replaced, img)
+}
+
+// retireUnkept ends the replaced versions that no host keeps.
+func (s *Supervisor) retireUnkept() {
+	all := s.replaced
+	s.replaced = nil
+	for _, img := range all {
+		if s.isKept(img) {
+			s.replaced = append(s.replaced, img)
+		} else {
+			s.retire(img)
+		}
+	}
+}
+
+// isKept reports whether a replaced version must keep running. It must not if
+// the latest version has the same executable: that takes its place, and may
+// have other environment variables.
+func (s *Supervisor) isKept(img *image) bool {
+	hasRun := img.description().policy.confirmed
+	if s.image == nil || s.image.version() == img.version() || !hasRun {
+		return false
+	}
+
+	for k := range s.keepers {
+		if k.version == img.version() {
+			return true
+		}
+	}
+	return false
+}

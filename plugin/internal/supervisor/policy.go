@@ -1,0 +1,166 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/plugin/internal/logs"
+	"github.com/assignkit/assignkit/plugin/internal/wire"
+	pluginproto "github.com/assignkit/assignkit/plugin/proto"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// maxInputs limits the inputs that a plugin can declare.
+const maxInputs = 1000
+
+// A policyDescription says what a plugin states about its policy. It is not
+// compared with the lock file, which an older program may have written.
+type policyDescription struct {
+	confirmed   bool // it comes from a process, not from the lock file
+	constraints bool
+	balance     bool
+	inputs      []string
+}
+
+func decodePolicy(response *pluginproto.DescribeResponse) policyDescription {
+	policy := policyDescription{confirmed: true, constraints: response.GetConstraints(), balance: response.GetBalance()}
+	for _, name := range response.GetInputs()[:min(len(response.GetInputs()), maxInputs)] {
+		policy.inputs = append(policy.inputs, logs.Printable(name, nameSize))
+	}
+	return policy
+}
+
+// Inputs returns the inputs that the plugin reads; see [strategy.InputUser].
+// They are known once the plugin has started.
+func (a *Assignor) Inputs() []string {
+	return slices.Clone(a.Supervisor.description(context.Background()).policy.inputs)
+}
+
+// Balance returns what the plugin balances; see [strategy.Balancer]. That is
+// unknown until the plugin has started.
+func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (strategy.Balance, error) {
+	balance := strategy.Balance{Assignor: a.Name(), Of: strategy.BalancesUnknown}
+	if !a.Supervisor.description(ctx).policy.balance {
+		return balance, nil
+	}
+	if a.closed.Load() {
+		return balance, a.Supervisor.fail("balance", pluginerr.ErrClosed)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeoutWithin(ctx, a.Timeouts.Call))
+	defer cancel()
+
+	request := &pluginproto.BalanceRequest{Group: wire.AssignRequest(table)}
+	err := a.Supervisor.call(ctx, "balance", func(ctx context.Context, c wire.Client) error {
+		response, err := c.Balance(ctx, request)
+		if err == nil {
+			balance.Of = logs.Printable(response.Of, nameSize)
+			balance.Weights = response.Weights
+			balance.Capacities = response.Capacities
+			balance.Host = response.Host
+		}
+		return err
+	})
+	return balance, err
+}
+
+// Constraints returns the plugin's constraints, if possible those that Assign
+// has remembered.
+func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
+	if !a.Supervisor.description(ctx).policy.constraints {
+		return strategy.Constraints{}, nil
+	}
+	if a.closed.Load() {
+		return strategy.Constraints{}, a.Supervisor.fail("constraints", pluginerr.ErrClosed)
+	}
+
+	key, err := a.keyOf(ctx, table)
+	if err != nil {
+		return strategy.Constraints{}, err
+	}
+	if cached, ok := a.constraints.find(key); ok {
+		return cached, nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, timeoutWithin(ctx, a.Timeouts.Call))
+	defer cancel()
+	constraints, err := a.callConstraints(ctx, table)
+	if errors.Is(err, pluginerr.ErrBackoff) {
+		// Without the constraints, unowned partitions may stay unread, so the
+		// restart is worth waiting for.
+		a.Supervisor.awaitBackoff(ctx)
+		constraints, err = a.callConstraints(ctx, table)
+	}
+	return constraints, err
+}
+
+// rememberConstraints fetches and caches the constraints before a call of
+// Assign. It returns nil if the plugin states no constraints.
+func (a *Assignor) rememberConstraints(ctx context.Context, table *strategy.Table) (*cachedConstraints, error) {
+	// An older program may have written the lock file, so only a process can
+	// say for certain whether there are constraints.
+	if !a.Supervisor.description(ctx).policy.confirmed {
+		if err := a.Supervisor.awaitStart(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if !a.Supervisor.description(ctx).policy.constraints {
+		return nil, nil
+	}
+
+	key, err := a.keyOf(ctx, table)
+	if err != nil {
+		return nil, err
+	}
+	constraints, err := a.callConstraints(ctx, table)
+	if err != nil {
+		return nil, err
+	}
+	cached := a.constraints.add(key, constraints)
+	return cached, nil
+}
+
+// callConstraints asks the version that ctx pins, bypassing the cache.
+func (a *Assignor) callConstraints(ctx context.Context, t *strategy.Table) (stated strategy.Constraints, err error) {
+	err = a.Supervisor.call(ctx, "constraints", func(ctx context.Context, c wire.Client) (err error) {
+		stated, err = askConstraints(ctx, c, t)
+		return err
+	})
+	return stated, err
+}
+
+// askConstraints sends a Constraints request and decodes the response.
+func askConstraints(ctx context.Context, c wire.Client, table *strategy.Table) (strategy.Constraints, error) {
+	response, err := c.Constraints(ctx, &pluginproto.ConstraintsRequest{Group: wire.AssignRequest(table)})
+	if err != nil {
+		return strategy.Constraints{}, err
+	}
+
+	stated, err := wire.Constraints(table, response)
+	if err != nil {
+		err = fmt.Errorf("%w: %w", pluginerr.ErrAnswer, err)
+	}
+	return stated, err
+}
+
+// awaitBackoff waits until the plugin may restart, if ctx lasts that long.
+func (s *Supervisor) awaitBackoff(ctx context.Context) {
+	var until time.Time
+	s.mu.Lock()
+	if img := s.imageFor(ctx); img != nil {
+		until = img.backoff.until
+	}
+	s.mu.Unlock()
+
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
+		return
+	}
+	select {
+	case <-time.After(time.Until(until)):
+	case <-ctx.Done():
+	}
+}

@@ -1,0 +1,188 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/plugin/internal/logs"
+)
+
+// An attempt is one try at starting the plugin. Several callers may wait for
+// it.
+type attempt struct {
+	image *image
+	out   *logs.Output
+	done  chan struct{} // closed when the attempt finishes
+	err   error         // nil if the start succeeded or callers should retry
+}
+
+// acquire returns the running process. If necessary, it starts the process and
+// waits until it is ready or ctx ends. The caller must release the process.
+func (s *Supervisor) acquire(ctx context.Context) (*instance, error) {
+	for {
+		if err := ctx.Err(); err != nil {
+			return nil, s.fail("start", err)
+		}
+		proc, pending, err := s.enter(ctx)
+		if err != nil || proc != nil {
+			return proc, err
+		}
+
+		// The start runs in the background, and continues if this caller gives
+		// up. Once it has succeeded, the next iteration takes the process.
+		select {
+		case <-pending.done:
+			if pending.err != nil {
+				return nil, pending.err
+			}
+		case <-ctx.Done():
+			err := fmt.Errorf("it was not ready yet: %w", ctx.Err())
+			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+				err = fmt.Errorf("%w: %w", pluginerr.ErrUnresponsive, err)
+			}
+			return nil, s.failQuoting("start", err, pending.out)
+		}
+	}
+}
+
+// awaitStart is like acquire, for a caller that needs no process yet.
+func (s *Supervisor) awaitStart(ctx context.Context) error {
+	proc, err := s.acquire(ctx)
+	if err == nil {
+		s.release(proc)
+	}
+	return err
+}
+
+// failsToStart reports whether the last start of the version that ctx pins has
+// failed.
+func (s *Supervisor) failsToStart(ctx context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	img := s.imageFor(ctx)
+	return img != nil && img.current == nil && img.backoff.failures > 0 && errors.Is(img.cause, pluginerr.ErrStart)
+}
+
+// enter returns the running process, and counts the caller as a call in flight.
+// If there is no process, it returns a start attempt to wait for. It begins an
+// attempt unless one is in progress.
+func (s *Supervisor) enter(ctx context.Context) (*instance, *attempt, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.closed.Err() != nil {
+		return nil, nil, s.fail("start", pluginerr.ErrClosed)
+	}
+	img := s.imageFor(ctx)
+	if img == nil {
+		return nil, nil, s.fail("start", s.gone)
+	}
+
+	if img.current != nil {
+		img.current.calls++
+		return img.current, nil, nil
+	}
+
+	if img.starting == nil {
+		if left := img.backoff.left(time.Now()); left > 0 {
+			return nil, nil, s.fail("start", fmt.Errorf("%w by %s after %d failures; the last one was: %w",
+				pluginerr.ErrBackoff, left.Round(time.Millisecond), img.backoff.failures, img.cause))
+		}
+
+		pending := &attempt{image: img, done: make(chan struct{}), out: logs.NewOutput(s.log, &s.limiter)}
+		img.starting = pending
+		s.tasks.Go(func() { s.attempt(pending) })
+	}
+	return nil, img.starting, nil
+}
+
+// attempt starts a process, records the outcome and wakes the waiting callers.
+func (s *Supervisor) attempt(pending *attempt) {
+	proc, err := s.start(s.closed, "start", pending.image, pending.out)
+	if errors.Is(err, pluginerr.ErrChanged) && s.relock != nil {
+		// A deployment may have replaced both the executable and the lock file.
+		relockErr := s.relock(s.closed)
+		err = cmp.Or(relockErr, err)
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pending.image.starting = nil
+	switch {
+	case s.closed.Err() != nil:
+		pending.err = s.fail("start", pluginerr.ErrClosed)
+	case !s.inUse(pending.image):
+		// The plugin was upgraded during the start, so waiting callers retry.
+	case err != nil:
+		pending.err = err
+		s.recordFailure(pending.image, err, &pending.image.backoff)
+
+		// Later errors quote the cause, and name the plugin and operation
+		// themselves.
+		pending.image.cause = errors.Unwrap(err)
+	default:
+		s.adopt(proc)
+		proc = nil
+	}
+
+	// A process that started but was not adopted is no longer wanted.
+	if proc != nil {
+		s.discard(proc)
+	}
+	s.dropUnused(pending.image)
+	close(pending.done)
+}
+
+// start starts and verifies a process. ctx must be cancelled when the
+// supervisor closes.
+func (s *Supervisor) start(ctx context.Context, op string, img *image, out *logs.Output) (*instance, error) {
+	params, err := img.launch(ctx)
+	if err != nil && !isAny(err, refusals...) && !isAny(err, pluginerr.ErrStart, pluginerr.ErrClosed) {
+		err = fmt.Errorf("%w: %w", pluginerr.ErrStart, err) // an OS error while copying
+	}
+	if err != nil {
+		return nil, s.fail(op, err)
+	}
+
+	params.Output = out
+	params.Tasks = &s.tasks
+	params.Timeout = max(params.Timeout, s.leastStartTimeout())
+	started, err := s.StartProcess(ctx, params)
+	if err == nil {
+		proc := &instance{Process: started, image: img}
+		err = img.check(proc.Described)
+		if err == nil {
+			s.log.Info("plugin started", "version", proc.Described.GetVersion(), "pid", proc.ID())
+			return proc, nil
+		}
+		s.discard(proc)
+	} else if ctx.Err() != nil {
+		err = fmt.Errorf("%w: it was not ready yet: %w", pluginerr.ErrStart, ctx.Err())
+	}
+
+	return nil, s.failQuoting(op, err, out)
+}
+
+// ExtendStartTimeout lets the plugin take at least as long to start as a call
+// with this timeout may take.
+func (s *Supervisor) ExtendStartTimeout(call time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.longestCall = max(s.longestCall, call)
+}
+
+func (s *Supervisor) leastStartTimeout() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.longestCall
+}
+
+// discard kills a process that never became the current process.
+func (s *Supervisor) discard(proc *instance) {
+	proc.Kill()
+	s.tasks.Go(proc.CleanUp)
+}

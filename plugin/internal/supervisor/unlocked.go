@@ -1,0 +1,93 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/assignkit/assignkit/internal/pluginerr"
+	"github.com/assignkit/assignkit/internal/pluginfile"
+)
+
+// Unlocked starts the executable at path without a lock file. Closing the
+// assignor removes cfg.Private, and so does a failure.
+func Unlocked(ctx context.Context, cfg Config, path string, environment ...string) (*Assignor, error) {
+	a, _, err := startUnlocked(ctx, cfg, path, environment)
+	return a, err
+}
+
+// startUnlocked is like [Unlocked], but also returns the [image] that describes
+// the running executable.
+func startUnlocked(ctx context.Context, cfg Config, path string, environment []string) (*Assignor, *image, error) {
+	name := strings.TrimPrefix(filepath.Base(path), pluginfile.FilePrefix)
+	img := &image{cfg: cfg, path: path, environment: environment}
+	supervisor := newSupervisor(cfg, name, img)
+	closeAll := func() error {
+		supervisor.Close()
+		return cfg.Private.Remove()
+	}
+
+	// Without a lock file, only a running process can supply the description.
+	proc, err := supervisor.acquire(ctx)
+	if err != nil {
+		closeErr := closeAll()
+		return nil, nil, errors.Join(err, closeErr)
+	}
+	supervisor.release(proc)
+
+	described := decodeDescription(proc.Described)
+	if err := described.check(); err != nil {
+		closeErr := closeAll()
+		return nil, nil, errors.Join(supervisor.fail("describe", err), closeErr)
+	}
+	return supervisor.newAssignor(described, closeAll), img, nil
+}
+
+// Describe runs the executable at path as [Unlocked] does, and returns its lock
+// file entry if it passes the self-test.
+func Describe(ctx context.Context, cfg Config, path string, environment ...string) (pluginfile.Locked, error) {
+	name, ok := strings.CutPrefix(filepath.Base(path), pluginfile.FilePrefix)
+	if !ok {
+		return pluginfile.Locked{}, fmt.Errorf("%w: %s must be named %sNAME to be found as a plugin",
+			pluginerr.ErrUnsafe, path, pluginfile.FilePrefix)
+	}
+	if err := pluginfile.CheckName(name); err != nil {
+		return pluginfile.Locked{}, err
+	}
+
+	assignor, img, err := startUnlocked(ctx, cfg, path, environment)
+	if err != nil {
+		return pluginfile.Locked{}, err
+	}
+	defer assignor.Close() //nolint:errcheck // the description has been read
+	if err := assignor.Supervisor.test(ctx, cfg.CallTimeout); err != nil {
+		return pluginfile.Locked{}, err
+	}
+
+	// Hash the private copy, which is the file that passed the self-test.
+	platform, sum, err := img.identity()
+	if err != nil {
+		return pluginfile.Locked{}, assignor.Supervisor.fail("describe", err)
+	}
+
+	described := assignor.described
+	entry := pluginfile.Locked{
+		Name:         name,
+		Version:      described.version,
+		Protocol:     pluginfile.ProtocolVersion,
+		Assignor:     described.name,
+		Rebalance:    described.protocol.String(),
+		UserData:     described.userData,
+		OnAssignment: described.onAssignment,
+		Signals:      described.signals,
+		Environment:  environment,
+		SHA256:       map[string]string{platform: sum},
+		Constraints:  described.policy.constraints,
+	}
+	if err := entry.Check(); err != nil {
+		return pluginfile.Locked{}, assignor.Supervisor.fail("describe", err)
+	}
+	return entry, nil
+}
