@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kbin"
 )
 
 // A TopicID identifies a topic in records of the consumer protocol.
@@ -91,10 +93,10 @@ func (r Record) consumer(key, value []byte) (Record, error) {
 		return r, fmt.Errorf("value of %s of version %d: %w", r.Kind, v, ErrUnknown)
 	}
 
-	fields := &flexible{rest: value[2:]}
+	fields := &flexible{kbin.Reader{Src: value[2:]}}
 	decoded := &ConsumerValue{}
 	decoded.read(fields, r.Kind)
-	if fields.broken {
+	if !fields.Ok() {
 		return r, fmt.Errorf("value of %s: %w", r.Kind, ErrMalformed)
 	}
 	r.Consumer = decoded
@@ -104,25 +106,23 @@ func (r Record) consumer(key, value []byte) (Record, error) {
 // keyTexts reads n strings with 16-bit lengths. If the key is too short, it
 // returns those read so far.
 func keyTexts(b []byte, n int) (list []string, ok bool) {
+	key := kbin.Reader{Src: b}
 	for range n {
-		if len(b) < 2 {
+		text := key.String()
+		if !key.Ok() || !utf8.ValidString(text) {
 			return list, false
 		}
-		size := int(int16(binary.BigEndian.Uint16(b)))
-		if size < 0 || size > len(b)-2 || !utf8.Valid(b[2:2+size]) {
-			return list, false
-		}
-		list, b = append(list, string(b[2:2+size])), b[2+size:]
+		list = append(list, text)
 	}
 	return list, true
 }
 
 // read decodes a value's fields in the order of Kafka's schema for that kind.
-// Each value ends with tagged fields. An error sets fields.broken.
+// Each value ends with tagged fields. After an error, fields.Ok is false.
 func (v *ConsumerValue) read(fields *flexible, kind Kind) {
 	switch kind {
 	case ConsumerGroup:
-		v.Epoch = fields.int32()
+		v.Epoch = fields.Int32()
 		fields.tags(nil)
 	case ConsumerPartitions:
 		// A topic takes at least 23 bytes: 16 for its id, 4 for its partition
@@ -135,20 +135,19 @@ func (v *ConsumerValue) read(fields *flexible, kind Kind) {
 	case ConsumerMember:
 		v.Member = metadata(fields)
 	case ConsumerTarget:
-		v.Epoch = fields.int32()
-		fields.tags(func(tag int, body *flexible) {
-			b := body.take(8)
-			if tag == 0 && b != nil {
-				v.Time = time.UnixMilli(int64(binary.BigEndian.Uint64(b)))
+		v.Epoch = fields.Int32()
+		fields.tags(func(tag uint32, body *flexible) {
+			if tag == 0 {
+				v.Time = time.UnixMilli(body.Int64())
 			}
 		})
 	case ConsumerTargetMember:
 		v.Assigned = topicNumbers(fields)
 		fields.tags(nil)
 	case ConsumerCurrentAssignment:
-		v.Epoch = fields.int32()
-		fields.int32() // the previous member epoch
-		v.State = fields.int8()
+		v.Epoch = fields.Int32()
+		fields.Int32() // the previous member epoch
+		v.State = fields.Int8()
 		v.Assigned = topicNumbers(fields)
 		v.Pending = topicNumbers(fields)
 		fields.tags(nil)
@@ -158,9 +157,9 @@ func (v *ConsumerValue) read(fields *flexible, kind Kind) {
 // namedTopic reads a topic. It skips the partition racks that Kafka 4.0 and
 // older write.
 func namedTopic(f *flexible) NamedTopic {
-	t := NamedTopic{ID: f.id(), Name: f.text(), Partitions: f.int32()}
+	t := NamedTopic{ID: f.Uuid(), Name: f.text(), Partitions: f.Int32()}
 	for range f.count(6) {
-		f.int32()
+		f.Int32()
 		f.texts()
 		f.tags(nil)
 	}
@@ -172,10 +171,10 @@ func metadata(f *flexible) *ConsumerMetadata {
 	m := &ConsumerMetadata{
 		InstanceID: f.text(), Rack: f.text(), ClientID: f.text(), Host: f.text(), Topics: f.texts(), Pattern: f.text(),
 	}
-	m.RebalanceTimeout, m.Assignor = milliseconds(f.int32()), f.text()
-	f.tags(func(tag int, body *flexible) {
-		if tag == 0 && body.int8() == 1 { // a nullable struct: 1 if present, -1 if null
-			m.Classic, m.SessionTimeout = true, milliseconds(body.int32())
+	m.RebalanceTimeout, m.Assignor = milliseconds(f.Int32()), f.text()
+	f.tags(func(tag uint32, body *flexible) {
+		if tag == 0 && body.Int8() == 1 { // a nullable struct: 1 if present, -1 if null
+			m.Classic, m.SessionTimeout = true, milliseconds(body.Int32())
 		}
 	})
 	return m
@@ -184,10 +183,10 @@ func metadata(f *flexible) *ConsumerMetadata {
 func topicNumbers(f *flexible) []TopicNumbers {
 	list := make([]TopicNumbers, f.count(18))
 	for i := range list {
-		list[i].ID = f.id()
+		list[i].ID = f.Uuid()
 		list[i].Partitions = make([]int32, f.count(4))
 		for k := range list[i].Partitions {
-			list[i].Partitions[k] = f.int32()
+			list[i].Partitions[k] = f.Int32()
 		}
 		f.tags(nil)
 	}
