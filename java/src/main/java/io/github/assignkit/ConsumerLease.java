@@ -3,12 +3,13 @@ package io.github.assignkit;
 import java.lang.management.ManagementFactory;
 import java.lang.ref.Cleaner;
 import java.lang.ref.WeakReference;
+import java.util.List;
 import javax.management.JMException;
 import javax.management.MBeanServerDelegate;
 import javax.management.MBeanServerNotification;
 import javax.management.Notification;
 import javax.management.NotificationListener;
-import org.apache.kafka.common.utils.Sanitizer;
+import javax.management.ObjectName;
 import org.slf4j.LoggerFactory;
 
 /**
@@ -18,7 +19,7 @@ import org.slf4j.LoggerFactory;
  */
 final class ConsumerLease implements NotificationListener {
     private final Settings settings;
-    private final String mbean;
+    private final List<String> mbeans;
     private final WeakReference<Object> assignor;
     private Supervisor.Lease lease; // null after a release
     private Cleaner.Cleanable cleanup;
@@ -26,7 +27,13 @@ final class ConsumerLease implements NotificationListener {
     ConsumerLease(Settings settings, String clientId, Object assignor) {
         this.settings = settings;
         this.assignor = new WeakReference<>(assignor);
-        mbean = "kafka.consumer:id=" + Sanitizer.jmxSanitize(clientId) + ",type=app-info";
+        // Kafka quotes some ids, in an internal class whose package varies by
+        // version.
+        mbeans = List.of(appInfo(clientId), appInfo(ObjectName.quote(clientId)));
+    }
+
+    private static String appInfo(String id) {
+        return "kafka.consumer:id=" + id + ",type=app-info";
     }
 
     /**
@@ -67,7 +74,7 @@ final class ConsumerLease implements NotificationListener {
     public void handleNotification(Notification notification, Object handback) {
         if (notification instanceof MBeanServerNotification event
                 && event.getType().equals(MBeanServerNotification.UNREGISTRATION_NOTIFICATION)
-                && event.getMBeanName().getCanonicalName().equals(mbean) && !Rejoin.possible(assignor.get())) {
+                && mbeans.contains(event.getMBeanName().getCanonicalName()) && !Rejoin.possible(assignor.get())) {
             release();
         }
     }
@@ -82,7 +89,7 @@ final class ConsumerLease implements NotificationListener {
             }
         } catch (JMException | SecurityException e) {
             LoggerFactory.getLogger(ConsumerLease.class)
-                    .warn("Watching {} failed; assignctl may run until a garbage collection", mbean, e);
+                    .warn("Watching {} failed; assignctl may run until a garbage collection", mbeans.get(0), e);
         }
     }
 }
