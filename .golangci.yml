@@ -139,7 +139,9 @@ linters:
             - "${config-path}/internal/call/**"
             - "${config-path}/internal/owner/**"
             - "${config-path}/internal/pluginerr/**"
+            - "${config-path}/internal/stats/**"
             - "${config-path}/internal/suggest/**"
+            - "${config-path}/internal/words/**"
             - "!$test"
           deny:
             - {pkg: github.com/assignkit/assignkit/cli, desc: it is in a higher layer}

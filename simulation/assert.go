@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Limits on assertions.
@@ -18,7 +19,7 @@ const (
 	MaxChecks     = 1_000_000 // limits the number of steps multiplied by the number of assertions
 
 	maxDetailed = 1000 // only this many failures include the variables' values
-	maxSource   = 200  // the most characters of an expression that a failure message shows
+	maxSource   = 200  // the most bytes of an expression that a failure message shows
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=
@@ -122,14 +123,7 @@ func (f *Failure) String() string {
 	if f.Problem != "" {
 		text += ": " + f.Problem
 	}
-	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), clipSource(f.Source), text)
-}
-
-func clipSource(source string) string {
-	if runes := []rune(source); len(runes) > maxSource {
-		return string(runes[:maxSource]) + "..."
-	}
-	return source
+	return fmt.Sprintf("step %d (%s): %s %s", f.Step, oneLine(f.Event), words.Clip(f.Source, maxSource), text)
 }
 
 // Assert checks the assertions after every step, including the start. It
@@ -236,7 +230,9 @@ func detailFor(assertions []*Assertion) Detail {
 	return Figures
 }
 
-func (a *Assertion) doubt(text string) string { return "assertion " + clipSource(a.text) + ": " + text }
+func (a *Assertion) doubt(text string) string {
+	return "assertion " + words.Clip(a.text, maxSource) + ": " + text
+}
 
 // check evaluates an assertion and records the reason for a failure in f. If
 // detailed is true, the reason includes the values that the assertion used.

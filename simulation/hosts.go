@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -57,7 +58,7 @@ func (s *state) hostNames() []string {
 		}
 	}
 
-	slices.SortFunc(names, compareIDs)
+	slices.SortFunc(names, words.CompareNatural)
 	return slices.Compact(names)
 }
 

@@ -102,39 +102,6 @@ func incarnation(id string) (base string, number int) {
 	return id[:tilde], number
 }
 
-// compareNatural compares digits numerically: billing-2 precedes billing-10.
-func compareNatural(a, b string) int {
-	for a != "" && b != "" {
-		numberA, restA := digits(a)
-		numberB, restB := digits(b)
-		if numberA != "" && numberB != "" {
-			// Without leading zeros, the longer number is the larger. Comparing
-			// them as text cannot overflow.
-			numberA, numberB = strings.TrimLeft(numberA, "0"), strings.TrimLeft(numberB, "0")
-			if c := cmp.Or(cmp.Compare(len(numberA), len(numberB)), cmp.Compare(numberA, numberB)); c != 0 {
-				return c
-			}
-			a, b = restA, restB
-			continue
-		}
-
-		if a[0] != b[0] {
-			return cmp.Compare(a[0], b[0])
-		}
-		a, b = a[1:], b[1:]
-	}
-	return cmp.Compare(len(a), len(b))
-}
-
-// digits splits s after its leading digits.
-func digits(s string) (number, rest string) {
-	i := 0
-	for i < len(s) && s[i] >= '0' && s[i] <= '9' {
-		i++
-	}
-	return s[:i], s[i:]
-}
-
 // enumerate joins the first few names and counts the rest.
 func enumerate(names []string) string {
 	const shown = 3
@@ -143,6 +110,3 @@ func enumerate(names []string) string {
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }
-
-// compareIDs is like compareNatural, but breaks ties such as a-1 and a-01.
-func compareIDs(a, b string) int { return cmp.Or(compareNatural(a, b), cmp.Compare(a, b)) }

@@ -4,11 +4,12 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // idRanks holds the place of each member id of a result in the order of
-// compareIDs. That comparison is too slow to sort every step with.
+// words.CompareNatural. That comparison is too slow to sort every step with.
 type idRanks map[string]int
 
 func ranksOf(result *Result) idRanks {
@@ -19,7 +20,7 @@ func ranksOf(result *Result) idRanks {
 		}
 	}
 
-	for rank, id := range slices.SortedFunc(maps.Keys(ranks), compareIDs) {
+	for rank, id := range slices.SortedFunc(maps.Keys(ranks), words.CompareNatural) {
 		ranks[id] = rank
 	}
 	return ranks

@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/limited"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A node is a value in a YAML document, with its position in the file.
@@ -59,19 +60,7 @@ func (n *node) String() string {
 }
 
 // clip truncates a value for an error message.
-func clip(text string) string {
-	const most = 60
-	if len(text) <= most {
-		return text
-	}
-
-	// Do not cut inside a UTF-8 sequence.
-	cut := most
-	for cut > 0 && !utf8.RuneStart(text[cut]) {
-		cut--
-	}
-	return text[:cut] + "..."
-}
+func clip(text string) string { return words.Clip(text, 60) }
 
 // source is a file that is being read.
 type source struct {

@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -266,7 +267,7 @@ func (s *state) match(patterns []string) ([]*strategy.Member, error) {
 	}
 
 	// Several patterns may match the same member.
-	slices.SortFunc(found, func(a, b *strategy.Member) int { return compareIDs(a.ID, b.ID) })
+	slices.SortFunc(found, func(a, b *strategy.Member) int { return words.CompareNatural(a.ID, b.ID) })
 	found = slices.CompactFunc(found, func(a, b *strategy.Member) bool { return a.ID == b.ID })
 	return found, nil
 }

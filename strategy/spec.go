@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A Spec is a parsed specification, a string that names and configures an
@@ -78,11 +79,7 @@ func Parse(text string) (Assignor, error) {
 
 func parseSpec(text string) (Spec, Definition, error) {
 	fail := func(cause error, format string, args ...any) error {
-		shown := text
-		if len(shown) > 80 {
-			shown = shown[:80] + "..."
-		}
-		return &SpecError{Spec: shown, Problem: fmt.Sprintf(format, args...), Err: cause}
+		return &SpecError{Spec: words.Clip(text, 80), Problem: fmt.Sprintf(format, args...), Err: cause}
 	}
 
 	if len(text) > maxSpec {

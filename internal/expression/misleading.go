@@ -12,6 +12,8 @@ import (
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/file"
+
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A reader checks an expression's source and its typed syntax tree.
@@ -222,10 +224,4 @@ func isInteger(n ast.Node, value int) bool {
 }
 
 // brief returns code on one line of limited length.
-func brief(code string) string {
-	text := []rune(strings.Join(strings.Fields(code), " "))
-	if len(text) > 2*excerpt {
-		return string(text[:2*excerpt]) + "..."
-	}
-	return string(text)
-}
+func brief(code string) string { return words.Clip(strings.Join(strings.Fields(code), " "), 2*excerpt) }

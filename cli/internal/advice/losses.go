@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -99,12 +100,7 @@ func mayUnevenTotals(g *strategy.Group, kind string) bool {
 
 // hasEvenTotals goes by partition counts, as the step's metrics may weigh lags.
 func hasEvenTotals(step *simulation.Step) bool {
-	counted := *step.Group
-	counted.Topics = slices.Clone(counted.Topics)
-	for i := range counted.Topics {
-		counted.Topics[i].Weights = nil
-	}
-	metrics, err := strategy.Measure(&counted, &step.Assignment)
+	metrics, err := strategy.Measure(judge.Unweighted(step.Group), &step.Assignment)
 	return err == nil && metrics.Regret == 0
 }
 

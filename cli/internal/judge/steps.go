@@ -1,6 +1,8 @@
 package judge
 
 import (
+	"slices"
+
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -32,4 +34,15 @@ func OfSteps(steps []simulation.Step) verdict.Verdict {
 // partitions if the group changed, or the trace ended, between two rounds.
 func OfStep(s *simulation.Step) verdict.Verdict {
 	return verdict.OfAssignment(&s.Metrics, &s.Assignment)
+}
+
+// Unweighted returns a copy of a group whose partitions all count the same. It
+// shares the members with g.
+func Unweighted(g *strategy.Group) *strategy.Group {
+	counted := *g
+	counted.Topics = slices.Clone(g.Topics)
+	for i := range counted.Topics {
+		counted.Topics[i].Weights = nil
+	}
+	return &counted
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -29,7 +30,7 @@ func MembersNeeded(needed float64, members int) string {
 func TooHot(partitions []strategy.TopicPartitions, full bool) string {
 	text := Partitions("", partitions)
 	if len(text) > 160 && !full {
-		text = Count(strategy.Count(partitions), "partition") + " (--full lists them)"
+		text = words.Count(strategy.Count(partitions), "partition") + " (--full lists them)"
 	}
 	return "TOO HOT for any member: " + text + "; " + workload.HotAdvice
 }

@@ -1,7 +1,6 @@
 package output
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -30,23 +29,6 @@ func TestNumber(t *testing.T) {
 	for x, want := range map[float64]string{0: "0", 4: "4", 1.5: "1.5", 1.0 / 3: "0.33", 100: "100", 2.999: "3"} {
 		if got := Number(x); got != want {
 			t.Errorf("%v: %s, not %s", x, got, want)
-		}
-	}
-}
-
-func TestCompareNames(t *testing.T) {
-	want := []string{"a", "member-1", "member-01", "member-2", "member-2~2", "member-10", "member-10a", "z"}
-	got := slices.Clone(want)
-	slices.Reverse(got)
-	slices.SortFunc(got, CompareNames)
-	if slices.Index(got, "member-2") > slices.Index(got, "member-10") || got[0] != "a" || got[len(got)-1] != "z" {
-		t.Errorf("sorted as %v", got)
-	}
-	for _, a := range want {
-		for _, b := range want {
-			if x, y := CompareNames(a, b), CompareNames(b, a); x != -y || (x == 0) != (a == b) {
-				t.Errorf("%s, %s: %d and %d", a, b, x, y)
-			}
 		}
 	}
 }

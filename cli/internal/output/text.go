@@ -46,14 +46,6 @@ func CleanText(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Count formats a number with a noun, as in "1 member" and "3 members".
-func Count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // Number formats x with at most two decimals and no trailing zeros: "4", "1.5",
 // "0.33".
 func Number(x float64) string {

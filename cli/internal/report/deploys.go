@@ -35,7 +35,8 @@ func (list Deploys) AddTo(data *page.Data) {
 
 	// The titles mean little without these, and the glossary is folded away.
 	g.Legend = nil
-	g.Notes = slices.Insert(g.Notes, 0, "Without revisions: "+withoutRevisions+".", "With revisions: "+withRevisions+".")
+	g.Notes = slices.Insert(g.Notes, 0,
+		"Without revisions: "+withoutRevisions+".", "With revisions: "+withRevisions+".")
 	data.Details = append(data.Details, *g)
 }
 

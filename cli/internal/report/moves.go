@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/judge"
-	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -20,7 +20,7 @@ func movesText(r *simulation.Result, chance *Chance) string {
 	text := movement(chance)
 	switch n := len(start.Moved); {
 	case n > 0 && chance.Moves.Max == 0:
-		text += ", after " + output.Count(n, "move") + " at the start"
+		text += ", after " + words.Count(n, "move") + " at the start"
 	case n > 0:
 		text += fmt.Sprintf(", and %d more at the start", n)
 	}
@@ -33,7 +33,7 @@ func startSummary(start *simulation.Step) string {
 		return fmt.Sprintf("%s at the start (%s)", ofAll(strconv.Itoa(n), start), reasons([]simulation.Step{*start}))
 	}
 	m := &start.Metrics
-	return output.Count(m.Partitions-m.Unassigned, "partition") + " on " + output.Count(m.Members, "member")
+	return words.Count(m.Partitions-m.Unassigned, "partition") + " on " + words.Count(m.Members, "member")
 }
 
 // movement describes the numbers of moves and rebalances after step 0.
@@ -51,12 +51,12 @@ func movement(chance *Chance) string {
 	case chance.Moves.Varies():
 		text = span + " moves"
 	case moves > 0:
-		text = output.Count(moves, "move")
+		text = words.Count(moves, "move")
 	case t.Rounds == 0:
 		text += ", no rebalance"
 	}
 	if t.Rounds > 1 || t.Rounds == 1 && t.Steps > 1 {
-		text += " in " + output.Count(t.Rounds, "rebalance")
+		text += " in " + words.Count(t.Rounds, "rebalance")
 	}
 	if t.Moves() == 0 {
 		return text
@@ -79,7 +79,7 @@ func ofAll(moves string, s *simulation.Step) string {
 	if moves == "1" {
 		verb = "moves"
 	}
-	return fmt.Sprintf("%s of %s %s", moves, output.Count(Partitions(s), "partition"), verb)
+	return fmt.Sprintf("%s of %s %s", moves, words.Count(Partitions(s), "partition"), verb)
 }
 
 // reasons says how many moves were forced, and how many the best balance did
@@ -131,7 +131,7 @@ func wasteful(total *Totals, excess int, reached bool) string {
 	case others <= 0:
 		return text
 	case !reached: // moves count as needed only if they reach balance
-		return text + ", " + output.Count(others, "other")
+		return text + ", " + words.Count(others, "other")
 	case total.Forced > 0:
 		return fmt.Sprintf("%d needed for balance, %s", others, text)
 	}

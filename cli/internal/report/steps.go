@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -132,7 +133,7 @@ func (t *StepTable) grid(columns []measure.Column, above bool) *output.Grid {
 		if above {
 			first := &t.Results[0].Steps[step]
 			table.Heading(fmt.Sprintf("%s: %s, %s%s", EventText(t.Results, step, t.Names),
-				output.Count(first.Metrics.Members, "member"), output.Count(Partitions(first), "partition"),
+				words.Count(first.Metrics.Members, "member"), words.Count(Partitions(first), "partition"),
 				unread(first)))
 		}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -93,7 +94,7 @@ func idleText(idle int, s *simulation.Step) string {
 	if idle == 1 {
 		verb = "gets"
 	}
-	return fmt.Sprintf("%d of %s %s nothing", idle, output.Count(s.Metrics.Members, "member"), verb)
+	return fmt.Sprintf("%d of %s %s nothing", idle, words.Count(s.Metrics.Members, "member"), verb)
 }
 
 // faults describes a result's split units, fallbacks, unassigned partitions and
@@ -101,9 +102,9 @@ func idleText(idle int, s *simulation.Step) string {
 func faults(r *simulation.Result, atWorst bool) (list []string) {
 	last, ever := LastStep(r), judge.OfSteps(r.Steps)
 	if n := judge.OfStep(last).Split; n > 0 {
-		list = append(list, "splits "+output.Count(n, "unit")+" that should stay together")
+		list = append(list, "splits "+words.Count(n, "unit")+" that should stay together")
 	} else if ever.Split > 0 {
-		list = append(list, "splits up to "+output.Count(ever.Split, "unit")+" in earlier steps")
+		list = append(list, "splits up to "+words.Count(ever.Split, "unit")+" in earlier steps")
 	}
 
 	var fallbacks []string
@@ -114,7 +115,7 @@ func faults(r *simulation.Result, atWorst bool) (list []string) {
 	}
 	if n := len(fallbacks); n > 0 {
 		names := strings.Join(slices.Compact(slices.Sorted(slices.Values(fallbacks))), ", ")
-		steps := output.Count(len(r.Steps), "step")
+		steps := words.Count(len(r.Steps), "step")
 		list = append(list, fmt.Sprintf("failed, so the fallback (%s) decided %d of %s", names, n, steps))
 	}
 	if n := unassigned(last); n > 0 && last.Metrics.Members > 0 {

@@ -11,7 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/brokerassign"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/membername"
-	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -79,7 +79,7 @@ func (s *Case) membersAfter(ctx context.Context, events []simulation.Event) []st
 	if err != nil {
 		return nil
 	}
-	return slices.SortedFunc(maps.Keys(r.Steps[len(r.Steps)-1].Assignment.Members), output.CompareNames)
+	return slices.SortedFunc(maps.Keys(r.Steps[len(r.Steps)-1].Assignment.Members), words.CompareNatural)
 }
 
 // nameList joins members' names with commas. It prefers a unique client ID,

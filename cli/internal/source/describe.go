@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/simulation"
@@ -102,11 +103,9 @@ func (s *Case) describeLoads(ctx context.Context, described *description.Group) 
 
 // countedGroup returns the initial group as its leader sees it, without weights.
 func (s *Case) countedGroup() *strategy.Group {
-	group := s.Scenario.Group
-	group.Topics = slices.Clone(group.Topics)
+	group := judge.Unweighted(&s.Scenario.Group)
 	names := make([]string, len(group.Topics))
 	for i := range group.Topics {
-		group.Topics[i].Weights = nil
 		names[i] = group.Topics[i].Name
 	}
 	slices.Sort(names)
@@ -121,7 +120,7 @@ func (s *Case) countedGroup() *strategy.Group {
 			s.Scenario.Describe(member)
 		}
 	}
-	return &group
+	return group
 }
 
 // groupProtocol returns a real group's protocol, or "" if the input does not

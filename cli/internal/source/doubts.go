@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -62,7 +62,7 @@ func (s *Case) Doubts(
 	// Unknown lags count as 0, so the signal can be present but incomplete.
 	getsLag := slices.Contains(diagnose.Reads(assignor), lagInput) && !slices.Contains(absent, lagInput)
 	if getsLag && s.Origin != nil && s.Origin.unknownLags > 0 {
-		absent = append(absent, "the lag of "+output.Count(s.Origin.unknownLags, "partition"))
+		absent = append(absent, "the lag of "+words.Count(s.Origin.unknownLags, "partition"))
 	}
 	if len(absent) == 0 {
 		return names, doubts
@@ -116,7 +116,7 @@ func MissingDoubt(spec string, names []string) string {
 
 // SplitDoubt says that a strategy ends with units that have several owners.
 func SplitDoubt(spec string, units int) string {
-	return "strategy " + spec + " splits " + output.Count(units, "unit") + " that should have one owner each. " +
+	return "strategy " + spec + " splits " + words.Count(units, "unit") + " that should have one owner each. " +
 		"One member must subscribe to all topics of a unit, and be eligible for all its partitions"
 }
 
@@ -142,7 +142,7 @@ func (s *Case) LagDoubts() (doubts []string) {
 	for _, a := range s.Scenario.Assertions {
 		if lagVariables.MatchString(a.String()) || weighted && weightVariables.MatchString(a.String()) {
 			doubts = append(doubts, fmt.Sprintf("assertion %s: the lag of %s is unknown, and counts as 0",
-				a, output.Count(s.Origin.unknownLags, "partition")))
+				a, words.Count(s.Origin.unknownLags, "partition")))
 		}
 	}
 	return doubts

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/membername"
-	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -72,7 +72,7 @@ func (o *Options) applyStatic(s *Case) string {
 	case dynamic == 0:
 		return ""
 	case o.Static:
-		return fmt.Sprintf("--static gives instance IDs to %s", output.Count(dynamic, "member"))
+		return fmt.Sprintf("--static gives instance IDs to %s", words.Count(dynamic, "member"))
 	case s.Origin.instancesUnknown:
 		return "members are dynamic unless their IDs show otherwise (see --static)"
 	}

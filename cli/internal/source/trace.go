@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source/replay"
 	"github.com/assignkit/assignkit/internal/format/trace"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -173,7 +174,7 @@ func (o *Options) pastNote(past *replay.Past) string {
 
 	if past.Backwards > 0 {
 		note += fmt.Sprintf("; timestamps go backwards in %s, so they are ordered by generation number",
-			output.Count(past.Backwards, "generation"))
+			words.Count(past.Backwards, "generation"))
 	}
 	if past.Missing > 0 {
 		note += fmt.Sprintf("; %d in between are missing (no assignment, or the leader was not tracing), so their "+

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -25,7 +26,7 @@ func (s *Case) unlikeLeader(
 	}
 	if s.Origin != nil && declaresRate(a) && s.Origin.unknownRates > 0 {
 		doubts = append(doubts, name+" gets 0 for the unknown rate of "+
-			output.Count(s.Origin.unknownRates, "partition")+".")
+			words.Count(s.Origin.unknownRates, "partition")+".")
 	}
 	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 	if s.Origin != nil && weighted && readsWeights(ctx, a, steps[len(steps)-1].Group) {

@@ -6,9 +6,10 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Problems holds the current reasons for not being ready, under keys that
@@ -178,10 +179,10 @@ func (p *Problems) Errors() (errs []error) {
 }
 
 func shorten(text string, err error) error {
-	if len(text) <= maxText {
-		return err
+	if short := words.Clip(text, maxText); short != text {
+		return shortError{short, err}
 	}
-	return shortError{strings.ToValidUTF8(text[:maxText], "") + "...", err}
+	return err
 }
 
 type shortError struct {

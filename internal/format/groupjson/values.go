@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // An Error describes an invalid value and gives its path.
@@ -65,9 +66,4 @@ func (d *decoder) float() (float64, error) {
 }
 
 // truncate shortens a token for an error message.
-func truncate(token []byte) string {
-	if len(token) > 40 {
-		return string(token[:40]) + "..."
-	}
-	return string(token)
-}
+func truncate(token []byte) string { return words.Clip(string(token), 40) }

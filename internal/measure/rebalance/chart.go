@@ -8,6 +8,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // charted names the scenario that the chart shows.
@@ -117,9 +119,10 @@ func drawControl(b *strings.Builder, bottom int, rows []*Row) {
 	for _, row := range rows {
 		all = append(all, row.collect(ofControl)...)
 	}
-	x := chartX(median(all))
+	x := chartX(stats.Median(all))
 	fmt.Fprintf(b, `<line class="control" x1="%.1f" y1="%d" x2="%.1[1]f" y2="%[3]d" stroke="#59636e" stroke-width="1.5" stroke-dasharray="5 4"/>`+"\n", x, chartTop-10, bottom)
-	chartText(b, "faint", int(math.Round(x)), chartTop-16, "middle", "", fmt.Sprintf("control reader, %.0f ms", median(all)))
+	chartText(b, "faint", int(math.Round(x)), chartTop-16, "middle", "",
+		fmt.Sprintf("control reader, %.0f ms", stats.Median(all)))
 }
 
 // drawSilences draws the median gap as a dot, with a line to the longest. The
@@ -134,7 +137,7 @@ func drawSilences(b *strings.Builder, kind string, y int, list []float64) {
 	if kind == "stay" {
 		stroke, fill = "#0969da", "#ffffff"
 	}
-	from, to := chartX(median(list)), chartX(slices.Max(list))
+	from, to := chartX(stats.Median(list)), chartX(slices.Max(list))
 	fmt.Fprintf(b, `<line class="%s" x1="%.1f" y1="%d" x2="%.1f" y2="%[3]d" stroke="%[5]s" stroke-width="2.5"/>`+"\n", kind, from, y, to, stroke)
 	fmt.Fprintf(b, `<line class="%s" x1="%.1f" y1="%d" x2="%.1[2]f" y2="%[4]d" stroke="%[5]s" stroke-width="2.5"/>`+"\n", kind, to, y-5, y+5, stroke)
 	fmt.Fprintf(b, `<circle class="%s" cx="%.1f" cy="%d" r="5" stroke="%s" stroke-width="2" fill="%s"/>`+"\n", kind, from, y, stroke, fill)

@@ -8,6 +8,8 @@ import (
 	"runtime"
 	"strconv"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // The log-end workloads measure a consumer that keeps up with its producer.
@@ -110,7 +112,7 @@ func medianCell(list []float64, unit float64) string {
 	if len(list) == 0 {
 		return none
 	}
-	return fmt.Sprintf("%.1f", median(list)/unit)
+	return fmt.Sprintf("%.1f", stats.Median(list)/unit)
 }
 
 // peerCell formats a reader's CPU time as a multiple of its peer's.

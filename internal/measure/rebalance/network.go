@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
@@ -172,7 +173,7 @@ func (r *Report) networkTable() table {
 				result.problems = append(result.problems, name+" at "+label+" failed: "+row.Problem)
 			}
 			restart = append(restart, medianTime(row.each(func(r *Run) float64 { return r.Restart })))
-			pause = append(pause, medianTime(row.each(func(r *Run) float64 { return median(r.Moved) })))
+			pause = append(pause, medianTime(row.each(func(r *Run) float64 { return stats.Median(r.Moved) })))
 		}
 		restarts = append(restarts, restart)
 		pauses = append(pauses, pause)
@@ -189,5 +190,5 @@ func medianTime(list []float64) string {
 	if len(list) == 0 {
 		return none
 	}
-	return fmt.Sprintf("%.0f ms", median(list))
+	return fmt.Sprintf("%.0f ms", stats.Median(list))
 }

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // A table can be printed as text or as Markdown.
@@ -130,8 +132,8 @@ func (r *Report) deployTable(sc *scenario, brokers int) table {
 		}
 		cells := append([]string{row.Client, strconv.Itoa(len(row.Runs))}, slices.Repeat([]string{none}, len(t.head)-2)...)
 		if len(row.Runs) > 0 {
-			cells[2] = fmt.Sprintf("%.1f", median(row.each(ownerless)))
-			cells[3] = fmt.Sprintf("%.0f", median(row.each(func(r *Run) float64 { return float64(r.Rounds) })))
+			cells[2] = fmt.Sprintf("%.1f", stats.Median(row.each(ownerless)))
+			cells[3] = fmt.Sprintf("%.0f", stats.Median(row.each(func(r *Run) float64 { return float64(r.Rounds) })))
 			cells[4], cells[5] = spread(row.collect(ofMoved)), spread(row.collect(ofControl))
 			cells[6] = strconv.Itoa(row.sum(func(r *Run) int { return r.Repeated }))
 			cells[7] = strconv.Itoa(row.sum(func(r *Run) int { return r.Lost }))
@@ -155,7 +157,7 @@ func spread(list []float64) string {
 	if len(list) == 0 {
 		return none
 	}
-	return fmt.Sprintf("%.0f / %.0f", median(list), slices.Max(list))
+	return fmt.Sprintf("%.0f / %.0f", stats.Median(list), slices.Max(list))
 }
 
 func (r *Report) failoverTable() table {
@@ -195,7 +197,7 @@ func (r *Row) failoverCells() []string {
 		spread(others),
 		spread(r.collect(func(r *Run) []float64 { return r.Waiting })),
 		spread(r.collect(ofControl)),
-		fmt.Sprintf("%.1f", median(away)),
+		fmt.Sprintf("%.1f", stats.Median(away)),
 		number(func(r *Run) int { return r.Coordinator.Failed }),
 		number(func(r *Run) int { return r.Coordinator.Callbacks }),
 		strings.Join(generations, ", "),
@@ -215,8 +217,9 @@ func (r *Report) loadTable() table {
 	for _, l := range r.Loads {
 		cells := []string{l.Client, strconv.Itoa(len(l.CPU)), none, none, none, none, none}
 		if len(l.CPU) > 0 {
-			cells[2], cells[3] = fmt.Sprintf("%.3f", median(l.CPU)/1e3), fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
-			cells[6] = fmt.Sprintf("%.1f M", median(l.Rate)/1e6)
+			cells[2] = fmt.Sprintf("%.3f", stats.Median(l.CPU)/1e3)
+			cells[3] = fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
+			cells[6] = fmt.Sprintf("%.1f M", stats.Median(l.Rate)/1e6)
 		}
 		for i, against := range []string{franzPeer(l.Client), "sarama ConsumerGroup"} {
 			if ratio, ok := medianRatio(r.Loads, l.Client, against, ofCPU); ok {

@@ -3,6 +3,8 @@ package main
 import (
 	"slices"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // A Run holds the results of one run of a scenario. Its lists hold each
@@ -170,13 +172,6 @@ func (r *Report) find(scenario string, brokers int, client string) *Row {
 	return &Row{}
 }
 
-// median returns the median of a non-empty list.
-func median(list []float64) float64 {
-	sorted := slices.Sorted(slices.Values(list))
-	n := len(sorted)
-	return (sorted[(n-1)/2] + sorted[n/2]) / 2
-}
-
 // medianRatio divides one reader's figure by another's in each round, and
 // returns the median of these ratios.
 func medianRatio(loads []Load, of, against string, figure func(*Load) []float64) (float64, bool) {
@@ -196,7 +191,7 @@ func medianRatio(loads []Load, of, against string, figure func(*Load) []float64)
 	for i := range a {
 		ratios[i] = a[i] / b[i]
 	}
-	return median(ratios), true
+	return stats.Median(ratios), true
 }
 
 func ownerless(r *Run) float64 { return r.Ownerless }

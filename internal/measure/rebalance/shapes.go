@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // A shape is a kind of traffic for which the cost of reading is measured.
@@ -335,8 +337,9 @@ func backlogTable(s *shape, result Shape) table {
 			l.Client, strconv.Itoa(len(l.CPU)), none, none, ratioCell(result.Loads, l.Client, ofCPU), none,
 		}
 		if len(l.CPU) > 0 {
-			cells[2], cells[3] = fmt.Sprintf("%.3f", median(l.CPU)/1e3), fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
-			cells[5] = fmt.Sprintf("%.2f M", median(l.Rate)/1e6)
+			cells[2] = fmt.Sprintf("%.3f", stats.Median(l.CPU)/1e3)
+			cells[3] = fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
+			cells[5] = fmt.Sprintf("%.2f M", stats.Median(l.Rate)/1e6)
 		}
 		t.add(cells, l.Client, l.Problem)
 	}
@@ -356,8 +359,8 @@ func trickleTable(s *shape, result Shape) table {
 			none, ratioCell(result.Loads, l.Client, ofCPU), none, ratioCell(result.Loads, l.Client, ofSent),
 		}
 		if len(l.CPU) > 0 {
-			cells[2] = fmt.Sprintf("%.1f", median(l.CPU)*median(l.Rate)/1e7)
-			cells[4] = fmt.Sprintf("%.1f", median(l.Sent)/1e3)
+			cells[2] = fmt.Sprintf("%.1f", stats.Median(l.CPU)*stats.Median(l.Rate)/1e7)
+			cells[4] = fmt.Sprintf("%.1f", stats.Median(l.Sent)/1e3)
 		}
 		t.add(cells, l.Client, l.Problem)
 	}

@@ -5,6 +5,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // writeSummary writes the figures that internal/measure/report publishes, as
@@ -74,7 +76,7 @@ func multiple(pauses, own []float64) string {
 	if len(pauses) == 0 || len(own) == 0 {
 		return none
 	}
-	return fmt.Sprintf("%.1f × (%.0f ms)", median(pauses)/median(own), median(pauses))
+	return fmt.Sprintf("%.1f × (%.0f ms)", stats.Median(pauses)/stats.Median(own), stats.Median(pauses))
 }
 
 // applicationSummary returns a row for each application scenario, with the
@@ -98,10 +100,11 @@ func (r *Report) applicationSummary() table {
 		add("pause, moved", func(row *Row) string { return multiple(row.collect(ofMoved), own.collect(ofMoved)) })
 		if sc.pool {
 			add("share of the bound", func(row *Row) string {
-				return fmt.Sprintf("%.2f (%.0f records/s)", median(row.each(ofShare)), median(row.each(ofRate)))
+				return fmt.Sprintf("%.2f (%.0f records/s)",
+					stats.Median(row.each(ofShare)), stats.Median(row.each(ofRate)))
 			})
 			add("repeated records", func(row *Row) string {
-				return fmt.Sprintf("%.0f", median(row.each(func(r *Run) float64 { return float64(r.Repeated) })))
+				return fmt.Sprintf("%.0f", stats.Median(row.each(func(r *Run) float64 { return float64(r.Repeated) })))
 			})
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 const (
@@ -117,6 +119,6 @@ var poolHead = []string{"out of key order", "records/s", "share of bound"}
 func (r *Row) poolCells() []string {
 	return []string{
 		strconv.Itoa(r.sum(disordered)),
-		fmt.Sprintf("%.0f", median(r.each(ofRate))), fmt.Sprintf("%.2f", median(r.each(ofShare))),
+		fmt.Sprintf("%.0f", stats.Median(r.each(ofRate))), fmt.Sprintf("%.2f", stats.Median(r.each(ofShare))),
 	}
 }

@@ -20,6 +20,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // A shape is a group to measure.
@@ -140,6 +142,5 @@ func median(results []result, of func(result) float64) float64 {
 	for _, r := range results {
 		values = append(values, of(r))
 	}
-	slices.Sort(values)
-	return values[len(values)/2]
+	return stats.Median(values)
 }

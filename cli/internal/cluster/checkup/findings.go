@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -126,7 +127,7 @@ func (r *Report) addFindings(observed *watched, options *Options) {
 	}
 	if moving := observed.polled.Sub(observed.movingSince); observed.last.Moving() && moving >= minDuration {
 		found(Finding{Kind: Stuck}, "still rebalancing after %s (%s, %s)",
-			seconds(moving), observed.last.State, output.Count(len(observed.last.Members), "member"))
+			seconds(moving), observed.last.State, words.Count(len(observed.last.Members), "member"))
 		return
 	}
 
@@ -139,14 +140,14 @@ func (r *Report) addFindings(observed *watched, options *Options) {
 			observed.reportLag(minDuration, found)
 		} else if lag > 0 {
 			found(about(Empty, group, free), "no members, so %s without an owner; lag %d",
-				output.Count(strategy.Count(free), "partition"), lag)
+				words.Count(strategy.Count(free), "partition"), lag)
 		}
 		return
 	case len(free) > 0:
 		f := about(Unowned, group, free)
 		f.Reassignable = group.Type == live.Consumer
 		found(f, "%s without an owner: %s",
-			output.Count(strategy.Count(free), "partition"), listed(free))
+			words.Count(strategy.Count(free), "partition"), listed(free))
 	}
 
 	if names := observed.missingTopics(); names != nil {
@@ -185,7 +186,7 @@ func (r *Report) addBalance(g *live.Group, found func(Finding, string, ...any)) 
 	default:
 		found(Finding{Kind: Unbalanced, Moves: b.Moves},
 			"members have %s under %s; %s would make it %s each",
-			formatLoads(b), g.Protocol, output.Count(b.Moves, "move"),
+			formatLoads(b), g.Protocol, words.Count(b.Moves, "move"),
 			strings.Join(slices.Compact([]string{output.Number(b.BestMin), output.Number(b.BestMax)}), " to "))
 	}
 }
@@ -219,7 +220,7 @@ func listed(partitions []strategy.TopicPartitions) string {
 	if text := output.Partitions("", partitions); len(text) <= 80 {
 		return text
 	}
-	return output.Count(strategy.Count(partitions), "partition") + " of " + output.Count(len(partitions), "topic")
+	return words.Count(strategy.Count(partitions), "partition") + " of " + words.Count(len(partitions), "topic")
 }
 
 // sort puts the worst group first, and keeps the findings of a group together.

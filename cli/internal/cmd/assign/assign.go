@@ -22,6 +22,7 @@ import (
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -130,7 +131,7 @@ func run(ctx context.Context, opts *options) (err error) {
 
 	if assigner.failed > 0 {
 		return fmt.Errorf("%d of %s failed; see the errors in the output",
-			assigner.failed, output.Count(assigner.answered, "group"))
+			assigner.failed, words.Count(assigner.answered, "group"))
 	}
 	return nil
 }

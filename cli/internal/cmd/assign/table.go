@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,7 +29,7 @@ func (w *lineAssigner) table(where string, answer *strategy.Assignment, problem 
 	for id := range answer.Members {
 		ids = append(ids, id)
 	}
-	slices.SortFunc(ids, output.CompareNames)
+	slices.SortFunc(ids, words.CompareNatural)
 	names := output.ShortNames(ids, term.Width)
 	if w.opts.format == output.Wide {
 		names = output.FullNames()

@@ -9,6 +9,8 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/stats"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // comparing is a [writer] that collects the totals of each run. At the end, it
@@ -136,7 +138,7 @@ func compare(before, after *baseline) *contrast {
 // metric. A change in time or memory must be statistically significant.
 func (f *figure) compare(was, is []float64) *difference {
 	diff := &difference{
-		Figure: f.name, Before: median(was), Now: median(is), Seeds: len(was), Verdict: other, figure: f,
+		Figure: f.name, Before: stats.Median(was), Now: stats.Median(is), Seeds: len(was), Verdict: other, figure: f,
 	}
 	ups, downs := 0, 0
 	for i := range was {
@@ -247,6 +249,6 @@ func (c *contrast) err(name string) error {
 		messages = append(messages, fmt.Sprintf("and %d more", n-maxListed))
 	}
 	return cmdutil.Assertion("%s than in %s:\n  %s",
-		output.Count(n, "figure")+map[bool]string{true: " is worse", false: " are worse"}[n == 1],
+		words.Count(n, "figure")+map[bool]string{true: " is worse", false: " are worse"}[n == 1],
 		name, strings.Join(messages, "\n  "))
 }

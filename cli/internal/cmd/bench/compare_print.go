@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // print writes the comparison. Each line of JSON is a difference, and programs
@@ -59,7 +60,7 @@ func (c *comparing) report(result *contrast, complete bool) (dst []byte) {
 	}
 
 	name := output.Clean(c.before.name)
-	runs := output.Count(result.runs, "run")
+	runs := words.Count(result.runs, "run")
 	if result.withoutInput > 0 {
 		runs += fmt.Sprintf(" (%d with a missing input)", result.withoutInput)
 	}
@@ -134,7 +135,7 @@ func (d *difference) cells() []output.Cell {
 	if d.Before != 0 {
 		change = fmt.Sprintf("%+.1f %%", 100*(d.Now-d.Before)/d.Before)
 	}
-	how := fmt.Sprintf(", %d of %s", d.Changed, output.Count(d.Seeds, "seed"))
+	how := fmt.Sprintf(", %d of %s", d.Changed, words.Count(d.Seeds, "seed"))
 	if d.figure.kind == cost {
 		how = fmt.Sprintf(", p=%.3f", d.P)
 	}

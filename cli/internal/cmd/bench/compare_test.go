@@ -111,17 +111,6 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestMedian(t *testing.T) {
-	for _, x := range []struct {
-		list []float64
-		want float64
-	}{{[]float64{3}, 3}, {[]float64{4, 1}, 2.5}, {[]float64{9, 1, 2}, 2}} {
-		if got := median(x.list); got != x.want {
-			t.Errorf("%v: %v", x.list, got)
-		}
-	}
-}
-
 // Any file must give an error, or results that can be compared and printed.
 func FuzzBaseline(f *testing.F) {
 	good := `{"workload":"herd","strategy":"sticky","seed":1,"total":{"steps":10,"excess":3,"skew":1.5}}`

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/bench"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	checks "github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
@@ -80,11 +79,7 @@ func (d *byWorkload) add(workload string, texts []string) {
 func (d *byWorkload) texts() (list []string) {
 	for _, text := range d.order {
 		workloads := d.workloads[preview.DoubtKey(text)]
-		where := workloads[0]
-		if n := len(workloads) - 1; n > 0 {
-			where += " and " + output.Count(n, "other workload")
-		}
-		list = append(list, where+": "+text)
+		list = append(list, firstOf(workloads)+": "+text)
 	}
 	return list
 }

@@ -174,9 +174,3 @@ func (f *figure) worst(list []float64) float64 {
 	}
 	return slices.Max(list)
 }
-
-func median(list []float64) float64 {
-	sorted := slices.Sorted(slices.Values(list))
-	n := len(sorted)
-	return sorted[(n-1)/2]/2 + sorted[n/2]/2 // halve first to avoid overflow
-}

@@ -78,15 +78,10 @@ func (t *tables) splits() (sentences []string) {
 				workloads = append(workloads, r.workload)
 			}
 		}
-		if workloads == nil {
-			continue
+		if workloads != nil {
+			text := s.strategy + " split units that should stay together, in " + firstOf(workloads) + "."
+			sentences = append(sentences, output.Clean(text))
 		}
-
-		places := workloads[0]
-		if n := len(workloads) - 1; n > 0 {
-			places += " and " + output.Count(n, "other workload")
-		}
-		sentences = append(sentences, output.Clean(s.strategy+" split units that should stay together, in "+places+"."))
 	}
 	return sentences
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -126,7 +127,7 @@ func (h *htmlReport) write() error {
 
 // facts describes the number of workloads and the seeds.
 func (h *htmlReport) facts() string {
-	text := output.Count(len(h.suite.Workloads), "workload")
+	text := words.Count(len(h.suite.Workloads), "workload")
 	if h.suite.Seeds <= 1 {
 		return fmt.Sprintf("%s, generated from seed %d.", text, h.suite.First)
 	}

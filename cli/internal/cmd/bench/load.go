@@ -20,6 +20,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/plaintext"
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -177,7 +178,7 @@ func (o *options) open(file string) (bench.Workload, error) {
 			return bench.Workload{}, err
 		}
 		if recorded.Missing > 0 {
-			o.note(output.Clean(file) + " is missing " + output.Count(recorded.Missing, "generation") +
+			o.note(output.Clean(file) + " is missing " + words.Count(recorded.Missing, "generation") +
 				", so some steps may combine several changes.")
 		}
 		summary := fmt.Sprintf("trace of group %s, generations %d to %d",
@@ -208,13 +209,13 @@ func describe(s *simulation.Scenario) string {
 		partitions += int(s.Group.Topics[i].Partitions)
 	}
 
-	members := output.Count(len(s.Group.Members), "member")
+	members := words.Count(len(s.Group.Members), "member")
 	if hosts := slices.Compact(slices.Sorted(maps.Values(s.Hosts))); len(hosts) > 0 {
-		members += " on " + output.Count(len(hosts), "host")
+		members += " on " + words.Count(len(hosts), "host")
 	}
-	return fmt.Sprintf("a scenario: %s, from %s and %s in %s", output.Count(len(s.Events), "event"),
-		members, output.Count(partitions, "partition"),
-		output.Count(len(s.Group.Topics), "topic"))
+	return fmt.Sprintf("a scenario: %s, from %s and %s in %s", words.Count(len(s.Events), "event"),
+		members, words.Count(partitions, "partition"),
+		words.Count(len(s.Group.Topics), "topic"))
 }
 
 // checked refuses a scenario that would take too much memory, before anything runs.

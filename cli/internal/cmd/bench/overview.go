@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // appendOverview writes the default table, whose titles need no legend. It has
@@ -67,7 +68,7 @@ func (s *sum) balancedRuns() output.Cell {
 func (t *tables) coverage() string {
 	const mostNamed = 6
 
-	workloads, seeds := t.suite.Workloads, output.Count(max(t.suite.Seeds, 1), "seed")
+	workloads, seeds := t.suite.Workloads, words.Count(max(t.suite.Seeds, 1), "seed")
 	if len(workloads) == 1 {
 		text := output.Clean(workloads[0].Name) + ": " + t.summaryOf(&workloads[0])
 		if t.suite.Seeds > 1 {
@@ -80,7 +81,7 @@ func (t *tables) coverage() string {
 	for _, w := range workloads {
 		kinds = append(kinds, output.Clean(w.Name))
 	}
-	text := "totals of " + output.Count(len(workloads), "workload")
+	text := "totals of " + words.Count(len(workloads), "workload")
 	if len(kinds) <= mostNamed {
 		text += " (" + strings.Join(kinds, ", ") + ")"
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -71,7 +72,7 @@ func (r *row) read(f *figure) reading {
 		out.unsound = out.unsound || !v.Sound()
 		out.unranked = out.unranked || f.name == "excess" && !v.Even()
 	}
-	out.median, out.worst = median(list), f.worst(list)
+	out.median, out.worst = stats.Median(list), f.worst(list)
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/stats"
 )
 
 // A standing is what the headline knows about all runs of one strategy.
@@ -69,7 +70,7 @@ func newStanding(spec string, totals []bench.Total) standing {
 			s.unknown = v.WhyUnknown()
 		}
 	}
-	s.moves, s.rounds = median(moves), median(rounds)
+	s.moves, s.rounds = stats.Median(moves), stats.Median(rounds)
 	return s
 }
 

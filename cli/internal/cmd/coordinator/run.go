@@ -11,9 +11,9 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // findings holds everything that the command prints.
@@ -155,19 +155,19 @@ func (a *findings) remarkContents(c *contents) {
 	d := c.digest
 	for _, what := range sortedKeys(d.Unknown) {
 		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", c.Partition,
-			output.Count(d.Unknown[what], "record"), what)
+			words.Count(d.Unknown[what], "record"), what)
 	}
 	if d.Malformed > 0 {
-		a.remark("partition %d: skipped %s that cannot be decoded", c.Partition, output.Count(d.Malformed, "record"))
+		a.remark("partition %d: skipped %s that cannot be decoded", c.Partition, words.Count(d.Malformed, "record"))
 	}
 	if d.Misplaced > 0 {
 		a.remark("partition %d holds %s of groups that map to other partitions (of %d): %s; the partition count was "+
 			"changed, so these groups cannot find their earlier commits",
-			c.Partition, output.Count(d.Misplaced, "record"), a.counts[0], quoted(d.MisplacedNames()))
+			c.Partition, words.Count(d.Misplaced, "record"), a.counts[0], quoted(d.MisplacedNames()))
 	}
 	if d.Dropped > 0 {
 		a.remark("partition %d: too many records; %s of these groups not shown", c.Partition,
-			output.Count(d.Dropped, "record"))
+			words.Count(d.Dropped, "record"))
 	}
 }
 

@@ -13,13 +13,14 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // stored formats a group's stored records.
 func (r *report) stored(dst []byte, name string, c *contents) []byte {
 	g := c.digest.Group(name)
-	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", output.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
+	log := fmt.Sprintf("%s of %s-%d, from offset %d to %d", words.Count(c.Records, "record"), grouplog.Topic, c.Partition, c.Start, c.End)
 	if g.Empty() {
 		return r.say(dst, output.Bold, fmt.Sprintf("%s has none of the %s: the group never existed, or it was "+
 			"deleted and compacted away", output.Clean(name), log))
@@ -65,7 +66,7 @@ func state(h *stored.Held) string {
 	if s == nil {
 		return fmt.Sprintf("The group was deleted at %s, by the record at offset %d.", stamp(h.Time), h.Offset)
 	}
-	text := fmt.Sprintf("Generation %d, %s", s.Generation, output.Count(len(s.Members), "member"))
+	text := fmt.Sprintf("Generation %d, %s", s.Generation, words.Count(len(s.Members), "member"))
 	if s.Protocol != "" {
 		text += ", assigned by " + output.Clean(s.Protocol)
 	}
@@ -83,7 +84,7 @@ func (r *report) members(s *grouplog.GroupValue) *output.Grid {
 	g := &output.Grid{Columns: []output.Column{{Title: "CONSUMER-ID"}, {Title: "HOST"}, {Title: "SESSION", Right: true}, {Title: "ASSIGNMENT", Fold: true}}}
 	g.Legend = storedLegend
 	list := slices.Clone(s.Members)
-	slices.SortFunc(list, func(a, b grouplog.GroupMember) int { return output.CompareNames(a.ID, b.ID) })
+	slices.SortFunc(list, func(a, b grouplog.GroupMember) int { return words.CompareNatural(a.ID, b.ID) })
 	names := output.FullNames()
 	if !r.wide {
 		all := make([]string, len(list))

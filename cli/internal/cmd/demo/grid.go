@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Symbols for a partition in a member's row.
@@ -99,7 +100,7 @@ func (v *view) titles(columns int) row {
 			b.WriteString(padLeft(output.Fit(output.Clean(v.topics[i].Name), 8), 9))
 		}
 	default:
-		fmt.Fprintf(&b, "%s, +: gained in the last change", output.Count(len(v.owners), "partition"))
+		fmt.Fprintf(&b, "%s, +: gained in the last change", words.Count(len(v.owners), "partition"))
 	}
 	return row{{Text: strings.TrimRight(b.String(), " "), Style: output.Title}}
 }
@@ -215,5 +216,5 @@ func (v *view) others(from int) row {
 			partitions++
 		}
 	}
-	return row{{Text: fmt.Sprintf("... %s more, %s not in rows above", output.Count(members, "member"), output.Count(partitions, "partition")), Style: output.Faint}}
+	return row{{Text: fmt.Sprintf("... %s more, %s not in rows above", words.Count(members, "member"), words.Count(partitions, "partition")), Style: output.Faint}}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -30,7 +31,7 @@ func (s *show) writeHTML() error {
 	}}
 	if s.dropped > 0 {
 		data.Facts = append(data.Facts,
-			fmt.Sprintf("Charts begin after the first %s.", output.Count(s.dropped, "change")))
+			fmt.Sprintf("Charts begin after the first %s.", words.Count(s.dropped, "change")))
 	}
 
 	if completed == 0 {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -80,7 +80,7 @@ func compare(topics []strategy.Topic, before, after holdings, c change) (simulat
 	if before == nil {
 		from = after
 	}
-	for _, name := range slices.SortedFunc(maps.Keys(from), output.CompareNames) {
+	for _, name := range slices.SortedFunc(maps.Keys(from), words.CompareNatural) {
 		s.Group.Members = append(s.Group.Members, strategy.Member{ID: name, Generation: strategy.NoGeneration})
 	}
 	rounds := [][]strategy.Assignment{{{Members: from}}}

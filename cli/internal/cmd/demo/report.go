@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -106,7 +107,7 @@ func (r *report) change(s *show) error {
 			doc.Topics[t.Name] = t.Partitions
 			topics = append(topics, fmt.Sprintf("%s=%d", output.Clean(t.Name), t.Partitions))
 		}
-		text = fmt.Sprintf("start  %s, %s, seed %d", strings.Join(topics, ","), output.Count(len(s.members), "member"), s.options.seed)
+		text = fmt.Sprintf("start  %s, %s, seed %d", strings.Join(topics, ","), words.Count(len(s.members), "member"), s.options.seed)
 	} else {
 		doc.Change = text
 	}

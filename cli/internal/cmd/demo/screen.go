@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A console is an interactive terminal.
@@ -73,7 +74,8 @@ func (g *group) fillView(v *view) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	at := map[*member]int{}
-	for _, m := range slices.SortedStableFunc(slices.Values(g.members), func(a, b *member) int { return output.CompareNames(a.name, b.name) }) {
+	byName := func(a, b *member) int { return words.CompareNatural(a.name, b.name) }
+	for _, m := range slices.SortedStableFunc(slices.Values(g.members), byName) {
 		at[m] = len(v.members)
 		w := memberView{name: m.name, dead: m.gone.Load()}
 		switch {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -105,8 +106,8 @@ func (v *view) small(rows int) []row {
 		{{Text: "gap " + seconds(g.sums.gap)}},
 		{{Text: fmt.Sprintf("moved %d", g.sums.moved())}},
 		{{Text: "skew " + output.Number(g.sums.skew)}},
-		{{Text: output.Count(len(v.members), "member")}},
-		{{Text: output.Count(len(v.owners), "partition")}},
+		{{Text: words.Count(len(v.members), "member")}},
+		{{Text: words.Count(len(v.owners), "partition")}},
 	}
 	if nobody > 0 {
 		out = append(out, row{{Text: fmt.Sprintf("unread %d", nobody), Style: output.Bad}})

@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -44,7 +45,7 @@ func (o *options) checkPresent(
 	of := strategy.TopicPartition{Topic: o.topic, Partition: o.partition}
 	lines := []string{
 		fmt.Sprintf("%s, so it cannot explain it: it would change the owner of %s",
-			differs, output.Count(changed, "partition")),
+			differs, words.Count(changed, "partition")),
 		presentOwner(start.Group, of) + ". " + presentCounts(start) + ".",
 	}
 	if stale != "" {
@@ -75,7 +76,7 @@ func staleness(reported map[string]int, spec string, assignor strategy.Assignor)
 	// An edit that moves nothing starts no rebalance, so members may have a
 	// later version than they have reported.
 	return fmt.Sprintf("%s may not be the group's policy: it has %s, but %s last joined with %s", spec,
-		describeVersion(own), output.Count(others, "member"), strings.Join(versions, " or "))
+		describeVersion(own), words.Count(others, "member"), strings.Join(versions, " or "))
 }
 
 func describeVersion(version string) string {

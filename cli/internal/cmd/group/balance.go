@@ -6,6 +6,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // balanceText describes how evenly a group's partitions are spread. It returns
@@ -25,7 +26,7 @@ func balanceText(c *live.Balance, protocol string) string {
 	case c.Moves == 0: // only unowned partitions need assigning
 		return text + fmt.Sprintf("; %s once every partition is consumed", loads(c.BestMax, c.BestMin))
 	}
-	text += fmt.Sprintf("; %s is possible with %s", loads(c.BestMax, c.BestMin), output.Count(c.Moves, "move"))
+	text += fmt.Sprintf("; %s is possible with %s", loads(c.BestMax, c.BestMin), words.Count(c.Moves, "move"))
 	if c.Estimated {
 		text += ", or close to it"
 	}

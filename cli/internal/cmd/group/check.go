@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -238,7 +239,7 @@ func (o *checkOptions) run(ctx context.Context, client *connect.Client) error {
 	switch {
 	case len(affected) > 0:
 		return cmdutil.Assertion("findings in %d of %s", len(affected),
-			output.Count(report.Checked+len(report.Failed), "group"))
+			words.Count(report.Checked+len(report.Failed), "group"))
 	case len(report.Failed) > 0:
 		return errors.New("not all groups could be checked")
 	case report.Checked == 0 && (hidden || len(o.groups) > 0):
@@ -357,7 +358,7 @@ func (o *checkOptions) print(doc *checkDocument) error {
 		line(output.Cell{Text: note, Style: output.Changed})
 	}
 
-	summary := output.Count(doc.Checked, "group") + " checked, " + output.Count(len(doc.Findings), "finding")
+	summary := words.Count(doc.Checked, "group") + " checked, " + words.Count(len(doc.Findings), "finding")
 	if n := len(doc.NotChecked); n > 0 {
 		summary += fmt.Sprintf(", %d not checked", n)
 	}

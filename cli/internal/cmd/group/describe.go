@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -249,7 +250,7 @@ func assertOwned(g *live.Group) error {
 			output.Partitions("", free))
 	case len(free) > 0:
 		return cmdutil.Assertion("group %s has %s without an owner: %s", name,
-			output.Count(strategy.Count(free), "partition"), output.Partitions("", free))
+			words.Count(strategy.Count(free), "partition"), output.Partitions("", free))
 	case len(g.Unknowns) == 0 && !hasPartitions(g):
 		return cmdutil.Assertion("group %s has no partitions to check: no member subscribes to a known topic", name)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // memberColumns defines the member table. If a column has a show function, the
@@ -115,7 +116,7 @@ func (r *report) membersWith(repeats bool) *output.Grid {
 		g.Row(row...)
 	}
 	if rest := len(members) - len(shown); rest > 0 {
-		g.Heading(fmt.Sprintf("... and %s with no higher lag; --full shows them", output.Count(rest, "more member")))
+		g.Heading(fmt.Sprintf("... and %s with no higher lag; --full shows them", words.Count(rest, "more member")))
 	}
 	return g
 }
@@ -136,7 +137,7 @@ func (r *report) selectMembers() []int {
 	for i := range order {
 		order[i] = i
 	}
-	byName := func(a, b int) int { return output.CompareNames(r.group.Members[a].ID, r.group.Members[b].ID) }
+	byName := func(a, b int) int { return words.CompareNatural(r.group.Members[a].ID, r.group.Members[b].ID) }
 	slices.SortFunc(order, byName)
 	if len(order) <= maxRows || r.full {
 		return order
@@ -179,7 +180,7 @@ func topicsCell(r *report, i int) output.Cell {
 		return output.Cell{Text: "/" + output.Clean(m.Pattern) + "/"}
 	}
 	if len(m.Topics) > truncatedRows {
-		return output.Cell{Text: output.Count(len(m.Topics), "topic")}
+		return output.Cell{Text: words.Count(len(m.Topics), "topic")}
 	}
 	return dash(strings.Join(m.Topics, ","))
 }
@@ -188,7 +189,7 @@ func assignmentCell(r *report, i int) output.Cell {
 	m := &r.group.Members[i]
 	text := output.Partitions("", m.Owned)
 	if len(text) > maxListed && !r.full && !r.wide {
-		text = fmt.Sprintf("%s of %s", output.Count(m.Count(), "partition"), output.Count(len(m.Owned), "topic"))
+		text = fmt.Sprintf("%s of %s", words.Count(m.Count(), "partition"), words.Count(len(m.Owned), "topic"))
 	}
 	if m.SetAside {
 		return output.Cell{Text: strings.TrimSpace(text + " (set aside)"), Style: output.Bad}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // large says whether there are too many partitions to list them all.
@@ -80,7 +81,7 @@ func (r *report) topicGrid() *output.Grid {
 	if len(shown) > maxRows {
 		slices.SortStableFunc(shown, func(a, b *live.Topic) int { return cmp.Compare(b.TotalLag(), a.TotalLag()) })
 		footer = fmt.Sprintf("... and %s with no higher lag; --full shows each partition",
-			output.Count(len(shown)-truncatedRows, "more topic"))
+			words.Count(len(shown)-truncatedRows, "more topic"))
 		shown = shown[:truncatedRows]
 	}
 

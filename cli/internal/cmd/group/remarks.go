@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // memberRemarks points out idle members and differing subscriptions.
@@ -48,7 +49,7 @@ func memberRemarks(group *live.Group) (remarks []string) {
 	}
 	slices.Sort(partial)
 	if len(partial) > truncatedRows {
-		partial = []string{output.Count(len(partial), "topic")}
+		partial = []string{words.Count(len(partial), "topic")}
 	}
 	if partial != nil {
 		remarks = append(remarks, "subscriptions differ: only some members read "+strings.Join(partial, ", "))

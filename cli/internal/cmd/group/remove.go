@@ -19,6 +19,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/membername"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 type removeOptions struct {
@@ -233,9 +234,9 @@ func (o *removeOptions) confirm(ctx context.Context, g *live.Group, chosen []liv
 	}
 	have := ""
 	if known {
-		have = " with " + output.Count(partitions, "partition")
+		have = " with " + words.Count(partitions, "partition")
 	}
-	fmt.Fprintf(o.io.Err, "%s\nRemove %s%s from group %s? [y/N] ", text, output.Count(len(chosen), "member"), have, output.Clean(g.Name))
+	fmt.Fprintf(o.io.Err, "%s\nRemove %s%s from group %s? [y/N] ", text, words.Count(len(chosen), "member"), have, output.Clean(g.Name))
 	answer := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(o.io.In).ReadString('\n') // EOF counts as "no"
@@ -281,7 +282,7 @@ func (o *removeOptions) report(g *live.Group, removed []live.Removal) error {
 		return err
 	}
 	if failed > 0 {
-		return fmt.Errorf("%s of %d could not be removed from group %s", output.Count(failed, "member"), len(list), output.Clean(g.Name))
+		return fmt.Errorf("%s of %d could not be removed from group %s", words.Count(failed, "member"), len(list), output.Clean(g.Name))
 	}
 	return nil
 }

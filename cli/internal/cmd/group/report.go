@@ -9,6 +9,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -142,7 +143,7 @@ func transpose(columns []output.Column, row []output.Cell) *output.Grid {
 func (r *report) summary() string {
 	g := r.group
 	text := fmt.Sprintf("%s of %s, lag %d",
-		output.Count(g.Partitions(), "partition"), output.Count(len(g.Topics), "topic"), r.lag)
+		words.Count(g.Partitions(), "partition"), words.Count(len(g.Topics), "topic"), r.lag)
 	if n := unknownLags(g); n > 0 {
 		text += fmt.Sprintf(" (partitions with unknown lag: %d)", n)
 	}
@@ -192,7 +193,7 @@ func (r *report) appendWarnings(dst []byte) []byte {
 		text := output.Partitions("", unowned)
 		if len(text) > maxListed && !r.full && !r.wide {
 			text = fmt.Sprintf("%s of %s; --full lists them",
-				output.Count(strategy.Count(unowned), "partition"), output.Count(len(unowned), "topic"))
+				words.Count(strategy.Count(unowned), "partition"), words.Count(len(unowned), "topic"))
 		}
 		// A client may consume without joining, which only its commits show.
 		label := "NOBODY CONSUMES "
@@ -214,7 +215,7 @@ func (r *report) appendWarnings(dst []byte) []byte {
 	}
 	if rest := len(group.Remarks) - len(shown); rest > 0 {
 		dst = r.appendLine(dst, output.Changed,
-			fmt.Sprintf("... and %s; --full shows them", output.Count(rest, "more remark")))
+			fmt.Sprintf("... and %s; --full shows them", words.Count(rest, "more remark")))
 	}
 	return dst
 }

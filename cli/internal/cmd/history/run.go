@@ -21,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/internal/format/trace"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -138,7 +139,7 @@ func (o *options) readGenerations(ctx context.Context, client *connect.Client, f
 	var dropped int
 	found.snapshots, dropped = records.Snapshots()
 	if dropped > 0 {
-		found.remark("omitted the oldest %s: the history is too large", output.Count(dropped, "generation"))
+		found.remark("omitted the oldest %s: the history is too large", words.Count(dropped, "generation"))
 	}
 	found.remarkLog()
 
@@ -171,11 +172,11 @@ func (l *logRead) add(e *stored.Entry, group string) {
 func (a *findings) remarkLog() {
 	for _, what := range slices.Sorted(maps.Keys(a.log.unknown)) {
 		a.remark("partition %d: skipped %s: %s; written by a newer Kafka version", a.log.Partition,
-			output.Count(a.log.unknown[what], "record"), what)
+			words.Count(a.log.unknown[what], "record"), what)
 	}
 	if a.log.malformed > 0 {
 		a.remark("partition %d: skipped %s that cannot be decoded",
-			a.log.Partition, output.Count(a.log.malformed, "record"))
+			a.log.Partition, words.Count(a.log.malformed, "record"))
 	}
 }
 
@@ -214,7 +215,7 @@ func (o *options) readLogs(ctx context.Context, found *findings) error {
 
 	if parsed.Unclear > 0 {
 		found.remark("could not parse %s about the group in the logs, the first at %s",
-			output.Count(parsed.Unclear, "line"), parsed.First)
+			words.Count(parsed.Unclear, "line"), parsed.First)
 	}
 	if parsed.Undated > 0 {
 		found.remark("%d of these had no timestamp in a known format, such as 2026-12-01 03:31:49", parsed.Undated)
@@ -230,19 +231,19 @@ func (o *options) readLogs(ctx context.Context, found *findings) error {
 	notes := parsed.Notes()
 	if parsed.Returns > 0 {
 		found.remark("a static member returned %s, which by itself starts no rebalance",
-			output.Count(parsed.Returns, "time"))
+			words.Count(parsed.Returns, "time"))
 	}
 
 	// Explain logs that show no rebalance, or that end during one.
 	switch n := len(notes); {
 	case n == 0 && parsed.Understood > 0:
 		found.remark("the logs name no generation in %s about the group; give a longer excerpt",
-			output.Count(parsed.Understood, "line"))
+			words.Count(parsed.Understood, "line"))
 	case n == 0 && parsed.Unclear == 0 && parsed.Mentions > 0:
 		found.remark("the logs have the group's name in %s, but show no rebalance of it",
-			output.Count(parsed.Mentions, "line"))
+			words.Count(parsed.Mentions, "line"))
 	case n == 0 && parsed.Unclear == 0:
-		found.remark("the logs do not mention the group (%s read)", output.Count(parsed.Lines, "line"))
+		found.remark("the logs do not mention the group (%s read)", words.Count(parsed.Lines, "line"))
 	case n > 0 && !notes[n-1].Held && len(found.snapshots) == 0:
 		found.remark("the rebalance to generation %d began at %s and does not complete in the logs",
 			notes[n-1].Generation, stamp(notes[n-1].Time))
@@ -288,9 +289,9 @@ func (a *findings) nothing(group string) error {
 		case l.commits == l.ofGroup:
 			text += fmt.Sprintf(", only committed offsets (%s in %s); either its consumers assign partitions "+
 				"manually, or its membership records were compacted away",
-				output.Count(l.commits, "record"), where)
+				words.Count(l.commits, "record"), where)
 		default:
-			text += fmt.Sprintf(": none of its %s in %s describes a generation", output.Count(l.ofGroup, "record"),
+			text += fmt.Sprintf(": none of its %s in %s describes a generation", words.Count(l.ofGroup, "record"),
 				where)
 		}
 	}
@@ -323,7 +324,7 @@ func (a *findings) remarkHistory() {
 	if backwards > 0 {
 		a.remark("%s with a timestamp earlier than the previous one, by up to %v; broker clocks differ or were set "+
 			"back, so rows are in log order",
-			output.Count(backwards, "generation"), furthest)
+			words.Count(backwards, "generation"), furthest)
 	}
 
 	// A member appears in many generations, but counts once.
@@ -339,7 +340,7 @@ func (a *findings) remarkHistory() {
 		// Taking the lowest ID keeps the example the same in every run.
 		id := slices.Min(slices.Collect(maps.Keys(problems)))
 		a.remark("cannot decode the subscription or assignment of %s, such as %q",
-			output.Count(len(problems), "member"), id)
+			words.Count(len(problems), "member"), id)
 	}
 }
 

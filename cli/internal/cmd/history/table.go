@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/history"
 	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // shown is the default number of generations in the table.
@@ -66,14 +67,14 @@ func (r *report) append(dst []byte) []byte {
 	dst = grid.Append(dst, r.term)
 	if r.hidden > 0 {
 		dst = r.say(dst, output.Faint,
-			output.Count(r.hidden, "earlier generation")+" not shown; --last or -o wide shows more.")
+			words.Count(r.hidden, "earlier generation")+" not shown; --last or -o wide shows more.")
 	}
 	dst = legend.Append(dst, r.term, grid)
 
 	// The last generations may be empty, so show the latest one with members.
 	for i := len(r.list) - 1; i >= 0; i-- {
 		if g := r.list[i]; len(g.Members) > 0 {
-			title := fmt.Sprintf("Generation %d, %s:", g.Generation, output.Count(len(g.Members), "member"))
+			title := fmt.Sprintf("Generation %d, %s:", g.Generation, words.Count(len(g.Members), "member"))
 			dst = append(dst, '\n')
 			dst = r.say(dst, output.Bold, title)
 			return r.members(g).Append(dst, r.term)
@@ -111,7 +112,7 @@ func sentences(found *findings) []string {
 
 	sum := found.Summarise()
 	first := fmt.Sprintf("%s: %s from %s to %s, using the %s protocol.", name,
-		output.Count(sum.Generations, "generation"), stamp(sum.From), stamp(sum.To), protocols(selected))
+		words.Count(sum.Generations, "generation"), stamp(sum.From), stamp(sum.To), protocols(selected))
 	if sum.Missing > 0 {
 		first += fmt.Sprintf(" No data for %d more in between.", sum.Missing)
 	}
@@ -181,21 +182,21 @@ func flagged(f history.Flag) string {
 	between := fmt.Sprintf("from generation %d to %d, in %v", f.From.Generation, f.To.Generation, max(0, took))
 	switch f.Kind {
 	case history.Flapping:
-		return fmt.Sprintf("flapping: %s rejoined %s %s", output.Clean(f.Member), output.Count(f.Times, "time"),
+		return fmt.Sprintf("flapping: %s rejoined %s %s", output.Clean(f.Member), words.Count(f.Times, "time"),
 			between)
 	case history.Storm:
-		text := fmt.Sprintf("storm: %s %s", output.Count(f.Times, "generation"), between)
+		text := fmt.Sprintf("storm: %s %s", words.Count(f.Times, "generation"), between)
 		if f.Rate > 0 {
 			text += fmt.Sprintf(", %s a minute", output.Number(f.Rate))
 		}
 		return text
 	case history.Idle:
 		return fmt.Sprintf("idle: %s has had no partitions for %s, since %s", output.Clean(f.Member),
-			output.Count(f.Times, "generation"), stamp(f.From.Time))
+			words.Count(f.Times, "generation"), stamp(f.From.Time))
 	}
 	m := &f.From.Metrics
 	return fmt.Sprintf("avoidable: %s moved unnecessarily; the worst was generation %d, where %d moved and %d would "+
-		"have been enough", output.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
+		"have been enough", words.Count(f.Times, "partition"), f.From.Generation, m.Voluntary, m.VoluntaryMinimum)
 }
 
 // generations returns a table with one row per generation.

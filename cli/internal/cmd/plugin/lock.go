@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/internal/words"
 	host "github.com/assignkit/assignkit/plugin"
 )
 
@@ -140,7 +141,7 @@ func runLock(ctx context.Context, o *lockOptions) error {
 		if err := l.Write(o.lock); err != nil {
 			return fmt.Errorf("cannot write %s: %w", o.lock, err)
 		}
-		text = fmt.Appendf(text, "wrote %s: %s\n", o.lock, output.Count(len(l.Plugins), "plugin"))
+		text = fmt.Appendf(text, "wrote %s: %s\n", o.lock, words.Count(len(l.Plugins), "plugin"))
 		text = o.appendSpecs(text, builds)
 	}
 	_, err = o.io.Out.Write(text)

@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/internal/words"
 	host "github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
@@ -183,7 +184,7 @@ func runTest(ctx context.Context, o *testOptions) error {
 	case err != nil:
 		return err
 	case broken > 0:
-		return cmdutil.Assertion("%s breaks %d of %s", o.what, broken, output.Count(rules, "rule"))
+		return cmdutil.Assertion("%s breaks %d of %s", o.what, broken, words.Count(rules, "rule"))
 	}
 	return nil
 }

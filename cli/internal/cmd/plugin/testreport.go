@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/format/groupjson"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy/strategytest"
 )
 
@@ -49,6 +50,6 @@ func (o *testOptions) appendNotes(dst []byte, notes string) []byte {
 func (o *testOptions) reportOmittedLog() {
 	if omitted := o.log.omitted(); omitted > 0 {
 		fmt.Fprintf(o.io.Err, "%s: left out %s of the plugin's log; --full shows all\n",
-			o.io.Name, output.Count(omitted, "more line"))
+			o.io.Name, words.Count(omitted, "more line"))
 	}
 }

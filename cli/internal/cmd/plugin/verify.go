@@ -14,6 +14,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/internal/pluginfile"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // verifyOptions holds the flags and arguments.
@@ -116,7 +117,7 @@ func (o *verifyOptions) verifyInstalled(lock *pluginfile.Lock) error {
 
 	if failed > 0 {
 		return cmdutil.Assertion("%d of %s failed verification%s",
-			failed, output.Count(locked, "plugin"), o.buildAdvice(lock))
+			failed, words.Count(locked, "plugin"), o.buildAdvice(lock))
 	}
 	return o.doubts.Finish(o.io)
 }
@@ -181,7 +182,7 @@ func (o *verifyOptions) verifyBuilds(lock *pluginfile.Lock) error {
 	}
 
 	if failed > 0 {
-		return cmdutil.Assertion("%d of %s failed verification", failed, output.Count(len(builds), "executable"))
+		return cmdutil.Assertion("%d of %s failed verification", failed, words.Count(len(builds), "executable"))
 	}
 	return o.doubts.Finish(o.io)
 }

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -76,7 +76,7 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 		// another member still claims it.
 		n := withholdClaimed(request, list)
 		if n > 0 {
-			s.warn("withheld %s for one round because of stale claims", output.Count(n, "partition"))
+			s.warn("withheld %s for one round because of stale claims", words.Count(n, "partition"))
 		}
 	}
 	return list, err

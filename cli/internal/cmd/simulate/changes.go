@@ -4,9 +4,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -31,7 +31,7 @@ func changes(r *simulation.Result) []change {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, output.CompareNames)
+	slices.SortFunc(ids, words.CompareNatural)
 	list := make([]change, len(ids))
 	for k, id := range ids {
 		was, had := before[id]

@@ -3,6 +3,7 @@ package simulate
 import (
 	"slices"
 
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -34,14 +35,7 @@ func byCounts(r *simulation.Result) (*simulation.Result, error) {
 	return counted, nil
 }
 
-func dropWeights(s *simulation.Step) {
-	g := *s.Group
-	g.Topics = slices.Clone(g.Topics)
-	for k := range g.Topics {
-		g.Topics[k].Weights = nil
-	}
-	s.Group = &g
-}
+func dropWeights(s *simulation.Step) { s.Group = judge.Unweighted(s.Group) }
 
 func hasWeights(r *simulation.Result) bool {
 	return slices.ContainsFunc(r.Steps[0].Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })

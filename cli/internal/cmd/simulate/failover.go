@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/preview"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
 
@@ -56,7 +57,7 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
 		}
 		if later := len(result.Steps) - 1 - step; later > 0 {
-			sim.note("--failover takes the first rebalance, and leaves out " + output.Count(later, "later step") + ".")
+			sim.note("--failover takes the first rebalance, and leaves out " + words.Count(later, "later step") + ".")
 		}
 
 		// Replay that rebalance once for each protocol and phase, and crash the
@@ -142,7 +143,7 @@ const neverDies = "(never)"
 
 // recoveredState describes the group state that the new coordinator loads.
 func recoveredState(s *protosim.FailoverResult) string {
-	return fmt.Sprintf("generation %d, %s", s.Read.Generation, output.Count(len(s.Read.Members), "member"))
+	return fmt.Sprintf("generation %d, %s", s.Read.Generation, words.Count(len(s.Read.Members), "member"))
 }
 
 func (o *options) appendFailover(dst []byte, all []failover) []byte {

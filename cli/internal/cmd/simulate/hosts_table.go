@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A hostColumn holds the hosts' loads at one moment, or under one strategy.
@@ -49,7 +50,7 @@ func (c *outcomes) hostTable(full bool) *hostTable {
 
 	all := maps.Clone(first.Now)
 	maps.Copy(all, first.After)
-	t.hosts = slices.SortedFunc(maps.Keys(all), output.CompareNames)
+	t.hosts = slices.SortedFunc(maps.Keys(all), words.CompareNatural)
 	if t.hosts[0] == "" { // the members without a host come last
 		t.hosts = append(t.hosts[1:], "")
 	}
@@ -109,7 +110,7 @@ func (t *hostTable) grid() *output.Grid {
 }
 
 func (t *hostTable) omission() string {
-	return "... and " + output.Count(t.omitted, "more host") + " in between"
+	return "... and " + words.Count(t.omitted, "more host") + " in between"
 }
 
 // append writes the table for a terminal. A nil table writes nothing.

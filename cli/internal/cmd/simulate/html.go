@@ -11,6 +11,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // An htmlReport collects the cases for --html.
@@ -56,7 +57,7 @@ func (o *options) writeHTML(r *runner) error {
 	d := &r.htmlReport.data
 	d.Title, d.Command = "Simulation", o.IO.Command()
 	if n := len(d.Cases); n > 1 {
-		d.Facts = []string{output.Count(n, "case") + "."}
+		d.Facts = []string{words.Count(n, "case") + "."}
 	}
 	d.Description = r.group.Facts()
 	d.Doubts = o.doubts.Shown()

@@ -7,6 +7,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // assertionSentences gives the verdict of the assertions on each checked result.
@@ -18,7 +19,7 @@ func (c *outcomes) assertionSentences() (sentences []string) {
 		case len(f.failed.Reported) == 0:
 			sentences = append(sentences, "With "+spec+", all assertions hold.")
 		default:
-			checks := output.Count(len(f.failed.Reported), "check")
+			checks := words.Count(len(f.failed.Reported), "check")
 			first := &f.failed.Reported[0]
 			sentences = append(sentences, fmt.Sprintf("With %s, %s failed, first in %s", spec, checks, first))
 		}

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/membername"
-	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -39,8 +39,8 @@ func nextSeries(members []strategy.Member) string {
 		all = append(all, series)
 	}
 
-	last := slices.MaxFunc(all, output.CompareNames)
-	if slices.MinFunc(all, output.CompareNames) == last {
+	last := slices.MaxFunc(all, words.CompareNatural)
+	if slices.MinFunc(all, words.CompareNatural) == last {
 		return last
 	}
 	if pods, number, ok := source.CutNumber(last); ok {

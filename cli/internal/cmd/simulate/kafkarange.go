@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/chance"
-	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	rangeassignor "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
@@ -39,7 +39,7 @@ func kafkaRangeNote(ctx context.Context, c candidate, result *simulation.Result)
 			continue
 		}
 
-		members := "the " + output.Count(len(step.Group.Members), "member")
+		members := "the " + words.Count(len(step.Group.Members), "member")
 		difference := members + " other partitions"
 		if theirs, own := countsOf(&kafkas), countsOf(&step.Assignment); theirs != own {
 			difference = fmt.Sprintf("%s %s partitions, not %s", members, theirs, own)
@@ -60,7 +60,7 @@ func countsOf(a *strategy.Assignment) string {
 	const mostListed = 8
 
 	var counts []int
-	for _, id := range slices.SortedFunc(maps.Keys(a.Members), output.CompareNames) {
+	for _, id := range slices.SortedFunc(maps.Keys(a.Members), words.CompareNatural) {
 		counts = append(counts, a.Count(id))
 	}
 	if len(counts) > mostListed {

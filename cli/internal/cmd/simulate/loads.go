@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // maxLoads limits the rows of the load histogram. If there are more distinct
@@ -49,7 +50,7 @@ func membersCell(n int) output.Cell {
 	if n == 0 {
 		return output.Unknown()
 	}
-	return output.Cell{Text: output.Count(n, "member")}
+	return output.Cell{Text: words.Count(n, "member")}
 }
 
 // span is an inclusive range of loads.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -35,7 +36,7 @@ func (v *view) memberGrid(k int) *output.Grid {
 // more adds a row with the number of omitted members, if there are any.
 func (v *view) more(g *output.Grid, shown int) {
 	if rest := len(v.members[0]) - shown; rest > 0 {
-		g.Heading(fmt.Sprintf("... and %s; --full shows them", output.Count(rest, "more member")))
+		g.Heading(fmt.Sprintf("... and %s; --full shows them", words.Count(rest, "more member")))
 	}
 }
 
@@ -92,7 +93,7 @@ func (v *view) listed(sign string, list []strategy.TopicPartitions) output.Cell 
 	}
 	text := output.Partitions(sign, list)
 	if len(text) > maxListed && !v.full && !v.whole {
-		text = fmt.Sprintf("%s%s of %s", sign, output.Count(strategy.Count(list), "partition"), output.Count(len(list), "topic"))
+		text = fmt.Sprintf("%s%s of %s", sign, words.Count(strategy.Count(list), "partition"), words.Count(len(list), "topic"))
 	}
 	return output.Cell{Text: text}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -75,7 +76,7 @@ func moveNote(moves moveTally) string {
 	case 1:
 		return moves.kind.String()
 	}
-	return output.Count(moves.count, "move")
+	return words.Count(moves.count, "move")
 }
 
 func ownersByName(members map[string][]strategy.TopicPartitions) map[strategy.TopicPartition]string {
@@ -99,7 +100,7 @@ func (v *view) selectPartitions(ks ...int) (rows []int) {
 
 	for i := range v.partitions[0] {
 		isUnowned := func(k int) bool { return v.partitions[k][i].after == "" }
-		if !v.unownedOnly || slices.ContainsFunc(ks, isUnowned) {
+		if !v.brief() || slices.ContainsFunc(ks, isUnowned) {
 			rows = append(rows, i)
 		}
 	}

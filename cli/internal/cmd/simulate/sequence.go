@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/protosim"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A diagram is a sequence diagram of a failover.
@@ -116,7 +117,7 @@ func (d *diagram) append(dst []byte, term output.Terminal) []byte {
 	}
 
 	if d.hidden > 0 {
-		dst = fmt.Appendf(dst, "%10s %s not shown\n", "", output.Count(d.hidden, "further member"))
+		dst = fmt.Appendf(dst, "%10s %s not shown\n", "", words.Count(d.hidden, "further member"))
 	}
 	return dst
 }
@@ -128,7 +129,7 @@ func (d *diagram) drawn(caption string) page.Sequence {
 		s.Rows = append(s.Rows, page.SequenceRow{At: protocols.Span(r.at), From: r.from, To: r.to, Text: r.text})
 	}
 	if d.hidden > 0 {
-		s.Note = output.Count(d.hidden, "further member") + " not shown."
+		s.Note = words.Count(d.hidden, "further member") + " not shown."
 	}
 	return s
 }

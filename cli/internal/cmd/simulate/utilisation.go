@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -125,7 +126,7 @@ func utilisationRows(columns []utilisationColumn, full bool) (rows []utilisation
 		rows = append(rows, row)
 	}
 	if full || len(all) <= report.MaxRows {
-		for _, id := range slices.SortedFunc(maps.Keys(all), output.CompareNames) {
+		for _, id := range slices.SortedFunc(maps.Keys(all), words.CompareNatural) {
 			add(id, func(u utilisations) float64 {
 				if n, ok := u[id]; ok {
 					return n

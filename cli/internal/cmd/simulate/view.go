@@ -23,13 +23,12 @@ func (o *options) appendChanges(dst []byte, c *outcomes, names *output.Names, te
 	}
 
 	noEvents := len(results[0].Steps) == 1
-	v.unownedOnly = !v.full && !v.whole
 	v.byChance = slices.ContainsFunc(c.findings, func(f findings) bool { return f.chance != nil })
 	v.ownersOnly = noEvents && (len(before(results[0])) == 0 || !v.changesAny())
 
 	// Without events, the question is who gets what, and the changes alone do not
 	// say. After a deploy, each member has only come or gone.
-	if v.unownedOnly && (noEvents || v.large()) && len(report.LastStep(results[0]).Group.Members) <= mostMembers {
+	if v.brief() && (noEvents || v.large()) && len(report.LastStep(results[0]).Group.Members) <= mostMembers {
 		v.keepOwners()
 	}
 	if v.showPartitions() {
@@ -44,6 +43,10 @@ func (o *options) appendChanges(dst []byte, c *outcomes, names *output.Names, te
 	return dst
 }
 
+// brief reports whether the view should fit one screen. Of the partitions, it
+// then lists only those without an owner.
+func (v *view) brief() bool { return !v.full && !v.whole }
+
 // keepOwners reduces the view to the members at the end, and what they own.
 func (v *view) keepOwners() {
 	v.ownersOnly = true
@@ -56,7 +59,7 @@ func (v *view) keepOwners() {
 func (v *view) append(dst []byte) []byte {
 	if len(v.results) > 1 {
 		grids := v.sideBySide()
-		if v.unownedOnly && !grids.fit(v.term) { // a table each would not fit one screen
+		if v.brief() && !grids.fit(v.term) { // a table each would not fit one screen
 			v.countsOnly = true
 			grids = v.sideBySide()
 		}
@@ -75,17 +78,16 @@ func (v *view) changesAny() bool {
 
 // A view compares the final assignment with the baseline that [before] returns.
 type view struct {
-	results     []*simulation.Result
-	members     [][]change       // the members' changes, indexed by strategy
-	partitions  [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
-	names       *output.Names
-	ownersOnly  bool // show who owns what in the end, and no changes
-	unownedOnly bool // of the partitions, list only those without an owner
-	countsOnly  bool // side by side, leave out which partitions a member owns
-	byChance    bool // other member IDs give other owners
-	full        bool // do not abbreviate large groups
-	whole       bool // do not abbreviate long lists
-	term        output.Terminal
+	results    []*simulation.Result
+	members    [][]change       // the members' changes, indexed by strategy
+	partitions [][]partitionRow // the partitions' owners, indexed by strategy; nil for large groups
+	names      *output.Names
+	ownersOnly bool // show who owns what in the end, and no changes
+	countsOnly bool // side by side, leave out which partitions a member owns
+	byChance   bool // other member IDs give other owners
+	full       bool // do not abbreviate large groups
+	whole      bool // do not abbreviate long lists
+	term       output.Terminal
 }
 
 // title returns the heading for the tables. subject says what their cells count,

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/page"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Values of [Group.Protocol], as in Kafka's group.protocol.
@@ -99,7 +100,7 @@ func (g *Group) Facts() (facts []page.Fact) {
 	if g.Brokers != "" {
 		label += " read from " + g.Brokers
 	}
-	add(label, g.members()+", "+output.Count(g.Partitions, "partition")+" of "+output.Count(g.Topics, "topic"))
+	add(label, g.members()+", "+words.Count(g.Partitions, "partition")+" of "+words.Count(g.Topics, "topic"))
 
 	if g.Loads != nil {
 		add("now", g.Loads.words(), g.idle(), g.Loads.unowned())
@@ -143,15 +144,15 @@ func (g *Group) members() string {
 	case g.Members == 0:
 		return "no members"
 	case g.Static == 0:
-		text = output.Count(g.Members, "dynamic member")
+		text = words.Count(g.Members, "dynamic member")
 	case g.Static == g.Members:
-		text = output.Count(g.Members, "static member")
+		text = words.Count(g.Members, "static member")
 	default:
 		text = fmt.Sprintf("%d members (%d static)", g.Members, g.Static)
 	}
 
 	if g.Pods < g.Members {
-		text += fmt.Sprintf(" in %s of %s", output.Count(g.Pods, "pod"), g.PodSizes)
+		text += fmt.Sprintf(" in %s of %s", words.Count(g.Pods, "pod"), g.PodSizes)
 	}
 	return text
 }
@@ -229,5 +230,5 @@ func (l *Load) unowned() string {
 	if l.Unowned == 0 {
 		return ""
 	}
-	return output.Count(l.Unowned, "partition") + " without an owner"
+	return words.Count(l.Unowned, "partition") + " without an owner"
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/junit"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // maxShown limits the doubts in text for people. JSON and JUnit have all.
@@ -99,7 +100,7 @@ func (l *List) Finish(io *iostreams.Streams) error {
 		}
 	}
 
-	count := output.Count(len(l.texts), "doubt")
+	count := words.Count(len(l.texts), "doubt")
 	switch {
 	case l.checks:
 		return cmdutil.Assertion("the check cannot pass with %s", count)

@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/internal/suggest"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -142,7 +143,7 @@ func check(s *simulation.Step, of strategy.TopicPartition) error {
 		}
 		if of.Partition >= t.Partitions {
 			return fmt.Errorf("topic %s has %s, numbered from 0; there is no partition %d",
-				output.Clean(t.Name), output.Count(int(t.Partitions), "partition"), of.Partition)
+				output.Clean(t.Name), words.Count(int(t.Partitions), "partition"), of.Partition)
 		}
 		return nil
 	}
@@ -157,7 +158,7 @@ func nameHint(written string, names []string) string {
 	if len(names) == 0 {
 		return ""
 	}
-	slices.SortFunc(names, output.CompareNames)
+	slices.SortFunc(names, words.CompareNatural)
 	const listed = 10
 	more := ""
 	if len(names) > listed {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -181,7 +182,7 @@ func (x *Account) grid(names *output.Names, view View) *output.Grid {
 	}
 
 	if len(rest) > 0 {
-		more := output.Count(len(rest), "more member")
+		more := words.Count(len(rest), "more member")
 		table.Heading(fmt.Sprintf("... and %s (%s); --full shows them", more, summary(rest)))
 	}
 	return table

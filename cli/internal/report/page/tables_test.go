@@ -17,7 +17,10 @@ func TestOnlyFiguresAreTypeset(t *testing.T) {
 		{name: "name like a bound", cell: output.Cell{Text: "<=1"}, want: cellView{Text: "<=1"}},
 		{name: "count", cell: output.Faults(12345), want: cellView{Text: "12\u202f345", Class: "bad"}},
 		{name: "unknown", cell: output.Unknown(), want: cellView{Text: "–"}},
-		{name: "bound", cell: output.Figure(1.5).AtMost().In(output.Changed), want: cellView{Text: "≤1.5", Exact: "1.5"}},
+		{
+			name: "bound", cell: output.Figure(1.5).AtMost().In(output.Changed),
+			want: cellView{Text: "≤1.5", Exact: "1.5"},
+		},
 		{name: "unit", cell: output.Formatted("31 ms", 0.031), want: cellView{Text: "31 ms", Exact: "0.031"}},
 	}
 	for _, test := range tests {

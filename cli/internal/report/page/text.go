@@ -10,6 +10,7 @@ import (
 	numbers "golang.org/x/text/number"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // separator is the thousands separator, a narrow no-break space.
@@ -28,12 +29,7 @@ func decimal(x float64) string {
 }
 
 // count formats a number with a singular or plural noun.
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return grouped(n) + " " + noun + "s"
-}
+func count(n int, noun string) string { return grouped(n) + " " + words.Plural(n, noun) }
 
 // exact formats x at full precision. It returns "" if the displayed text
 // already has full precision.

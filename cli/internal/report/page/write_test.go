@@ -57,8 +57,9 @@ func small() *Data {
 				Name: "first", Events: []string{"start", "join c"}, Optimum: []float64{0, 1}, Members: []string{"a", "b", "c"},
 				Topics: []Topic{{"t", 2}, {"empty", 0}, {"u", 3}}, Series: []Series{{"sticky", steps(1)}, {"range", steps(2)}},
 				Summary: output.Grid{
-					Caption: "Strategies", Columns: []output.Column{{Title: "STRATEGY"}, {Title: "EXCESS", Right: true}},
-					Legend: output.Legend{"EXCESS": "too much"},
+					Caption: "Strategies",
+					Columns: []output.Column{{Title: "STRATEGY"}, {Title: "EXCESS", Right: true}},
+					Legend:  output.Legend{"EXCESS": "too much"},
 					Rows: []output.Row{
 						{Cells: []output.Cell{{Text: "sticky"}, output.Figure(0).In(output.Good)}},
 						{Cells: []output.Cell{{Text: "range"}, output.Figure(2.5).AtMost().In(output.Changed)}},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/protosim"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Milliseconds converts a duration to fractional milliseconds, for JSON output.
@@ -125,11 +126,11 @@ func grid(all []Costs, withStrategy bool, cost func(*Costs) protosim.Cost) *outp
 func remarks(dst []byte, c *Costs, sum protosim.Cost, term output.Terminal) []byte {
 	if sum.GaveUp > 0 {
 		text := fmt.Sprintf("%s: %s gave up and own nothing until the next change", c.Protocol,
-			output.Count(sum.GaveUp, "member"))
+			words.Count(sum.GaveUp, "member"))
 		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	if sum.Orphaned > 0 {
-		text := fmt.Sprintf("%s: %s without an owner at the end", c.Protocol, output.Count(sum.Orphaned, "partition"))
+		text := fmt.Sprintf("%s: %s without an owner at the end", c.Protocol, words.Count(sum.Orphaned, "partition"))
 		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
 	}
 	return dst

@@ -10,6 +10,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/internal/limited"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // Limits on the size of the input.
@@ -114,10 +115,4 @@ func (p *parser) fail(format string, args ...any) error {
 }
 
 // clip shortens s for quoting in an error message.
-func clip(s string) string {
-	const most = 200
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "..."
-}
+func clip(s string) string { return words.Clip(s, 200) }

@@ -1,12 +1,13 @@
-package output
+package words
 
 import (
 	"cmp"
 	"strings"
 )
 
-// CompareNames sorts names naturally, with member-2 before member-10.
-func CompareNames(a, b string) int {
+// CompareNatural orders names with member-2 before member-10. Only equal names
+// tie, so a-01 precedes a-1.
+func CompareNatural(a, b string) int {
 	whole := cmp.Compare(a, b)
 	for a != "" && b != "" {
 		x, y := digits(a), digits(b)
@@ -17,6 +18,9 @@ func CompareNames(a, b string) int {
 			a, b = a[1:], b[1:]
 			continue
 		}
+
+		// Without leading zeros, the longer number is the larger. Comparing
+		// them as text cannot overflow.
 		n, m := strings.TrimLeft(a[:x], "0"), strings.TrimLeft(b[:y], "0")
 		if c := cmp.Or(cmp.Compare(len(n), len(m)), cmp.Compare(n, m)); c != 0 {
 			return c

@@ -1,0 +1,42 @@
+package words
+
+import (
+	"cmp"
+	"testing"
+)
+
+func TestClipKeepsCharactersWhole(t *testing.T) {
+	for text, want := range map[string]string{
+		"":     "",
+		"abc":  "abc",
+		"abcd": "abc...",
+		"日本":   "日...",
+		"abä":  "ab...",
+	} {
+		if got := Clip(text, 3); got != want {
+			t.Errorf("Clip(%q, 3) = %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestCountAgreesWithItsNumber(t *testing.T) {
+	for n, want := range []string{"0 members", "1 member", "2 members"} {
+		if got := Count(n, "member"); got != want {
+			t.Errorf("Count(%d) = %q, want %q", n, got, want)
+		}
+	}
+}
+
+func TestNaturalOrderIsTotal(t *testing.T) {
+	sorted := []string{
+		"a", "member-01", "member-1", "member-2", "member-2~2", "member-10", "member-10a",
+		"member-99999999999999999999", "z",
+	}
+	for i, a := range sorted {
+		for k, b := range sorted {
+			if got, want := CompareNatural(a, b), cmp.Compare(i, k); got != want {
+				t.Errorf("CompareNatural(%q, %q) = %d, want %d", a, b, got, want)
+			}
+		}
+	}
+}
