@@ -167,5 +167,6 @@
 //   - If an assignor's OnAssignment takes 5 s or more, its calls queue up
 //     during a deploy. The member then mostly joins with older user data.
 //   - If the network delays a static member's commit until the member has
-//     stopped, it can overwrite that member's final commit. Records then repeat.
+//     stopped, it can overwrite that member's final commit. Records then
+//     repeat.
 package consumer
