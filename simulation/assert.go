@@ -19,7 +19,7 @@ const (
 	MaxChecks     = 1_000_000 // limits the number of steps multiplied by the number of assertions
 
 	maxDetailed = 1000 // only this many failures include the variables' values
-	maxSource   = 200  // the most bytes of an expression that a failure message shows
+	maxSource   = 200  // the most characters of an expression that a failure message shows
 )
 
 // An Assertion is a condition that must hold after each step, such as "skew <=

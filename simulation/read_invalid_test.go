@@ -555,14 +555,14 @@ func TestReadRefusesInvalidAssertions(t *testing.T) {
 	})
 }
 
-func TestErrorsShowAtMostSixtyBytesOfAValue(t *testing.T) {
+func TestErrorsShowAtMostSixtyCharactersOfAValue(t *testing.T) {
 	const problem = "x:1:13: a number of partitions must be an integer, not "
 	letters := strings.Repeat("v", 59)
 
 	checkRefused(t, []invalidFile{
 		{text: "topics: {a: " + letters + "w}", want: problem + letters + "w"},
 		{text: "topics: {a: " + letters + "wx}", want: problem + letters + "w..."},
-		// The limit falls between the two bytes of ä.
-		{text: "topics: {a: " + letters + "ä}", want: problem + letters + "..."},
+		// The two bytes of ä count as one character.
+		{text: "topics: {a: " + letters + "äx}", want: problem + letters + "ä..."},
 	})
 }

@@ -1,21 +1,18 @@
 // Package words shortens, counts and orders the text of messages and tables.
 package words
 
-import (
-	"strconv"
-	"unicode/utf8"
-)
+import "strconv"
 
-// Clip cuts text to at most limit bytes, never inside a character, and marks
-// the cut with "...". Messages use it to quote input of any length.
+// Clip cuts text after limit characters, and marks the cut with "...". Messages
+// use it to quote input of any length.
 func Clip(text string, limit int) string {
-	if len(text) <= limit {
-		return text
-	}
-	for limit > 0 && !utf8.RuneStart(text[limit]) {
+	for offset := range text {
+		if limit == 0 {
+			return text[:offset] + "..."
+		}
 		limit--
 	}
-	return text[:limit] + "..."
+	return text
 }
 
 // Count formats a number with a noun, as in "1 member" and "3 members".

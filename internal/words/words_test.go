@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-func TestClipKeepsCharactersWhole(t *testing.T) {
+func TestClipCountsCharacters(t *testing.T) {
 	for text, want := range map[string]string{
 		"":     "",
 		"abc":  "abc",
 		"abcd": "abc...",
-		"日本":   "日...",
-		"abä":  "ab...",
+		"日本語":  "日本語",
+		"日本語版": "日本語...",
 	} {
 		if got := Clip(text, 3); got != want {
 			t.Errorf("Clip(%q, 3) = %q, want %q", text, got, want)

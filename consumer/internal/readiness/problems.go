@@ -143,7 +143,7 @@ func (p *Problems) Call(what string, grace time.Duration, f func() error) error 
 
 const (
 	maxOfAKind = 10  // maximum number of errors listed per key type
-	maxText    = 500 // maximum length of an error message, in bytes
+	maxText    = 500 // maximum length of an error message, in characters
 )
 
 // Errors returns the problems whose grace period is over, sorted and without
