@@ -269,18 +269,6 @@ func (c *classic) describe() string {
 	return fmt.Sprintf("after %v the group is %s", c.now, c.broker.machine.Describe())
 }
 
-// owned implements simulator.
-func (c *classic) owned() []strategy.Member {
-	var list []strategy.Member
-	for _, p := range c.order {
-		m := p.spec
-		m.Owned, m.Generation = p.machine.Claims(), p.machine.Generation()
-		list = append(list, m)
-	}
-	slices.SortFunc(list, func(a, b strategy.Member) int { return strings.Compare(a.ID, b.ID) })
-	return list
-}
-
 // find handles FindCoordinator.
 func (c *classic) find() wire.FindCoordinatorReply {
 	if !c.broker.up {

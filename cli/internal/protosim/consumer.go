@@ -346,18 +346,6 @@ func (s *server) settled() bool {
 	return true
 }
 
-// owned implements simulator.
-func (s *server) owned() []strategy.Member {
-	var list []strategy.Member
-	for _, c := range s.order {
-		m := c.spec
-		m.Owned, m.Generation = strategy.ByTopic(inOrder(c.owned)), int32(c.epoch)
-		list = append(list, m)
-	}
-	slices.SortFunc(list, func(a, b strategy.Member) int { return a.Compare(&b) })
-	return list
-}
-
 func inOrder(set map[strategy.TopicPartition]bool) []strategy.TopicPartition {
 	list := make([]strategy.TopicPartition, 0, len(set))
 	for tp := range set {

@@ -88,7 +88,7 @@ func TestServerSettles(t *testing.T) {
 				}
 				costs = append(costs, cost)
 			}
-			return costs, g.Owned()
+			return costs, g.claims()
 		}
 		costs, last := enacted()
 		again, _ := enacted()

@@ -19,8 +19,6 @@ type Group struct {
 type simulator interface {
 	// apply starts a change and advances the clock until the group is stable.
 	apply(ctx context.Context, c *Change) (Cost, error)
-	// owned returns the members and their partitions, sorted by id.
-	owned() []strategy.Member
 }
 
 // Errors that [Group.Apply] and [Failover] wrap.
@@ -58,9 +56,6 @@ func New(cfg Config, topics []strategy.Topic, a strategy.Assignor) (*Group, erro
 // Apply simulates a change and returns its cost. It fails if ctx ends, the
 // assignor fails, the change is invalid or the group never becomes stable.
 func (g *Group) Apply(ctx context.Context, c Change) (Cost, error) { return g.simulator.apply(ctx, &c) }
-
-// Owned returns the members and the partitions that they claim, sorted by id.
-func (g *Group) Owned() []strategy.Member { return g.simulator.owned() }
 
 // Close closes the assignors that were created for the members.
 func (g *Group) Close(ctx context.Context) {

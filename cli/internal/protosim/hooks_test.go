@@ -42,7 +42,7 @@ func movedByJoin(t *testing.T, p Protocol, a strategy.Assignor) (moved int) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range g.Owned() {
+		for _, m := range g.claims() {
 			for partition := range callbacks.Each(m.Owned) {
 				if was := owners[partition]; was != "" && was != m.ID {
 					moved++

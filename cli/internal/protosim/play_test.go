@@ -84,7 +84,7 @@ func TestPlayEndsAsSimulated(t *testing.T) {
 				t.Fatalf("step %d, %s costs %+v", i, r.Steps[i].Event, cost)
 			}
 			got := map[string][]strategy.TopicPartitions{}
-			for _, m := range g.Owned() {
+			for _, m := range g.claims() {
 				got[m.ID] = m.Owned
 			}
 			want := r.Steps[i].Assignment.Members

@@ -400,17 +400,3 @@ func (r *registry) unwanted() {
 	}
 	r.ledger.read(r.topics, func(topic string) bool { return read[topic] }, r.now)
 }
-
-// owned implements simulator.
-func (r *registry) owned() []strategy.Member {
-	var list []strategy.Member
-	for _, w := range r.order {
-		m := w.spec
-		nodes := slices.Clone(w.nodes)
-		slices.SortFunc(nodes, strategy.TopicPartition.Compare)
-		m.Owned = strategy.ByTopic(nodes)
-		list = append(list, m)
-	}
-	slices.SortFunc(list, func(a, b strategy.Member) int { return a.Compare(&b) })
-	return list
-}

@@ -98,7 +98,7 @@ func TestRegistry(t *testing.T) {
 				t.Fatalf("%+v: %+v, %v", c, cost, err)
 			}
 			owned, of := 0, map[int32]bool{}
-			for _, m := range g.Owned() {
+			for _, m := range g.claims() {
 				for _, tp := range m.Owned {
 					for _, p := range tp.Partitions {
 						owned++
@@ -106,7 +106,7 @@ func TestRegistry(t *testing.T) {
 					}
 				}
 			}
-			if owned != len(of) || cfg.Stale == 0 && cost.GaveUp == 0 && len(g.Owned()) > 0 && cost.Orphaned > 0 {
+			if owned != len(of) || cfg.Stale == 0 && cost.GaveUp == 0 && len(g.claims()) > 0 && cost.Orphaned > 0 {
 				t.Fatalf("%+v: %d nodes for %d partitions, %+v", c, owned, len(of), cost)
 			}
 		}

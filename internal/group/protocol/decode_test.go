@@ -42,7 +42,7 @@ func TestDecodeSubscription(t *testing.T) {
 func TestDecodeErrors(t *testing.T) {
 	subscription := func(b []byte) error { _, err := DecodeSubscription(b); return err }
 	assignment := func(b []byte) error { _, err := DecodeAssignment(b); return err }
-	sticky := func(b []byte) error { _, _, err := DecodeSticky(b); return err }
+	sticky := func(b []byte) error { _, _, err := decodeSticky(b, &pool{}); return err }
 	for _, test := range []struct {
 		name   string
 		decode func([]byte) error
@@ -131,7 +131,7 @@ func TestClaims(t *testing.T) {
 	v1, _ := AppendSticky(nil, inData, 5)
 	v0 := v1[:len(v1)-4]
 	garbage := []byte{1, 2, 3}
-	four := AppendCooperativeSticky(nil, 4)
+	four := cooperativeStickyData(4)
 	ours, _ := (&UserData{}).AppendBinary(nil)
 	for _, test := range []struct {
 		name, wire string
@@ -156,7 +156,7 @@ func TestClaims(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := Subscription{Version: 3, Topics: []string{"t"}, UserData: test.user, Owned: inSubscription, Generation: test.generation}
-			owned, generation, err := s.Claims(test.wire)
+			owned, generation, err := s.claims(test.wire, &pool{})
 			if !reflect.DeepEqual(owned, test.want) || generation != test.at || (err != nil) != test.fails {
 				t.Errorf("got %v at %d, %v", owned, generation, err)
 			}

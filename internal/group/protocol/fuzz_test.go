@@ -108,7 +108,7 @@ func FuzzSubscription(f *testing.F) {
 			t.Errorf("%+v is read again as %+v, %v", s, again, err)
 		}
 		for _, name := range []string{StickyName, CooperativeStickyName, "range"} {
-			if _, _, err := s.Claims(name); err != nil {
+			if _, _, err := s.claims(name, &pool{}); err != nil {
 				checkError(t, s.UserData, err)
 			}
 		}
@@ -141,7 +141,7 @@ func FuzzSticky(f *testing.F) {
 		var owned []strategy.TopicPartitions
 		var generation int32
 		var err error
-		bounded(t, len(data), func() { owned, generation, err = DecodeSticky(data) })
+		bounded(t, len(data), func() { owned, generation, err = decodeSticky(data, &pool{}) })
 		if err != nil {
 			checkError(t, data, err)
 			return
@@ -150,7 +150,7 @@ func FuzzSticky(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, at, err := DecodeSticky(raw); err != nil || at != generation || !reflect.DeepEqual(again, owned) {
+		if again, at, err := decodeSticky(raw, &pool{}); err != nil || at != generation || !reflect.DeepEqual(again, owned) {
 			t.Errorf("%v at %d is read again as %v at %d, %v", owned, generation, again, at, err)
 		}
 	})
@@ -253,7 +253,7 @@ func alone(t *testing.T, name string, from *JoinMember, m *strategy.Member, rema
 	for _, topic := range s.Topics {
 		topics[topic] = true
 	}
-	owned, generation, badSticky := s.Claims(name)
+	owned, generation, badSticky := s.claims(name, &pool{})
 	if u, ok, err := DecodeUserData(s.UserData); ok && err == nil && u.Previous != nil && len(owned) == 0 && name == "range" {
 		owned, generation = u.Previous.Partitions, u.Previous.Generation
 	}

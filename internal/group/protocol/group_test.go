@@ -217,7 +217,7 @@ func TestEncodeAssignments(t *testing.T) {
 				t.Errorf("%s: %s is sent %x, want %x", name, out[i].ID, out[i].Assignment, again)
 			}
 			if name == StickyName {
-				owned, generation, err := DecodeSticky(got.UserData)
+				owned, generation, err := decodeSticky(got.UserData, &pool{})
 				if err != nil || generation != 9 || !reflect.DeepEqual(owned, want) {
 					t.Errorf("%s is sent %v at %d, %v", out[i].ID, owned, generation, err)
 				}

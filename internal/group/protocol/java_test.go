@@ -3,6 +3,7 @@ package protocol
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -100,13 +101,13 @@ func (c *javaCase) both(t *testing.T) (decoded, want any, encoded []byte) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		owned, generation, e := DecodeSticky(raw)
+		owned, generation, e := decodeSticky(raw, &pool{})
 		want = stickyData{hashed(c.Partitions), c.Generation}
 		decoded = stickyData{owned, generation}
 		err = e
 	case "cooperative-sticky":
-		encoded = AppendCooperativeSticky(nil, c.Generation)
-		want, decoded = c.Generation, DecodeCooperativeSticky(raw)
+		encoded = cooperativeStickyData(c.Generation)
+		want, decoded = c.Generation, decodeCooperativeSticky(raw)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +175,7 @@ func tp(topic string, partitions ...int32) strategy.TopicPartitions {
 
 func TestWorkedExamples(t *testing.T) {
 	s := Subscription{
-		Version: 3, Topics: []string{"t1"}, UserData: AppendCooperativeSticky(nil, 7), Owned: []strategy.TopicPartitions{tp("t1", 0)}, Generation: 7,
+		Version: 3, Topics: []string{"t1"}, UserData: cooperativeStickyData(7), Owned: []strategy.TopicPartitions{tp("t1", 0)}, Generation: 7,
 	}
 	raw := unhex(t, "0003 00000001 00027431 00000004 00000007 00000001 00027431 00000001 00000000 00000007 ffff")
 	if got, err := s.AppendBinary(nil); err != nil || !bytes.Equal(got, raw) {
@@ -189,9 +190,14 @@ func TestWorkedExamples(t *testing.T) {
 		t.Errorf("sticky user data written as %x, %v", got, err)
 	}
 	for cut, generation := range map[int]int32{0: 7, 1: -1, 4: -1} { // data without a complete generation decodes as V0
-		got, g, err := DecodeSticky(raw[:len(raw)-cut])
+		got, g, err := decodeSticky(raw[:len(raw)-cut], &pool{})
 		if err != nil || g != generation || !reflect.DeepEqual(got, owned) {
 			t.Errorf("sticky user data without its last %d bytes read as %v at %d, %v", cut, got, g, err)
 		}
 	}
+}
+
+// cooperativeStickyData returns the user data of Java's cooperative-sticky.
+func cooperativeStickyData(generation int32) []byte {
+	return binary.BigEndian.AppendUint32(nil, uint32(generation))
 }

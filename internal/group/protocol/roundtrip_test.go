@@ -128,10 +128,10 @@ func TestStickyRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, at, err := DecodeSticky(raw); err != nil || at != generation || !reflect.DeepEqual(got, owned) {
+		if got, at, err := decodeSticky(raw, &pool{}); err != nil || at != generation || !reflect.DeepEqual(got, owned) {
 			t.Fatalf("got %v at %d, %v", got, at, err)
 		}
-		if at := DecodeCooperativeSticky(AppendCooperativeSticky(nil, generation)); at != generation {
+		if at := decodeCooperativeSticky(cooperativeStickyData(generation)); at != generation {
 			t.Fatalf("generation %d", at)
 		}
 	})

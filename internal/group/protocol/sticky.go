@@ -42,13 +42,9 @@ func AppendSticky(b []byte, owned []strategy.TopicPartitions, generation int32) 
 	return binary.BigEndian.AppendUint32(b, uint32(generation)), nil
 }
 
-// DecodeSticky decodes an eager sticky member's user data. V0 and empty data
+// decodeSticky decodes an eager sticky member's user data. V0 and empty data
 // give [strategy.NoGeneration]. Malformed data gives a [*DecodeError], and
 // callers should treat it as empty.
-func DecodeSticky(data []byte) (owned []strategy.TopicPartitions, generation int32, err error) {
-	return decodeSticky(data, &pool{})
-}
-
 func decodeSticky(data []byte, p *pool) ([]strategy.TopicPartitions, int32, error) {
 	if len(data) == 0 {
 		return nil, strategy.NoGeneration, nil
@@ -65,21 +61,16 @@ func decodeSticky(data []byte, p *pool) ([]strategy.TopicPartitions, int32, erro
 	return owned, r.int32("generation"), nil
 }
 
-// AppendCooperativeSticky appends the user data of a cooperative-sticky member.
-func AppendCooperativeSticky(b []byte, generation int32) []byte {
-	return binary.BigEndian.AppendUint32(b, uint32(generation))
-}
-
-// DecodeCooperativeSticky returns the generation in a cooperative-sticky
+// decodeCooperativeSticky returns the generation in a cooperative-sticky
 // member's user data, or [strategy.NoGeneration]. It ignores trailing bytes.
-func DecodeCooperativeSticky(data []byte) int32 {
+func decodeCooperativeSticky(data []byte) int32 {
 	if len(data) < 4 {
 		return strategy.NoGeneration
 	}
 	return int32(binary.BigEndian.Uint32(data))
 }
 
-// Claims returns the partitions that a member reports as owned, and their
+// claims returns the partitions that a member reports as owned, and their
 // generation. Where they are stored depends on the assignor's protocol name:
 //
 //   - sticky: in its user data. If that is empty, in the subscription.
@@ -89,10 +80,6 @@ func DecodeCooperativeSticky(data []byte) int32 {
 //
 // Malformed sticky user data gives a [*DecodeError], together with the
 // subscription's claims.
-func (s *Subscription) Claims(name string) (owned []strategy.TopicPartitions, generation int32, err error) {
-	return s.claims(name, &pool{})
-}
-
 func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions, int32, error) {
 	switch {
 	case name == StickyName && len(s.UserData) > 0:
@@ -104,7 +91,7 @@ func (s *Subscription) claims(name string, p *pool) ([]strategy.TopicPartitions,
 		}
 		return s.Owned, s.Generation, err
 	case name == CooperativeStickyName && s.Generation < 0:
-		return s.Owned, DecodeCooperativeSticky(s.UserData), nil
+		return s.Owned, decodeCooperativeSticky(s.UserData), nil
 	}
 	return s.Owned, s.Generation, nil
 }

@@ -72,7 +72,7 @@ func TestUserData(t *testing.T) {
 			if got, ok, err := DecodeUserData(raw); !ok || err != nil || !reflect.DeepEqual(got, test.want) {
 				t.Errorf("read as %+v, %v, %v", got, ok, err)
 			}
-			if g := DecodeCooperativeSticky(raw); g != strategy.NoGeneration {
+			if g := decodeCooperativeSticky(raw); g != strategy.NoGeneration {
 				t.Errorf("generation %d", g)
 			}
 		})

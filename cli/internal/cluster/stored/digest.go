@@ -21,7 +21,6 @@ type Digest struct {
 	partition  int32
 	keys, most int
 
-	names     map[string]bool
 	misplaced map[string]bool
 
 	// These counts cover all groups in the partition.
@@ -52,7 +51,7 @@ type Held struct {
 func NewDigest(groups []string, partition, partitions int32) *Digest {
 	d := &Digest{
 		groups: map[string]*Group{}, partition: partition, partitions: partitions, most: MaxKeys,
-		names: map[string]bool{}, misplaced: map[string]bool{}, Unknown: map[string]int{},
+		misplaced: map[string]bool{}, Unknown: map[string]int{},
 	}
 	for _, name := range groups {
 		d.groups[name] = &Group{
@@ -75,9 +74,6 @@ func (d *Digest) Add(entry *Entry) {
 	// An undecodable record still counts for its group if its key was readable.
 	if record.Group == "" && entry.Err != nil {
 		return
-	}
-	if len(d.names) < d.most {
-		d.names[record.Group] = true
 	}
 	if grouplog.Partition(record.Group, d.partitions) != d.partition {
 		d.Misplaced++
@@ -123,9 +119,6 @@ func newer(old *Held, e *Entry) *Held {
 
 // Group returns the stored records of a group that was passed to NewDigest.
 func (d *Digest) Group(name string) *Group { return d.groups[name] }
-
-// Names lists the groups that have records, sorted.
-func (d *Digest) Names() []string { return slices.Sorted(maps.Keys(d.names)) }
 
 // MisplacedNames lists the groups whose names hash to another partition,
 // sorted.

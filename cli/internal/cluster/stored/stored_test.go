@@ -142,9 +142,8 @@ func TestDigest(t *testing.T) {
 		if !d.Group("nobody").Empty() || g.Empty() {
 			t.Error("nobody has something, or billing nothing")
 		}
-		if fmt.Sprint(d.Names()) != "[billing elsewhere]" || fmt.Sprint(d.MisplacedNames()) != "[elsewhere]" ||
-			d.Misplaced != 1 {
-			t.Errorf("%q, %q, %d", d.Names(), d.MisplacedNames(), d.Misplaced)
+		if fmt.Sprint(d.MisplacedNames()) != "[elsewhere]" || d.Misplaced != 1 {
+			t.Errorf("misplaced: %q in %d records, want elsewhere in 1", d.MisplacedNames(), d.Misplaced)
 		}
 		if d.Malformed != 2 || len(d.Unknown) != 2 || d.Dropped != 0 {
 			t.Errorf("%d malformed, unknown %v, %d dropped", d.Malformed, d.Unknown, d.Dropped)
@@ -188,9 +187,10 @@ func TestBounded(t *testing.T) {
 			d.Add(e)
 		}
 	}
-	if g := d.Group("g"); len(g.Commits) != 2 || g.Offsets()[1].Writes != 3 || d.Dropped != 9 || len(d.Names()) != 2 ||
+	if g := d.Group("g"); len(g.Commits) != 2 || g.Offsets()[1].Writes != 3 || d.Dropped != 9 ||
 		len(d.MisplacedNames()) > 2 {
-		t.Errorf("%d offsets, %d dropped, %q", len(g.Commits), d.Dropped, d.Names())
+		t.Errorf("%d offsets, %d dropped, misplaced %q; want 2, 9 and at most 2",
+			len(g.Commits), d.Dropped, d.MisplacedNames())
 	}
 }
 

@@ -2,6 +2,7 @@ package balance_test
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -175,7 +176,7 @@ func drawMember(t *rapid.T, wireName, id string) (memberMetadata, strategy.Membe
 	}
 
 	if wireName == protocol.CooperativeStickyName && rapid.Bool().Draw(t, "generation in user data") {
-		metadata.UserData = protocol.AppendCooperativeSticky(nil, generation)
+		metadata.UserData = binary.BigEndian.AppendUint32(nil, uint32(generation))
 		m.Generation = max(m.Generation, generation)
 	}
 	return metadata, m

@@ -52,10 +52,16 @@ func (c *planCache) Plan(
 	byName := map[string]sarama.ConsumerGroupMemberMetadata{}
 	ids, inputs := map[string]string{}, map[string]string{}
 	for id, m := range members {
-		owned, _, err := protocol.DecodeSticky(m.UserData)
+		metadata, err := (&protocol.Subscription{UserData: m.UserData}).AppendBinary(nil)
 		if err != nil {
 			return nil, err
 		}
+		join := protocol.DecodeJoin(protocol.StickyName, []protocol.JoinMember{{ID: id, Metadata: metadata}})
+		if len(join.Remarks) > 0 {
+			return nil, join.Remarks[0].Err
+		}
+
+		owned := join.Members[0].Owned
 		name, _, _ := strings.Cut(id, "-")
 		byName[name], ids[name] = m, id
 		inputs[name] = fmt.Sprint(m.Topics, slices.SortedFunc(callbacks.Each(owned), strategy.TopicPartition.Compare))
