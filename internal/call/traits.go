@@ -70,6 +70,8 @@ type Policy interface {
 
 // A Plugin is an assignor that runs in a process of its own.
 type Plugin interface {
+	// PluginName returns the name that the lock file lists.
+	PluginName() string
 	// Start starts the latest version, and waits for it.
 	Start(context.Context) error
 	// StartSupplier is like Start for the version that supplies user data,

@@ -16,6 +16,9 @@ type Plugin struct {
 // Traits returns the traits of an assignor that is this plugin.
 func (p *Plugin) Traits() call.Traits { return call.Traits{Plugin: p} }
 
+// PluginName implements [call.Plugin].
+func (*Plugin) PluginName() string { return "test" }
+
 // Start implements [call.Plugin].
 func (p *Plugin) Start(ctx context.Context) error { return p.OnStart(ctx) }
 

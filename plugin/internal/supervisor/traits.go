@@ -5,6 +5,9 @@ import (
 	"slices"
 )
 
+// PluginName returns the name that the lock file lists.
+func (a *Assignor) PluginName() string { return a.Supervisor.name }
+
 // Pin pins the latest version. Calls go to that version while it is kept, and
 // afterwards to the latest.
 func (a *Assignor) Pin() (version string, signals []string, pin func(context.Context) context.Context) {

@@ -40,25 +40,19 @@ func (s *session) reloads(assignors []strategy.Assignor) (end func()) {
 	}
 }
 
-// A reloadable has the methods of a [plugin.Assignor] that describe a reload.
-type reloadable interface {
-	strategy.Versioned
-	Stats() plugin.Stats
-}
-
 // pluginsOf returns the plugins among the assignors and their fallbacks.
-func pluginsOf(assignors []strategy.Assignor) (list []reloadable) {
+func pluginsOf(assignors []strategy.Assignor) (list []describe.Source) {
 	for _, a := range assignors {
 		for _, source := range describe.Assignor(a).Sources() {
-			if own, ok := source.Plugin.(reloadable); ok {
-				list = append(list, own)
+			if source.Plugin != nil {
+				list = append(list, source)
 			}
 		}
 	}
 	return list
 }
 
-func versionsOf(plugins []reloadable) (versions []string) {
+func versionsOf(plugins []describe.Source) (versions []string) {
 	for _, p := range plugins {
 		version, _, _ := p.PolicyVersion() // ReloadAll returns the error
 		versions = append(versions, version)
@@ -67,14 +61,14 @@ func versionsOf(plugins []reloadable) (versions []string) {
 }
 
 // reload rereads the lock files, upgrades plugins and prints the outcome.
-func (s *session) reload(ctx context.Context, plugins []reloadable) {
+func (s *session) reload(ctx context.Context, plugins []describe.Source) {
 	before := versionsOf(plugins)
 	err := plugin.ReloadAll(ctx)
 	if err != nil {
 		s.problem(fmt.Sprintf("reloading plugins: %v", err))
 	}
 	for i, version := range versionsOf(plugins) {
-		name := plugins[i].Stats().Plugin
+		name := plugins[i].Plugin.PluginName()
 		if version != before[i] {
 			fmt.Fprintf(s.options.io.Err, "%s: reloaded plugin %s: %s replaces %s\n",
 				s.options.io.Name, name, version, before[i])
