@@ -67,6 +67,21 @@ func TestProcessingIncludesRunningRevokeButNotRunningAssign(t *testing.T) {
 	r.wantPartitions("Processing()", r.m.Processing(), "t[1]")
 }
 
+// In Output.Cancel, 0 means no callback.
+func TestCallbackIDsAreDistinctAndNotZero(t *testing.T) {
+	r := newJoiningRig(t, Config{})
+
+	r.completeRound(1, 0)
+	assign := r.wantCallback(Assign, "t[0]")
+	r.finishCallback()
+	r.step(Leave{})
+	revoke := r.wantCallback(Revoke, "t[0]")
+
+	if assign.ID == 0 || revoke.ID == 0 || assign.ID == revoke.ID {
+		t.Errorf("Callback.ID = %d and then %d, want two distinct ids other than 0", assign.ID, revoke.ID)
+	}
+}
+
 func TestRebalanceCancelsAssignOfEagerMember(t *testing.T) {
 	r := newJoiningRig(t, Config{Offers: []Offer{eager("c")}})
 	r.completeRound(1, 0, 1)
