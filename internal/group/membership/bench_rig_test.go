@@ -62,3 +62,12 @@ func (r *benchRig) completeRound(generation int32) {
 	r.reply(wire.JoinReply{MemberID: "me", Generation: generation, Protocol: benchAssignor, Leader: "other"})
 	r.reply(r.sync)
 }
+
+// acceptCommits responds to OffsetCommit requests until the member sends no
+// more. A large commit takes several.
+func (r *benchRig) acceptCommits() {
+	for len(r.out.Requests) > 0 {
+		commit := r.out.Requests[0].Body.(wire.Commit)
+		r.reply(wire.CommitReply{Codes: make([]wire.Code, len(commit.Offsets))})
+	}
+}

@@ -31,7 +31,6 @@ func benchmarkAssign(b *testing.B, partitions int32) {
 
 func benchmarkCommit(b *testing.B, partitions int32) {
 	r := newBenchRig(b, partitions)
-	codes := make([]wire.Code, partitions)
 
 	for offset := int64(1); b.Loop(); offset++ {
 		commit := Commit{ID: uint64(offset), Offsets: make([]wire.Offset, partitions)}
@@ -41,7 +40,7 @@ func benchmarkCommit(b *testing.B, partitions int32) {
 
 		r.now += time.Millisecond
 		r.step(commit)
-		r.reply(wire.CommitReply{Codes: codes})
+		r.acceptCommits()
 
 		if got := len(r.out.Answers); got != 1 {
 			b.Fatalf("Step() has %d answers, want 1", got)
@@ -64,7 +63,7 @@ func benchmarkCommitEach(b *testing.B, partitions int32) {
 		}
 
 		r.step(Replied{ID: inFlight.ID, Body: commitReply(wire.None)})
-		r.reply(wire.CommitReply{Codes: make([]wire.Code, partitions)})
+		r.acceptCommits()
 	}
 }
 
