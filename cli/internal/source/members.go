@@ -163,8 +163,9 @@ func checkLabelList(batches []*batch) error {
 }
 
 // notOneName matches what reads as several names or as a property, such as
-// "a b", p{1..8}, p[1-8], 3x4 or a full-width number.
-var notOneName = regexp.MustCompile(`[\s;=*×{}]|\.\.|\[\d+-\d+\]|^(label|signal)\.|^[1-9]\d*[xX]\d+$|^[０-９]+$`)
+// "a b", p{1..8}, p[1-8] or 3x4. It also matches full-width digits and invisible
+// characters, which would turn a number into a name.
+var notOneName = regexp.MustCompile(`[\s;；=*×{}０-９\p{Cf}]|\.\.|\[\d+-\d+\]|^(label|signal)\.|^[1-9]\d*[xX]\d+$`)
 
 func isDigits(name string) bool { return name != "" && strings.Trim(name, "0123456789") == "" }
 

@@ -33,7 +33,7 @@ func TestShorthandIsRefusedWithTheFlagsForm(t *testing.T) {
 			values: []string{
 				"3x5", "3 * 5,rack=a", "2×3", "2*pod", "３", "a,3x5", "9999x9999", "pod-0..pod-2", "pod-08..10:rack=a",
 				"pod-{0..2},rack=a,b", "pod-{a,b}", "pod-[0-2]", "pod-*", "a b", "c;d", "e,lable.app/name=x",
-				"a,3", "a,label.p=0,1,b,label.p=2",
+				"a,3", "a,label.p=0,1,b,label.p=2", "3\u200b", "a；b",
 			},
 			want: "as in a,b,rack=x",
 		},
