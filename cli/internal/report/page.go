@@ -49,7 +49,7 @@ func SummaryTable(results []*simulation.Result) output.Grid {
 	add("EXCESS", measure.ExcessHelp, (*run).excess)
 	add("FORCED", measure.ForcedHelp, func(r *run) output.Cell { return output.Figure(r.sums.Forced) })
 	add("PLACED", measure.PlacedHelp, func(r *run) output.Cell { return output.Figure(r.sums.Placed) })
-	add("REBALANCES", measure.RoundsHelp, func(r *run) output.Cell { return output.Figure(r.sums.Rounds) })
+	add("ROUNDS", measure.RoundsHelp, func(r *run) output.Cell { return output.Figure(r.sums.Rounds) })
 
 	add("WORST MAX", "the highest member load after any step, including the start",
 		func(r *run) output.Cell { return output.Figure(r.worst.Max) })

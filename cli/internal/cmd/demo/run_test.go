@@ -114,7 +114,7 @@ func testLinesAgree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, part := range []string{"sticky?cooperative", "join member-", "Longest gap, ms", s.steps[0][1].Event} {
+	for _, part := range []string{"sticky?cooperative", "join member-", "Until stable", s.steps[0][1].Event} {
 		if !bytes.Contains(html, []byte(part)) {
 			t.Errorf("the page lacks %q", part)
 		}

@@ -112,7 +112,7 @@ func TestFits(t *testing.T) {
 							}
 						}
 						if n > columns {
-							t.Fatalf("%d columns in %dx%d: %+v", n, columns, height, r)
+							t.Fatalf("%d columns in %dx%d: %+v, want them to fit", n, columns, height, r)
 						}
 					}
 				}

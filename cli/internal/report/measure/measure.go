@@ -102,7 +102,8 @@ var Columns = []Column{
 	{Title: "VOLUNTARY", About: Moving, Shown: Always | Page, Help: VoluntaryHelp,
 		Cell: voluntary},
 	{Title: "MINIMUM", About: Moving, Shown: Always | Page, Help: MinimumHelp,
-		Cell: minimum},
+		Detail: "It goes by the strategy's own balance. A dash means that it is not known.",
+		Cell:   minimum},
 	{Title: "EXCESS", About: Moving, Shown: Wide | Page, Help: ExcessHelp,
 		Cell: excess},
 	{Title: "FORCED", About: Moving, Shown: Always | Page, Help: ForcedHelp,
@@ -186,8 +187,11 @@ func minimum(s Step) output.Cell {
 }
 
 func excess(s Step) output.Cell {
-	if !s.Own.HasExcess() {
+	switch {
+	case !s.Own.HasExcess():
 		return output.Unknown()
+	case s.Own.Wasteful():
+		return output.Figure(s.Own.Excess).In(output.Changed)
 	}
 	return output.Figure(s.Own.Excess)
 }
