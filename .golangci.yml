@@ -136,6 +136,7 @@ linters:
             - "${config-path}/internal/eventqueue/**"
             - "${config-path}/internal/expression/**"
             - "${config-path}/internal/lazy/**"
+            - "${config-path}/internal/limited/**"
             - "${config-path}/internal/call/**"
             - "${config-path}/internal/owner/**"
             - "${config-path}/internal/pluginerr/**"
