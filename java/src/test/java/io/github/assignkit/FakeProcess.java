@@ -5,7 +5,6 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -14,25 +13,8 @@ import java.util.concurrent.TimeUnit;
 
 /** A shell script that stands in for assignctl. Files control its behaviour. */
 final class FakeProcess {
-    private static final String SCRIPT = """
-            #!/bin/sh
-            cd "$(dirname "$0")"
-            printf '%s\\n' "$@" >arguments
-            echo $$ >>pids
-            . ./on-start
-            cat greeting
-            . ./on-ready
-            while dd bs=65536 count=1 of=next 2>/dev/null && [ -s next ]; do
-                mv next request
-                if [ $(od -An -tu1 -j4 -N1 request) = 3 ]; then # a consumer asks for its description
-                    cp request described
-                    cat description
-                    continue
-                fi
-                echo >>requests
-                . ./on-request
-            done
-            """;
+    /** Tests link to it. A copy could be "busy" if another thread forks while it is open for writing. */
+    private static final Path SCRIPT = Path.of("src", "test", "sh", "assignctl").toAbsolutePath();
 
     /** Hangs in a child process, and appends its PID to the file "children". */
     static final String HANG = "sleep 60 & echo $! >>children; wait";
@@ -43,8 +25,7 @@ final class FakeProcess {
     FakeProcess() throws IOException {
         // JUnit cannot delete a @TempDir in which a process still writes.
         dir = Files.createTempDirectory(Files.createDirectories(Path.of("target", "fakes")), "").toAbsolutePath();
-        Files.writeString(dir.resolve("assignctl"), SCRIPT);
-        Files.setPosixFilePermissions(dir.resolve("assignctl"), PosixFilePermissions.fromString("rwx------"));
+        Files.createSymbolicLink(dir.resolve("assignctl"), SCRIPT);
         on("start", "");
         on("ready", "");
         on("request", RESPOND);
