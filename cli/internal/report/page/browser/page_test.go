@@ -254,11 +254,17 @@ func TestHostileNames(t *testing.T) {
 	members := []string{
 		`</script><script>window.hacked=1</script>`, `"><img src=` + server.URL + ` onerror=hacked=1>`, "a\u2028b\u2029'`${hacked=1}", `<!--<script>`, `]]>{{.}}\`, "\u202egnp.exe",
 	}
-	doc, err := json.Marshal(map[string]any{"group": "g", "topics": map[string]int{"t.</style><svg onload=hacked=1>": 4, "t": 2}, "members": members})
+	// A case may have any topic name, unlike a scenario.
+	const topic = "t.</style><svg onload=hacked=1>"
+	var listed []map[string]any
+	for _, id := range members {
+		listed = append(listed, map[string]any{"id": id, "topics": []string{topic, "t"}})
+	}
+	doc, err := json.Marshal(map[string]any{"topics": map[string]int{topic: 4, "t": 2}, "members": listed})
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, _ := simulate(t, string(doc), "--join", `<b onclick=1>`, "-s", "sticky,range")
+	file, _ := simulate(t, string(doc), "--join", `"<b onclick=1>"`, "-s", "sticky,range")
 	b := open(t, file)
 	if eval[bool](b, `'hacked' in window`) {
 		t.Error("a name was run")
