@@ -38,6 +38,9 @@ func TestReaderDecodes(t *testing.T) {
 				if !errors.Is(err, test.wantErr) || err == nil && string(got) != test.want {
 					t.Errorf("ReadAll() = %q, %v, want %q, %v", got, err, test.want, test.wantErr)
 				}
+				if err != nil && !errors.Is(err, ErrEncoding) {
+					t.Errorf("ReadAll() = %v, want an ErrEncoding", err)
+				}
 			}
 		})
 	}

@@ -25,10 +25,10 @@ import (
 
 const long = `Compute assignments for the assignors in assignkit-assignor.jar, which run in a
 Java consumer or in a broker. The jar starts this command and exchanges binary
-messages with it, so upgrade the two together. For JSON lines, use
-'assignctl assign'.
+messages with it, so upgrade the two together.
 
-Logs go to standard error. The command exits when its standard input ends.
+Logs go to standard error. The command exits when its standard input ends. For
+JSON lines, use 'assignctl assign'.
 
 Every assignment is validated. If the strategy fails or takes too long for the
 leader of a classic group, members keep their partitions and the rest go to the
