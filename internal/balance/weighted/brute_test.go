@@ -10,10 +10,7 @@ import (
 // brute-force optimum.
 func TestBrute(t *testing.T) {
 	t.Parallel()
-	cases := 1000
-	if testing.Short() {
-		cases = 100
-	}
+	const cases = 1000 // also with -short: a small sample has no reliable p99
 	for _, shape := range []struct {
 		name        string
 		recipe      recipe
