@@ -13,7 +13,7 @@ import (
 )
 
 // Version is the Kafka version that Start runs by default.
-const Version = "4.3.1"
+const Version = "4.4.0"
 
 // installTimeout bounds the download, which normally takes seconds.
 const installTimeout = 5 * time.Minute
