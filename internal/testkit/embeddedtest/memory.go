@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 	"net"
-	"strconv"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -15,23 +15,28 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
-// The in-memory network uses port numbers above 65535, which distinguishes its
-// addresses from real ones. A client that does not use [Dialer] fails with
-// "invalid port" instead of reaching another process.
 var (
-	portsTaken atomic.Int32
-	listeners  sync.Map // address -> *listener
+	hostsTaken, portsTaken atomic.Uint32
+	listeners              sync.Map // address -> *listener
 )
 
-func newMemoryAddr() *net.TCPAddr {
-	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: math.MaxUint16 + int(portsTaken.Add(1))}
+// newServerAddr returns a multicast address, which no real TCP server can have.
+// So a client that does not use [Dialer] fails at once, instead of reaching
+// another process.
+func newServerAddr() *net.TCPAddr {
+	n := hostsTaken.Add(1)
+	return &net.TCPAddr{IP: net.IPv4(239, byte(n>>16), byte(n>>8), byte(n)), Port: 9092}
+}
+
+// newClientAddr keeps all clients on one host, as they are on loopback.
+func newClientAddr() *net.TCPAddr {
+	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1 + int(portsTaken.Add(1)%math.MaxUint16)}
 }
 
 // InMemory reports whether addr is on the in-memory network.
 func InMemory(addr string) bool {
-	_, port, _ := net.SplitHostPort(addr)
-	n, err := strconv.Atoi(port)
-	return err == nil && n > math.MaxUint16
+	parsed, err := netip.ParseAddrPort(addr)
+	return err == nil && parsed.Addr().IsMulticast()
 }
 
 // Dialer connects to in-memory and real addresses alike.
@@ -95,9 +100,9 @@ func Listen(t testing.TB) net.Listener {
 }
 
 // ListenInMemory is a listen function for [embedded.Options] and kfake. It
-// ignores its arguments and takes a new port.
+// ignores its arguments and takes a new address.
 func ListenInMemory(_, _ string) (net.Listener, error) {
-	l := &listener{addr: newMemoryAddr()}
+	l := &listener{addr: newServerAddr()}
 	l.changed.L = &l.mu
 	listeners.Store(l.addr.String(), l)
 	return l, nil
@@ -120,7 +125,7 @@ func (l *listener) connect() net.Conn {
 	if l.closed {
 		return nil
 	}
-	client, server := memconn.Pair(newMemoryAddr(), l.addr)
+	client, server := memconn.Pair(newClientAddr(), l.addr)
 	l.backlog = append(l.backlog, server)
 	l.changed.Broadcast()
 	return client
