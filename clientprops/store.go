@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto"
+	"crypto/sha1"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -95,12 +96,13 @@ func (s *store) addCert(der []byte) error {
 
 func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool) error {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	// The password only protects the file's digest. Java skips the digest check
-	// if there is no password.
-	err := jks.Load(bytes.NewReader(data), []byte(password))
-	if err != nil && (password != "" || err.Error() != "got invalid digest") {
+	if password == "" {
+		data = withEmptyPassword(data)
+	}
+	if err := jks.Load(bytes.NewReader(data), []byte(password)); err != nil {
 		return errors.New("wrong store password, or a damaged file")
 	}
+
 	var errs []error
 	for _, alias := range jks.Aliases() {
 		if entry, err := jks.GetTrustedCertificateEntry(alias); err == nil {
@@ -122,6 +124,17 @@ func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool)
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// withEmptyPassword returns a JKS file with the digest that an empty password
+// gives. The store's password protects only that digest. Without a password,
+// Java skips the check, but the library cannot.
+func withEmptyPassword(jks []byte) []byte {
+	const salt = "Mighty Aphrodite" // fixed by the format
+
+	body := jks[:max(0, len(jks)-sha1.Size)]
+	digest := sha1.Sum(slices.Concat([]byte(salt), body))
+	return slices.Concat(body, digest[:])
 }
 
 func (s *store) addPKCS12(data []byte, password string) (err error) {
