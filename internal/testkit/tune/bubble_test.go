@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// With -race, this crashes in a plain synctest bubble.
+// Under -race, threads that receive from expired timers at once must not crash the
+// runtime. The suites on virtual time rely on that.
 func TestExpiredTimersInABubble(t *testing.T) {
 	Bubble(t, func(t *testing.T) {
 		began := time.Now()
