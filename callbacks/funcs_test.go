@@ -15,7 +15,7 @@ import (
 
 func TestLossGoesToOnRevokeWithAnEndedContext(t *testing.T) {
 	loss := &callbacks.Loss{
-		Event: callbacks.Event{Group: "billing"}, Removed: orders(1), Reason: callbacks.LossExpired, Err: io.EOF,
+		Group: "billing", Removed: orders(1), Reason: callbacks.LossExpired, Err: io.EOF,
 	}
 	var got *callbacks.Revocation
 	var cause, commitErr error

@@ -30,7 +30,7 @@ func (s sharer) revoke() error {
 }
 
 func (s sharer) lose() error {
-	return s.state.Lost(s.ctx, &callbacks.Loss{Event: callbacks.Event{Group: s.event.Group}, Removed: orders(1)})
+	return s.state.Lost(s.ctx, &callbacks.Loss{Group: s.event.Group, Removed: orders(1)})
 }
 
 func (s sharer) prepare() error {
@@ -225,7 +225,7 @@ func TestLateLoadDoesNotBlockTheSuccessor(t *testing.T) {
 				go func() { result <- second.assign() }()
 				synctest.Wait()
 
-				for _, step := range strings.Fields(steps) {
+				for step := range strings.FieldsSeq(steps) {
 					if step == "end" {
 						end()
 						continue

@@ -50,8 +50,7 @@ func compileAssertion(source string, start expression.Position, unfolded string)
 		Assertion:      true,
 		Written:        expression.Written{Unfolded: unfolded},
 	})
-	var compileErr *expression.Error
-	if errors.As(err, &compileErr) {
+	if compileErr, ok := errors.AsType[*expression.Error](err); ok {
 		addHint(compileErr)
 	}
 	if err != nil {

@@ -68,7 +68,7 @@ type hostedMember struct {
 
 // member decodes a member from its fields, or from its id alone.
 func (d *decoder) member(value *node) (hostedMember, error) {
-	member := hostedMember{Member: strategy.Member{Generation: strategy.NoGeneration}}
+	member := hostedMember{Generation: strategy.NoGeneration}
 	if value.kind == scalar {
 		if hasProperty(value) {
 			return member, d.at(value,

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/call"
@@ -378,9 +379,7 @@ func share(group *strategy.Group, assignment *strategy.Assignment) {
 
 		if members == nil {
 			members = make(map[string][]strategy.TopicPartitions, len(assignment.Members))
-			for id, list := range assignment.Members {
-				members[id] = list
-			}
+			maps.Copy(members, assignment.Members)
 		}
 		members[member.ID] = member.Owned
 	}

@@ -126,8 +126,7 @@ const maxGeneration = 1 << 30
 // inEvent converts err to an EventError.
 func inEvent(number int, text string, err error) error {
 	e := &EventError{Event: number, Text: text, Problem: err.Error()}
-	var p *problem
-	if errors.As(err, &p) {
+	if p, ok := errors.AsType[*problem](err); ok {
 		e.subject = p.subject
 	}
 	return e

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/balance"
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 	"github.com/assignkit/assignkit/internal/call"
 )
@@ -107,9 +106,9 @@ func (t *Table) evaluate(c Constraints) Constraints { return Constraints(t.probl
 
 // problem returns the solvers' input for the group, without racks.
 func (t *Table) problem(within Constraints) *weighted.Problem {
-	problem := &weighted.Problem{Problem: balance.Problem{
+	problem := &weighted.Problem{
 		Partitions: t.Sizes(), Members: len(t.Group.Members), Capacity: t.Shares(), Owner: t.Keepers(),
-	}}
+	}
 	problem.Start, problem.Subscribers = t.Subscriptions()
 	problem.Constrain(weighted.Constraints(within))
 	return problem

@@ -372,8 +372,7 @@ func (f *FallbackAssignor) report(failure Failure) {
 		slog.Any("error", failure.Err),
 		slog.Duration("took", failure.Took),
 	}
-	var panicked *PanicError
-	if errors.As(failure.Err, &panicked) {
+	if panicked, ok := errors.AsType[*PanicError](failure.Err); ok {
 		attrs = append(attrs, slog.String("stack", string(panicked.Stack)))
 	}
 

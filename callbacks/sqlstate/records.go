@@ -68,7 +68,7 @@ func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, err
 		return nil, nil, err
 	}
 
-	update := &write{Span: Span{Partition: held.partition, First: first, Next: next}}
+	update := &write{Partition: held.partition, First: first, Next: next}
 	switch done.(type) {
 	case message:
 		if held.consumer != nil && !held.consumer.OneByOne() && !offsetstore.InDeadLetter(ctx) {

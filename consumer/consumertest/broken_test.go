@@ -71,8 +71,7 @@ func faults(err error) (list []*consumertest.Fault) {
 		return nil
 	}
 	for _, err := range joined.Unwrap() {
-		var f *consumertest.Fault
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*consumertest.Fault](err); ok {
 			list = append(list, f)
 		}
 	}

@@ -65,7 +65,7 @@ func (c *Cluster) raiseEpoch(t testing.TB, group string) {
 	join.SubscribedTopicNames, join.Topics = []string{}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	c.mu.Lock()
 	if c.cfg.ServerAssignor != "" {
-		join.ServerAssignor = kmsg.StringPtr(c.cfg.ServerAssignor)
+		join.ServerAssignor = new(c.cfg.ServerAssignor)
 	}
 	c.mu.Unlock()
 	c.send(t, "starting a rebalance", join, heartbeat(group, join.MemberID, wire.LeaveEpoch))

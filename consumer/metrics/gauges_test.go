@@ -115,7 +115,7 @@ assignkit_consumer_position{client="",group="g",partition="1",topic="orders"} 7
 assignkit_consumer_uncommitted_records{client="",group="g",partition="1",topic="orders"} 2
 `
 	var names []string
-	for _, line := range strings.Split(want, "\n") {
+	for line := range strings.SplitSeq(want, "\n") {
 		if fields := strings.Fields(line); len(fields) > 2 && fields[1] == "TYPE" {
 			names = append(names, fields[2])
 		}

@@ -207,7 +207,7 @@ func TestRunAsInit(t *testing.T) {
 func processes(pid int) (list []int) {
 	list = []int{pid}
 	out, _ := exec.Command("sh", "-c", fmt.Sprintf("cat /proc/%d/task/*/children", pid)).Output()
-	for _, child := range strings.Fields(string(out)) {
+	for child := range strings.FieldsSeq(string(out)) {
 		if n, err := strconv.Atoi(child); err == nil {
 			list = append(list, processes(n)...)
 		}

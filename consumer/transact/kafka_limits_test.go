@@ -93,10 +93,8 @@ func TestKafkaLimits(t *testing.T) {
 	t.Run("denied", func(t *testing.T) {
 		client.Create(t, "denied", 1)
 		err := client.Admin.CreateACLs([]*sarama.ResourceAcls{{
-			Resource: sarama.Resource{
-				ResourceType: sarama.AclResourceTopic, ResourceName: "denied",
-				ResourcePatternType: sarama.AclPatternLiteral,
-			},
+			ResourceType: sarama.AclResourceTopic, ResourceName: "denied",
+			ResourcePatternType: sarama.AclPatternLiteral,
 			Acls: []*sarama.Acl{{
 				Principal: "User:*", Host: "*",
 				Operation: sarama.AclOperationRead, PermissionType: sarama.AclPermissionAllow,

@@ -1,5 +1,7 @@
 package balance
 
+import "slices"
+
 // fewestMoves minimizes partition moves in each independent subproblem, without
 // worsening balance.
 func (n *network) fewestMoves() {
@@ -256,9 +258,8 @@ func (w *walker) backward(sub block) {
 	copy(w.unseenClasses, w.inClasses)
 	w.sinkUnseen = sub.tie
 
-	for i := len(w.order) - 1; i >= 0; i-- {
+	for _, root := range slices.Backward(w.order) {
 		// Each node that is still unvisited starts a new component.
-		root := w.order[i]
 		switch {
 		case root < w.classN:
 			if !has(w.unseenClasses, root) {

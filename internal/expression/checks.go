@@ -59,8 +59,7 @@ func (c checks) pathOf(n ast.Node) (read string, inList bool) {
 	}
 	field, named := member.Property.(*ast.StringNode)
 	env := reflect.Indirect(reflect.ValueOf(c.options.Env)).Type()
-	for i := range env.NumField() {
-		variable := env.Field(i)
+	for variable := range env.Fields() {
 		holder := variable.Type
 		if holder.Kind() == reflect.Slice {
 			holder = holder.Elem()

@@ -184,8 +184,7 @@ func (p *Program) failed(err error) error {
 	}
 
 	// The fix is part of the problem, which is all that an assertion shows.
-	var misread *misreadError
-	if errors.As(err, &misread) {
+	if misread, ok := errors.AsType[*misreadError](err); ok {
 		return fault(p.source, p.at, known.Line, known.Column, misread.Error(), "")
 	}
 

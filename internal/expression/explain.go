@@ -158,8 +158,7 @@ func qualified(name string, env reflect.Type) string {
 	if env.Kind() != reflect.Struct {
 		return ""
 	}
-	for i := range env.NumField() {
-		f := env.Field(i)
+	for f := range env.Fields() {
 		if f.IsExported() && !f.Anonymous && f.Type.Kind() != reflect.Slice && slices.Contains(fields(f.Type), name) {
 			return nameOf(f) + "." + name
 		}
@@ -175,8 +174,8 @@ func fields(t reflect.Type) (names []string) {
 	if t.Kind() != reflect.Struct {
 		return nil
 	}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() && !f.Anonymous {
+	for f := range t.Fields() {
+		if f.IsExported() && !f.Anonymous {
 			names = append(names, nameOf(f))
 		}
 	}
@@ -203,8 +202,8 @@ func owner(t reflect.Type, name, wanted string, depth int) (string, reflect.Type
 	if t.Kind() != reflect.Struct || depth > 4 {
 		return "", nil
 	}
-	for i := range t.NumField() {
-		if f := t.Field(i); f.IsExported() && !f.Anonymous {
+	for f := range t.Fields() {
+		if f.IsExported() && !f.Anonymous {
 			if found, at := owner(f.Type, nameOf(f), wanted, depth+1); at != nil {
 				return found, at
 			}

@@ -209,8 +209,7 @@ func TestErrors(t *testing.T) {
 				_, err = run.Key(p, on)
 			}
 		}
-		var known *expression.Error
-		if !errors.As(err, &known) {
+		if _, ok := errors.AsType[*expression.Error](err); !ok {
 			t.Errorf("%s: %v", c.source, err)
 			continue
 		}

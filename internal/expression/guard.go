@@ -120,13 +120,8 @@ func withEnv(functions []any) []any {
 	list := make([]any, len(functions))
 	for k, function := range functions {
 		t := reflect.TypeOf(function)
-		in, out := []reflect.Type{reflect.TypeFor[any]()}, []reflect.Type{}
-		for i := range t.NumIn() {
-			in = append(in, t.In(i))
-		}
-		for i := range t.NumOut() {
-			out = append(out, t.Out(i))
-		}
+		in := slices.AppendSeq([]reflect.Type{reflect.TypeFor[any]()}, t.Ins())
+		out := slices.Collect(t.Outs())
 		list[k] = reflect.Zero(reflect.FuncOf(in, out, t.IsVariadic())).Interface()
 	}
 	return list

@@ -149,8 +149,7 @@ func TestAssignRefusesMemberWithoutID(t *testing.T) {
 
 	_, err := roundrobin.Assignor{}.Assign(t.Context(), g)
 
-	var malformed *strategy.GroupError
-	if !errors.As(err, &malformed) {
+	if _, ok := errors.AsType[*strategy.GroupError](err); !ok {
 		t.Errorf("Assign = %v, want a GroupError", err)
 	}
 }

@@ -57,15 +57,13 @@ func variablesTable() string {
 	b.WriteString("| Variable | Type | Meaning |\n|---|---|---|\n")
 
 	env := reflect.TypeFor[onPair]()
-	for i := range env.NumField() {
-		variable := env.Field(i)
+	for variable := range env.Fields() {
 		if variable.Anonymous {
 			continue
 		}
 
 		of := variable.Type.Elem()
-		for k := range of.NumField() {
-			f := of.Field(k)
+		for f := range of.Fields() {
 			fmt.Fprintf(&b, "| `%s.%s` | %s | %s |\n",
 				variable.Tag.Get("expr"), f.Tag.Get("expr"), kindName(f.Type), f.Tag.Get("doc"))
 		}
@@ -118,8 +116,8 @@ func TestVariablesAreExplained(t *testing.T) {
 	for _, of := range []reflect.Type{
 		reflect.TypeFor[memberVariables](), reflect.TypeFor[partitionVariables](), reflect.TypeFor[groupVariables](),
 	} {
-		for i := range of.NumField() {
-			if f := of.Field(i); f.Tag.Get("expr") == "" || f.Tag.Get("doc") == "" {
+		for f := range of.Fields() {
+			if f.Tag.Get("expr") == "" || f.Tag.Get("doc") == "" {
 				t.Errorf("%s.%s has the tag %q, want both expr and doc", of, f.Name, f.Tag)
 			}
 		}

@@ -105,8 +105,8 @@ func (p *parser) format() strictyaml.Format {
 
 func (p *parser) fail(line, column int, format string, args ...any) error {
 	return &expression.Error{
-		Position: expression.Position{File: p.file, Line: max(line, 1), Column: max(column, 1)},
-		Problem:  fmt.Sprintf(format, args...),
+		File: p.file, Line: max(line, 1), Column: max(column, 1),
+		Problem: fmt.Sprintf(format, args...),
 	}
 }
 

@@ -170,7 +170,7 @@ func (a *Assignor) Unit(group *strategy.Group, topic *strategy.Topic, partition 
 	evaluator := expression.NewEvaluator(context.Background(), cmp.Or(a.config.Budget, defaultBudget))
 	defer evaluator.Close()
 	evaluator.OnMisread = func(error) error { return nil } // as in Constraints
-	env := onPartition{Partition: &partitionVariables{}, Group: &groupVariables{}, base: base{reports: a.reports}}
+	env := onPartition{Partition: &partitionVariables{}, Group: &groupVariables{}, reports: a.reports}
 	env.topic = func(string) *strategy.Topic { return topic }
 	evaluator.Attach(&env.Env)
 	env.Partition.set(topic, partition, a.together.LooksAt("partition.signals"))

@@ -71,8 +71,7 @@ func faults(err error) []*Fault {
 
 	var out []*Fault
 	for _, err := range joined.Unwrap() {
-		var f *Fault
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*Fault](err); ok {
 			out = append(out, f)
 		}
 	}

@@ -100,8 +100,8 @@ func reasons(a *strategy.Assignment) []reason {
 	list := make([]reason, len(a.Unassigned))
 	for i, u := range a.Unassigned {
 		list[i] = reason{
-			TopicPartition: strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition},
-			reason:         u.Reason,
+			Topic: u.Topic, Partition: u.Partition,
+			reason: u.Reason,
 		}
 		if u.With != nil {
 			list[i].with = *u.With

@@ -50,8 +50,7 @@ func ExampleCheck() {
 
 	broken := map[string]bool{}
 	for _, err := range err.(interface{ Unwrap() []error }).Unwrap() {
-		var f *strategytest.Fault
-		if errors.As(err, &f) {
+		if f, ok := errors.AsType[*strategytest.Fault](err); ok {
 			broken[f.Rule] = true
 		}
 	}

@@ -31,7 +31,7 @@ func (c *checker) callWithTimeout(what string, f func() error) error {
 	if errors.Is(err, errHang) {
 		p := failure(what, err).fixedBy(fixHang)
 		p.text += checksEnd
-		c.timeout.CompareAndSwap(nil, &timeout{finding: finding{problem: p}})
+		c.timeout.CompareAndSwap(nil, &timeout{problem: p})
 	}
 	return err
 }
@@ -61,7 +61,7 @@ func (c *checker) noteAssignTimeout(g testGroup, p problem) {
 	if c.isFunction() {
 		p.fix = fixSlowFunction
 	}
-	c.timeout.CompareAndSwap(nil, &timeout{finding: finding{problem: p, group: g}, inAssign: true})
+	c.timeout.CompareAndSwap(nil, &timeout{problem: p, group: g, inAssign: true})
 }
 
 // endOnTimeout ends the checks if a call has timed out, and returns that fault.

@@ -155,8 +155,8 @@ func (t *tracker) give(c *change, tp *strategy.TopicPartitions, to int32, presen
 			old := present[from]
 			_, reads := slices.BinarySearch(topicsOf(old), tp.Topic)
 			c.moves = append(c.moves, Move{
-				TopicPartition: strategy.TopicPartition{Topic: tp.Topic, Partition: p},
-				From:           t.ids[from], To: t.ids[to], Forced: !reads,
+				Topic: tp.Topic, Partition: p,
+				From: t.ids[from], To: t.ids[to], Forced: !reads,
 			})
 		}
 		topic.owner[p], topic.held[p] = to, t.step

@@ -59,8 +59,7 @@ var errDirectory = errors.New("it is a directory")
 
 // unreadable formats a file error without the name of the failed system call.
 func unreadable(name string, err error) error {
-	var path *fs.PathError
-	if errors.As(err, &path) {
+	if path, ok := errors.AsType[*fs.PathError](err); ok {
 		err = path.Err
 	}
 	return fmt.Errorf("cannot read %s: %w", name, err)

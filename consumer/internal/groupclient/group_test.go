@@ -20,7 +20,7 @@ import (
 )
 
 func at(topic string, partition int32, offset int64) wire.Offset {
-	return wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: partition}, Offset: offset, LeaderEpoch: 7, Metadata: "by a test"}
+	return wire.Offset{Topic: topic, Partition: partition, Offset: offset, LeaderEpoch: 7, Metadata: "by a test"}
 }
 
 // Members join, share partitions, commit and leave, across the supported broker

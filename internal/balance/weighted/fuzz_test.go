@@ -3,8 +3,6 @@ package weighted
 import (
 	"reflect"
 	"testing"
-
-	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // problemFrom decodes arbitrary bytes into a problem, which may be malformed.
@@ -34,7 +32,7 @@ func problemFrom(data []byte) (*Problem, Options) {
 		}
 		return l
 	}
-	p := &Problem{Problem: balance.Problem{Members: next() % 9}}
+	p := &Problem{Members: next() % 9}
 	for range next() % 5 {
 		p.Partitions = append(p.Partitions, int32(next()%7))
 	}

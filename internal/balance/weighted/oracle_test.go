@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // describe prints a problem so that a failing case can be read and rebuilt.
@@ -354,7 +352,7 @@ func randomWeights(r *rand.Rand, n int, kind string, scale float64) []int64 {
 }
 
 func randomProblem(r *rand.Rand, c recipe) *Problem {
-	p := &Problem{Problem: balance.Problem{Members: 2 + r.IntN(c.members-1)}, Limit: c.limit}
+	p := &Problem{Members: 2 + r.IntN(c.members-1), Limit: c.limit}
 	for range 1 + r.IntN(c.topics) {
 		p.Partitions = append(p.Partitions, int32(1+r.IntN(c.partitions)))
 	}

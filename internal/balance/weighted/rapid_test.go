@@ -7,13 +7,11 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
-
-	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // drawProblem generates a random, valid problem.
 func drawProblem(t *rapid.T) *Problem {
-	p := &Problem{Problem: balance.Problem{Members: rapid.IntRange(0, 9).Draw(t, "members")}}
+	p := &Problem{Members: rapid.IntRange(0, 9).Draw(t, "members")}
 	p.Partitions = rapid.SliceOfN(rapid.Int32Range(0, 9), 0, 4).Draw(t, "partitions")
 	total, n := p.total(), int32(p.Members)
 	list := func(name string, length int, g *rapid.Generator[int32]) []int32 {
@@ -87,7 +85,7 @@ func TestTopicsInAnotherOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		weights := rapid.SliceOfNDistinct(rapid.Int64Range(1, 1<<40), 1, 30, rapid.ID).Draw(t, "weights")
 		members := rapid.IntRange(1, 6).Draw(t, "members")
-		p := &Problem{Problem: balance.Problem{Members: members, Partitions: []int32{int32(len(weights))}}, Weight: weights, Limit: 30}
+		p := &Problem{Members: members, Partitions: []int32{int32(len(weights))}, Weight: weights, Limit: 30}
 		q := *p
 		q.Weight = slices.Clone(weights)
 		slices.Reverse(q.Weight)

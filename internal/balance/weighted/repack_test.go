@@ -6,15 +6,13 @@ import (
 	"reflect"
 	"slices"
 	"testing"
-
-	"github.com/assignkit/assignkit/internal/balance"
 )
 
 const tightSeeds = 5000
 
 // wholeTopics returns a group without owners whose topics must stay together.
 func wholeTopics(members int, limit int32, sizes ...int32) *Problem {
-	p := &Problem{Problem: balance.Problem{Members: members, Partitions: sizes}, Limit: limit}
+	p := &Problem{Members: members, Partitions: sizes, Limit: limit}
 	for topic, n := range sizes {
 		p.Together = append(p.Together, slices.Repeat([]int32{int32(topic)}, int(n))...)
 	}

@@ -3,6 +3,7 @@ package weighted
 import (
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -22,8 +23,8 @@ func newReplay(t *testing.T, s *solver) *replay {
 	for i := range s.item {
 		r.owner[i] = s.item[i].owner
 	}
-	for k := len(s.journal) - 1; k >= 0; k-- {
-		r.owner[s.journal[k].item] = s.journal[k].from
+	for _, move := range slices.Backward(s.journal) {
+		r.owner[move.item] = move.from
 	}
 	for i, o := range r.owner {
 		if o != None {

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"math/rand/v2"
 	"slices"
-
-	"github.com/assignkit/assignkit/internal/balance"
 )
 
 // shapes are patterns of eligibility for larger groups.
@@ -16,7 +14,7 @@ var shapes = []string{"equal", "half", "few each", "single"}
 // reads five topics. In "single", each partition has ten eligible members.
 func shaped(r *rand.Rand, shape, weights string, partitions, members int) *Problem {
 	topics := partitions / 100
-	p := &Problem{Problem: balance.Problem{Members: members, Partitions: slices.Repeat([]int32{100}, topics)}}
+	p := &Problem{Members: members, Partitions: slices.Repeat([]int32{100}, topics)}
 	p.Weight = randomWeights(r, partitions, weights, 1e6)
 	takes := make([][]int32, topics)
 	switch shape {

@@ -288,7 +288,7 @@ func (p *Problem) matching() (n int) {
 // partition.
 func TestPreference(t *testing.T) {
 	p := &Problem{
-		Problem: balance.Problem{Members: 2, Partitions: []int32{10, 10}}, Limit: 100,
+		Members: 2, Partitions: []int32{10, 10}, Limit: 100,
 		Prefer: []int32{1, 0, 0, 1},
 	}
 	got := mustSolve(t, p, Options{})
@@ -327,9 +327,9 @@ func TestEdges(t *testing.T) {
 	for n, p := range []*Problem{
 		{},
 		{Limit: 1},
-		{Problem: balance.Problem{Members: 3}, Limit: 1},
-		{Problem: balance.Problem{Partitions: []int32{5}}, Limit: 1},
-		{Problem: balance.Problem{Partitions: []int32{5}, Members: 2, Start: []int32{0, 0}}, Together: []int32{1, 1, 1, 2, 2}},
+		{Members: 3, Limit: 1},
+		{Partitions: []int32{5}, Limit: 1},
+		{Partitions: []int32{5}, Members: 2, Start: []int32{0, 0}, Together: []int32{1, 1, 1, 2, 2}},
 		{Problem: big, Weight: []int64{MaxWeight - 3, 1, 1}},
 		{Problem: big, Weight: []int64{0, 0, 1}},
 		{Problem: big, Weight: []int64{0, 0, 0}, Limit: 1},
@@ -350,7 +350,7 @@ func TestEdges(t *testing.T) {
 
 func TestMalformed(t *testing.T) {
 	good := func() *Problem {
-		return &Problem{Problem: balance.Problem{Members: 2, Partitions: []int32{2, 1}}, Weight: []int64{1, 2, 3}, Prefer: make([]int32, 4)}
+		return &Problem{Members: 2, Partitions: []int32{2, 1}, Weight: []int64{1, 2, 3}, Prefer: make([]int32, 4)}
 	}
 	mustSolve(t, good(), Options{})
 	for name, spoil := range map[string]func(*Problem){
@@ -438,7 +438,7 @@ func TestChains(t *testing.T) {
 // Partitions with the same Together key go to the member that owned most of
 // their weight. Ties go to the member that owned most of the partitions.
 func TestTogether(t *testing.T) {
-	p := &Problem{Problem: balance.Problem{Members: 3, Partitions: []int32{6}, Owner: []int32{0, 1, 1, 2, 0, 0}}, Together: []int32{7, 7, 7, 8, 8, 8}}
+	p := &Problem{Members: 3, Partitions: []int32{6}, Owner: []int32{0, 1, 1, 2, 0, 0}, Together: []int32{7, 7, 7, 8, 8, 8}}
 	p.Weight = []int64{0, 0, 0, 5, 2, 2}
 	got := mustSolve(t, p, Options{})
 	if !slices.Equal(got.Owner, []int32{1, 1, 1, 2, 2, 2}) || got.Voluntary != 0 {
@@ -455,8 +455,8 @@ func TestTogether(t *testing.T) {
 // item. Member 0 gives up partition 0 to make room for partition 5.
 func TestRoomBehindAGroup(t *testing.T) {
 	p := &Problem{
-		Problem: balance.Problem{Members: 2, Partitions: []int32{6}, Owner: []int32{0, 0, 1, None, None, None}},
-		Limit:   2, Weight: []int64{1, 2, 3, 50, 50, 9}, Together: []int32{-1, -1, -1, 4, 4, -1}, Eligible: []uint64{3, 1, 2, 1, 1, 1},
+		Members: 2, Partitions: []int32{6}, Owner: []int32{0, 0, 1, None, None, None},
+		Limit: 2, Weight: []int64{1, 2, 3, 50, 50, 9}, Together: []int32{-1, -1, -1, 4, 4, -1}, Eligible: []uint64{3, 1, 2, 1, 1, 1},
 	}
 	got := mustSolve(t, p, Options{MaxMoves: -1})
 	if !slices.Equal(got.Owner, []int32{1, 0, 1, None, None, 0}) || len(got.Moves) != 2 || got.Moves[0].Reason != Made {
@@ -512,7 +512,7 @@ func TestLargestLimit(t *testing.T) {
 // Member 1 must take one partition and pass on a unit of two.
 func TestChainPassesOnLargerUnit(t *testing.T) {
 	p := &Problem{
-		Problem:  balance.Problem{Members: 3, Partitions: []int32{6}, Owner: []int32{0, 0, 1, 1, 1, 2}},
+		Members: 3, Partitions: []int32{6}, Owner: []int32{0, 0, 1, 1, 1, 2},
 		Weight:   []int64{20, 10, 10, 5, 5, 10},
 		Eligible: []uint64{0b001, 0b011, 0b010, 0b110, 0b110, 0b100},
 		Together: []int32{-1, -1, -1, 0, 0, -1},

@@ -90,7 +90,7 @@ func (b *bench) heartbeat(id string, generation int32) wire.Code {
 
 func (b *bench) commit(id string, generation int32, offset int64) wire.Code {
 	return b.answers[b.ask(wire.Commit{Group: "g", MemberID: id, Generation: generation,
-		Offsets: []wire.Offset{{TopicPartition: strategy.TopicPartition{Topic: "t"}, Offset: offset}}})].(wire.CommitReply).Codes[0]
+		Offsets: []wire.Offset{{Topic: "t", Offset: offset}}})].(wire.CommitReply).Codes[0]
 }
 
 func (b *bench) want(what string, got, want any) {

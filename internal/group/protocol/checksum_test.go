@@ -22,12 +22,12 @@ func TestChecksum(t *testing.T) {
 		{topics: []string{"tu"}},
 		{rack: "t"},
 		{topics: []string{"t"}, rack: "u"},
-		{UserData: UserData{Capacity: 2}},
-		{UserData: UserData{Draining: true}},
-		{UserData: UserData{Labels: map[string]string{"t": ""}}},
-		{UserData: UserData{Labels: map[string]string{"": "t"}}},
-		{UserData: UserData{Labels: map[string]string{"a": "b", "c": "d"}}},
-		{UserData: UserData{Labels: map[string]string{"a": "d", "c": "b"}}},
+		{Capacity: 2},
+		{Draining: true},
+		{Labels: map[string]string{"t": ""}},
+		{Labels: map[string]string{"": "t"}},
+		{Labels: map[string]string{"a": "b", "c": "d"}},
+		{Labels: map[string]string{"a": "d", "c": "b"}},
 	} {
 		sum := of(s)
 		if other, ok := seen[sum]; ok || sum == 0 {
@@ -35,7 +35,7 @@ func TestChecksum(t *testing.T) {
 		}
 		seen[sum] = i
 	}
-	if of(said{}) != of(said{UserData: UserData{Capacity: 1, Follows: true, Assignor: []byte("x")}}) {
+	if of(said{}) != of(said{Capacity: 1, Follows: true, Assignor: []byte("x")}) {
 		t.Error("what means the same, or is not said of the member itself, counts")
 	}
 }

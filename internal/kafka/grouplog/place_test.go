@@ -2,6 +2,7 @@ package grouplog_test
 
 import (
 	"math"
+	"slices"
 	"testing"
 	"unicode/utf16"
 
@@ -58,8 +59,8 @@ func TestHashIsJava(t *testing.T) {
 		name := rapid.String().Draw(t, "name")
 		want, power := uint32(0), uint32(1)
 		units := utf16.Encode([]rune(name))
-		for i := len(units) - 1; i >= 0; i-- {
-			want += uint32(units[i]) * power
+		for _, unit := range slices.Backward(units) {
+			want += uint32(unit) * power
 			power *= 31
 		}
 		if got := grouplog.Hash(name); got != int32(want) {

@@ -11,7 +11,6 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // After the timeout, the search is sent again on a new connection. Each step of
@@ -27,7 +26,7 @@ func TestSlowLoginDoesNotEndASearch(t *testing.T) {
 			delay(t, cluster.Fake(), kmsg.Metadata, step)
 			delay(t, cluster.Fake(), kmsg.ListOffsets, searchTakes)
 
-			query := transport.OffsetQuery{TopicPartition: strategy.TopicPartition{Topic: "orders"}, LeaderEpoch: -1}
+			query := transport.OffsetQuery{Topic: "orders", LeaderEpoch: -1}
 			began := time.Now()
 			_, err := transport.ListOffsets(t.Context(), broker, []transport.OffsetQuery{query}, false, timeout)
 

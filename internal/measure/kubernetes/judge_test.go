@@ -41,21 +41,21 @@ func TestLimits(t *testing.T) {
 		result result
 		want   string
 	}{
-		{"defaults", result{Figures: figures{Loads: 66.0 / 60}}, ""},
-		{"defaults", result{Figures: figures{Loads: 67.0 / 60}}, "1.12 loads per partition; want at most 1.10"},
-		{"restart", result{Figures: figures{Cold: 1}}, "restart: 1 cold moves; want none"},
-		{"restart", result{Figures: figures{Lost: 2}}, "2 records were lost"},
+		{"defaults", result{Loads: 66.0 / 60}, ""},
+		{"defaults", result{Loads: 67.0 / 60}, "1.12 loads per partition; want at most 1.10"},
+		{"restart", result{Cold: 1}, "restart: 1 cold moves; want none"},
+		{"restart", result{Lost: 2}, "2 records were lost"},
 		{"restart", result{err: errors.New("no rollout")}, "restart: no rollout"},
-		{"restart/franz", result{Figures: figures{Loads: 2, Cold: 48}}, ""},
-		{"restart/franz", result{Figures: figures{Lost: 1}}, "restart/franz: 1 records were lost"},
-		{"sidecar", result{podFigures: podFigures{stop: time.Minute}}, "took 60.0 s to stop"},
+		{"restart/franz", result{Loads: 2, Cold: 48}, ""},
+		{"restart/franz", result{Lost: 1}, "restart/franz: 1 records were lost"},
+		{"sidecar", result{stop: time.Minute}, "took 60.0 s to stop"},
 		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 4}, replicaRange: replicaRange{most: 11}}, ""},
 		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 5}}, "5 replicas; want at most 4"},
-		{"sigkill/plain", result{Figures: figures{Delay: 16 * time.Second}}, "a delay of 16.0 s; want at most 15.0 s"},
+		{"sigkill/plain", result{Delay: 16 * time.Second}, "a delay of 16.0 s; want at most 15.0 s"},
 		{"restart/plain", result{alerts: []string{"GroupDown"}}, "the alerts [GroupDown] fired; want none"},
-		{"crash-loop", result{Figures: figures{Delay: 2 * time.Minute}}, "no alert fired for a delay of 120.0 s"},
-		{"crash-loop", result{Figures: figures{Delay: 2 * time.Minute}, alerts: []string{"GroupDown"}}, ""},
-		{"sigkill/franz", result{Figures: figures{Delay: 16 * time.Second}}, ""},
+		{"crash-loop", result{Delay: 2 * time.Minute}, "no alert fired for a delay of 120.0 s"},
+		{"crash-loop", result{Delay: 2 * time.Minute, alerts: []string{"GroupDown"}}, ""},
+		{"sigkill/franz", result{Delay: 16 * time.Second}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 4, most: 5}}, ""},
 		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 3, most: 4}}, "fell to 3; want at least 4"},
 	} {
@@ -65,7 +65,7 @@ func TestLimits(t *testing.T) {
 
 func TestBadImageAgainstItsControl(t *testing.T) {
 	outcome := func(name string, stopped int, delay time.Duration) *result {
-		return named(t, name, result{undo: &undoFigures{stopped: stopped}, Figures: journal.Figures{Delay: delay}})
+		return named(t, name, result{undo: &undoFigures{stopped: stopped}, Delay: delay})
 	}
 	for _, c := range []struct {
 		stopped int

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/journal"
 )
 
 func TestCommandWithoutServers(t *testing.T) {
@@ -43,9 +41,9 @@ func TestCommandWithoutServers(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	results := []*result{
 		named(t, "restart", result{
-			Figures:    journal.Figures{Loads: 1.5, Cold: 2, Delay: 3 * time.Second, Repeated: 4, MostOwned: 5},
-			podFigures: podFigures{stop: 7 * time.Second, kills: 8, restarts: 9},
-			rollout:    6 * time.Second, slowestWrite: 100 * time.Millisecond,
+			Loads: 1.5, Cold: 2, Delay: 3 * time.Second, Repeated: 4, MostOwned: 5,
+			stop: 7 * time.Second, kills: 8, restarts: 9,
+			rollout: 6 * time.Second, slowestWrite: 100 * time.Millisecond,
 		}),
 		named(t, "restart/plain", result{err: errors.New("no rollout")}),
 	}

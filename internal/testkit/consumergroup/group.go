@@ -126,9 +126,7 @@ func where[V any](m map[PartitionID]V, match func(V) bool) (ids []PartitionID) {
 func New(cfg Config) *Group {
 	return &Group{
 		cfg: cfg, sessions: map[string]time.Duration{}, rebalances: map[string]time.Duration{},
-		groupState: groupState{
-			members: map[string]groupMember{}, holders: map[PartitionID]holder{}, targets: map[PartitionID]string{},
-		},
+		members: map[string]groupMember{}, holders: map[PartitionID]holder{}, targets: map[PartitionID]string{},
 	}
 }
 

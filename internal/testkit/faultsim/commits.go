@@ -118,7 +118,7 @@ func parseOffset(s string) (wire.Offset, error) {
 	if !ok1 || !ok2 || err1 != nil || err2 != nil {
 		return wire.Offset{}, fmt.Errorf("%q is not TOPIC-N@OFFSET", s)
 	}
-	return wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: int32(n)}, Offset: int64(o)}, nil
+	return wire.Offset{Topic: topic, Partition: int32(n), Offset: int64(o)}, nil
 }
 
 // isStored returns an error unless the offset TOPIC-N@OFFSET is committed.

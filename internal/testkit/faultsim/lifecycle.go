@@ -74,8 +74,8 @@ func (w *World) drains(name string) bool {
 
 // lastOf returns the most recently started process with the given name, or nil.
 func (w *World) lastOf(name string) *Process {
-	for i := len(w.procs) - 1; i >= 0; i-- {
-		if p := w.procs[i]; p.Name == name {
+	for _, p := range slices.Backward(w.procs) {
+		if p.Name == name {
 			return p
 		}
 	}

@@ -16,7 +16,7 @@ func TestScriptOfPlanReplays(t *testing.T) {
 		want := p.Run(Faulty{}, true).Lines()
 		s := NewScript(Faulty{})
 		var got []string
-		for _, line := range strings.Split(strings.TrimSpace(p.Script()), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(p.Script()), "\n") {
 			got = append(got, s.Do(line)...)
 		}
 		if !slices.Equal(got, want) {

@@ -151,8 +151,8 @@ func (s *Script) command(words []string) error {
 		return err
 	case len(words) >= 2:
 		// A restarted process has its predecessor's name, so take the newest.
-		for i := len(world.procs) - 1; i >= 0; i-- {
-			if p := world.procs[i]; p.Name == words[1] {
+		for _, p := range slices.Backward(world.procs) {
+			if p.Name == words[1] {
 				return onProcess(p, words[0], words[2:])
 			}
 		}
@@ -267,7 +267,7 @@ func onProcess(process *Process, verb string, args []string) error {
 // show logs the state of every state machine.
 func (w *World) show() {
 	if m := w.coordinator(); m != nil {
-		for _, line := range strings.Split(strings.TrimSpace(m.Describe()), "\n") {
+		for line := range strings.SplitSeq(strings.TrimSpace(m.Describe()), "\n") {
 			w.note("%s", line)
 		}
 	}

@@ -38,12 +38,12 @@ func TestScripts(t *testing.T) {
 func play(text string, faulty Faulty) (string, []error) {
 	s := NewScript(faulty)
 	var out []string
-	for _, block := range strings.Split(strings.TrimSpace(text), "\n\n") {
+	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		commands, _, _ := strings.Cut(block, "\n----")
 		out = append(out, commands)
 		var happened []string
 		some := false
-		for _, line := range strings.Split(commands, "\n") {
+		for line := range strings.SplitSeq(commands, "\n") {
 			line = strings.TrimSpace(line)
 			if line != "" && line[0] != '#' {
 				some = true

@@ -36,7 +36,7 @@ func (w *World) SetTopic(name string, partitions int32) {
 func (w *World) DeleteTopic(name string) {
 	if t, ok := w.topics[name]; ok {
 		for n := int32(0); n < t.partitions && w.group != nil; n++ {
-			o := wire.Offset{TopicPartition: strategy.TopicPartition{Topic: name, Partition: n}}
+			o := wire.Offset{Topic: name, Partition: n}
 			w.append(coordinator.OffsetRecord{Group: groupName, Offset: o, Deleted: true})
 		}
 		w.topics[name] = topic{}

@@ -59,7 +59,7 @@ func (h *watchedHost) rejoin(zones ...string) {
 func (h *watchedHost) upgradeFormat() *atomic.Value {
 	var broken atomic.Value
 	h.system = useFakes(h.t, h.plugin, func(p *plugintest.FakeProcess) strategy.Assignor {
-		return &formatted{zoned: zoned{fakeScripted: followsScript(p).(fakeScripted)}, broken: &broken}
+		return &formatted{fakeScripted: followsScript(p).(fakeScripted), broken: &broken}
 	})
 
 	h.rejoin("pci", "web")

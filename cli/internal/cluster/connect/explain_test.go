@@ -43,7 +43,7 @@ func TestExplainDenied(t *testing.T) {
 }
 
 func TestExplain(t *testing.T) {
-	c := &Client{target: &target{settings: settings{user: "alice", timeout: defaultTimeout}}, addr: "a:1"}
+	c := &Client{target: &target{user: "alice", timeout: defaultTimeout}, addr: "a:1"}
 	other := errors.New("something else")
 	tests := []struct {
 		err   error

@@ -224,7 +224,7 @@ func TestConfigPath(t *testing.T) {
 // of another value.
 func TestRedaction(t *testing.T) {
 	const password = "hunter2"
-	r := &target{settings: settings{user: "alice"}, password: NewSecret(password)}
+	r := &target{user: "alice", password: NewSecret(password)}
 	var logged, encoded bytes.Buffer
 	slog.New(slog.NewTextHandler(&logged, nil)).Info("m", "secret", r.password, "target", r, "value", *r)
 	slog.New(slog.NewJSONHandler(&logged, nil)).Info("m", "secret", r.password, "target", r)

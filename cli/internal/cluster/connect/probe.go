@@ -185,8 +185,7 @@ func (p *prober) explainDial(err error) error {
 	if p.late(err) {
 		return p.silent(err, "did not accept the connection within %s (--timeout); check the address and any firewall")
 	}
-	var dns *net.DNSError
-	if errors.As(err, &dns) {
+	if _, ok := errors.AsType[*net.DNSError](err); ok {
 		return broker(p.addr, ErrUnreachable, err, "cannot be resolved: %s; check the host name", bare(err))
 	}
 	return broker(p.addr, ErrUnreachable, err,
@@ -320,16 +319,13 @@ func closed(err error) bool {
 
 // bare returns the innermost message of a network error, without addresses.
 func bare(err error) string {
-	var dns *net.DNSError
-	if errors.As(err, &dns) {
+	if dns, ok := errors.AsType[*net.DNSError](err); ok {
 		return dns.Err
 	}
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return errno.Error()
 	}
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err.Error()
 	}
 	return err.Error()

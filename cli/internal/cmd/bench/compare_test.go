@@ -79,7 +79,7 @@ func TestEveryFigure(t *testing.T) {
 func TestVerdicts(t *testing.T) {
 	k := key{"w", "s"}
 	excess := func(n int) bench.Total { return bench.Total{Excess: n} }
-	time := func(n int64) bench.Total { return bench.Total{Cost: bench.Cost{Nanoseconds: n}} }
+	time := func(n int64) bench.Total { return bench.Total{Nanoseconds: n} }
 	tests := []struct {
 		name          string
 		before, after *baseline

@@ -26,7 +26,7 @@ func (o *options) newHTMLReport(s *bench.Suite) *htmlReport {
 	if o.html == "" {
 		return nil
 	}
-	return &htmlReport{tables: tables{options: o, suite: s}}
+	return &htmlReport{options: o, suite: s}
 }
 
 // add adds a result. Results arrive grouped by workload.

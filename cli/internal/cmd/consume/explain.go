@@ -110,8 +110,7 @@ func (s *session) explain(ctx context.Context, rebalance *consumer.RebalanceEnde
 	explainOne := func(partition strategy.TopicPartition, brief bool) {
 		reasons, err := decision.Explain(ctx, partition)
 		if err != nil {
-			var wrong *strategy.GroupError
-			if errors.As(err, &wrong) {
+			if wrong, ok := errors.AsType[*strategy.GroupError](err); ok {
 				err = wrong
 			}
 			s.problem(fmt.Sprintf("--explain %s:%d: %v", partition.Topic, partition.Partition, err))

@@ -76,7 +76,7 @@ func playLoad(ctx context.Context, o *options) error {
 		}
 	}
 
-	reporter := &loadReport{report: report{io: o.io, format: o.format}, groups: groups}
+	reporter := &loadReport{io: o.io, format: o.format, groups: groups}
 	if err := reporter.introduce(); err != nil {
 		return err
 	}

@@ -82,7 +82,7 @@ func testLinesAgree(t *testing.T) {
 	had := map[string]map[string]map[string][]int32{}
 	moved := map[string]int{}
 	changes := map[string]int{}
-	for _, line := range strings.Split(strings.TrimSpace(out.String()), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSpace(out.String()), "\n") {
 		var r record
 		if err := json.Unmarshal([]byte(line), &r); err != nil {
 			t.Fatalf("%v: %s", err, line)

@@ -82,10 +82,8 @@ func (t *terminal) listen(ctx context.Context) {
 // pressed returns the bytes of b that precede the first escape sequence, such
 // as an arrow key.
 func pressed(b []byte) []byte {
-	if i := bytes.IndexByte(b, '\x1b'); i >= 0 {
-		return b[:i]
-	}
-	return b
+	keys, _, _ := bytes.Cut(b, []byte{'\x1b'})
+	return keys
 }
 
 func (t *terminal) close() error {

@@ -107,7 +107,7 @@ const example = `  assignctl explain --topics orders=12 --members 3 --join 1 \
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
-	opts := &options{Options: source.Options{IO: io, KeepRoles: true}}
+	opts := &options{IO: io, KeepRoles: true}
 	cmd := &cobra.Command{
 		Use:     "explain --topic TOPIC --partition N [GROUP|SCENARIO.yaml|CASES.jsonl|-]",
 		Short:   "Explain why a partition is assigned to its owner",

@@ -22,61 +22,61 @@ var memberColumns = []struct {
 	wide   bool                      // the column is shown only with -o wide
 	repeat func(m *live.Member) bool // reports whether the cell only repeats the start of the member id
 }{
-	{Column: output.Column{Title: "CONSUMER-ID"}, cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
+	{Title: "CONSUMER-ID", cell: func(r *report, i int) output.Cell { return output.Cell{Text: r.names.Show(r.group.Members[i].ID)} }},
 	{
-		Column: output.Column{Title: "GROUP-INSTANCE-ID"}, cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].InstanceID) },
+		Title: "GROUP-INSTANCE-ID", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].InstanceID) },
 		show: func(m *live.Member) bool { return m.InstanceID != "" }, repeat: func(m *live.Member) bool { return redundant(m.InstanceID, m.ID) },
 	},
-	{Column: output.Column{Title: "HOST"}, cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Host) }},
+	{Title: "HOST", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Host) }},
 	{
-		Column: output.Column{Title: "CLIENT-ID"}, cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].ClientID) },
+		Title: "CLIENT-ID", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].ClientID) },
 		show: func(m *live.Member) bool { return m.ClientID != "" }, repeat: func(m *live.Member) bool { return redundant(m.ClientID, m.ID) },
 	},
 	{
-		Column: output.Column{Title: "RACK"}, cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Rack) },
+		Title: "RACK", cell: func(r *report, i int) output.Cell { return dash(r.group.Members[i].Rack) },
 		show: func(m *live.Member) bool { return m.Rack != "" }, wide: true,
 	},
 	{
-		Column: output.Column{Title: "EPOCH", Right: true}, cell: func(r *report, i int) output.Cell {
+		Title: "EPOCH", Right: true, cell: func(r *report, i int) output.Cell {
 			return output.Cell{Text: strconv.Itoa(int(r.group.Members[i].Epoch))}
 		},
 		show: func(m *live.Member) bool { return m.Epoch >= 0 }, wide: true,
 	},
 	{
-		Column: output.Column{Title: "CAPACITY", Right: true}, cell: capacityCell,
+		Title: "CAPACITY", Right: true, cell: capacityCell,
 		show: func(m *live.Member) bool { return m.Capacity > 1 || m.Draining },
 	},
 	{
-		Column: output.Column{Title: "REVISION"},
-		cell:   func(r *report, i int) output.Cell { return dash(r.group.Members[i].Revision) },
-		show:   func(m *live.Member) bool { return m.Revision != "" },
+		Title: "REVISION",
+		cell:  func(r *report, i int) output.Cell { return dash(r.group.Members[i].Revision) },
+		show:  func(m *live.Member) bool { return m.Revision != "" },
 	},
 	{
-		Column: output.Column{Title: "POLICY"},
-		cell:   func(r *report, i int) output.Cell { return dash(r.group.Members[i].Policy) },
-		show:   func(m *live.Member) bool { return m.Policy != "" },
+		Title: "POLICY",
+		cell:  func(r *report, i int) output.Cell { return dash(r.group.Members[i].Policy) },
+		show:  func(m *live.Member) bool { return m.Policy != "" },
 	},
 	{
-		Column: output.Column{Title: "LABELS"}, cell: labelsCell,
+		Title: "LABELS", cell: labelsCell,
 		show: func(m *live.Member) bool { return len(m.Labels) > 0 }, wide: true,
 	},
 	{
-		Column: output.Column{Title: "TOPICS"}, cell: topicsCell,
+		Title: "TOPICS", cell: topicsCell,
 		show: func(*live.Member) bool { return true }, wide: true,
 	},
 	{
-		Column: output.Column{Title: "#PARTITIONS", Right: true},
-		cell:   func(r *report, i int) output.Cell { return output.Cell{Text: strconv.Itoa(r.group.Members[i].Count())} },
+		Title: "#PARTITIONS", Right: true,
+		cell: func(r *report, i int) output.Cell { return output.Cell{Text: strconv.Itoa(r.group.Members[i].Count())} },
 	},
 	{
-		Column: output.Column{Title: "LAG", Right: true},
-		cell:   lagCell,
+		Title: "LAG", Right: true,
+		cell: lagCell,
 	},
 	{
-		Column: output.Column{Title: "UTILISATION", Right: true},
-		cell:   func(r *report, i int) output.Cell { return percent(utilisation(r.group, i)) },
+		Title: "UTILISATION", Right: true,
+		cell: func(r *report, i int) output.Cell { return percent(utilisation(r.group, i)) },
 	},
-	{Column: output.Column{Title: "ASSIGNMENT", Fold: true}, cell: assignmentCell},
+	{Title: "ASSIGNMENT", Fold: true, cell: assignmentCell},
 }
 
 // memberGrid returns the table of members. For a large group, it lists only the

@@ -110,10 +110,8 @@ func (o *removeOptions) check() error {
 	case chosen && !o.dryRun && !o.yes && !o.io.InTerminal:
 		return cmdutil.Usage("cannot ask for confirmation without a terminal; give --yes, or --dry-run for a preview")
 	}
-	for _, id := range append(append([]string(nil), o.members...), o.instances...) {
-		if id == "" {
-			return cmdutil.Usage("--instance, --member: an id is empty")
-		}
+	if slices.Contains(o.members, "") || slices.Contains(o.instances, "") {
+		return cmdutil.Usage("--instance, --member: an id is empty")
 	}
 	return nil
 }

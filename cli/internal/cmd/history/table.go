@@ -72,8 +72,8 @@ func (r *report) append(dst []byte) []byte {
 	dst = legend.Append(dst, r.term, grid)
 
 	// The last generations may be empty, so show the latest one with members.
-	for i := len(r.list) - 1; i >= 0; i-- {
-		if g := r.list[i]; len(g.Members) > 0 {
+	for _, g := range slices.Backward(r.list) {
+		if len(g.Members) > 0 {
 			title := fmt.Sprintf("Generation %d, %s:", g.Generation, words.Count(len(g.Members), "member"))
 			dst = append(dst, '\n')
 			dst = r.say(dst, output.Bold, title)

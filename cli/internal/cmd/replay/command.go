@@ -83,7 +83,7 @@ const example = `  assignctl replay rebalances.jsonl --strategy sticky,range-eve
 
 // NewCommand returns the command.
 func NewCommand(io *iostreams.Streams) *cobra.Command {
-	opts := &options{Options: source.Options{IO: io}}
+	opts := &options{IO: io}
 	cmd := &cobra.Command{
 		Use:     "replay TRACE.jsonl|- [GROUP]",
 		Short:   "Replay recorded rebalances under other strategies",

@@ -107,7 +107,7 @@ func testBrokerRacksFollowMetadata(t *testing.T) {
 	var leader atomic.Int32 // the leader's broker ID; a negative value makes the request fail
 	embeddedtest.Control(t, c.Fake(), kmsg.Metadata, func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.Fake().KeepControl()
-		topic := kmsg.MetadataResponseTopic{TopicID: q.Topics[0].ID, Topic: kmsg.StringPtr("payments")}
+		topic := kmsg.MetadataResponseTopic{TopicID: q.Topics[0].ID, Topic: new("payments")}
 		for p := range q.Topics[0].Partitions {
 			topic.Partitions = append(topic.Partitions,
 				kmsg.MetadataResponseTopicPartition{Partition: p, Leader: leader.Load(), Replicas: []int32{0, 1}})
@@ -118,7 +118,7 @@ func testBrokerRacksFollowMetadata(t *testing.T) {
 		response := r.ResponseKind().(*kmsg.MetadataResponse)
 		response.Topics = []kmsg.MetadataResponseTopic{topic}
 		response.Brokers = []kmsg.MetadataResponseBroker{
-			{NodeID: 0, Rack: kmsg.StringPtr("a")}, {NodeID: 1, Rack: kmsg.StringPtr("b")},
+			{NodeID: 0, Rack: new("a")}, {NodeID: 1, Rack: new("b")},
 		}
 		return response, nil, true
 	})

@@ -270,7 +270,7 @@ const example = `  assignctl simulate --topics orders=12 --members 3 --join 1 \
 
 // NewCommand returns the simulate command. A non-nil runF replaces its action.
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	opts := &options{Options: source.Options{IO: io}}
+	opts := &options{IO: io}
 	if runF == nil {
 		runF = run
 	}

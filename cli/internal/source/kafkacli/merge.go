@@ -29,7 +29,7 @@ func (p *parser) finish() ([]Group, error) {
 	var groups []Group
 	for _, name := range p.order {
 		m := merger{parser: p,
-			Group: Group{Name: name, Generation: strategy.NoGeneration, Notes: slices.Clone(p.notes)}}
+			Name: name, Generation: strategy.NoGeneration, Notes: slices.Clone(p.notes)}
 		if err := m.merge(p.groups[name]); err != nil {
 			return nil, err
 		}

@@ -50,7 +50,7 @@ func (s *starter) assign() {
 	parts := []strategy.TopicPartition{parttest.At(0)}
 	s.Table.Track(parts, partition.Offsets{})
 	s.Table.Add(parts)
-	a := &callbacks.Assignment{Event: callbacks.Event{Generation: s.Generation}, Added: strategy.ByTopic(parts)}
+	a := &callbacks.Assignment{Generation: s.Generation, Added: strategy.ByTopic(parts)}
 	s.rig.Is(s.hooks.Assigned(s.Shutdown.Callbacks, a), nil)
 	s.Table.SetStarts(parts, partition.Offsets{}, a.End(), nil)
 	s.Table.Start(parts)

@@ -19,11 +19,11 @@ type sweepFault struct {
 }
 
 var sweepFaults = []sweepFault{
-	{name: "6s-late", Fault: sim.Fault{Delay: 6 * time.Second}},
-	{name: "40s-late", Fault: sim.Fault{Delay: 40 * time.Second}},
-	{name: "lost", Fault: sim.Fault{Silence: true}},
-	{name: "refused", Fault: sim.Fault{Refuse: true}},
-	{name: "reset", Fault: sim.Fault{Disconnect: true}},
+	{name: "6s-late", Delay: 6 * time.Second},
+	{name: "40s-late", Delay: 40 * time.Second},
+	{name: "lost", Silence: true},
+	{name: "refused", Refuse: true},
+	{name: "reset", Disconnect: true},
 	{name: "dies", kills: true},
 }
 

@@ -145,9 +145,7 @@ func (c *realCluster) allowBob(t *testing.T, kind sarama.AclResourceType, names 
 	t.Helper()
 	for _, name := range names {
 		acls := &sarama.ResourceAcls{
-			Resource: sarama.Resource{
-				ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral,
-			},
+			ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral,
 			Acls: []*sarama.Acl{{
 				Principal: "User:bob", Host: "*",
 				Operation: sarama.AclOperationRead, PermissionType: sarama.AclPermissionAllow,

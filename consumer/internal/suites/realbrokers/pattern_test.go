@@ -253,8 +253,8 @@ func patternRights(t *testing.T, c *realCluster) {
 	allow := func(kind sarama.AclResourceType, name string, op sarama.AclOperation) {
 		t.Helper()
 		if err := c.Admin.CreateACLs([]*sarama.ResourceAcls{{
-			Resource: sarama.Resource{ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral},
-			Acls:     []*sarama.Acl{{Principal: "User:bob", Host: "*", Operation: op, PermissionType: sarama.AclPermissionAllow}},
+			ResourceType: kind, ResourceName: name, ResourcePatternType: sarama.AclPatternLiteral,
+			Acls: []*sarama.Acl{{Principal: "User:bob", Host: "*", Operation: op, PermissionType: sarama.AclPermissionAllow}},
 		}}); err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/wire"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 var formatter = kmsg.NewRequestFormatter(kmsg.FormatterClientID("c"))
@@ -171,7 +170,7 @@ func decodeFetch(r *kmsg.OffsetFetchResponse) wire.FetchReply {
 				body.Code = wire.Code(p.ErrorCode)
 			}
 			if p.Offset >= 0 {
-				body.Offsets = append(body.Offsets, wire.Offset{TopicPartition: strategy.TopicPartition{Topic: t.Topic, Partition: p.Partition}, Offset: p.Offset})
+				body.Offsets = append(body.Offsets, wire.Offset{Topic: t.Topic, Partition: p.Partition, Offset: p.Offset})
 			}
 		}
 	}

@@ -199,7 +199,7 @@ func (p *player) plan(a *arguments) (plan []protocol.MemberAssignment, err error
 }
 
 func parseNumbers(text string) (list []int32, err error) {
-	for _, s := range strings.Split(text, ",") {
+	for s := range strings.SplitSeq(text, ",") {
 		n, err := strconv.ParseInt(s, 10, 32)
 		if err != nil {
 			return nil, err
@@ -216,7 +216,7 @@ func parseOffsets(list []string) (offsets []wire.Offset, err error) {
 		if err != nil {
 			return nil, err
 		}
-		o := wire.Offset{TopicPartition: strategy.TopicPartition{Topic: topic, Partition: int32(n)}}
+		o := wire.Offset{Topic: topic, Partition: int32(n)}
 		o.Offset, err = strconv.ParseInt(offset, 10, 64)
 		if err != nil {
 			return nil, err

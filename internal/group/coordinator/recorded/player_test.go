@@ -70,7 +70,7 @@ var errUsage = errors.New("no such command, or not so")
 func play(group, text string, w world, broker bool) (string, error) {
 	p := &player{w: w, group: group, names: map[string]string{}}
 	var out []string
-	for _, block := range strings.Split(strings.TrimSpace(text), "\n\n") {
+	for block := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		commands, _, _ := strings.Cut(block, "\n----")
 		if !broker && isBeyond(commands) {
 			out = append(out, block, "")
@@ -78,7 +78,7 @@ func play(group, text string, w world, broker bool) (string, error) {
 		}
 		out = append(out, commands)
 		p.out = nil
-		for _, line := range strings.Split(commands, "\n") {
+		for line := range strings.SplitSeq(commands, "\n") {
 			line = strings.TrimSpace(line)
 			if line == "" || line[0] == '#' || strings.HasPrefix(line, "broker ") {
 				continue
@@ -96,7 +96,7 @@ func play(group, text string, w world, broker bool) (string, error) {
 }
 
 func isBeyond(commands string) bool {
-	for _, line := range strings.Split(commands, "\n") {
+	for line := range strings.SplitSeq(commands, "\n") {
 		if strings.HasPrefix(line, "beyond ") {
 			return true
 		}

@@ -25,9 +25,9 @@ func scriptFiles(t *testing.T) (list []scriptFile) {
 		}
 		l := scriptFile{name: strings.TrimSuffix(filepath.Base(file), ".txt"), file: file, text: string(data),
 			properties: map[string]string{}}
-		for _, line := range strings.Split(l.text, "\n") {
+		for line := range strings.SplitSeq(l.text, "\n") {
 			if rest, ok := strings.CutPrefix(line, "broker "); ok {
-				for _, f := range strings.Fields(rest) {
+				for f := range strings.FieldsSeq(rest) {
 					key, value, _ := strings.Cut(f, "=")
 					l.properties[key] = value
 				}
