@@ -170,7 +170,7 @@ func Silent(t testing.TB) string {
 func Nobody(t testing.TB) string {
 	t.Helper()
 	if isVirtual(t) {
-		return newMemoryAddr().String()
+		return newServerAddr().String()
 	}
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}}
 	c, err := dialer.Dial("tcp", Silent(t))
