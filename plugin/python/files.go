@@ -13,5 +13,5 @@ var Files embed.FS
 
 // grpcio-tools is needed only to generate code, so requirements.txt omits it.
 //
-//go:generate pip install --quiet grpcio-tools==1.85.1
+//go:generate pip install --quiet grpcio-tools==1.86.1
 //go:generate python3 -m grpc_tools.protoc -I ../proto/assignkit/plugin/v1 --python_out assignkit_plugin assignor.proto

@@ -15,7 +15,7 @@ const testPage = "docs/development/licenses.md"
 // "sub".
 func repository(t *testing.T, files map[string]string) string {
 	tree := fstest.MapFS{
-		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.26\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},
+		"go.mod":                  {Data: []byte("module " + project + "\ngo 1.27\nrequire example.com/dep v1.2.3\nreplace example.com/dep => ./testdata/dep\n")},
 		"cmd/assignctl/main.go":   {Data: []byte("package main\nimport _ \"example.com/dep/sub\"\n")},
 		testPage:                  {Data: []byte("Intro\n")},
 		"testdata/dep/go.mod":     {Data: []byte("module example.com/dep\n")},

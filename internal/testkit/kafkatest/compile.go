@@ -19,7 +19,7 @@ func Compile(ctx context.Context, file string, source []byte) (folder, classPath
 		return "", "", err
 	}
 	if _, err := exec.LookPath("javac"); err != nil {
-		return "", "", fmt.Errorf("%w: install a JDK of version 17 or newer", err)
+		return "", "", fmt.Errorf("%w: install a JDK of version 25 or newer", err)
 	}
 	folder, err = os.MkdirTemp("", "assignkit-java-")
 	if err != nil {

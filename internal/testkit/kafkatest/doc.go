@@ -4,7 +4,7 @@
 // command-line tools. [Config.Release] selects another Kafka release, with
 // ZooKeeper if necessary.
 //
-// The package needs Java 17 and mvn, and downloads the jars from Maven once.
+// The package needs Java 25 and mvn, and downloads the jars from Maven once.
 // Tests that start brokers take seconds, so they use the build tag kafka. The
 // package compiles everywhere, but brokers need process groups and do not run
 // on Windows. For an in-process fake, see package embedded.

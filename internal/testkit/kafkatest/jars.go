@@ -26,7 +26,7 @@ var pom []byte
 // processes may call this function at once.
 var jars = sync.OnceValues(func() (string, error) {
 	if _, err := exec.LookPath("java"); err != nil {
-		return "", fmt.Errorf("real brokers need Java 17 or newer on the path, such as OpenJDK: %w", err)
+		return "", fmt.Errorf("real brokers need Java 25 or newer on the path, such as OpenJDK: %w", err)
 	}
 	return installed(os.Getenv("ASSIGNKIT_KAFKA_LIBS"), Version)
 })
