@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The lane analysing, and the other checks that only read the source.
 
-lint_version=2.12.2 # one that conda-forge has built
+lint_version=2.16.0
 ruff_version=0.17.8
 mypy_version=2.5.0
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The commit that the step api compares with.
 
-last_release=7310096a
+last_release=ca800838
 
 # has_history reports whether the clone has that commit. A source archive or a
 # shallow clone does not, and says what it skips.
