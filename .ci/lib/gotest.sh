@@ -1,6 +1,9 @@
 # shellcheck shell=bash
 # Runs go test, and reports its result briefly.
 
+# long gives the rest of a step the largest size of internal/testkit/tune.
+long() { export ASSIGNKIT_LONG_TESTS=1 GOFLAGS="$GOFLAGS -tags=e2e"; }
+
 # gotest runs go test, and prints how many tests passed. It also fails if a package
 # has no matching test, or if a test is skipped other than by internal/testkit/tune.
 # Vetting is left to lint.

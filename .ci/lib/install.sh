@@ -1,21 +1,20 @@
 # shellcheck shell=bash
-# Installs the tools that the chosen lanes or steps need.
+# Installs the tools that steps need.
 
-# needs has the tools of each lane, and of each step that is run by name.
+java_version=25
+maven_version=3.10.3
+python_version=$(<.python-version)
+
 declare -A needs=(
-	[serving]=java [brokers]=java [others]=java [recorded]=java [kubernetes]=java
-	[integrating]='java venv browser postgresql' [python]='java venv' [java]=java [fleet]='java venv' [clients]=java
-	[databases]=postgresql [pages]=browser
-	[building]='java python npm' [protocol]=npm [python_lint]=python [release]=java [peers]=java
+	[one_broker]=java [consumer_brokers]=java [other_brokers]=java [recorded]=java [deploys]=java [other_modules]=java
+	[java]=java [rebalances]=java [peers]=java [dry_run]=java [python]='java venv' [fleet]='java venv' [python_lint]=python
+	[databases]=postgresql [pages]=browser [protocol]=npm
 )
 
-# tools runs before the lanes, as only one of them could use apt at a time.
-tools() {
-	local name tool
-	for name in "${chosen[@]}"; do
-		for tool in ${needs[$name]:-}; do
-			"install_$tool"
-		done
+tools() { # STEP...
+	local tool
+	for tool in $(for name in "$@"; do printf '%s\n' ${needs[$name]:-}; done | sort -u); do
+		"install_$tool"
 	done
 }
 
@@ -26,13 +25,42 @@ provide() {
 	fi
 }
 
-install_java() {
-	if ! command -v mvn >/dev/null || ! command -v javac >/dev/null; then
-		provide openjdk-17-jdk-headless maven
+# from_conda installs packages from conda-forge into the cache, and puts them on PATH.
+from_conda() { # FOLDER PACKAGE...
+	local dir=$cache/tools/$1
+	shift
+	if [ ! -d "$dir/bin" ]; then
+		command -v micromamba >/dev/null || { echo "install $*, or micromamba" >&2; exit 1; }
+		micromamba create -q -y -p "$dir" -c conda-forge "$@" >/dev/null
 	fi
+	PATH=$dir/bin:$PATH
 }
 
-install_python() { python3 -c 'import ensurepip' 2>/dev/null || provide python3-venv; }
+# at_least reports whether the first number that a command prints is that version or a later one.
+at_least() { # VERSION COMMAND...
+	local found
+	found=$("${@:2}" 2>/dev/null | grep -oE '[0-9]+(\.[0-9]+)*') || return
+	printf '%s\n' "$1" "${found%%$'\n'*}" | sort -C -V
+}
+
+install_java() {
+	local dir=$cache/tools/apache-maven-$maven_version
+	if ! at_least "$java_version" javac -version || ! command -v mvn >/dev/null; then
+		from_conda "java-$java_version" "openjdk=$java_version" maven
+		unset JAVA_HOME # Maven would prefer it to PATH
+	fi
+
+	# Neither Debian nor conda-forge has this Maven, but an older one can fetch it.
+	! at_least "${maven_version%.*}" mvn -B -q -version || return 0
+	[ -x "$dir/bin/mvn" ] || (cd "$work" && mvn -B -q dependency:unpack -DoutputDirectory="$cache/tools" \
+		-Dartifact="org.apache.maven:apache-maven:$maven_version:tar.gz:bin")
+	PATH=$dir/bin:$PATH
+}
+
+install_python() {
+	at_least "$python_version" python3 -c 'import ensurepip, sys; print(sys.version)' ||
+		from_conda "python-$python_version" "python=$python_version"
+}
 
 # install_venv has the libraries of the plugins and members in Python.
 install_venv() {

@@ -69,5 +69,5 @@ func report(t *testing.T, p *Plan, faulty Faulty) {
 	}
 }
 
-// histories is at most 2000 by default, as .ci/run --long has a step for more.
+// histories is at most 2000 by default, as ".ci/run search" plays more.
 func histories() int { return cmp.Or(*count, min(2000, tune.Cases(8000))) }

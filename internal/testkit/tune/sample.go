@@ -7,8 +7,8 @@ import (
 )
 
 // There are three sizes of test run. A plain "go test" is a sample. The tag e2e
-// adds the costly tests, as in .ci/run. ASSIGNKIT_LONG_TESTS adds the rest, as in
-// ".ci/run --long". The flag -run only selects, and never changes the size.
+// adds the costly tests, and ASSIGNKIT_LONG_TESTS the rest. The flag -run only
+// selects, and never changes the size.
 
 // IsLong reports whether this is a long run.
 func IsLong() bool { return os.Getenv("ASSIGNKIT_LONG_TESTS") != "" }

@@ -1,0 +1,97 @@
+# shellcheck shell=bash
+# Tests that need only Go, in the three sizes of internal/testkit/tune.
+
+main_job() { go run ./cmd/assignctl simulate --topics orders=12 --members 3 --strategy range-even,roundrobin,sticky --join 1; }
+
+# tests is the README's "go test ./...". Some packages mostly wait, so three run at a time.
+tests() { gotest -p 3 ./...; }
+
+# scripts replays the commands that the manual shows.
+scripts() { gotest -tags e2e ./cli -run '^TestEndToEndScripts$'; }
+
+docs() { (cd cli/internal/docgen && gotest -tags e2e ./...); }
+
+e2e_tests() { gotest -tags e2e -timeout 25m -p 3 ./...; }
+
+# large_groups plays the seeds and the tests of topics as if every group were large.
+large_groups() { gotest -tags e2e -short ./consumer/internal/suites/brokerfaults -run 'Seeded|Start|Newcomer|Topic' -many=0; }
+
+other_modules() {
+	local module
+	for module in consumer/tracing examples/kafkago examples/libraries; do
+		(cd "$module" && gotest -tags e2e ./...)
+	done
+	(cd internal/measure/peers && gotest -tags e2e . -require-java)
+	(cd internal/measure/rebalance && gotest -tags e2e ./...)
+}
+
+long_tests() {
+	long
+	gotest -timeout 30m -p 3 -skip '^TestSweep$' ./...
+	gotest ./consumer/internal/suites/brokerfaults -run 'Seeded|Start|Newcomer|Topic' -many=0
+}
+
+whole_sweep() {
+	long
+	gotest -timeout 40m -run '^TestSweep$' ./consumer/internal/suites/brokerfaults ./consumer/transact
+}
+
+# concurrent has the packages that start goroutines.
+concurrent=(./consumer/... ./franzbalancer ./plugin ./plugin/metrics ./plugin/internal/{logs,private,process,server,suite,supervisor}
+	./callbacks/... ./strategy ./internal/expression
+	./internal/testkit/tune ./internal/kafka/{conn,embedded,transport} ./internal/format/trace ./cli/internal/cluster/{connect,live})
+
+racetest() { CGO_ENABLED=1 GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" gotest -race "$@"; }
+
+race() {
+	local packages
+	# Package responses repeats a few scenarios for every error code and setting.
+	mapfile -t packages < <(go list "${concurrent[@]}" | grep -v '/consumer/internal/suites/responses$')
+	racetest -short -timeout 20m -p 3 "${packages[@]}" ./cli/internal/cmd/{consume,demo,group,run}
+	racetest -run TestMain ./cli
+}
+
+long_race() {
+	long
+	racetest -run 'TestLimits|TestCheck|TestCloses' ./strategy/strategytest
+	# All seeds and the whole sweep would take hours. Other jobs run them without the detector.
+	racetest -short -timeout 20m -run '^TestSeeded|^TestSweep$' ./consumer/internal/suites/brokerfaults
+	racetest -timeout 30m -p 3 -skip '^TestSeeded(Application|SaramaGroup)?$|^TestSweep$' "${concurrent[@]}" \
+		./cli/internal/{cmd,report,input,output}/... ./cli/internal/cluster/listoffsets ./simulation ./strategies/standard ./examples/tested
+	racetest -run TestMain ./cli
+}
+
+# newest_libraries upgrades every dependency in a copy, because users may have later versions than those in go.mod.
+newest_libraries() {
+	mkdir "$work/newest"
+	tar -x -f "$work/source.tar" -C "$work/newest"
+	cd "$work/newest"
+	go get -u -t ./...
+	go mod tidy
+	if cmp -s go.mod "$OLDPWD/go.mod"; then
+		echo 'go.mod has the newest versions, which the other jobs test'
+		return
+	fi
+
+	long
+	go vet ./...
+	gotest -short -timeout 30m -p 3 ./...
+}
+
+# histories goes beyond the first 2000, which long_tests plays.
+histories() {
+	long
+	go test -count=1 -vet=off -timeout 30m ./internal/testkit/faultsim -histories 14000
+}
+
+# fuzz needs a build of its own for each package. The other tests run the seed corpora.
+fuzz() {
+	long
+	for dir in $(grep -rl --include='*_test.go' '^func Fuzz' . | xargs -n1 dirname | sort -u); do
+		go test "$dir" -vet=off -c -fuzz . -o "$work/fuzz.test"
+		for name in $("$work/fuzz.test" -test.list '^Fuzz'); do
+			(cd "$dir" && "$work/fuzz.test" -test.run='^$' -test.fuzz="^$name\$" -test.fuzztime=4000x -test.fuzzminimizetime=1x -test.parallel=1 \
+				-test.fuzzcachedir="$work/corpus/$dir")
+		done
+	done
+}
