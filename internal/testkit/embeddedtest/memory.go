@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 	"net"
-	"net/netip"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -15,29 +15,43 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/memconn"
 )
 
+// memoryHost has the servers of the in-memory network. No real TCP server can
+// have a multicast address. So a client that does not use [Dialer] fails at
+// once, instead of reaching another process.
+const memoryHost = "239.0.0.1"
+
 var (
-	hostsTaken, portsTaken atomic.Uint32
-	listeners              sync.Map // address -> *listener
+	serverPorts, clientPorts ports
+	listeners                sync.Map // address -> *listener
 )
 
-// newServerAddr returns a multicast address, which no real TCP server can have.
-// So a client that does not use [Dialer] fails at once, instead of reaching
-// another process.
-func newServerAddr() *net.TCPAddr {
-	n := hostsTaken.Add(1)
-	return &net.TCPAddr{IP: net.IPv4(239, byte(n>>16), byte(n>>8), byte(n)), Port: 9092}
+// ports gives out the valid ports in turn, as clients refuse any other.
+type ports struct{ taken atomic.Uint32 }
+
+func (p *ports) nextOn(host string) *net.TCPAddr {
+	return &net.TCPAddr{IP: net.ParseIP(host), Port: 1 + int(p.taken.Add(1)%math.MaxUint16)}
 }
 
-// newClientAddr keeps all clients on one host, as they are on loopback.
-func newClientAddr() *net.TCPAddr {
-	return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1 + int(portsTaken.Add(1)%math.MaxUint16)}
+// newServerAddr returns an in-memory address on which nobody listens.
+func newServerAddr() *net.TCPAddr {
+	for {
+		addr := serverPorts.nextOn(memoryHost)
+		if _, used := listeners.Load(addr.String()); !used {
+			return addr
+		}
+	}
+}
+
+// Host returns the IP address of a test's servers, for their certificates.
+func Host(t testing.TB) string {
+	if isVirtual(t) {
+		return memoryHost
+	}
+	return "127.0.0.1"
 }
 
 // InMemory reports whether addr is on the in-memory network.
-func InMemory(addr string) bool {
-	parsed, err := netip.ParseAddrPort(addr)
-	return err == nil && parsed.Addr().IsMulticast()
-}
+func InMemory(addr string) bool { return strings.HasPrefix(addr, memoryHost+":") }
 
 // Dialer connects to in-memory and real addresses alike.
 type Dialer struct{}
@@ -100,7 +114,7 @@ func Listen(t testing.TB) net.Listener {
 }
 
 // ListenInMemory is a listen function for [embedded.Options] and kfake. It
-// ignores its arguments and takes a new address.
+// ignores its arguments and takes a new port.
 func ListenInMemory(_, _ string) (net.Listener, error) {
 	l := &listener{addr: newServerAddr()}
 	l.changed.L = &l.mu
@@ -125,7 +139,7 @@ func (l *listener) connect() net.Conn {
 	if l.closed {
 		return nil
 	}
-	client, server := memconn.Pair(newClientAddr(), l.addr)
+	client, server := memconn.Pair(clientPorts.nextOn("127.0.0.1"), l.addr)
 	l.backlog = append(l.backlog, server)
 	l.changed.Broadcast()
 	return client

@@ -154,7 +154,7 @@ func (f dialFailure) check(t *testing.T, name string) {
 // dialFailures starts a server for each way in which connecting fails.
 func dialFailures(t *testing.T) map[string]dialFailure {
 	ca, other := kafkatest.NewAuthority(t), kafkatest.NewAuthority(t)
-	good := serverTLS(t, ca.Issue(t, "broker", time.Time{}, "127.0.0.1"))
+	good := serverTLS(t, ca.Issue(t, "broker", time.Time{}, embeddedtest.Host(t)))
 	mutual := good.Clone()
 	mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)
 	foreign := other.Issue(t, "client", time.Time{})
@@ -196,11 +196,11 @@ func dialFailures(t *testing.T) map[string]dialFailure {
 			"which is not a trusted CA"},
 		"another name": {
 			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "named", time.Time{}, "kafka.example")))),
-			[]string{"--tls-ca", ca.File}, ErrCertificate, "has a certificate for kafka.example, not for 127.0.0.1; " +
-				"if it is the right cluster, set that name with --tls-server-name",
+			[]string{"--tls-ca", ca.File}, ErrCertificate, "has a certificate for kafka.example, not for " +
+				embeddedtest.Host(t) + "; if it is the right cluster, set that name with --tls-server-name",
 		},
 		"expired": {
-			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "old", time.Now().Add(-24*time.Hour), "127.0.0.1")))),
+			fake(t, kfake.TLS(serverTLS(t, ca.Issue(t, "old", time.Now().Add(-24*time.Hour), embeddedtest.Host(t))))),
 			[]string{"--tls-ca", ca.File}, ErrCertificate, `has an invalid certificate: "CN=old" expired at `,
 		},
 		"wants ours": {fake(t, kfake.TLS(mutual)), []string{"--tls-ca", ca.File}, ErrCertificate,
@@ -344,7 +344,7 @@ func controlled(t *testing.T, key int16, fn func(kmsg.Request) (kmsg.Response, e
 func TestDial(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		ca := kafkatest.NewAuthority(t)
-		pair := ca.Issue(t, "broker", time.Time{}, "127.0.0.1")
+		pair := ca.Issue(t, "broker", time.Time{}, embeddedtest.Host(t))
 		client := ca.Issue(t, "client", time.Time{})
 		mutual := serverTLS(t, pair)
 		mutual.ClientAuth, mutual.ClientCAs = tls.RequireAndVerifyClientCert, pool(t, ca)

@@ -21,7 +21,7 @@ func TestExpiredClientCertificate(t *testing.T) {
 	ca := kafkatest.NewAuthority(t)
 	old := ca.Issue(t, "old", time.Now().Add(-time.Hour))
 	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
-		conf := serverTLS(t, ca.Issue(t, "broker", time.Time{}, "127.0.0.1"))
+		conf := serverTLS(t, ca.Issue(t, "broker", time.Time{}, embeddedtest.Host(t)))
 		conf.ClientAuth, conf.MaxVersion = tls.RequireAndVerifyClientCert, version
 		file := write(t, "kcat.conf", fmt.Sprintf("metadata.broker.list=%s\nsecurity.protocol=ssl\n"+
 			"ssl.ca.location=%s\nssl.certificate.location=%s\nssl.key.location=%s",

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -37,18 +36,12 @@ func parse(t *testing.T, args ...string) (*Options, error) {
 // warnings.
 func dial(t *testing.T, ctx context.Context, args ...string) (*Client, string, error) {
 	t.Helper()
-	var inMemory []string // the flag rejects their port numbers
-	if i := slices.Index(args, "--brokers"); i >= 0 {
-		if brokers := strings.Split(args[i+1], ","); embeddedtest.InMemory(brokers[0]) {
-			inMemory, args = brokers, slices.Concat(args[:i], args[i+2:])
-		}
-	}
 	o, err := parse(t, args...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if inMemory != nil {
-		o.UseNetwork(embeddedtest.Dialer{}, inMemory)
+	if slices.ContainsFunc(args, embeddedtest.InMemory) {
+		o.UseNetwork(embeddedtest.Dialer{})
 	}
 	var warnings bytes.Buffer
 	c, err := o.Dial(ctx, &warnings)

@@ -26,10 +26,8 @@ type Options struct {
 }
 
 // UseNetwork makes Dial reach the brokers through dialer, for tests on virtual
-// time. The addresses replace --brokers, and need not be valid for TCP.
-func (o *Options) UseNetwork(dialer conn.Dialer, brokers []string) {
-	o.dialer, o.flags.brokers = dialer, brokers
-}
+// time.
+func (o *Options) UseNetwork(dialer conn.Dialer) { o.dialer = dialer }
 
 // AddFlags adds the shared connection flags to a command.
 func AddFlags(cmd *cobra.Command, o *Options) {

@@ -59,10 +59,10 @@ func tryDial(t *testing.T, addrs []string, flags ...string) (*connect.Client, er
 	var o connect.Options
 	cmd := &cobra.Command{}
 	connect.AddFlags(cmd, &o)
-	if err := cmd.ParseFlags(flags); err != nil {
+	if err := cmd.ParseFlags(append(flags, "--brokers", strings.Join(addrs, ","))); err != nil {
 		t.Fatal(err)
 	}
-	o.UseNetwork(embeddedtest.Dialer{}, addrs)
+	o.UseNetwork(embeddedtest.Dialer{})
 	client, err := o.Dial(t.Context(), nil)
 	if err == nil {
 		t.Cleanup(func() { client.Close() })

@@ -43,11 +43,11 @@ func dial(t *testing.T, c *embedded.Cluster, timeout time.Duration) (*connect.Cl
 	var o connect.Options
 	cmd := &cobra.Command{}
 	connect.AddFlags(cmd, &o)
-	flags := []string{"--timeout", timeout.String()}
+	flags := []string{"--timeout", timeout.String(), "--brokers", strings.Join(c.Addrs(), ",")}
 	if err := cmd.ParseFlags(flags); err != nil {
 		t.Fatal(err)
 	}
-	o.UseNetwork(embeddedtest.Dialer{}, c.Addrs())
+	o.UseNetwork(embeddedtest.Dialer{})
 	client, err := o.Dial(t.Context(), nil)
 	if err == nil {
 		t.Cleanup(func() { client.Close() })

@@ -34,16 +34,15 @@ func execute(args ...string) (string, error) {
 	streams, out, _ := iostreams.Test("")
 	o := &options{io: streams}
 	cmd := newCommand(o, nil)
-	if i := slices.IndexFunc(args, embeddedtest.InMemory); i >= 0 {
-		o.connect.UseNetwork(embeddedtest.Dialer{}, args[i:i+1])
-		args = slices.Concat(args[:i-1], args[i+1:]) // --brokers takes only TCP addresses
+	if slices.ContainsFunc(args, embeddedtest.InMemory) {
+		o.connect.UseNetwork(embeddedtest.Dialer{})
 	}
 	cmd.SetArgs(args)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	err := cmd.ExecuteContext(context.Background())
 	_ = streams.Out.Flush()
 	text := out.String()
-	for _, as := range [][2]string{{`127\.0\.0\.1:\d+ (\(\d\)) +`, "ADDR $1  "}, {`127\.0\.0\.1:\d+`, "ADDR"}, {`COORDINATOR +`, "COORDINATOR  "}} {
+	for _, as := range [][2]string{{`\d+\.0\.0\.1:\d+ (\(\d\)) +`, "ADDR $1  "}, {`\d+\.0\.0\.1:\d+`, "ADDR"}, {`COORDINATOR +`, "COORDINATOR  "}} {
 		text = regexp.MustCompile(as[0]).ReplaceAllString(text, as[1])
 	}
 	return text, err

@@ -47,7 +47,8 @@ func executeOn(t *testing.T, brokers []string, stdin string, args ...string) (st
 	o := &options{io: streams, now: time.Now}
 	cmd := newCommand(o)
 	if brokers != nil {
-		o.connect.UseNetwork(embeddedtest.Dialer{}, brokers)
+		o.connect.UseNetwork(embeddedtest.Dialer{})
+		args = append(args, "--brokers", strings.Join(brokers, ","))
 	}
 	cmd.SetArgs(append(args, "-g", "g"))
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true

@@ -90,9 +90,8 @@ type process struct {
 func execute(in io.Reader, out io.Writer, args ...string) error {
 	o := &options{io: &iostreams.Streams{Name: "assignctl", In: in, Out: iostreams.NewWriter(out), Err: io.Discard}}
 	cmd := newCommand(o)
-	if i := slices.IndexFunc(args, embeddedtest.InMemory); i >= 0 {
-		o.connect.UseNetwork(embeddedtest.Dialer{}, args[i:i+1])
-		args = slices.Concat(args[:i-1], args[i+1:]) // --brokers takes only TCP addresses
+	if slices.ContainsFunc(args, embeddedtest.InMemory) {
+		o.connect.UseNetwork(embeddedtest.Dialer{})
 	}
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
 	cmd.SetArgs(append([]string{}, args...))
