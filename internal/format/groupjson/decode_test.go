@@ -93,6 +93,9 @@ func TestDecodeErrors(t *testing.T) {
 	for _, test := range []struct{ line, want string }{
 		{``, `not JSON: unexpected end of JSON input (byte 0)`},
 		{`{"topics":{},"members":[]} x`, `not JSON: invalid character after top-level value (byte 28)`},
+		{`{"topics":“t”}`, `not JSON: invalid character at start of value (byte 11)`},
+		{`{"topics":"\usecret"}`, `not JSON: invalid escape sequence in string (byte 12)`},
+		{`{"topics":"\u00`, `not JSON: unexpected end of JSON input (byte 15)`},
 		{`[]`, `expected an object with topics and members, not a list`},
 		{`null`, `expected an object with topics and members, not null`},
 		{`{}`, `topics: is missing`},

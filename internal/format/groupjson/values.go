@@ -2,8 +2,6 @@ package groupjson
 
 import (
 	"bytes"
-	"encoding/json"
-	"errors"
 	"math"
 	"strconv"
 
@@ -18,14 +16,8 @@ func problem(format string, args ...any) error { return jsonscan.Errorf(0, forma
 
 // checkSyntax also limits the nesting depth of text.
 func checkSyntax(text []byte) error {
-	if !json.Valid(text) {
-		var raw json.RawMessage
-		err := json.Unmarshal(text, &raw)
-		var syntax *json.SyntaxError
-		if errors.As(err, &syntax) {
-			return problem("not JSON: %s (byte %d)", jsonscan.Unquoted(syntax), syntax.Offset)
-		}
-		return problem("not JSON")
+	if column, err := jsonscan.Check(text); err != nil {
+		return problem("not JSON: %v (byte %d)", err, column)
 	}
 	return nil
 }

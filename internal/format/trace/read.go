@@ -3,7 +3,6 @@ package trace
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -88,8 +87,8 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // skip blank lines and Markdown fences
 		return nil, nil
 	}
-	if !json.Valid(text) {
-		return nil, invalid(text, ended)
+	if err := checkSyntax(text, ended); err != nil {
+		return nil, err
 	}
 	if version, is, err := readHeader(text, names); err != nil || version != Version || is != kind {
 		if err == nil && version != Version {
@@ -105,19 +104,17 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	return r, nil
 }
 
-// invalid returns the error for a line with invalid JSON syntax.
-func invalid(text []byte, ended bool) *Error {
-	var value json.RawMessage
-	err := json.Unmarshal(text, &value)
-	var syntax *json.SyntaxError
-	if !errors.As(err, &syntax) {
-		return &Error{Err: fmt.Errorf("invalid trace line: %w", err)}
-	}
-	column := max(1, int(syntax.Offset))
-	if !ended && column >= len(text) && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")) {
+// checkSyntax returns an error if a line is not JSON. The ended argument says
+// whether a newline follows it.
+func checkSyntax(text []byte, ended bool) *Error {
+	column, err := jsonscan.Check(text)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, jsonscan.ErrTruncated) && !ended && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
 		return &Error{Column: column, Err: ErrCut}
 	}
-	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", jsonscan.Unquoted(syntax))}
+	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", err)}
 }
 
 // readHeader reads only a line's version and kind. They must be checked first,

@@ -237,6 +237,61 @@ func TestCut(t *testing.T) {
 	}
 }
 
+func TestLineIsCutInsideAnyToken(t *testing.T) {
+	const line = start + `, "later" : ["é😀\n\u00e9\ud83d\ude00\ud800x", -1.5e+3, true, false, null, {}]}`
+	for end := 1; end < len(line); end++ {
+		_, err := read([]byte(line[:end]))
+
+		e, ok := errors.AsType[*trace.Error](err)
+		if !ok || !errors.Is(err, trace.ErrCut) || e.Column != end {
+			t.Errorf("Read(%q) = %v, want ErrCut in column %d", line[:end], err, end)
+		}
+	}
+}
+
+func TestSyntaxErrorIsLocatedButNotQuoted(t *testing.T) {
+	for _, test := range []struct{ name, text, want string }{
+		{
+			name: "last byte",
+			text: `{"v":x`,
+			want: "t:1:6: invalid trace line: invalid character at start of value",
+		},
+		{
+			name: "typographic quote",
+			text: `{"v":“1”}`,
+			want: "t:1:6: invalid trace line: invalid character at start of value",
+		},
+		{
+			name: "apostrophe",
+			text: `{"v":'1'}`,
+			want: "t:1:6: invalid trace line: invalid character at start of value",
+		},
+		{
+			name: "punctuation",
+			text: `{"v":]}`,
+			want: "t:1:6: invalid trace line: invalid character ']' at start of value",
+		},
+		{
+			name: "escape",
+			text: `{"v":"\usecret"}`,
+			want: "t:1:7: invalid trace line: invalid escape sequence in string",
+		},
+		{
+			name: "truncated before a newline",
+			text: `{"v":"\u00` + "\n",
+			want: "t:1:10: invalid trace line: unexpected end of JSON input",
+		},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			_, err := read([]byte(test.text))
+
+			if err == nil || err.Error() != test.want {
+				t.Errorf("Read(%q) = %v, want %s", test.text, err, test.want)
+			}
+		})
+	}
+}
+
 func TestReadPassesErrorsOn(t *testing.T) {
 	broken := errors.New("broken cable")
 	text := write(t, history(t)[:1])
