@@ -3,7 +3,7 @@ package groupjson
 import (
 	"slices"
 
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,8 +15,8 @@ func Decode(line []byte) (*strategy.Group, error) {
 	return decode(line, strategy.MaxPartitions)
 }
 
-// DecodeValid is like [Decode], for text that has passed json.Valid. That check
-// is a third of the work, so the readers of larger documents do not repeat it.
+// DecodeValid is like [Decode], for text that has passed [jsonread.Check]. The
+// readers of larger documents use it to avoid a second check.
 func DecodeValid(text []byte) (*strategy.Group, error) {
 	d := decoder{limit: strategy.MaxPartitions}
 	return d.decodeValid(text)
@@ -36,7 +36,9 @@ func (d *decoder) decode(line []byte) (*strategy.Group, error) {
 }
 
 func (d *decoder) decodeValid(line []byte) (*strategy.Group, error) {
-	d.Reader = &jsonscan.Reader{Scanner: jsonscan.Scanner{Text: line}, Names: map[string]string{}}
+	d.Reader = &jsonread.Reader{Names: map[string]string{}}
+	d.topicList.Names = d.Names
+	d.Reset(line)
 	if d.Peek() != '{' {
 		return nil, d.Expected("an object with topics and members")
 	}
@@ -48,7 +50,7 @@ func (d *decoder) decodeValid(line []byte) (*strategy.Group, error) {
 }
 
 type decoder struct {
-	*jsonscan.Reader
+	*jsonread.Reader
 	limit  int
 	result strategy.Group
 	topics map[string]int // indexes into result.Topics
@@ -61,6 +63,7 @@ type decoder struct {
 	// members with the same subscription share one slice.
 	subscription []byte
 	subscribed   []string
+	topicList    jsonread.Reader // decodes a subscription that differs
 }
 
 // topicFields lists the fields with per-topic data, in decoding order.
@@ -69,9 +72,9 @@ var topicFields = []string{"racks", "weights", "leader_racks", "signals"}
 // group reads the top-level object. It decodes topicFields last, because they
 // depend on "topics", which may come later in the line.
 func (d *decoder) group() error {
-	var fields jsonscan.KeySet
-	offsets := map[string]int{} // positions of the topicFields
-	err := d.Entries(func(key string, _ int) error {
+	var fields jsonread.KeySet
+	deferred := map[string][]byte{} // values of the topicFields
+	err := d.Entries(func(key string) error {
 		var read func() error
 		switch key {
 		case "topics":
@@ -84,17 +87,16 @@ func (d *decoder) group() error {
 				return nil
 			}
 			read = func() error {
-				offsets[key] = d.Start()
-				d.Skip()
+				deferred[key] = d.Value()
 				return nil
 			}
 		}
 
 		if !fields.Add(key) {
-			return jsonscan.Within(key, problem("appears twice"))
+			return jsonread.Within(key, problem("appears twice"))
 		}
 		err := read()
-		return jsonscan.Within(key, err)
+		return jsonread.Within(key, err)
 	})
 	if err != nil {
 		return err
@@ -102,17 +104,17 @@ func (d *decoder) group() error {
 
 	for _, key := range []string{"topics", "members"} {
 		if !fields.Has(key) {
-			return jsonscan.Within(key, problem("is missing"))
+			return jsonread.Within(key, problem("is missing"))
 		}
 	}
 
 	// The topics are known now, so go back to the fields that were skipped.
 	for _, key := range topicFields {
-		offset, present := offsets[key]
+		text, present := deferred[key]
 		if !present {
 			continue
 		}
-		d.Pos = offset
+		d.Reset(text)
 		var err error
 		switch key {
 		case "racks":
@@ -125,7 +127,7 @@ func (d *decoder) group() error {
 			err = d.signals()
 		}
 		if err != nil {
-			return jsonscan.Within(key, err)
+			return jsonread.Within(key, err)
 		}
 	}
 	return nil
@@ -134,23 +136,23 @@ func (d *decoder) group() error {
 // counts reads the topics and their partition counts.
 func (d *decoder) counts() error {
 	total := 0
-	return d.Entries(func(name string, _ int) error {
+	return d.Entries(func(name string) error {
 		if name == "" {
 			return problem("a topic has no name")
 		}
 		if _, ok := d.topics[name]; ok {
-			return jsonscan.Within(jsonscan.Key(name), problem("appears twice"))
+			return jsonread.Within(jsonread.Key(name), problem("appears twice"))
 		}
 		n, err := d.int()
 		switch {
 		case err != nil:
-			return jsonscan.Within(jsonscan.Key(name), err)
+			return jsonread.Within(jsonread.Key(name), err)
 		case n < 0:
-			return jsonscan.Within(jsonscan.Key(name), problem("invalid partition count %d", n))
+			return jsonread.Within(jsonread.Key(name), problem("invalid partition count %d", n))
 		}
 		total += int(n)
 		if total > d.limit {
-			return jsonscan.Within(jsonscan.Key(name), problem("more than %d partitions in total", d.limit))
+			return jsonread.Within(jsonread.Key(name), problem("more than %d partitions in total", d.limit))
 		}
 		d.topics[name] = len(d.result.Topics)
 		d.result.Topics = append(d.result.Topics, strategy.Topic{Name: name, Partitions: n})
@@ -160,7 +162,7 @@ func (d *decoder) counts() error {
 
 // byTopic reads an object keyed by topic name, calling read for each value.
 func (d *decoder) byTopic(read func(t *strategy.Topic) error) error {
-	return d.Object(jsonscan.Key, func(name string) error {
+	return d.Object(jsonread.Key, func(name string) error {
 		i, ok := d.topics[name]
 		if !ok {
 			return problem("is not among the topics")
@@ -170,7 +172,7 @@ func (d *decoder) byTopic(read func(t *strategy.Topic) error) error {
 }
 
 func (d *decoder) racks(t *strategy.Topic) error {
-	lists, err := jsonscan.List(d.Reader, d.strings)
+	lists, err := jsonread.List(d.Reader, d.strings)
 	if err != nil {
 		return err
 	}
@@ -189,7 +191,7 @@ func (d *decoder) weights(t *strategy.Topic) error {
 
 // floats reads a list of numbers in the range [least, MaxWeight].
 func (d *decoder) floats(least float64) ([]float64, error) {
-	return jsonscan.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
+	return jsonread.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
 }
 
 // boundedFloat reads a number in the range [least, MaxWeight].
@@ -202,7 +204,7 @@ func (d *decoder) boundedFloat(least float64) (float64, error) {
 }
 
 func (d *decoder) leaderRacks(t *strategy.Topic) error {
-	list, err := jsonscan.List(d.Reader, d.optional)
+	list, err := jsonread.List(d.Reader, d.optional)
 	if err != nil {
 		return err
 	}
@@ -213,7 +215,7 @@ func (d *decoder) leaderRacks(t *strategy.Topic) error {
 // signals reads partition signals by name and topic. An empty list means that
 // the signal is unknown for the topic.
 func (d *decoder) signals() error {
-	return d.Object(jsonscan.Key, func(name string) error {
+	return d.Object(jsonread.Key, func(name string) error {
 		return d.byTopic(func(t *strategy.Topic) error {
 			list, err := d.floats(-strategy.MaxWeight)
 			if err != nil {

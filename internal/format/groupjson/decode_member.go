@@ -4,13 +4,13 @@ import (
 	"math"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func (d *decoder) members() (err error) {
 	ids := map[string]int{}
-	d.result.Members, err = jsonscan.List(d.Reader, func() (strategy.Member, error) {
+	d.result.Members, err = jsonread.List(d.Reader, func() (strategy.Member, error) {
 		m := strategy.Member{Generation: strategy.NoGeneration}
 		if d.Peek() != '{' {
 			return m, d.Expected("an object with an id")
@@ -19,10 +19,10 @@ func (d *decoder) members() (err error) {
 			return m, err
 		}
 		if m.ID == "" {
-			return m, jsonscan.Within("id", problem("is missing"))
+			return m, jsonread.Within("id", problem("is missing"))
 		}
 		if first, ok := ids[m.ID]; ok {
-			return m, jsonscan.Within("id", problem("%q is already used by members%s", m.ID, jsonscan.Index(first)))
+			return m, jsonread.Within("id", problem("%q is already used by members%s", m.ID, jsonread.Index(first)))
 		}
 		ids[m.ID] = len(ids)
 		return m, nil
@@ -32,8 +32,8 @@ func (d *decoder) members() (err error) {
 
 // member reads one member's object. It skips unknown fields.
 func (d *decoder) member(member *strategy.Member) error {
-	var fields jsonscan.KeySet
-	return d.Entries(func(key string, _ int) error {
+	var fields jsonread.KeySet
+	return d.Entries(func(key string) error {
 		// The value is read only after the check for a repeated key, which
 		// applies only to known fields.
 		var read func() error
@@ -69,10 +69,10 @@ func (d *decoder) member(member *strategy.Member) error {
 		}
 
 		if !fields.Add(key) {
-			return jsonscan.Within(key, problem("appears twice"))
+			return jsonread.Within(key, problem("appears twice"))
 		}
 		err := read()
-		return jsonscan.Within(key, err)
+		return jsonread.Within(key, err)
 	})
 }
 
@@ -97,8 +97,11 @@ func (d *decoder) uptime() (time.Duration, error) {
 	if d.Null() {
 		return 0, nil
 	}
-	from := d.Start()
-	x, err := d.float()
+	token, err := d.Numeral("a number")
+	if err != nil {
+		return 0, err
+	}
+	x, err := parseFloat(token)
 	if err != nil {
 		return 0, err
 	}
@@ -106,7 +109,7 @@ func (d *decoder) uptime() (time.Duration, error) {
 		return 0, problem("%v is not within 0..%.0f", x, most)
 	}
 	// ParseDuration avoids rounding errors, but does not accept exponents.
-	if exact, err := time.ParseDuration(string(d.Text[from:d.Pos]) + "s"); err == nil {
+	if exact, err := time.ParseDuration(string(token) + "s"); err == nil {
 		return exact, nil
 	}
 	return time.Duration(math.Round(x * float64(time.Second))), nil
@@ -114,7 +117,7 @@ func (d *decoder) uptime() (time.Duration, error) {
 
 func (d *decoder) memberSignals() (map[string]float64, error) {
 	var signals map[string]float64
-	err := d.Object(jsonscan.Key, func(name string) error {
+	err := d.Object(jsonread.Key, func(name string) error {
 		x, err := d.boundedFloat(-strategy.MaxWeight)
 		if signals == nil {
 			signals = map[string]float64{}
@@ -126,26 +129,24 @@ func (d *decoder) memberSignals() (map[string]float64, error) {
 }
 
 func (d *decoder) subscribe() ([]string, error) {
-	from := d.Start()
-	d.Skip()
-	text := d.Text[from:d.Pos]
+	text := d.Value()
 	if d.subscription != nil && string(text) == string(d.subscription) {
 		return d.subscribed, nil
 	}
-	d.Pos = from
-	list, err := d.strings()
+	d.topicList.Reset(text)
+	list, err := jsonread.List(&d.topicList, d.topicList.ReadString)
 	if err == nil {
 		d.subscription, d.subscribed = text, list
 	}
 	return list, err
 }
 
-func (d *decoder) strings() ([]string, error) { return jsonscan.List(d.Reader, d.ReadString) }
+func (d *decoder) strings() ([]string, error) { return jsonread.List(d.Reader, d.ReadString) }
 
 func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 	var list []strategy.TopicPartitions
-	err := d.Object(jsonscan.Key, func(topic string) error {
-		partitions, err := jsonscan.List(d.Reader, d.int)
+	err := d.Object(jsonread.Key, func(topic string) error {
+		partitions, err := jsonread.List(d.Reader, d.int)
 		list = append(list, strategy.TopicPartitions{Topic: topic, Partitions: partitions})
 		return err
 	})
@@ -154,7 +155,7 @@ func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 
 func (d *decoder) labels() (map[string]string, error) {
 	var labels map[string]string
-	err := d.Object(jsonscan.Key, func(key string) error {
+	err := d.Object(jsonread.Key, func(key string) error {
 		value, err := d.ReadString()
 		if labels == nil {
 			labels = map[string]string{}

@@ -65,7 +65,7 @@ func (d *decoder) checkTopic(member, verb, topic string) {
 // skipField skips the value of an unknown field. It warns if the key looks
 // misspelled or belongs in a scenario.
 func (d *decoder) skipField(key string, known []string) {
-	d.Skip()
+	d.Value()
 	if d.warnings == nil || len(d.warnings) >= maxWarnings {
 		return
 	}

@@ -5,18 +5,18 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/internal/words"
 )
 
 // An Error describes an invalid value and gives its path.
-type Error = jsonscan.Error
+type Error = jsonread.Error
 
-func problem(format string, args ...any) error { return jsonscan.Errorf(0, format, args...) }
+func problem(format string, args ...any) error { return jsonread.Errorf(0, format, args...) }
 
 // checkSyntax also limits the nesting depth of text.
 func checkSyntax(text []byte) error {
-	if column, err := jsonscan.Check(text); err != nil {
+	if column, err := jsonread.Check(text); err != nil {
 		return problem("not JSON: %v (byte %d)", err, column)
 	}
 	return nil
@@ -50,6 +50,10 @@ func (d *decoder) float() (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+	return parseFloat(token)
+}
+
+func parseFloat(token []byte) (float64, error) {
 	f, err := strconv.ParseFloat(string(token), 64)
 	if err != nil {
 		return 0, problem("%s is out of range for a number", truncate(token))

@@ -5,14 +5,14 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/groupjson"
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 func (d *decoder) rebalance() (*Rebalance, error) {
 	r := &Rebalance{}
-	var seen jsonscan.KeySet
+	var seen jsonread.KeySet
 	err := d.Object(pathStep, func(key string) error {
 		read, ok := d.field(r, key)
 		if !ok {
@@ -26,7 +26,7 @@ func (d *decoder) rebalance() (*Rebalance, error) {
 	}
 	for _, key := range []string{"time", "group", "generation", "member"} {
 		if !seen.Has(key) {
-			return nil, jsonscan.Within(key, jsonscan.Errorf(0, "is missing"))
+			return nil, jsonread.Within(key, jsonread.Errorf(0, "is missing"))
 		}
 	}
 	if r.Asked != nil {
@@ -85,13 +85,13 @@ func (d *decoder) field(line *Rebalance, key string) (read func() error, known b
 	case "lost":
 		return set(&line.Lost, d.partitions), true
 	case "callbacks":
-		return func() (err error) { line.Callbacks, err = jsonscan.List(&d.Reader, d.callback); return err }, true
+		return func() (err error) { line.Callbacks, err = jsonread.List(&d.Reader, d.callback); return err }, true
 	case "strategy":
 		return set(&line.Spec, d.ReadString), true
 	case "assign_ms":
 		return set(&line.AssignMS, d.float), true
 	case "failures":
-		return func() (err error) { line.Failures, err = jsonscan.List(&d.Reader, d.failure); return err }, true
+		return func() (err error) { line.Failures, err = jsonread.List(&d.Reader, d.failure); return err }, true
 	case "deploy":
 		return set(&line.Deploy, d.roles), true
 	case "asked":
@@ -171,14 +171,12 @@ func (d *decoder) role() (r deploy.Role, err error) {
 // asked decodes the "asked" field, which holds the assignor's input. An error
 // has the position where the value starts, and a JSON path within it.
 func (d *decoder) asked() (*strategy.Group, error) {
-	at := d.Start()
 	if d.Null() {
 		return nil, nil
 	}
-	d.Skip()
-	g, err := groupjson.DecodeValid(d.Text[at:d.Pos])
+	g, err := groupjson.DecodeValid(d.Value())
 	if err != nil {
-		return nil, jsonscan.Errorf(at, "%v", err)
+		return nil, d.Invalid("%v", err)
 	}
 	return g, nil
 }
@@ -237,7 +235,7 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 func (d *decoder) partitions() (Partitions, error) {
 	var out Partitions
 	err := d.Object(pathStep, func(topic string) error {
-		numbers, err := jsonscan.List(&d.Reader, d.partition)
+		numbers, err := jsonread.List(&d.Reader, d.partition)
 		if len(numbers) > 0 {
 			slices.Sort(numbers)
 			out = append(out, strategy.TopicPartitions{Topic: topic, Partitions: numbers})
@@ -249,10 +247,9 @@ func (d *decoder) partitions() (Partitions, error) {
 }
 
 func (d *decoder) partition() (int32, error) {
-	at := d.Start()
 	p, err := d.int()
 	if err == nil && p < 0 {
-		err = jsonscan.Errorf(at, "invalid partition %d", p)
+		err = d.Invalid("invalid partition %d", p)
 	}
 	return p, err
 }

@@ -9,7 +9,7 @@ import (
 	"iter"
 	"regexp"
 
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/internal/limited"
 )
 
@@ -51,10 +51,10 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 	return func(yield func(*Rebalance, error) bool) {
 		lines := limited.Lines(in, maxLine)
 		lineNumber := 0
-		names := map[string]string{}
+		d := &decoder{jsonread.Reader{Names: map[string]string{}}}
 		for lines.Scan() {
 			lineNumber++
-			rebalance, err := read(lines.Bytes(), names)
+			rebalance, err := d.read(lines.Bytes())
 			if err != nil && lines.Err() != nil && errors.Is(err, ErrCut) {
 				lineNumber-- // report the I/O error that truncated the line
 				break
@@ -82,7 +82,7 @@ func Read(file string, in io.Reader) iter.Seq2[*Rebalance, error] {
 }
 
 // read decodes one line. It returns nil for a line that should be skipped.
-func read(text []byte, names map[string]string) (*Rebalance, *Error) {
+func (d *decoder) read(text []byte) (*Rebalance, *Error) {
 	text, ended := bytes.CutSuffix(text, []byte("\n"))
 	if len(bytes.TrimSpace(text)) == 0 || bytes.HasPrefix(text, []byte("```")) { // skip blank lines and Markdown fences
 		return nil, nil
@@ -90,13 +90,13 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 	if err := checkSyntax(text, ended); err != nil {
 		return nil, err
 	}
-	if version, is, err := readHeader(text, names); err != nil || version != Version || is != kind {
+	if version, is, err := d.readHeader(text); err != nil || version != Version || is != kind {
 		if err == nil && version != Version {
 			err = &Error{Err: wrongVersion(version)}
 		}
 		return nil, err
 	}
-	d := newDecoder(text, names)
+	d.start(text)
 	r, err := d.rebalance()
 	if err != nil {
 		return nil, withColumn(err)
@@ -107,11 +107,11 @@ func read(text []byte, names map[string]string) (*Rebalance, *Error) {
 // checkSyntax returns an error if a line is not JSON. The ended argument says
 // whether a newline follows it.
 func checkSyntax(text []byte, ended bool) *Error {
-	column, err := jsonscan.Check(text)
+	column, err := jsonread.Check(text)
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, jsonscan.ErrTruncated) && !ended && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
+	case errors.Is(err, jsonread.ErrTruncated) && !ended && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
 		return &Error{Column: column, Err: ErrCut}
 	}
 	return &Error{Column: column, Err: fmt.Errorf("invalid trace line: %w", err)}
@@ -119,9 +119,9 @@ func checkSyntax(text []byte, ended bool) *Error {
 
 // readHeader reads only a line's version and kind. They must be checked first,
 // because another version may define the other fields differently.
-func readHeader(text []byte, names map[string]string) (version int32, is string, failed *Error) {
-	d := newDecoder(text, names)
-	var found jsonscan.KeySet
+func (d *decoder) readHeader(text []byte) (version int32, is string, failed *Error) {
+	d.start(text)
+	var found jsonread.KeySet
 	err := d.Object(pathStep, func(key string) (err error) {
 		switch key {
 		case "v":

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/format/jsonscan"
+	"github.com/assignkit/assignkit/internal/format/jsonread"
 	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -45,7 +45,7 @@ func (p *parser) documents(text string) error {
 		var raw json.RawMessage
 		err := json.NewDecoder(strings.NewReader(text[at[2]:])).Decode(&raw)
 		if err != nil {
-			return p.fail("the JSON that begins here is cut off or damaged: %v", jsonscan.Unquoted(err))
+			return p.fail("the JSON that begins here is cut off or damaged: %v", jsonread.Unquoted(err))
 		}
 		if err := p.document(raw); err != nil {
 			return err

@@ -1,4 +1,4 @@
-package jsonscan
+package jsonread
 
 import (
 	"errors"
@@ -8,7 +8,9 @@ import (
 )
 
 func newReader(text string) *Reader {
-	return &Reader{Scanner: Scanner{Text: []byte(text)}, Names: map[string]string{}}
+	r := &Reader{Names: map[string]string{}}
+	r.Reset([]byte(text))
+	return r
 }
 
 func TestObjectRejectsDuplicateAtAnyPosition(t *testing.T) {
@@ -19,11 +21,21 @@ func TestObjectRejectsDuplicateAtAnyPosition(t *testing.T) {
 	}
 	for i := range keys {
 		r := newReader(fmt.Sprintf(`{%s"%d":0}`, &entries, i))
-		err := r.Object(Key, func(string) error { r.Skip(); return nil })
+		err := r.Object(Key, func(string) error { r.Value(); return nil })
 		e, ok := errors.AsType[*Error](err)
 		if want := fmt.Sprintf(`["%d"]: appears twice`, i); !ok || e.Error() != want {
 			t.Errorf("got %v, want %s", err, want)
 		}
+	}
+}
+
+func TestUnpairedSurrogateIsReplaced(t *testing.T) {
+	r := newReader(`"a\ud800b\udc00\ud83d\ude00\ud800"`)
+
+	got, err := r.ReadString()
+
+	if want := "a\ufffdb\ufffd😀\ufffd"; got != want || err != nil {
+		t.Errorf("ReadString() = %q, %v, want %q", got, err, want)
 	}
 }
 

@@ -1,4 +1,4 @@
-package jsonscan
+package jsonread
 
 import (
 	"encoding/json/jsontext"
