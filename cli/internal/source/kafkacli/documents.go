@@ -3,6 +3,8 @@ package kafkacli
 import (
 	"cmp"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -68,9 +70,16 @@ func (p *parser) document(raw []byte) error {
 	if key[1] != nil {
 		d = &kafkactlDocument{}
 	}
-	if err := json.Unmarshal(raw, d); err != nil {
+
+	// Legacy errors do not locate an invalid json.Number.
+	err := jsonv2.Unmarshal(raw, d, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	if invalid, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		err = fmt.Errorf("invalid value at %q", clip(string(invalid.JSONPointer)))
+	}
+	if err != nil {
 		return p.fail("the JSON does not describe a group: %v", err)
 	}
+
 	tables := d.rows(p)
 	if p.current == "" {
 		return p.fail("the JSON names no group; its beginning may be cut off")
