@@ -95,6 +95,7 @@ func (a *Attachment) offer(hosted []*balance.Strategy) (offered []sarama.Balance
 		s.Host.StartPlugins()
 		s.Host.Attach(&adapter.Client{
 			Context: a.open, Group: s.Group, Static: a.isStatic(), Describe: s.Describe, Rebalance: a.requestRebalance,
+			Rack: subscriptionRack(config),
 		})
 		offered = append(offered, &sharedStrategy{Strategy: s, attachment: a, joins: map[string]*sharedJoin{}})
 	}

@@ -68,6 +68,7 @@ func (o *offers) start(ctx context.Context) {
 		s.Host.StartPlugins()
 		client := &adapter.Client{
 			Context: ctx, Group: s.Group, Static: o.static, Describe: s.Describe, Rebalance: o.requestRebalance,
+			Rack: subscriptionRack(o.brokers.client.Config()),
 		}
 		if !o.cooperative {
 			client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }

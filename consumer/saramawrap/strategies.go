@@ -61,6 +61,15 @@ func (o *Options) newStrategies(b brokers) ([]*balance.Strategy, error) {
 	return list, nil
 }
 
+// subscriptionRack returns the rack that Sarama puts into its subscriptions.
+// The leader includes it in a static member's checksum.
+func subscriptionRack(config *sarama.Config) string {
+	if !config.Version.IsAtLeast(sarama.V3_5_0_0) {
+		return ""
+	}
+	return config.RackID
+}
+
 // bridges returns the configured strategies that a member offers after those of
 // its assignors.
 func (o *Options) bridges(config *sarama.Config, offered []sarama.BalanceStrategy) (list []bridge) {

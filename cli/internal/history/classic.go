@@ -120,7 +120,7 @@ func (c *classic) decodeSubscription(member *Member, stored []byte) {
 		member.Labels = data.Labels
 		member.Started = data.Started
 		member.Policy = c.intern(data.Policy)
-		subscription.Rack = cmp.Or(subscription.Rack, data.Rack)
+		subscription.Rack = cmp.Or(data.Rack, subscription.Rack)
 	}
 
 	member.Rack = c.intern(subscription.Rack)

@@ -17,7 +17,7 @@ func TestStoredMembersHaveUptimeAndRack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	subscription, err := (&protocol.Subscription{UserData: data}).AppendBinary(nil)
+	subscription, err := (&protocol.Subscription{Version: 3, Rack: "overridden", UserData: data}).AppendBinary(nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -92,8 +92,8 @@ type UserData struct {
 
 	Nudge netip.AddrPort // address for rebalance notifications; optional
 
-	// Rack is the member's rack, for clients whose subscription version has no
-	// rack field.
+	// Rack is the member's rack, for clients that cannot choose the rack in
+	// their subscription. It overrides that one.
 	Rack string
 
 	// Policy is the version of the member's rules file or plugin, or "". It is

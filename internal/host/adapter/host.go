@@ -42,8 +42,8 @@ var ErrSticky = errors.New(`the protocol name "sticky" has no room for labels or
 type Options struct {
 	Labels   map[string]string
 	Capacity int32
-	// Rack goes into the user data. Set it only for a client that cannot put a
-	// rack into its subscription.
+	// Rack goes into the user data, and overrides the rack in the subscription.
+	// Set it only for a client that cannot choose that one.
 	Rack string
 	// Timeout limits an assignment, fallbacks included, and each assignor hook.
 	// If it is 0, [strategy.FallbackAssignor.Timeout] applies to assignments.
