@@ -145,11 +145,12 @@ var seededSettings = map[string]func(*sarama.Config){
 	"version max": func(c *sarama.Config) { c.Version = sarama.MaxVersion },
 }
 
-// seededStamp is an idempotent interceptor, because Sarama intercepts a record
-// twice if the handler is slow.
+// seededStamp is an interceptor that shows how often it has seen a record.
 type seededStamp struct{}
 
-func (seededStamp) OnConsume(m *sarama.ConsumerMessage) { m.BlockTimestamp = m.Timestamp }
+func (seededStamp) OnConsume(m *sarama.ConsumerMessage) {
+	m.BlockTimestamp = m.BlockTimestamp.Add(time.Second)
+}
 
 func (s *seededScript) has(setting string) bool { return slices.Contains(s.settings, setting) }
 
