@@ -83,6 +83,9 @@ func changeValue(v reflect.Value) bool {
 		v.SetString("other")
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2)) // no default has this length
+	case reflect.Map:
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(reflect.Zero(v.Type().Key()), reflect.Zero(v.Type().Elem()))
 	case reflect.Func:
 		returnZero := func([]reflect.Value) []reflect.Value { return []reflect.Value{reflect.Zero(v.Type().Out(0))} }
 		v.Set(reflect.MakeFunc(v.Type(), returnZero))

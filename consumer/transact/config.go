@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -22,13 +23,14 @@ type Config struct {
 	// output is committed. If that commit fails, OnLost runs instead.
 	//
 	// The Net, Metadata and Producer sections of Consumer.Sarama also configure
-	// the producer: compression, maximum message size, partitioner,
-	// interceptors and retries. Retries are capped at 100, after which the
-	// session starts a new transaction. The producer is always idempotent, with
-	// acks=all and one in-flight request per broker. New rejects conflicting
-	// settings unless they are Sarama's defaults. Of the Flush settings only
-	// MaxMessages applies, as a transaction's records never wait for more.
-	// ChannelBufferSize and the limits of the retry buffer do not apply either.
+	// the producer: compression, MaxMessageBytes and TopicMaxMessageBytes,
+	// partitioner, interceptors and retries. Retries are capped at 100, after
+	// which the session starts a new transaction. The producer is always
+	// idempotent, with acks=all and one in-flight request per broker. New
+	// rejects conflicting settings unless they are Sarama's defaults. Of the
+	// Flush settings only MaxMessages applies, as a transaction's records never
+	// wait for more. ChannelBufferSize and the limits of the retry buffer do
+	// not apply either.
 	//
 	// A partitioner must neither change nor keep its message. Sarama's
 	// MetricRegistry gets the totals of requests and bytes, but no producer
@@ -154,6 +156,7 @@ func (c *Config) checkSarama() error {
 	defaults := sarama.NewConfig()
 	if c.Consumer.Sarama != nil {
 		*conf = *c.Consumer.Sarama
+		conf.Producer.TopicMaxMessageBytes = maps.Clone(conf.Producer.TopicMaxMessageBytes)
 	}
 
 	var errs []error

@@ -1,6 +1,8 @@
 package transact
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -17,9 +19,23 @@ type message struct {
 	size       int // in bytes, as Sarama estimates it
 }
 
-// newMessage validates m, and encodes its key and value. most is the largest
-// size.
-func newMessage(m *sarama.ProducerMessage, most int) (own message, err error) {
+// maxBytes returns the size limit of a topic's messages and batches.
+func maxBytes(conf *sarama.Config, topic string) int {
+	return cmp.Or(conf.Producer.TopicMaxMessageBytes[topic], conf.Producer.MaxMessageBytes)
+}
+
+// sizeError names the setting that a message exceeds.
+func sizeError(conf *sarama.Config, topic string, size int) error {
+	setting := "MaxMessageBytes"
+	if _, ok := conf.Producer.TopicMaxMessageBytes[topic]; ok {
+		setting = fmt.Sprintf("TopicMaxMessageBytes[%q]", topic)
+	}
+	return fmt.Errorf("a message of %d bytes exceeds Consumer.Sarama.Producer.%s (%d): %w",
+		size, setting, maxBytes(conf, topic), sarama.ErrMessageSizeTooLarge)
+}
+
+// newMessage validates m, and encodes its key and value.
+func newMessage(m *sarama.ProducerMessage, conf *sarama.Config) (own message, err error) {
 	if m.Topic == "" {
 		return own, sarama.ErrInvalidTopic
 	}
@@ -34,8 +50,8 @@ func newMessage(m *sarama.ProducerMessage, most int) (own message, err error) {
 	}
 
 	own.size = (&sarama.ProducerMessage{Key: own.key, Value: own.value, Headers: own.headers}).ByteSize(2)
-	if own.size > most {
-		return own, sarama.ErrMessageSizeTooLarge
+	if own.size > maxBytes(conf, m.Topic) {
+		return own, sizeError(conf, m.Topic, own.size)
 	}
 	return own, nil
 }

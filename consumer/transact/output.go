@@ -14,8 +14,8 @@ import (
 type Output struct {
 	from     strategy.TopicPartition
 	first    int64
-	most     int // maximum message size in bytes
-	expected int // a guess at the number of messages
+	conf     *sarama.Config // has the size limits
+	expected int            // a guess at the number of messages
 
 	mu       sync.Mutex
 	messages []message
@@ -46,7 +46,7 @@ func (o *Output) Produce(messages ...*sarama.ProducerMessage) error {
 		if m == nil {
 			return &ProduceError{From: o.from, First: o.first, Err: errNoMessage}
 		}
-		own, err := newMessage(m, o.most)
+		own, err := newMessage(m, o.conf)
 		if err != nil {
 			return &ProduceError{Topic: m.Topic, From: o.from, First: o.first, Err: err}
 		}

@@ -99,7 +99,7 @@ func (p *part) failure(topic string, err error) error {
 }
 
 // batchLimits holds the bytes that a batch may have, for each topic whose broker
-// has rejected one as too large. Sarama's own limit is the same for all topics.
+// has rejected one as too large.
 type batchLimits map[string]int
 
 // A batchTooLarge wraps the size error of a batch with several records.

@@ -80,7 +80,7 @@ func (p *producer) intercept(parts []*part) ([]*part, error) {
 			}
 
 			var err error
-			changed[n].messages[i], err = newMessage(m, p.conf.Producer.MaxMessageBytes)
+			changed[n].messages[i], err = newMessage(m, p.conf)
 			if err != nil {
 				return nil, from.failure(m.Topic, err)
 			}

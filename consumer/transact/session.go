@@ -247,9 +247,7 @@ func (s *Session) batches(h Handler) consumer.BatchHandler {
 			return err
 		}
 		first, next := b.Offsets()
-		out := &Output{
-			from: at, first: first, most: s.cfg.Consumer.Sarama.Producer.MaxMessageBytes, expected: len(b.Messages),
-		}
+		out := &Output{from: at, first: first, conf: s.cfg.Consumer.Sarama, expected: len(b.Messages)}
 		defer out.end()
 		err = h(ctx, b, out)
 		if err == nil {

@@ -188,6 +188,68 @@ func TestLimitsOfARequest(t *testing.T) {
 	})
 }
 
+func TestTopicLimitReplacesTheLimitOfABatch(t *testing.T) {
+	for name, test := range map[string]struct{ general, ofTopic int }{
+		"lower":  {general: 1 << 20, ofTopic: 1000},
+		"higher": {general: 200, ofTopic: 1000},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			const records = 50
+			c := startCluster(t, 1, records)
+			var largest atomic.Int32
+			watchBatches(t, c, func(batches []kmsg.RecordBatch) {
+				for _, b := range batches {
+					largest.Store(max(largest.Load(), b.Length))
+				}
+			})
+			cfg := config(c, "a")
+			cfg.Consumer.Sarama.Producer.MaxMessageBytes = test.general
+			cfg.Consumer.Sarama.Producer.TopicMaxMessageBytes = map[string]int{out: test.ofTopic}
+
+			start(t, cfg, copyingTo(func(_ int64, m *sarama.ProducerMessage) { pad(m, 250) }))
+			waitCommitted(t, c, 1, records)
+
+			if got := int(largest.Load()); got <= test.ofTopic/2 || got > test.ofTopic {
+				t.Errorf("the largest batch has %d bytes, want nearly %d", got, test.ofTopic)
+			}
+		})
+	}
+}
+
+// A padder is an interceptor that adds so many bytes to each record.
+type padder int
+
+func (p padder) OnSend(m *sarama.ProducerMessage) { pad(m, int(p)) }
+
+func TestTooLargeRecordNamesItsLimit(t *testing.T) {
+	for name, test := range map[string]struct {
+		limited                  string
+		byHandler, byInterceptor int
+		want                     string
+	}{
+		"its topic's":          {limited: out, byHandler: 600, want: `Producer.TopicMaxMessageBytes["out"] (500)`},
+		"after an interceptor": {limited: out, byInterceptor: 600, want: `Producer.TopicMaxMessageBytes["out"] (500)`},
+		"the general one":      {limited: "other", byHandler: 1100, want: "Producer.MaxMessageBytes (1000)"},
+	} {
+		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
+			c := startCluster(t, 1, 1)
+			cfg := config(c, "a")
+			settings := &cfg.Consumer.Sarama.Producer
+			settings.MaxMessageBytes = 1000
+			settings.TopicMaxMessageBytes = map[string]int{test.limited: 500}
+			settings.Interceptors = []sarama.ProducerInterceptor{padder(test.byInterceptor)}
+
+			session := start(t, cfg, copyingTo(func(_ int64, m *sarama.ProducerMessage) { pad(m, test.byHandler) }))
+			clear(settings.TopicMaxMessageBytes) // the session has a copy
+			err := session.Result()
+
+			if !errors.Is(err, sarama.ErrMessageSizeTooLarge) || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("Run() = %v, want ErrMessageSizeTooLarge with %s", err, test.want)
+			}
+		})
+	}
+}
+
 func TestNewOutputPartitionsAreUsed(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		c := startCluster(t, 1, 10)

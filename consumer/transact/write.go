@@ -161,7 +161,7 @@ func (p *producer) nextRequest(queues []*queue, limits batchLimits) (batches []b
 
 	records, bytes := 0, 0
 	for _, q := range queues {
-		b := q.nextBatch(mostRecords, min(mostBytes, cmp.Or(limits[q.to.Topic], settings.MaxMessageBytes)))
+		b := q.nextBatch(mostRecords, min(mostBytes, cmp.Or(limits[q.to.Topic], maxBytes(p.conf, q.to.Topic))))
 		records += b.records
 		bytes += produce.HeaderSize + b.bytes
 		if len(batches) > 0 && (records > mostRecords || bytes > mostBytes) {
