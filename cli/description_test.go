@@ -41,7 +41,10 @@ var clientKinds = []clientKind{
 		models:   []string{"range-even", "roundrobin"},
 	},
 	{name: "librdkafka", clientID: constantID("rdkafka"), models: []string{"range-even", "roundrobin"}},
-	{name: "Sarama", clientID: constantID("sarama"), models: []string{"range-even", "sarama-roundrobin"}},
+	{
+		name: "Sarama", clientID: constantID("sarama"),
+		models: []string{"range-even", "sarama-roundrobin", "sarama-1.63-roundrobin"},
+	},
 	{
 		name: "kafka-go",
 		clientID: func(pod, _ int) string {

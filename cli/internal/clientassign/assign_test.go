@@ -18,8 +18,10 @@ import (
 // internal/measure/peers compares those models with the library.
 
 func TestConformance(t *testing.T) {
-	for _, a := range []strategy.Assignor{SaramaRange{}, SaramaRoundRobin{}, KafkaGoRange{}, KafkaGoRoundRobin{}} {
-		t.Run(fmt.Sprintf("%T", a), func(t *testing.T) {
+	for _, a := range []strategy.Assignor{
+		SaramaRange{}, SaramaRoundRobin{}, SaramaRoundRobin{TextOrder: true}, KafkaGoRange{}, KafkaGoRoundRobin{},
+	} {
+		t.Run(fmt.Sprintf("%#v", a), func(t *testing.T) {
 			strategytest.Options{Patience: time.Minute}.Run(t, func() strategy.Assignor { return a })
 		})
 	}
@@ -101,10 +103,49 @@ func modelOwners(t *testing.T, model strategy.Assignor, g *strategy.Group) map[s
 	return owners
 }
 
+// textOrder is the round-robin strategy of Sarama 1.62. It makes a later one
+// sort partitions as text, by passing each as a topic named TOPIC-NUMBER.
+type textOrder struct{ sarama.BalanceStrategy }
+
+func (o textOrder) Plan(
+	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
+) (sarama.BalanceStrategyPlan, error) {
+	names := map[string][]string{}
+	topicOf := map[string]string{}
+	singles := map[string][]int32{}
+	for topic, partitions := range topics {
+		for _, p := range partitions {
+			name := fmt.Sprintf("%s-%d", topic, p)
+			names[topic] = append(names[topic], name)
+			topicOf[name] = topic
+			singles[name] = []int32{p}
+		}
+	}
+
+	readers := map[string]sarama.ConsumerGroupMemberMetadata{}
+	for id, member := range members {
+		var reader sarama.ConsumerGroupMemberMetadata
+		for _, topic := range member.Topics {
+			reader.Topics = append(reader.Topics, names[topic]...)
+		}
+		readers[id] = reader
+	}
+
+	byName, err := o.BalanceStrategy.Plan(readers, singles)
+	plan := sarama.BalanceStrategyPlan{}
+	for id, owned := range byName {
+		for name, partitions := range owned {
+			plan.Add(id, topicOf[name], partitions...)
+		}
+	}
+	return plan, err
+}
+
 func TestModelsMatchSarama(t *testing.T) {
 	for model, library := range map[strategy.Assignor]sarama.BalanceStrategy{
-		SaramaRange{}:      sarama.NewBalanceStrategyRange(),
-		SaramaRoundRobin{}: sarama.NewBalanceStrategyRoundRobin(),
+		SaramaRange{}:                     sarama.NewBalanceStrategyRange(),
+		SaramaRoundRobin{}:                sarama.NewBalanceStrategyRoundRobin(),
+		SaramaRoundRobin{TextOrder: true}: textOrder{sarama.NewBalanceStrategyRoundRobin()},
 	} {
 		if model.Name() != library.Name() {
 			t.Errorf("%T.Name() = %s, want %s", model, model.Name(), library.Name())
@@ -114,7 +155,7 @@ func TestModelsMatchSarama(t *testing.T) {
 			got := modelOwners(t, model, g)
 			want := saramaOwners(t, library, g)
 			if !maps.Equal(got, want) {
-				t.Fatalf("%T, seed %d: owners = %v, want %v", model, seed, got, want)
+				t.Fatalf("%#v, seed %d: owners = %v, want %v", model, seed, got, want)
 			}
 		}
 	}

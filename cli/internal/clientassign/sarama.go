@@ -34,10 +34,14 @@ func (SaramaRange) Assign(ctx context.Context, g *strategy.Group) (strategy.Assi
 	})
 }
 
-// SaramaRoundRobin is Sarama's round-robin strategy. Unlike Java's, it sorts
-// partitions as the text TOPIC-NUMBER. So 10 precedes 2, and the partitions of
-// the topics t and t-1 interleave.
-type SaramaRoundRobin struct{}
+// SaramaRoundRobin is Sarama's round-robin strategy. From Sarama 1.63, it
+// differs from Java's only if instance ids sort otherwise than member ids.
+type SaramaRoundRobin struct {
+	// TextOrder sorts partitions as the text TOPIC-NUMBER, as Sarama does up to
+	// 1.62. So 10 precedes 2, and the partitions of the topics t and t-1
+	// interleave.
+	TextOrder bool
+}
 
 // Name returns the protocol name, "roundrobin".
 func (SaramaRoundRobin) Name() string { return "roundrobin" }
@@ -48,7 +52,7 @@ func (a SaramaRoundRobin) Balance(context.Context, *strategy.Table) (strategy.Ba
 }
 
 // Assign returns the assignment that Sarama computes.
-func (SaramaRoundRobin) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+func (a SaramaRoundRobin) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	table, err := tabulate(ctx, g)
 	if err != nil {
 		return strategy.Assignment{}, err
@@ -66,11 +70,13 @@ func (SaramaRoundRobin) Assign(ctx context.Context, g *strategy.Group) (strategy
 			continue
 		}
 		for p := range int(details.Partitions) {
-			name := details.Name + "-" + strconv.Itoa(p)
+			name := partitionText(details.Name, p)
 			partitions = append(partitions, namedPartition{name: name, topic: topic, index: table.Base(topic) + p})
 		}
 	}
-	slices.SortFunc(partitions, func(a, b namedPartition) int { return cmp.Compare(a.name, b.name) })
+	if a.TextOrder {
+		slices.SortFunc(partitions, func(x, y namedPartition) int { return cmp.Compare(x.name, y.name) })
+	}
 
 	// The turn passes over members that do not read the partition's topic.
 	owners := table.Unowned()
@@ -86,7 +92,25 @@ func (SaramaRoundRobin) Assign(ctx context.Context, g *strategy.Group) (strategy
 	return table.Assignment(owners), nil
 }
 
-// A namedPartition is a partition with the text by which Sarama sorts it.
+// TextOrderMatters reports whether [SaramaRoundRobin.TextOrder] changes the
+// order of a group's partitions.
+func TextOrderMatters(g *strategy.Group) bool {
+	last := ""
+	for _, topic := range g.Canonical().Topics {
+		for p := range int(topic.Partitions) {
+			name := partitionText(topic.Name, p)
+			if name < last {
+				return true
+			}
+			last = name
+		}
+	}
+	return false
+}
+
+func partitionText(topic string, partition int) string { return topic + "-" + strconv.Itoa(partition) }
+
+// A namedPartition is a partition with its text, TOPIC-NUMBER.
 type namedPartition struct {
 	name  string
 	topic int

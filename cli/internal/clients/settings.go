@@ -19,7 +19,7 @@ var builtIn = map[Client][]string{
 	Librdkafka:  {"sticky", "range-even", "roundrobin"},
 	FranzGo:     {"sticky", "range-even", "roundrobin"},
 	KafkaPython: {"sticky", "range-even", "roundrobin"},
-	Sarama:      {"sticky", "range-even"},
+	Sarama:      {"sticky", "range-even", "roundrobin"}, // roundrobin from 1.63
 	Assignkit:   {"sticky", "range-even", "roundrobin", "sticky?per_topic"},
 }
 

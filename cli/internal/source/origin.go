@@ -111,6 +111,12 @@ func (s *Case) Model(ctx context.Context) (spec string, reproduces bool) {
 	return specs[0], false
 }
 
+// The models of Sarama's roundrobin. A group does not show Sarama's version.
+const (
+	saramaTextOrder   = "sarama-roundrobin" // up to 1.62
+	saramaNumberOrder = "sarama-1.63-roundrobin"
+)
+
 // candidateModels lists the models to try, most likely first. Several may
 // reproduce the assignment and yet differ after a change, so those of the
 // group's client lead.
@@ -122,8 +128,9 @@ func (s *Case) candidateModels() []string {
 		switch client := clients.ByModel(spec); {
 		case client == "":
 			usual = append(usual, spec)
-		case slices.Contains(used, client) && spec == "sarama-range":
-			// Without racks and instance IDs, this is range-even under a less known name.
+		case slices.Contains(used, client) && (spec == "sarama-range" || spec == saramaNumberOrder):
+			// Without racks and instance IDs, these are range-even and roundrobin
+			// under less known names.
 			others = append(others, spec)
 		case slices.Contains(used, client):
 			own = append(own, spec)
@@ -144,13 +151,15 @@ func (origin *Origin) modelSpecs() []string {
 	case name == "" && origin.BrokerAssigned:
 		return []string{"broker-range", "uniform"}
 	case name == "":
-		return []string{"range-even", "roundrobin", "kafka-go-range", "sarama-roundrobin", "kafka-go-roundrobin"}
+		return []string{
+			"range-even", "roundrobin", "kafka-go-range", saramaTextOrder, saramaNumberOrder, "kafka-go-roundrobin",
+		}
 	case name == "range" && origin.BrokerAssigned:
 		return []string{"broker-range"}
 	case name == "range": // assignkit's range strategy and Kafka's RangeAssignor both use this protocol name
 		return []string{"range-even", "range", "sarama-range", "kafka-go-range"}
 	case name == "roundrobin" && !origin.BrokerAssigned:
-		return []string{name, "sarama-roundrobin", "kafka-go-roundrobin"}
+		return []string{name, saramaTextOrder, saramaNumberOrder, "kafka-go-roundrobin"}
 	case name == "uniform":
 		return []string{name}
 	case name == "cooperative-sticky": // a protocol name has no parameters

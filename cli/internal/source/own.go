@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/clientassign"
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
@@ -24,6 +25,10 @@ type OwnStrategy struct {
 	Inferred    bool   `json:"inferred,omitempty"` // the strategy was guessed from the assignment
 	Reproduces  bool   `json:"reproduces"`         // the model yields the present assignment
 	Approximate bool   `json:"approximate"`
+
+	// eitherSarama says that both models of Sarama's roundrobin reproduce the
+	// present assignment, but may differ after a change.
+	eitherSarama bool
 }
 
 // OwnStrategy looks for a model of a real group's strategy. It returns nil if there
@@ -41,6 +46,8 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 	own := &OwnStrategy{Spec: spec, Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Reproduces: reproduces}
 	own.Inferred = s.Origin.Protocol == ""
 	own.MayBeSticky = own.Inferred && s.isKeptBy(ctx, "sticky")
+	own.eitherSarama = spec == saramaTextOrder && clientassign.TextOrderMatters(&s.Scenario.Group) &&
+		s.isKeptBy(ctx, saramaNumberOrder)
 	own.Approximate = !own.Reproduces || own.Inferred || own.whyInexact(&s.Scenario.Group) != ""
 	return own, strategy.Close(a)
 }
@@ -51,12 +58,14 @@ func (own *OwnStrategy) IsSticky() bool { return strings.Contains(own.Spec, "sti
 // IsPerTopic reports whether the model evens each topic, and not the totals.
 func (own *OwnStrategy) IsPerTopic() bool { return strings.Contains(own.Spec, "per_topic") }
 
-// whyInexact says why a sticky model may differ from the group's real assignor,
+// whyInexact says why a model may differ from the group's real assignor,
 // or returns "". Each Kafka client's sticky assignor has its own heuristics.
 func (own *OwnStrategy) whyInexact(g *strategy.Group) string {
 	differs := func(m strategy.Member) bool { return !slices.Equal(m.Topics, g.Members[0].Topics) }
 	hasRack := func(m strategy.Member) bool { return m.Rack != "" }
 	switch {
+	case own.eitherSarama:
+		return saramaNumberOrder + " does too; from Sarama 1.63, give that as --strategy"
 	case !own.IsSticky():
 	case slices.ContainsFunc(g.Members, differs):
 		return "members subscribe to different topics"

@@ -39,10 +39,13 @@ type clientModel struct {
 }
 
 var clientModels = map[string]clientModel{
-	"sarama-range":        {clientassign.SaramaRange{}, "a model of Sarama's range strategy"},
-	"sarama-roundrobin":   {clientassign.SaramaRoundRobin{}, "a model of Sarama's round-robin strategy"},
-	"kafka-go-range":      {clientassign.KafkaGoRange{}, "a model of kafka-go's range balancer"},
-	"kafka-go-roundrobin": {clientassign.KafkaGoRoundRobin{}, "a model of kafka-go's round-robin balancer"},
+	"sarama-range":           {clientassign.SaramaRange{}, "a model of Sarama's range strategy"},
+	"sarama-1.63-roundrobin": {clientassign.SaramaRoundRobin{}, "a model of Sarama's round-robin from 1.63"},
+	"kafka-go-range":         {clientassign.KafkaGoRange{}, "a model of kafka-go's range balancer"},
+	"kafka-go-roundrobin":    {clientassign.KafkaGoRoundRobin{}, "a model of kafka-go's round-robin balancer"},
+	"sarama-roundrobin": {
+		clientassign.SaramaRoundRobin{TextOrder: true}, "a model of Sarama's round-robin up to 1.62",
+	},
 }
 
 // ClientModel returns the model of another client's assignor that has this
@@ -61,7 +64,8 @@ const KafkaNamesHelp = `Kafka's own names work too: RangeAssignor (range-even), 
 StickyAssignor, and CooperativeStickyAssignor or cooperative-sticky. Previews
 also accept uniform and broker-range, which are models of the broker's assignors
 (KIP-848), and models of those that differ from Java's in other clients:
-sarama-range, sarama-roundrobin, kafka-go-range and kafka-go-roundrobin.`
+sarama-range, sarama-roundrobin (up to Sarama 1.62), sarama-1.63-roundrobin,
+kafka-go-range and kafka-go-roundrobin.`
 
 // parseClient is like [strategy.Parse], but also accepts Kafka's names for
 // client assignors. A registered strategy of the same name takes precedence.

@@ -100,9 +100,9 @@ member beside it. New members subscribe to all topics.
 A client is recognised by its default client ID, or by the form of a KIP-848
 member ID. Where clients differ under one strategy name, the preview takes the
 model that reproduces the assignment. Sarama's and kafka-go's assignors order
-members by member ID alone, and ignore racks. Sarama's roundrobin puts partition
-10 before 2. kafka-go's range spreads the remainder over the group, and its
-roundrobin restarts for each topic.
+members by member ID alone, and ignore racks. Up to 1.62, Sarama's roundrobin
+puts partition 10 before 2. kafka-go's range spreads the remainder over the
+group, and its roundrobin restarts for each topic.
 
 Live members send their uptime only if the group's strategy reads it. Only a
 strategy with the name of the group's own gets their user data. For other
