@@ -40,7 +40,7 @@ func (p *producer) initialize() error {
 		TransactionalID: &p.transactionalID, ProducerID: -1, ProducerEpoch: -1,
 		TransactionTimeoutMillis: int32(p.conf.Producer.Transaction.Timeout.Milliseconds()),
 	}
-	err := coordinate(p, p.ownCoordinator(), request, func(r *kmsg.InitProducerIDResponse) error {
+	err := p.coordinate(p.ownCoordinator(), request, func(r *kmsg.InitProducerIDResponse) error {
 		p.id, p.epoch = r.ProducerID, r.ProducerEpoch
 		return errorOf(r.ErrorCode)
 	})
@@ -65,7 +65,7 @@ func (p *producer) addPartitions(queues []*queue) error {
 		t.Partitions = append(t.Partitions, q.to.Partition)
 	}
 
-	err := coordinate(p, p.ownCoordinator(), request, func(r *kmsg.AddPartitionsToTxnResponse) error {
+	err := p.coordinate(p.ownCoordinator(), request, func(r *kmsg.AddPartitionsToTxnResponse) error {
 		var cause error
 		var skipped error // the broker adds no partition if one fails
 		for _, t := range r.Topics {
@@ -93,7 +93,7 @@ func (p *producer) addOffsets(
 	add := &kmsg.AddOffsetsToTxnRequest{
 		TransactionalID: p.transactionalID, ProducerID: p.id, ProducerEpoch: p.epoch, Group: member.GroupID,
 	}
-	err := coordinate(p, p.ownCoordinator(), add, func(r *kmsg.AddOffsetsToTxnResponse) error {
+	err := p.coordinate(p.ownCoordinator(), add, func(r *kmsg.AddOffsetsToTxnResponse) error {
 		return errorOf(r.ErrorCode)
 	})
 	if err != nil {
@@ -114,7 +114,7 @@ func (p *producer) addOffsets(
 		commit.Topics = append(commit.Topics, t)
 	}
 	group := coordinator{sarama.CoordinatorGroup, member.GroupID}
-	return coordinate(p, group, commit, func(r *kmsg.TxnOffsetCommitResponse) (err error) {
+	return p.coordinate(group, commit, func(r *kmsg.TxnOffsetCommitResponse) (err error) {
 		for _, t := range r.Topics {
 			for _, result := range t.Partitions {
 				err = worse(err, errorOf(result.ErrorCode))
@@ -129,21 +129,21 @@ func (p *producer) end(commit bool) error {
 	request := &kmsg.EndTxnRequest{
 		TransactionalID: p.transactionalID, ProducerID: p.id, ProducerEpoch: p.epoch, Commit: commit,
 	}
-	return coordinate(p, p.ownCoordinator(), request, func(r *kmsg.EndTxnResponse) error {
+	return p.coordinate(p.ownCoordinator(), request, func(r *kmsg.EndTxnResponse) error {
 		return errorOf(r.ErrorCode)
 	})
 }
 
 // coordinate sends a request to a coordinator, with retries. check returns the
 // response's error.
-func coordinate[R kmsg.Response](p *producer, to coordinator, request kmsg.Request, check func(R) error) error {
+func (p *producer) coordinate[R kmsg.Response](to coordinator, request kmsg.Request, check func(R) error) error {
 	settings := &p.conf.Producer.Transaction.Retry
 	policy := retryPolicy{settings.Max, leastPause, settings.BackoffFunc}
 	for retries := 0; ; retries++ {
 		addr, err := p.find(to)
 		var response R
 		if err == nil {
-			response, err = send[R](p, addr, request)
+			response, err = p.send[R](addr, request)
 		}
 		if err == nil {
 			err = check(response)
@@ -165,7 +165,7 @@ func (p *producer) find(c coordinator) (string, error) {
 		return addr, nil
 	}
 
-	found, err := askAny(p, func(ctx context.Context, to *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
+	found, err := p.askAny(func(ctx context.Context, to *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
 		request := &kmsg.FindCoordinatorRequest{
 			Version: to.Version(kmsg.FindCoordinator), CoordinatorKey: c.key, CoordinatorType: int8(c.kind),
 		}

@@ -97,7 +97,7 @@ func (p *producer) bootstrap() error {
 	var c *transport.Conn
 	if err == nil {
 		p.brokers.SetSeeds(seeds)
-		c, err = askAny(p, func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
+		c, err = p.askAny(func(_ context.Context, c *transport.Conn) (*transport.Conn, error) { return c, nil })
 	}
 	if err != nil {
 		return fmt.Errorf("%w %s failed: %w", errUnreachable, strings.Join(p.brokers.Seeds(), ", "), err)

@@ -16,7 +16,7 @@ import (
 )
 
 // askAny returns the first successful result of ask, from any broker.
-func askAny[T any](p *producer, ask func(context.Context, *transport.Conn) (T, error)) (T, error) {
+func (p *producer) askAny[T any](ask func(context.Context, *transport.Conn) (T, error)) (T, error) {
 	asker, giveBack := p.metadata.Borrow()
 	defer giveBack()
 	return conn.Hedge(p.gate.Context(), asker, p.brokers.Addrs(), ask)
@@ -24,7 +24,7 @@ func askAny[T any](p *producer, ask func(context.Context, *transport.Conn) (T, e
 
 // send sends a request to one broker, once. Calls for different brokers may
 // overlap.
-func send[R kmsg.Response](p *producer, addr string, request kmsg.Request) (response R, err error) {
+func (p *producer) send[R kmsg.Response](addr string, request kmsg.Request) (response R, err error) {
 	c, err := p.takeConn(addr)
 	if err != nil {
 		return response, err

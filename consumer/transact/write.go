@@ -126,7 +126,7 @@ func (p *producer) writeToLeader(queues []*queue, limits batchLimits) (written i
 			}
 		}
 
-		response, err := send[*kmsg.ProduceResponse](p, queues[0].leader, &kmsg.ProduceRequest{
+		response, err := p.send[*kmsg.ProduceResponse](queues[0].leader, &kmsg.ProduceRequest{
 			TransactionID: &p.transactionalID, Topics: encoder.Topics(),
 			Acks: int16(sarama.WaitForAll), TimeoutMillis: int32(p.conf.Producer.Timeout.Milliseconds()),
 		})

@@ -48,7 +48,7 @@ func checkName(c *checker) {
 // unwrapped identifies the assignor that the shared one wraps: by its type, and
 // by its address if it is a pointer. Other values may not be comparable.
 func (c *checker) unwrapped() string {
-	identity, _ := ask(c, "Unwrap", func() string {
+	identity, _ := c.ask("Unwrap", func() string {
 		wrapper, ok := c.shared.(strategy.Wrapper)
 		if !ok {
 			return ""

@@ -195,20 +195,20 @@ func (c *checker) answer(g testGroup) (strategy.Assignment, bool) {
 
 // name returns the assignor's name, or "" if Name panics or hangs.
 func (c *checker) name(a strategy.Assignor) string {
-	name, _ := ask(c, "Name", a.Name)
+	name, _ := c.ask("Name", a.Name)
 	return name
 }
 
 // protocol returns the assignor's rebalance protocol, or eager if Protocol
 // panics or hangs.
 func (c *checker) protocol(a strategy.Assignor) strategy.Protocol {
-	protocol, _ := ask(c, "Protocol", func() strategy.Protocol { return strategy.ProtocolOf(a) })
+	protocol, _ := c.ask("Protocol", func() strategy.Protocol { return strategy.ProtocolOf(a) })
 	return protocol
 }
 
 // ask returns what a method of the assignor returns, or the zero value if it
 // panics or hangs.
-func ask[T any](c *checker, method string, call func() T) (T, error) {
+func (c *checker) ask[T any](method string, call func() T) (T, error) {
 	value := new(T)
 	err := c.callWithTimeout(method, func() error {
 		*value = call()

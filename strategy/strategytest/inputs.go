@@ -16,7 +16,7 @@ var knownInputs = []string{
 
 // checkInputs checks the names that a [strategy.InputUser] declares.
 func (c *checker) checkInputs() {
-	inputs, err := ask(c, "Inputs", func() []string { return strategy.InputsOf(c.shared) })
+	inputs, err := c.ask("Inputs", func() []string { return strategy.InputsOf(c.shared) })
 	if err != nil {
 		c.fault(failure("Inputs", err).fixedBy(fixInputs))
 	}

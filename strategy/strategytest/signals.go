@@ -10,7 +10,7 @@ import (
 
 // checkSignals looks for an undeclared signal that changes an assignment.
 func checkSignals(c *checker) {
-	declared, err := ask(c, "Signals", func() []string { return strategy.SignalsOf(c.shared) })
+	declared, err := c.ask("Signals", func() []string { return strategy.SignalsOf(c.shared) })
 	if err != nil {
 		c.fault(failure("Signals", err))
 		return

@@ -9,7 +9,7 @@ import (
 // unitsFor returns the name that an assignor's [strategy.UnitProvider] gives
 // each partition of the table, or nil if it has no provider.
 func (c *checker) unitsFor(a strategy.Assignor, group string, table *strategy.Table) ([]string, error) {
-	return ask(c, "Unit for group "+group, func() []string {
+	return c.ask("Unit for group "+group, func() []string {
 		provider, ok := strategy.As[strategy.UnitProvider](a)
 		if !ok {
 			return nil

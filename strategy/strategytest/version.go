@@ -42,14 +42,14 @@ func (c *checker) versions(a strategy.Assignor) ([]string, bool) {
 		complete time.Time
 		refused  error
 	}
-	sources, _ := ask(c, "Unwrap", func() []describe.Source { return describe.Assignor(a).Sources() })
+	sources, _ := c.ask("Unwrap", func() []describe.Source { return describe.Assignor(a).Sources() })
 	if len(sources) > 0 {
 		c.assign(context.Background(), a, testGroup{"alike members", alike(2, 2)})
 	}
 
 	var versions []string
 	for _, source := range sources {
-		got, err := ask(c, "PolicyVersion", func() (s state) {
+		got, err := c.ask("PolicyVersion", func() (s state) {
 			s.version, s.complete, s.refused = source.PolicyVersion()
 			return s
 		})

@@ -135,7 +135,7 @@ func (q *queue) request(writes []write) (produce.Results, error) {
 		q.disconnect()
 	}
 
-	response, err := conn.Timed(&q.timeout, func(timeout time.Duration) (*kmsg.ProduceResponse, error) {
+	response, err := q.timeout.Timed(func(timeout time.Duration) (*kmsg.ProduceResponse, error) {
 		if err := q.connect(timeout); err != nil {
 			return nil, err
 		}

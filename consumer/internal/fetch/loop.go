@@ -107,7 +107,7 @@ func (l *requestLoop) drain() []queueEntry {
 
 // do sends a request. The parameter wait is how long the broker may delay the
 // response. do is called without the mutex.
-func do[R kmsg.Response](l *requestLoop, request kmsg.Request, wait time.Duration) (R, error) {
+func (l *requestLoop) do[R kmsg.Response](request kmsg.Request, wait time.Duration) (R, error) {
 	began := time.Now()
 	response, err := transport.Do[R](l.link.ctx, l.link.Conn, request, wait+l.timeout.Get())
 	l.timeout.Observe(time.Since(began)-wait, err)

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -170,7 +169,7 @@ func (l *requestLoop) epochEnds(queries []*query) error {
 		})
 	}
 
-	response, err := do[*kmsg.OffsetForLeaderEpochResponse](l, request, 0)
+	response, err := l.do[*kmsg.OffsetForLeaderEpochResponse](request, 0)
 	if err != nil {
 		return err
 	}
@@ -224,7 +223,7 @@ func (l *requestLoop) askOffsets(asked []transport.OffsetQuery, committed bool) 
 		return transport.ListOffsets(l.link.ctx, l.link.Conn, asked, committed, timeout)
 	}
 	if !transport.HasSearch(asked) {
-		return conn.Timed(&l.timeout, send)
+		return l.timeout.Timed(send)
 	}
 
 	l.searching.Store(true)

@@ -60,7 +60,7 @@ func (l *requestLoop) fetch() {
 	l.link.CountBrokerFetch(l.broker.node)
 
 	began := time.Now()
-	response, err := do[*kmsg.FetchResponse](l, round.request, round.wait)
+	response, err := l.do[*kmsg.FetchResponse](round.request, round.wait)
 	if err != nil {
 		l.failed(entriesOf(round.asks), err)
 		return

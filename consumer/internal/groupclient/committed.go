@@ -286,7 +286,7 @@ func (o *offsetConn) request(
 		return nil, err
 	}
 
-	resp, err := conn.Timed(o.timeout, func(timeout time.Duration) (*fetchedOffsets, error) {
+	resp, err := o.timeout.Timed(func(timeout time.Duration) (*fetchedOffsets, error) {
 		return o.conn.fetchOffsets(ctx, &o.client.cfg, parts, o.stable, timeout)
 	})
 	o.fetched = time.Now()

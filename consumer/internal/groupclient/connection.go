@@ -160,7 +160,7 @@ func (c *connection) send(ctx context.Context, request *membership.Request, epoc
 		var resend bool
 		switch waits, repeatable := waitsForMembers(request.Body); {
 		case !waits:
-			reply, err = conn.Timed(c.timeout, func(d time.Duration) (wire.Reply, error) {
+			reply, err = c.timeout.Timed(func(d time.Duration) (wire.Reply, error) {
 				return sock.exchange(ctx, request.Body, d)
 			})
 			// Brokers close idle connections, and the one for commits can be

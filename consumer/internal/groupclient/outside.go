@@ -102,7 +102,7 @@ func (o *offsetConn) commit(
 	limit := &o.client.outsideLimit
 	request.Offsets = request.Offsets[:limit.Fit(request.Group, request.Offsets)]
 
-	reply, err := conn.Timed(o.timeout, func(d time.Duration) (wire.Reply, error) {
+	reply, err := o.timeout.Timed(func(d time.Duration) (wire.Reply, error) {
 		return o.conn.commit(ctx, &request, d)
 	})
 	if err != nil {

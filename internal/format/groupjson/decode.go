@@ -172,7 +172,7 @@ func (d *decoder) byTopic(read func(t *strategy.Topic) error) error {
 }
 
 func (d *decoder) racks(t *strategy.Topic) error {
-	lists, err := jsonread.List(d.Reader, d.strings)
+	lists, err := d.List(d.strings)
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (d *decoder) weights(t *strategy.Topic) error {
 
 // floats reads a list of numbers in the range [least, MaxWeight].
 func (d *decoder) floats(least float64) ([]float64, error) {
-	return jsonread.List(d.Reader, func() (float64, error) { return d.boundedFloat(least) })
+	return d.List(func() (float64, error) { return d.boundedFloat(least) })
 }
 
 // boundedFloat reads a number in the range [least, MaxWeight].
@@ -204,7 +204,7 @@ func (d *decoder) boundedFloat(least float64) (float64, error) {
 }
 
 func (d *decoder) leaderRacks(t *strategy.Topic) error {
-	list, err := jsonread.List(d.Reader, d.optional)
+	list, err := d.List(d.optional)
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,7 @@ import (
 
 func (d *decoder) members() (err error) {
 	ids := map[string]int{}
-	d.result.Members, err = jsonread.List(d.Reader, func() (strategy.Member, error) {
+	d.result.Members, err = d.List(func() (strategy.Member, error) {
 		m := strategy.Member{Generation: strategy.NoGeneration}
 		if d.Peek() != '{' {
 			return m, d.Expected("an object with an id")
@@ -134,19 +134,19 @@ func (d *decoder) subscribe() ([]string, error) {
 		return d.subscribed, nil
 	}
 	d.topicList.Reset(text)
-	list, err := jsonread.List(&d.topicList, d.topicList.ReadString)
+	list, err := d.topicList.List(d.topicList.ReadString)
 	if err == nil {
 		d.subscription, d.subscribed = text, list
 	}
 	return list, err
 }
 
-func (d *decoder) strings() ([]string, error) { return jsonread.List(d.Reader, d.ReadString) }
+func (d *decoder) strings() ([]string, error) { return d.List(d.ReadString) }
 
 func (d *decoder) owned() ([]strategy.TopicPartitions, error) {
 	var list []strategy.TopicPartitions
 	err := d.Object(jsonread.Key, func(topic string) error {
-		partitions, err := jsonread.List(d.Reader, d.int)
+		partitions, err := d.List(d.int)
 		list = append(list, strategy.TopicPartitions{Topic: topic, Partitions: partitions})
 		return err
 	})

@@ -143,7 +143,7 @@ func (r *Reader) Object(step func(key string) string, f func(key string) error) 
 }
 
 // List reads a list, calling read for each entry. An empty list gives nil.
-func List[T any](r *Reader, read func() (T, error)) (list []T, err error) {
+func (r *Reader) List[T any](read func() (T, error)) (list []T, err error) {
 	if r.Null() {
 		return nil, nil
 	}

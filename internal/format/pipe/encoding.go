@@ -112,18 +112,18 @@ func (r *reader) subscription() []int32 {
 		r.offset += len(r.subscribedRaw)
 		return r.subscribed
 	}
-	r.subscribed = readList(r, 4, r.topic)
+	r.subscribed = r.list(4, r.topic)
 	r.subscribedRaw = r.data[start:r.offset]
 	return r.subscribed
 }
 
 func (r *reader) partitions() Partitions {
-	return Partitions{Topic: r.topic(), Numbers: readList(r, 4, r.int32)}
+	return Partitions{Topic: r.topic(), Numbers: r.list(4, r.int32)}
 }
 
-// readList reads a list whose elements take at least size bytes each. It
+// list reads a list whose elements take at least size bytes each. It
 // returns nil for an empty list.
-func readList[T any](r *reader, size int, element func() T) []T {
+func (r *reader) list[T any](size int, element func() T) []T {
 	n := r.count(r.int32(), size)
 	if n == 0 {
 		return nil
@@ -179,10 +179,10 @@ func (w *writer) bytes(b []byte) {
 
 func (w *writer) partitions(p Partitions) {
 	w.int32(p.Topic)
-	writeList(w, p.Numbers, w.int32)
+	w.list(p.Numbers, w.int32)
 }
 
-func writeList[T any](w *writer, list []T, element func(T)) {
+func (w *writer) list[T any](list []T, element func(T)) {
 	w.int32(int32(len(list)))
 	for i := range list {
 		element(list[i])

@@ -60,11 +60,11 @@ func (q *MemberRequest) Encode() []byte {
 	w := newWriter()
 	w.int8(int8(q.Kind))
 	w.int32(int32(q.Timeout.Milliseconds()))
-	writeList(w, q.Labels, w.string)
+	w.list(q.Labels, w.string)
 	w.int32(q.Capacity)
 	w.string(q.Conversion)
 	w.string(q.Rack)
-	writeList(w, q.Topics, w.string)
+	w.list(q.Topics, w.string)
 	if q.Kind == Join {
 		w.bytes(q.LastJoin)
 	}
@@ -74,9 +74,9 @@ func (q *MemberRequest) Encode() []byte {
 	if q.Kind == Assigned {
 		w.string(q.Member)
 		w.int32(q.Generation)
-		writeList(w, q.Partitions, func(tp strategy.TopicPartitions) {
+		w.list(q.Partitions, func(tp strategy.TopicPartitions) {
 			w.string(tp.Topic)
-			writeList(w, tp.Partitions, w.int32)
+			w.list(tp.Partitions, w.int32)
 		})
 		w.bytes(q.UserData)
 	}
@@ -88,8 +88,8 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 	r := &reader{data: body}
 	q := &MemberRequest{
 		Kind: Kind(r.fixed(1)[0]), Timeout: time.Duration(r.int32()) * time.Millisecond,
-		Labels: readList(r, 4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
-		Topics: readList(r, 4, r.string),
+		Labels: r.list(4, r.string), Capacity: r.int32(), Conversion: r.string(), Rack: r.string(),
+		Topics: r.list(4, r.string),
 	}
 	if q.Kind == Join {
 		q.LastJoin = r.bytes()
@@ -99,8 +99,8 @@ func DecodeMemberRequest(body []byte) (*MemberRequest, error) {
 	}
 	if q.Kind == Assigned {
 		q.Member, q.Generation = r.string(), r.int32()
-		q.Partitions = readList(r, 8, func() strategy.TopicPartitions {
-			return strategy.TopicPartitions{Topic: r.string(), Partitions: readList(r, 4, r.int32)}
+		q.Partitions = r.list(8, func() strategy.TopicPartitions {
+			return strategy.TopicPartitions{Topic: r.string(), Partitions: r.list(4, r.int32)}
 		})
 		q.UserData = r.bytes()
 	}

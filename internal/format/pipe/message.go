@@ -90,19 +90,19 @@ func (q *Request) Encode() []byte {
 	w := newWriter()
 	w.int8(int8(q.Kind))
 	w.int32(int32(q.Timeout.Milliseconds()))
-	writeList(w, q.Topics, func(t Topic) {
+	w.list(q.Topics, func(t Topic) {
 		w.nullable(t.Name)
 		w.data = append(w.data, t.ID[:]...)
 		w.int32(t.Partitions)
-		writeList(w, t.Racks, func(racks []string) { writeList(w, racks, w.string) })
+		w.list(t.Racks, func(racks []string) { w.list(racks, w.string) })
 	})
-	writeList(w, q.Members, func(m Member) {
+	w.list(q.Members, func(m Member) {
 		w.string(m.ID)
 		w.nullable(m.InstanceID)
 		w.nullable(m.Rack)
 		w.int32(m.Generation)
-		writeList(w, m.Subscribed, w.int32)
-		writeList(w, m.Owned, w.partitions)
+		w.list(m.Subscribed, w.int32)
+		w.list(m.Owned, w.partitions)
 		w.bytes(m.UserData)
 	})
 	w.nullable(q.Group)
@@ -117,8 +117,8 @@ func (p *Response) Encode() []byte {
 		return w.message()
 	}
 	w.nullable(p.Warning)
-	writeList(w, p.Members, func(a Assignment) {
-		writeList(w, a.Partitions, w.partitions)
+	w.list(p.Members, func(a Assignment) {
+		w.list(a.Partitions, w.partitions)
 		w.bytes(a.UserData)
 	})
 	w.bool(p.Degraded)
@@ -136,17 +136,17 @@ func DecodeRequest(body []byte) (*Request, error) {
 	if q.Timeout <= 0 {
 		r.fail("the timeout is %v", q.Timeout)
 	}
-	q.Topics = readList(r, 28, func() Topic {
+	q.Topics = r.list(28, func() Topic {
 		return Topic{
 			Name: r.string(), ID: [16]byte(r.fixed(16)), Partitions: r.int32(),
-			Racks: readList(r, 4, func() []string { return readList(r, 4, r.rack) }),
+			Racks: r.list(4, func() []string { return r.list(4, r.rack) }),
 		}
 	})
 	r.topics = len(q.Topics)
-	q.Members = readList(r, 28, func() Member {
+	q.Members = r.list(28, func() Member {
 		return Member{
 			ID: r.string(), InstanceID: r.string(), Rack: r.rack(), Generation: r.int32(),
-			Subscribed: r.subscription(), Owned: readList(r, 8, r.partitions), UserData: r.bytes(),
+			Subscribed: r.subscription(), Owned: r.list(8, r.partitions), UserData: r.bytes(),
 		}
 	})
 	q.Group = r.string()
@@ -162,8 +162,8 @@ func DecodeResponse(body []byte, q *Request) (*Response, error) {
 	p := &Response{Error: r.string()}
 	if p.Error == "" {
 		p.Warning = r.string()
-		p.Members = readList(r, 8, func() Assignment {
-			return Assignment{Partitions: readList(r, 8, r.partitions), UserData: r.bytes()}
+		p.Members = r.list(8, func() Assignment {
+			return Assignment{Partitions: r.list(8, r.partitions), UserData: r.bytes()}
 		})
 		p.Degraded = r.bool()
 	}

@@ -85,13 +85,13 @@ func (d *decoder) field(line *Rebalance, key string) (read func() error, known b
 	case "lost":
 		return set(&line.Lost, d.partitions), true
 	case "callbacks":
-		return func() (err error) { line.Callbacks, err = jsonread.List(&d.Reader, d.callback); return err }, true
+		return func() (err error) { line.Callbacks, err = d.List(d.callback); return err }, true
 	case "strategy":
 		return set(&line.Spec, d.ReadString), true
 	case "assign_ms":
 		return set(&line.AssignMS, d.float), true
 	case "failures":
-		return func() (err error) { line.Failures, err = jsonread.List(&d.Reader, d.failure); return err }, true
+		return func() (err error) { line.Failures, err = d.List(d.failure); return err }, true
 	case "deploy":
 		return set(&line.Deploy, d.roles), true
 	case "asked":
@@ -235,7 +235,7 @@ func (d *decoder) answer() (*strategy.Assignment, error) {
 func (d *decoder) partitions() (Partitions, error) {
 	var out Partitions
 	err := d.Object(pathStep, func(topic string) error {
-		numbers, err := jsonread.List(&d.Reader, d.partition)
+		numbers, err := d.List(d.partition)
 		if len(numbers) > 0 {
 			slices.Sort(numbers)
 			out = append(out, strategy.TopicPartitions{Topic: topic, Partitions: numbers})

@@ -46,7 +46,7 @@ func (t *Timeout) Observe(waited time.Duration, err error) {
 
 // Timed calls send with the current timeout, and adjusts the timeout from the
 // call's duration and error.
-func Timed[T any](t *Timeout, send func(timeout time.Duration) (T, error)) (T, error) {
+func (t *Timeout) Timed[T any](send func(timeout time.Duration) (T, error)) (T, error) {
 	began := time.Now()
 	response, err := send(t.Get())
 	t.Observe(time.Since(began), err)

@@ -130,5 +130,5 @@ func (c *Cluster) commit(conn *connection, r wire.Commit) wire.Code {
 		}
 		r.MemberID, r.Generation = "", -1
 	}
-	return ask[wire.CommitReply](c, conn, r).Codes[0]
+	return c.ask[wire.CommitReply](conn, r).Codes[0]
 }

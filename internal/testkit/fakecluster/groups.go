@@ -81,7 +81,7 @@ func (c *Cluster) announceTopics() {
 // ask passes a request to the coordinator and waits for the reply. It releases
 // the mutex only if the reply is delayed. If the connection closes first, it
 // returns a zero reply that nobody receives.
-func ask[R wire.Reply](c *Cluster, conn *connection, request wire.Request) (reply R) {
+func (c *Cluster) ask[R wire.Reply](conn *connection, request wire.Request) (reply R) {
 	if conn.broker.id != coordinatorID {
 		c.t.Errorf("%s sent %T to broker %d, which is no coordinator", conn.client.name, request, conn.broker.id)
 	}
@@ -117,7 +117,7 @@ func (c *Cluster) joinGroup(conn *connection, r *kmsg.JoinGroupRequest) kmsg.Res
 		join.Offers = append(join.Offers, wire.Offer{Name: p.Name, Metadata: p.Metadata})
 	}
 
-	reply := ask[wire.JoinReply](c, conn, join)
+	reply := c.ask[wire.JoinReply](conn, join)
 	response := &kmsg.JoinGroupResponse{
 		ErrorCode: int16(reply.Code), Generation: reply.Generation, ProtocolType: &r.ProtocolType,
 		Protocol: &reply.Protocol, LeaderID: reply.Leader, MemberID: reply.MemberID,
@@ -141,7 +141,7 @@ func (c *Cluster) syncGroup(conn *connection, r *kmsg.SyncGroupRequest) kmsg.Res
 		sync.Assignments = append(sync.Assignments,
 			protocol.MemberAssignment{ID: a.MemberID, Assignment: a.MemberAssignment})
 	}
-	reply := ask[wire.SyncReply](c, conn, sync)
+	reply := c.ask[wire.SyncReply](conn, sync)
 	return &kmsg.SyncGroupResponse{
 		ErrorCode: int16(reply.Code), ProtocolType: r.ProtocolType, Protocol: r.Protocol,
 		MemberAssignment: reply.Assignment,
@@ -149,7 +149,7 @@ func (c *Cluster) syncGroup(conn *connection, r *kmsg.SyncGroupRequest) kmsg.Res
 }
 
 func (c *Cluster) heartbeat(conn *connection, r *kmsg.HeartbeatRequest) kmsg.Response {
-	reply := ask[wire.HeartbeatReply](c, conn, wire.Heartbeat{
+	reply := c.ask[wire.HeartbeatReply](conn, wire.Heartbeat{
 		Group: r.Group, MemberID: r.MemberID, InstanceID: text(r.InstanceID), Generation: r.Generation,
 	})
 	state, _, _ := c.groups.machine.State(r.Group)
@@ -163,7 +163,7 @@ func (c *Cluster) leaveGroup(conn *connection, r *kmsg.LeaveGroupRequest) kmsg.R
 	response := kmsg.NewPtrLeaveGroupResponse()
 	for _, m := range r.Members {
 		leave := wire.Leave{Group: r.Group, MemberID: m.MemberID, InstanceID: text(m.InstanceID)}
-		code := ask[wire.LeaveReply](c, conn, leave).Code
+		code := c.ask[wire.LeaveReply](conn, leave).Code
 		response.Members = append(response.Members,
 			kmsg.LeaveGroupResponseMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ErrorCode: int16(code)})
 	}

@@ -61,7 +61,7 @@ func (s *session) describe(coordinator Broker, names []string) []Result {
 func (s *session) describeConsumer(coordinator Broker, pending map[string]*Result) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
 	req.GroupIDs = slices.Sorted(maps.Keys(pending))
-	resp, err := ask(s, s.broker(coordinator.ID),
+	resp, err := s.ask(s.broker(coordinator.ID),
 		func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
 			return b.ConsumerGroupDescribe(req)
 		})
@@ -124,7 +124,7 @@ func consumerMember(d *sarama.ConsumerGroupMemberDescription) Member {
 // from the map of pending results.
 func (s *session) describeClassic(coordinator Broker, open map[string]*Result) error {
 	req := s.describeRequest(slices.Sorted(maps.Keys(open))...)
-	resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
+	resp, err := s.ask(s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) {
 		return b.DescribeGroups(req)
 	})
 	if err != nil {

@@ -125,7 +125,7 @@ func (s *session) listEach() ([]listing, error) {
 	for i, b := range brokers {
 		work.Go(func() error {
 			v := choose(s.version(), sarama.V0_9_0_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0, sarama.V2_6_0_0, sarama.V3_8_0_0)
-			resp, err := ask(s, s.broker(b.ID()), func(b *sarama.Broker) (*sarama.ListGroupsResponse, error) {
+			resp, err := s.ask(s.broker(b.ID()), func(b *sarama.Broker) (*sarama.ListGroupsResponse, error) {
 				return b.ListGroups(&sarama.ListGroupsRequest{Version: v})
 			})
 			if err == nil && resp.Err != sarama.ErrNoError {
@@ -174,7 +174,7 @@ func (s *session) summaries(l listing) ([]Summary, error) {
 // group that was deleted or has moved since it was listed.
 func (s *session) countClassic(b Broker, names []string, to map[string]*Summary) error {
 	req := s.describeRequest(names...)
-	resp, err := ask(s, s.broker(b.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) { return b.DescribeGroups(req) })
+	resp, err := s.ask(s.broker(b.ID), func(b *sarama.Broker) (*sarama.DescribeGroupsResponse, error) { return b.DescribeGroups(req) })
 	if err != nil {
 		return err
 	}
@@ -191,7 +191,7 @@ func (s *session) countClassic(b Broker, names []string, to map[string]*Summary)
 func (s *session) countConsumer(b Broker, names []string, to map[string]*Summary) error {
 	req := sarama.NewConsumerGroupDescribeRequest(s.version())
 	req.GroupIDs = names
-	resp, err := ask(s, s.broker(b.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
+	resp, err := s.ask(s.broker(b.ID), func(b *sarama.Broker) (*sarama.ConsumerGroupDescribeResponse, error) {
 		return b.ConsumerGroupDescribe(req)
 	})
 	if err != nil {

@@ -115,7 +115,7 @@ func (s *session) fetchReports(name string) (reportBlocks, error) {
 	if err := s.findCoordinator(name); err != nil {
 		return nil, err
 	}
-	resp, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+	resp, err := s.ask(s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 		return b.FetchOffset(sarama.NewOffsetFetchRequest(s.version(), name, nil))
 	})
 	if err != nil {

@@ -105,5 +105,5 @@ func aboutCluster(ctx context.Context, client *connect.Client) (*sarama.Metadata
 	req := sarama.NewMetadataRequest(s.version(), []string{"__consumer_offsets"}) // an empty list would mean all topics
 	// Only versions 8 to 10 return the cluster's authorized operations.
 	req.Version, req.IncludeClusterAuthorizedOperations = min(req.Version, 10), true
-	return askAny(s, func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
+	return s.askAny(func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
 }

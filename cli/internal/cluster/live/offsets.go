@@ -31,7 +31,7 @@ func (s *session) committed(coordinator Broker, groups []*Result) {
 		for _, r := range batch[1:] {
 			req.Groups = append(req.Groups, sarama.OffsetFetchRequestGroup{GroupId: r.Name})
 		}
-		resp, err := ask(s, s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+		resp, err := s.ask(s.broker(coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 			return b.FetchOffset(req)
 		})
 		if err != nil {
@@ -192,7 +192,7 @@ func (e *ends) askLeader(leader int32, list []strategy.TopicPartition) {
 		}
 		request.Ask(tp, at)
 	}
-	answers, err := ask(e.session, e.session.broker(leader), request.Send)
+	answers, err := e.session.ask(e.session.broker(leader), request.Send)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if err != nil {

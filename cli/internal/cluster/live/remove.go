@@ -58,7 +58,7 @@ func Remove(ctx context.Context, client *connect.Client, group string, members [
 	}
 
 	coordinator := requests.broker(requests.coordinator.ID)
-	resp, err := ask(requests, coordinator, func(b *sarama.Broker) (*sarama.LeaveGroupResponse, error) {
+	resp, err := requests.ask(coordinator, func(b *sarama.Broker) (*sarama.LeaveGroupResponse, error) {
 		return b.LeaveGroup(req)
 	})
 	if err == nil && resp.Err != sarama.ErrNoError {

@@ -38,14 +38,14 @@ func (s *session) explain(err error, needs ...connect.Access) error {
 
 // ask sends a request. It retries if the broker had closed the connection, as
 // brokers do with idle ones.
-func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sarama.Broker) (T, error)) (T, error) {
+func (s *session) ask[T any](find func() (*sarama.Broker, error), send func(*sarama.Broker) (T, error)) (T, error) {
 	var none T
 	for again := false; ; again = true {
 		b, err := find()
 		if err != nil {
 			return none, err
 		}
-		answer, err := patiently(s, b, send)
+		answer, err := s.patiently(b, send)
 		if err == nil || again || !hungUp(err) || s.ctx.Err() != nil {
 			return answer, err
 		}
@@ -55,7 +55,7 @@ func ask[T any](s *session, find func() (*sarama.Broker, error), send func(*sara
 // patiently sends a request with a time limit that covers connecting,
 // authenticating and one response. Without the limit, Sarama would also wait
 // for as long as the broker throttles the client.
-func patiently[T any](s *session, b *sarama.Broker, send func(*sarama.Broker) (T, error)) (T, error) {
+func (s *session) patiently[T any](b *sarama.Broker, send func(*sarama.Broker) (T, error)) (T, error) {
 	most := 3 * s.client.Config().Net.ReadTimeout
 	ctx, cancel := context.WithTimeout(s.ctx, most)
 	defer cancel()
@@ -113,7 +113,7 @@ func (s *session) refreshBrokers() error {
 func (s *session) findCoordinator(group string) error {
 	v := choose(s.version(), sarama.V0_8_2_0, sarama.V0_11_0_0, sarama.V2_0_0_0, sarama.V2_4_0_0)
 	req := &sarama.FindCoordinatorRequest{Version: v, CoordinatorKey: group, CoordinatorType: sarama.CoordinatorGroup}
-	resp, err := askAny(s, func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) { return b.FindCoordinator(req) })
+	resp, err := s.askAny(func(b *sarama.Broker) (*sarama.FindCoordinatorResponse, error) { return b.FindCoordinator(req) })
 	if err == nil && resp.Err != sarama.ErrNoError {
 		err = resp.Err
 	}
@@ -129,7 +129,7 @@ const maxAsked = 3
 
 // askAny sends a request that any broker can serve. If the request fails,
 // askAny tries another broker.
-func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) {
+func (s *session) askAny[T any](send func(*sarama.Broker) (T, error)) (T, error) {
 	brokers := s.client.Brokers()
 	if b := s.client.LeastLoadedBroker(); b != nil { // try this broker first, as it is usually connected already
 		brokers = append([]*sarama.Broker{b}, slices.DeleteFunc(brokers, func(o *sarama.Broker) bool { return o.ID() == b.ID() })...)
@@ -140,7 +140,7 @@ func askAny[T any](s *session, send func(*sarama.Broker) (T, error)) (T, error) 
 		if i == maxAsked || s.ctx.Err() != nil {
 			break
 		}
-		answer, err = ask(s, func() (*sarama.Broker, error) {
+		answer, err = s.ask(func() (*sarama.Broker, error) {
 			// Ignore the error: the connection may be open already, and any
 			// other failure also fails the request.
 			_ = b.Open(s.client.Config())

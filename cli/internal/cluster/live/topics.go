@@ -93,7 +93,7 @@ func (g *Group) fillTopics(described map[string]*sarama.TopicMetadata, racks map
 // metadata describes the named topics, or all topics if none is named.
 func (s *session) metadata(topics []string) (*sarama.MetadataResponse, error) {
 	req := sarama.NewMetadataRequest(s.version(), topics)
-	resp, err := askAny(s, func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
+	resp, err := s.askAny(func(b *sarama.Broker) (*sarama.MetadataResponse, error) { return b.GetMetadata(req) })
 	return resp, s.explain(err, anyTopic)
 }
 

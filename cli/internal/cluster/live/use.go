@@ -39,7 +39,7 @@ func ReadUse(ctx context.Context, client *connect.Client, name string) (Use, err
 // commitMetadata returns the metadata of each of a group's committed offsets.
 func (s *session) commitMetadata(name string) (list []string, err error) {
 	request := sarama.NewOffsetFetchRequest(s.version(), name, nil)
-	response, err := ask(s, s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
+	response, err := s.ask(s.broker(s.coordinator.ID), func(b *sarama.Broker) (*sarama.OffsetFetchResponse, error) {
 		return b.FetchOffset(request)
 	})
 	if err != nil {
