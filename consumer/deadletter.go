@@ -37,7 +37,8 @@ const maxErrorHeader = 1024
 // The consumer or reader that delivered the message writes the record to its own
 // cluster, with its own connection settings. The function returns nil once all
 // in-sync replicas have the record (acks=all). The key's hash chooses the
-// partition, as with Sarama's default partitioner.
+// partition, as with Sarama's default partitioner. Sarama's Producer settings
+// do not apply, so only the broker limits the record's size.
 //
 // The function retries through a broker outage, until its context ends or the
 // partition is revoked, lost or repositioned. If the broker rejects the record
