@@ -96,10 +96,14 @@ func (s *store) addCert(der []byte) error {
 
 func (s *store) addJKS(data []byte, password, keyPassword string, withKeys bool) error {
 	jks := keystore.New(keystore.WithOrderedAliases(), keystore.WithCaseExactAliases())
-	if password == "" {
-		data = withEmptyPassword(data)
+	rest := bytes.NewReader(data)
+	err := jks.Load(rest, []byte(password))
+	if err != nil && password == "" {
+		// The digest ends where Load stopped. Java ignores what follows it, such
+		// as a newline from a template.
+		err = jks.Load(bytes.NewReader(withEmptyPassword(data[:len(data)-rest.Len()])), nil)
 	}
-	if err := jks.Load(bytes.NewReader(data), []byte(password)); err != nil {
+	if err != nil {
 		return errors.New("wrong store password, or a damaged file")
 	}
 

@@ -58,6 +58,7 @@ func TestStores(t *testing.T) {
 	roots.AddCert(ca)
 	for name, text := range map[string]string{
 		"JKS, truststore without password": stores(jks(false), jks(true)),
+		"JKS, with a newline after it":     stores(write(t, append(must(os.ReadFile(jks(false))), '\n')), jks(true)),
 		"PKCS12":                           p12 + "ssl.truststore.password=store-secret",
 		"PEM files":                        pemFiles,
 		"inline PEM": ssl + "ssl.truststore.certificates=" + inline(caPEM) + "\nssl.keystore.certificate.chain=" +
