@@ -10,6 +10,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/clients"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -46,10 +47,21 @@ func (s *Case) OwnStrategy(ctx context.Context) (*OwnStrategy, error) {
 	own := &OwnStrategy{Spec: spec, Protocol: cmp.Or(s.Origin.Protocol, a.Name()), Reproduces: reproduces}
 	own.Inferred = s.Origin.Protocol == ""
 	own.MayBeSticky = own.Inferred && s.isKeptBy(ctx, "sticky")
-	own.eitherSarama = spec == saramaTextOrder && clientassign.TextOrderMatters(&s.Scenario.Group) &&
-		s.isKeptBy(ctx, saramaNumberOrder)
+	own.eitherSarama = spec == saramaTextOrder && s.orderMayMatter() && s.isKeptBy(ctx, saramaNumberOrder)
 	own.Approximate = !own.Reproduces || own.Inferred || own.whyInexact(&s.Scenario.Group) != ""
 	return own, strategy.Close(a)
+}
+
+// orderMayMatter reports whether Sarama's two orders of partitions may differ at
+// some step. They agree on small topics, but not once those grow past ten.
+func (s *Case) orderMayMatter() bool {
+	for _, event := range s.Scenario.Events {
+		switch event.(type) {
+		case simulation.Grow, simulation.Create:
+			return true
+		}
+	}
+	return clientassign.TextOrderMatters(&s.Scenario.Group)
 }
 
 // IsSticky reports whether the model is a form of sticky.
