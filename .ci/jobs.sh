@@ -5,7 +5,7 @@
 # A job has lanes, with "|" between them. Lanes run side by side, so that one
 # computes while another waits. The steps of a lane run in order.
 declare -A lanes_of=(
-	[check]='main_job tests race | one_broker scripts docs java python | formatted conventions tidy imports python_lint lint'
+	[check]='main_job tests race | one_broker python | docs java scripts | formatted conventions tidy imports python_lint lint'
 
 	[e2e]='e2e_tests large_groups | other_modules'
 	[brokers]='consumer_brokers | other_brokers recorded'
