@@ -147,7 +147,7 @@ func (s *slots) watch(returned <-chan struct{}) {
 	s.overdue--
 }
 
-func (s *PartitionState[S]) discard(ctx context.Context, p *Preparation) error {
+func (s *PartitionState[S]) discard(ctx context.Context, p *Preparation) error { //nolint:unparam // a callback
 	s.dropPrepared(p.Partition, owner.Of(ctx, p.Group))
 	return nil
 }

@@ -34,7 +34,7 @@ func unknownChecks() map[string]func(env, element any) error {
 	// the evaluation.
 	for _, input := range figureInputs {
 		for _, path := range input.paths {
-			checks[path] = func(env, element any) error { //nolint:unparam // the type of all checks
+			checks[path] = func(env, element any) error {
 				env.(*variables).noteRead(path, element)
 				return nil
 			}

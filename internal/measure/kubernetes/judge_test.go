@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/journal"
 	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/kubelet"
 )
 
@@ -35,7 +34,6 @@ func checkFailure(t *testing.T, want string, results ...*result) {
 }
 
 func TestLimits(t *testing.T) {
-	type figures = journal.Figures
 	for _, c := range []struct {
 		name   string
 		result result

@@ -152,7 +152,7 @@ func (s *stage) write(ctx context.Context) {
 		for range partitions {
 			select {
 			case <-s.producer.Successes():
-			case <-s.producer.Errors(): // failed writes do not matter here
+			case <-s.producer.Errors(): //nolint:errcheck // failed writes do not matter here
 			}
 		}
 		_ = poll.Sleep(ctx, 10*time.Millisecond)
