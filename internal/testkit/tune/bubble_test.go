@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// Under -race, threads that receive from expired timers at once must not crash the
-// runtime. The suites on virtual time rely on that.
+// Receiving from expired timers at once must not crash the race detector.
 func TestExpiredTimersInABubble(t *testing.T) {
 	Bubble(t, func(t *testing.T) {
 		began := time.Now()
