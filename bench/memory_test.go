@@ -135,7 +135,6 @@ func (o *overlap) Assign(ctx context.Context, g *strategy.Group) (strategy.Assig
 }
 
 func TestLargeRunsTakeFewerWorkers(t *testing.T) {
-	tune.NoRace(t, "a bubble then has one processor")
 	const processors = 16
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(processors))
 

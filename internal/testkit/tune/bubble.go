@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Bubble is [synctest.Test], on one processor under -race. A bubble may take a
-// third of -timeout in real time. The process then ends with all stacks.
+// Bubble is [synctest.Test] with a limit in real time, a third of -timeout. The
+// process then ends with all stacks.
 func Bubble(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	timeout := flag.Lookup("test.timeout").Value.(flag.Getter).Get().(time.Duration)
@@ -27,7 +27,5 @@ func bubbleWithin(t *testing.T, limit time.Duration, test func(*testing.T)) {
 		})
 		defer alarm.Stop()
 	}
-	restore := limitProcessors()
-	defer restore()
 	synctest.Test(t, test)
 }

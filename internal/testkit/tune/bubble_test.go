@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// Receiving from expired timers at once must not crash the race detector.
+// Under -race, threads that receive from expired timers at once must not crash the
+// runtime. The suites on virtual time rely on that.
 func TestExpiredTimersInABubble(t *testing.T) {
 	Bubble(t, func(t *testing.T) {
 		began := time.Now()

@@ -26,6 +26,7 @@ func TestAKeptReusedMessageNeverActsForAnotherRecord(t *testing.T) {
 				return nil
 			}
 
+			kept.Key, kept.Value = nil, nil // Clone would read them while a fetch writes them
 			batch := consumer.Batch{Messages: []consumer.Message{*kept}}
 			nowhere := callbacks.Start{From: callbacks.FromCommitted} // so that no seek moves the partition
 			for call, err := range map[string]error{

@@ -1,8 +1,0 @@
-//go:build !race
-
-package tune
-
-const race = false
-
-// limitProcessors is needed only with the race detector.
-func limitProcessors() (restore func()) { return func() {} }
