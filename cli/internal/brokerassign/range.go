@@ -1,4 +1,4 @@
-// Package brokerassign models the two assignors that a Kafka 4.3 broker runs
+// Package brokerassign models the two assignors that a Kafka 4.4 broker runs
 // for groups of the consumer protocol (KIP-848), so that previews of such
 // groups show what the broker will do.
 package brokerassign

@@ -76,7 +76,7 @@ work without a cluster, so $ASSIGNKIT_BROKERS and $ASSIGNKIT_PROFILE apply only
 if you give no file. A file may have up to 4 GiB after decompression. The
 command keeps about 100 MiB of generations, and says if it drops older ones.
 
-A broker log is a server.log of Kafka 0.10 to 4.3; client logs are rejected. Any
+A broker log is a server.log of Kafka 0.10 to 4.4; client logs are rejected. Any
 layout works whose messages have a date and a time: Log4j patterns, kubectl
 logs, journalctl, JSON and CSV. Ambiguous dates, such as 03/02/2026, are
 ignored. A log is refused if it has over a million lines about the group, or no

@@ -69,7 +69,7 @@ var (
 
 // messages lists the log messages to recognize. They come from
 // GroupCoordinator.scala in Kafka 0.10 to 3.9, and from
-// GroupMetadataManager.java in Kafka 3.7 to 4.3.
+// GroupMetadataManager.java in Kafka 3.7 to 4.4.
 var messages = []message{
 	{kind: preparing, pattern: `Preparing to re(?:balance|stabilize) group GROUP ` +
 		`(?:in state \w+ )?with old generation ` +
