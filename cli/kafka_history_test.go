@@ -90,7 +90,11 @@ func (s *suite) testHistory(t *testing.T) {
 	b.until(t, 4)
 	b.epoch = -1 // epoch -1 leaves the group
 	b.beat(t)
-	if h, text := s.history(t, "past-consumer"); h.Summary.Left != 1 || fmt.Sprint(h.Generations[0].Members) != "[{only map[payments:[0 1 2 3]]}]" {
+	h, text := s.history(t, "past-consumer")
+	if h.Summary.Left != 1 || fmt.Sprint(h.Generations[0].Members) != "[{only map[payments:[0 1 2 3]]}]" {
 		t.Error(text)
+	}
+	if len(h.Generations) != 2 {
+		t.Errorf("history has %d generations, want the join and the leave:\n%s", len(h.Generations), text)
 	}
 }

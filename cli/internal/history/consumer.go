@@ -78,12 +78,12 @@ func (c *consumer) add(record *grouplog.Record, written time.Time, offset int64)
 		}
 
 	case grouplog.ConsumerGroup:
-		if value != nil && c.empty() { // the coordinator writes no target assignment for an empty group
+		if value != nil && c.empty() { // before Kafka 4.4, an empty group gets no target epoch
 			return c.snapshot(value.Epoch, written, offset)
 		}
 
 	case grouplog.ConsumerTarget:
-		if value != nil {
+		if value != nil && !c.emptiedAt(value.Epoch) {
 			return c.snapshot(value.Epoch, written, offset)
 		}
 	}
@@ -108,6 +108,12 @@ func (c *consumer) empty() bool {
 		}
 	}
 	return true
+}
+
+// emptiedAt reports whether the group is empty, and the epoch already has its
+// snapshot.
+func (c *consumer) emptiedAt(epoch int32) bool {
+	return c.last != nil && c.last.Generation == epoch && c.empty()
 }
 
 func (c *consumer) snapshot(epoch int32, at time.Time, offset int64) *Snapshot {

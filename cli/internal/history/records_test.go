@@ -221,3 +221,30 @@ func TestRecordedConsumer(t *testing.T) {
 		t.Errorf("settled after %v, want %v", took, want)
 	}
 }
+
+// From Kafka 4.4, a target epoch follows the epoch of a group that has emptied.
+func TestEmptiedConsumerGroupHasOneGeneration(t *testing.T) {
+	joined := &grouplog.ConsumerValue{Member: &grouplog.ConsumerMetadata{}}
+	records := []grouplog.Record{
+		{Kind: grouplog.ConsumerMember, Member: "a", Consumer: joined},
+		{Kind: grouplog.ConsumerGroup, Consumer: &grouplog.ConsumerValue{Epoch: 2}},
+		{Kind: grouplog.ConsumerTarget, Consumer: &grouplog.ConsumerValue{Epoch: 2}},
+		{Kind: grouplog.ConsumerMember, Member: "a", Deleted: true},
+		{Kind: grouplog.ConsumerGroup, Consumer: &grouplog.ConsumerValue{Epoch: 3}},
+		{Kind: grouplog.ConsumerTarget, Consumer: &grouplog.ConsumerValue{Epoch: 3}},
+	}
+	log := history.NewRecords("", 0)
+	for i := range records {
+		log.Add(&records[i], time.Unix(int64(i), 0), int64(i), nil)
+	}
+
+	snapshots, _ := log.Snapshots()
+
+	var got []int32
+	for _, s := range snapshots {
+		got = append(got, s.Generation)
+	}
+	if want := []int32{2, 3}; !slices.Equal(got, want) {
+		t.Errorf("Snapshots() has the generations %v, want %v", got, want)
+	}
+}
