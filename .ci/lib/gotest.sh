@@ -4,13 +4,22 @@
 # long gives the rest of a step the largest size of internal/testkit/tune.
 long() { export ASSIGNKIT_LONG_TESTS=1 GOFLAGS="$GOFLAGS -tags=e2e"; }
 
+rerun=(-count=1)
+
+# use_test_cache lets the rest of a step skip the packages that have passed with the same code and files. Go cannot see what
+# another program reads, such as "go build". A test that starts one reads PATH, so a new PATH makes its package run again.
+use_test_cache() {
+	rerun=()
+	PATH=$PATH:$work
+}
+
 # gotest runs go test, and prints how many tests passed. It also fails if a package
 # has no matching test, or if a test is skipped other than by internal/testkit/tune.
 # Vetting is left to lint.
 gotest() {
 	local out skipped name
 	out=$(mktemp -p "$work")
-	go test -count=1 -vet=off -json "$@" >"$out" || { failures "$out"; return 1; }
+	go test "${rerun[@]}" -vet=off -json "$@" >"$out" || { failures "$out"; return 1; }
 	grep -F ': left out of this run: ' "$out" | test_names >"$out.left" || true
 	skipped=$(grep '"Action":"skip"' "$out" | test_names | grep -vxF -f "$out.left" || true)
 	for name in TestRunAsInit TestMemoryLimitOfOwnCgroup; do

@@ -4,7 +4,10 @@
 main_job() { go run ./cmd/assignctl simulate --topics orders=12 --members 3 --strategy range-even,roundrobin,sticky --join 1; }
 
 # tests is the README's "go test ./...". Some packages mostly wait, so three run at a time.
-tests() { gotest -p 3 ./...; }
+tests() {
+	use_test_cache
+	gotest -p 3 ./...
+}
 
 # scripts replays the commands that the manual shows.
 scripts() { gotest -tags e2e ./cli -run '^TestEndToEndScripts$'; }
@@ -45,6 +48,7 @@ racetest() { CGO_ENABLED=1 GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false" gotest -
 
 race() {
 	local packages
+	use_test_cache
 	# Package responses repeats a few scenarios for every error code and setting.
 	mapfile -t packages < <(go list "${concurrent[@]}" | grep -v '/consumer/internal/suites/responses$')
 	racetest -short -timeout 20m -p 3 "${packages[@]}" ./cli/internal/cmd/{consume,demo,group,run}
