@@ -16,6 +16,7 @@ declare -A lanes_of=(
 	[long]='long_tests'
 	[sweep]='whole_sweep'
 	[long-race]='long_race'
+	[suites-race]='suites_race'
 	[search]='histories fuzz'
 	[newest]='newest_libraries'
 	[kubernetes]='deploys'

@@ -55,14 +55,24 @@ race() {
 	racetest -run TestMain ./cli
 }
 
+# long_race leaves the consumer's suites to suites_race, as both together take over 30 minutes.
 long_race() {
+	local packages
 	long
+	mapfile -t packages < <(go list "${concurrent[@]}" | grep -v '/consumer/internal/suites/')
 	racetest -run 'TestLimits|TestCheck|TestCloses' ./strategy/strategytest
-	# All seeds and the whole sweep would take hours. Other jobs run them without the detector.
-	racetest -short -timeout 20m -run '^TestSeeded|^TestSweep$' ./consumer/internal/suites/brokerfaults
-	racetest -timeout 30m -p 3 -skip '^TestSeeded(Application|SaramaGroup)?$|^TestSweep$' "${concurrent[@]}" \
+	racetest -timeout 30m -p 3 -skip "$too_slow_for_race" "${packages[@]}" \
 		./cli/internal/{cmd,report,input,output}/... ./cli/internal/cluster/listoffsets ./simulation ./strategies/standard ./examples/tested
 	racetest -run TestMain ./cli
+}
+
+# All their seeds and faults would take hours. Other jobs run them without the detector.
+too_slow_for_race='^TestSeeded(Application|SaramaGroup)?$|^TestSweep$'
+
+suites_race() {
+	long
+	racetest -short -timeout 20m -run '^TestSeeded|^TestSweep$' ./consumer/internal/suites/brokerfaults
+	racetest -timeout 30m -p 3 -skip "$too_slow_for_race" ./consumer/internal/suites/...
 }
 
 # newest_libraries upgrades every dependency in a copy, because users may have later versions than those in go.mod.
