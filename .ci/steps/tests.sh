@@ -55,6 +55,9 @@ race() {
 	racetest -run TestMain ./cli
 }
 
+# All seeds and the whole sweep would take hours. Other jobs run them without the detector.
+too_slow_for_race='^TestSeeded(Application|SaramaGroup)?$|^TestSweep$'
+
 # long_race leaves the consumer's suites to suites_race, as both together take over 30 minutes.
 long_race() {
 	local packages
@@ -65,9 +68,6 @@ long_race() {
 		./cli/internal/{cmd,report,input,output}/... ./cli/internal/cluster/listoffsets ./simulation ./strategies/standard ./examples/tested
 	racetest -run TestMain ./cli
 }
-
-# All their seeds and faults would take hours. Other jobs run them without the detector.
-too_slow_for_race='^TestSeeded(Application|SaramaGroup)?$|^TestSweep$'
 
 suites_race() {
 	long
