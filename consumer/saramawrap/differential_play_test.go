@@ -201,6 +201,10 @@ func (p *play) trigger() {
 
 // edit sees each request of the subject.
 func (p *play) edit(x *faultnet.Exchange) {
+	if p.fault == hangs {
+		defer p.keepWhileWaiting(x)
+	}
+
 	if !p.window.picks(x.Request) {
 		if over := p.hanging.Load(); over != nil {
 			<-*over
