@@ -33,6 +33,9 @@ func Chain(list ...Callbacks) Callbacks {
 
 type chain []Callbacks
 
+// Unwrap lets a host check the callbacks.
+func (c chain) Unwrap() []Callbacks { return c }
+
 func (c chain) Assigned(ctx context.Context, a *Assignment) error {
 	errs := make([]error, 0, len(c))
 	for i, cb := range c {

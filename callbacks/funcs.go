@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,9 +16,14 @@ import (
 // If OnLost is nil, a loss goes to OnRevoke, so that it can stop what OnAssign
 // began. It must then save nothing, so its context has already ended. The cause
 // names the loss, and matches [ErrNotOwned], as does the error of Commit.
-// Positions is empty. With [LossUndrained], the partition's handler may still be
-// running. An error that wraps the context's or Commit's is expected, and is
-// dropped. Any other is reported as OnLost's.
+// Positions is empty. An error that wraps the context's or Commit's is expected,
+// and is dropped. Any other is reported as OnLost's.
+//
+// If a lost partition's handler is still running, that partition gets a call of
+// its own once the handler has returned, even after the consumer has ended.
+//
+// With manual commits, a host refuses OnRevoke without OnLost. A state that is
+// saved at a loss would be ahead of the commit, and count its records twice.
 //
 // Several consumers can share a Funcs, but then call its functions concurrently.
 type Funcs struct {
@@ -55,6 +61,21 @@ func (f Funcs) Lost(ctx context.Context, l *Loss) error {
 		return f.OnLost(ctx, l)
 	}
 
+	var idle []strategy.TopicPartition
+	for p := range Each(l.Removed) {
+		later := func() error { return f.revokeLost(ctx, l, []strategy.TopicPartition{p}) }
+		postponed := f.OnRevoke != nil && guard.Postpone(ctx, p, later)
+		if !postponed {
+			idle = append(idle, p)
+		}
+	}
+	if len(idle) == 0 {
+		return nil
+	}
+	return f.revokeLost(ctx, l, idle)
+}
+
+func (f Funcs) revokeLost(ctx context.Context, l *Loss, parts []strategy.TopicPartition) error {
 	cause := fmt.Errorf("partitions lost (%s): %w", l.Reason, ErrNotOwned)
 	if l.Err != nil {
 		cause = fmt.Errorf("%w: %w", cause, l.Err)
@@ -63,7 +84,7 @@ func (f Funcs) Lost(ctx context.Context, l *Loss) error {
 	cancel(cause)
 
 	err := f.Revoked(ended, &Revocation{
-		Event: l.Event, Removed: l.Removed, lost: cause,
+		Event: l.Event, Removed: strategy.ByTopic(parts), lost: cause,
 		CommitFunc: func(context.Context, map[strategy.TopicPartition]Offset) error { return cause },
 	})
 	if errors.Is(err, ErrNotOwned) || errors.Is(err, context.Canceled) {

@@ -42,6 +42,9 @@ type logging struct {
 	logger *slog.Logger
 }
 
+// Unwrap lets a host check the callbacks.
+func (l logging) Unwrap() []Callbacks { return []Callbacks{l.inner} }
+
 func (l logging) Assigned(ctx context.Context, a *Assignment) error {
 	attrs := append(eventAttrs(&a.Event), partitionAttrs("added", a.Added)...)
 	return l.call(ctx, line{"assigning partitions", "partitions assigned", slog.LevelInfo, attrs}, func() error {

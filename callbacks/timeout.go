@@ -52,6 +52,9 @@ type timeout struct {
 	preparing map[strategy.TopicPartition]*timeout // orders each partition's OnPrepare calls
 }
 
+// Unwrap lets a host check the callbacks.
+func (t *timeout) Unwrap() []Callbacks { return []Callbacks{t.inner} }
+
 // prepareGrace is how long OnAssign waits for an OnPrepare call that is still
 // running after its context ended.
 const prepareGrace = time.Second

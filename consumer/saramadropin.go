@@ -176,6 +176,7 @@ func (d dropInDelivery) bind(m *member) {
 		ChannelRecords: cfg.channelRecords(),
 
 		Enter: enterCode, CommitContext: m.assignments.CommitContext, Returned: m.watchdog.Returned,
+		HandlerRuns: m.assignments.HandlerRuns,
 		Stuck: func(p strategy.TopicPartition, offset int64, after time.Duration) {
 			m.observe(HandlerStuck{Err: &StuckError{Partition: p, Offset: offset, For: after}, Lost: true})
 		},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/losscheck"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
 	"github.com/assignkit/assignkit/consumer/internal/process"
 	"github.com/assignkit/assignkit/internal/group/handover"
@@ -53,6 +54,9 @@ func (c *Config) validate() error {
 		errs = append(errs, err)
 	}
 	errs = append(errs, c.checkProtocol())
+	if err := losscheck.Check(c.Callbacks); err != nil && c.Commits == CommitManual {
+		errs = append(errs, fmt.Errorf("consumer: %w", err))
+	}
 
 	// Other durations' defaults depend on RebalanceTimeout, and on whether an
 	// assignor uses load signals.

@@ -97,7 +97,8 @@ func TestAFailedFirstRecordComesAgainInTheNextSession(t *testing.T) {
 }
 
 func TestAMarkStoresTheStartsBeforeAnyCommit(t *testing.T) {
-	withAndWithoutAutoCommit(t, func(r *simulation, _ bool) {
+	inEveryMode(t, 2, func(r *simulation) {
+		r.asNewGroup(true)
 		var seen tally
 		h := seen.marking(0)
 		r.start("a", h)

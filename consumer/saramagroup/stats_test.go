@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/IBM/sarama"
+
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/health"
 	"github.com/assignkit/assignkit/consumer/saramagroup"
@@ -129,6 +131,45 @@ func TestUtilisation(t *testing.T) {
 			if got == nil || math.Abs(got.Utilisation-0.7) > 0.1 {
 				t.Errorf("load = %+v, want a utilisation of 0.7", got)
 			}
+		})
+	}
+}
+
+func TestPausedPartitionsKeepTheirPositionInARebalance(t *testing.T) {
+	for name, balance := range map[string]func() sarama.BalanceStrategy{
+		"range": sarama.NewBalanceStrategyRange, "sticky": sarama.NewBalanceStrategySticky,
+		"cooperative": sarama.NewBalanceStrategyCooperativeSticky,
+	} {
+		t.Run(name, func(t *testing.T) {
+			inEveryMode(t, 4, func(r *simulation) {
+				r.adjust = func(c *sarama.Config) {
+					c.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{balance()}
+				}
+				produce := func() {
+					for p := range int32(4) {
+						r.produce(p, 5)
+					}
+					time.Sleep(20 * time.Second)
+				}
+				var seen tally
+				a := r.start("a", seen.marking(0)).(saramagroup.Group)
+				b := r.start("b", seen.marking(0))
+				time.Sleep(20 * time.Second)
+				produce()
+				a.PauseAll()
+				produce()
+
+				r.must(b.Close())
+				time.Sleep(20 * time.Second)
+
+				var paused [][2]int64
+				for _, p := range a.Stats().Partitions {
+					if lag, _ := p.Lag(); p.Paused {
+						paused = append(paused, [2]int64{p.Position, lag})
+					}
+				}
+				r.equal("positions and lags of the paused partitions", paused, "[[5 5] [5 5]]")
+			})
 		})
 	}
 }

@@ -34,8 +34,16 @@ func (t *Tracer) Callbacks(cb callbacks.Callbacks) callbacks.Callbacks {
 		traced.OnPrepare = t.preparation("prepare", inner.Preparing)
 		traced.OnDiscard = t.preparation("discard", inner.Discarded)
 	}
-	return traced
+	return wrapper{traced, cb}
 }
+
+// A wrapper shows a host the callbacks that it traces, which the host may refuse.
+type wrapper struct {
+	callbacks.Funcs
+	inner callbacks.Callbacks
+}
+
+func (w wrapper) Unwrap() []callbacks.Callbacks { return []callbacks.Callbacks{w.inner} }
 
 type prepareFunc = func(context.Context, *callbacks.Preparation) error
 

@@ -201,3 +201,16 @@ func TestZeroConfig(t *testing.T) {
 		t.Errorf("the span is below %v and lacks %v", span.Parent.SpanID(), lacks)
 	}
 }
+
+func TestTracedOnRevokeNeedsOnLostWithManualCommits(t *testing.T) {
+	revokes := callbacks.Funcs{OnRevoke: func(context.Context, *callbacks.Revocation) error { return nil }}
+
+	_, err := consumer.New(consumer.Config{
+		Brokers: []string{"127.0.0.1:9092"}, Group: "billing", Topics: []string{"orders"},
+		Commits: consumer.CommitManual, Callbacks: tracing.New(tracing.Config{}).Callbacks(revokes),
+	})
+
+	if err == nil || !strings.Contains(err.Error(), "add an OnLost") {
+		t.Errorf("New() = %v, want the advice to add an OnLost", err)
+	}
+}

@@ -1,6 +1,6 @@
 // Package guard calls an application's code, and turns a panic or a
 // runtime.Goexit into an error. It also provides context timeouts that can be
-// paused, and reports slow calls.
+// paused, reports slow calls, and lets a host postpone a callback.
 package guard
 
 import (

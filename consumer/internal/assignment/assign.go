@@ -98,6 +98,7 @@ func (m *Manager) findStarts(ctx context.Context, t task) (partition.Offsets, er
 				offsets.Postpone(p, errNoPartition)
 			}
 		}
+		m.postponed.holdBack(t.Partitions, &offsets)
 
 		patience := starts.Patience{Timeout: min(startPatience, m.startTimeout()/3)}
 		err = offsets.ResolveStarts(ctx, m.opts.Starts, t.Partitions, patience)

@@ -3,6 +3,9 @@ package dropin
 import (
 	"context"
 	"errors"
+	"fmt"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
@@ -14,7 +17,7 @@ import (
 // OnAssign runs first, and a session gets no partition for which it has failed.
 // OnRevoke and OnLost run last. Callbacks may be called before Bind.
 func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
-	first := &application{Callbacks: app, member: &s.member}
+	first := &application{Callbacks: app, sessions: s}
 	assigned := func(ctx context.Context, a *callbacks.Assignment) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -31,9 +34,9 @@ func (s *Sessions) Callbacks(app callbacks.Callbacks) callbacks.Callbacks {
 // that OnAssign sets, because later callbacks in the chain cannot read them.
 type application struct {
 	callbacks.Callbacks
-	member *Member
-	starts map[strategy.TopicPartition]callbacks.Start
-	failed bool
+	sessions *Sessions
+	starts   map[strategy.TopicPartition]callbacks.Start
+	failed   bool
 }
 
 func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignment) error {
@@ -54,14 +57,36 @@ func (a *application) Assigned(ctx context.Context, assigned *callbacks.Assignme
 		err = errors.Join(err, assigned.SetStart(p, s))
 	}
 	a.failed = err != nil
+	if errors.Is(err, callbacks.ErrMisconfigured) {
+		a.sessions.opts.Group.Refusal.Store(new(fmt.Errorf("saramagroup: OnAssign: %w", err)))
+		a.sessions.Quit("OnAssign has refused the program") // a static member would keep its partitions unread
+	}
 	return err
 }
 
 // Revoked runs after the final commit of marked offsets. If the partitions were
-// lost during that commit, it reports a loss instead.
+// lost during that commit, it reports a loss instead. So it does for a claim that
+// is stuck, whose state OnRevoke would save in the middle of a record.
 func (a *application) Revoked(ctx context.Context, r *callbacks.Revocation) error {
 	if assignment.WasLost(ctx) {
-		return assignment.LoseInstead(ctx, a.Callbacks, r, a.member.Loop.LossReason())
+		return assignment.LoseInstead(ctx, a.Callbacks, r, a.sessions.member.Loop.LossReason())
 	}
-	return a.Callbacks.Revoked(ctx, r)
+	return assignment.LoseSome(ctx, a.Callbacks, r, a.sessions.running(), callbacks.LossUndrained,
+		sarama.ErrRebalanceTimedOut)
+}
+
+// running returns the partitions whose ConsumeClaim has not returned.
+func (s *Sessions) running() (parts []strategy.TopicPartition) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.session == nil {
+		return nil
+	}
+
+	for _, f := range s.session.claimed() {
+		if f.reader.Load() != nil {
+			parts = append(parts, f.at)
+		}
+	}
+	return parts
 }

@@ -169,12 +169,10 @@ func (f *feed) markClean(o callbacks.Offset) {
 
 // noteCommit records that the application has tried to commit a feed's mark.
 func (s *Sessions) noteCommit(f *feed, stored bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	f.Lock()
 	defer f.Unlock()
 	if f.mark.Offset >= 0 {
-		s.committing[f.at.Topic] = true
+		s.evidence.Committed(f.at.Topic)
 	}
 	f.replaced = f.replaced || stored
 	if stored && f.marker != nil { // after a truncation, the commit may be from before it

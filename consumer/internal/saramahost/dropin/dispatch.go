@@ -126,6 +126,7 @@ func (d *Dispatcher) send(feed *feed, messages []sarama.ConsumerMessage, highWat
 	}
 
 	defer worker.Progress.Idle()
+	defer feed.publishPosition()
 	for i := range messages {
 		if claim.ctx.Err() != nil || worker.Interrupted() || worker.Stopped() {
 			return i
@@ -219,6 +220,15 @@ func (d *Dispatcher) ReadFailed(err error) (handled bool) {
 
 // Position implements [partition.BufferedDispatcher].
 func (d *Dispatcher) Position() (next int64, buffered bool) {
+	next, buffered = d.waiting()
+	if f := d.feed.Load(); f != nil && next == none {
+		next = f.next.Load() // fetched records may wait in a paused worker
+	}
+	return next, buffered
+}
+
+// waiting returns the record that waits for the handler, or -1.
+func (d *Dispatcher) waiting() (next int64, buffered bool) {
 	if f := d.feed.Load(); f != nil {
 		if b := f.buffer.Load(); b != nil {
 			next, buffered = b.next()
@@ -236,7 +246,7 @@ func (d *Dispatcher) Oldest() partition.Call {
 	if d.worker.Paused() {
 		return partition.Call{Offset: none}
 	}
-	next, _ := d.Position()
+	next, _ := d.waiting()
 	return partition.Call{Offset: next, Attempt: d.worker.SeekEpoch.Load()}
 }
 

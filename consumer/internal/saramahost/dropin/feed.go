@@ -49,14 +49,22 @@ type feed struct {
 	// abandoned when that claim ends.
 	sending  sync.Mutex
 	position callbacks.Start // of the next record to send; zero until the first claim has opened
+	next     atomic.Int64    // position's offset after the latest send or seek, or -1; it needs no lock
 }
 
 // newFeed returns the feed of a partition without a commit.
 func (s *Sessions) newFeed(p strategy.TopicPartition, start callbacks.Start) *feed {
-	return &feed{
+	f := &feed{
 		at: p, member: &s.member, mark: markAt(start), start: start, committed: none, initial: initialOffset(start),
 		truncatedAt: none, outdated: none, began: none, stopped: none,
 	}
+	f.publishPosition()
+	return f
+}
+
+// publishPosition updates next. The caller must hold f.sending.
+func (f *feed) publishPosition() {
+	f.next.Store(markAt(f.position).Offset)
 }
 
 // marked returns the feed's mark. It takes the lock.

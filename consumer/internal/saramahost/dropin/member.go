@@ -52,6 +52,8 @@ type Member struct {
 	CommitContext func(context.Context) (ctx context.Context, done func())
 	Stuck         func(p strategy.TopicPartition, offset int64, after time.Duration)
 	Returned      func(strategy.TopicPartition) // called when a stuck ConsumeClaim returns
+	// HandlerRuns is assignment.Manager.HandlerRuns.
+	HandlerRuns func(strategy.TopicPartition) (returned func())
 
 	Quit   func(reason string) // leaves the group at once, even as a static member
 	GiveUp func(patient bool)  // ends a shutdown that only waits for an unreachable coordinator

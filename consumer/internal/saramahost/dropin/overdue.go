@@ -84,6 +84,12 @@ func (s *Sessions) reportStuck(c *claim, after time.Duration) {
 		offset = none
 	}
 
+	s.mu.Lock()
+	if !wait.Closed(c.finished) { // otherwise the session may have made its calls already
+		c.session.postponed = append(c.session.postponed, s.member.HandlerRuns(c.feed.at))
+	}
+	s.mu.Unlock()
+
 	s.member.Stuck(c.feed.at, offset, after)
 	go func() {
 		<-c.finished

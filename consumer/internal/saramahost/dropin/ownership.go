@@ -89,7 +89,7 @@ func (s *Sessions) addFeedLocked(p strategy.TopicPartition, a *callbacks.Assignm
 	}
 	if hasCommit {
 		f.committed = committed.Offset
-		s.committing[p.Topic] = true
+		s.evidence.Committed(p.Topic)
 	}
 	f.byDefault = f.committed == none && set.From == callbacks.FromCommitted
 	f.stale = f.byDefault && a.Refused[p] != nil
@@ -202,7 +202,7 @@ func (s *Sessions) forget(feeds []*feed, keep bool) {
 		f.Lock()
 		f.marker = nil
 		f.mark.Dirty = false
-		resume := f.resumeLocked(s.committing[f.at.Topic])
+		resume := f.resumeLocked(s.evidence.Resumes(f.at.Topic))
 		f.Unlock()
 		if keep && resume != none {
 			s.carried[f.at] = carry{resume, s.id.Generation}

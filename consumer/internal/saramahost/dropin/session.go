@@ -41,6 +41,8 @@ type groupSession struct {
 	// parent.mu guards these fields.
 	open    bool // Setup has succeeded
 	hurried bool // a rebalance has begun since the session ended
+	// postponed makes the calls of OnRevoke that wait for stuck claims.
+	postponed []func()
 
 	setupErr, cleanupErr, panicErr error
 }
@@ -112,6 +114,9 @@ func (s *groupSession) run() {
 	parent.mu.Unlock()
 	<-running
 
+	// These calls follow Cleanup, and precede the next member's OnAssign.
+	defer s.callPostponed()
+
 	if s.skipCleanup.Load() {
 		return
 	}
@@ -128,6 +133,16 @@ func (s *groupSession) run() {
 		parent.commitFinally(ctx, s.claimed())
 	}
 	s.storeStarts(parent.member.Shutdown.Callbacks, func(*feed) bool { return true })
+}
+
+func (s *groupSession) callPostponed() {
+	s.parent.mu.Lock()
+	calls := s.postponed
+	s.parent.mu.Unlock()
+
+	for _, call := range calls {
+		call()
+	}
 }
 
 func (s *groupSession) startClaims() {

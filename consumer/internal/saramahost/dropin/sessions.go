@@ -28,6 +28,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -50,6 +51,9 @@ type Options struct {
 // A Group holds the state that outlasts a member. The zero value is ready to
 // use.
 type Group struct {
+	// Refusal is an error of OnAssign that no retry can mend, or nil.
+	Refusal atomic.Pointer[error]
+
 	paused    sync.Map      // the set of partitions that the application has paused
 	abandoned *groupSession // only the caller of Consume uses it
 }
@@ -62,6 +66,7 @@ type Sessions struct {
 	refusals refusals  // nil until Consume first waits for the member
 	early    []outcome // of the requests until then
 	logLimit wait.LogLimit
+	evidence resume.Evidence
 
 	quit, began, restarted atomic.Bool
 	fatal                  atomic.Pointer[error] // the refusal that ends the member
@@ -82,9 +87,6 @@ type Sessions struct {
 	resubscribeBy time.Time
 	replanned     Identity // an id that must change first, likewise
 	joining       *joining // set while Consume waits to call Setup
-	// committing holds the topics in which the program is known to resume: the
-	// group commits, or the handler has marked or failed.
-	committing map[string]bool
 	// carried holds where partitions without a commit stopped at the last eager
 	// revocation.
 	carried map[strategy.TopicPartition]carry
@@ -94,7 +96,7 @@ type Sessions struct {
 func New(opts Options) *Sessions {
 	return &Sessions{
 		opts: opts, changed: wait.NewSignal(), feeds: map[strategy.TopicPartition]*feed{},
-		committing: map[string]bool{}, carried: map[strategy.TopicPartition]carry{},
+		carried: map[strategy.TopicPartition]carry{},
 	}
 }
 
@@ -104,6 +106,7 @@ func (s *Sessions) Bind(m Member) {
 	defer s.mu.Unlock()
 	s.member = m
 	s.bound = true
+	s.evidence.AutoCommit = m.AutoCommit
 	if m.AutoCommit {
 		m.Shutdown.Workers.Go(s.commitAtIntervals)
 	}

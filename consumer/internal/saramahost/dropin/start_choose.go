@@ -43,6 +43,7 @@ func (c *claim) seek(current *fetch.Partition, openedAt callbacks.Start, commits
 // seekSending repositions the partition. The caller must hold f.sending.
 func (f *feed) seekSending(to callbacks.Start) {
 	f.position = to
+	f.publishPosition()
 	_ = f.member.Table.Seek(f.at, to) // Seek fails only for a stopped worker, whose claim is about to end
 }
 
@@ -60,10 +61,4 @@ func (f *feed) resumeLocked(commits bool) int64 {
 		return f.began
 	}
 	return f.stopped
-}
-
-func (s *Sessions) commits(topic string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.committing[topic]
 }

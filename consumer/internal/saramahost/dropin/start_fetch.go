@@ -52,7 +52,7 @@ func (s *groupSession) adopt(parts []strategy.TopicPartition, offsets partition.
 			return err
 		}
 		if _, ok := offsets.Committed[p]; ok {
-			parent.committing[p.Topic] = true
+			parent.evidence.Committed(p.Topic)
 		}
 		if f := s.feed(p.Topic, p.Partition); f != nil {
 			f.adopt(offsets)

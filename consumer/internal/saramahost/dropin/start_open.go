@@ -33,7 +33,7 @@ func (c *claim) open() error {
 	if !ready || wait.Closed(c.ctx.Done()) {
 		return nil
 	}
-	start := c.seek(current, openedAt, sessions.commits(feed.at.Topic))
+	start := c.seek(current, openedAt, sessions.evidence.Resumes(feed.at.Topic))
 
 	var state fetch.State
 	var first fetch.Position

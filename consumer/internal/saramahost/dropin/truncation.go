@@ -27,6 +27,7 @@ func (s *Sessions) truncated(_ context.Context, reset callbacks.Reset) error {
 	}
 
 	feed.position = partition.AtOffset(reset.Next)
+	feed.publishPosition()
 	if feed.began != none {
 		feed.began = min(feed.began, reset.Next)
 		feed.stopped = min(feed.stopped, reset.Next)

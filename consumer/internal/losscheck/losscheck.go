@@ -1,0 +1,33 @@
+// Package losscheck refuses callbacks that are unsafe with manual commits.
+package losscheck
+
+import (
+	"errors"
+
+	"github.com/assignkit/assignkit/callbacks"
+)
+
+var errNoOnLost = errors.New("with manual commits, a callbacks.Funcs with OnRevoke needs OnLost, because OnRevoke " +
+	"would otherwise get losses, and could save a state whose commit then fails; " +
+	"add an OnLost that stops what OnAssign began and saves nothing, even if it only returns nil")
+
+// Check fails if cb passes losses to OnRevoke. It looks inside the wrappers that
+// have a method Unwrap. A type that embeds a Funcs may have its own Lost, so it
+// passes.
+func Check(cb callbacks.Callbacks) error {
+	switch cb := cb.(type) {
+	case callbacks.Funcs:
+		if cb.OnRevoke != nil && cb.OnLost == nil {
+			return errNoOnLost
+		}
+	case *callbacks.Funcs:
+		return Check(*cb)
+	case interface{ Unwrap() []callbacks.Callbacks }:
+		for _, inner := range cb.Unwrap() {
+			if err := Check(inner); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
