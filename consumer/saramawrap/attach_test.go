@@ -375,31 +375,6 @@ func TestEditEndsAWrappedSession(t *testing.T) {
 	}
 }
 
-func TestHandlerThatHoldsUpAnEditIsReported(t *testing.T) {
-	r := newRig(t, 2, 1)
-	p := r.newPolicy(goldFirst)
-	s := p.member("gold")
-	s.adjust = func(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = time.Second }
-	l := r.newLibrary(s, true)
-	stuck := r.newGate()
-	var blocks atomic.Bool
-	a := l.start("a", setup{handle: func(sarama.ConsumerGroupSession, *sarama.ConsumerMessage) {
-		if blocks.Load() {
-			stuck.pass()
-		}
-	}})
-	a.waitFor("setup")
-	r.await(assignment{"a": {0}, "b": {1}}, a, r.start("b", p.member("silver")))
-	blocks.Store(true)
-	embeddedtest.Produce(t, r.cluster, r.name, 0, 1)
-	<-stuck.reached
-
-	p.write(silverFirst)
-
-	l.awaitLog("a handler holds up a rebalance")
-	stuck.open()
-}
-
 func TestEditThatCannotEndASessionIsLoggedAndWaits(t *testing.T) {
 	tests := map[string]struct {
 		hooked        bool

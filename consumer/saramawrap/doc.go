@@ -16,7 +16,8 @@
 // The strategies in config decide whether the group is eager or cooperative, and
 // never an assignor. The wrapper ends a session to apply an edited policy, an
 // assignor that works again, or a static member's new labels. Consume then
-// returns nil.
+// returns nil. If the handler has not finished within Rebalance.Timeout, the
+// member leaves the group, even a static one, and OnLost follows.
 //
 //   - A follower whose handler fails, or whose Consume is cancelled and called
 //     again, causes no rebalance. It sends its earlier user data again.
@@ -28,18 +29,20 @@
 //
 // # Offsets under OffsetNewest
 //
-// An eager group from the constructors commits where partitions without a
-// commit have started, once the handler marks an offset or fails. A restart
-// then skips no records, and a partition that the member sees appear is read
-// from its beginning. A member that neither marks nor fails learns of the
-// group's commits, and stores its starts, when its session ends.
+// An eager group commits where partitions without a commit have started, once
+// the program shows that it resumes; docs/migrate/from-sarama.md lists the signs.
+// A restart then skips no records. Under the constructors, a partition that the
+// member sees appear is read from its beginning. A member that neither marks nor
+// fails learns of the group's commits, and stores its starts, when its session
+// ends.
 //
 // A commit that retention has passed resumes at the log's start, and so does
 // such an offset that Setup chooses. A claim cannot seek, so the session ends
 // before the handler gets that claim. Consume returns nil, and the next session
 // has the records.
 //
-// In a cooperative group, these offsets behave as in Sarama.
+// In a cooperative group, these offsets behave as in Sarama. Only Wrap with
+// AutoCommit stores starts there, for the claims that Setup sees.
 //
 // # Callbacks
 //
@@ -57,7 +60,8 @@
 //     and then leaves Consume.
 //   - 4. No partition is retained in a rebalance.
 //   - 6. Every session has its callbacks, even if no partition moves. If OnAssign
-//     fails, the handler is not called, and Consume returns the error.
+//     fails, the handler is not called, and Consume returns the error. After
+//     ErrMisconfigured, the member leaves, and Consume does not join again.
 //   - 7. Nothing bounds a claim that does not return.
 //
 // OnPrepare is not called. An Assignment has no SeekFunc, TopicIDs or ClusterID.
@@ -112,8 +116,9 @@
 // Under OffsetNewest, it adds these:
 //
 //   - While a start is not stored, OffsetFetch at a session's end, at a
-//     failure, and at a topic's first mark. Without AutoCommit, it sends
-//     OffsetCommit too, and both also at each partition's first mark.
+//     failure, and at a topic's first mark. Without AutoCommit, the Commit after
+//     a partition's first mark takes the place of the last.
+//   - OffsetCommit, whenever it stores starts.
 //   - OffsetFetch for each claim whose offset is out of range.
 //
 // After an offset was before the log, each session sends OffsetFetch and

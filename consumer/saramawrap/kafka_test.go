@@ -119,6 +119,20 @@ func TestKafkaWrapper(t *testing.T) {
 			test.run(newKafkaRig(t, k, test.name, test.partitions))
 		})
 	}
+
+	// These need a quiet topic.
+	for name, run := range map[string]func(*rig){
+		"stuck":          func(r *rig) { r.holdUpAnEdit("") },
+		"stuck-static":   func(r *rig) { r.holdUpAnEdit("a") },
+		"refused":        func(r *rig) { r.refuseAMember("") },
+		"refused-static": func(r *rig) { r.refuseAMember("a") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			k.Client().Create(t, name, 2)
+			run(&rig{T: t, name: name, addrs: k.Addrs(), partitions: 2, handled: map[string]int{}})
+		})
+	}
 }
 
 func inAndOutUnderTraffic(newStrategy func() sarama.BalanceStrategy) func(*kafkaRig) {

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/resume"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -21,10 +24,18 @@ type member struct {
 
 	// deferred has the starts that the last session could not apply.
 	deferred map[strategy.TopicPartition]uncheckedStart
+
+	// These fields serve sarama.OffsetNewest; see [resumingSession].
+	evidence  resume.Evidence
+	marked    sync.Map    // the set of topics in which a mark has counted
+	lookups   *lookups    // of the running session
+	mustCheck atomic.Bool // makes a session check its offsets before its claims open
 }
 
-func (o *Options) newMember(open context.Context, b brokers) *member {
-	m := &member{brokers: b, log: o.logger(b.group), failover: defaultFailover, open: open}
+func (o *Options) newMember(open context.Context, b brokers, seen *lookups) *member {
+	m := &member{brokers: b, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen}
+	m.evidence.AutoCommit = b.client.Config().Consumer.Offsets.AutoCommit.Enable
+	m.evidence.Library = b.apart
 	if o.Callbacks != nil {
 		// Timeout contains panics, enforces deadlines, and keeps the calls in order.
 		m.callbacks = callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger)

@@ -34,35 +34,34 @@ func (s *resumingSession) noteMove(p strategy.TopicPartition, move func(clamp, i
 	}
 }
 
-// noteAssigned notes the starts that OnAssign has set.
-func (s *resumingSession) noteAssigned(starts map[strategy.TopicPartition]callbacks.Offset) {
-	for p, start := range starts {
-		s.noteMove(p, clamp.mark, start.Offset)
-		s.noteMove(p, clamp.reset, start.Offset)
-	}
-}
-
 // fetchWanted returns the offsets at which Sarama tries to open the claims. It
 // leaves out those that start at Offsets.Initial.
 func (s *resumingSession) fetchWanted(
 	ctx context.Context, claims map[string][]int32,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
-	committed, err := s.group.brokers.committed(ctx, claims)
+	committed, err := s.brokers.committed(ctx, claims)
 	if err != nil {
 		return nil, fmt.Errorf("fetching committed offsets: %w", err)
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	wanted := map[strategy.TopicPartition]callbacks.Offset{}
 	for p := range callbacks.Each(partitionlist.FromMap(claims)) {
-		found := commitOf(committed, p)
-		found.Offset = s.claims[p].moves.apply(found.Offset)
-		if found.Offset >= 0 {
+		if found := s.wanted(p, committed); found.Offset >= 0 {
 			wanted[p] = found
 		}
 	}
 	return wanted, nil
+}
+
+// wanted returns a partition's commit, as OnAssign and Setup have moved it.
+func (s *resumingSession) wanted(
+	p strategy.TopicPartition, committed map[strategy.TopicPartition]callbacks.Offset,
+) callbacks.Offset {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := commitOf(committed, p)
+	found.Offset = s.claims[p].moves.apply(found.Offset)
+	return found
 }
 
 // checkClaim reports whether the handler may read a claim. It may not if Sarama
@@ -70,8 +69,8 @@ func (s *resumingSession) fetchWanted(
 // claim cannot seek, so checkClaim then moves the mark into the log, for the
 // next session.
 func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable bool, err error) {
-	p := strategy.TopicPartition{Topic: claim.Topic(), Partition: claim.Partition()}
-	log := s.group.lookups.of(p)
+	p := partitionOf(claim)
+	log := s.lookups.of(p)
 
 	// Sarama looks the log up a second time if it finds the offset out of range.
 	if claim.InitialOffset() != sarama.OffsetNewest || log.count < 2 {
@@ -86,11 +85,11 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 	}
 
 	wanted, ok := offsets[p]
-	if !ok || s.group.raise(p, wanted.Offset, log.start) >= log.end {
+	if !ok || s.raise(p, wanted.Offset, log.start) >= log.end {
 		return true, nil
 	}
 	s.own.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
-	s.group.mustCheck.Store(true)
+	s.mustCheck.Store(true)
 	return false, nil
 }
 
@@ -99,34 +98,30 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 // Setup may undo it, and each further partition would end another session.
 func (s *resumingSession) endSetup() {
 	s.setUp.Store(true)
-	if !s.group.mustCheck.Load() || len(s.claims) == 0 {
+	if !s.mustCheck.Load() || len(s.claims) == 0 {
 		return
 	}
 
 	ctx, cancel := context.WithTimeout(s.Context(), s.config.Consumer.Group.Session.Timeout)
 	defer cancel()
-	brokers := s.group.brokers
+	brokers := s.brokers
 	wanted, fetchErr := s.fetchWanted(ctx, s.own.Claims())
 	logStarts, listErr := brokers.listOffsets(ctx, brokers.withLeaders(slices.Collect(maps.Keys(wanted))), earliest)
 	err := cmp.Or(fetchErr, listErr)
 	if err != nil {
-		s.group.log.Warn("checking starts against the log failed; their claims will check them", "error", err)
+		s.log.Warn("checking starts against the log failed; their claims will check them", "error", err)
 	}
 
 	raised := false
 	for p, logStart := range logStarts {
-		if s.group.raise(p, wanted[p].Offset, logStart) > wanted[p].Offset {
-			s.own.MarkOffset(p.Topic, p.Partition, logStart, wanted[p].Metadata)
+		if s.raise(p, wanted[p].Offset, logStart) > wanted[p].Offset {
+			s.startAt(p, callbacks.Offset{Offset: logStart, Metadata: wanted[p].Metadata})
 			raised = true
 		}
 	}
 
 	// The check goes on while it finds any, or two members that do not commit
 	// would end each other's sessions for ever.
-	s.group.mustCheck.Store(raised || err != nil)
-
-	// A later commit of the marks could undo that of a transaction.
-	if raised && s.autoCommits() {
-		commitWithin(s.own, s.patience())
-	}
+	s.mustCheck.Store(raised || err != nil)
+	s.commitHanded()
 }

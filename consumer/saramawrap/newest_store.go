@@ -15,7 +15,8 @@ import (
 )
 
 // lookups remembers what Sarama has looked up to open a session's claims. A
-// claim's high watermark cannot serve, as the first fetch moves it.
+// claim's high watermark cannot serve, as the first fetch moves it. An attachment
+// does not see Sarama's lookups, so it notes its own.
 type lookups struct {
 	mu   sync.Mutex
 	logs map[strategy.TopicPartition]logRange
@@ -26,6 +27,8 @@ type logRange struct {
 	start, end int64
 	count      int // of lookups; each asks for the end, and then for the start
 }
+
+func newLookups() *lookups { return &lookups{logs: map[strategy.TopicPartition]logRange{}} }
 
 func (l *lookups) clear() {
 	l.mu.Lock()
@@ -47,6 +50,12 @@ func (l *lookups) note(p strategy.TopicPartition, at, offset int64) {
 	l.logs[p] = log
 }
 
+func (l *lookups) set(p strategy.TopicPartition, log logRange) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.logs[p] = log
+}
+
 func (l *lookups) of(p strategy.TopicPartition) logRange {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -55,21 +64,10 @@ func (l *lookups) of(p strategy.TopicPartition) logRange {
 
 func everyTopic(string) bool { return true }
 
-// storeAndCommit stores the starts without waiting for Sarama's next commit.
-func (s *resumingSession) storeAndCommit() {
-	s.store(everyTopic)
-
-	s.mu.Lock()
-	handed := s.handed
-	s.mu.Unlock()
-	if handed {
-		commitWithin(s.own, s.patience())
-	}
-}
-
 // store stores the pending starts of the selected topics, if the program
-// resumes in them. With automatic commits, it leaves the commit to Sarama.
+// resumes in them.
 func (s *resumingSession) store(selected func(topic string) bool) {
+	defer s.commitHanded()
 	if len(s.storable(selected)) == 0 {
 		return
 	}
@@ -82,7 +80,7 @@ func (s *resumingSession) store(selected func(topic string) bool) {
 
 	err := s.write(ctx, s.storable(selected))
 	if err != nil {
-		s.group.log.Warn("storing start offsets failed; the next owner may skip records", "error", err)
+		s.log.Warn("storing start offsets failed; the next owner may skip records", "error", err)
 	}
 }
 
@@ -105,7 +103,7 @@ func (s *resumingSession) isStorableLocked(p strategy.TopicPartition) bool {
 	return start.pending && (s.autoCommits() || start.halted || !start.hasRecords())
 }
 
-// write stores the starts that the group's offsets have not reached.
+// write stores the starts of partitions that have no commit.
 func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicPartition) error {
 	if len(parts) == 0 {
 		return nil
@@ -120,7 +118,7 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 		return nil
 	}
 	member := callbacks.Event{Member: s.MemberID(), Generation: s.GenerationID()}
-	failed, err := s.group.brokers.commit(ctx, member, starts)
+	failed, err := s.brokers.commit(ctx, member, starts)
 	if err != nil {
 		return err
 	}
@@ -140,7 +138,7 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 func (s *resumingSession) fetchTopics(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
-	brokers := s.group.brokers
+	brokers := s.brokers
 	found, err := ask(ctx, brokers, func(c *sarama.Broker) (map[strategy.TopicPartition]callbacks.Offset, error) {
 		topics := map[string][]int32{}
 		for _, p := range parts {
@@ -158,7 +156,7 @@ func (s *resumingSession) fetchTopics(
 	}
 
 	for p := range found {
-		s.group.evidence.note(p.Topic, resumes)
+		s.evidence.Committed(p.Topic)
 	}
 	return found, nil
 }
@@ -174,9 +172,9 @@ func (s *resumingSession) settle(
 	for _, p := range parts {
 		start := s.claims[p]
 		switch committed := commitOf(found, p).Offset; {
-		case committed == inTransaction, !s.isStorableLocked(p), s.group.evidence.signOf(p.Topic) == noSign:
+		case committed == inTransaction, !s.isStorableLocked(p), !s.evidence.Resumes(p.Topic):
 			// It stays pending.
-		case committed >= start.offset:
+		case committed >= 0:
 			start.pending = false
 		case s.autoCommits():
 			s.handLocked(p)

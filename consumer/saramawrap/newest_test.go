@@ -1,7 +1,6 @@
 package saramawrap_test
 
 import (
-	"context"
 	"log/slog"
 	"sync"
 	"testing"
@@ -85,57 +84,21 @@ func mark(s session, m message) error {
 	return nil
 }
 
-func TestStartsAreStoredOnEvidence(t *testing.T) {
-	interrupted := func(session, message) error { return context.Canceled }
-	for name, test := range map[string]struct {
-		manual bool
-		handle func(session, message) error
-		want   []int64
-	}{
-		"an error":              {handle: fail, want: []int64{5, 5}},
-		"an error, manual":      {handle: fail, manual: true, want: []int64{5, 5}},
-		"a mark":                {handle: mark, want: []int64{6, 5}},
-		"a mark, manual":        {handle: mark, manual: true, want: []int64{5, 5}},
-		"neither":               {handle: ignore, want: []int64{-1, -1}},
-		"neither, manual":       {handle: ignore, manual: true, want: []int64{-1, -1}},
-		"a cancellation of own": {handle: interrupted, want: []int64{5, 5}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t, 2, 5)
+// A program may exit as soon as it gets the error.
+func TestStartsAreStoredBeforeTheErrorIsReported(t *testing.T) {
+	r := newRig(t, 2, 5)
+	n := r.newcomer(true)
+	var checking sync.WaitGroup
 
-			r.newcomer(!test.manual).run(0, test.handle)
-
-			r.expectCommits(test.want...)
-		})
-	}
-}
-
-// A program may exit as soon as it gets the error, and crash before it commits.
-func TestStartsAreStoredBeforeTheProgramGoesOn(t *testing.T) {
-	t.Run("error", func(t *testing.T) {
-		r := newRig(t, 2, 5)
-		n := r.newcomer(true)
-		var checking sync.WaitGroup
-
-		n.run(0, func(session, message) error {
-			checking.Go(func() {
-				<-n.group.Errors()
-				r.expectCommits(5, 5)
-			})
-			return errStore
-		})
-
-		checking.Wait()
-	})
-
-	t.Run("manual mark", func(t *testing.T) {
-		r := newRig(t, 2, 5)
-		r.newcomer(false).run(0, func(s session, m message) error {
-			s.MarkMessage(m, "")
+	n.run(0, func(session, message) error {
+		checking.Go(func() {
+			<-n.group.Errors()
 			r.expectCommits(5, 5)
-			return nil
 		})
+		return errStore
 	})
+
+	checking.Wait()
 }
 
 func (r *rig) commitInTransaction(s session, m message) {

@@ -16,7 +16,7 @@ import (
 // checkTimeout limits how long a slow leader holds up the other partitions.
 const checkTimeout = 2 * time.Second
 
-var earliest = callbacks.Start{From: callbacks.FromEarliest}
+var earliest, latest = callbacks.Start{From: callbacks.FromEarliest}, callbacks.Start{From: callbacks.FromLatest}
 
 // raiseToLogStarts raises the offsets that retention has removed, as Sarama may
 // skip to the log's end. It returns the partitions that it could not check.

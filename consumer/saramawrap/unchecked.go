@@ -49,13 +49,6 @@ func (o *ownership) noteUnchecked(
 	}
 }
 
-func (o *ownership) isUnchecked(p strategy.TopicPartition) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	_, ok := o.unchecked[p]
-	return ok
-}
-
 func (o *ownership) noteChecked(p strategy.TopicPartition) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

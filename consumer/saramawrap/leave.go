@@ -1,0 +1,60 @@
+package saramawrap
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/IBM/sarama"
+)
+
+// leave takes a session's member out of the group, even a static one. Sarama
+// does that only in Close, which would wait for the session.
+func (m *member) leave(session sarama.ConsumerGroupSession) {
+	ctx, cancel := context.WithTimeout(context.Background(), m.brokers.client.Config().Consumer.Group.Session.Timeout)
+	defer cancel()
+
+	_, err := ask(ctx, m.brokers, func(coordinator *sarama.Broker) (*sarama.LeaveGroupResponse, error) {
+		request := &sarama.LeaveGroupRequest{GroupId: m.brokers.group, MemberId: session.MemberID()}
+		response, err := coordinator.LeaveGroup(request)
+		if err == nil && response.Err != sarama.ErrNoError {
+			err = response.Err
+		}
+		return response, err
+	})
+	if err != nil && !errors.Is(err, sarama.ErrUnknownMemberId) {
+		m.log.Error("leaving the group failed; the member's partitions are not read", "error", err)
+	}
+}
+
+// leaveIfStuck leaves the group if the wrapper has ended a session, and the
+// handler has not finished within the rebalance timeout. No rebalance has begun,
+// so the coordinator would keep the member for as long as Sarama's heartbeats go
+// on. Call stop after the handler's Cleanup. It waits for the request, so that
+// OnRevoke does not begin while the member is leaving.
+func (m *member) leaveIfStuck(ctx context.Context, session sarama.ConsumerGroupSession) (stop func()) {
+	finished, done := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(done)
+		select {
+		case <-finished:
+			return
+		case <-ctx.Done():
+		}
+		if cause := context.Cause(ctx); !errors.Is(cause, errReassign) && !errors.Is(cause, errSkipped) {
+			return
+		}
+
+		select {
+		case <-finished:
+		case <-time.After(m.brokers.client.Config().Consumer.Group.Rebalance.Timeout):
+			m.log.Error("a handler holds up a rebalance; leaving the group", "member", session.MemberID())
+			m.leave(session)
+		}
+	}()
+
+	return func() {
+		close(finished)
+		<-done
+	}
+}
