@@ -157,10 +157,10 @@ func (b Batch) Decode(pool *Pool) (r Records, allocated int, err error) {
 
 	r = Records{
 		raw: b[recordsAt:], left: int(int32At(b, countAt)), offset: int64At(b, 0),
-		time: max(-1, int64At(b, firstTimeAt)), appended: b.has(appendTimeBit),
+		time: int64At(b, firstTimeAt), appended: b.has(appendTimeBit),
 	}
 	if r.appended {
-		r.time = max(-1, int64At(b, maxTimeAt))
+		r.time = int64At(b, maxTimeAt)
 	}
 
 	if codec := sarama.CompressionCodec(b[attributesAt+1] & codecBits); codec != sarama.CompressionNone && r.left != 0 {

@@ -85,6 +85,24 @@ func TestDecodesAsFranzGo(t *testing.T) {
 	}
 }
 
+// Brokers accept negative timestamps, and franz-go writes them.
+func TestBatchMayBeginBefore1970(t *testing.T) {
+	r := rand.New(rand.NewPCG(15, 16))
+	for range 100 {
+		first := -r.Int64N(1 << (1 + r.IntN(42)))
+		second := r.Int64N(1<<42) - 1<<41
+		header := kmsg.RecordBatch{Magic: 2, FirstTimestamp: first, LastOffsetDelta: 1, NumRecords: 2}
+		set := encode(header, kmsg.Record{}, kmsg.Record{OffsetDelta: 1, TimestampDelta64: second - first})
+
+		got, err := decode(set)
+
+		want := []string{line(0, first, nil, nil), line(1, second, nil, nil)}
+		if err != nil || !slices.Equal(got, want) || !slices.Equal(got, franz(t, set)) {
+			t.Fatalf("decode() = %q, %v, want %q, as franz-go has %q", got, err, want, franz(t, set))
+		}
+	}
+}
+
 func TestCorrupt(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	change := func(b []byte, do func([]byte)) []byte { do(b); return b }
