@@ -162,6 +162,27 @@ func watchBatches(t *testing.T, c *embedded.Cluster, see func([]kmsg.RecordBatch
 	})
 }
 
+// Sarama misreads all records of a batch whose base timestamp is negative.
+func TestRecordBefore1970SpoilsNoOther(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		want := []int64{time.Date(1969, 7, 20, 20, 17, 0, 0, time.UTC).UnixMilli(), time.Now().UnixMilli(), -2}
+		c := startCluster(t, 1, len(want))
+
+		start(t, config(c, "a"), copyingTo(func(offset int64, m *sarama.ProducerMessage) {
+			m.Key, m.Timestamp = sarama.StringEncoder("same"), time.UnixMilli(want[offset])
+		}))
+		waitCommitted(t, c, 1, int64(len(want)))
+
+		var got []int64
+		for _, m := range readRecords(t, c.Addrs(), c.Config("reader"), sarama.ReadCommitted) {
+			got = append(got, m.Timestamp.UnixMilli())
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("Sarama reads the timestamps %d, want %d", got, want)
+		}
+	})
+}
+
 func TestLimitsOfARequest(t *testing.T) {
 	embeddedtest.Virtual(t, func(t *testing.T) {
 		const records = 200

@@ -66,6 +66,11 @@ func (e *Encoder) Add(record *kmsg.Record, unixMilli int64) {
 	b := &e.open
 	if b.NumRecords == 0 {
 		b.FirstTimestamp, b.MaxTimestamp = unixMilli, unixMilli
+		// Sarama would misread the whole batch if its base were before 1970. A
+		// delta may be negative, and -1 stands for no timestamp.
+		if unixMilli < -1 {
+			b.FirstTimestamp = 0
+		}
 	}
 	record.Length = 0
 	record.OffsetDelta, record.TimestampDelta64 = b.NumRecords, unixMilli-b.FirstTimestamp
