@@ -4,7 +4,9 @@ package transact_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,6 +24,8 @@ import (
 func TestKafkaLimits(t *testing.T) {
 	c := kafkatest.Start(t, kafkatest.Config{Properties: map[string]string{
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
+
+		"socket.request.max.bytes":       "1000000",
 		"quota.window.num":               "2",
 		"authorizer.class.name":          "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"allow.everyone.if.no.acl.found": "true",
@@ -79,7 +83,57 @@ func TestKafkaLimits(t *testing.T) {
 		awaitCommitted(t, begin(t, "quota", time.Second, allTo("quota")))
 	})
 	client.Create(t, "small", 1, "max.message.bytes=20000")
-	t.Run("large batch", func(t *testing.T) { awaitCommitted(t, begin(t, "batch", time.Minute, allTo("small"))) })
+	t.Run("large backlog", func(t *testing.T) {
+		const topics = 12
+		topic := func(n int64) string { return fmt.Sprint("backlog-", n%topics) }
+		for n := range int64(topics) {
+			client.Create(t, topic(n), 1, "max.message.bytes=20000")
+		}
+
+		awaitCommitted(t, begin(t, "backlog", time.Minute, func(offset int64, m *sarama.ProducerMessage) {
+			m.Topic = topic(offset)
+			pad(m, 5000)
+		}))
+
+		written := 0
+		for n := range int64(topics) {
+			written += len(readTopic(t, c.Addrs(), kafkatest.ClientConfig(), topic(n), sarama.ReadUncommitted))
+		}
+		if written != records {
+			t.Errorf("the logs have %d records, want %d and no aborted ones", written, records)
+		}
+	})
+	t.Run("invalid record", func(t *testing.T) {
+		client.Create(t, "compacted", 1, "cleanup.policy=compact")
+		cfg := realConfig(c.Addrs(), "invalid", "invalid")
+		cfg.Consumer.SessionTimeout, cfg.Consumer.Batch.MaxRecords = 10*time.Second, 1
+
+		err := start(t, cfg, copyingTo(func(offset int64, m *sarama.ProducerMessage) {
+			m.Topic = "compacted"
+			if offset != 399 {
+				m.Key = m.Value
+			}
+		})).Result()
+
+		failed, ok := errors.AsType[*transact.ProduceError](err)
+		if !ok || failed.First != 399 || !strings.Contains(err.Error(), "without key") {
+			t.Errorf("Run() = %v, want the broker's reason for the input at offset 399", err)
+		}
+	})
+	t.Run("before 1970", func(t *testing.T) {
+		client.Create(t, "old", 1)
+		millis := func(offset int64) int64 { return (offset - 10) * 1_000_000_000 }
+
+		awaitCommitted(t, begin(t, "old", time.Minute, func(offset int64, m *sarama.ProducerMessage) {
+			m.Topic, m.Timestamp = "old", time.UnixMilli(millis(offset))
+		}))
+
+		for offset, m := range readTopic(t, c.Addrs(), kafkatest.ClientConfig(), "old", sarama.ReadCommitted) {
+			if got, want := m.Timestamp.UnixMilli(), millis(int64(offset)); got != want {
+				t.Fatalf("Sarama reads the timestamp %d for record %d, want %d", got, offset, want)
+			}
+		}
+	})
 	t.Run("large record", func(t *testing.T) {
 		wantFatal(t, begin(t, "record", longTimeout, lastTo("small", 30_000)), "small", sarama.ErrMessageSizeTooLarge)
 	})

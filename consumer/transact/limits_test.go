@@ -5,7 +5,6 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -160,33 +159,6 @@ func testNotReadyWhileTransactionHangs(t *testing.T) {
 	resume()
 	waitCommitted(t, c, 1, 10)
 	a.awaitCaughtUp()
-}
-
-func TestWriteFailsForLargeBatch(t *testing.T) {
-	embeddedtest.Virtual(t, testWriteFailsForLargeBatch)
-}
-
-func testWriteFailsForLargeBatch(t *testing.T) {
-	const records = 1000
-	c := startCluster(t, 1, records)
-	var refused atomic.Bool
-	embeddedtest.Control(t, c.Fake(), kmsg.Produce, func(r kmsg.Request) (kmsg.Response, error, bool) {
-		c.Fake().KeepControl()
-		for _, p := range r.(*kmsg.ProduceRequest).Topics[0].Partitions {
-			if len(p.Records) > 10_000 {
-				refused.Store(true)
-				return produce(kerr.MessageTooLarge)(r), nil, true
-			}
-		}
-		return nil, nil, false
-	})
-	a := start(t, config(c, "a"), copyingTo(func(_ int64, m *sarama.ProducerMessage) { pad(m, 1000) }))
-	waitCommitted(t, c, 1, records)
-	a.closes()
-	once(t, c.Addrs(), c.Config("reader"), map[int32]int{0: records})
-	if !refused.Load() {
-		t.Error("no batch was too large")
-	}
 }
 
 func TestFatalErrorAbortsTransaction(t *testing.T) {

@@ -150,6 +150,14 @@ func read(t *testing.T, addrs []string, conf *sarama.Config, level sarama.Isolat
 // readRecords returns the visible output records, by partition and offset.
 func readRecords(
 	t *testing.T, addrs []string, conf *sarama.Config, level sarama.IsolationLevel,
+) []*sarama.ConsumerMessage {
+	t.Helper()
+	return readTopic(t, addrs, conf, out, level)
+}
+
+// readTopic is like readRecords, for any topic.
+func readTopic(
+	t *testing.T, addrs []string, conf *sarama.Config, topic string, level sarama.IsolationLevel,
 ) (records []*sarama.ConsumerMessage) {
 	t.Helper()
 	mark := last + rand.Text()
@@ -160,7 +168,7 @@ func readRecords(
 		t.Fatal(err)
 	}
 	defer client.Close()
-	partitions, err := client.Partitions(out)
+	partitions, err := client.Partitions(topic)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -170,9 +178,9 @@ func readRecords(
 	}
 	defer c.Close()
 	for _, n := range partitions {
-		end := &sarama.ProducerMessage{Topic: out, Partition: n, Value: sarama.StringEncoder(mark)}
+		end := &sarama.ProducerMessage{Topic: topic, Partition: n, Value: sarama.StringEncoder(mark)}
 		embeddedtest.Send(t, addrs, conf, end)
-		reader, err := c.ConsumePartition(out, n, sarama.OffsetOldest)
+		reader, err := c.ConsumePartition(topic, n, sarama.OffsetOldest)
 		if err != nil {
 			t.Fatal(err)
 		}
