@@ -2,7 +2,9 @@ package sqlstate
 
 import (
 	"context"
+	"errors"
 
+	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -72,7 +74,6 @@ func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, err
 	switch done.(type) {
 	case message:
 		if held.consumer != nil && !held.consumer.OneByOne() && !offsetstore.InDeadLetter(ctx) {
-			held.consumer.Fail(errMessage) // a Poll loop would retry forever
 			return nil, nil, errMessage
 		}
 	case delivered:
@@ -85,4 +86,21 @@ func (m *Member) writeOf(ctx context.Context, done Records) (*write, *claim, err
 		update.seekEpoch = held.consumer.SeekEpoch(held.partition)
 	}
 	return update, held, nil
+}
+
+// refuse returns an error of writeOf so that a Poll loop does not retry forever:
+// misuse ends the consumer, and a lost partition's batch is obsolete.
+func (m *Member) refuse(done Records, err error) error {
+	_, isDelivered := done.(delivered)
+	misused, fenced := errors.Is(err, callbacks.ErrMisconfigured), errors.Is(err, ErrFenced)
+	if fenced && !misused && isDelivered {
+		first, next := done.Offsets()
+		return obsolete{err, &StoredError{done.At(), first, next, first}}
+	}
+
+	// A Member without a first claim is fenced too, but may still get one.
+	if consumer := m.consumer.Load(); misused && !fenced && consumer != nil {
+		(*consumer).Fail(err)
+	}
+	return err
 }
