@@ -80,7 +80,7 @@ func TestFlushWaitsForCommit(t *testing.T) {
 			t.Fatal("flush returned during the transaction")
 		}
 		f.addPart(1) // flush does not wait for other partitions
-		f.settled()
+		f.advance(nil)
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
@@ -94,7 +94,7 @@ func TestFlushWakesCommitter(t *testing.T) {
 		f.addPart(0)
 		go func() {
 			f.nextAfter(0)
-			f.settled()
+			f.advance(nil)
 		}()
 		synctest.Wait()
 		if err := <-f.startReset(t.Context()); err != nil {

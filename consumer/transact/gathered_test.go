@@ -50,7 +50,7 @@ func testTerms(t *testing.T) {
 	if err := g.add(p); !errors.Is(err, errGone) {
 		t.Errorf("a handler that returns late: %v", err)
 	}
-	g.settled()
+	g.advance(nil)
 	g.drop([]strategy.TopicPartition{at})
 	failed, err = g.leave(t.Context(), list, true)
 	if err != nil || !failed[at] {
