@@ -114,11 +114,9 @@ func (s *Store) transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 			return err
 		}
 
-		timer := time.NewTimer(backoff - rand.N(backoff/5)) // jitter avoids a repeated conflict
 		select {
-		case <-timer.C:
+		case <-time.After(backoff - rand.N(backoff/5)): // jitter avoids a repeated conflict
 		case <-ctx.Done():
-			timer.Stop()
 			return errors.Join(err, context.Cause(ctx))
 		}
 	}
