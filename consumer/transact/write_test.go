@@ -56,12 +56,7 @@ func TestBacklogFitsIntoSmallRequests(t *testing.T) {
 			for n := range test.topics {
 				createOutput(t, admin, topic(n), 1, 1<<20)
 			}
-			var largest atomic.Int64
-			c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
-				size := len(kmsg.NewRequestFormatter().AppendRequest(nil, r, 0))
-				largest.Store(max(largest.Load(), int64(size)))
-				return nil, nil, false
-			})
+			largest := watchLargestRequest(c)
 
 			start(t, config(c, "a"), func(_ context.Context, _ *consumer.Batch, o *transact.Output) (err error) {
 				value := make(sarama.ByteEncoder, test.padding)
@@ -150,4 +145,40 @@ func TestRejectedRecordNamesItsInput(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestMaxRequestSizeReplacesTheLimit(t *testing.T) {
+	defer func(size int32) { sarama.MaxRequestSize = size }(sarama.MaxRequestSize)
+	for _, mostBytes := range []int32{200_000, 4 << 20} {
+		sarama.MaxRequestSize = mostBytes
+		embeddedtest.RunVirtual(t, fmt.Sprint(mostBytes), func(t *testing.T) {
+			const records = 1000
+			c := embeddedtest.Start(t, embedded.Options{},
+				embedded.Topic{Name: in, Partitions: 1, Records: []int{records}},
+				embedded.Topic{Name: out, Partitions: 12})
+			largest := watchLargestRequest(c)
+
+			a := start(t, config(c, "a"), copyingTo(func(_ int64, m *sarama.ProducerMessage) {
+				m.Key = nil
+				pad(m, 6000)
+			}))
+			waitCommitted(t, c, 1, records)
+			a.closes()
+
+			if got := int32(largest.Load()); got > mostBytes || got < mostBytes/2 {
+				t.Errorf("the largest request has %d bytes, want nearly %d", got, mostBytes)
+			}
+		})
+	}
+}
+
+// watchLargestRequest keeps the size of the largest Produce request.
+func watchLargestRequest(c *embedded.Cluster) *atomic.Int64 {
+	largest := new(atomic.Int64)
+	c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		size := len(kmsg.NewRequestFormatter().AppendRequest(nil, r, 0))
+		largest.Store(max(largest.Load(), int64(size)))
+		return nil, nil, false
+	})
+	return largest
 }
