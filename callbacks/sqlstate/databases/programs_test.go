@@ -42,6 +42,7 @@ var programs = []program{
 	{name: "RunBatches/last Message", run: inBatches((*instance).storeLast), refused: true},
 	{name: "Poll/Batch", run: inPolls((*instance).storeBatch, false)},
 	{name: "Poll/Batch without GiveBack", run: inPolls((*instance).storeBatch, true)},
+	{name: "Poll/Batch with retries", run: inPolls((*instance).storeRetrying, false)},
 	{name: "Poll/part as Span", run: inPolls((*instance).storePart, false), spans: true},
 	{name: "Poll/Span for each record", run: inPolls((*instance).storeOneByOne, false), spans: true},
 	{name: "Poll/last Message", run: inPolls((*instance).storeLast, false), refused: true},
@@ -143,6 +144,18 @@ type batchStore func(p *instance, ctx context.Context, b *consumer.Batch) error
 func (p *instance) storeBatch(ctx context.Context, b *consumer.Batch) error {
 	first, next := b.Offsets()
 	return p.store(ctx, b, first, next)
+}
+
+// storeRetrying retries every error but a StoredError or a BehindError, even once
+// the consumer has ended.
+func (p *instance) storeRetrying(ctx context.Context, b *consumer.Batch) error {
+	for {
+		err := p.storeBatch(ctx, b)
+		if _, givesBack := storedOffset(err); err == nil || givesBack {
+			return err
+		}
+		time.Sleep(backoff)
+	}
 }
 
 func (p *instance) storeLast(ctx context.Context, b *consumer.Batch) error {
