@@ -105,7 +105,6 @@ func (r *run) limits(problem *weighted.Problem) error {
 	}
 
 	problem.Limits = make([]int32, problem.Members)
-	r.expectEach(problem.Members)
 	for member := range problem.Limits {
 		limit, err := r.ofMember(r.limit, member)
 		if err != nil {
@@ -131,7 +130,6 @@ func (r *run) units(problem *weighted.Problem) error {
 
 	problem.Together = slices.Repeat([]int32{weighted.None}, r.table.Len())
 	unitOf := map[string]int32{}
-	r.expectClasses(r.together)
 	for topic := range r.table.Group.Topics {
 		err := r.eachClass(r.together, topic, func(class []int32) error {
 			class = slices.DeleteFunc(class, func(i int32) bool { return !r.isAssignable(i) })
@@ -204,7 +202,6 @@ func (r *run) eligibility(problem *weighted.Problem) error {
 	results := make([]verdict, count) // one per set of equivalent members
 	row := make([]uint64, words)
 	allEligible := true
-	r.expectPairs(r.eligible, kinds)
 	for topic := range r.table.Group.Topics {
 		subscribers := r.table.Subscribers(topic)
 		err := r.eachClass(r.eligible, topic, func(class []int32) error {

@@ -120,8 +120,6 @@
 //   - List elements are numbers, strings and booleans.
 //   - One evaluation takes at most 5 million steps, and one assignment by
 //     default 500 million. Evaluation also stops at the assignment's deadline.
-//     After 10 million steps, or as few as an eighth of them in loops with long
-//     bodies, a rule fails if it would exceed that budget at its rate so far.
 //     Past either limit, all later evaluations fail too.
 //   - Functions that could exhaust memory or are not deterministic, such as
 //     repeat, reduce and now, are unavailable.

@@ -139,7 +139,6 @@ func (r *run) capacities(problem *weighted.Problem) error {
 	members := r.table.Group.Members
 	capacities := make([]float64, len(members))
 	anyPositiveOrDraining := false
-	r.expectEach(len(members))
 	for m := range members {
 		capacity, err := r.ofMember(r.capacity, m)
 		if err != nil {
@@ -184,7 +183,6 @@ func (r *run) preferences(problem *weighted.Problem) error {
 	row := make([]int32, len(r.table.Group.Members))
 	key := make([]byte, 4*len(row))
 
-	r.expectPairs(r.prefer, kinds)
 	for topic := range r.table.Group.Topics {
 		subscribers := r.table.Subscribers(topic)
 		err := r.eachClass(r.prefer, topic, func(class []int32) error {

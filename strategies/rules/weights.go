@@ -21,7 +21,6 @@ func (r *run) weights(problem *weighted.Problem) error {
 
 	weights := make([]float64, r.table.Len())
 	var excluded []int32
-	r.expectClasses(r.weight)
 	for topic := range r.table.Group.Topics {
 		err := r.eachClass(r.weight, topic, func(class []int32) error {
 			weight, err := r.evaluator.Number(r.weight, &r.onPartition)

@@ -156,10 +156,6 @@ var refusals = []row{
 	{name: "refuse-endless-simulate", job: refusal, command: "simulate - <endless", want: "longer than|MiB"},
 	{name: "refuse-endless-replay", job: refusal, command: "replay - <endless", want: "longer than|MiB"},
 	{name: "refuse-endless-serve", job: refusal, command: "serve -s sticky <endless", want: "longer than|MiB"},
-	{name: "refuse-rule-steps", job: refusal, command: "assign -s $spec group.json", want: "step budget",
-		policy: rulesPolicy("costly", "name: costly\n"+
-			"eligible: |\n  count(group.hosts, hash(# + member.id) > partition.number) +\n"+
-			"  count(group.hosts, hash(member.id + # + partition.topic) > 0) >= 0")},
 	{name: "refuse-timing", job: refusal, want: "timings conflict",
 		command: "simulate --topics $topics --members $members --join 1 --protocol eager " +
 			"--timing revoke=10s,rebalance=1s"},
