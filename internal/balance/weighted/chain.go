@@ -56,8 +56,9 @@ func (s *solver) chain(giver int32, ceiling float64) bool {
 			seen[item.class] = true
 			unseen--
 
-			// The chain ends if a member can keep the item, and the lowest
-			// ratio wins. Otherwise each member may pass another item on.
+			// The chain ends if a member can keep the item within its limit,
+			// and the lowest ratio wins. Otherwise each member may pass another
+			// item on.
 			s.spend(len(s.classes.list(item.class)))
 			end, lowest := int32(None), ceiling
 			for _, receiver := range s.classes.list(item.class) {
@@ -65,7 +66,7 @@ func (s *solver) chain(giver int32, ceiling float64) bool {
 					continue
 				}
 				via[receiver] = hop{i, receiver}
-				if ratio := s.ratioWith(receiver, item.weight); ratio < lowest {
+				if ratio := s.ratioWith(receiver, item.weight); ratio < lowest && s.hasRoom(receiver, item.size) {
 					end, lowest = receiver, ratio
 				}
 				queue = append(queue, receiver)
