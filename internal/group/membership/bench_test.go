@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Frequent steps, such as heartbeats, must take constant time. Other steps must
@@ -64,6 +65,35 @@ func benchmarkCommitEach(b *testing.B, partitions int32) {
 
 		r.step(Replied{ID: inFlight.ID, Body: commitReply(wire.None)})
 		r.acceptCommits()
+	}
+}
+
+// BenchmarkCommitsDuringRevocation commits a kept partition again and again,
+// while a revoked one waits for a commit that is behind as many others.
+// ns/commit must not grow with their number.
+func BenchmarkCommitsDuringRevocation(b *testing.B) {
+	for _, commits := range []int64{8000, 32_000} {
+		b.Run(fmt.Sprintf("commits=%d", commits), func(b *testing.B) {
+			for b.Loop() {
+				r := newBenchRig(b, 2)
+				commit := func(partition int, offset int64) {
+					r.step(Commit{Offsets: []wire.Offset{{TopicPartition: r.partitions[partition], Offset: offset}}})
+				}
+				for offset := range commits / 2 {
+					commit(0, offset)
+				}
+				commit(1, 1)
+
+				r.sync = syncReply(b, []strategy.TopicPartitions{{Topic: benchTopic, Partitions: []int32{0}}})
+				r.step(Rejoin{Reason: "benchmark"})
+				r.completeRound(2)
+				r.step(CallbackDone{ID: r.out.Callback.ID})
+				for offset := commits / 2; offset < commits; offset++ {
+					commit(0, offset)
+				}
+			}
+			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(int64(b.N)*commits), "ns/commit")
+		})
 	}
 }
 

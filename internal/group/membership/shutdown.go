@@ -74,7 +74,9 @@ func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveSha
 // the remaining commits. It then also abandons the requests that would delay
 // leaving, and returns true.
 func (m *member) hurry() bool {
-	m.due()
+	if m.commits.mayBeStored {
+		m.due()
+	}
 	if m.leave.cutOff {
 		m.settleAll(wire.RequestTimedOut)
 	}
