@@ -3,7 +3,10 @@
 package cli
 
 import (
+	"io"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -123,4 +126,23 @@ func TestConsumeOnPrepare(t *testing.T) {
 			t.Errorf("the owner printed:\n%s\nand the new member:\n%s", owner, out)
 		}
 	})
+}
+
+// Through a pipe of the command's own, the hook would see no terminal, and
+// would fail if it left a process in the background.
+func TestHookGetsStandardErrorItself(t *testing.T) {
+	t.Parallel()
+	errs, err := os.Create(filepath.Join(t.TempDir(), "errors"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer errs.Close()
+	args := append(strings.Fields("consume g --brokers embedded --topics orders --count 1 --on-assign"),
+		"test -f /dev/fd/2")
+
+	code := Main(t.Context(), args, Streams{Out: io.Discard, Err: errs})
+
+	if code != exitOK {
+		t.Errorf("Main(%q) = %d, want %d", args, code, exitOK)
+	}
 }

@@ -44,39 +44,53 @@ const (
 const grace = 200 * time.Millisecond
 
 // Main runs assignctl and returns its exit code. args holds the arguments after
-// the program name. Main also returns when ctx is done, or on SIGINT or
-// SIGTERM. A command that does not stop at that point keeps running in the
-// background, so the caller should exit.
+// the program name. Main also returns when ctx is done, on SIGINT or SIGTERM,
+// or when an output stream is a closed pipe. A command that does not stop at
+// that point keeps running in the background, so the caller should exit.
 func Main(ctx context.Context, args []string, streams Streams) int {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	return runUntilInterrupt(ctx, stop, args, streams)
+	context.AfterFunc(ctx, stop) // a second interrupt ends the program at once
+
+	// SIGPIPE would kill the process before it cleans up. The signal cannot be
+	// the interrupt, as a broken connection raises it too. Child processes would
+	// inherit signal.Ignore.
+	pipes := make(chan os.Signal, 1)
+	signal.Notify(pipes, syscall.SIGPIPE)
+	defer signal.Stop(pipes)
+	return runUntilInterrupt(ctx, args, streams)
 }
 
-// runUntilInterrupt is [Main] without its signal handler, which cannot run on
-// virtual time. It calls stop when ctx ends.
-func runUntilInterrupt(ctx context.Context, stop func(), args []string, streams Streams) int {
+// runUntilInterrupt is [Main] without its signal handlers, which cannot run on
+// virtual time.
+func runUntilInterrupt(ctx context.Context, args []string, streams Streams) int {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	io := streams.internal()
 	io.Abort = abort
+	io.Out = iostreams.NewWriter(pipeWatcher{ctx: ctx, abort: abort, out: streams.Out})
+	io.Err = pipeWatcher{ctx: ctx, abort: abort, out: streams.Err}
 
 	done := make(chan error, 1)
 	go func() { done <- execute(ctx, args, io) }()
-	err := await(ctx, stop, done, io)
-	if stuck, ok := errors.AsType[*watchdog.StuckError](context.Cause(ctx)); ok {
+	err := await(ctx, done, io)
+
+	cause := context.Cause(ctx)
+	if stuck, ok := errors.AsType[*watchdog.StuckError](cause); ok {
 		err = stuck
+	}
+	if isClosedPipe(cause) {
+		err = errors.Join(err, cause) // a program that fails under "run" keeps its exit code
 	}
 	return report(err, streams)
 }
 
 // await returns the command's error, or that of ctx if the command outlasts it.
-func await(ctx context.Context, stop func(), done <-chan error, io *iostreams.Streams) error {
+func await(ctx context.Context, done <-chan error, io *iostreams.Streams) error {
 	select {
 	case err := <-done:
 		return err
 	case <-ctx.Done():
-		stop() // a second interrupt ends the program at once
 	}
 	select {
 	case err := <-done:
@@ -125,18 +139,4 @@ func report(err error, streams Streams) int {
 	}
 	fmt.Fprintf(streams.Err, "%s: %s\n", streams.name(), output.CleanText(plugin.Message(err)))
 	return code
-}
-
-// isClosedPipe says whether the output failed because nobody reads it any more.
-func isClosedPipe(err error) bool {
-	var write *iostreams.WriteError
-	if !errors.As(err, &write) {
-		return false
-	}
-	for _, closed := range closedPipe {
-		if errors.Is(write.Err, closed) {
-			return true
-		}
-	}
-	return false
 }

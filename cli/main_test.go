@@ -62,7 +62,7 @@ func TestMainInterrupted(t *testing.T) {
 			time.AfterFunc(20*time.Millisecond, cancel)
 			var out, errs bytes.Buffer
 			began := time.Now()
-			code := runUntilInterrupt(ctx, cancel, args, Streams{In: never{stop}, Out: &out, Err: &errs})
+			code := runUntilInterrupt(ctx, args, Streams{In: never{stop}, Out: &out, Err: &errs})
 			if code != exitInterrupted || out.Len() > 0 || errs.String() != "assignctl: interrupted\n" {
 				t.Errorf("%v: exit %d, printed %q and %q", args, code, out.String(), errs.String())
 			}

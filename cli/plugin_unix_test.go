@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -64,5 +65,32 @@ func hangUp(t *testing.T) {
 	t.Helper()
 	if err := syscall.Kill(os.Getpid(), syscall.SIGHUP); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestPluginsStopWhenThePipeCloses(t *testing.T) {
+	folder, temp := lockedPlugin(t, "even")
+	spec := "plugin:even?lock=" + filepath.Join(folder, "assignors.lock")
+	for _, args := range [][]string{
+		{"assign", "-s", spec},
+		{"serve", "-s", spec},
+		{"bench", "-s", spec, "-o", "csv"},
+		{"plugin", "test", filepath.Join(folder, "assignor-even")},
+		{"consume", "g", "--brokers", "embedded", "--topics", "orders", "-s", spec},
+	} {
+		cmd := exec.CommandContext(t.Context(), "assignctl", args...)
+		var errs printed
+		cmd.Stdin = strings.NewReader(`{"topics": {"orders": 3}, "members": [{"id": "a", "topics": ["orders"]}]}` + "\n")
+		cmd.Stdout = pipeWithoutReader(t)
+		cmd.Stderr = &errs
+
+		_ = cmd.Run() // ProcessState has the result
+
+		if code := cmd.ProcessState.ExitCode(); code != exitClosedPipe {
+			t.Errorf("%v: %v after %q, want exit status %d", args, cmd.ProcessState, errs.String(), exitClosedPipe)
+		}
+		if left := pluginRemains(temp, temp); len(left) > 0 {
+			t.Errorf("%v left %v behind, want nothing", args, left)
+		}
 	}
 }

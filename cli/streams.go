@@ -55,18 +55,19 @@ func programName(args []string) string {
 func (s *Streams) name() string { return cmp.Or(s.Name, "assignctl") }
 
 // internal converts s to the streams that commands use, resolving width and
-// colour.
+// colour. The caller sets Out and Err.
 func (s *Streams) internal() *iostreams.Streams {
 	getenv := s.Getenv
 	if getenv == nil {
 		getenv = func(string) string { return "" }
 	}
 	internal := &iostreams.Streams{
-		Name: s.name(), In: s.In, Out: iostreams.NewWriter(s.Out), Err: s.Err,
+		Name: s.name(), In: s.In,
 		InTerminal: s.InTerminal, OutTerminal: s.OutTerminal, ErrTerminal: s.ErrTerminal,
 		Width: columns(s.Width, getenv), Color: wantsColor(s.OutTerminal, getenv),
 		Merged: s.OutTerminal && s.ErrTerminal || sameFile(s.Out, s.Err),
 	}
+	internal.ErrFile, _ = s.Err.(*os.File)
 	if s.OutTerminal && getenv("TERM") != "dumb" {
 		internal.Size = func() (int, int) { return size(s.Out, internal.Width) }
 	}

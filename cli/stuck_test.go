@@ -67,7 +67,7 @@ func runSleeper(t *testing.T, command, argument string) (code int, stdout, stder
 		var out, errs strings.Builder
 		group := strings.NewReader(`{"topics": {"t": 3}, "members": [{"id": "a", "topics": ["t"]}]}`)
 		args := strings.Fields(command + " -s sleeper:" + argument)
-		code = runUntilInterrupt(t.Context(), func() {}, args, Streams{In: group, Out: &out, Err: &errs})
+		code = runUntilInterrupt(t.Context(), args, Streams{In: group, Out: &out, Err: &errs})
 		stdout = out.String()
 		stderr = errs.String()
 	})

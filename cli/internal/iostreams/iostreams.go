@@ -5,6 +5,7 @@ package iostreams
 import (
 	"bytes"
 	"io"
+	"os"
 	"sync/atomic"
 )
 
@@ -17,6 +18,8 @@ type Streams struct {
 	In  io.Reader
 	Out *Writer
 	Err io.Writer
+
+	ErrFile *os.File // the file that Err writes to, if any, for child processes
 
 	InTerminal  bool // In is a terminal
 	OutTerminal bool // Out is a terminal

@@ -12,6 +12,10 @@ The exit code of a member is 0 after an interrupt or --count records. It first
 hands its partitions over and leaves the group. A second interrupt ends it at
 once.
 
+If the reader of a pipe exits, as head does, the member leaves at its next write
+and exits with 141. It has committed all records that it wrote to the pipe, even
+those that the reader did not take. To commit exactly N records, use --count N.
+
 Other clients use a group if a member's client ID is not the default, or if the
 group is empty and this command has not marked all its offsets. It marks them
 when it gives partitions up, so after a kill it needs --commit too.

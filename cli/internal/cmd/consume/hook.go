@@ -28,16 +28,7 @@ type hook struct {
 	errors        io.Writer // receives the command's output
 }
 
-// shared returns a writer that several hooks can use at once. If w is an
-// *os.File, it is returned unchanged, so that a hook's command can detect a
-// terminal.
-func shared(w io.Writer) io.Writer {
-	if _, ok := w.(*os.File); ok {
-		return w
-	}
-	return &lockedWriter{w: w}
-}
-
+// A lockedWriter lets hooks and warnings write at the same time.
 type lockedWriter struct {
 	mu sync.Mutex
 	w  io.Writer

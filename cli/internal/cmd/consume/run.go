@@ -39,7 +39,7 @@ func run(ctx context.Context, o *options) error {
 	defer func() { _ = client.Close() }() // the consumer has connections of its own
 
 	member := &session{options: o, printer: printer{out: o.io.Out, json: o.format == output.JSON, now: time.Now}}
-	member.hookOutput = shared(o.io.Err)
+	member.errors = &lockedWriter{w: o.io.Err}
 	if !o.explain.none() {
 		member.asked = make(chan *consumer.RebalanceEnded, maxAsked)
 	}
@@ -95,9 +95,9 @@ type session struct {
 	records  atomic.Int64
 	failure  atomic.Pointer[error] // first output error
 
-	hookOutput io.Writer
-	ownGroup   bool // only this command uses the group
-	from       callbacks.Start
+	errors   io.Writer // standard error, for any goroutine
+	ownGroup bool      // only this command uses the group
+	from     callbacks.Start
 
 	assignors  []strategy.Assignor
 	inputs     diagnose.Inputs
@@ -300,7 +300,13 @@ func (s *session) Lost(ctx context.Context, l *callbacks.Loss) error {
 }
 
 func (s *session) hook(flag, command string) *hook {
-	return &hook{flag: flag, command: command, errors: s.hookOutput}
+	h := &hook{flag: flag, command: command, errors: s.errors}
+	// Behind a pipe, the command would see no terminal, and would fail if it
+	// left a process in the background.
+	if file := s.options.io.ErrFile; file != nil {
+		h.errors = file
+	}
+	return h
 }
 
 // observe prints warnings, and queues rebalances for explanation.

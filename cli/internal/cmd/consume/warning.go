@@ -103,7 +103,7 @@ func (s *session) warnOfSplit(a strategy.Assignor, d *consumer.Decision) {
 // warn prints a warning to standard error, unless it is empty.
 func (s *session) warn(text string) {
 	if text != "" {
-		fmt.Fprintf(s.hookOutput, "%s: %s\n", s.options.io.Name, output.CleanText(text))
+		fmt.Fprintf(s.errors, "%s: %s\n", s.options.io.Name, output.CleanText(text))
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 func TestUnassignedWarningNamesTheFailure(t *testing.T) {
 	var got strings.Builder
 	s := &session{
-		options:    &options{io: &iostreams.Streams{Name: "assignctl"}},
-		hookOutput: &got,
-		assignors:  []strategy.Assignor{sticky.Assignor{}},
+		options:   &options{io: &iostreams.Streams{Name: "assignctl"}},
+		errors:    &got,
+		assignors: []strategy.Assignor{sticky.Assignor{}},
 	}
 
 	s.warnOfPolicy(&consumer.RebalanceEnded{Assignor: "sticky", Decision: &consumer.Decision{

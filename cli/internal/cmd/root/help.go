@@ -27,6 +27,7 @@ func exitCodes() *cobra.Command {
        migrate, plugin verify or plugin test; or a doubt failed a check, or
        a run with --strict
   130  interrupted
+  141  the reader of the output, such as head, has closed the pipe
 
 After an error, standard output is empty, with these exceptions:
 
@@ -35,8 +36,9 @@ After an error, standard output is empty, with these exceptions:
   - An interrupted bench prints the runs that have finished.
   - If a rebalance does not finish, group describe still prints the members.
 
-If standard output is a pipe and the reader closes the pipe, the program exits
-silently. On systems without SIGPIPE, the exit code is then 141.`,
+A write to a closed pipe, on standard output or standard error, interrupts the
+command. It leaves its group, stops its plugins and exits silently. The command
+run keeps waiting for its program.`,
 	}
 }
 
