@@ -16,7 +16,7 @@ func TestLargeMemberJoinsManyCappedOnes(t *testing.T) {
 		p.Owner = append(p.Owner, min(partition/2, capped))
 	}
 
-	got := mustSolve(t, p, Options{Strict: true})
+	got := mustSolve(t, p, Options{})
 
 	if want := []int32{24, 24}; !slices.Equal(got.Counts[capped:], want) || got.Voluntary != 24 {
 		t.Errorf("Solve() = counts %v after %d moves, want %v for the large members after 24",
@@ -72,8 +72,8 @@ func TestManyCappedMembersReachTheOptimum(t *testing.T) {
 						seed, best, err, strict.Counts, p.describe())
 				}
 
-				// A step that gains less than DefaultGain is not taken.
-				most := slices.Max(strict.Counts)*(1000+2*DefaultGain)/1000 + 1
+				// A step that gains less than DefaultTolerance is not taken.
+				most := slices.Max(strict.Counts)*(1000+2*DefaultTolerance)/1000 + 1
 				if slices.Max(tolerant.Counts) > most {
 					t.Fatalf("seed %d: Solve() = counts %v by default, want at most %d each\n%s",
 						seed, tolerant.Counts, most, p.describe())

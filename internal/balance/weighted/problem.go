@@ -86,7 +86,8 @@ type Options struct {
 	Tolerance int32
 	// Gain is the smallest improvement worth a move, in thousandths of the
 	// target. Both a member's excess and the drop in its load must exceed it.
-	// Zero selects DefaultGain, and a negative value disables it.
+	// Zero selects DefaultGain, or none for equal weights under a limit. A negative
+	// value disables it.
 	Gain int32
 	// Noise is the independent measurement error of each weight, in
 	// thousandths. An excess or gain within the combined error is ignored. Zero

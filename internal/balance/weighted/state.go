@@ -180,14 +180,18 @@ func (o Options) settings(problem *Problem) settings {
 	}
 
 	// Equal weights are taken to be counts, which have no measurement error.
-	noise := int32(DefaultNoise)
+	// The exact solver asks no gain of their moves, and a limit must not change that.
+	noise, gain := int32(DefaultNoise), int32(DefaultGain)
 	if problem.uniform() {
 		noise = -1
+		if _, limited := problem.limits(); limited {
+			gain = -1
+		}
 	}
 
 	resolved := settings{
 		tolerance: fraction(o.Tolerance, DefaultTolerance),
-		gain:      fraction(o.Gain, DefaultGain),
+		gain:      fraction(o.Gain, gain),
 		noise:     fraction(o.Noise, noise),
 		maxMoves:  math.MaxInt64,
 		maxWeight: math.MaxInt64,
