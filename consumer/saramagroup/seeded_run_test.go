@@ -427,7 +427,7 @@ func (r *seededRun) dependsOnTiming(err error) bool {
 	}
 	_, wrapped := errors.AsType[*sarama.ConsumerError](err)
 	removed := errors.Is(err, sarama.ErrUnknownMemberId) || errors.Is(err, sarama.ErrIllegalGeneration)
-	return wrapped && removed && slices.ContainsFunc(r.rounds, evicts)
+	return wrapped && removed && slices.ContainsFunc(r.rounds, evicts) || r.mayReportDeniedLookup(err)
 }
 
 func isSeededNetworkError(err error) bool {

@@ -24,6 +24,18 @@ func (s *seededScript) mayNotSend(key kmsg.Key) bool {
 	return len(s.rounds) > 0 && slices.Contains(joining, key)
 }
 
+// The same row: a member that keeps its partitions may still be looking up their
+// leaders when a later round's Metadata is denied, and reports that for them. It
+// is left out unless another denial gives Sarama the same error.
+func (s *seededScript) mayReportDeniedLookup(err error) bool {
+	const denied = sarama.ErrTopicAuthorizationFailed
+	ofLookup := func(r seededRound) bool { return r.fault.lastsFor(kmsg.Metadata) }
+	ofOther := func(r seededRound) bool { return r.fault.code == denied && !ofLookup(r) }
+	_, ofPartition := errors.AsType[*sarama.ConsumerError](err)
+	return ofPartition && errors.Is(err, denied) &&
+		slices.ContainsFunc(s.rounds[1:], ofLookup) && !slices.ContainsFunc(s.rounds, ofOther)
+}
+
 // Row "Close during a join": Consume returns at once, without a session.
 func mayEndAClosedJoin(err error) bool {
 	return err == nil || errors.Is(err, sarama.ErrClosedConsumerGroup)
