@@ -25,6 +25,7 @@ func (p *producer) askAny[T any](ask func(context.Context, *transport.Conn) (T, 
 // send sends a request to one broker, once. Calls for different brokers may
 // overlap.
 func (p *producer) send[R kmsg.Response](addr string, request kmsg.Request) (response R, err error) {
+	_, reused := p.conns.Load(addr) // the broker may have closed it long ago
 	c, err := p.takeConn(addr)
 	if err != nil {
 		return response, err
@@ -45,6 +46,9 @@ func (p *producer) send[R kmsg.Response](addr string, request kmsg.Request) (res
 
 	c.Close()
 	p.watch.check(errConnTimedOut, began, err)
+	if records, ok := request.(*kmsg.ProduceRequest); ok && !reused {
+		p.noteFailedRequest(records)
+	}
 	if key == kmsg.TxnOffsetCommit || key == kmsg.EndTxn { // a late copy of any other request is harmless
 		p.unanswered = true
 	}

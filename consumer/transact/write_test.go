@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -46,7 +48,7 @@ func TestBacklogFitsIntoSmallRequests(t *testing.T) {
 	for name, test := range map[string]struct{ topics, records, padding int }{
 		"large records":    {topics: 1, records: 40, padding: 104_000},
 		"small records":    {topics: 3, records: 4000, padding: 1000},
-		"long topic names": {topics: 300, records: 600, padding: 1550},
+		"long topic names": {topics: 300, records: 900, padding: 1550},
 	} {
 		embeddedtest.RunVirtual(t, name, func(t *testing.T) {
 			const mostBytes = 1_000_000
@@ -56,7 +58,7 @@ func TestBacklogFitsIntoSmallRequests(t *testing.T) {
 			for n := range test.topics {
 				createOutput(t, admin, topic(n), 1, 1<<20)
 			}
-			largest := watchLargestRequest(c)
+			largest := watchLargestRequest(c, mostBytes)
 
 			start(t, config(c, "a"), func(_ context.Context, _ *consumer.Batch, o *transact.Output) (err error) {
 				value := make(sarama.ByteEncoder, test.padding)
@@ -147,16 +149,16 @@ func TestRejectedRecordNamesItsInput(t *testing.T) {
 	}
 }
 
-func TestMaxRequestSizeReplacesTheLimit(t *testing.T) {
+func TestMaxRequestSizeLowersTheLimit(t *testing.T) {
 	defer func(size int32) { sarama.MaxRequestSize = size }(sarama.MaxRequestSize)
 	for _, mostBytes := range []int32{200_000, 4 << 20} {
 		sarama.MaxRequestSize = mostBytes
-		embeddedtest.RunVirtual(t, fmt.Sprint(mostBytes), func(t *testing.T) {
+		embeddedtest.RunVirtual(t, strconv.Itoa(int(mostBytes)), func(t *testing.T) {
 			const records = 1000
 			c := embeddedtest.Start(t, embedded.Options{},
 				embedded.Topic{Name: in, Partitions: 1, Records: []int{records}},
 				embedded.Topic{Name: out, Partitions: 12})
-			largest := watchLargestRequest(c)
+			largest := watchLargestRequest(c, math.MaxInt)
 
 			a := start(t, config(c, "a"), copyingTo(func(_ int64, m *sarama.ProducerMessage) {
 				m.Key = nil
@@ -172,11 +174,40 @@ func TestMaxRequestSizeReplacesTheLimit(t *testing.T) {
 	}
 }
 
-// watchLargestRequest keeps the size of the largest Produce request.
-func watchLargestRequest(c *embedded.Cluster) *atomic.Int64 {
+// A broker closes idle connections, which says nothing about its limit.
+func TestRequestsStayLargeAfterABrokenConnection(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := embeddedtest.Start(t, embedded.Options{},
+			embedded.Topic{Name: in, Partitions: 1, Records: []int{1}}, embedded.Topic{Name: out, Partitions: 12})
+		start(t, config(c, "a"), copyingTo(func(_ int64, m *sarama.ProducerMessage) {
+			m.Key = nil
+			pad(m, 20_000)
+		}))
+		waitCommitted(t, c, 1, 1)
+		embeddedtest.Control(t, c.Fake(), kmsg.Produce, func(r kmsg.Request) (kmsg.Response, error, bool) {
+			return nil, io.EOF, r.(*kmsg.ProduceRequest).TransactionID != nil
+		})
+		producers := countRequests(c, kmsg.InitProducerID)
+
+		embeddedtest.Produce(t, c, in, 0, 400)
+		waitCommitted(t, c, 1, 401)
+
+		if got := producers.Load(); got != 0 {
+			t.Errorf("the session has made %d new producers, want none", got)
+		}
+	})
+}
+
+// watchLargestRequest keeps the size of the largest Produce request within the
+// limit. Like Kafka, it closes the connection after any other.
+func watchLargestRequest(c *embedded.Cluster, limit int) *atomic.Int64 {
 	largest := new(atomic.Int64)
 	c.Fake().ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.Fake().KeepControl()
 		size := len(kmsg.NewRequestFormatter().AppendRequest(nil, r, 0))
+		if size > limit {
+			return nil, io.EOF, true
+		}
 		largest.Store(max(largest.Load(), int64(size)))
 		return nil, nil, false
 	})
