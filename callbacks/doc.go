@@ -43,6 +43,7 @@
 //     one OnRevoke or OnLost. This holds even if OnAssign failed, the host is
 //     closed, its context is cancelled, or the coordinator fails. OnRevoke and
 //     OnLost are never called for a partition that was not passed to OnAssign.
+//     A [Funcs] without OnLost gets its call only if the handler returns.
 //  6. Only on change. A callback runs only when partitions were added or
 //     removed. To see every generation, register an observer with the host. If
 //     OnAssign fails, no record of its partitions is delivered. The host then

@@ -20,7 +20,8 @@ import (
 // and is dropped. Any other is reported as OnLost's.
 //
 // If a lost partition's handler is still running, that partition gets a call of
-// its own once the handler has returned, even after the consumer has ended.
+// its own once the handler has returned, even after the consumer has ended. So
+// only an OnLost can close what a handler is blocked on.
 //
 // With manual commits, a host refuses OnRevoke without OnLost. A state that is
 // saved at a loss would be ahead of the commit, and count its records twice.
@@ -63,7 +64,11 @@ func (f Funcs) Lost(ctx context.Context, l *Loss) error {
 
 	var idle []strategy.TopicPartition
 	for p := range Each(l.Removed) {
-		later := func() error { return f.revokeLost(ctx, l, []strategy.TopicPartition{p}) }
+		later := func(current []strategy.TopicPartitions) error {
+			late := *l
+			late.Current = current
+			return f.revokeLost(ctx, &late, []strategy.TopicPartition{p})
+		}
 		postponed := f.OnRevoke != nil && guard.Postpone(ctx, p, later)
 		if !postponed {
 			idle = append(idle, p)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -17,7 +18,7 @@ import (
 // would queue behind a handler that may never return.
 type postponed struct {
 	mu    sync.Mutex
-	calls map[strategy.TopicPartition][]func() error // has a key for each handler that outlasts its partition
+	calls map[strategy.TopicPartition][]guard.LateCall // has a key for each handler that outlasts its partition
 }
 
 var errPostponed = errors.New("it waits for the partition's last handler to return, and for OnRevoke")
@@ -41,7 +42,7 @@ func (m *Manager) HandlerRuns(p strategy.TopicPartition) (returned func()) {
 		delete(q.calls, p)
 		q.mu.Unlock()
 
-		loss := &callbacks.Loss{Removed: strategy.ByTopic([]strategy.TopicPartition{p})}
+		loss := &callbacks.Loss{Current: m.opts.Table.Owned(), Removed: strategy.ByTopic([]strategy.TopicPartition{p})}
 		for _, call := range calls {
 			ctx := context.WithValue(context.Background(), postponedKey{}, call)
 			ctx, cancel := context.WithTimeout(ctx, m.opts.RebalanceTimeout)
@@ -55,7 +56,7 @@ func (m *Manager) HandlerRuns(p strategy.TopicPartition) (returned func()) {
 }
 
 // add is the manager's guard.Postponer.
-func (q *postponed) add(p strategy.TopicPartition, call func() error) bool {
+func (q *postponed) add(p strategy.TopicPartition, call guard.LateCall) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	calls, running := q.calls[p]

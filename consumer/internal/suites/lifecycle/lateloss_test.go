@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // A slowProgram has no OnLost. Its first record ignores its context, and lasts
@@ -24,6 +26,7 @@ import (
 type slowProgram struct {
 	entered, release chan struct{}
 	first            sync.Once
+	current          atomic.Int32 // the size of Current in the last OnRevoke
 
 	mu    sync.Mutex
 	calls map[int32][]string // by partition
@@ -51,6 +54,7 @@ func (s *slowProgram) callbacks() callbacks.Callbacks {
 			for p := range callbacks.Each(r.Removed) {
 				s.note(p.Partition, "revoke")
 			}
+			s.current.Store(int32(strategy.Count(r.Current)))
 			return nil
 		},
 	})
@@ -157,6 +161,9 @@ func TestOnAssignWaitsForAPostponedOnRevoke(t *testing.T) {
 			close(s.release)
 			s.expect(t, "assign returned revoke assign", "assign revoke assign")
 			expectReady(a)
+			if got := s.current.Load(); got != 1 {
+				t.Errorf("the late OnRevoke has %d current partitions, want the one that came back meanwhile", got)
+			}
 		})
 	}
 }
