@@ -13,6 +13,11 @@ import (
 
 // Each partition has two records at the join, and gets a third during OnAssign.
 func TestAttachedSessionUnderNewestSkipsNothing(t *testing.T) {
+	t.Run("automatic", func(t *testing.T) { skipsNothing(t, true) })
+	t.Run("manual", func(t *testing.T) { skipsNothing(t, false) })
+}
+
+func skipsNothing(t *testing.T, autoCommit bool) {
 	r := newRig(t, 4, 2)
 	const (
 		uncommitted = iota
@@ -23,7 +28,7 @@ func TestAttachedSessionUnderNewestSkipsNothing(t *testing.T) {
 	r.commit(committed, 1, "")
 
 	s := attached(setup{})
-	s.adjust = func(c *sarama.Config) { c.Consumer.Offsets.Initial = sarama.OffsetNewest }
+	s.adjust = withDefaults(autoCommit).adjust
 	s.Callbacks = callbacks.Funcs{OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
 		for p := range int32(r.partitions) {
 			embeddedtest.Produce(t, r.cluster, r.name, p, 1)
@@ -44,7 +49,7 @@ func TestAttachedSessionUnderNewestSkipsNothing(t *testing.T) {
 		return maps.Equal(r.handled, want)
 	})
 	// The next session then starts there, even if the handler has marked nothing.
-	if got := r.committed(uncommitted).Offset; got != 2 {
-		t.Errorf("the stored start = %d, want 2", got)
+	if got := r.committed(uncommitted).Offset; (got == 2) != autoCommit {
+		t.Errorf("the stored start = %d, want 2 only with AutoCommit", got)
 	}
 }

@@ -39,10 +39,11 @@
 // A commit that retention has passed resumes at the log's start, and so does
 // such an offset that Setup chooses. A claim cannot seek, so the session ends
 // before the handler gets that claim. Consume returns nil, and the next session
-// has the records.
+// has the records. The other claims get Rebalance.Timeout to return, as after an
+// edit.
 //
-// In a cooperative group, these offsets behave as in Sarama. Only Wrap with
-// AutoCommit stores starts there, for the claims that Setup sees.
+// In a cooperative group, these offsets behave as in Sarama. Only Wrap sets
+// starts there, for the claims that Setup sees.
 //
 // # Callbacks
 //

@@ -191,10 +191,11 @@ func TestWhoResumes(t *testing.T) {
 		callbacks         callbacks.Callbacks
 		committed         bool // the group has a commit at the start of partition 0
 		automatic, manual []int64
+		wrapped           []int64 // replaces manual under Wrap
 	}{
 		"does nothing":             {automatic: none, manual: none},
 		"fails when it is closed":  {closed: errBroken, automatic: none, manual: none},
-		"fails on a record":        {handle: fail, automatic: starts, manual: starts},
+		"fails on a record":        {handle: fail, automatic: starts, manual: starts, wrapped: none},
 		"marks":                    {handle: mark, automatic: marked, manual: none},
 		"marks and commits":        {handle: markAndCommit, automatic: marked, manual: marked},
 		"commits in OnRevoke":      {callbacks: commitsInOnRevoke, automatic: marked, manual: marked},
@@ -210,6 +211,14 @@ func TestWhoResumes(t *testing.T) {
 					if test.committed {
 						p.commit(0, 5)
 					}
+					want := want
+					switch { // a library hides its failures, so AutoCommit decides
+					case p.host != "Wrap":
+					case mode == "automatic" && want[1] < 0:
+						want = starts
+					case mode == "manual" && test.wrapped != nil:
+						want = test.wrapped
+					}
 					stop := p.start()
 
 					p.send(0)
@@ -218,10 +227,6 @@ func TestWhoResumes(t *testing.T) {
 					}
 					stop()
 
-					if p.host == "Wrap" && mode == "automatic" && want[1] < 0 { // a library hides its failures
-						p.expectCommits(starts...)
-						return
-					}
 					p.expectCommits(want...)
 				})
 			})

@@ -14,8 +14,9 @@
 //     may never commit its marks.
 //   - ConsumeClaim panics, or returns an error while its claim is open. A later
 //     error may only say that the claim has ended.
-//   - A library runs the handler, and AutoCommit is on. A library retries a
-//     record without returning an error, so its failures do not show.
+//
+// A library retries a record without returning an error, so its failures do not
+// show. If one runs the handler, AutoCommit takes the place of the last two signs.
 package resume
 
 import "sync"
@@ -42,7 +43,7 @@ func (e *Evidence) Marked(topic string) bool { return e.note(topic, e.AutoCommit
 
 // Returned notes how ConsumeClaim has ended, and reports whether that counts.
 func (e *Evidence) Returned(topic string, err error, open, panicked bool) bool {
-	return e.note(topic, panicked || err != nil && open)
+	return e.note(topic, !e.Library && (panicked || err != nil && open))
 }
 
 func (e *Evidence) note(topic string, counts bool) bool {
