@@ -68,7 +68,7 @@ func benchmarkCommitEach(b *testing.B, partitions int32) {
 	}
 }
 
-// BenchmarkCommitsDuringRevocation commits a kept partition again and again,
+// BenchmarkCommitsDuringRevocation commits a kept partition repeatedly,
 // while a revoked one waits for a commit that is behind as many others.
 // ns/commit must not grow with their number.
 func BenchmarkCommitsDuringRevocation(b *testing.B) {
