@@ -50,11 +50,17 @@ func (r *rota) busyQueues(takes time.Duration) (queues []*rig) {
 	return queues
 }
 
+// open opens queues at once. A worker that began meanwhile would give the first
+// queue its second turn before the last has had one.
 func open(queues ...*rig) {
+	pool := queues[0].pool
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
 	for _, q := range queues {
 		q.closed.Store(false)
-		q.Wake()
+		q.enlist()
 	}
+	pool.wake()
 }
 
 // after returns the order of all calls, once the given time has passed.
