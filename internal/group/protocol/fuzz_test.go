@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"os"
@@ -306,8 +307,10 @@ func lead(t *testing.T, j *Join) {
 		switch heard := j.checksums[i]; {
 		case j.name == StickyName:
 			want.UserData, _ = AppendSticky(nil, want.Partitions, 9)
+		case heard != 0 && j.Conversions[i].DropsChecksum(&j.Members[i]):
+			continue // the tests of Conversion have the forms without a checksum
 		case heard != 0:
-			u := UserData{Checksum: heard}
+			u := UserData{Checksum: heard, Conversion: cmp.Or(j.Conversions[i], ConversionUnstated)}
 			want.UserData, _ = u.AppendBinary(nil)
 		}
 		if raw, err := want.AppendBinary(nil); err != nil || !bytes.Equal(raw, out[i].Assignment) {
