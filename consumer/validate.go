@@ -62,7 +62,7 @@ func (c *Config) validate() error {
 	// assignor uses load signals.
 	c.RebalanceTimeout = cmp.Or(c.RebalanceTimeout, defaultRebalanceTimeout)
 	c.checkLoad()
-	errs = append(errs, c.Signals.validate(c.RebalanceTimeout, c.usesLoad))
+	errs = append(errs, c.validateSignals())
 	c.HeartbeatInterval = cmp.Or(c.HeartbeatInterval, c.defaultHeartbeat())
 	errs = append(errs, c.checkDurations(true)...)
 

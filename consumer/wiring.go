@@ -22,6 +22,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/handover"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/owner"
 	"github.com/assignkit/assignkit/strategy"
@@ -145,13 +146,12 @@ func (m *member) wireTopics() {
 func (m *member) wirePlanner() {
 	opts := leader.Options{
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
-		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals.options(),
+		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals, UserData: m.cfg.extension.UserData,
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
-		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.SignalsChanged, Recovered: m.loop.AssignorRecovered,
-		PolicyChanged: m.loop.PolicyChanged,
+		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.RejoinIfStable,
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
-			SignalMissing:  func(e leader.MissingSignal) { m.observe(SignalMissing(e)) },
+			SignalMissing:  func(e host.MissingSignal) { m.observe(SignalMissing(e)) },
 			SignalTrouble:  func(signal string, err error) { m.observe(SignalTrouble{Signal: signal, Err: err}) },
 		},
 	}

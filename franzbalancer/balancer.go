@@ -8,16 +8,15 @@
 //
 // # Limits
 //
-// The assignor gets no measurements, such as lag. The group uses the classic
-// protocol, because under KIP-848 only the broker assigns partitions.
+// The group uses the classic protocol, because under KIP-848 only the broker
+// assigns partitions. [New] refuses an assignor that needs load signals.
 //
-// If you pass the balancer to [kgo.WithHooks], the balancer can start
-// rebalances. It does so when a static member restarts with different settings,
-// and when a failed assignor works again. Without the hook, the balancer only
-// logs a warning in these cases, and a [strategy.Notifier] gets no group,
-// member id or generation. With the hook, the leader also applies an edited rules
-// file or a reloaded plugin; without it, they wait for the next rebalance.
-// With the hook, every member also tries edited rules on the group, and keeps its
+// Without [kgo.WithHooks], the balancer can neither reach the brokers nor start
+// a rebalance. The assignor then gets no lag or rate, and a [strategy.Notifier]
+// no group, member id or generation. Edits, new signal values, a static member's
+// new settings and an assignor that works again wait for the next rebalance.
+//
+// With the hook, every member tries edited rules on the group, and keeps its
 // old rules if the edit fails or would leave partitions unread. A follower sends
 // a DescribeGroups request for that.
 package franzbalancer
@@ -29,8 +28,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -42,6 +43,9 @@ type Options struct {
 	// Capacity is this member's share of the work, relative to other members.
 	// The default is 1.
 	Capacity int32
+	// Signals configures how the leader measures lag, rate and the application's
+	// own signals, if the assignor uses any.
+	Signals strategy.Signals
 	// Timeout limits the time for an assignment, fallbacks included. If it is
 	// 0, each assignor gets 5 s, or the Timeout of its
 	// [strategy.FallbackAssignor]. Keep it well below [kgo.SessionTimeout]:
@@ -83,19 +87,25 @@ type Report struct {
 // assignor named "sticky", because Kafka's user data format for that name
 // cannot carry them.
 func New(a strategy.Assignor, o Options) (kgo.GroupBalancer, error) {
-	host, err := adapter.New(a, adapter.Options{
+	if err := signals.Complete(&o.Signals, "franzbalancer", defaultRebalanceTimeout); err != nil {
+		return nil, err
+	}
+	adapter, err := host.NewAdapter(a, host.AdapterOptions{
 		Labels: o.Labels, Capacity: o.Capacity, Timeout: o.Timeout, Logger: o.Logger, Conversion: o.Conversion,
-		Fix: "pass the balancer to kgo.WithHooks too",
+		Fix: "pass the balancer to kgo.WithHooks too", Signals: &o.Signals,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("franzbalancer: %w", err)
 	}
-	host.StartPlugins()
-	return &balancer{host: host, onReport: o.OnReport}, nil
+	adapter.Start()
+	return &balancer{host: adapter, onReport: o.OnReport}, nil
 }
 
+// defaultRebalanceTimeout is franz-go's. The client's own is not known in New.
+const defaultRebalanceTimeout = time.Minute
+
 type balancer struct {
-	host     *adapter.Host
+	host     *host.Adapter
 	onReport func(Report)
 }
 
@@ -108,7 +118,7 @@ func (b *balancer) IsCooperative() bool { return b.host.Cooperative() }
 func (b *balancer) JoinGroupMetadata(topics []string, owned map[string][]int32, generation int32) []byte {
 	b.host.SetGeneration(generation) // ParseSyncAssignment does not get the generation
 	s := protocol.Subscription{
-		Version: protocol.Newest, Topics: topics, UserData: b.host.UserData(topics),
+		Version: protocol.Newest, Topics: topics, UserData: b.host.JoinData(host.Joining{Topics: topics}),
 		Owned: partitionlist.FromMap(owned), Generation: generation,
 	}
 	data, err := s.AppendBinary(nil)
@@ -135,7 +145,9 @@ func (b *balancer) ParseSyncAssignment(data []byte) (map[string][]int32, error) 
 
 // OnNewClient implements [kgo.HookNewClient].
 func (b *balancer) OnNewClient(cl *kgo.Client) {
-	c := &adapter.Client{Context: cl.Context(), Member: cl.GroupMetadata, Rebalance: cl.ForceRebalance}
+	c := &host.Client{Context: cl.Context(), Member: cl.GroupMetadata}
+	c.Rebalance = func(membership.Cause, string) { cl.ForceRebalance() }
+	c.Connect = func() (host.Cluster, error) { return cluster{client: cl, group: c.Group}, nil }
 	c.Group, _ = cl.OptValue(kgo.ConsumerGroup).(string)
 	c.Rack, _ = cl.OptValue(kgo.Rack).(string)
 	instance, _ := cl.OptValue(kgo.InstanceID).(string)

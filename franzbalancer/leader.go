@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -28,11 +28,11 @@ func (b *balancer) MemberBalancer(
 	clean := make([]kmsg.JoinGroupResponseMember, len(join.Members))
 	for i, m := range join.Members {
 		s := protocol.Subscription{Version: protocol.Newest, Topics: m.Topics, Owned: m.Owned, Rack: m.Rack}
-		encoded, err := adapter.JoinMember(m.ID, m.InstanceID, s)
+		encoded, err := s.AppendBinary(nil)
 		if err != nil {
-			return nil, nil, fmt.Errorf("franzbalancer: %w", err)
+			return nil, nil, fmt.Errorf("franzbalancer: the metadata of member %q: %w", m.ID, err)
 		}
-		clean[i] = kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: encoded.Metadata}
+		clean[i] = kmsg.JoinGroupResponseMember{MemberID: m.ID, ProtocolMetadata: encoded}
 	}
 	cb, err := kgo.NewConsumerBalancer(round{b, join}, clean)
 	if err != nil {
@@ -57,12 +57,11 @@ type round struct {
 
 func (r round) Balance(cb *kgo.ConsumerBalancer, counts map[string]int32) kgo.IntoSyncAssignment {
 	info := cb.Info()
-	result, err := r.host.Assign(context.Background(), r.join, adapter.Round{
-		Group: info.Group, Generation: info.Generation, Leader: info.LeaderID, Topics: r.topics(cb, counts),
-	})
+	group := r.join.Group(info.Group, info.Generation, info.LeaderID, r.topics(cb, counts))
+	result, err := r.host.Assign(context.Background(), host.Request{Join: r.join, Group: group})
 	var encoded []protocol.MemberAssignment
 	if err == nil {
-		encoded, err = result.Encode()
+		encoded, err = r.host.Encode(result)
 	}
 	if err != nil {
 		cb.SetError(fmt.Errorf("franzbalancer: %w", err))
@@ -94,7 +93,7 @@ func (r round) topics(cb *kgo.ConsumerBalancer, counts map[string]int32) []strat
 			continue // the topic does not exist
 		}
 		for _, p := range cached[name].Partitions {
-			adapter.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
+			host.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
 		}
 		if leaders := cb.PartitionRacks()[name]; len(cached[name].Partitions) == 0 && len(leaders) > 0 {
 			r.host.Logger().Warn("franz-go has evicted a topic's replicas from its cache; using the leaders' racks",

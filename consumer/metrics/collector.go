@@ -4,24 +4,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 	"github.com/assignkit/assignkit/consumer/internal/readiness"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/strategy"
 )
-
-// prefix begins the names of all metrics.
-const prefix = "assignkit_consumer_"
-
-// errNoGroup fails the registration of a collector that has no group.
-var errNoGroup = errors.New("metrics: no group name; set Config.Group to the consumer's group ID")
 
 // Config sets the group and client labels of all metrics.
 type Config struct {
@@ -59,9 +54,8 @@ type Collector struct {
 // [prometheus.AlreadyRegisteredError] if a collector with the same group and
 // client is already registered.
 func New(cfg Config) *Collector {
-	cfg.Group = strings.ToValidUTF8(cfg.Group, "\uFFFD")
-	cfg.Client = strings.ToValidUTF8(cfg.Client, "\uFFFD")
-	labels := prometheus.Labels{"group": cfg.Group, "client": cfg.Client}
+	cfg.Group = groupmetrics.Text(cfg.Group)
+	labels := groupmetrics.NewLabels(cfg.Group, cfg.Client)
 	return &Collector{cfg: cfg, events: newEvents(labels), gauges: newGauges(labels), load: newLoadGauges(labels)}
 }
 
@@ -74,7 +68,7 @@ func (m *Collector) Watch(c Watched) error {
 		return errors.New("metrics: Watch called with a nil consumer")
 	}
 	_, reads := c.(*consumer.Reader)
-	if group := strings.ToValidUTF8(c.Stats().Group, "\uFFFD"); group != m.cfg.Group && (group != "" || !reads) {
+	if group := groupmetrics.Text(c.Stats().Group); group != m.cfg.Group && (group != "" || !reads) {
 		return fmt.Errorf("metrics: the consumer's group %q does not match Config.Group %q", group, m.cfg.Group)
 	}
 	m.mu.Lock()
@@ -97,7 +91,7 @@ func runs(c Watched) bool {
 // Describe implements [prometheus.Collector].
 func (m *Collector) Describe(out chan<- *prometheus.Desc) {
 	if m.cfg.Group == "" {
-		out <- prometheus.NewInvalidDesc(errNoGroup)
+		out <- prometheus.NewInvalidDesc(groupmetrics.ErrNoGroup)
 		return
 	}
 	m.events.describe(out)
@@ -138,6 +132,7 @@ func (m *Collector) show(out chan<- prometheus.Metric, s *consumer.Stats, states
 	moved := m.progress // the map is never modified, so it is safe to read after Unlock
 	m.mu.Unlock()
 	m.gauges.collect(out, s, states, moved, now)
+	m.events.group.CollectPolicy(out, (*edit.Status)(s.Policy))
 	m.load.collect(out, s.Load)
 }
 

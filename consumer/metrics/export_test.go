@@ -6,10 +6,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 )
 
 // Reasons lists the values of the "reason" label.
-var Reasons = causeValues
+var Reasons = groupmetrics.Reasons()
 
 // At is a collector with fixed statistics and a fixed time.
 type At struct {

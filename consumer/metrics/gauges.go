@@ -4,12 +4,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -18,13 +18,11 @@ import (
 type gauges struct {
 	assigned, state                                                 *prometheus.Desc
 	lag, position, uncommitted, lastProgress, lastFetched, buffered *prometheus.Desc
-	policy, policyRejected, oldestAge, trialFailed                  *prometheus.Desc
+	oldestAge, trialFailed                                          *prometheus.Desc
 }
 
-func newGauges(labels prometheus.Labels) gauges {
-	desc := func(name, help string, by ...string) *prometheus.Desc {
-		return prometheus.NewDesc(prefix+name, help, by, labels)
-	}
+func newGauges(labels groupmetrics.Labels) gauges {
+	desc := labels.Desc
 	return gauges{
 		assigned: desc("assigned_partitions", "Partitions that the member owns, per subscribed topic.", "topic"),
 		state:    desc("member_state", "1 for the member's current state, 0 for all other states.", "state"),
@@ -44,10 +42,6 @@ func newGauges(labels prometheus.Labels) gauges {
 		oldestAge: desc("oldest_record_age_seconds",
 			"Age of the partition's first waiting record, by its timestamp; 0 if none waits.", "topic", "partition"),
 		trialFailed: desc("trial_failed", "1 from a failed trial of the member's revision until the member is proven."),
-		policy: desc("policy_info", "1, with the version of the member's rules or plugin. "+
-			"The leader also names the version that decided.", "version", "decided"),
-		policyRejected: desc("policy_rejected",
-			"1 while the latest rules or plugin are refused or rejected, fail, or leave partitions unread."),
 	}
 }
 
@@ -57,8 +51,6 @@ func (g *gauges) describe(out chan<- *prometheus.Desc) {
 	}
 	out <- g.oldestAge
 	out <- g.trialFailed
-	out <- g.policy
-	out <- g.policyRejected
 }
 
 func (g *gauges) collect(
@@ -75,20 +67,16 @@ func (g *gauges) collect(
 	}
 
 	for _, state := range states {
-		gauge(g.state, oneIf(state == stats.State), state)
+		gauge(g.state, groupmetrics.OneIf(state == stats.State), state)
 	}
 	if stats.Revision != "" {
-		gauge(g.trialFailed, oneIf(stats.TrialFailed))
-	}
-	if p := stats.Policy; p != nil {
-		gauge(g.policy, 1, label(p.Version), label(p.Decided))
-		gauge(g.policyRejected, oneIf(p.Err != nil))
+		gauge(g.trialFailed, groupmetrics.OneIf(stats.TrialFailed))
 	}
 
 	// An unknown value gets no series, as a zero would look like a measurement.
 	for i := range stats.Partitions {
 		part := &stats.Partitions[i]
-		topic := label(part.Partition.Topic)
+		topic := groupmetrics.Text(part.Partition.Topic)
 		partition := strconv.Itoa(int(part.Partition.Partition))
 
 		if lag, known := part.Lag(); known {
@@ -111,13 +99,6 @@ func (g *gauges) collect(
 		}
 		gauge(g.buffered, float64(part.Buffered), topic, partition)
 	}
-}
-
-func oneIf(is bool) float64 {
-	if is {
-		return 1
-	}
-	return 0
 }
 
 // oldestAge is never negative, although a producer's clock may be ahead.
@@ -157,16 +138,12 @@ func allStates() (list []string) {
 func perTopic(s *consumer.Stats) map[string]int {
 	assigned := map[string]int{}
 	for _, topic := range s.Topics {
-		assigned[label(topic)] = 0
+		assigned[groupmetrics.Text(topic)] = 0
 	}
 	for _, tp := range s.Owned {
-		assigned[label(tp.Topic)] += len(tp.Partitions)
+		assigned[groupmetrics.Text(tp.Topic)] += len(tp.Partitions)
 	}
 	return assigned
 }
-
-// label converts a topic name to a label value, which must be valid UTF-8.
-// Names that Kafka allows are unchanged.
-func label(topic string) string { return strings.ToValidUTF8(topic, "\uFFFD") }
 
 func timestamp(t time.Time) float64 { return float64(t.UnixMilli()) / 1000 }

@@ -7,15 +7,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 )
 
 // loadGauges exist only for a member that measures its load.
 type loadGauges struct{ utilisation, slowdown, needed, share, tooHot *prometheus.Desc }
 
-func newLoadGauges(labels prometheus.Labels) loadGauges {
-	desc := func(name, help string, by ...string) *prometheus.Desc {
-		return prometheus.NewDesc(prefix+name, help, by, labels)
-	}
+func newLoadGauges(labels groupmetrics.Labels) loadGauges {
+	desc := labels.Desc
 	return loadGauges{
 		utilisation: desc("utilisation", "Work that arrives, as a share of what the member can do."),
 		slowdown:    desc("slowdown", "How many times slower the member's handler is than it was."),
@@ -49,7 +48,7 @@ func (g *loadGauges) collect(out chan<- prometheus.Metric, s *consumer.LoadStats
 		gauge(g.needed, s.MembersNeeded)
 	}
 	for _, p := range s.Partitions {
-		topic := label(p.Partition.Topic)
+		topic := groupmetrics.Text(p.Partition.Topic)
 		partition := strconv.Itoa(int(p.Partition.Partition))
 		hot := 0.0
 		if p.TooHot {

@@ -32,6 +32,9 @@ type Group interface {
 	// Ready is like [consumer.Consumer.Ready]. It returns
 	// [consumer.ErrNotRunning] while no member runs.
 	Ready() error
+	// Rejoin is like [consumer.Consumer.Rejoin]. It returns
+	// [consumer.ErrNotRunning] while no member runs.
+	Rejoin(reason string) error
 }
 
 // NewConsumerGroup replaces [sarama.NewConsumerGroup].
@@ -235,6 +238,13 @@ func (g *group) Ready() error {
 		return consumer.ErrNotRunning
 	}
 	return m.consumer.Ready()
+}
+
+func (g *group) Rejoin(reason string) error {
+	if m := g.latest.Load(); m != nil {
+		return m.consumer.Rejoin(reason)
+	}
+	return consumer.ErrNotRunning
 }
 
 func (g *group) Pause(partitions map[string][]int32)  { g.pause(in(partitions)) }

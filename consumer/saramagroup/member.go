@@ -62,7 +62,7 @@ func (g *group) join(topics []string) error {
 		}
 	})
 
-	joined, err := newMember(config)
+	joined, err := newMember(config, g.settings.sarama.Consumer.Group.Member.UserData)
 	if err != nil {
 		return err
 	}
@@ -90,8 +90,8 @@ func (g *group) join(topics []string) error {
 }
 
 // newMember returns a member whose consumer follows Sarama's rules.
-func newMember(config consumer.Config) (*member, error) {
-	c, err := extension.New(consumer.New, config, extension.Options{DropIn: true})
+func newMember(config consumer.Config, userData []byte) (*member, error) {
+	c, err := extension.New(consumer.New, config, extension.Options{DropIn: true, UserData: userData})
 	if err != nil {
 		return nil, err
 	}

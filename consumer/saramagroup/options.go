@@ -166,6 +166,6 @@ func (o *Options) consumerConfig(groupID string, config *sarama.Config) (consume
 	probe := cfg
 	probe.Brokers = []string{"localhost:9092"}
 	probe.Topics = []string{"topic"}
-	_, err := newMember(probe) // this call only validates the configuration, and opens no connection
+	_, err := newMember(probe, nil) // this call only validates the configuration, and opens no connection
 	return cfg, err
 }

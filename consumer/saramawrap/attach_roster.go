@@ -54,6 +54,7 @@ type roster struct {
 	unsure     bool      // the only assignment so far is a follower's
 	ending     bool      // the generation is ending, or is meant to
 	requested  bool      // an assignor waits for a join with new user data
+	asking     bool      // joins have served such a request since the last assignment
 }
 
 // noteAssignment adds a receipt in place of the earlier ones for its topics.
@@ -65,6 +66,7 @@ func (r *roster) noteAssignment(got receipt) {
 	if got.Generation != r.generation {
 		r.generation = got.Generation
 		r.ending = r.requested
+		r.asking = false
 	}
 	if len(got.Partitions) == 0 {
 		return
@@ -132,11 +134,21 @@ func (r *roster) noteRequest() {
 	r.ending = true
 }
 
-// noteServed notes a join with new user data, which starts a rebalance.
-func (r *roster) noteServed() {
+// noteServed notes a join with new user data, which starts a rebalance. It
+// reports whether that rebalance was requested.
+func (r *roster) noteServed() (asked bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.asking = r.asking || r.requested
 	r.requested = false
+	return r.asking
+}
+
+// forgetBefore drops the receipts of earlier generations.
+func (r *roster) forgetBefore(generation int32) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.receipts = slices.DeleteFunc(r.receipts, func(old receipt) bool { return old.Generation != generation })
 }
 
 // A standing is what a roster knows of the group at one moment.

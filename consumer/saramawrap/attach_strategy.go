@@ -12,7 +12,9 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
+	"github.com/assignkit/assignkit/internal/host"
 )
 
 // errEcho makes Sarama send the user data of the member's own last assignment.
@@ -30,6 +32,7 @@ type sharedStrategy struct {
 	mu     sync.Mutex
 	joins  map[string]*sharedJoin // by topicsKey
 	joined bool                   // the host has seen a join since its last plan
+	asked  bool                   // that join serves a request for a rebalance
 
 	// The last plan, and its generation once Sarama has named that.
 	plan       sarama.BalanceStrategyPlan
@@ -52,15 +55,17 @@ func topicsKey(topics []string) string {
 // SubscriptionUserData precedes each join.
 func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.attachment.usage.joined.reach()
+	s.attachment.offered.meter.begin(membership.GroupRebalances)
 	roster := &s.attachment.roster
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// Sarama itself reports what a cooperative member owns.
+	// Sarama itself reports what a cooperative member owns, so no join is repeated.
 	if s.Cooperative {
-		s.joined = true
-		roster.noteServed()
-		return s.Host.UserData(topics), nil
+		s.asked = roster.noteServed()
+		data, err := s.newUserData(topics)
+		s.joins[topicsKey(topics)] = &sharedJoin{}
+		return data, err
 	}
 
 	now := roster.standing()
@@ -77,7 +82,7 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 		return last.data, nil
 	}
 
-	roster.noteServed()
+	s.asked = roster.noteServed()
 	data, err := s.newUserData(topics)
 	if err != nil {
 		delete(s.joins, topicsKey(topics))
@@ -96,11 +101,29 @@ func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 	}
 
 	s.joined = true
-	data := s.Host.SharedUserData(topics, siblings)
+	data := s.JoinData(host.Joining{
+		Topics: topics, Undated: s.isUndated(topics, siblings), Asked: s.asked, Shared: true, Siblings: siblings,
+	})
 	if s.Name() == protocol.StickyName && len(siblings) > 1 { // its format has room for one
 		return nil, errEcho
 	}
 	return data, nil
+}
+
+// isUndated reports whether a join should name the latest generation in its user
+// data. For the cooperative rule, see [offers.joining].
+func (s *sharedStrategy) isUndated(topics []string, siblings []protocol.Sibling) bool {
+	a := s.attachment
+	switch {
+	case s.joins[topicsKey(topics)] == nil: // the member is new
+		return false
+	case !s.Cooperative:
+		return len(siblings) == 0
+	}
+
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return len(a.sessions) > 0 && len(a.idle) == 0 && subscriptionLacksGeneration(a.brokers.client.Config())
 }
 
 // mayBeStable reports false if the coordinator soon says that the group is not
@@ -165,7 +188,6 @@ func (s *sharedStrategy) AssignmentData(member string, topics map[string][]int32
 }
 
 func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	roster := &s.attachment.roster
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -179,12 +201,16 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 			got.Member = id
 		}
 	}
-	roster.noteAssignment(got)
-	s.Strategy.OnAssignment(a, generation)
+	if len(got.Partitions) == 0 && len(s.joins) == 1 { // it names no topic, but only one list is subscribed
+		s.attachment.roster.forgetBefore(generation)
+	}
+	s.attachment.synced(got)
+	s.attachment.offered.assigned(s.Strategy, a, s.plan != nil)
 
 	// The host takes each join for the end of its lead, and sees no repeated one.
 	if s.plan == nil || s.joined {
 		s.SetLeads(s.plan != nil)
 	}
 	s.joined = false
+	s.Strategy.OnAssignment(a, generation)
 }

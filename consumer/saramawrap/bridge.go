@@ -12,6 +12,7 @@ import (
 type bridge struct {
 	sarama.BalanceStrategy
 	static []byte // Consumer.Group.Member.UserData
+	beside *assignors
 }
 
 func (b bridge) SupportedProtocols() (list []sarama.RebalanceProtocol) {
@@ -39,6 +40,7 @@ func (b bridge) ownData(topics []string) (data []byte, ok bool) {
 }
 
 func (b bridge) notify(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	b.beside.assigned(nil, a, false)
 	if notified, ok := b.BalanceStrategy.(sarama.OnAssignmentBalanceStrategy); ok {
 		notified.OnAssignment(a, generation)
 	}
@@ -47,6 +49,7 @@ func (b bridge) notify(a *sarama.ConsumerGroupMemberAssignment, generation int32
 // A memberBridge is the bridge of one member.
 type memberBridge struct {
 	bridge
+	offers   *offers
 	received []byte // from the strategy's last assignment
 }
 
@@ -62,13 +65,14 @@ func (b *memberBridge) SubscriptionUserData(topics []string) ([]byte, error) {
 
 func (b *memberBridge) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	b.received = a.UserData
+	b.offers.synced(generation)
 	b.notify(a, generation)
 }
 
 // A sharedBridge is the bridge of all members of an attachment.
 type sharedBridge struct {
 	bridge
-	roster *roster
+	attachment *Attachment
 }
 
 func (b sharedBridge) SubscriptionUserData(topics []string) ([]byte, error) {
@@ -76,7 +80,7 @@ func (b sharedBridge) SubscriptionUserData(topics []string) ([]byte, error) {
 		return data, nil
 	}
 
-	switch last := b.roster.last(b.Name(), topics); {
+	switch last := b.attachment.roster.last(b.Name(), topics); {
 	case len(last) == 0 || last[0].userData == nil:
 		return b.static, nil
 	case len(last) == 1:
@@ -86,6 +90,6 @@ func (b sharedBridge) SubscriptionUserData(topics []string) ([]byte, error) {
 }
 
 func (b sharedBridge) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	b.roster.noteAssignment(newReceipt(b.Name(), a, generation))
+	b.attachment.synced(newReceipt(b.Name(), a, generation))
 	b.notify(a, generation)
 }

@@ -18,7 +18,8 @@ import (
 type brokers struct {
 	client sarama.Client
 	group  string
-	apart  bool // Sarama's group does not use the client, or refresh its metadata
+	seeds  []string // nil for a client of the application
+	apart  bool     // Sarama's group does not use the client, or refresh its metadata
 }
 
 // ask sends a request to the coordinator, and follows it if it has moved.

@@ -18,6 +18,7 @@ import (
 type member struct {
 	brokers   brokers
 	callbacks callbacks.Callbacks // nil if the application has none
+	meter     *meter
 	log       *slog.Logger
 	failover  time.Duration
 	open      context.Context // ends when Close is called
@@ -32,13 +33,14 @@ type member struct {
 	mustCheck atomic.Bool // makes a session check its offsets before its claims open
 }
 
-func (o *Options) newMember(open context.Context, b brokers, seen *lookups) *member {
-	m := &member{brokers: b, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen}
+func (o *Options) newMember(open context.Context, all *assignors, seen *lookups) *member {
+	b := all.brokers
+	m := &member{brokers: b, meter: all.meter, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen}
 	m.evidence.AutoCommit = b.client.Config().Consumer.Offsets.AutoCommit.Enable
 	m.evidence.Library = b.apart
 	if o.Callbacks != nil {
 		// Timeout contains panics, enforces deadlines, and keeps the calls in order.
-		m.callbacks = callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger)
+		m.callbacks = m.meter.timed(callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger))
 	}
 	return m
 }

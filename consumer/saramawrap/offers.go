@@ -4,26 +4,30 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/host"
 )
 
 // errJoinAgain ends a session that the application does not see.
 var errJoinAgain = errors.New("saramawrap: joining again")
 
-// offers holds the strategies that a member offers in JoinGroup. Except for the
-// channel, only Sarama's Consume uses it, under Sarama's lock.
+// offers holds the strategies that a member offers in JoinGroup. Except for a
+// request for a rebalance, only Sarama's Consume uses it, under Sarama's lock.
 type offers struct {
+	*assignors
 	strategies  []sarama.BalanceStrategy
-	assignors   []*memberStrategy
-	brokers     brokers
 	static      bool
 	cooperative bool
-	rebalance   chan struct{} // holds an assignor's request for a rebalance
+
+	requested atomic.Bool   // a rebalance is wanted, and no join has served that
+	rebalance chan struct{} // wakes the session for it
+	asking    bool          // the joins serve a request, until one has succeeded
 
 	// The latest join.
 	led     bool
@@ -35,52 +39,55 @@ type offers struct {
 	alone     bool // this follower's last session ended without a rebalance
 }
 
-func (o *Options) newOffers(groupID string, client sarama.Client) (*offers, error) {
-	config := client.Config()
+func (o *Options) newOffers(b brokers) (*offers, error) {
+	hosted, err := o.newAssignors(b)
+	if err != nil {
+		return nil, err
+	}
+
+	config := b.client.Config()
 	all := &offers{
-		brokers: brokers{client: client, group: groupID}, static: config.Consumer.Group.InstanceId != "",
-		cooperative: isCooperative(config), rebalance: make(chan struct{}, 1),
+		assignors: hosted, static: b.instanceID() != nil, cooperative: isCooperative(config),
+		rebalance: make(chan struct{}, 1),
 	}
 	if len(o.Assignors) == 0 {
 		all.strategies = balance.Configured(config)
 		return all, nil
 	}
 
-	hosted, err := o.newStrategies(all.brokers)
-	if err != nil {
-		return nil, err
+	for _, s := range hosted.list {
+		all.strategies = append(all.strategies, &memberStrategy{Strategy: s, offers: all})
 	}
-	for _, h := range hosted {
-		s := &memberStrategy{Strategy: h, offers: all}
-		all.assignors = append(all.assignors, s)
-		all.strategies = append(all.strategies, s)
-	}
-
-	for _, b := range o.bridges(config, all.strategies) {
-		all.strategies = append(all.strategies, &memberBridge{bridge: b})
+	for _, b := range o.bridges(hosted, all.strategies) {
+		all.strategies = append(all.strategies, &memberBridge{bridge: b, offers: all})
 	}
 	return all, nil
 }
 
-// start starts the plugins, and watches the policies until ctx ends.
-func (o *offers) start(ctx context.Context) {
-	for _, s := range o.assignors {
-		s.Host.StartPlugins()
-		client := &adapter.Client{
-			Context: ctx, Group: s.Group, Static: o.static, Describe: s.Describe, Rebalance: o.requestRebalance,
-			Rack: subscriptionRack(o.brokers.client.Config()),
-		}
-		if !o.cooperative {
-			client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
-		}
-		s.Host.Attach(client)
+// start starts the assignors, until ctx ends.
+func (o *offers) start(ctx context.Context) error {
+	client := host.Client{Context: ctx, Rebalance: o.requestRebalance}
+	if !o.cooperative {
+		client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
 	}
+	return o.assignors.start(client, func(id string) bool { return o.session != nil && o.session.MemberID() == id })
 }
 
-func (o *offers) requestRebalance() {
+func (o *offers) requestRebalance(cause membership.Cause, reason string) {
+	o.meter.request(cause, reason)
+	o.requested.Store(true)
 	select {
 	case o.rebalance <- struct{}{}:
 	default:
+	}
+}
+
+// synced follows each assignment. A cooperative rebalance has no Setup, and so
+// ends here.
+func (o *offers) synced(generation int32) {
+	o.asking = false
+	if o.cooperative {
+		o.meter.end(generation)
 	}
 }
 
@@ -110,13 +117,32 @@ func (o *offers) endedAlone() { o.alone = !o.led && !o.cooperative }
 // latest assignment. Sticky assignors need that in a rebalance, but in a stable
 // group it would cause one.
 func (o *offers) beforeJoin() {
-	if !o.alone {
-		return
+	o.meter.begin(membership.GroupRebalances)
+	o.led = false
+	o.deliver = nil
+
+	// A request that comes after this point may be for data that the join lacks,
+	// so it gets a rebalance of its own.
+	if o.requested.Swap(false) {
+		o.asking = true
+		o.alone = false
+		o.repeating = false
 	}
 
-	last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
-	o.repeating = len(o.rebalance) == 0 && !o.brokers.hasMovedOn(last)
-	o.alone = o.repeating // Sarama may retry the join
+	if o.alone {
+		last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
+		o.repeating = !o.brokers.hasMovedOn(last)
+		o.alone = o.repeating // Sarama may retry the join
+	}
+}
+
+// joining describes the next join. A cooperative one names the generation only
+// within a session, as Sarama's does: otherwise each new session of a follower
+// would rebalance the group.
+func (o *offers) joining(topics []string) host.Joining {
+	continues := o.session != nil && o.session.Context().Err() == nil
+	undated := !o.cooperative || continues && subscriptionLacksGeneration(o.brokers.client.Config())
+	return host.Joining{Topics: topics, Undated: undated, Asked: o.asking}
 }
 
 // A memberStrategy runs an assignor for one member.
@@ -131,37 +157,27 @@ type memberStrategy struct {
 
 // SubscriptionUserData precedes each join.
 func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
-	if s == s.offers.assignors[0] {
+	if s.Strategy == s.offers.list[0] {
 		s.offers.beforeJoin()
 	}
-	s.offers.led = false
-	s.offers.deliver = nil
-	if s.offers.repeating && slices.Equal(topics, s.topics) {
-		return s.sent, nil
+	if !s.offers.repeating || !slices.Equal(topics, s.topics) {
+		s.topics = topics
+		s.sent = s.JoinData(s.offers.joining(topics))
 	}
-
-	s.topics = topics
-	s.sent = s.Host.UserData(topics)
-	select {
-	case <-s.offers.rebalance: // this join serves the request
-	default:
-	}
+	s.TakeLed() // that of a join whose SyncGroup has failed
 	return s.sent, nil
-}
-
-func (s *memberStrategy) Plan(
-	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
-) (sarama.BalanceStrategyPlan, error) {
-	s.offers.led = true
-	return s.Strategy.Plan(members, topics)
 }
 
 // OnAssignment leaves the assignment to Setup, where the member id is known and
 // heartbeats cover a slow hook. A cooperative rebalance has no Setup.
 func (s *memberStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	s.offers.deliver = func() { s.Strategy.OnAssignment(a, generation) }
+	o := s.offers
+	o.led = s.TakeLed()
+	o.assigned(s.Strategy, a, o.led)
+	o.deliver = func() { s.Strategy.OnAssignment(a, generation) }
 	if s.Cooperative {
-		s.offers.deliver()
-		s.offers.deliver = func() {}
+		o.deliver()
+		o.deliver = func() {}
 	}
+	o.synced(generation)
 }

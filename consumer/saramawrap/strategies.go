@@ -2,15 +2,20 @@ package saramawrap
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -32,33 +37,108 @@ func (o *Options) assignorsFor(config *sarama.Config) []strategy.Assignor {
 	return list
 }
 
-// newStrategies returns a strategy for each assignor. They keep the protocol of
+// assignors are what a member or an attachment offers of [Options.Assignors].
+type assignors struct {
+	list    []*balance.Strategy
+	brokers brokers
+	meter   *meter
+	current atomic.Pointer[balance.Strategy] // the group's, as far as that is known
+}
+
+// newAssignors returns a strategy for each assignor. They keep the protocol of
 // the strategies in the client's configuration.
-func (o *Options) newStrategies(b brokers) ([]*balance.Strategy, error) {
+func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	config := b.client.Config()
 	cooperative := isCooperative(config)
+	all := &assignors{brokers: b, meter: &meter{recorder: record.From(o.Metrics), log: o.logger(b.group)}}
 
-	var list []*balance.Strategy
+	options := host.AdapterOptions{
+		Labels: o.Labels, Capacity: o.Capacity, UserData: slices.Clone(config.Consumer.Group.Member.UserData),
+		Logger: o.Logger, Eager: !cooperative, Signals: &o.Signals, Observer: all.meter.recorder,
+	}
 	for _, a := range o.assignorsFor(config) {
-		options := adapter.Options{
-			Labels: o.Labels, Capacity: o.Capacity, Rack: o.Rack, Logger: o.Logger, Eager: !cooperative,
-		}
+		options.Rack = o.Rack
 		if a.Name() != protocol.StickyName { // its user data has no room for a rack
 			options.Rack = cmp.Or(o.Rack, config.RackID)
 		}
 
-		host, err := adapter.New(a, options)
-		if errors.Is(err, adapter.ErrSticky) && o.Rack != "" {
+		adapter, err := host.NewAdapter(a, options)
+		if errors.Is(err, host.ErrSticky) && o.Rack != "" {
 			return nil, fmt.Errorf("saramawrap: %w; Rack does not work with it either", err)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("saramawrap: %w", err)
 		}
-		list = append(list, &balance.Strategy{
-			Host: host, Client: b.client, Group: b.group, GroupsClient: !b.apart, Cooperative: cooperative,
-		})
+		options.Beside = adapter
+		s := &balance.Strategy{
+			Host: adapter, Client: b.client, Group: b.group, GroupsClient: !b.apart, Cooperative: cooperative,
+		}
+		if b.apart { // no heartbeats cover a lookup
+			s.Timeout = min(host.DefaultTimeout, config.Consumer.Group.Session.Timeout/4)
+		}
+		all.list = append(all.list, s)
 	}
-	return list, nil
+	return all, nil
+}
+
+// start starts the plugins, and watches the policies until the client's context
+// ends. The caller sets that context, and the client's Rebalance and Member.
+func (all *assignors) start(client host.Client, isOwn func(member string) bool) error {
+	if r := all.meter.recorder; r != nil {
+		if err := r.Serve(client.Context, all.brokers.group, all.policy); err != nil {
+			return fmt.Errorf("saramawrap: %w", err)
+		}
+	}
+
+	client.Group = all.brokers.group
+	client.Static = all.brokers.instanceID() != nil
+	client.Rack = subscriptionRack(all.brokers.client.Config())
+	client.Connect = all.brokers.newCluster
+	for _, s := range all.list {
+		all.current.CompareAndSwap(nil, s)
+		s.IsOwn = isOwn
+		s.Host.Start()
+		client.Describe = s.Describe
+		s.Host.Attach(new(client))
+	}
+	return nil
+}
+
+// rejoin implements Rejoin for a group or an attachment, which Close ends.
+func (all *assignors) rejoin(open context.Context, request host.Rebalance, reason string) error {
+	switch {
+	case open.Err() != nil:
+		return sarama.ErrClosedConsumerGroup
+	case len(all.list) == 0: // Sarama's strategies cannot make a follower's join differ from its last
+		return errors.New("saramawrap: Rejoin needs Assignors")
+	}
+	request(membership.Asked, reason)
+	return nil
+}
+
+func (all *assignors) policy() *edit.Status {
+	if s := all.current.Load(); s != nil {
+		return s.Host.Policy()
+	}
+	return nil
+}
+
+// assigned notes an assignment. s is nil if one of Sarama's strategies has got it.
+func (all *assignors) assigned(s *balance.Strategy, a *sarama.ConsumerGroupMemberAssignment, led bool) {
+	if s == nil {
+		all.list[0].Host.StandDown()
+	} else {
+		all.current.Store(s)
+	}
+
+	// A broker sends no user data, so most followers need not ask.
+	all.meter.checkReplaced(all.brokers, !led && len(a.UserData) == 0)
+}
+
+// subscriptionLacksGeneration reports whether Sarama's Version is from before
+// subscriptions had one.
+func subscriptionLacksGeneration(config *sarama.Config) bool {
+	return !config.Version.IsAtLeast(sarama.V3_2_0_0)
 }
 
 // subscriptionRack returns the rack that Sarama puts into its subscriptions.
@@ -72,18 +152,19 @@ func subscriptionRack(config *sarama.Config) string {
 
 // bridges returns the configured strategies that a member offers after those of
 // its assignors.
-func (o *Options) bridges(config *sarama.Config, offered []sarama.BalanceStrategy) (list []bridge) {
+func (o *Options) bridges(all *assignors, offered []sarama.BalanceStrategy) (list []bridge) {
 	if !o.Bridge {
 		return nil
 	}
 
+	config := all.brokers.client.Config()
 	names := map[string]bool{}
 	for _, s := range offered {
 		names[s.Name()] = true
 	}
 	for _, s := range balance.Configured(config) {
 		if !names[s.Name()] {
-			list = append(list, bridge{BalanceStrategy: s, static: config.Consumer.Group.Member.UserData})
+			list = append(list, bridge{BalanceStrategy: s, static: config.Consumer.Group.Member.UserData, beside: all})
 		}
 		names[s.Name()] = true
 	}

@@ -3,13 +3,14 @@
 // what their Kafka client needs.
 //
 // A host has a member's part, which starts plugins and calls the hooks, and a
-// leader's part, which turns a JoinGroup response into assignments. Its
-// subpackages have the details:
+// leader's part, which turns a JoinGroup response into assignments. A member's
+// hosts share a [Collector] of signals. An [Adapter] drives a host for a client
+// other than the consumer. The subpackages have the details:
 //
 //   - describe finds out what an assignor consists of;
 //   - round decides one round of a rebalance;
 //   - edit runs the assignor between rebalances;
-//   - adapter writes the joins of a client other than the consumer;
+//   - signals stores measurements, and decides when they justify a rebalance;
 //   - preview plays the members' part in a simulation;
 //   - diagnose finds what an assignor lacks.
 package host
@@ -18,6 +19,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -34,9 +36,11 @@ type Options struct {
 	Timeout time.Duration
 	// Hooks runs the hooks. A member's hosts may share it.
 	Hooks *Queue
-	// Measures is true if the member measures signals, and itself reports those
-	// that are missing.
-	Measures bool
+	// Collector adds signals, and reports those that are missing. If it is nil,
+	// a [Result] lists them as missing.
+	Collector *Collector
+	// UserData is sent for an assignor without a UserData hook.
+	UserData []byte
 	// RunsForeign is true if another client's strategy keeps its own user data
 	// and its right to reject a group.
 	RunsForeign bool
@@ -80,6 +84,22 @@ func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
 	return edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
 		return h.opts.Log().With(attrs...).With("assignor", h.Name())
 	})
+}
+
+// Signals returns the names of the signals that the assignor uses, with its
+// latest policy or the one that the watch has accepted. The watch may be nil.
+func (h *Host) Signals(watch *edit.Watch) (names []string) {
+	h.Guard("listing an assignor's signals", func() error {
+		names = slices.Clone(strategy.SignalsOf(h.Chain))
+		return nil
+	})
+
+	for _, signal := range watch.Signals() {
+		if !slices.Contains(names, signal) {
+			names = append(names, signal)
+		}
+	}
+	return names
 }
 
 // Guard calls the application's code, and logs its error or panic.

@@ -36,27 +36,20 @@ type Request struct {
 	Watch *edit.Watch
 }
 
-// A Result is a valid assignment. It must not be changed.
-type Result struct {
-	*round.Decision
-	Took time.Duration
-
-	// Sent is the assignment to send, in which partitions with postponed moves
-	// stay with their owners. Hints has each member's user data for that.
-	Sent  *strategy.Assignment
-	Hints map[string]protocol.UserData
-
-	Missing  []string       // inputs that the assignor lacks, unless an earlier result had them
-	Split    diagnose.Split // unless the group's last result had it too
-	Problems []string       // what the round has worked around
-}
-
-// Assign computes a group's assignment. A fallback decides if ctx ends. Assign
-// fails only if the group is invalid, if the assignor's Name or Protocol method
-// panics, or if another client's strategy rejects the group.
+// Assign adds signals to the group, and computes its assignment. A fallback
+// decides if ctx ends. Assign fails only if the group is invalid, if the
+// assignor's Name or Protocol method panics, or if another client's strategy
+// rejects the group.
 func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
-	result := &Result{}
-	r := h.Round(req)
+	result := &Result{host: h, request: req}
+	if c := h.opts.Collector; c != nil {
+		for _, missing := range c.addSignals(ctx, result) {
+			c.opts.Missing(missing)
+		}
+	}
+
+	r := result.roundOf(req.Group)
+	r.Join = req.Join
 	r.Memory = &h.memory
 	r.OnFailure = h.reportFailure
 	r.Warn = func(message string, err error) {
@@ -70,11 +63,8 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 		r.Version = edit.Version(h.Chain)
 	}
 
-	if h.opts.Timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, h.opts.Timeout)
-		defer cancel()
-	}
+	ctx, cancel := h.withTimeout(ctx)
+	defer cancel()
 
 	began := time.Now()
 	err := h.opts.Call(func() (err error) {
@@ -103,13 +93,11 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	return result, nil
 }
 
-// Round returns a round for a request, which remembers nothing and reports no
-// failure, as in a dry run.
-func (h *Host) Round(req Request) *round.Round {
-	return &round.Round{
-		Assignor: h.Chain, Group: req.Group, Join: req.Join, Rollouts: req.Rollouts, HandOver: req.HandOver,
-		Warn: h.warn,
+func (h *Host) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	if h.opts.Timeout == 0 {
+		return ctx, func() {}
 	}
+	return context.WithTimeout(ctx, h.opts.Timeout)
 }
 
 func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, error) {
@@ -130,7 +118,7 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 
 // reads returns the inputs whose lack a result reports.
 func (h *Host) reads() []string {
-	if h.opts.Measures {
+	if h.opts.Collector != nil {
 		return strategy.InputsOf(h.Chain)
 	}
 	return diagnose.Reads(h.Chain)

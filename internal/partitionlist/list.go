@@ -109,3 +109,11 @@ func Flatten(lists ...[]strategy.TopicPartitions) []strategy.TopicPartition {
 	}
 	return flat
 }
+
+// NamesOf returns the topics of sorted partitions.
+func NamesOf(parts []strategy.TopicPartition) (names []string) {
+	for _, tp := range strategy.ByTopic(parts) {
+		names = append(names, tp.Topic)
+	}
+	return names
+}

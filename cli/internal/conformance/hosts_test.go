@@ -48,20 +48,28 @@ var hosts = []host{
 	{"Sarama", startSarama}, {"Java", startJava}, {"Broker", startBroker}, {"simulate", startSimulate},
 }
 
-func startConsumer(c *cell) {
+// signals returns the application's signals. It also writes a record with a
+// recent timestamp, which the first measurement of the rate needs.
+func (c *cell) signals() strategy.Signals {
+	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
+	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
+
 	zeros := func(context.Context, []strategy.Topic) (map[string][]float64, error) {
 		return map[string][]float64{c.topic: make([]float64, partitions)}, nil
 	}
 	cpu := func(_ context.Context, members []strategy.Member) (map[string]float64, error) {
 		return map[string]float64{members[0].ID: 7}, nil
 	}
+	return strategy.Signals{Timeout: 10 * time.Second, Measure: []strategy.Signal{
+		{Name: "active", Partitions: zeros}, {Name: "heat", Partitions: zeros}, {Name: "cpu", Members: cpu},
+	}}
+}
+
+func startConsumer(c *cell) {
 	cfg := consumer.Config{
 		Brokers: c.brokers(), Group: "g", Topics: []string{c.topic}, Assignors: []strategy.Assignor{c.assignor()},
 		InstanceID: "i", Rack: rack, Labels: c.labels(), Capacity: 2, Conversion: consumer.Conversion(c.conversion),
-		Logger: c.logger(), HeartbeatInterval: heartbeat,
-		Signals: consumer.Signals{Timeout: 10 * time.Second, Measure: []consumer.Signal{
-			{Name: "active", Partitions: zeros}, {Name: "heat", Partitions: zeros}, {Name: "cpu", Members: cpu},
-		}},
+		Logger: c.logger(), HeartbeatInterval: heartbeat, Signals: c.signals(),
 	}
 	if c.besideEager {
 		cfg.Assignors = append(cfg.Assignors, roundrobin.Assignor{})
@@ -77,9 +85,6 @@ func startConsumer(c *cell) {
 		e, err := decision.Load().Explain(c.Context(), strategy.TopicPartition{Topic: c.topic})
 		fmt.Fprintln(c, e.Notes, err)
 	}
-	// The first rate measurement needs a record with a recent timestamp.
-	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
-	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
 	member, err := consumer.New(cfg)
 	c.must(err)
 	c.background(func(ctx context.Context) {
@@ -91,6 +96,7 @@ func startConsumer(c *cell) {
 func startFranz(c *cell) {
 	b, err := franzbalancer.New(c.assignor(), franzbalancer.Options{
 		Labels: c.labels(), Capacity: 2, Conversion: c.conversion, Logger: c.logger(), Timeout: patience,
+		Signals: c.signals(),
 	})
 	c.must(err)
 	balancers := []kgo.GroupBalancer{b}
@@ -147,7 +153,7 @@ func startWrapper(c *cell) {
 func (c *cell) wrapperOptions() saramawrap.Options {
 	return saramawrap.Options{
 		Assignors: []strategy.Assignor{c.assignor()}, Bridge: c.besideEager,
-		Rack: rack, Labels: c.labels(), Capacity: 2, Logger: c.logger(),
+		Rack: rack, Labels: c.labels(), Capacity: 2, Logger: c.logger(), Signals: c.signals(),
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 )
 
 // configuration matches the names of types that users fill in.
-var configuration = regexp.MustCompile(`(Config|Options|Assignor)$|^(Sentinel|Start)$`)
+var configuration = regexp.MustCompile(`(Config|Options|Assignor)$|^(Sentinel|Signals|Start)$`)
 
 // optionsPage documents each configuration struct, followed by the types of its
 // fields.

@@ -38,6 +38,8 @@ func OptionsIn(s ConfigSlot) Options { return s.opts }
 type Options struct {
 	// DropIn selects Sarama's rules, which consumer/saramadropin.go lists.
 	DropIn bool
+	// UserData is sent for an assignor that makes none.
+	UserData []byte
 	// Results commits in the consumer's place. It may be nil.
 	Results ResultWriter
 }

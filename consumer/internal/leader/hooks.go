@@ -75,7 +75,7 @@ func (p *Planner) collectUserData(refresh bool, suppliers []supplier) UserData {
 				return nil
 			})
 		}
-		if slices.Contains(h.signals(), strategy.SignalUptime) {
+		if slices.Contains(h.Signals(h.watch), strategy.SignalUptime) {
 			all.Uptime = append(all.Uptime, h.Name())
 		}
 	}

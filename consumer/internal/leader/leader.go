@@ -1,28 +1,27 @@
 // Package leader connects a consumer to the [host.Host] of each of its
-// assignors. While the member leads its group, the package measures the signals
-// that assignors use, and adds the consumer's own hints to assignments.
-//
-// To decide whether a changed signal is worth a rebalance, the leader runs the
-// assignor on the current group. A separate threshold would be wrong for most
-// assignors.
+// assignors. It adds the consumer's own hints to assignments, and sends the
+// requests with which the host measures lag and rate.
 package leader
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
+	"github.com/assignkit/assignkit/consumer/internal/shutdown"
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/internal/group/workload"
@@ -46,7 +45,8 @@ type Options struct {
 	AssignTimeout  time.Duration
 	AssignorLogger *slog.Logger     // the logger for fallback assignors that have none of their own
 	HandOver       *handover.Timing // nil if hand-over is off
-	Signals        SignalOptions
+	Signals        strategy.Signals
+	UserData       []byte // for an assignor without its own
 
 	Sarama *sarama.Config
 	Topics *topics.Watcher
@@ -64,13 +64,7 @@ type Options struct {
 	SpecOf func(strategy.Assignor) string
 	// Rebalance asks for a rebalance if the group is still in the given
 	// generation.
-	Rebalance func(generation int32, reason string)
-	// Recovered is like Rebalance, but is called when a failed assignor has
-	// recovered.
-	Recovered func(generation int32)
-	// PolicyChanged is like Rebalance, but is called for a new version of the
-	// policy.
-	PolicyChanged func(generation int32, reason string)
+	Rebalance func(generation int32, cause membership.Cause, reason string)
 
 	Events
 
@@ -80,7 +74,7 @@ type Options struct {
 // Events are the notifications that a [Planner] sends. They must not block.
 type Events struct {
 	AssignorFailed func(strategy.Failure)
-	SignalMissing  func(MissingSignal)
+	SignalMissing  func(host.MissingSignal)
 	SignalTrouble  func(signal string, err error) // a nil err means that the signal has recovered
 }
 
@@ -91,7 +85,8 @@ type Planner struct {
 	byName    map[string]*hosted         // by protocol name
 	current   atomic.Pointer[edit.Watch] // that of the group's assignor
 	hooks     *host.Queue
-	collector *collector
+	collector *host.Collector
+	watching  sync.WaitGroup
 	required  atomic.Pointer[requirement]
 
 	suppliers     []supplier      // of the user data that is refreshed; only hooks use it
@@ -105,22 +100,29 @@ type hosted struct {
 	watch *edit.Watch
 }
 
+var errNoLoad = errors.New("consumer: no assignor used load when the member was created; restart the members")
+
 // New returns a planner that stops measuring signals when ctx is done.
 func New(ctx context.Context, opts Options) *Planner {
 	opts.failures = &wait.LogLimit{}
 	log := func() *slog.Logger { return opts.Log }
 	p := &Planner{
 		opts: &opts, byName: map[string]*hosted{}, hooks: &host.Queue{Timeout: HookTimeout, Log: log},
-		collector: newCollector(ctx, &opts),
 	}
+	p.collector = host.NewCollector(ctx, host.CollectorOptions{
+		Signals: opts.Signals, Connect: func() (host.Cluster, error) { return newCluster(&opts), nil },
+		LoadReports: opts.LoadReports, NoLoad: errNoLoad,
+		Call: opts.Call, Missing: opts.SignalMissing, Trouble: opts.SignalTrouble,
+	})
 
 	for _, a := range opts.Assignors {
 		chain := describe.Assignor(a).With(func(f *strategy.FallbackAssignor) {
 			f.Logger = cmp.Or(f.Logger, opts.AssignorLogger)
 		})
 		h := &hosted{Host: host.New(chain, host.Options{
-			Timeout: opts.AssignTimeout, Hooks: p.hooks, Measures: true, RunsForeign: true,
-			Log: log, Limit: opts.failures.Allow, Call: opts.Call, OnFailure: opts.AssignorFailed,
+			Timeout: opts.AssignTimeout, Hooks: p.hooks, Collector: p.collector, UserData: opts.UserData,
+			RunsForeign: true,
+			Log:         log, Limit: opts.failures.Allow, Call: opts.Call, OnFailure: opts.AssignorFailed,
 		})}
 		p.watchPolicy(h)
 		p.hosts = append(p.hosts, h)
@@ -131,28 +133,38 @@ func New(ctx context.Context, opts Options) *Planner {
 
 // Lead notifies the planner that the member leads its group. Call it before
 // Plan.
-func (p *Planner) Lead() { p.collector.lead() }
+func (p *Planner) Lead() { p.collector.Lead() }
+
+// SettledTopics is [host.Collector.SettledTopics].
+func (p *Planner) SettledTopics() []strategy.Topic { return p.collector.SettledTopics() }
 
 // Joining notifies the planner that a rebalance has begun.
 func (p *Planner) Joining() {
 	p.current.Load().Joining()
-	p.collector.joining()
+	p.collector.Joining()
 }
 
 // Assigned records the group's assignor, and the [Plan] whose assignment is now
 // in effect. Pass nil if another member computed the assignment.
 func (p *Planner) Assigned(assignorName string, plan *Plan) {
 	p.followPolicy(assignorName, plan)
-	p.collector.assigned(plan)
 	if plan == nil {
-		p.collector.follow()
+		p.collector.Assigned(nil)
+	} else {
+		p.collector.Assigned(plan.Result)
 	}
 }
 
 // Close stops measuring and calling hooks. It waits only briefly for the
 // application's code.
 func (p *Planner) Close() {
-	p.collector.close()
+	p.collector.Assigned(nil)
+	p.watching.Go(p.collector.Wait)
+	select {
+	case <-wait.Done(&p.watching):
+	case <-time.After(shutdown.Grace):
+		p.opts.Log.Error("a signal's function did not return after its context was cancelled")
+	}
 	p.hooks.Close()
 }
 
@@ -164,8 +176,8 @@ type Request struct {
 	Members    []protocol.JoinMember
 }
 
-// A Result is the response to a [Request].
-type Result struct {
+// A Response follows a [Request].
+type Response struct {
 	Plan        *Plan // nil if no assignor produced an assignment
 	Assignments []protocol.MemberAssignment
 	// Topics lists every topic that a member subscribes to. A topic that does
@@ -175,7 +187,7 @@ type Result struct {
 }
 
 // Plan computes and encodes an assignment.
-func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
+func (p *Planner) Plan(ctx context.Context, req Request) (result Response) {
 	opts := p.opts
 
 	assignor := p.byName[req.Protocol]
@@ -196,22 +208,15 @@ func (p *Planner) Plan(ctx context.Context, req Request) (result Result) {
 	opts.Starts.Check(checking, join.Topics) // if this fails, more members may get a hint than need one
 	endCheck()
 
-	plan := &Plan{assignor: assignor, started: join.Started, joined: join.Members}
-	plan.Group = join.Group(opts.Group, req.Generation, req.Leader, found)
-	plan.rollouts = succession.RolloutsOf(join)
-	for _, missing := range p.collector.addSignals(ctx, plan) {
-		opts.SignalMissing(missing)
-	}
-
 	decided, err := assignor.Assign(ctx, host.Request{
-		Join: join, Group: plan.Group, Rollouts: plan.rollouts, HandOver: opts.HandOver, Watch: assignor.watch,
+		Join: join, Group: join.Group(opts.Group, req.Generation, req.Leader, found),
+		Rollouts: succession.RolloutsOf(join), HandOver: opts.HandOver, Watch: assignor.watch,
 	})
 	if err != nil {
 		result.Err = fmt.Errorf("consumer: %w", err)
 		return result
 	}
-	plan.record(decided, opts.SpecOf)
-	result.Plan = plan
+	result.Plan = newPlan(assignor, decided, opts.SpecOf)
 	if len(decided.Missing) > 0 {
 		opts.Log.Warn(diagnose.MissingMessage, "assignor", req.Protocol, "inputs", decided.Missing)
 	}
@@ -236,20 +241,4 @@ func withMissing(names []string, found []strategy.Topic) []strategy.Topic {
 		}
 	}
 	return all
-}
-
-// signals returns the names of the signals that the assignor uses, with its
-// latest policy or the accepted one.
-func (h *hosted) signals() (names []string) {
-	h.Guard("listing an assignor's signals", func() error {
-		names = slices.Clone(strategy.SignalsOf(h.Chain))
-		return nil
-	})
-
-	for _, signal := range h.watch.Signals() {
-		if !slices.Contains(names, signal) {
-			names = append(names, signal)
-		}
-	}
-	return names
 }

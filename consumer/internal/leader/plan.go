@@ -4,48 +4,30 @@ import (
 	"crypto/rand"
 	"maps"
 	"slices"
-	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host"
-	"github.com/assignkit/assignkit/internal/host/round"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // A Plan is an assignment together with its inputs. It does not change once
 // [Planner.Plan] has returned it.
 type Plan struct {
-	round.Decision
-	Took      time.Duration
+	*host.Result
 	DecidedBy strategy.Assignor // By, with the group's rebalance protocol
 	Spec      string            // the specification or name of By
 
 	assignor *hosted
-	started  []time.Time // when each member started; zero if not reported
-	uses     []string    // names of the signals that the assignor uses
-	missing  []signals.Missing
-	snapshot *signalSnapshot
-
-	joined   []strategy.Member // as they joined; in a deploy, Group shows them differently
-	rollouts map[string]protocol.Rollout
 }
 
-// round returns a dry run of the plan's assignor on g.
-func (p *Plan) round(o *Options, g *strategy.Group) *round.Round {
-	return p.assignor.Round(host.Request{Group: g, Rollouts: p.rollouts, HandOver: o.HandOver})
-}
-
-// record stores the host's decision in the plan.
-func (p *Plan) record(decided *host.Result, specOf func(strategy.Assignor) string) {
-	p.Decision, p.Took = *decided.Decision, decided.Took
-
+func newPlan(assignor *hosted, decided *host.Result, specOf func(strategy.Assignor) string) *Plan {
 	// The protocol name stays if describing the assignor panics.
-	p.Spec = p.assignor.Name()
-	p.assignor.Guard("describing an assignor", func() error {
+	p := &Plan{Result: decided, Spec: assignor.Name(), assignor: assignor}
+	assignor.Guard("describing an assignor", func() error {
 		p.noteDecider(specOf)
 		return nil
 	})
+	return p
 }
 
 // noteDecider records which assignor computed the assignment. It calls the
@@ -65,30 +47,6 @@ func (p *Plan) noteDecider(specOf func(strategy.Assignor) string) {
 
 // Chain returns the group's assignor with its fallbacks.
 func (p *Plan) Chain() *strategy.FallbackAssignor { return p.assignor.Chain.Root() }
-
-// next returns the state that the group will have once the plan is applied. The
-// result has no signal values.
-func (p *Plan) next(now time.Time) *strategy.Group {
-	g := p.Next(p.joined)
-	p.setUptimes(g, now)
-	return g
-}
-
-// setUptimes sets the uptime of members that report their start time.
-func (p *Plan) setUptimes(g *strategy.Group, now time.Time) {
-	for i, at := range p.started {
-		g.Members[i].Uptime = protocol.Uptime(at, now)
-	}
-}
-
-func (p *Plan) withoutUptime() (ids []string) {
-	for i, at := range p.started {
-		if at.IsZero() {
-			ids = append(ids, p.Group.Members[i].ID)
-		}
-	}
-	return ids
-}
 
 // addHints returns each member's user data. That lists upcoming and postponed
 // moves, newly added partitions, and the addresses of peers to notify of

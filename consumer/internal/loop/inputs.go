@@ -85,24 +85,9 @@ func (l *Loop) StopWaiting() { l.postStep(membership.StopWaiting{}) }
 // SetHealth says whether the member's handler and OnAssign work.
 func (l *Loop) SetHealth(h membership.Health) { l.postStep(h) }
 
-// SignalsChanged asks for a rebalance if the group is still stable in the given
+// RejoinIfStable asks for a rebalance if the group is still stable in the given
 // generation.
-func (l *Loop) SignalsChanged(generation int32, reason string) {
-	l.rejoinIfStable(generation, membership.SignalsChanged, reason)
-}
-
-// PolicyChanged is like SignalsChanged, for a new version of the policy.
-func (l *Loop) PolicyChanged(generation int32, reason string) {
-	l.rejoinIfStable(generation, membership.PolicyChanged, reason)
-}
-
-// AssignorRecovered is like SignalsChanged, but is called when a failed
-// assignor has recovered.
-func (l *Loop) AssignorRecovered(generation int32) {
-	l.rejoinIfStable(generation, membership.Asked, "the assignor works again")
-}
-
-func (l *Loop) rejoinIfStable(generation int32, cause membership.Cause, reason string) {
+func (l *Loop) RejoinIfStable(generation int32, cause membership.Cause, reason string) {
 	l.Post(func() {
 		s := l.Status()
 		stays := !l.opts.Shutdown.HasBegun() || s.Succession.Role.Waits()

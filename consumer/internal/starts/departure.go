@@ -8,8 +8,8 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
-	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -78,7 +78,7 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	})
 	if len(atRisk) > 0 {
 		t.opts.Log.Warn("storing start offsets failed; the next owner may skip records",
-			"topics", topics.NamesOf(atRisk), "error", err)
+			"topics", partitionlist.NamesOf(atRisk), "error", err)
 	}
 }
 
@@ -96,7 +96,7 @@ func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []
 func (t *Tracker) fetchInTime(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
 	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
 	defer cancel()
-	return t.fetch(ctx, topics.NamesOf(parts))
+	return t.fetch(ctx, partitionlist.NamesOf(parts))
 }
 
 // unstored returns the partitions that have no offset. It leaves guesses to the

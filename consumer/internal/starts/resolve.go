@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -38,7 +38,7 @@ type Patience struct {
 func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, patience Patience) (Result, error) {
 	t.opts.Topics.Confirm(ctx, parts, false)
 	t.forgetChosen(parts)
-	f, err := t.fetch(ctx, topics.NamesOf(parts)) // other partitions may show which ones were added
+	f, err := t.fetch(ctx, partitionlist.NamesOf(parts)) // other partitions may show which ones were added
 	if err != nil {
 		return Result{}, err
 	}

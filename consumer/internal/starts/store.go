@@ -10,8 +10,8 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/commitguard"
 	"github.com/assignkit/assignkit/consumer/internal/groupclient"
-	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -43,7 +43,7 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) er
 		t.opts.Guard.AwaitIdle(ctx, p)
 	}
 
-	f, err := t.fetch(ctx, topics.NamesOf(parts))
+	f, err := t.fetch(ctx, partitionlist.NamesOf(parts))
 	if err != nil {
 		return err
 	}

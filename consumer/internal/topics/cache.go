@@ -201,11 +201,3 @@ func unavailableError(name string, err error) error {
 
 // sortedSet returns a sorted copy of names without repeats.
 func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
-
-// NamesOf returns the topics of sorted partitions.
-func NamesOf(parts []strategy.TopicPartition) (names []string) {
-	for _, tp := range strategy.ByTopic(parts) {
-		names = append(names, tp.Topic)
-	}
-	return names
-}

@@ -5,6 +5,7 @@ import (
 	"hash/maphash"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -26,6 +27,10 @@ type pool struct {
 	byRaw map[uint64]int32 // maps a hash of topicList.raw to the index of the latest list with that hash
 	seed  maphash.Seed
 	last  int // the list that the previous member sent
+
+	// These fields serve subscriptions that a client has decoded.
+	given, sorted []string // the previous member's topics
+	subscribed    []string // the topics of all, with repeats
 }
 
 // newPool returns a pool for a group with size bytes of metadata. The zero pool
@@ -167,6 +172,42 @@ func (p *pool) shared(in *reader, field string) []string {
 	return list.topics
 }
 
+// subscription returns a member's subscription, and notes its topics. Those of
+// an unreadable one do not count as the group's.
+func (p *pool) subscription(m *JoinMember) (Subscription, error) {
+	if m.Decoded != nil {
+		return p.adopt(*m.Decoded), nil
+	}
+	if len(m.Metadata) == 0 {
+		return Subscription{}, ErrNoMetadata
+	}
+
+	s, err := decodeSubscription(m.Metadata, p)
+	if err == nil {
+		p.accept()
+	}
+	return s, err
+}
+
+// adopt sorts a subscription's lists, whose order depends on the client.
+func (p *pool) adopt(s Subscription) Subscription {
+	if !slices.Equal(s.Topics, p.given) {
+		p.given = s.Topics
+		p.sorted = slices.Compact(slices.Sorted(slices.Values(s.Topics)))
+		p.subscribed = append(p.subscribed, p.sorted...)
+	}
+	s.Topics = p.sorted
+
+	owned := partitionlist.Sorted(s.Owned)
+	s.Owned = nil
+	for _, tp := range owned {
+		if len(tp.Partitions) > 0 {
+			s.Owned = append(s.Owned, tp)
+		}
+	}
+	return s
+}
+
 // accept marks the topics of the most recently read list as subscribed.
 func (p *pool) accept() {
 	l := &p.lists[p.last]
@@ -184,6 +225,7 @@ func (p *pool) accepted() []string {
 			all = append(all, name)
 		}
 	}
+	all = append(all, p.subscribed...)
 	slices.Sort(all)
-	return all
+	return slices.Compact(all)
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -14,6 +15,7 @@ import (
 type MemberAssignment struct {
 	ID         string
 	Assignment []byte // an [Assignment] of version [Newest]
+	UserData   []byte // the end of Assignment, for a client that encodes the partitions itself
 }
 
 // EncodeAssignments encodes an assignment for each of j.Members, in order. It
@@ -49,7 +51,8 @@ func (j *Join) EncodeAssignments(
 	for i := range parts {
 		from := len(all)
 		all = parts[i].append(all, generation)
-		out[i] = MemberAssignment{ID: j.Members[i].ID, Assignment: all[from:len(all):len(all)]}
+		encoded := slices.Clip(all[from:])
+		out[i] = MemberAssignment{ID: j.Members[i].ID, Assignment: encoded, UserData: parts[i].userDataIn(encoded)}
 	}
 	return out, nil
 }
@@ -173,4 +176,16 @@ func (p *memberPart) append(b []byte, generation int32) []byte {
 		return p.user.append(b, p.userSizes)
 	}
 	return appendBytes(b, p.empty)
+}
+
+// userDataIn returns the user data in the encoded assignment, or nil if it is
+// null.
+func (p *memberPart) userDataIn(encoded []byte) []byte {
+	switch {
+	case p.sticky:
+		return encoded[len(encoded)-p.list-4:]
+	case p.user != nil:
+		return encoded[len(encoded)-p.userSizes.all():]
+	}
+	return p.empty
 }

@@ -134,6 +134,7 @@ type UserData struct {
 
 // Previous is an eager member's last assignment. The member revokes everything
 // before it joins, so a sticky assignor needs this to keep partitions in place.
+// Without partitions, it reports a generation that the subscription lacks.
 type Previous struct {
 	Generation int32 // the generation of the assignment
 	Partitions []strategy.TopicPartitions

@@ -32,7 +32,7 @@ type deploy struct {
 }
 
 // deploy returns nil if revisions make no difference to the round.
-func (r Round) deploy() *deploy {
+func (r Planner) deploy() *deploy {
 	changes := func(m strategy.Member) bool {
 		return m.Draining || r.Rollouts[m.ID].Patience > 0 || r.Rollouts[m.ID].Health.AsksToHandBack()
 	}

@@ -55,7 +55,7 @@ func (d *deploy) mayHandBack(m int, olds []int) bool {
 }
 
 // handBack runs the round as if the members of failed revisions were draining.
-func (r Round) handBack(failed map[string]bool) (Result, error) {
+func (r Planner) handBack(failed map[string]bool) (Plan, error) {
 	r.Group = r.Group.Clone()
 	r.Rollouts = maps.Clone(r.Rollouts)
 

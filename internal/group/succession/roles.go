@@ -45,7 +45,7 @@ func (d *deploy) roles(gets []bool, heirs [][]int32) map[string]protocol.Success
 
 // AddRoles returns the hints with a role for each member that has a revision.
 // Members learn from it that the leader heeds revisions. The assignment and the
-// roles are those of the [Result].
+// roles are those of the [Plan].
 func AddRoles(
 	j *protocol.Join, a *strategy.Assignment, roles map[string]protocol.Succession, hints map[string]protocol.UserData,
 ) map[string]protocol.UserData {

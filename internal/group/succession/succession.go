@@ -59,8 +59,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Round is the input of one cooperative rebalance round.
-type Round struct {
+// A Planner has the input of one cooperative rebalance round.
+type Planner struct {
 	Group    *strategy.Group
 	Rollouts map[string]protocol.Rollout // by member id; see [RolloutsOf]
 	// Constraints returns the assignor's constraints. It is called only during
@@ -71,8 +71,8 @@ type Round struct {
 	Assign func(*strategy.Group) (strategy.Assignment, error)
 }
 
-// A Result is the outcome of a [Round].
-type Result struct {
+// A Plan is the outcome of a [Planner].
+type Plan struct {
 	Group      *strategy.Group // what the assignor saw
 	Assignment strategy.Assignment
 	Roles      map[string]protocol.Succession // of the members that wait or have a partner
@@ -91,7 +91,7 @@ func RolloutsOf(j *protocol.Join) map[string]protocol.Rollout {
 const attempts = 3
 
 // Run computes the round's assignment. It returns only errors of r.Assign.
-func (r Round) Run() (Result, error) {
+func (r Planner) Run() (Plan, error) {
 	d := r.deploy()
 	if d == nil {
 		return r.withoutRevisions()
@@ -109,7 +109,7 @@ func (r Round) Run() (Result, error) {
 
 // pairUp computes an assignment in which members wait for their partners. d may
 // be nil.
-func (r Round) pairUp(d *deploy) (Result, error) {
+func (r Planner) pairUp(d *deploy) (Plan, error) {
 	if d == nil {
 		return r.withoutRevisions()
 	}
@@ -135,7 +135,7 @@ func (r Round) pairUp(d *deploy) (Result, error) {
 	return r.withoutRevisions()
 }
 
-func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error)) (r Result, err error) {
+func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error)) (r Plan, err error) {
 	r.Group = d.view(true)
 	r.Assignment, err = assign(r.Group)
 	kept, gains := d.keptByStopping(&r.Assignment)
@@ -153,9 +153,9 @@ func (d *deploy) assign(assign func(*strategy.Group) (strategy.Assignment, error
 	return r, err
 }
 
-func (r Round) withoutRevisions() (Result, error) {
+func (r Planner) withoutRevisions() (Plan, error) {
 	a, err := r.Assign(r.Group)
-	return Result{Group: r.Group, Assignment: a}, err
+	return Plan{Group: r.Group, Assignment: a}, err
 }
 
 // allows reports whether an assignment for a view suits the real group. Its

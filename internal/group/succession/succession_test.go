@@ -18,7 +18,7 @@ import (
 
 // A round is a group of one topic under construction.
 type round struct {
-	succession.Round
+	succession.Planner
 	within strategy.Constraints
 }
 

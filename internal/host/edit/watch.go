@@ -204,20 +204,6 @@ func (w *Watch) Joining() {
 	w.cancel()
 }
 
-// Synced is like Assigned(nil), unless Assigned was called since Joining.
-func (w *Watch) Synced() {
-	if w == nil {
-		return
-	}
-
-	w.mu.Lock()
-	follows := w.joining
-	w.mu.Unlock()
-	if follows {
-		w.Assigned(nil)
-	}
-}
-
 // Assigned records the outcome of a rebalance. l is nil if another member has
 // led.
 func (w *Watch) Assigned(l *Lead) {

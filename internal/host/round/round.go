@@ -136,8 +136,14 @@ func (r *Round) decideFor(
 
 // assign runs the assignor on g as a rolling deploy presents it.
 func (r *Round) assign(ctx context.Context, g *strategy.Group) (*Decision, error) {
-	d := &Decision{}
-	result, err := succession.Round{
+	d := &Decision{Group: g}
+	if len(r.Rollouts) == 0 {
+		var err error
+		d.Assignment, err = r.call(ctx, g, d)
+		return d, err
+	}
+
+	result, err := succession.Planner{
 		Group: g, Rollouts: r.Rollouts,
 		Constraints: func(t *strategy.Table) (strategy.Constraints, error) { return r.deployConstraints(ctx, t) },
 		Assign:      func(g *strategy.Group) (strategy.Assignment, error) { return r.call(ctx, g, d) },

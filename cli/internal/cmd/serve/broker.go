@@ -39,7 +39,7 @@ func (s *server) assignForBroker(ctx context.Context, request *pipe.Request) ([]
 	// A plugin may leave a moving partition unassigned until the next round, as
 	// a cooperative assignor does. Run all rounds here, because the broker does
 	// not request a second assignment.
-	chain := s.host.Core().Chain.WithRoot(withoutRounds)
+	chain := s.host.Chain.WithRoot(withoutRounds)
 	var memory round.Memory
 	var failures []strategy.Failure
 	try := func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {

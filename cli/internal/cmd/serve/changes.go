@@ -37,7 +37,7 @@ func (s *server) leading(q *pipe.Request) *ledGroup {
 		g = nil
 	}
 	if g == nil {
-		g = &ledGroup{watch: s.host.NewWatch(q.Group, q.Timeout*3/4)}
+		g = &ledGroup{watch: s.host.NewWatch(q.Timeout*3/4, "group", q.Group)}
 		s.led[q.Group] = g
 	}
 	g.heard = time.Now()

@@ -5,27 +5,21 @@ import (
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // assignForLeader assigns a classic group as assignkit's consumer would.
 func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]pipe.Assignment, error) {
-	// The host takes members as JoinGroup carries them, so encode their
-	// subscriptions again.
 	sent := groupOf(request)
 	members := make([]protocol.JoinMember, len(sent.Members))
 	for i, m := range sent.Members {
-		var err error
-		members[i], err = adapter.JoinMember(m.ID, m.InstanceID, protocol.Subscription{
-			Version: protocol.Newest, Topics: m.Topics, UserData: m.UserData,
-			Owned: m.Owned, Generation: m.Generation, Rack: m.Rack,
-		})
-		if err != nil {
-			return nil, err
-		}
+		members[i] = protocol.JoinMember{ID: m.ID, InstanceID: m.InstanceID, Decoded: &protocol.Subscription{
+			Topics: m.Topics, UserData: m.UserData, Owned: m.Owned, Generation: m.Generation, Rack: m.Rack,
+		}}
 	}
 	join := s.host.Decode(members)
 	s.table.ApplyAll(join.Members)
@@ -39,37 +33,31 @@ func (s *server) assignForLeader(ctx context.Context, request *pipe.Request) ([]
 		}
 	}
 
-	round := adapter.Round{Group: request.Group, Generation: strategy.NoGeneration, Topics: sent.Topics}
-	if s.host.Name() == protocol.StickyName {
-		// Members send this generation back with their owned partitions, so it
-		// must increase. The Java client does not pass the real generation to
-		// assignors.
-		for _, m := range join.Members {
-			round.Generation = max(round.Generation, m.Generation+1, 1)
-		}
-	}
+	// The Java client does not pass the generation to assignors.
+	group := join.Group(request.Group, join.NextGeneration(strategy.NoGeneration), "", sent.Topics)
 
 	// Spend at most a quarter of the timeout waiting for a policy file that may
 	// be half-written.
 	led := s.leading(request)
 	led.watch.AwaitComplete(ctx, request.Timeout/4)
-	round.Watch = led.watch
-	result, err := s.host.Assign(ctx, join, round)
+	result, err := s.host.Assign(ctx, host.Request{Join: join, Group: group, Watch: led.watch})
 	if err != nil {
 		return nil, err
 	}
 
 	// The watch marks a rebalance as due if a new policy would move partitions.
-	led.watch.Assigned(result.Lead(func() { led.due.Store(true) }))
+	lead := result.Lead(func(membership.Cause, string) { led.due.Store(true) })
+	lead.Recovered = nil // the jar retries a failed assignor itself
+	led.watch.Assigned(lead)
 
 	if len(result.Failures) > 0 {
 		s.degraded = true
 	}
-	if warning := result.Warning(); warning != "" {
+	if warning := s.host.Warning(result); warning != "" {
 		s.warn("%s", warning)
 	}
 
-	userData, err := result.UserData()
+	userData, err := s.host.EncodeUserData(result)
 	list := assignments(request, &result.Assignment, userData)
 	if s.host.Cooperative() {
 		// The Java client rejects an assignment that moves a partition while

@@ -8,7 +8,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -63,15 +63,15 @@ func (s *server) respondToMember(ctx context.Context, body []byte) (response pip
 // userData encodes the member's user data for JoinGroup. It omits the member's
 // last assignment, which the Java assignor adds.
 func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byte, error) {
-	host, err := adapter.New(s.assignor,
-		adapter.Options{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
+	member, err := host.NewAdapter(s.assignor,
+		host.AdapterOptions{Labels: self.Labels, Capacity: self.Capacity, Timeout: q.Timeout * 3 / 4, Logger: s.log})
 	if err != nil {
 		return nil, err
 	}
-	if host.Name() == protocol.StickyName {
+	if member.Name() == protocol.StickyName {
 		if self.Conversion == protocol.ConversionAllowed {
 			err = fmt.Errorf("assignkit.conversion=allow cannot work with the protocol %q, whose assignments have "+
-				"user data; use sticky?cooperative", host.Name())
+				"user data; use sticky?cooperative", member.Name())
 		}
 		return nil, err
 	}
@@ -81,24 +81,24 @@ func (s *server) userData(q *pipe.MemberRequest, self *protocol.UserData) ([]byt
 		// or have restarted.
 		earlier, _, err := protocol.DecodeUserData(q.LastJoin)
 		if err == nil {
-			err = host.SetAssignorData(earlier.Assignor)
+			err = member.SetAssignorData(earlier.Assignor)
 		}
-		host.Skipped("last join", err)
+		member.Skipped("last join", err)
 
-		u, _, err := protocol.DecodeUserData(host.UserData(q.Topics))
+		u, _, err := protocol.DecodeUserData(member.JoinData(host.Joining{Topics: q.Topics}))
 		if err != nil {
 			return nil, err
 		}
 		self.Assignor = u.Assignor
 		// Only a join has the version, because the jar keeps other responses.
-		adapter.SetPolicy(self, host.NewWatch(q.Group, 0))
+		host.SetPolicy(self, member.NewWatch(0, "group", q.Group))
 	}
 	return self.AppendBinary(nil)
 }
 
 // notify waits for the hook, as the jar restarts a process that hangs.
 func (s *server) notify(q *pipe.MemberRequest) {
-	<-s.host.Core().Notify(strategy.Received{
+	<-s.host.Notify(strategy.Received{
 		Group: q.Group, Member: q.Member, Generation: q.Generation, Partitions: q.Partitions, UserData: q.UserData,
 	})
 }

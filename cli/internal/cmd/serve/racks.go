@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -17,7 +17,7 @@ import (
 func describeTopic(from *kmsg.MetadataResponseTopic, racks map[int32]string) strategy.Topic {
 	t := strategy.Topic{Name: *from.Topic, Partitions: int32(len(from.Partitions))}
 	for _, p := range from.Partitions {
-		adapter.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
+		host.SetRacks(&t, p.Partition, p.Leader, p.Replicas, racks)
 	}
 	return t
 }

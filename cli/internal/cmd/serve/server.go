@@ -12,7 +12,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
 	"github.com/assignkit/assignkit/internal/format/pipe"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/strategy"
@@ -21,7 +21,7 @@ import (
 // A server responds to one request at a time.
 type server struct {
 	assignor strategy.Assignor
-	host     *adapter.Host   // runs the assignor for groups that use the classic protocol
+	host     *host.Adapter   // runs the assignor for groups that use the classic protocol
 	inputs   diagnose.Inputs // tracks warnings about inputs that the broker does not provide
 	splits   diagnose.Splits // of the groups that the broker assigns
 	table    *membertable.File
@@ -42,7 +42,7 @@ type server struct {
 func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 	describe.LogTo(s.assignor, s.log)
 	var err error
-	s.host, err = adapter.New(s.assignor, adapter.Options{Logger: s.log})
+	s.host, err = host.NewAdapter(s.assignor, host.AdapterOptions{Logger: s.log})
 	if err != nil {
 		return nil, &cmdutil.UsageError{Err: err}
 	}
@@ -60,12 +60,12 @@ func (s *server) start(ctx context.Context) (*pipe.Greeting, error) {
 
 // startPlugins fails only if no assignor is usable.
 func (s *server) startPlugins(ctx context.Context) error {
-	usable, err := s.host.Core().StartPlugins(ctx)
+	usable, err := s.host.StartPlugins(ctx)
 	if !usable {
 		return err
 	}
 	if err != nil {
-		s.host.Core().ReportStartFailure(ctx, err)
+		s.host.ReportStartFailure(ctx, err)
 	}
 	return nil
 }

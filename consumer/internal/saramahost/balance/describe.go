@@ -12,7 +12,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
@@ -31,7 +31,7 @@ func (s *Strategy) instanceIDs() map[string]string {
 	var err error
 	select {
 	case err = <-done:
-	case <-time.After(cmp.Or(s.Timeout, adapter.DefaultTimeout)):
+	case <-time.After(cmp.Or(s.Timeout, host.DefaultTimeout)):
 		err = errors.New("timed out")
 	}
 	if err != nil {

@@ -11,15 +11,15 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/apitest"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // logging returns options whose logger writes to a new log.
-func logging() (adapter.Options, *apitest.Log) {
+func logging() (host.AdapterOptions, *apitest.Log) {
 	logged := &apitest.Log{}
-	return adapter.Options{Logger: slog.New(slog.NewTextHandler(logged, nil))}, logged
+	return host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(logged, nil))}, logged
 }
 
 func wantLogged(t *testing.T, logged *apitest.Log, want string) {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -34,7 +34,7 @@ func (s *Strategy) withRacks(topics []strategy.Topic, refresh bool) []strategy.T
 	select {
 	case found := <-done:
 		return found
-	case <-time.After(cmp.Or(s.Timeout, adapter.DefaultTimeout)):
+	case <-time.After(cmp.Or(s.Timeout, host.DefaultTimeout)):
 		s.Host.Logger().Warn(failed, "error", "timed out")
 		return topics
 	}
@@ -85,7 +85,7 @@ func lookUpRacks(client sarama.Client, topics []strategy.Topic, refresh bool) er
 					leader = b.ID()
 				}
 			}
-			adapter.SetRacks(topic, partition, leader, replicas, racks)
+			host.SetRacks(topic, partition, leader, replicas, racks)
 		}
 	}
 	return failure

@@ -8,7 +8,7 @@ import (
 
 	"github.com/IBM/sarama"
 
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/rules"
 )
@@ -40,7 +40,7 @@ func TestStrategyLogsMissingInputs(t *testing.T) {
 		var logged strings.Builder
 		client := hungClient{release: make(chan struct{})}
 		defer close(client.release)
-		s := newStrategy(t, zones, adapter.Options{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+		s := newStrategy(t, zones, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 		s.Client = client
 		s.Timeout = time.Second
 

@@ -3,6 +3,7 @@
 package balance
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -13,16 +14,16 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Strategy translates between Sarama and an [adapter.Host]. Sarama calls
+// A Strategy translates between Sarama and a [host.Adapter]. Sarama calls
 // it on the goroutine of Consume: SubscriptionUserData before each join, Plan
 // and AssignmentData on the leader, and then OnAssignment.
 type Strategy struct {
-	Host    *adapter.Host
+	Host    *host.Adapter
 	Client  sarama.Client // looks up racks and instance ids; may be nil
 	Group   string
 	Timeout time.Duration // of a lookup; 0 for the default
@@ -32,10 +33,15 @@ type Strategy struct {
 	GroupsClient bool
 	// Cooperative offers the cooperative protocol, which the assignor must support.
 	Cooperative bool
+	// IsOwn, if not nil, reports whether a member id has had a session here.
+	IsOwn func(member string) bool
 
-	mu   sync.Mutex
-	last *adapter.Result
-	sent map[string][]byte // the user data of the last assignment, keyed by member ID
+	mu     sync.Mutex
+	joined []byte                     // the user data of the last join
+	claims []strategy.TopicPartitions // the last assignment
+	led    bool                       // Plan was called since TakeLed
+	last   *host.Result
+	sent   map[string][]byte // the user data of the last assignment, keyed by member ID
 }
 
 // The optional Sarama interfaces that the strategy implements.
@@ -62,15 +68,10 @@ func (s *Strategy) SupportedProtocols() []sarama.RebalanceProtocol {
 func (s *Strategy) Plan(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, error) {
-	join, err := s.decode(members)
-	if err != nil {
-		return nil, err
-	}
-
+	join := s.decode(members)
 	list, sparse := listTopics(topics)
-	list = s.withRacks(list, !s.GroupsClient)
-	round := adapter.Round{Group: s.Group, Generation: strategy.NoGeneration, Topics: list}
-	result, err := s.Host.Assign(context.Background(), join, round)
+	group := join.Group(s.Group, s.Host.NextGeneration(join), s.leader(join, members), s.withRacks(list, !s.GroupsClient))
+	result, err := s.Host.Assign(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
 		return nil, fmt.Errorf("saramawrap: %w", err)
 	}
@@ -78,11 +79,12 @@ func (s *Strategy) Plan(
 
 	// Sarama asks for each member's user data afterwards, through
 	// AssignmentData.
-	sent, err := result.UserData()
+	sent, err := s.Host.EncodeUserData(result)
 	s.Host.Skipped("assignment", err)
 	s.mu.Lock()
 	s.last = result
 	s.sent = sent
+	s.led = true
 	s.mu.Unlock()
 
 	plan := make(sarama.BalanceStrategyPlan, len(members))
@@ -104,8 +106,16 @@ func (s *Strategy) Plan(
 	return plan, nil
 }
 
+// TakeLed reports whether Plan has succeeded since the last call.
+func (s *Strategy) TakeLed() (led bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	led, s.led = s.led, false
+	return led
+}
+
 // SetLeads tells the host whether its last plan is in effect; see
-// [adapter.Host.SetLead].
+// [host.Adapter.SetLead].
 func (s *Strategy) SetLeads(leads bool) {
 	s.mu.Lock()
 	last := s.last
@@ -117,33 +127,53 @@ func (s *Strategy) SetLeads(leads bool) {
 	s.Host.SetLead(last)
 }
 
-// decode re-encodes the metadata that Sarama has parsed, because
-// [protocol.DecodeJoin] reads bytes.
-func (s *Strategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata) (*protocol.Join, error) {
+// decode converts the metadata that Sarama has parsed.
+func (s *Strategy) decode(members map[string]sarama.ConsumerGroupMemberMetadata) *protocol.Join {
 	list := make([]protocol.JoinMember, 0, len(members))
 	instances := s.instanceIDs()
-	for _, id := range slices.Sorted(maps.Keys(members)) {
-		m := members[id]
-		said := protocol.Subscription{
-			Version: min(max(m.Version, 0), protocol.Newest), Topics: m.Topics, UserData: m.UserData,
-			Generation: m.GenerationID,
-		}
+	for id, m := range members {
+		said := &protocol.Subscription{Topics: m.Topics, UserData: m.UserData, Generation: strategy.NoGeneration}
 		for _, o := range m.OwnedPartitions {
 			if o != nil {
 				said.Owned = append(said.Owned, strategy.TopicPartitions{Topic: o.Topic, Partitions: o.Partitions})
 			}
 		}
+		if m.Version >= 2 { // Sarama leaves a 0 in earlier versions
+			said.Generation = m.GenerationID
+		}
 		if m.RackID != nil {
 			said.Rack = *m.RackID
 		}
-
-		member, err := adapter.JoinMember(id, instances[id], said)
-		if err != nil {
-			return nil, fmt.Errorf("saramawrap: %w", err)
-		}
-		list = append(list, member)
+		list = append(list, protocol.JoinMember{ID: id, InstanceID: instances[id], Decoded: said})
 	}
-	return s.Host.Decode(list), nil
+	return s.Host.Decode(list)
+}
+
+// leader finds this member in the group, as Sarama does not name it. Before its
+// first session, a dynamic member knows only what it has sent. The result may
+// then be another member that differs from it in nothing but its id.
+func (s *Strategy) leader(join *protocol.Join, members map[string]sarama.ConsumerGroupMemberMetadata) string {
+	instance := ""
+	if s.Client != nil {
+		instance = s.Client.Config().Consumer.Group.InstanceId
+	}
+	s.mu.Lock()
+	joined, claims := s.joined, s.claims
+	s.mu.Unlock()
+
+	sentSame := func(m strategy.Member) bool { return bytes.Equal(members[m.ID].UserData, joined) }
+	for _, matches := range []func(strategy.Member) bool{
+		func(m strategy.Member) bool { return instance != "" && m.InstanceID == instance },
+		func(m strategy.Member) bool { return s.IsOwn != nil && s.IsOwn(m.ID) },
+		func(m strategy.Member) bool { return sentSame(m) && partitionlist.Equal(m.Owned, claims) },
+		func(m strategy.Member) bool { return sentSame(m) && len(m.Owned) == 0 },
+		func(strategy.Member) bool { return true },
+	} {
+		if i := slices.IndexFunc(join.Members, matches); i >= 0 {
+			return join.Members[i].ID
+		}
+	}
+	return ""
 }
 
 // listTopics counts each topic's partitions. Kafka numbers them from 0 without
@@ -185,10 +215,22 @@ func (s *Strategy) AssignmentData(member string, topics map[string][]int32, gene
 // SubscriptionUserData returns the user data for JoinGroup. It never returns an
 // error, because Sarama would then send its configured user data instead.
 func (s *Strategy) SubscriptionUserData(topics []string) ([]byte, error) {
-	return s.Host.UserData(topics), nil
+	return s.JoinData(host.Joining{Topics: topics}), nil
+}
+
+// JoinData is [host.Adapter.JoinData].
+func (s *Strategy) JoinData(j host.Joining) []byte {
+	data := s.Host.JoinData(j)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.joined = data
+	return data
 }
 
 // OnAssignment records the member's assignment and notifies the assignor.
 func (s *Strategy) OnAssignment(assignment *sarama.ConsumerGroupMemberAssignment, generation int32) {
+	s.mu.Lock()
+	s.claims = partitionlist.FromMap(assignment.Topics)
+	s.mu.Unlock()
 	s.Host.OnAssignment(generation, assignment.Topics, assignment.UserData)
 }

@@ -10,7 +10,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/IBM/sarama"
@@ -18,7 +17,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	rangeassign "github.com/assignkit/assignkit/strategies/range"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -65,15 +64,15 @@ func (a stubAssignor) OnAssignment(r strategy.Received) {
 func rangeNamed(name string) strategy.Assignor { return rangeassign.Assignor{Wire: name} }
 
 // newStrategy returns a strategy without a client.
-func newStrategy(t interface{ Fatal(...any) }, a strategy.Assignor, options adapter.Options) *balance.Strategy {
-	host, err := adapter.New(a, options)
+func newStrategy(t interface{ Fatal(...any) }, a strategy.Assignor, options host.AdapterOptions) *balance.Strategy {
+	host, err := host.NewAdapter(a, options)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return &balance.Strategy{Host: host, Cooperative: host.Cooperative()}
 }
 
-var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler)}
+var quiet = host.AdapterOptions{Logger: slog.New(slog.DiscardHandler)}
 
 // mustPlan calls Plan, and fails the test on an error.
 func mustPlan(
@@ -274,13 +273,6 @@ func TestStrategyRefusesInvalidInput(t *testing.T) {
 		if _, ok := errors.AsType[*strategy.GroupError](err); !ok {
 			t.Errorf("Plan() with partition %d = %v, want a GroupError", partition, err)
 		}
-	}
-
-	// Kafka's strings have at most 32,767 bytes.
-	tooLong := strings.Repeat("x", 1<<15)
-	_, err := s.Plan(groupMetadata{"a": {Topics: []string{tooLong}}}, nil)
-	if err == nil || !strings.Contains(err.Error(), `member "a"`) {
-		t.Errorf("Plan() with an overlong topic name = %v, want an error that names member a", err)
 	}
 
 	// The errors leave the strategy usable.

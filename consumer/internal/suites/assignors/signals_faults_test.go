@@ -160,8 +160,8 @@ func TestSignalWithoutAFunctionIsReportedMissing(t *testing.T) {
 
 		a := start(t, "a", onDemand(signalConfig(cluster, newSpy("mood"))), nil)
 
-		if missing := waitMissing(a, "mood"); !mentions(missing.Err, "Config.Signals.Measure") {
-			t.Errorf("SignalMissing.Err = %v, want it to name Config.Signals.Measure", missing.Err)
+		if missing := waitMissing(a, "mood"); !mentions(missing.Err, "Signals.Measure") {
+			t.Errorf("SignalMissing.Err = %v, want it to name Signals.Measure", missing.Err)
 		}
 		a.WaitOwned(2)
 	})

@@ -1,4 +1,4 @@
-package adapter_test
+package host_test
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/assignortest"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -39,16 +39,14 @@ func TestResult(t *testing.T) {
 		}
 		return a
 	})
-	h, err := adapter.New(strategy.Fallback(panics, nothing),
-		adapter.Options{Rack: "r", Logger: slog.New(slog.DiscardHandler)})
+	h, err := host.NewAdapter(strategy.Fallback(panics, nothing),
+		host.AdapterOptions{Rack: "r", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := protocol.Subscription{Topics: []string{"t"}, UserData: h.UserData(nil)}
-	a, _ := adapter.JoinMember("a", "", s)
-	b, _ := adapter.JoinMember("b", "", s)
-	r, err := h.Assign(t.Context(), h.Decode([]protocol.JoinMember{a, b}),
-		adapter.Round{Topics: []strategy.Topic{{Name: "t", Partitions: 7}}})
+	sent := h.JoinData(host.Joining{})
+	join := h.Decode([]protocol.JoinMember{member("a", sent, "t"), member("b", sent, "t")})
+	r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 7}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,10 +54,10 @@ func TestResult(t *testing.T) {
 		"the assignor reads inputs that are missing here: signal lag; " +
 		"partitions without an owner (7 ineligible): t-0, t-1, t-2, t-3, t-4 and 2 more; " +
 		"no member has labels, no racks of partitions are known"
-	if got := r.Warning(); got != want {
+	if got := h.Warning(r); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	data, err := r.UserData()
+	data, err := h.EncodeUserData(r)
 	toB, _, _ := protocol.DecodeUserData(data["b"])
 	if err != nil || !bytes.HasSuffix(data["a"], []byte("x")) || toB.Assignor != nil {
 		t.Errorf("UserData() = %q, %v, want the assignor's data for a only", data, err)
@@ -69,9 +67,9 @@ func TestResult(t *testing.T) {
 func TestSetRacks(t *testing.T) {
 	racks := map[int32]string{1: "b", 2: "a", 3: "b"}
 	got := strategy.Topic{Partitions: 2}
-	adapter.SetRacks(&got, 0, -1, []int32{4}, racks)
-	adapter.SetRacks(&got, 1, 3, []int32{1, 2, 3, 4}, racks)
-	adapter.SetRacks(&got, 2, 1, []int32{1}, racks)
+	host.SetRacks(&got, 0, -1, []int32{4}, racks)
+	host.SetRacks(&got, 1, 3, []int32{1, 2, 3, 4}, racks)
+	host.SetRacks(&got, 2, 1, []int32{1}, racks)
 	want := strategy.Topic{Partitions: 2, Racks: [][]string{nil, {"a", "b"}}, LeaderRacks: []string{"", "b"}}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
@@ -79,7 +77,7 @@ func TestSetRacks(t *testing.T) {
 }
 
 func TestStickyHasNoRoom(t *testing.T) {
-	if _, err := adapter.New(sticky.Assignor{}, adapter.Options{Capacity: 2}); !errors.Is(err, adapter.ErrSticky) {
+	if _, err := host.NewAdapter(sticky.Assignor{}, host.AdapterOptions{Capacity: 2}); !errors.Is(err, host.ErrSticky) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -100,11 +98,11 @@ func (brokenPlugin) Constraints(context.Context, *strategy.Table) (strategy.Cons
 func TestBrokenPluginIsLoggedBeforeItLeads(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var log strings.Builder
-		h, err := adapter.New(brokenPlugin{}, adapter.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		h, err := host.NewAdapter(brokenPlugin{}, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
-		h.StartPlugins()
+		h.Start()
 		synctest.Wait()
 		for _, want := range []string{errStart.Error(), "no partition gets a new owner"} {
 			if !strings.Contains(log.String(), want) {

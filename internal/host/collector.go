@@ -1,4 +1,4 @@
-package leader
+package host
 
 import (
 	"context"
@@ -8,33 +8,44 @@ import (
 	"sync"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/consumer/internal/shutdown"
-	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// SignalOptions holds the settings of consumer.Signals, with defaults filled
-// in.
-type SignalOptions struct {
-	Custom                              []Signal
-	Interval, Timeout, MaxAge, HoldDown time.Duration
+// CollectorOptions configure a [Collector]. Its functions must not be nil,
+// unless they say so.
+type CollectorOptions struct {
+	Signals strategy.Signals // after [signals.Complete]
+	// Connect is called before lag or rate are first measured, and again after
+	// an error, or after another member has led.
+	Connect func() (Cluster, error)
+	// LoadReports reads all members' load reports. If it is nil, NoLoad says why
+	// the load signals are missing.
+	LoadReports func(context.Context) (workload.Reports, error)
+	NoLoad      error
+	// Call runs the application's code, and returns a panic as an error.
+	Call func(func() error) error
+
+	// These notifications must not block.
+	Missing func(MissingSignal)
+	Trouble func(signal string, err error) // a nil err means that the signal has recovered
 }
 
 // longestMeasurement is how long a source may take, unless Timeout is longer.
 const longestMeasurement = 10 * time.Second
 
-// measureTimeout returns the time limit for one measurement of all signals.
-func (o *SignalOptions) measureTimeout() time.Duration {
-	return max(o.Timeout, min(o.Interval, longestMeasurement))
+// MeasureTimeout returns the time limit for one measurement of all signals.
+func MeasureTimeout(s *strategy.Signals) time.Duration {
+	return max(s.Timeout, min(s.Interval, longestMeasurement))
 }
 
-// A collector measures signals, such as lag, for the group's assignor while
-// this member is the group leader. It is safe for concurrent use.
-type collector struct {
+// A Collector measures signals, such as lag, for the group's assignor while
+// this member is the group leader. A member's hosts share it. It is safe for
+// concurrent use.
+type Collector struct {
 	ctx     context.Context
-	opts    *Options
+	opts    CollectorOptions
 	custom  map[string]*customSignal
 	began   time.Time
 	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
@@ -42,9 +53,9 @@ type collector struct {
 	mu       sync.Mutex
 	leads    bool
 	stop     context.CancelFunc // stops the measuring goroutine; nil if it is not running
-	wake     wait.Signal        // requests an immediate measurement
+	wake     chan struct{}      // requests an immediate measurement
 	scope    signals.Scope      // what to measure
-	assignor *hosted
+	assignor watched
 	store    *signals.Store
 	rates    *signals.Rates
 	troubles map[string]error // the current error of each failing signal
@@ -58,37 +69,38 @@ type collector struct {
 	measuring    *signals.Scope     // scope of the running measurement, or nil
 	cancel       context.CancelFunc // cancels the running measurement
 
-	stable    *Plan           // the assignment in effect while the group is stable
+	stable    *Result         // the assignment in effect while the group is stable
 	lastRound *signalSnapshot // signal values to reuse in the rebalance's next round
 	trigger   signals.Trigger
 }
 
-func newCollector(ctx context.Context, opts *Options) *collector {
+// NewCollector returns a collector, which measures from a host's
+// assignment until another member leads or ctx ends.
+func NewCollector(ctx context.Context, opts CollectorOptions) *Collector {
 	o := &opts.Signals
-	c := &collector{
+	c := &Collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
 		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
 		trigger: signals.Trigger{HoldDown: o.HoldDown},
 	}
-	for _, s := range o.Custom {
+	for _, s := range o.Measure {
 		c.custom[s.Name] = &customSignal{Signal: s, running: make(chan struct{}, 1)}
 	}
 	return c
 }
 
-func (c *collector) now() signals.Time { return time.Since(c.began) }
+func (c *Collector) now() signals.Time { return time.Since(c.began) }
 
-func (c *collector) lead() {
+// Lead lets assignments start measuring. Call it when the member learns that it
+// leads, before [Host.Assign].
+func (c *Collector) Lead() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.leads = true
 }
 
-// follow stops measuring and discards all signal values. Call it when the
-// member is not the leader.
-func (c *collector) follow() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// followLocked stops measuring and discards all signal values.
+func (c *Collector) followLocked() {
 	c.leads = false
 	c.stable = nil
 	c.lastRound = nil
@@ -96,21 +108,21 @@ func (c *collector) follow() {
 	c.stopLocked()
 }
 
-// joining is called when a rebalance begins. It starts a measurement, because
+// Joining is called when a rebalance begins. It starts a measurement, because
 // the member may have to compute the next assignment.
-func (c *collector) joining() {
+func (c *Collector) Joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stable = nil
 	if c.stop != nil && c.measuring == nil {
-		c.wake.Notify()
+		c.wakeLocked()
 	}
 }
 
-// assigned records the [Plan] whose assignment is now in effect. If the plan
-// withholds partitions, its signal values are kept for the next rebalance
-// round.
-func (c *collector) assigned(p *Plan) {
+// Assigned records the result that is now in effect, or nil if another member
+// has led. If the result withholds partitions, its signal values are kept for
+// the next rebalance round.
+func (c *Collector) Assigned(p *Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stable, c.lastRound = nil, nil
@@ -118,7 +130,9 @@ func (c *collector) assigned(p *Plan) {
 	c.trigger.Settled()
 
 	switch {
-	case p == nil || len(p.uses) == 0:
+	case p == nil:
+		c.followLocked()
+	case len(p.uses) == 0:
 	case p.Assignment.Withholds():
 		c.lastRound = p.snapshot
 	default:
@@ -126,25 +140,26 @@ func (c *collector) assigned(p *Plan) {
 	}
 }
 
-func (c *collector) close() {
-	c.follow()
-	select {
-	case <-wait.Done(&c.working):
-	case <-time.After(shutdown.Grace):
-		c.opts.Log.Error("a signal's function did not return after its context was cancelled")
-	}
-}
+// Wait waits for the application's functions, after Assigned(nil).
+func (c *Collector) Wait() { c.working.Wait() }
 
-func (c *collector) startLocked() {
+func (c *Collector) startLocked() {
 	if c.stop == nil {
 		ctx, cancel := context.WithCancel(c.ctx)
-		wake := wait.NewSignal() // a stopped goroutine may still be receiving from the old channel
+		wake := make(chan struct{}, 1) // a stopped goroutine may still be receiving from the old channel
 		c.stop, c.wake = cancel, wake
 		c.working.Go(func() { c.run(ctx, wake) })
 	}
 }
 
-func (c *collector) stopLocked() {
+func (c *Collector) wakeLocked() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (c *Collector) stopLocked() {
 	if c.stop != nil {
 		c.stop()
 		c.stop = nil
@@ -152,7 +167,7 @@ func (c *collector) stopLocked() {
 	}
 }
 
-func (c *collector) setScopeLocked(scope signals.Scope) {
+func (c *Collector) setScopeLocked(scope signals.Scope) {
 	c.scope = scope
 	c.store.Narrow(scope)
 	c.rates.Narrow(scope.Topics)
@@ -160,7 +175,7 @@ func (c *collector) setScopeLocked(scope signals.Scope) {
 
 // update runs the given function with the lock held, and wakes the goroutines
 // that wait for signal values.
-func (c *collector) update(change func()) {
+func (c *Collector) update(change func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	change()
@@ -170,7 +185,7 @@ func (c *collector) update(change func()) {
 
 // setSignals makes a scope cover the named signals. It returns the names of the
 // signals that the collector cannot measure.
-func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
+func (c *Collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
 	scope.OfPartitions, scope.OfMembers = nil, nil
 	for _, name := range names {
 		switch custom := c.custom[name]; {
@@ -190,9 +205,9 @@ func (c *collector) setSignals(scope *signals.Scope, names []string) (unmeasured
 }
 
 // run measures at intervals and on request, until ctx ends.
-func (c *collector) run(ctx context.Context, wake wait.Signal) {
-	brokers := brokerConns{}
-	defer brokers.close()
+func (c *Collector) run(ctx context.Context, wake <-chan struct{}) {
+	cluster := &lazyCluster{connect: c.opts.Connect}
+	defer cluster.close()
 	next := time.NewTimer(c.opts.Signals.Interval)
 	defer next.Stop()
 	for {
@@ -203,15 +218,15 @@ func (c *collector) run(ctx context.Context, wake wait.Signal) {
 		case <-next.C:
 		}
 		next.Reset(c.opts.Signals.Interval)
-		c.measure(ctx, brokers)
+		c.measure(ctx, cluster)
 		c.measured()
 	}
 }
 
 // measure measures every signal in c.scope once. Each value is stored as it
 // arrives, so one slow source does not delay the other sources.
-func (c *collector) measure(leading context.Context, brokers brokerConns) {
-	timeout := c.opts.Signals.measureTimeout()
+func (c *Collector) measure(leading context.Context, cluster *lazyCluster) {
+	timeout := MeasureTimeout(&c.opts.Signals)
 	ctx, cancel := withTimeout(leading, timeout)
 	defer cancel()
 	number, scope := c.begin(cancel)
@@ -241,7 +256,7 @@ func (c *collector) measure(leading context.Context, brokers brokerConns) {
 	}
 
 	if len(builtIn) > 0 {
-		c.measureOffsets(ctx, brokers, &scope, builtIn)
+		c.measureOffsets(ctx, cluster, &scope, builtIn)
 	}
 	measuring.Wait()
 
@@ -262,7 +277,7 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 // begin starts a measurement, and returns its sequence number and scope. It
 // asks the assignor again which signals it uses, because the assignor's rules
 // file may have changed.
-func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
+func (c *Collector) begin(cancel context.CancelFunc) (number int, scope signals.Scope) {
 	c.mu.Lock()
 	assignor := c.assignor
 	c.mu.Unlock()
@@ -271,7 +286,7 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	scope = c.scope
-	if c.assignor == assignor { // skip this if Plan has just switched to another assignor
+	if c.assignor == assignor { // skip this if a round has just switched to another assignor
 		c.setSignals(&scope, names)
 		if !slices.Equal(scope.OfPartitions, c.scope.OfPartitions) ||
 			!slices.Equal(scope.OfMembers, c.scope.OfMembers) {
@@ -284,9 +299,9 @@ func (c *collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	return c.begun, scope
 }
 
-// report calls SignalTrouble when a signal starts to fail or recovers. It
+// report calls Trouble when a signal starts to fail or recovers. It
 // ignores cancelled measurements.
-func (c *collector) report(ctx context.Context, name string, err error) {
+func (c *Collector) report(ctx context.Context, name string, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
@@ -300,6 +315,6 @@ func (c *collector) report(ctx context.Context, name string, err error) {
 	c.mu.Unlock()
 
 	if (before == nil) != (err == nil) {
-		c.opts.SignalTrouble(name, err)
+		c.opts.Trouble(name, err)
 	}
 }

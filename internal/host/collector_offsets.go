@@ -1,6 +1,7 @@
-package leader
+package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,52 +10,93 @@ import (
 	"sync"
 	"time"
 
-	"github.com/IBM/sarama"
-
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/groupclient"
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
-	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// brokerConns holds the collector's connections by node id. They are not
-// shared, so that a measurement delays neither fetches nor group requests.
-type brokerConns map[int32]*transport.Asker
+// Offsets has an offset or a timestamp for each partition.
+type Offsets = map[strategy.TopicPartition]int64
 
-func (b brokerConns) close() {
-	for _, asker := range b {
-		asker.Close()
+// Failures has an error for each partition.
+type Failures = map[strategy.TopicPartition]error
+
+// The timestamps by which ListOffsets names the ends of a log.
+const Newest, Oldest int64 = -1, -2
+
+// ErrMoved means that a broker does not lead a partition.
+var ErrMoved = errors.New("no broker leads them")
+
+// A Cluster sends the requests that measure lag and rate. It must be safe for
+// concurrent use, and its methods must return when their context ends. Lists of
+// partitions are sorted.
+type Cluster interface {
+	// Committed returns the group's offsets, for the partitions that have one.
+	// If the coordinator refuses single partitions, it returns their errors too.
+	Committed(context.Context, []strategy.TopicPartition) (_ Offsets, refused Failures, _ error)
+	// ByLeader groups partitions by node id, and leaves out those without a
+	// leader. If stale is true, the known leaders have proved wrong.
+	ByLeader(_ context.Context, _ []strategy.TopicPartition, stale bool) (map[int32][]strategy.TopicPartition, error)
+	// ListOffsets asks a broker for the offset at each timestamp, which is
+	// negative if no record is that recent. A failure may be [ErrMoved].
+	ListOffsets(_ context.Context, node int32, timestamps Offsets) (Offsets, Failures, error)
+	// Start returns where this member would start without a committed offset:
+	// at a timestamp, or else at the offset.
+	Start(strategy.TopicPartition) (at int64, isTimestamp bool)
+	Close()
+}
+
+// A lazyCluster keeps a member that measures only its own signals from connecting.
+type lazyCluster struct {
+	connect func() (Cluster, error)
+	cluster Cluster
+}
+
+func (l *lazyCluster) get() (_ Cluster, err error) {
+	if l.cluster == nil {
+		l.cluster, err = l.connect()
+	}
+	return l.cluster, err
+}
+
+func (l *lazyCluster) close() {
+	if l.cluster != nil {
+		l.cluster.Close()
 	}
 }
 
-type partitionOffsets = map[strategy.TopicPartition]int64
-
 // An offsetSurvey is one measurement of lag and rate.
 type offsetSurvey struct {
-	*collector
-	brokers   brokerConns
+	*Collector
+	cluster   Cluster
 	lag, rate bool
 
 	fetched   chan struct{} // closed when the next three fields are set
-	committed map[strategy.TopicPartition]groupclient.Offset
+	committed Offsets
 	fetchErr  error
-	refused   map[strategy.TopicPartition]error // per-partition errors from the offset fetch, or nil
+	refused   Failures // per-partition errors from the offset fetch, or nil
 
 	results sync.Mutex
 	moved   []strategy.TopicPartition // partitions whose leader must be looked up again
 	failed  map[string]int            // the number of failed partitions for each error message
 	// recent counts the records produced in the last Interval, for partitions
 	// whose produce rate is not known yet.
-	recent partitionOffsets
+	recent Offsets
 }
 
 // measureOffsets measures lag, rate or both. If a broker does not respond, only
 // the values of its partitions are missing.
-func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, scope *signals.Scope, names []string) {
+func (c *Collector) measureOffsets(ctx context.Context, lazy *lazyCluster, scope *signals.Scope, names []string) {
+	cluster, err := lazy.get()
+	if err != nil {
+		for _, name := range names {
+			c.report(ctx, name, err)
+		}
+		return
+	}
+
 	survey := &offsetSurvey{
-		collector: c, brokers: brokers, fetched: make(chan struct{}), failed: map[string]int{},
-		recent: partitionOffsets{},
+		Collector: c, cluster: cluster, fetched: make(chan struct{}), failed: map[string]int{},
+		recent: Offsets{},
 		lag:    slices.Contains(names, strategy.SignalLag), rate: slices.Contains(names, strategy.SignalRate),
 	}
 	var parts []strategy.TopicPartition
@@ -68,24 +110,22 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 	go func() {
 		defer close(survey.fetched)
 		if survey.lag {
-			survey.committed, survey.fetchErr = c.opts.Client.CommittedSoFar(ctx, parts)
-			survey.refused, _ = groupclient.SplitRefusal(survey.fetchErr)
+			survey.committed, survey.refused, survey.fetchErr = cluster.Committed(ctx, parts)
 		}
 	}()
 
 	// Partitions whose leader has moved get one more try, with new metadata.
-	survey.askLeaders(ctx, parts)
+	survey.askLeaders(ctx, parts, false)
 	if retry := survey.moved; len(retry) > 0 && ctx.Err() == nil {
 		survey.moved = nil
-		c.opts.Topics.RefreshLeaders(ctx, retry)
-		survey.askLeaders(ctx, retry)
+		slices.SortFunc(retry, strategy.TopicPartition.Compare)
+		survey.askLeaders(ctx, retry, true)
 	}
 	survey.storeFirstRates()
 	<-survey.fetched
 
 	if len(survey.moved) > 0 {
-		survey.failed["no broker leads them"] += len(survey.moved) // includes partitions of deleted topics
-		c.opts.Topics.RefreshSoon()
+		survey.failed[ErrMoved.Error()] += len(survey.moved) // includes partitions of deleted topics
 	}
 
 	var errs []error
@@ -101,36 +141,38 @@ func (c *collector) measureOffsets(ctx context.Context, brokers brokerConns, sco
 }
 
 // askLeaders queries the partitions' leaders for offsets, concurrently.
-func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition) {
-	led, leaderless := s.opts.Topics.ByLeader(parts)
-	s.noteMoved(leaderless...) // an election may be under way
-
+func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition, stale bool) {
+	byLeader, err := s.cluster.ByLeader(ctx, parts, stale)
+	led := map[strategy.TopicPartition]bool{}
 	var asking sync.WaitGroup
-	for leader, list := range led {
-		if s.brokers[leader.Node] == nil {
-			s.brokers[leader.Node] = transport.NewAsker(s.opts.Sarama, s.opts.Signals.measureTimeout)
+	for node, list := range byLeader {
+		for _, p := range list {
+			led[p] = true
 		}
-		asker := s.brokers[leader.Node]
-		asking.Go(func() { s.askLeader(ctx, asker, leader.Addr, list) })
+		asking.Go(func() { s.askLeader(ctx, node, list) })
+	}
+
+	for _, p := range parts {
+		if !led[p] { // an election may be under way
+			s.note(p, cmp.Or(err, ErrMoved))
+		}
 	}
 	asking.Wait()
 }
 
 // askLeader measures the partitions that one broker leads.
-func (s *offsetSurvey) askLeader(
-	ctx context.Context, asker *transport.Asker, addr string, parts []strategy.TopicPartition,
-) {
-	queries := make(partitionOffsets, len(parts))
+func (s *offsetSurvey) askLeader(ctx context.Context, node int32, parts []strategy.TopicPartition) {
+	queries := make(Offsets, len(parts))
 	for _, p := range parts {
-		queries[p] = sarama.OffsetNewest
+		queries[p] = Newest
 	}
-	ends := s.listOffsets(ctx, asker, addr, queries)
+	ends := s.listOffsets(ctx, node, queries)
 	maps.DeleteFunc(ends, func(_ strategy.TopicPartition, end int64) bool { return end < 0 })
 
 	// A rate takes two samples of the log end. Until then, it is estimated from
 	// the offset of the first record in the last interval.
 	since := time.Now().Add(-s.opts.Signals.Interval).UnixMilli()
-	unknown := partitionOffsets{}
+	unknown := Offsets{}
 	s.update(func() {
 		for p, end := range ends {
 			if rate, ok := s.rates.Add(s.now(), p, end); ok && s.rate {
@@ -142,12 +184,12 @@ func (s *offsetSurvey) askLeader(
 	})
 
 	if s.lag {
-		s.storeLags(ctx, asker, addr, ends)
+		s.storeLags(ctx, node, ends)
 	}
 
 	// The search comes last, so that it does not delay the lags. Its result is
 	// negative if no record is that recent.
-	firsts := s.listOffsets(ctx, asker, addr, unknown)
+	firsts := s.listOffsets(ctx, node, unknown)
 	s.results.Lock()
 	defer s.results.Unlock()
 	for p, first := range firsts {
@@ -174,7 +216,7 @@ func (s *offsetSurvey) storeFirstRates() {
 
 // storeLags waits for the committed offsets, and stores the lags of the
 // partitions that one broker leads.
-func (s *offsetSurvey) storeLags(ctx context.Context, asker *transport.Asker, addr string, ends partitionOffsets) {
+func (s *offsetSurvey) storeLags(ctx context.Context, node int32, ends Offsets) {
 	<-s.fetched // the channel is closed at the latest when ctx ends
 	if s.fetchErr != nil && s.refused == nil {
 		return
@@ -182,29 +224,27 @@ func (s *offsetSurvey) storeLags(ctx context.Context, asker *transport.Asker, ad
 
 	// Lag counts from the committed offset or, without one, from where a member
 	// would start to read.
-	next := partitionOffsets{}
-	queries := partitionOffsets{}
+	next := Offsets{}
+	queries := Offsets{}
 	for part, end := range ends {
 		if s.refused[part] != nil {
 			continue
 		}
-		if o, ok := s.committed[part]; ok {
-			next[part] = o.Offset
+		if offset, ok := s.committed[part]; ok {
+			next[part] = offset
 			continue
 		}
-		switch start := s.opts.Starts.Default(part); start.From {
-		case callbacks.FromLatest:
+		switch at, isTimestamp := s.cluster.Start(part); {
+		case !isTimestamp:
+			next[part] = at
+		case at == Newest:
 			next[part] = end
-		case callbacks.FromOffset:
-			next[part] = start.Offset
-		case callbacks.FromTimestamp:
-			queries[part] = max(0, start.Time.UnixMilli())
-		case callbacks.FromEarliest, callbacks.FromCommitted:
-			queries[part] = sarama.OffsetOldest
+		default:
+			queries[part] = at
 		}
 	}
 
-	for p, start := range s.listOffsets(ctx, asker, addr, queries) {
+	for p, start := range s.listOffsets(ctx, node, queries) {
 		next[p] = start
 		if start < 0 { // no record is at or after the start timestamp
 			next[p] = ends[p]
@@ -220,48 +260,27 @@ func (s *offsetSurvey) storeLags(ctx context.Context, asker *transport.Asker, ad
 
 // listOffsets asks a leader for one offset per partition. Partitions that fail
 // are counted and omitted from the result.
-func (s *offsetSurvey) listOffsets(
-	ctx context.Context, a *transport.Asker, addr string, queries partitionOffsets,
-) partitionOffsets {
+func (s *offsetSurvey) listOffsets(ctx context.Context, node int32, queries Offsets) Offsets {
 	if len(queries) == 0 {
 		return nil
 	}
 
-	parts := slices.SortedFunc(maps.Keys(queries), strategy.TopicPartition.Compare)
-	asked := make([]transport.OffsetQuery, len(parts))
-	for i, p := range parts {
-		asked[i] = transport.OffsetQuery{TopicPartition: p, Timestamp: queries[p], LeaderEpoch: -1}
-	}
-
-	committed := s.opts.Sarama.Consumer.IsolationLevel == sarama.ReadCommitted
-	responses, err := transport.ListOffsetsAt(ctx, a, addr, asked, committed, s.opts.Signals.measureTimeout())
-	if err != nil {
-		s.noteFailed(err, len(parts))
-		return nil
-	}
-
-	found := make(partitionOffsets, len(parts))
-	for i, p := range parts {
-		switch err := responses[i].Err; {
-		case err == nil:
-			found[p] = responses[i].Offset
-		case transport.KindOf(err).NeedsLeader():
-			s.noteMoved(p)
-		default:
-			s.noteFailed(err, 1)
+	found, failed, err := s.cluster.ListOffsets(ctx, node, queries)
+	for p := range queries {
+		if err := cmp.Or(err, failed[p]); err != nil {
+			s.note(p, err)
+			delete(found, p)
 		}
 	}
 	return found
 }
 
-func (s *offsetSurvey) noteMoved(parts ...strategy.TopicPartition) {
+func (s *offsetSurvey) note(p strategy.TopicPartition, err error) {
 	s.results.Lock()
 	defer s.results.Unlock()
-	s.moved = append(s.moved, parts...)
-}
-
-func (s *offsetSurvey) noteFailed(err error, partitions int) {
-	s.results.Lock()
-	defer s.results.Unlock()
-	s.failed[err.Error()] += partitions
+	if errors.Is(err, ErrMoved) {
+		s.moved = append(s.moved, p)
+	} else {
+		s.failed[err.Error()]++
+	}
 }

@@ -1,11 +1,11 @@
-package leader
+package host
 
 import (
 	"context"
 	"testing"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -13,14 +13,13 @@ import (
 // still call it.
 func TestReturnsAsItTimesOut(t *testing.T) {
 	calls := 0
-	opts := &Options{Signals: SignalOptions{Interval: time.Hour, MaxAge: time.Hour, Custom: []Signal{{
+	settings := strategy.Signals{Interval: time.Hour, MaxAge: time.Hour, Measure: []strategy.Signal{{
 		Name: "mood", Partitions: func(context.Context, []strategy.Topic) (map[string][]float64, error) {
 			calls++
 			return map[string][]float64{"orders": {1}}, nil
 		},
-	}}}}
-	opts.Call = func(f func() error) error { return f() }
-	c := newCollector(t.Context(), opts)
+	}}}
+	c := NewCollector(t.Context(), CollectorOptions{Signals: settings, Call: func(f func() error) error { return f() }})
 	scope := signals.Scope{OfPartitions: []string{"mood"}, Topics: []strategy.Topic{{Name: "orders", Partitions: 1}}}
 	c.setScopeLocked(scope)
 	custom := c.custom["mood"]

@@ -1,4 +1,4 @@
-package leader
+package host
 
 import (
 	"context"
@@ -7,32 +7,32 @@ import (
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/callbacks"
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // measured asks the watch for a dry run with the new values.
-func (c *collector) measured() {
+func (c *Collector) measured() {
 	c.mu.Lock()
 	stable := c.stable
 	c.mu.Unlock()
 	if stable != nil {
-		stable.assignor.watch.Measured()
+		stable.request.Watch.Measured()
 	}
 }
 
 // dryRun runs the assignor on a stable group with the latest signals, and asks
 // for a rebalance if the result would move partitions. It does nothing while
 // more signals are missing than at the last assignment, as the result would be
-// unreliable.
-func (c *collector) dryRun(ctx context.Context, try func(context.Context, *round.Round) *round.Decision) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.AssignTimeout)
-	defer cancel()
-
+// unreliable. A threshold for the signals' values would be wrong for most
+// assignors.
+func (c *Collector) dryRun(
+	ctx context.Context, try func(context.Context, *round.Round) *round.Decision, rebalance Rebalance,
+) {
 	c.mu.Lock()
 	stable := c.stable
 	if stable == nil || c.opts.Signals.HoldDown < 0 {
@@ -46,7 +46,9 @@ func (c *collector) dryRun(ctx context.Context, try func(context.Context, *round
 		return
 	}
 
-	decision := try(ctx, stable.round(c.opts, group))
+	ctx, cancel := stable.host.withTimeout(ctx)
+	defer cancel()
+	decision := try(ctx, stable.roundOf(group))
 	if decision == nil {
 		return
 	}
@@ -65,11 +67,10 @@ func (c *collector) dryRun(ctx context.Context, try func(context.Context, *round
 
 	// The result is obsolete if a rebalance began while the assignor ran.
 	c.mu.Lock()
-	rebalance := c.stable == stable && c.trigger.Tried(c.now(), dryRun)
+	due := c.stable == stable && c.trigger.Tried(c.now(), dryRun)
 	c.mu.Unlock()
-	if rebalance {
-		c.opts.Rebalance(stable.Group.Generation,
-			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
+	if due {
+		rebalance(membership.SignalsChanged, fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}
 }
 
@@ -93,13 +94,12 @@ func countMoved(a, b *strategy.Assignment) (moved int) {
 			continue
 		}
 
-		kept := map[strategy.TopicPartition]bool{}
-		for p := range callbacks.Each(other) {
-			kept[p] = true
-		}
-		for p := range callbacks.Each(list) {
-			if !kept[p] {
-				moved++
+		kept := partitionlist.ToMap(partitionlist.Sorted(other))
+		for _, tp := range list {
+			for _, p := range tp.Partitions {
+				if _, ok := slices.BinarySearch(kept[tp.Topic], p); !ok {
+					moved++
+				}
 			}
 		}
 	}

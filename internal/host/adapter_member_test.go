@@ -1,4 +1,4 @@
-package adapter_test
+package host_test
 
 import (
 	"errors"
@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategy"
@@ -22,9 +22,9 @@ type released struct{ roundrobin.Assignor }
 func (released) PolicyVersion() (string, time.Time, error) { return "v1", time.Time{}, nil }
 
 func TestSubscriptionHasThePolicyVersion(t *testing.T) {
-	h, _ := adapter.New(released{}, quiet)
-	h.Attach(&adapter.Client{Context: t.Context()})
-	u, _, err := protocol.DecodeUserData(h.UserData(nil))
+	h, _ := host.NewAdapter(released{}, quiet)
+	h.Attach(&host.Client{Context: t.Context()})
+	u, _, err := protocol.DecodeUserData(h.JoinData(host.Joining{}))
 	if err != nil || u.Policy != "v1" {
 		t.Errorf("Policy = %q, %v, want v1", u.Policy, err)
 	}
@@ -47,15 +47,15 @@ func (s slowSupplier) UserData([]string) ([]byte, error) {
 func TestSlowUserDataCostsNoAssignment(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		a := slowSupplier{calls: make(chan string, 10)}
-		h, _ := adapter.New(a, quiet)
+		h, _ := host.NewAdapter(a, quiet)
 
 		began := time.Now()
 		for generation := range int32(2) {
-			h.UserData(nil)
+			h.JoinData(host.Joining{})
 			h.OnAssignment(generation, nil, nil)
 		}
-		if took := time.Since(began); took != adapter.DefaultTimeout {
-			t.Errorf("got a wait of %v, want %v", took, adapter.DefaultTimeout)
+		if took := time.Since(began); took != host.DefaultTimeout {
+			t.Errorf("got a wait of %v, want %v", took, host.DefaultTimeout)
 		}
 
 		time.Sleep(time.Hour)
@@ -80,7 +80,7 @@ type erraticSupplier struct {
 }
 
 func (s *erraticSupplier) delay() {
-	limits := []time.Duration{0, adapter.DefaultTimeout, 3 * adapter.DefaultTimeout, time.Minute}
+	limits := []time.Duration{0, host.DefaultTimeout, 3 * host.DefaultTimeout, time.Minute}
 	limit := limits[s.random.IntN(len(limits))]
 	time.Sleep(time.Duration(s.random.Int64N(int64(limit) + 1)))
 }
@@ -116,10 +116,10 @@ func TestJoinHasTheLatestUserData(t *testing.T) {
 			if seed%2 == 0 {
 				assignor = strategy.Cooperative(supplier)
 			}
-			h, _ := adapter.New(assignor, quiet)
+			h, _ := host.NewAdapter(assignor, quiet)
 
 			for generation := range int32(10) {
-				sent, _, _ := protocol.DecodeUserData(h.UserData(nil))
+				sent, _, _ := protocol.DecodeUserData(h.JoinData(host.Joining{}))
 				supplier.mu.Lock()
 				if string(sent.Assignor) != supplier.latest {
 					t.Errorf("seed %d: join %d has %q, want %q", seed, generation, sent.Assignor, supplier.latest)

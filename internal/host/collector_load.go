@@ -1,4 +1,4 @@
-package leader
+package host
 
 import (
 	"context"
@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,8 +23,7 @@ const (
 
 // SettledTopics returns the topics that the leader measures, or nil soon after
 // an assignment. Until then, a member's reports may be in unexpected places.
-func (p *Planner) SettledTopics() []strategy.Topic {
-	c := p.collector
+func (c *Collector) SettledTopics() []strategy.Topic {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if time.Since(c.assignedAt) < settleTime {
@@ -43,7 +42,7 @@ type sighting struct {
 }
 
 // loadSignals returns the scope's signals that come from load reports.
-func (c *collector) loadSignals(scope *signals.Scope) []string {
+func (c *Collector) loadSignals(scope *signals.Scope) []string {
 	return slices.DeleteFunc(slices.Concat(scope.OfPartitions, scope.OfMembers), func(name string) bool {
 		return c.custom[name] != nil || !workload.IsSignal(name)
 	})
@@ -54,7 +53,7 @@ func (c *collector) loadSignals(scope *signals.Scope) []string {
 //
 // A read may outlast its measurement. An overloaded leader reads slowly, and
 // would otherwise lose the reports just when it needs them.
-func (c *collector) readLoad(ctx context.Context) <-chan struct{} {
+func (c *Collector) readLoad(ctx context.Context) <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.reading == nil && ctx.Err() == nil {
@@ -70,7 +69,7 @@ func (c *collector) readLoad(ctx context.Context) <-chan struct{} {
 
 // measureLoad reads the members' reports. It stores the signals for the scope
 // as that is afterwards, because a rebalance may have changed it.
-func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
+func (c *Collector) measureLoad(ctx context.Context, read chan struct{}) {
 	ctx, cancel := withTimeout(ctx, max(c.opts.Signals.Timeout, longestMeasurement))
 	defer cancel()
 	reports, err := c.opts.LoadReports(ctx)
@@ -101,7 +100,7 @@ func (c *collector) measureLoad(ctx context.Context, read chan struct{}) {
 // recall adds the last known load of slow members that have stopped reporting.
 // It gradually raises their assumed speed, until the assignor gives them
 // partitions again.
-func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
+func (c *Collector) recall(s *workload.Survey, members []strategy.Member) {
 	now := time.Now()
 	sightings := make(map[workload.Writer]sighting, len(members))
 	for i := range members {
@@ -128,7 +127,7 @@ func (c *collector) recall(s *workload.Survey, members []strategy.Member) {
 	c.sightings = sightings
 }
 
-func (c *collector) storeLoad(g *strategy.Group, names []string) error {
+func (c *Collector) storeLoad(g *strategy.Group, names []string) error {
 	var errs []error
 	for _, name := range names {
 		byTopic, byMember := map[string][]float64{}, map[string]float64{}

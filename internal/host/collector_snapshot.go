@@ -1,4 +1,4 @@
-package leader
+package host
 
 import (
 	"context"
@@ -6,8 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
 	"github.com/assignkit/assignkit/internal/group/workload"
+	"github.com/assignkit/assignkit/internal/host/edit"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -23,11 +24,18 @@ type MissingSignal struct {
 }
 
 var (
-	errUnmeasured = errors.New("consumer: nobody measures it; add it to Config.Signals.Measure")
-	errNoLoad     = errors.New("consumer: no assignor used load when the member was created; restart the members")
+	errUnmeasured = errors.New("nobody measures it; add it to the option Signals.Measure")
 	errNoUptime   = errors.New(
-		"consumer: members do not report their uptime; they run an older version, or assignors that do not use it")
+		"members do not report their uptime; they run an older version, or assignors that do not use it")
 )
+
+// A watched is an assignor's host with the watch on its policy, which may be nil.
+type watched struct {
+	host  *Host
+	watch *edit.Watch
+}
+
+func (w watched) signals() []string { return w.host.Signals(w.watch) }
 
 // A signalSnapshot holds the signal values used in every round of one
 // rebalance. With fresh values, each round could move more partitions, and the
@@ -39,14 +47,15 @@ type signalSnapshot struct {
 	clock time.Time // the wall-clock time of the snapshot
 }
 
-// addSignals adds signal values to a plan's group, measuring them first if
-// necessary. It returns the signals that are missing.
-func (c *collector) addSignals(ctx context.Context, plan *Plan) []MissingSignal {
-	plan.uses = plan.assignor.signals()
-	scope := signals.Scope{Topics: slices.Clone(plan.Group.Topics), Members: slices.Clone(plan.Group.Members)}
-	unmeasured := c.setSignals(&scope, plan.uses)
+// addSignals adds signal values to the group of a result's request, measuring
+// them first if necessary. It returns the signals that are missing.
+func (c *Collector) addSignals(ctx context.Context, r *Result) []MissingSignal {
+	g := r.request.Group
+	r.uses = r.assignor().signals()
+	scope := signals.Scope{Topics: slices.Clone(g.Topics), Members: slices.Clone(g.Members)}
+	unmeasured := c.setSignals(&scope, r.uses)
 
-	number, needed := c.request(ctx, scope, plan)
+	number, needed := c.request(ctx, scope, r)
 	if needed {
 		c.await(ctx, number)
 	}
@@ -54,11 +63,11 @@ func (c *collector) addSignals(ctx context.Context, plan *Plan) []MissingSignal 
 	// All rounds of a rebalance share one snapshot, including its time.
 	// Otherwise each round could move more partitions.
 	c.mu.Lock()
-	plan.snapshot = c.snapshotLocked(scope)
-	plan.missing = plan.snapshot.store.Apply(plan.snapshot.at, plan.Group)
-	plan.setUptimes(plan.Group, plan.snapshot.clock)
+	r.snapshot = c.snapshotLocked(scope)
+	r.missing = r.snapshot.store.Apply(r.snapshot.at, g)
+	r.setUptimes(g, r.snapshot.clock)
 	var missing []MissingSignal
-	for _, m := range plan.missing {
+	for _, m := range r.missing {
 		missing = append(missing, MissingSignal{
 			Signal: m.Signal, Topics: m.Topics, Partly: m.Partly, Members: m.Members, Err: c.troubles[m.Signal],
 		})
@@ -70,16 +79,16 @@ func (c *collector) addSignals(ctx context.Context, plan *Plan) []MissingSignal 
 	for _, name := range unmeasured {
 		err := errUnmeasured
 		if workload.IsSignal(name) {
-			err = errNoLoad
+			err = c.opts.NoLoad
 		}
 		missing = append(missing, MissingSignal{Signal: name, Err: err})
 	}
-	if ids := plan.withoutUptime(); len(ids) > 0 && slices.Contains(plan.uses, strategy.SignalUptime) {
+	if ids := r.withoutUptime(); len(ids) > 0 && slices.Contains(r.uses, strategy.SignalUptime) {
 		missing = append(missing, MissingSignal{Signal: strategy.SignalUptime, Members: ids, Err: errNoUptime})
 	}
 
 	for i := range missing {
-		missing[i].Generation = plan.Group.Generation
+		missing[i].Generation = g.Generation
 	}
 	return missing
 }
@@ -87,7 +96,7 @@ func (c *collector) addSignals(ctx context.Context, plan *Plan) []MissingSignal 
 // request sets the signals, topics and members that future measurements cover.
 // If values are missing, it returns the sequence number of the measurement to
 // wait for.
-func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (number int, needed bool) {
+func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a dry run
@@ -95,8 +104,8 @@ func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (
 	}
 
 	c.setScopeLocked(scope)
-	c.assignor = p.assignor
-	if len(p.uses) == 0 || !c.leads { // the plan is obsolete if another member has become the leader
+	c.assignor = r.assignor()
+	if len(r.uses) == 0 || !c.leads { // the result is obsolete if another member has become the leader
 		c.stopLocked()
 		return 0, false
 	}
@@ -112,13 +121,13 @@ func (c *collector) request(ctx context.Context, scope signals.Scope, p *Plan) (
 		}
 		c.cancel()
 	}
-	c.wake.Notify()
+	c.wakeLocked()
 	return c.begun + 1, true
 }
 
 // await waits until all signal values are known, the measurement with the given
 // number has ended, or Signals.Timeout expires.
-func (c *collector) await(ctx context.Context, number int) {
+func (c *Collector) await(ctx context.Context, number int) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
 	defer cancel()
 	for {
@@ -137,10 +146,10 @@ func (c *collector) await(ctx context.Context, number int) {
 	}
 }
 
-// snapshotLocked returns the signal values for a plan. A later round of a
+// snapshotLocked returns the signal values for a round. A later round of a
 // rebalance reuses the previous round's values, and adds current values for new
 // topics and members.
-func (c *collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
+func (c *Collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
 	last := c.lastRoundLocked()
 	if last == nil {
 		return &signalSnapshot{store: c.store.Clone(), scope: scope, at: c.now(), clock: time.Now()}
@@ -151,7 +160,7 @@ func (c *collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
 }
 
 // lastRoundLocked returns the previous round's snapshot, unless it is too old.
-func (c *collector) lastRoundLocked() *signalSnapshot {
+func (c *Collector) lastRoundLocked() *signalSnapshot {
 	if c.lastRound == nil || c.now()-c.lastRound.at > c.opts.Signals.MaxAge {
 		return nil
 	}

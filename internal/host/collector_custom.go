@@ -1,33 +1,25 @@
-package leader
+package host
 
 import (
 	"context"
 	"errors"
 	"sync/atomic"
 
-	"github.com/assignkit/assignkit/consumer/internal/leader/signals"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Signal is a value that the application measures for assignors. It has the
-// same fields as consumer.Signal.
-type Signal struct {
-	Name       string
-	Partitions func(ctx context.Context, topics []strategy.Topic) (map[string][]float64, error)
-	Members    func(ctx context.Context, members []strategy.Member) (map[string]float64, error)
-}
-
 // A customSignal is a signal that the application measures.
 type customSignal struct {
-	Signal
+	strategy.Signal
 	running chan struct{} // a lock, held while the signal's function runs
 	overdue atomic.Bool   // the latest call has timed out
 }
 
-var errStillRunning = errors.New("consumer: the signal's function has not returned from its previous call")
+var errStillRunning = errors.New("the signal's function has not returned from its previous call")
 
 // measureCustom calls the application's function, and stores its values.
-func (c *collector) measureCustom(ctx context.Context, signal *customSignal, scope *signals.Scope) (err error) {
+func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, scope *signals.Scope) (err error) {
 	// A call that has ignored its timeout is not waited for again.
 	if signal.overdue.Load() && len(signal.running) > 0 {
 		return errStillRunning

@@ -1,4 +1,4 @@
-package adapter_test
+package host_test
 
 import (
 	"log/slog"
@@ -9,37 +9,44 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
+func member(id string, userData []byte, topics ...string) protocol.JoinMember {
+	s := &protocol.Subscription{Topics: topics, UserData: userData, Generation: strategy.NoGeneration}
+	return protocol.JoinMember{ID: id, Decoded: s}
+}
+
+func request(join *protocol.Join, topics ...strategy.Topic) host.Request {
+	return host.Request{Join: join, Group: join.Group("g", 0, "", topics)}
+}
+
 // assign runs one rebalance with the first host as leader. No subscription
 // lists owned partitions.
-func assign(t *testing.T, hosts ...*adapter.Host) *adapter.Result {
+func assign(t *testing.T, hosts ...*host.Adapter) *host.Result {
 	var members []protocol.JoinMember
 	for i, h := range hosts {
-		s := protocol.Subscription{Topics: []string{"t"}, UserData: h.UserData(nil)}
-		m, _ := adapter.JoinMember(strconv.Itoa(i), "", s)
-		members = append(members, m)
+		members = append(members, member(strconv.Itoa(i), h.JoinData(host.Joining{}), "t"))
 	}
-	r, err := hosts[0].Assign(t.Context(), hosts[0].Decode(members),
-		adapter.Round{Topics: []strategy.Topic{{Name: "t", Partitions: 16}}})
+	r, err := hosts[0].Assign(t.Context(), request(hosts[0].Decode(members), strategy.Topic{Name: "t", Partitions: 16}))
 	if err != nil {
 		t.Fatal(err)
 	}
 	return r
 }
 
-var quiet = adapter.Options{Logger: slog.New(slog.DiscardHandler), Eager: true}
+var quiet = host.AdapterOptions{Logger: slog.New(slog.DiscardHandler), Eager: true}
 
 func TestFourthEagerMemberMovesFour(t *testing.T) {
 	had := [][]int32{nil, {0, 5, 6, 7, 11, 15}, {1, 2, 8, 12, 14}, {3, 4, 9, 10, 13}}
-	var hosts []*adapter.Host
+	var hosts []*host.Adapter
 	for _, partitions := range had {
-		h, _ := adapter.New(strategy.Cooperative(sticky.Assignor{}), quiet)
+		h, _ := host.NewAdapter(strategy.Cooperative(sticky.Assignor{}), quiet)
 		h.OnAssignment(1, map[string][]int32{"t": partitions}, nil)
 		hosts = append(hosts, h)
 	}
@@ -54,8 +61,8 @@ func TestFourthEagerMemberMovesFour(t *testing.T) {
 }
 
 func TestMissingInputsAreNamedOnce(t *testing.T) {
-	h, _ := adapter.New(sticky.Assignor{Locality: true}, quiet)
-	first, second := assign(t, h).Warning(), assign(t, h).Warning()
+	h, _ := host.NewAdapter(sticky.Assignor{Locality: true}, quiet)
+	first, second := h.Warning(assign(t, h)), h.Warning(assign(t, h))
 	if !strings.HasSuffix(first, ": member.rack, partition.racks") || second != "" {
 		t.Errorf("warned %q, then %q", first, second)
 	}
@@ -65,11 +72,13 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		var calls atomic.Int32
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
-		h, _ := adapter.New(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
-		h.Attach(&adapter.Client{Context: t.Context(), Rebalance: func() { t.Error("rebalanced") }})
+		h, _ := host.NewAdapter(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
+		h.Attach(&host.Client{Context: t.Context(), Rebalance: func(membership.Cause, string) {
+			t.Error("rebalanced")
+		}})
 		assign(t, h)
 		time.Sleep(time.Minute)
-		h.UserData(nil) // simulates the next join, which stops the retries
+		h.JoinData(host.Joining{}) // simulates the next join, which stops the retries
 		time.Sleep(time.Hour)
 		if calls.Load() != 5 {
 			t.Errorf("%d calls, want those after 0, 2, 6, 14 and 30 s", calls.Load())

@@ -1,4 +1,4 @@
-package adapter_test
+package host_test
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -34,19 +34,17 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		var log strings.Builder
 		f := strategy.Fallback(brokenAssignor{fail})
 		f.OnFailure = func(strategy.Failure) { fail() }
-		h, err := adapter.New(f, adapter.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		h, err := host.NewAdapter(f, host.AdapterOptions{Logger: slog.New(slog.NewTextHandler(&log, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}
 		h.OnAssignment(1, map[string][]int32{"t": {0}}, nil)
-		data := h.UserData([]string{"t"})
+		data := h.JoinData(host.Joining{Topics: []string{"t"}})
 		if u, _, _ := protocol.DecodeUserData(data); u.Previous.Partitions[0].Partitions[0] != 0 {
 			t.Errorf("the assignor changed the previous partitions to %v", u.Previous)
 		}
-		member, _ := adapter.JoinMember("a", "", protocol.Subscription{Topics: []string{"t"}})
-		r, err := h.Assign(t.Context(), h.Decode([]protocol.JoinMember{member}),
-			adapter.Round{Group: "g", Topics: []strategy.Topic{{Name: "t", Partitions: 1}}})
-		if err != nil || r.Warning() == "" {
+		r, err := h.Assign(t.Context(), request(subscribers(h, []string{"t"}), strategy.Topic{Name: "t", Partitions: 1}))
+		if err != nil || h.Warning(r) == "" {
 			t.Fatalf("Assign returned %v", err)
 		}
 		for _, operation := range []string{"notifying an assignor", "user data", "calling OnFailure", "inputs"} {

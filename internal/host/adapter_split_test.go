@@ -1,4 +1,4 @@
-package adapter_test
+package host_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
-	"github.com/assignkit/assignkit/internal/host/adapter"
+	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/rules"
@@ -28,15 +28,10 @@ func (numbered) Unit(_ *strategy.Group, _ *strategy.Topic, p int32) string {
 }
 
 // subscribers returns a member for each list of topics.
-func subscribers(t testing.TB, h *adapter.Host, lists ...[]string) *protocol.Join {
-	t.Helper()
+func subscribers(h *host.Adapter, lists ...[]string) *protocol.Join {
 	var members []protocol.JoinMember
 	for i, topics := range lists {
-		m, err := adapter.JoinMember(fmt.Sprint("m", i), "", protocol.Subscription{Topics: topics})
-		if err != nil {
-			t.Fatal(err)
-		}
-		members = append(members, m)
+		members = append(members, member(fmt.Sprint("m", i), nil, topics...))
 	}
 	return h.Decode(members)
 }
@@ -78,7 +73,8 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 	for name, c := range assignors {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
-			h, err := adapter.New(c.assignor, adapter.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+			logger := slog.New(slog.NewTextHandler(&log, nil))
+			h, err := host.NewAdapter(c.assignor, host.AdapterOptions{Logger: logger})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -86,8 +82,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 			for i, r := range rebalances {
 				log.Reset()
 				topics := []strategy.Topic{{Name: "t", Partitions: r.partitions}, {Name: "u", Partitions: 5}}
-				round := adapter.Round{Group: "g", Topics: topics}
-				result, err := h.Assign(t.Context(), subscribers(t, h, r.topics...), round)
+				result, err := h.Assign(t.Context(), request(subscribers(h, r.topics...), topics...))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -98,7 +93,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 						"no member subscribes to both t and u", diagnose.SplitMessage, r.units)
 				}
 				logged := strings.Contains(log.String(), diagnose.SplitMessage)
-				if got := result.Warning(); got != want || logged != (want != "") {
+				if got := h.Warning(result); got != want || logged != (want != "") {
 					t.Errorf("rebalance %d: Warning() = %q with the log %q, want %q in both", i, got, &log, want)
 				}
 			}
@@ -108,7 +103,7 @@ func TestLeaderWarnsOfSplitUnitsWhenTheyChange(t *testing.T) {
 
 // BenchmarkAssignUnits assigns 20,000 partitions in units to 200 members.
 func BenchmarkAssignUnits(b *testing.B) {
-	h, err := adapter.New(sticky.Assignor{Within: byNumber}, adapter.Options{Logger: slog.New(slog.DiscardHandler)})
+	h, err := host.NewAdapter(sticky.Assignor{Within: byNumber}, quiet)
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -116,11 +111,11 @@ func BenchmarkAssignUnits(b *testing.B) {
 	for i := range lists {
 		lists[i] = []string{"t", "u"}
 	}
-	join := subscribers(b, h, lists...)
+	join := subscribers(h, lists...)
 	topics := []strategy.Topic{{Name: "t", Partitions: 10000}, {Name: "u", Partitions: 10000}}
 
 	for b.Loop() {
-		if _, err := h.Assign(b.Context(), join, adapter.Round{Topics: topics}); err != nil {
+		if _, err := h.Assign(b.Context(), request(join, topics...)); err != nil {
 			b.Fatal(err)
 		}
 	}

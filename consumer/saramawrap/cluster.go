@@ -1,0 +1,122 @@
+package saramawrap
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync/atomic"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host"
+	"github.com/assignkit/assignkit/internal/kafka/transport"
+	"github.com/assignkit/assignkit/internal/partitionlist"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// newClient returns a client apart from the application's. It connects when it is
+// first used.
+func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
+	own := new(*config)
+	own.Metadata.Full = false
+	own.MetricRegistry = sarama.NewConfig().MetricRegistry // closing a client unregisters its metrics
+	return sarama.NewClient(addrs, own)
+}
+
+// A cluster implements [host.Cluster]. It has a client of its own, because a
+// broker serves a connection's requests in order: a measurement would wait for
+// a join or a fetch, and heartbeats would wait for the measurement.
+type cluster struct {
+	brokers
+	fresh atomic.Bool // the client's metadata has not proved wrong
+}
+
+func (b brokers) newCluster() (host.Cluster, error) {
+	addrs := slices.Clone(b.seeds)
+	for _, broker := range b.client.Brokers() {
+		addrs = append(addrs, broker.Addr())
+	}
+	config := new(*b.client.Config())
+	config.Metadata.AllowAutoTopicCreation = false // a deleted topic must not come back
+
+	client, err := newClient(addrs, config)
+	if err != nil {
+		return nil, err
+	}
+	return &cluster{brokers: brokers{client: client, group: b.group}}, nil
+}
+
+func (c *cluster) Committed(ctx context.Context, parts []strategy.TopicPartition) (host.Offsets, host.Failures, error) {
+	committed, err := c.committed(ctx, partitionlist.ToMap(strategy.ByTopic(parts)))
+	offsets := make(host.Offsets, len(committed))
+	for p, o := range committed {
+		offsets[p] = o.Offset
+	}
+	return offsets, nil, err
+}
+
+func (c *cluster) ByLeader(
+	ctx context.Context, parts []strategy.TopicPartition, stale bool,
+) (map[int32][]strategy.TopicPartition, error) {
+	return guard.Await(ctx, func() (led map[int32][]strategy.TopicPartition, failure error) {
+		if wasFresh := c.fresh.Swap(true); (stale || !wasFresh) && len(parts) > 0 {
+			failure = c.client.RefreshMetadata(partitionlist.NamesOf(parts)...)
+		}
+
+		led = map[int32][]strategy.TopicPartition{}
+		for _, t := range strategy.ByTopic(parts) {
+			// For a partition without a leader, client.Leader would wait for an election.
+			writable, err := c.client.WritablePartitions(t.Topic)
+			failure = cmp.Or(failure, err)
+			for _, p := range t.Partitions {
+				if _, ok := slices.BinarySearch(writable, p); !ok {
+					continue
+				}
+				if leader, err := c.client.Leader(t.Topic, p); err == nil {
+					led[leader.ID()] = append(led[leader.ID()], strategy.TopicPartition{Topic: t.Topic, Partition: p})
+				}
+			}
+		}
+		return led, failure
+	})
+}
+
+func (c *cluster) ListOffsets(
+	ctx context.Context, node int32, timestamps host.Offsets,
+) (host.Offsets, host.Failures, error) {
+	l, err := guard.Await(ctx, func() (listing, error) {
+		leader, err := c.client.Broker(node)
+		if err != nil {
+			return listing{}, err
+		}
+
+		l := listing{host.Offsets{}, host.Failures{}}
+		byTimestamp := map[int64][]strategy.TopicPartition{}
+		for p, timestamp := range timestamps {
+			byTimestamp[timestamp] = append(byTimestamp[timestamp], p)
+			l.found[p] = -1 // stays if a search finds no record
+		}
+		for timestamp, parts := range byTimestamp {
+			c.askLeader(leader, parts, timestamp, l)
+		}
+		return l, nil
+	})
+
+	// A broker that is gone cannot say that it no longer leads.
+	if err != nil || len(l.failed) > 0 {
+		c.fresh.Store(false)
+	}
+	for p, failure := range l.failed {
+		if transport.KindOf(failure).NeedsLeader() {
+			l.failed[p] = host.ErrMoved
+		}
+	}
+	return l.found, l.failed, err
+}
+
+func (c *cluster) Start(strategy.TopicPartition) (at int64, isTimestamp bool) {
+	return c.client.Config().Consumer.Offsets.Initial, true
+}
+
+func (c *cluster) Close() { _ = c.client.Close() } // it fails only for a closed client

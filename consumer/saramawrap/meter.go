@@ -1,0 +1,144 @@
+package saramawrap
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/IBM/sarama"
+
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
+	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+// A meter follows the rebalances of a member, or of an attachment's members, for
+// [Options.Metrics]. It is safe for concurrent use.
+type meter struct {
+	recorder record.Recorder // nil without metrics
+	log      *slog.Logger
+
+	mu         sync.Mutex
+	cause      membership.Cause // the first one since the last rebalance
+	began      time.Time
+	generation int32 // of the last rebalance; 0 before the first
+	checks     int   // counts the calls of checkReplaced
+	replaced   bool
+}
+
+// request notes a request for a rebalance, which may begin much later.
+func (m *meter) request(cause membership.Cause, reason string) {
+	m.log.Info("asking for a rebalance", "reason", reason)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cause = cmp.Or(m.cause, cause)
+}
+
+func (m *meter) begin(cause membership.Cause) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.cause = cmp.Or(m.cause, cause)
+	m.began = cmp.Or(m.began, time.Now())
+}
+
+// sessionCauses has the ends of a session with which a rebalance begins.
+var sessionCauses = map[error]membership.Cause{
+	sarama.ErrRebalanceInProgress:          membership.GroupRebalances,
+	sarama.ErrUnknownMemberId:              membership.UnknownMember,
+	sarama.ErrIllegalGeneration:            membership.OtherGeneration,
+	sarama.ErrSessionPartitionCountChanged: membership.TopicsChanged,
+}
+
+// watch begins a rebalance when a session's context ends for one.
+func (m *meter) watch(session context.Context) {
+	context.AfterFunc(session, func() {
+		for err, cause := range sessionCauses {
+			if errors.Is(context.Cause(session), err) {
+				m.begin(cause)
+			}
+		}
+	})
+}
+
+// end counts a rebalance, unless a member has joined the same generation again.
+func (m *meter) end(generation int32) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.generation == 0 {
+		m.cause = membership.FirstJoin
+	}
+	if m.recorder != nil && generation != m.generation {
+		m.recorder.Rebalanced(string(cmp.Or(m.cause, membership.Asked)), time.Since(cmp.Or(m.began, time.Now())))
+	}
+	m.cause, m.began = "", time.Time{}
+	m.generation = generation
+}
+
+// checkReplaced finds out whether the broker has computed an assignment, if it
+// may have. Sarama does not say so. But DescribeGroups knows only classic groups,
+// and calls any other dead.
+func (m *meter) checkReplaced(b brokers, mayBe bool) {
+	if m.recorder == nil {
+		return
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.checks++
+	check := m.checks
+	if !mayBe {
+		m.setReplacedLocked(false)
+		return
+	}
+
+	go func() {
+		state, err := b.groupState(context.Background()) // Sarama's timeouts end it
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		switch {
+		case check != m.checks, errors.Is(err, sarama.ErrClosedClient):
+		case err != nil:
+			m.log.Warn("describing the group failed; assignor_replaced keeps its value", "error", err)
+		default:
+			m.setReplacedLocked(state == "Dead")
+		}
+	}()
+}
+
+func (m *meter) setReplacedLocked(replaced bool) {
+	if replaced && !m.replaced {
+		m.log.Warn("the broker assigns the group and ignores the configured assignor, " +
+			"because a member uses group.protocol=consumer (KIP-848)")
+	}
+	m.replaced = replaced
+	m.recorder.Replaced(replaced)
+}
+
+// timed returns callbacks that report each call of c.
+func (m *meter) timed(c callbacks.Callbacks) callbacks.Callbacks {
+	if m.recorder == nil {
+		return c
+	}
+
+	call := func(name string, partitions []strategy.TopicPartitions, f func() error) error {
+		began, n := time.Now(), strategy.Count(partitions)
+		err := f()
+		m.recorder.CallbackReturned(name, n, time.Since(began), err)
+		return err
+	}
+	return callbacks.Funcs{
+		OnAssign: func(ctx context.Context, a *callbacks.Assignment) error {
+			return call("assign", a.Added, func() error { return c.Assigned(ctx, a) })
+		},
+		OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
+			return call("revoke", r.Removed, func() error { return c.Revoked(ctx, r) })
+		},
+		OnLost: func(ctx context.Context, l *callbacks.Loss) error {
+			return call("lost", l.Removed, func() error { return c.Lost(ctx, l) })
+		},
+	}
+}
