@@ -51,7 +51,8 @@ type Signals struct {
 	Interval time.Duration
 	// Timeout is how long an assignment waits for a measurement, if earlier
 	// values are missing or too old. The default is 1 s, or a sixth of the
-	// rebalance timeout if that is less.
+	// rebalance timeout if that is less; under saramawrap, also of the session
+	// timeout.
 	Timeout time.Duration
 	// MaxAge is how long a measured value stays usable. The default is twice
 	// Interval, or 10 s with the default Interval for load signals.

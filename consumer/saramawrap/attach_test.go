@@ -375,35 +375,35 @@ func TestEditEndsAWrappedSession(t *testing.T) {
 	}
 }
 
-func TestEditThatCannotEndASessionIsLoggedAndWaits(t *testing.T) {
-	tests := map[string]struct {
-		hooked        bool
-		before, after string
-		want          string
-	}{
-		"without Wrap": {before: goldFirst, after: silverFirst, want: "not wrapped"},
-		"without partitions": {
-			hooked: true, before: `member.labels.tier == "silver"`, after: silverFirst, want: "has no partitions",
-		},
-	}
-	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
-			r := newRig(t, 2, 0)
-			p := r.newPolicy(test.before)
-			l := r.newLibrary(p.member("gold"), test.hooked)
-			a := l.start("a", setup{})
-			a.waitFor("setup")
-			b := r.start("b", p.member("silver"))
-			r.settle(a, b)
+func TestEditWithoutWrapIsLoggedAndWaits(t *testing.T) {
+	r := newRig(t, 2, 0)
+	p := r.newPolicy(goldFirst)
+	l := r.newLibrary(p.member("gold"), false)
+	a := l.start("a", setup{})
+	a.waitFor("setup")
+	b := r.start("b", p.member("silver"))
+	r.settle(a, b)
 
-			p.write(test.after)
+	p.write(silverFirst)
 
-			l.awaitLog("applies at the next rebalance")
-			l.awaitLog(test.want)
-			b.stop()
-			r.await(assignment{"a": {1}, "b": {0}}, a, r.start("b", p.member("silver")))
-		})
-	}
+	l.awaitLog("applies at the next rebalance")
+	l.awaitLog("not wrapped")
+	b.stop()
+	r.await(assignment{"a": {1}, "b": {0}}, a, r.start("b", p.member("silver")))
+}
+
+func TestAttachedLeaderWithoutPartitionsAppliesAnEdit(t *testing.T) {
+	r := newRig(t, 2, 0)
+	p := r.newPolicy(`member.labels.tier == "silver"`)
+	a := r.newLibrary(p.member("gold"), true).start("a", setup{})
+	a.waitFor("setup")
+	b := r.start("b", p.member("silver"))
+	r.settle(a, b)
+
+	p.write(silverFirst)
+
+	r.await(assignment{"a": {1}, "b": {0}}, a, b)
+	a.expectNoErrors()
 }
 
 func (l *library) awaitLog(text string) {

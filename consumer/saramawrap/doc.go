@@ -14,17 +14,21 @@
 // # Assignors
 //
 // The strategies in config decide whether the group is eager or cooperative, and
-// never an assignor. The wrapper ends a session to apply an edited policy, an
-// assignor that works again, or a static member's new labels. Consume then
-// returns nil. If the handler has not finished within Rebalance.Timeout, the
-// member leaves the group, even a static one, and OnLost follows.
+// never an assignor. The wrapper ends a session to apply an edited policy, new
+// signal values, an assignor that works again, a static member's new labels or
+// [Group.Rejoin]. Consume then returns nil. If the handler has not finished
+// within Rebalance.Timeout, the member leaves the group, even a static one, and
+// OnLost follows. An attachment cannot end a session without partitions, so such a
+// member leaves, and joins again.
+//
+// An assignor sees the group as under any other host, with the exceptions in
+// docs/assign/use-in-other-clients.md. Unless it makes its own user data, it gets
+// that of Consumer.Group.Member.UserData.
 //
 //   - A follower whose handler fails, or whose Consume is cancelled and called
 //     again, causes no rebalance. It sends its earlier user data again.
 //   - With a Version below 2.4, assignors get no instance IDs, and the leader
 //     warns of that in each rebalance.
-//   - Sarama does not give assignors the generation, so the leader logs its
-//     assignment with generation=-1.
 //   - In a cooperative group, a Notifier gets no member ID.
 //
 // # Offsets under OffsetNewest
@@ -106,6 +110,10 @@
 //   - A second JoinGroup and SyncGroup at a static follower's start. They do
 //     not rebalance the group.
 //   - A Heartbeat before a follower joins again outside a rebalance.
+//   - For lag or rate, ListOffsets and OffsetFetch on the leader, at each
+//     Signals.Interval and in each rebalance. These have connections of their own.
+//   - With Metrics, DescribeGroups on a follower whose assignment has no user
+//     data, to see whether the broker has computed it.
 //
 // With Callbacks, it adds these:
 //

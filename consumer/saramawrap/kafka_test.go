@@ -111,6 +111,8 @@ func TestKafkaWrapper(t *testing.T) {
 		{name: "static", partitions: 2, run: func(r *kafkaRig) { r.staticRestarts() }},
 		{name: "plugin", partitions: 15, run: (*kafkaRig).repairPlugin},
 		{name: "frozen", partitions: 2, run: (*kafkaRig).freezeMember},
+		{name: "replaced", partitions: 2, run: (*kafkaRig).noticeTheBrokersAssignor},
+		{name: "lag", partitions: 2, run: (*kafkaRig).measureLagAndRate},
 		{name: "offsets", partitions: 1, run: (*kafkaRig).saveAndResume},
 	}
 	for _, test := range tests {

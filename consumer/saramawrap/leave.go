@@ -23,7 +23,7 @@ func (m *member) leave(session sarama.ConsumerGroupSession) {
 		return response, err
 	})
 	if err != nil && !errors.Is(err, sarama.ErrUnknownMemberId) {
-		m.log.Error("leaving the group failed; the member's partitions are not read", "error", err)
+		m.log.Error("leaving the group failed; the member keeps its assignment", "error", err)
 	}
 }
 

@@ -19,7 +19,10 @@ type libraryGroup struct {
 	wrap    func(sarama.ConsumerGroupHandler) sarama.ConsumerGroupHandler // nil if it has no hook
 	wrapped sarama.ConsumerGroupHandler
 	after   func() error // follows Close; may be nil
+	rejoin  func(string) error
 }
+
+func (g *libraryGroup) Rejoin(reason string) error { return g.rejoin(reason) }
 
 func (g *libraryGroup) Consume(ctx context.Context, topics []string, handler sarama.ConsumerGroupHandler) error {
 	if g.wrap == nil {
@@ -47,7 +50,9 @@ func attachAndOpen(options saramawrap.Options) opener {
 			return nil, err
 		}
 		group, err := sarama.NewConsumerGroup(addrs, groupID, config)
-		return &libraryGroup{ConsumerGroup: group, wrap: attachment.Wrap, after: attachment.Close}, err
+		return &libraryGroup{
+			ConsumerGroup: group, wrap: attachment.Wrap, after: attachment.Close, rejoin: attachment.Rejoin,
+		}, err
 	}
 }
 

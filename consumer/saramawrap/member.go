@@ -35,7 +35,9 @@ type member struct {
 
 func (o *Options) newMember(open context.Context, all *assignors, seen *lookups) *member {
 	b := all.brokers
-	m := &member{brokers: b, meter: all.meter, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen}
+	m := &member{
+		brokers: b, meter: all.meter, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen,
+	}
 	m.evidence.AutoCommit = b.client.Config().Consumer.Offsets.AutoCommit.Enable
 	m.evidence.Library = b.apart
 	if o.Callbacks != nil {

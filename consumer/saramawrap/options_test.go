@@ -7,12 +7,15 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/saramawrap"
+	"github.com/assignkit/assignkit/consumer/saramawrap/metrics"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/load"
 	"github.com/assignkit/assignkit/strategies/roundrobin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -23,9 +26,11 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 	r := newRig(t, 1, 0)
 	one := []strategy.Assignor{roundrobin.Assignor{}}
 	stickyName := []strategy.Assignor{sticky.Assignor{}}
+	metricsOf := func(group string) saramawrap.Metrics { return metrics.New(metrics.Config{Group: group}) }
 	tests := map[string]struct {
 		options    options
 		configured sarama.BalanceStrategy // in Sarama's Config
+		adjust     func(*sarama.Config)
 		want       string
 	}{
 		"callbacks with a cooperative strategy": {
@@ -38,10 +43,35 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 			configured: sarama.NewBalanceStrategyCooperativeSticky(),
 			want:       "two assignors have the name",
 		},
-		"only Bridge":       {options: options{Bridge: true}, want: "need Assignors"},
-		"only Labels":       {options: options{Labels: map[string]string{"tier": "gold"}}, want: "need Assignors"},
-		"only Capacity":     {options: options{Capacity: 2}, want: "need Assignors"},
-		"only Rack":         {options: options{Rack: "a"}, want: "need Assignors"},
+		"only Bridge":   {options: options{Bridge: true}, want: "need Assignors"},
+		"only Labels":   {options: options{Labels: map[string]string{"tier": "gold"}}, want: "need Assignors"},
+		"only Capacity": {options: options{Capacity: 2}, want: "need Assignors"},
+		"only Rack":     {options: options{Rack: "a"}, want: "need Assignors"},
+		"only Signals":  {options: options{Signals: strategy.Signals{Interval: time.Second}}, want: "needs Assignors"},
+		"only Metrics":  {options: options{Metrics: metricsOf(r.name)}, want: "needs Assignors"},
+		"Metrics of another group": {
+			options: options{Assignors: one, Metrics: metricsOf("audit")}, want: "does not match",
+		},
+		"a signal without a name": {
+			options: options{Assignors: one, Signals: strategy.Signals{Measure: []strategy.Signal{{}}}},
+			want:    "saramawrap: Signals.Measure[0] has no name",
+		},
+		"load": {options: options{Assignors: []strategy.Assignor{load.Assignor{}}}, want: "only packages consumer and"},
+		"load as a fallback": {
+			options: options{Assignors: []strategy.Assignor{strategy.Fallback(one[0], load.Assignor{})}},
+			want:    "needs the signal load_",
+		},
+		"instance ids": {
+			options: options{Assignors: r.newPolicy(`member.instance != ""`).member("").Assignors},
+			adjust:  func(c *sarama.Config) { c.Version = sarama.V2_3_0_0 },
+			want:    "needs a Version of 2.4",
+		},
+		"too much user data": {
+			options: options{Assignors: one},
+			adjust:  func(c *sarama.Config) { c.Consumer.Group.Member.UserData = make([]byte, 64<<10) },
+			want:    "Member.UserData has 65536 bytes",
+		},
+
 		"nil assignor":      {options: options{Assignors: []strategy.Assignor{nil}}, want: "Assignors[0] is nil"},
 		"repeated name":     {options: options{Assignors: append(one, one...)}, want: "two assignors have the name"},
 		"negative Capacity": {options: options{Assignors: one, Capacity: -1}, want: "capacity -1"},
@@ -52,6 +82,9 @@ func TestConstructorsRefuseBadOptions(t *testing.T) {
 		config := r.config()
 		if test.configured != nil {
 			config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{test.configured}
+		}
+		if test.adjust != nil {
+			test.adjust(config)
 		}
 		client, err := sarama.NewClient(r.addrs, config)
 		r.must(err)

@@ -43,7 +43,8 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		if u, _, _ := protocol.DecodeUserData(data); u.Previous.Partitions[0].Partitions[0] != 0 {
 			t.Errorf("the assignor changed the previous partitions to %v", u.Previous)
 		}
-		r, err := h.Assign(t.Context(), request(subscribers(h, []string{"t"}), strategy.Topic{Name: "t", Partitions: 1}))
+		join := subscribers(h, []string{"t"})
+		r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
 		if err != nil || h.Warning(r) == "" {
 			t.Fatalf("Assign returned %v", err)
 		}

@@ -70,7 +70,8 @@ func (c *Collector) dryRun(
 	due := c.stable == stable && c.trigger.Tried(c.now(), dryRun)
 	c.mu.Unlock()
 	if due {
-		rebalance(membership.SignalsChanged, fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
+		rebalance(membership.SignalsChanged,
+			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}
 }
 

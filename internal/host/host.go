@@ -81,9 +81,13 @@ func (h *Host) Name() string { return h.Format.Name }
 // NewWatch returns a watch on the policy for one group. The timeout is that of
 // an assignment, and the attributes go into its log messages.
 func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
-	return edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
+	watch := edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
 		return h.opts.Log().With(attrs...).With("assignor", h.Name())
 	})
+	if c := h.opts.Collector; c != nil && c.opts.Signals.HoldDown < 0 {
+		watch.SkipDryRuns()
+	}
+	return watch
 }
 
 // Signals returns the names of the signals that the assignor uses, with its

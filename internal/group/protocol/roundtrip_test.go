@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -201,6 +202,45 @@ func TestUserDataRoundTrip(t *testing.T) {
 		}
 		if _, ok, err := DecodeUserData(raw[:rapid.IntRange(1, len(raw)-1).Draw(t, "cut")]); ok && err == nil {
 			t.Fatal("read without its end")
+		}
+	})
+}
+
+// A client that decodes subscriptions and encodes partitions itself gets what
+// one with bytes gets.
+func TestDecodedJoinEqualsEncoded(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var encoded, decoded []JoinMember
+		a := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}, UserData: map[string][]byte{}}
+		for i := range rapid.IntRange(1, 4).Draw(t, "members") {
+			envelope := userData(t)
+			s := Subscription{
+				Version: Newest, Topics: rapid.SliceOfN(topicNames, 0, 3).Draw(t, "topics"),
+				Owned: partitionLists(t, "owned"), Generation: generations.Draw(t, "generation"),
+			}
+			s.UserData, _ = envelope.AppendBinary(nil)
+			m := JoinMember{ID: string(rune('a' + i)), InstanceID: rapid.SampledFrom([]string{"", "i"}).Draw(t, "instance")}
+			decoded = append(decoded, JoinMember{ID: m.ID, InstanceID: m.InstanceID, Decoded: &s})
+			m.Metadata, _ = s.AppendBinary(nil)
+			encoded = append(encoded, m)
+			a.Members[m.ID], a.UserData[m.ID] = partitionLists(t, "assigned"), userBytes.Draw(t, "reply")
+		}
+
+		name := rapid.SampledFrom([]string{"range", StickyName, CooperativeStickyName}).Draw(t, "name")
+		got, want := DecodeJoin(name, decoded), DecodeJoin(name, encoded)
+		if fmt.Sprint(got.Members, got.Topics) != fmt.Sprint(want.Members, want.Topics) {
+			t.Fatalf("got %+v of %q, want %+v of %q", got.Members, got.Topics, want.Members, want.Topics)
+		}
+
+		sent, err := got.EncodeAssignments(3, &a, nil)
+		wantSent, wantErr := want.EncodeAssignments(3, &a, nil)
+		if err != nil || wantErr != nil || !reflect.DeepEqual(sent, wantSent) {
+			t.Fatalf("got the assignments %v and %v, want %v and %v", sent, err, wantSent, wantErr)
+		}
+		for _, m := range sent {
+			if whole, _ := DecodeAssignment(m.Assignment); !reflect.DeepEqual(m.UserData, whole.UserData) {
+				t.Fatalf("got the user data %#v, want %#v", m.UserData, whole.UserData)
+			}
 		}
 	})
 }

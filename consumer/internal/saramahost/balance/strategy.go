@@ -70,7 +70,8 @@ func (s *Strategy) Plan(
 ) (sarama.BalanceStrategyPlan, error) {
 	join := s.decode(members)
 	list, sparse := listTopics(topics)
-	group := join.Group(s.Group, s.Host.NextGeneration(join), s.leader(join, members), s.withRacks(list, !s.GroupsClient))
+	list = s.withRacks(list, !s.GroupsClient)
+	group := join.Group(s.Group, s.Host.NextGeneration(join), s.leader(join, members), list)
 	result, err := s.Host.Assign(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
 		return nil, fmt.Errorf("saramawrap: %w", err)

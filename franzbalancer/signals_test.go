@@ -1,0 +1,92 @@
+package franzbalancer_test
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/IBM/sarama"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/franzbalancer"
+	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
+	"github.com/assignkit/assignkit/strategies/load"
+	"github.com/assignkit/assignkit/strategies/roundrobin"
+	"github.com/assignkit/assignkit/strategy"
+)
+
+func TestLoadIsRefused(t *testing.T) {
+	_, err := franzbalancer.New(load.Assignor{}, franzbalancer.Options{})
+	if err == nil || !strings.Contains(err.Error(), "needs the signal load_") {
+		t.Errorf("New = %v, want an error that names a load signal", err)
+	}
+}
+
+// firstSignals returns what a new group's assignor gets of lag and of a signal of
+// the application. Each partition has five records, and the second a commit at 2.
+func firstSignals(t *testing.T, log *hooked, hook bool, options ...kgo.Opt) map[string][]float64 {
+	cluster := embeddedtest.Start(t, embedded.Options{Brokers: 2},
+		embedded.Topic{Name: "orders", Partitions: 2, Records: []int{5}})
+	commitOffset(t, cluster)
+
+	mood := func(context.Context, []strategy.Topic) (map[string][]float64, error) {
+		return map[string][]float64{"orders": {1, 2}}, nil
+	}
+	got := make(chan map[string][]float64, 1)
+	assignor := strategy.WithSignals(roundrobin.Assignor{}, strategy.SignalLag, "mood")
+	b, err := franzbalancer.New(assignor, franzbalancer.Options{
+		Signals:  strategy.Signals{Timeout: time.Minute, Measure: []strategy.Signal{{Name: "mood", Partitions: mood}}},
+		Logger:   slog.New(slog.NewTextHandler(log, nil)),
+		OnReport: func(r franzbalancer.Report) { got <- r.Group.Topics[0].Signals },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hook {
+		options = append(options, kgo.WithHooks(b))
+	}
+
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(cluster.Addrs()...), kgo.ConsumerGroup("g"),
+		kgo.ConsumeTopics("orders"), kgo.Balancers(b))...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	return <-got
+}
+
+func commitOffset(t *testing.T, cluster *embedded.Cluster) {
+	offsets := map[string]map[int32]sarama.OffsetAndMetadata{"orders": {1: {Offset: 2, LeaderEpoch: -1}}}
+	if _, err := embeddedtest.Admin(t, cluster).AlterConsumerGroupOffsets("g", offsets, nil); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLagCountsFromTheCommitOrTheStart(t *testing.T) {
+	tomorrow := time.Now().Add(24 * time.Hour).UnixMilli()
+	for start, want := range map[kgo.Offset]float64{
+		kgo.NewOffset().AtStart(): 5, kgo.NewOffset().AtEnd(): 0, kgo.NewOffset().At(4): 1,
+		kgo.NewOffset().AfterMilli(1): 5, kgo.NewOffset().AfterMilli(tomorrow): 0,
+	} {
+		got := firstSignals(t, &hooked{}, true, kgo.ConsumeStartOffset(start))[strategy.SignalLag]
+		if !slices.Equal(got, []float64{want, 3}) {
+			t.Errorf("from %v: got the lag %v, want [%v 3]", start, got, want)
+		}
+	}
+}
+
+// TestMain would find a goroutine that goes on measuring.
+func TestWithoutTheHookOnlyOwnSignalsArrive(t *testing.T) {
+	log := &hooked{}
+
+	got := firstSignals(t, log, false)
+
+	if len(got) != 1 || !slices.Equal(got["mood"], []float64{1, 2}) {
+		t.Errorf("got the signals %v, want only mood", got)
+	}
+	log.wantLog(t, "kgo.WithHooks", true)
+}
