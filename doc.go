@@ -1,19 +1,19 @@
-// Package assignkit is the overview of a Kafka consumer, and of a toolkit for
-// deciding which member of a group reads which partition. It has no code: import
-// the packages below.
+// Package assignkit is the overview of a toolkit for deciding which member of a
+// Kafka consumer group reads which partition. It has no code: import the
+// packages below.
 //
 // # Consuming
 //
-//   - [github.com/assignkit/assignkit/consumer] joins a group and passes records
-//     to your handler. Start with its New and Config.
+//   - [github.com/assignkit/assignkit/consumer/saramawrap] adds assignors and
+//     callbacks to Sarama's own consumer group. Start with its Options.
 //   - [github.com/assignkit/assignkit/callbacks] has OnAssign, OnRevoke and
 //     OnLost, which run when partitions move.
-//   - [github.com/assignkit/assignkit/consumer/saramawrap] adds assignors and
-//     callbacks to Sarama's own consumer group.
-//   - [github.com/assignkit/assignkit/consumer/saramagroup] replaces Sarama's
-//     consumer group in an existing program.
 //   - [github.com/assignkit/assignkit/consumer/consumertest] tests your
 //     callbacks.
+//   - [github.com/assignkit/assignkit/consumer/saramagroup] replaces Sarama's
+//     consumer group, for short pauses and balancing by load.
+//   - [github.com/assignkit/assignkit/consumer] also replaces your handler and
+//     loop, and adds batches, workers and retries.
 //
 // # Assigning partitions
 //
@@ -24,7 +24,12 @@
 //		return c.Members[int(c.Partition)%len(c.Members)]
 //	})
 //
-// List it in the consumer's Config.Assignors. These packages go with it:
+// List it in the wrapper's options, and create the group from them:
+//
+//	options := saramawrap.Options{Assignors: []strategy.Assignor{modulo}}
+//	group, err := options.NewConsumerGroup(brokers, "billing", config)
+//
+// These packages go with it:
 //
 //   - [github.com/assignkit/assignkit/strategy/strategytest] checks an assignor.
 //   - [github.com/assignkit/assignkit/strategies/sticky] is the default, and

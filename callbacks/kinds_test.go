@@ -168,7 +168,8 @@ func TestKinds(t *testing.T) {
 	if !found {
 		t.Fatal("process-exactly-once.md has no section on SQL databases, want one")
 	}
-	doc := readFile(t, pages+"run-a-consumer.md") + readFile(t, pages+"write-callbacks.md") + sqlSection
+	doc := readFile(t, pages+"run-a-consumer.md") + readFile(t, pages+"write-callbacks.md") +
+		readFile(t, pages+"use-consumer-callbacks.md") + sqlSection
 	source := readFile(t, "kinds_test.go") + readFile(t, recipes+"recipes.go") + readFile(t, recipes+"window.go")
 
 	blocks := strings.Split(doc, "```go\n")[1:]
