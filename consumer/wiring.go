@@ -148,7 +148,10 @@ func (m *member) wirePlanner() {
 		Group: m.cfg.Group, Assignors: m.cfg.Assignors, AssignTimeout: m.cfg.AssignTimeout,
 		AssignorLogger: m.cfg.Logger, Signals: m.cfg.Signals, UserData: m.cfg.extension.UserData,
 		Sarama: m.conf, Topics: m.topics, Starts: m.starts, Client: m.client, Log: m.log,
-		Call: enterCode, SpecOf: specOf, Rebalance: m.loop.RejoinIfStable,
+		Call: enterCode, SpecOf: specOf,
+		RebalanceIn: func(generation int32) host.Rebalance {
+			return func(cause membership.Cause, reason string) { m.loop.RejoinIfStable(generation, cause, reason) }
+		},
 		Events: leader.Events{
 			AssignorFailed: func(f strategy.Failure) { m.notify(AssignorFailed{Failure: f}) },
 			SignalMissing:  func(e host.MissingSignal) { m.observe(SignalMissing(e)) },
@@ -312,6 +315,7 @@ func (m *member) newMachine(nudgeAddr netip.AddrPort) (loop.Machine, error) {
 			Name: assignor.Name(), Protocol: strategy.ProtocolOf(assignor), Raw: describe.IsRaw(assignor),
 		}
 		offer.Plain = leader.IsPlain(assignor)
+		offer.OwnSignals = len(cfg.Signals.Measure) > 0
 		offer.Policy = func() string { return m.planner.PolicyVersion(offer.Name) }
 		machine.Offers = append(machine.Offers, offer)
 	}

@@ -50,7 +50,8 @@ type Signals struct {
 	// s if an assignor uses load signals.
 	Interval time.Duration
 	// Timeout is how long an assignment waits for a measurement, if earlier
-	// values are missing or too old. The default is 1 s, or a sixth of the
+	// values are missing or too old, or if Rejoin was called and the assignor
+	// uses one of Measure. The default is 1 s, or a sixth of the
 	// rebalance timeout if that is less; under saramawrap, also of the session
 	// timeout.
 	Timeout time.Duration

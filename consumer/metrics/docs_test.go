@@ -29,7 +29,7 @@ func TestDocs(t *testing.T) {
 		t.Errorf("it lists\n%q\nand there are\n%q", listed, got)
 	}
 	for _, reason := range metrics.Reasons {
-		if !strings.Contains(string(text), "\n| `"+reason+"` |") {
+		if !strings.Contains(string(text), "\n| `"+string(reason)+"` |") {
 			t.Errorf("it does not say what reason %s is", reason)
 		}
 	}

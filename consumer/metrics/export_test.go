@@ -6,11 +6,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
+	"github.com/assignkit/assignkit/internal/group/membership"
 )
 
 // Reasons lists the values of the "reason" label.
-var Reasons = groupmetrics.Reasons()
+var Reasons = membership.Causes
 
 // At is a collector with fixed statistics and a fixed time.
 type At struct {

@@ -206,7 +206,7 @@ func TestRejoinFails(t *testing.T) {
 
 func TestLagCountsFromTheCommitOrTheStart(t *testing.T) {
 	for initial, uncommitted := range map[int64]float64{sarama.OffsetOldest: 5, sarama.OffsetNewest: 0} {
-		t.Run(fmt.Sprint(initial), func(t *testing.T) {
+		t.Run(fmt.Sprint("from ", initial), func(t *testing.T) {
 			t.Parallel()
 			r := startRig(t, 3, 3, 5)
 			r.commit(1, 2, "")

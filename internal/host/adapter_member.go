@@ -79,7 +79,7 @@ func (a *Adapter) JoinData(j Joining) []byte {
 		}
 	}
 
-	envelope.Reassign = j.Asked && a.Cooperative()
+	envelope.Reassign = j.Asked
 	if collector != nil && slices.Contains(a.Signals(a.watch.Load()), strategy.SignalUptime) {
 		envelope.Started = a.started
 	}
@@ -130,7 +130,7 @@ func (a *Adapter) refreshAssignorData(topics []string) {
 	}
 
 	// A result that comes after the timeout serves a later join.
-	done := a.opts.Hooks.Add("UserData", func() { a.Host.UserData(slices.Clone(topics), a.SetAssignorData) })
+	done := a.opts.Hooks.Add("UserData", func() { a.UserData(slices.Clone(topics), a.SetAssignorData) })
 	a.opts.Hooks.Await(done)
 }
 

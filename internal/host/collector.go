@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/workload"
@@ -48,6 +49,7 @@ type Collector struct {
 	opts    CollectorOptions
 	custom  map[string]*customSignal
 	began   time.Time
+	asked   atomic.Bool    // it has asked for the next rebalance, so its values are new
 	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
 
 	mu       sync.Mutex
@@ -128,6 +130,7 @@ func (c *Collector) Assigned(p *Result) {
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now()
 	c.trigger.Settled()
+	c.asked.Store(false)
 
 	switch {
 	case p == nil:

@@ -70,6 +70,7 @@ func (c *Collector) dryRun(
 	due := c.stable == stable && c.trigger.Tried(c.now(), dryRun)
 	c.mu.Unlock()
 	if due {
+		c.asked.Store(true)
 		rebalance(membership.SignalsChanged,
 			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}

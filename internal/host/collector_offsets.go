@@ -21,7 +21,10 @@ type Offsets = map[strategy.TopicPartition]int64
 type Failures = map[strategy.TopicPartition]error
 
 // The timestamps by which ListOffsets names the ends of a log.
-const Newest, Oldest int64 = -1, -2
+const (
+	Newest int64 = -1
+	Oldest int64 = -2
+)
 
 // ErrMoved means that a broker does not lead a partition.
 var ErrMoved = errors.New("no broker leads them")

@@ -49,15 +49,19 @@ type signalSnapshot struct {
 
 // addSignals adds signal values to the group of a result's request, measuring
 // them first if necessary. It returns the signals that are missing.
-func (c *Collector) addSignals(ctx context.Context, r *Result) []MissingSignal {
+func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []MissingSignal {
 	g := r.request.Group
 	r.uses = r.assignor().signals()
 	scope := signals.Scope{Topics: slices.Clone(g.Topics), Members: slices.Clone(g.Members)}
 	unmeasured := c.setSignals(&scope, r.uses)
 
-	number, needed := c.request(ctx, scope, r)
+	// An application asks for a rebalance when its outside data has changed, so
+	// earlier values of its signals would undo the request.
+	isCustom := func(name string) bool { return c.custom[name] != nil }
+	anew := reassign && slices.ContainsFunc(r.uses, isCustom) && !c.asked.Load()
+	number, needed := c.request(ctx, scope, r, anew)
 	if needed {
-		c.await(ctx, number)
+		c.await(ctx, number, anew)
 	}
 
 	// All rounds of a rebalance share one snapshot, including its time.
@@ -94,9 +98,9 @@ func (c *Collector) addSignals(ctx context.Context, r *Result) []MissingSignal {
 }
 
 // request sets the signals, topics and members that future measurements cover.
-// If values are missing, it returns the sequence number of the measurement to
-// wait for.
-func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result) (number int, needed bool) {
+// If values are missing or are wanted anew, it returns the sequence number of
+// the measurement to wait for.
+func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result, anew bool) (number int, needed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a dry run
@@ -111,12 +115,15 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result)
 	}
 
 	c.startLocked()
-	if last := c.lastRoundLocked(); c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
+	if anew {
+		c.lastRound = nil
+	}
+	if last := c.lastRoundLocked(); !anew && c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
 		return 0, false
 	}
 
 	if c.measuring != nil {
-		if c.measuring.Has(&scope) {
+		if !anew && c.measuring.Has(&scope) {
 			return c.begun, true
 		}
 		c.cancel()
@@ -125,14 +132,14 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result)
 	return c.begun + 1, true
 }
 
-// await waits until all signal values are known, the measurement with the given
-// number has ended, or Signals.Timeout expires.
-func (c *Collector) await(ctx context.Context, number int) {
+// await waits until the measurement with the given number has ended, or
+// Signals.Timeout expires. Unless anew is true, known values suffice.
+func (c *Collector) await(ctx context.Context, number int, anew bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
 	defer cancel()
 	for {
 		c.mu.Lock()
-		done, changed := c.ended >= number || c.store.Covers(c.now()), c.changed
+		done, changed := c.ended >= number || !anew && c.store.Covers(c.now()), c.changed
 		c.mu.Unlock()
 		if done {
 			return

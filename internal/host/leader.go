@@ -43,7 +43,7 @@ type Request struct {
 func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	result := &Result{host: h, request: req}
 	if c := h.opts.Collector; c != nil {
-		for _, missing := range c.addSignals(ctx, result) {
+		for _, missing := range c.addSignals(ctx, result, req.Join.Reassign) {
 			c.opts.Missing(missing)
 		}
 	}

@@ -59,7 +59,7 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	lead.Next = func(ctx context.Context) *round.Round {
 		dryRun := *r
 		dryRun.request.Group = r.next(time.Now())
-		for _, missing := range c.addSignals(ctx, &dryRun) {
+		for _, missing := range c.addSignals(ctx, &dryRun, false) {
 			if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
 				c.opts.Missing(missing)
 			}

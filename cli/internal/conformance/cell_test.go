@@ -32,6 +32,7 @@ type cell struct {
 	besideEager, refused               bool
 	wraps                              bool   // a wrapper surrounds the policy
 	eagerSarama                        bool   // even for a cooperative policy
+	unmeasured                         bool   // the application has no signals
 	policy                             string // spec, without that wrapper
 	cluster                            *embedded.Cluster
 	grow                               func() // adds a second member

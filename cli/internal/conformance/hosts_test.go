@@ -51,6 +51,9 @@ var hosts = []host{
 // signals returns the application's signals. It also writes a record with a
 // recent timestamp, which the first measurement of the rate needs.
 func (c *cell) signals() strategy.Signals {
+	if c.unmeasured {
+		return strategy.Signals{}
+	}
 	recent := &sarama.ProducerMessage{Topic: c.topic, Timestamp: time.Now().Add(time.Minute)}
 	embeddedtest.Send(c.T, c.brokers(), sarama.NewConfig(), recent)
 

@@ -28,6 +28,7 @@ type play struct {
 	cooperative bool
 	brokers     []string
 	interval    time.Duration // of the signals
+	latency     time.Duration // of the outside data
 
 	shift atomic.Int32 // an edit of the policy, which moves every partition
 	heat  atomic.Int32 // outside data, which does the same
@@ -119,7 +120,9 @@ func (p *play) step(name string, members int, change func()) seenRound {
 // join starts a member. Only one with a name of one letter gets partitions.
 func (p *play) join(name, instance string) player {
 	heat := func(context.Context, []strategy.Topic) (map[string][]float64, error) {
-		return map[string][]float64{"t": slices.Repeat([]float64{float64(p.heat.Load())}, partitions)}, nil
+		values := slices.Repeat([]float64{float64(p.heat.Load())}, partitions)
+		time.Sleep(p.latency)
+		return map[string][]float64{"t": values}, nil
 	}
 	cpu := func(_ context.Context, members []strategy.Member) (map[string]float64, error) {
 		values := map[string]float64{}

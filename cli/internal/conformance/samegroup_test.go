@@ -159,6 +159,29 @@ func TestSignalsStartARebalanceUnderEveryHost(t *testing.T) {
 	}
 }
 
+// franz-go's ForceRebalance does not tell the leader that it was called.
+func TestRejoinWaitsForOutsideData(t *testing.T) {
+	for _, cooperative := range []bool{false, true} {
+		for _, name := range []string{"consumer", "saramagroup", "constructor", "Attach"} {
+			t.Run(fmt.Sprint(name, "/cooperative=", cooperative), func(t *testing.T) {
+				t.Parallel()
+				p := newPlay(t, goHosts[name], cooperative)
+				p.latency = 10 * heartbeat // longer than the members take to join
+				var b player
+				p.step("the first join", 1, func() { p.join("a", "") })
+				p.step("a join", 2, func() { b = p.join("b", "") })
+
+				p.heat.Add(1)
+				round := p.step("Rejoin", 2, func() { p.must(b.rejoin("test")) })
+
+				if got := round.Topics[0].Signals["heat"]; got[0] != 1 {
+					t.Errorf("got the heat %v, want 1", got)
+				}
+			})
+		}
+	}
+}
+
 func TestSaramasUserDataReachesTheAssignor(t *testing.T) {
 	for _, name := range []string{"saramagroup", "constructor", "Attach"} {
 		t.Run(name, func(t *testing.T) {

@@ -33,7 +33,7 @@ func TestJoinsAndAssignments(t *testing.T) {
 				t.Run(fmt.Sprint(files[h.name], "/", name, "/wrapped=", wraps), func(t *testing.T) {
 					t.Parallel()
 					c := &cell{T: t, host: h, dir: t.TempDir(), topic: "t", tier: "gold", wraps: wraps}
-					c.eagerSarama = true
+					c.eagerSarama, c.unmeasured = true, true
 
 					c.start(policy(c))
 					c.rebalance()

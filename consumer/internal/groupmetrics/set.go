@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -19,16 +18,10 @@ var (
 	changes        = map[string]string{"assign": "assigned", "revoke": "revoked", "lost": "lost"} // by callback
 )
 
-// Reasons returns the values of the label "reason".
-func Reasons() (values []string) {
-	for _, c := range membership.Causes {
-		values = append(values, string(c))
-	}
-	return values
-}
-
 // A Set holds one member's metrics. It is safe for concurrent use.
 type Set struct {
+	reasons []string
+
 	rebalances, moved, callbackFailures              *prometheus.CounterVec
 	rebalanceSeconds                                 prometheus.Histogram
 	callbackSeconds                                  *prometheus.HistogramVec
@@ -41,11 +34,17 @@ type Set struct {
 	policy, policyRejected *prometheus.Desc
 }
 
-// New returns the metrics of a member.
-func New(l Labels) *Set {
+// New returns the metrics of a member, whose rebalances have these causes.
+func New[Cause ~string](l Labels, causes []Cause) *Set {
+	var reasons []string
+	for _, c := range causes {
+		reasons = append(reasons, string(c))
+	}
+
 	s := &Set{
+		reasons: reasons,
 		rebalances: l.CounterVec("rebalances_total",
-			"Rebalances that this member completed, by its reason for joining.", "reason", Reasons()),
+			"Rebalances that this member completed, by its reason for joining.", "reason", reasons),
 		rebalanceSeconds: prometheus.NewHistogram(l.histogramOpts("rebalance_duration_seconds",
 			"Time from detecting a rebalance until its callbacks returned.")),
 		moved: l.CounterVec("moved_partitions_total", "Partitions passed to callbacks as assigned, revoked or lost.",
@@ -115,7 +114,7 @@ func (s *Set) CollectPolicy(out chan<- prometheus.Metric, p *edit.Status) {
 
 // Rebalanced counts a completed rebalance.
 func (s *Set) Rebalanced(cause string, took time.Duration) {
-	s.rebalances.WithLabelValues(OneOf(cause, Reasons())).Inc()
+	s.rebalances.WithLabelValues(OneOf(cause, s.reasons)).Inc()
 	s.rebalanceSeconds.Observe(max(0, took).Seconds())
 }
 

@@ -21,7 +21,6 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/handover"
-	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/group/succession"
 	"github.com/assignkit/assignkit/internal/group/workload"
@@ -62,9 +61,9 @@ type Options struct {
 	Call func(func() error) error
 	// SpecOf names an assignor for events and traces.
 	SpecOf func(strategy.Assignor) string
-	// Rebalance asks for a rebalance if the group is still in the given
-	// generation.
-	Rebalance func(generation int32, cause membership.Cause, reason string)
+	// RebalanceIn returns a function that asks for a rebalance, if the group is
+	// still in the given generation.
+	RebalanceIn func(generation int32) host.Rebalance
 
 	Events
 

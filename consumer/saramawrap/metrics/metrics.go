@@ -18,6 +18,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer/internal/groupmetrics"
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/record"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/host/edit"
 )
 
@@ -43,7 +44,8 @@ type slot = record.Slot
 // New returns a collector. Set it as saramawrap.Options.Metrics, and register it
 // with Prometheus. Registering fails if cfg.Group is empty.
 func New(cfg Config) *Collector {
-	m := &member{Set: groupmetrics.New(groupmetrics.NewLabels(cfg.Group, cfg.Client)), group: cfg.Group}
+	labels := groupmetrics.NewLabels(cfg.Group, cfg.Client)
+	m := &member{Set: groupmetrics.New(labels, membership.Causes), group: cfg.Group}
 	return &Collector{slot: record.NewSlot(m), member: m}
 }
 

@@ -133,6 +133,9 @@ type Offer struct {
 	// Plain says that the assignor is eager, and has nothing but topics for its
 	// leader to watch. See [Assigned.Inherited].
 	Plain bool
+	// OwnSignals says that the application measures signals, which a [Rejoin]
+	// has the leader measure anew.
+	OwnSignals bool
 	// Policy, if not nil, returns the [protocol.UserData.Policy] for a join. It
 	// must not block.
 	Policy func() string

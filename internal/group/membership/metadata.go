@@ -79,7 +79,7 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
 	u.Baselines = m.baselines
-	u.Reassign = m.rejoins.asked > m.rejoins.heard && o.Protocol == strategy.ProtocolCooperative
+	u.Reassign = m.rejoins.asked > m.rejoins.heard && (o.Protocol == strategy.ProtocolCooperative || o.OwnSignals)
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}

@@ -105,7 +105,8 @@ type UserData struct {
 	Baselines   *Baselines // nil if the member starts every partition at its first offset
 
 	// Reassign means that the application asked for this rebalance. The leader
-	// then takes the assignor's result, even while earlier moves are under way.
+	// then measures the application's signals anew, and takes the assignor's
+	// result even while earlier moves are under way.
 	Reassign bool
 
 	// Conversion says whether the member allows conversion to the consumer

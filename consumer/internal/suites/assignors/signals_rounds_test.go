@@ -89,7 +89,8 @@ func TestAssignmentUsesEarlierSignalValues(t *testing.T) {
 		for i := range 2 {
 			waitRebalances(i + 1)
 			synctest.Wait() // let the previous measurement finish, so that the rebalance can start a new one
-			_ = a.Rejoin("to compute an assignment")
+
+			_ = a.SetCapacity(int32(i + 2)) // Rejoin would ask for new values
 		}
 		waitRebalances(3)
 

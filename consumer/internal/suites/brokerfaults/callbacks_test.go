@@ -52,7 +52,7 @@ func workingCalls(ctx context.Context, c *consumer.Consumer, p strategy.TopicPar
 	return strings.Join(slices.Sorted(maps.Keys(errs)), " ")
 }
 
-// This is the table in docs/consume/write-callbacks.md.
+// This is the table in docs/consume/use-consumer-callbacks.md.
 func TestWhatCallbacksMayCall(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		simulate(t, sim.Options{}, func(w *world) {
@@ -103,7 +103,7 @@ func TestWhatCallbacksMayCall(t *testing.T) {
 	})
 }
 
-// This is "Contexts and shutdown" in docs/consume/write-callbacks.md.
+// This is "Contexts and shutdown" in docs/consume/use-consumer-callbacks.md.
 func TestCallbackContexts(t *testing.T) {
 	forEachProtocol(t, func(t *testing.T, protocol consumer.GroupProtocol) {
 		simulate(t, sim.Options{}, func(w *world) {

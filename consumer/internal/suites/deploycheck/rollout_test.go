@@ -108,7 +108,7 @@ func TestRolloutBeatsTheControl(t *testing.T) {
 	}
 }
 
-// The advice of docs/consume/write-callbacks.md, without revisions.
+// The advice of docs/consume/use-consumer-callbacks.md, without revisions.
 func TestRolloutWithTimeForTwoWarmUps(t *testing.T) {
 	tune.Slow(t)
 	s := slow

@@ -22,7 +22,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// This file runs the recipes of docs/consume/write-callbacks.md.
+// This file runs the recipes of docs/consume/use-consumer-callbacks.md.
 
 // A store has saved the same offset for all partitions.
 type store struct{ saved, snapshot int64 }

@@ -1,4 +1,4 @@
-// Package recipes holds the code of docs/consume/write-callbacks.md. The suites
+// Package recipes holds the code of the manual's pages on callbacks. The suites
 // brokerfaults and realbrokers run it. TestKinds in package callbacks compares
 // it with the page.
 package recipes

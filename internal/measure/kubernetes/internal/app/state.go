@@ -15,7 +15,7 @@ type state struct {
 	owned   bool
 }
 
-// stateCallbacks loads state as docs/consume/write-callbacks.md describes.
+// stateCallbacks loads state as docs/consume/use-consumer-callbacks.md describes.
 func (a *app) stateCallbacks() callbacks.Callbacks {
 	return &callbacks.PartitionState[state]{
 		Prepare: a.prepare, CatchUp: a.catchUp, Load: a.loadCold, Drop: a.drop, Concurrency: concurrentLoads,
