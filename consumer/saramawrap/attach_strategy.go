@@ -62,6 +62,7 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 
 	// Sarama itself reports what a cooperative member owns, so no join is repeated.
 	if s.Cooperative {
+		s.attachment.joining.Store(true)
 		s.asked = roster.noteServed()
 		data, err := s.newUserData(topics)
 		s.joins[topicsKey(topics)] = &sharedJoin{}

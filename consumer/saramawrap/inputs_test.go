@@ -72,12 +72,7 @@ func (r *rig) checkJoinsGeneration(s setup) {
 			last.Store(&join.Protocols[0])
 		}
 	}))
-	var before int32
-	embeddedtest.Eventually(r, "the follower has its share", func() bool {
-		var claims assignment
-		claims, before = r.assignmentOf([]*app{a, b})
-		return claims != nil && len(claims["b"]) == r.partitions/2
-	})
+	before := r.awaitShare(a, b)
 
 	r.must(a.rejoin())
 	r.awaitGeneration(before+1, a, b)
@@ -87,6 +82,17 @@ func (r *rig) checkJoinsGeneration(s setup) {
 	if got := join.NextGeneration(strategy.NoGeneration); got != before+1 {
 		r.Errorf("a new leader would estimate generation %d, want %d", got, before+1)
 	}
+}
+
+// awaitShare waits until b has half of the partitions, which may take two rounds.
+func (r *rig) awaitShare(a, b *app) (generation int32) {
+	r.Helper()
+	embeddedtest.Eventually(r, "the follower has its share", func() bool {
+		var claims assignment
+		claims, generation = r.assignmentOf([]*app{a, b})
+		return claims != nil && len(claims["b"]) == r.partitions/2 && len(claims["a"]) == (r.partitions+1)/2
+	})
+	return generation
 }
 
 func (r *rig) awaitGeneration(least int32, apps ...*app) {
@@ -164,28 +170,96 @@ func TestRejoinOfAnIdleFollower(t *testing.T) {
 	}
 }
 
-// The assignor has read its outside data by the time of the call.
+// The assignor has read its outside data by the time of the call. With one
+// partition, the caller is idle.
 func TestRejoinDuringARebalanceGetsItsOwn(t *testing.T) {
-	inBothWays(t, 2, func(r *rig) {
-		synced := r.newGate()
-		var holds atomic.Bool
-		a := r.start("a", with(cooperativeSticky))
-		r.settle(a)
-		b := r.start("b", through(with(cooperativeSticky), func(x *faultnet.Exchange) {
-			if _, ok := x.Request.(*kmsg.SyncGroupRequest); ok && holds.Load() {
-				x.Forward()
-				synced.pass()
+	for name, s := range map[string]setup{
+		"eager": with(cooperativeSticky), "cooperative": cooperatively(with(cooperativeSticky)),
+	} {
+		for _, partitions := range []int{1, 2} {
+			t.Run(fmt.Sprint(name, "/", partitions), func(t *testing.T) {
+				inBothWays(t, partitions, func(r *rig) { r.rejoinBeforeSync(s) })
+			})
+		}
+	}
+}
+
+func (r *rig) rejoinBeforeSync(s setup) {
+	syncing := r.newGate()
+	var holds, leftWhileHeld atomic.Bool
+	var beats atomic.Int32
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if _, ok := x.Request.(*kmsg.HeartbeatRequest); ok {
+			beats.Add(1)
+		}
+	}))
+	r.settle(a)
+	b := r.start("b", through(s, func(x *faultnet.Exchange) {
+		switch x.Request.(type) {
+		case *kmsg.SyncGroupRequest:
+			if holds.Load() {
+				syncing.pass()
+				holds.Store(false)
 			}
-		}))
-		_, before := r.settle(a, b)
-		holds.Store(true)
-		r.must(a.rejoin())
-		<-synced.reached
+		case *kmsg.LeaveGroupRequest:
+			leftWhileHeld.Store(holds.Load())
+		}
+	}))
+	before := r.awaitShare(a, b)
+	holds.Store(true)
+	r.must(a.rejoin())
+	<-syncing.reached
 
-		r.must(b.rejoin())
-		synced.open()
+	r.must(b.rejoin())
+	beats.Store(0) // a LeaveGroup would take less time than five heartbeats
+	embeddedtest.Eventually(r, "the leader sends heartbeats", func() bool {
+		return beats.Load() >= 5 || leftWhileHeld.Load()
+	})
+	syncing.open()
 
-		r.awaitGeneration(before+2, a, b)
+	r.awaitGeneration(before+2, a, b)
+	b.expectNoErrors()
+	if leftWhileHeld.Load() {
+		r.Error("the member left before its SyncGroup, want it to wait for the response")
+	}
+}
+
+// A cooperative member's second round follows its first within the session.
+func TestRejoinWhileRevokingIsNoError(t *testing.T) {
+	r := newRig(t, 2, 0)
+	syncing := r.newGate()
+	var holds atomic.Bool
+	s := cooperatively(with(cooperativeSticky))
+	a := r.start("a", through(s, func(x *faultnet.Exchange) {
+		if _, ok := x.Request.(*kmsg.SyncGroupRequest); ok && holds.Load() {
+			syncing.pass()
+		}
+	}))
+	r.settle(a)
+	holds.Store(true)
+	b := r.start("b", s)
+	<-syncing.reached
+
+	session := *a.session.Load()
+	r.must(a.rejoin())
+	<-session.Context().Done()
+	syncing.open()
+
+	r.awaitShare(a, b)
+	a.expectNoErrors()
+}
+
+func TestEditThatNeedsLoadIsRejected(t *testing.T) {
+	inBothWays(t, 2, func(r *rig) {
+		p := r.newPolicy("true")
+		a := r.start("a", p.member("gold"))
+		r.settle(a)
+
+		p.write("true'\nbalance: 'load")
+
+		embeddedtest.Eventually(r, "the edit is rejected", func() bool {
+			return a.logs.Count("the new policy is rejected") > 0 && a.logs.Count("needs the signal load_") > 0
+		})
 	})
 }
 

@@ -142,7 +142,7 @@ func NewAdapter(assignor strategy.Assignor, o AdapterOptions) (*Adapter, error) 
 	if _, err := a.description().AppendBinary(nil); err != nil {
 		return nil, errors.Unwrap(err)
 	}
-	if err := a.checkSignals(); err != nil {
+	if err := a.checkSignals(a.Signals(nil)); err != nil {
 		return nil, err
 	}
 	return a, nil
@@ -170,7 +170,7 @@ func (a *Adapter) Start() {
 func (a *Adapter) Attach(c *Client) {
 	a.client.Store(c)
 	watch := a.NewWatch(a.settings.Timeout, "group", c.Group)
-	watch.Describe = c.Describe
+	watch.Describe, watch.CheckSignals = c.Describe, a.checkSignals
 	a.watch.Store(watch)
 	context.AfterFunc(c.Context, a.stop)
 	go watch.Run(c.Context)

@@ -31,9 +31,9 @@ func (a *Adapter) newCollector() *Collector {
 }
 
 // checkSignals refuses an assignor that would never get a signal that it needs.
-func (a *Adapter) checkSignals() error {
+func (a *Adapter) checkSignals(names []string) error {
 	c := a.opts.Collector
-	for _, name := range a.Signals(nil) {
+	for _, name := range names {
 		if c != nil && workload.IsSignal(name) && c.custom[name] == nil {
 			return fmt.Errorf("assignor %s needs the signal %s: %w", a.Name(), name, errNoLoad)
 		}

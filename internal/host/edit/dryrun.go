@@ -26,13 +26,14 @@ type dryRun struct {
 	decided  string
 	failures int // in the assignment in effect
 	rejected rejections
+	check    func(signals []string) error // may be nil
 
 	unmeasured bool         // the group has no signals
 	assigned   partitionSet // by the leader; nil unless a follower has the group's description
 }
 
 func (w *Watch) newDryRun() *dryRun {
-	dry := &dryRun{chain: w.chain, timeout: w.timeout, accepted: w.inUse()}
+	dry := &dryRun{chain: w.chain, timeout: w.timeout, accepted: w.inUse(), check: w.CheckSignals}
 
 	w.mu.Lock()
 	dry.lead, dry.calls = w.lead, w.calls

@@ -69,6 +69,12 @@ func (v *version) judgingOrder() []int {
 // a member is away. A rollback may drop any.
 func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version, index int) (*round.Decision, error) {
 	changed := edited.parts[index]
+	if dr.check != nil {
+		if err := dr.check(changed.signals); err != nil {
+			return nil, err
+		}
+	}
+
 	old := dr.accepted.part(index)
 	assignor := dr.chain.Only(changed.link, dr.timeout)
 	judging := call.With(ctx, func(c *call.Call) { c.Judged = changed.policy })

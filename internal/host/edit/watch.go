@@ -31,6 +31,9 @@ type Watch struct {
 	// If it is nil or returns ErrNoGroup, a follower accepts every edit. Set it
 	// before the first call of a method.
 	Describe func(context.Context) (*Description, error)
+	// CheckSignals, if not nil, may reject an edit for the signals that it names.
+	// A member must not run on with a policy that it would refuse at a restart.
+	CheckSignals func(names []string) error
 
 	chain   *describe.Chain
 	timeout time.Duration
