@@ -60,6 +60,7 @@ func TestRefusedMemberLeavesForGood(t *testing.T) {
 				r.within(8*time.Second, "reading the refused member's partitions", func() { // its session lasts 10 s
 					r.expect(&seen, slices.Concat(r.produce(0, 1), r.produce(1, 1), r.produce(2, 1), r.produce(3, 1)))
 				})
+				time.Sleep(time.Second) // a claim whose record was read in the session before may still be opening
 				sessions, began := healthy.String(), time.Now()
 				for range 40 {
 					consume()
