@@ -25,8 +25,8 @@
 // docs/assign/use-in-other-clients.md. Unless it makes its own user data, it gets
 // that of Consumer.Group.Member.UserData.
 //
-//   - A follower whose handler fails, or whose Consume is cancelled and called
-//     again, causes no rebalance. It sends its earlier user data again.
+//   - An eager follower whose handler fails, or whose Consume is cancelled and
+//     called again, causes no rebalance. It repeats its earlier user data.
 //   - With a Version below 2.4, assignors get no instance IDs, and the leader
 //     warns of that in each rebalance.
 //   - In a cooperative group, a Notifier gets no member ID.

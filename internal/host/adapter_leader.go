@@ -33,14 +33,6 @@ func (a *Adapter) Assign(ctx context.Context, req Request) (*Result, error) {
 	return r, nil
 }
 
-// NextGeneration estimates the generation that is being formed, for a client
-// that does not pass it on.
-func (a *Adapter) NextGeneration(join *protocol.Join) int32 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return join.NextGeneration(a.previous.Generation)
-}
-
 // SetLead says which assignment is in effect: r, or another member's if r is
 // nil. Assign and OnAssignment call it. So must a client that shares the adapter
 // among members, as a follower's join may leave the group stable while another

@@ -182,6 +182,13 @@ func (a *Adapter) OnAssignment(generation int32, topics map[string][]int32, user
 	a.restart.Do(func() { a.checkRestart(subscribed, userData) })
 }
 
+// Previous returns the member's last assignment, which must not be changed.
+func (a *Adapter) Previous() protocol.Previous {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.previous
+}
+
 // SetGeneration supplies the generation of the last assignment, if
 // [Adapter.OnAssignment] was called without a generation. Only the first call
 // after each assignment has an effect.

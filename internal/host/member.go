@@ -92,8 +92,10 @@ func (h *Host) UserData(topics []string, keep func([]byte) error) {
 	h.Guard("getting an assignor's user data", func() error {
 		// An assignor with a hook would take other bytes for its own, even
 		// while it has none to send.
-		if own, _ := describe.HasHooks(h.Chain); !own && len(h.opts.UserData) > 0 {
-			return keep(h.opts.UserData)
+		if len(h.opts.UserData) > 0 {
+			if own, _ := describe.HasHooks(h.Chain); !own {
+				return keep(h.opts.UserData)
+			}
 		}
 
 		data, err := describe.JoinData(h.Chain, topics)

@@ -173,12 +173,7 @@ func (c *cell) write(name, text string) string {
 	return path
 }
 
-func (c *cell) background(run func(context.Context)) {
-	ctx, cancel := context.WithCancel(c.Context())
-	var running sync.WaitGroup
-	running.Go(func() { run(ctx) })
-	c.stop = func() { cancel(); running.Wait() }
-}
+func (c *cell) background(run func(context.Context)) { c.stop = background(c.Context(), run) }
 
 func (c *cell) update(f func()) {
 	c.mu.Lock()

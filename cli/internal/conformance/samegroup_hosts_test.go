@@ -60,7 +60,7 @@ func (s seat) consumer() player {
 	s.configure(&cfg)
 	c, err := consumer.New(cfg)
 	s.must(err)
-	return player{rejoin: c.Rejoin, stop: background(func(ctx context.Context) {
+	return player{rejoin: c.Rejoin, stop: background(context.Background(), func(ctx context.Context) {
 		_ = c.Run(ctx, func(context.Context, *consumer.Message) error { return nil })
 	})}
 }
@@ -138,7 +138,7 @@ func (p *play) newFranzClient(options ...kgo.Opt) *kgo.Client {
 }
 
 func loop(group sarama.ConsumerGroup, handler sarama.ConsumerGroupHandler) (stop func()) {
-	return background(func(ctx context.Context) {
+	return background(context.Background(), func(ctx context.Context) {
 		defer group.Close()
 		for ctx.Err() == nil {
 			_ = group.Consume(ctx, []string{"t"}, handler) // the test notices a member that does not join
@@ -146,8 +146,8 @@ func loop(group sarama.ConsumerGroup, handler sarama.ConsumerGroupHandler) (stop
 	})
 }
 
-func background(run func(context.Context)) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+func background(ctx context.Context, run func(context.Context)) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { run(ctx) })
 	return func() {

@@ -219,7 +219,8 @@ func TestDecodedJoinEqualsEncoded(t *testing.T) {
 				Owned: partitionLists(t, "owned"), Generation: generations.Draw(t, "generation"),
 			}
 			s.UserData, _ = envelope.AppendBinary(nil)
-			m := JoinMember{ID: string(rune('a' + i)), InstanceID: rapid.SampledFrom([]string{"", "i"}).Draw(t, "instance")}
+			instance := rapid.SampledFrom([]string{"", "i"}).Draw(t, "instance")
+			m := JoinMember{ID: string(rune('a' + i)), InstanceID: instance}
 			decoded = append(decoded, JoinMember{ID: m.ID, InstanceID: m.InstanceID, Decoded: &s})
 			m.Metadata, _ = s.AppendBinary(nil)
 			encoded = append(encoded, m)

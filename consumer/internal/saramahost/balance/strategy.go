@@ -37,9 +37,8 @@ type Strategy struct {
 	IsOwn func(member string) bool
 
 	mu     sync.Mutex
-	joined []byte                     // the user data of the last join
-	claims []strategy.TopicPartitions // the last assignment
-	led    bool                       // Plan was called since TakeLed
+	joined []byte // the user data of the last join
+	led    bool   // Plan was called since TakeLed
 	last   *host.Result
 	sent   map[string][]byte // the user data of the last assignment, keyed by member ID
 }
@@ -71,7 +70,7 @@ func (s *Strategy) Plan(
 	join := s.decode(members)
 	list, sparse := listTopics(topics)
 	list = s.withRacks(list, !s.GroupsClient)
-	group := join.Group(s.Group, s.Host.NextGeneration(join), s.leader(join, members), list)
+	group := join.Group(s.Group, join.NextGeneration(s.Host.Previous().Generation), s.leader(join, members), list)
 	result, err := s.Host.Assign(context.Background(), host.Request{Join: join, Group: group})
 	if err != nil {
 		return nil, fmt.Errorf("saramawrap: %w", err)
@@ -158,8 +157,9 @@ func (s *Strategy) leader(join *protocol.Join, members map[string]sarama.Consume
 	if s.Client != nil {
 		instance = s.Client.Config().Consumer.Group.InstanceId
 	}
+	claims := s.Host.Previous().Partitions
 	s.mu.Lock()
-	joined, claims := s.joined, s.claims
+	joined := s.joined
 	s.mu.Unlock()
 
 	sentSame := func(m strategy.Member) bool { return bytes.Equal(members[m.ID].UserData, joined) }
@@ -230,8 +230,5 @@ func (s *Strategy) JoinData(j host.Joining) []byte {
 
 // OnAssignment records the member's assignment and notifies the assignor.
 func (s *Strategy) OnAssignment(assignment *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	s.mu.Lock()
-	s.claims = partitionlist.FromMap(assignment.Topics)
-	s.mu.Unlock()
 	s.Host.OnAssignment(generation, assignment.Topics, assignment.UserData)
 }
