@@ -31,7 +31,18 @@ type site struct{ lifetime lifetime }
 
 // OuterChanged discards the kept results that depend on [Options.Outer].
 func (e *Evaluator) OuterChanged() {
-	maps.DeleteFunc(e.kept, func(s *site, _ any) bool { return s.lifetime == perOuter })
+	stale := func(s *site, _ any) bool { return s.lifetime == perOuter }
+	maps.DeleteFunc(e.kept, stale)
+	maps.DeleteFunc(e.shelved, stale)
+}
+
+// Swap changes between two sets of kept results. Call it whenever the variables
+// that are neither Inner nor Outer change from one of two states to the other.
+func (e *Evaluator) Swap() {
+	if e.shelved == nil {
+		e.shelved = map[*site]any{}
+	}
+	e.kept, e.shelved = e.shelved, e.kept
 }
 
 // hoistFunctions declares the functions that [hoist] adds. Their arguments are

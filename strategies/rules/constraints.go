@@ -175,7 +175,7 @@ const (
 
 // verdictFor evaluates the rule eligible for member m and the current partition.
 func (r *run) verdictFor(m int32) (verdict, error) {
-	r.member.set(&r.table.Group.Members[m])
+	r.setMember(r.eligible, int(m))
 	eligible, err := r.evaluator.Bool(r.eligible, &r.onPair)
 	switch {
 	case err != nil:

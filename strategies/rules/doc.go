@@ -83,8 +83,8 @@
 // # Options
 //
 // Partitions that must move, off a draining member or to make room within a
-// limit, do not count for max_moves. A live member drains before it leaves, and
-// that extra rebalance may move up to max_moves more than a preview shows.
+// limit, do not count for max_moves. A member that stops drains before it leaves,
+// and each of the two rebalances may move up to max_moves.
 //
 // With locality, per_topic or host, it is an error to set max_moves, or a
 // tolerance or hysteresis above 0.

@@ -175,7 +175,7 @@ func (a *Assignor) Unit(group *strategy.Group, topic *strategy.Topic, partition 
 	evaluator.Attach(&env.Env)
 	env.Partition.set(topic, partition, a.together.LooksAt("partition.signals"))
 	if a.together.LooksAt("group") {
-		env.Group.set(group, a.together)
+		env.Group.set(group, false, a.together)
 	}
 
 	key, err := evaluator.Key(a.together, &env)

@@ -35,14 +35,24 @@ type run struct {
 	onMember    onMember
 	onPartition onPartition
 	onPair      onPair
+
+	// otherGroup is nil unless draining members get other lists than the rest;
+	// see [run.setMember]. listsDraining says which of the two is in group.
+	otherGroup    *groupVariables
+	listsDraining bool
 }
 
 // newRun starts a run. The caller must close its evaluator.
 func newRun(ctx context.Context, a *Assignor, table *strategy.Table) *run {
 	evaluator := expression.NewEvaluator(ctx, cmp.Or(a.config.Budget, defaultBudget))
 	r := &run{Assignor: a, table: table, evaluator: evaluator, ctx: ctx, pinned: map[int32]bool{}}
-	r.group.set(table.Group, a.programs()...)
 	evaluator.OnMisread = r.misread
+
+	r.group.set(table.Group, false, a.programs()...)
+	if r.group.Draining > 0 && slices.ContainsFunc(groupLists, a.reads) {
+		r.otherGroup = &groupVariables{}
+		r.otherGroup.set(table.Group, true, a.programs()...)
+	}
 
 	// The environments point to the run's variables, so setting those updates
 	// all three.
@@ -84,6 +94,24 @@ func (r *run) problem(rules ...func(*weighted.Problem) error) (*weighted.Problem
 func (r *run) setPartition(topic *strategy.Topic, number int32, signals bool) {
 	r.partition.set(topic, number, signals)
 	r.evaluator.OuterChanged()
+	r.listDraining(false)
+}
+
+// setMember sets the variable member, for an evaluation of the rule. The group's
+// lists have the draining members only if the rule reads one of those: it could
+// otherwise divide by the size of a list that lacks its own member.
+func (r *run) setMember(rule *expression.Program, m int) {
+	member := &r.table.Group.Members[m]
+	r.member.set(member)
+	r.listDraining(member.Draining && rule.LooksAt("member"))
+}
+
+func (r *run) listDraining(on bool) {
+	if r.otherGroup != nil && on != r.listsDraining {
+		r.group, *r.otherGroup = *r.otherGroup, r.group
+		r.listsDraining = on
+		r.evaluator.Swap()
+	}
 }
 
 // memberError adds the current member's ID to an error.
@@ -115,7 +143,7 @@ func check(rule *expression.Program, value, least, most float64) error {
 // ofMember evaluates a rule that gives a member a number. It is 0 if the rule
 // fails for a member that is eligible for nothing.
 func (r *run) ofMember(rule *expression.Program, member int) (float64, error) {
-	r.member.set(&r.table.Group.Members[member])
+	r.setMember(rule, member)
 	value, err := r.evaluator.Number(rule, &r.onMember)
 	if err == nil {
 		err = check(rule, value, 0, math.MaxFloat64)
@@ -130,7 +158,8 @@ func (r *run) ofMember(rule *expression.Program, member int) (float64, error) {
 	return 0, nil
 }
 
-// capacities evaluates the capacity rule. Draining members always get 0.
+// capacities evaluates the capacity rule, except for draining members. They
+// always get 0.
 func (r *run) capacities(problem *weighted.Problem) error {
 	if r.capacity == nil {
 		return nil
@@ -140,15 +169,17 @@ func (r *run) capacities(problem *weighted.Problem) error {
 	capacities := make([]float64, len(members))
 	anyPositiveOrDraining := false
 	for m := range members {
+		if members[m].Draining {
+			anyPositiveOrDraining = true
+			continue
+		}
+
 		capacity, err := r.ofMember(r.capacity, m)
 		if err != nil {
 			return err
 		}
 		capacities[m] = capacity
-		if members[m].Draining {
-			capacities[m] = 0
-		}
-		anyPositiveOrDraining = anyPositiveOrDraining || capacities[m] > 0 || members[m].Draining
+		anyPositiveOrDraining = anyPositiveOrDraining || capacity > 0
 	}
 
 	if !anyPositiveOrDraining && len(members) > 0 {
@@ -236,7 +267,7 @@ func (r *run) preferences(problem *weighted.Problem) error {
 // scoreFor evaluates the "prefer" rule for a member and the current partition.
 // It returns the score in thousandths.
 func (r *run) scoreFor(member int32) (int32, error) {
-	r.member.set(&r.table.Group.Members[member])
+	r.setMember(r.prefer, int(member))
 	score, err := r.evaluator.Number(r.prefer, &r.onPair)
 	if err == nil {
 		err = check(r.prefer, score, -MaxPreference, MaxPreference)

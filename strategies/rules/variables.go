@@ -140,51 +140,67 @@ func entryOr[T any](list []T, number int32, otherwise T) T {
 	return otherwise
 }
 
+// groupLists are the variables that leave draining members out.
+var groupLists = []string{"group.members_with", "group.racks", "group.hosts"}
+
 // set fills in the group's variables. It builds only the lists that a rule
-// reads.
-func (v *groupVariables) set(group *strategy.Group, rules ...*expression.Program) {
+// reads. They have the draining members if withDraining is true, or if all
+// members drain: a rule must not fail on empty lists while the last one stops.
+func (v *groupVariables) set(group *strategy.Group, withDraining bool, rules ...*expression.Program) {
 	*v = groupVariables{Name: group.Name, Members: len(group.Members)}
-
-	reads := func(path string) bool {
-		return slices.ContainsFunc(rules, func(p *expression.Program) bool { return p != nil && p.LooksAt(path) })
-	}
-	if reads("group.racks") {
-		v.Racks = distinct(group, func(m *strategy.Member) string { return m.Rack })
-	}
-	if reads("group.hosts") {
-		v.Hosts = distinct(group, func(m *strategy.Member) string { return m.Labels[hostLabel] })
-	}
-	if reads("group.members_with") {
-		v.MembersWith = map[string][]string{}
-	}
-
 	for i := range group.Topics {
 		v.Partitions += int(group.Topics[i].Partitions)
 	}
 	for i := range group.Members {
-		member := &group.Members[i]
-		v.Uptime = max(v.Uptime, member.Uptime.Seconds())
-		if member.Draining {
+		v.Uptime = max(v.Uptime, group.Members[i].Uptime.Seconds())
+		if group.Members[i].Draining {
 			v.Draining++
-		} else if v.MembersWith != nil {
-			for name, value := range member.Labels {
-				label := name + "=" + value
-				v.MembersWith[label] = append(v.MembersWith[label], member.ID)
-			}
 		}
+	}
+
+	reads := func(path string) bool {
+		return slices.ContainsFunc(rules, func(p *expression.Program) bool { return p != nil && p.LooksAt(path) })
+	}
+	if !slices.ContainsFunc(groupLists, reads) {
+		return
+	}
+
+	listed := group.Members
+	if v.Draining > 0 && v.Draining < v.Members && !withDraining {
+		listed = slices.DeleteFunc(slices.Clone(listed), func(m strategy.Member) bool { return m.Draining })
+	}
+	if reads("group.racks") {
+		v.Racks = distinct(listed, func(m *strategy.Member) string { return m.Rack })
+	}
+	if reads("group.hosts") {
+		v.Hosts = distinct(listed, func(m *strategy.Member) string { return m.Labels[hostLabel] })
+	}
+	if reads("group.members_with") {
+		v.MembersWith = byLabel(listed)
 	}
 }
 
-// distinct returns the sorted values of the non-draining members, without "".
-func distinct(g *strategy.Group, valueOf func(*strategy.Member) string) (values []string) {
-	for i := range g.Members {
-		m := &g.Members[i]
-		if value := valueOf(m); value != "" && !m.Draining {
+// distinct returns the sorted values of the members, without "".
+func distinct(members []strategy.Member, valueOf func(*strategy.Member) string) (values []string) {
+	for i := range members {
+		if value := valueOf(&members[i]); value != "" {
 			values = append(values, value)
 		}
 	}
 	slices.Sort(values)
 	return slices.Compact(values)
+}
+
+// byLabel returns the members' IDs for each "name=value".
+func byLabel(members []strategy.Member) map[string][]string {
+	ids := map[string][]string{}
+	for i := range members {
+		for name, value := range members[i].Labels {
+			label := name + "=" + value
+			ids[label] = append(ids[label], members[i].ID)
+		}
+	}
+	return ids
 }
 
 // reports logs each kind of warning once.
