@@ -93,7 +93,7 @@ func (p *pods) scale(size int) {
 		case stopped.isDynamic():
 			p.leave(stopped)
 		default: // static members stay until their sessions expire
-			p.after(staticSessionTimeout, func() { p.leave(stopped) })
+			p.after(staticSessionTimeout, func() { p.expire(stopped) })
 		}
 	}
 }

@@ -82,9 +82,16 @@ func (c *clock) join(started pod) {
 	c.pending.Join = append(c.pending.Join, started...)
 }
 
-// leave records that a pod's members left or timed out. If they joined in the
-// same rebalance window, neither change is recorded.
+// leave records that a pod's members shut down in order.
 func (c *clock) leave(stopped pod) {
+	before := len(c.pending.Leave)
+	c.expire(stopped)
+	c.pending.Stop = append(c.pending.Stop, c.pending.Leave[before:]...)
+}
+
+// expire records that a pod's members are gone. If they joined in the same
+// rebalance window, neither change is recorded.
+func (c *clock) expire(stopped pod) {
 	joined := slices.IndexFunc(c.pending.Join, func(m strategy.Member) bool { return m.ID == stopped.id() })
 	if joined >= 0 {
 		c.pending.Join = slices.Delete(c.pending.Join, joined, joined+len(stopped))

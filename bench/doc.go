@@ -18,6 +18,7 @@
 //     s. A deploy stops the next pod 5 s after the previous one rejoins.
 //   - Dynamic members leave and return with new ids. A static member causes no
 //     rebalance if it returns within 60 s.
+//   - A member that stops may drain first; see [simulation.Run].
 //   - A crash is detected after 45 s, even if the replacement has already
 //     joined.
 //   - One rebalance covers all changes within 3 s, the heartbeat interval.

@@ -134,7 +134,7 @@ func (p *pods) stop(i int, then func()) {
 	case old.isDynamic():
 		p.leave(old)
 	case removed:
-		p.after(staticSessionTimeout, func() { p.leave(old) })
+		p.after(staticSessionTimeout, func() { p.expire(old) })
 	}
 
 	p.after(downtime, func() {

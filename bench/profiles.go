@@ -145,7 +145,7 @@ func (p *pods) crash() {
 				return
 			}
 
-			p.after(sessionTimeout, func() { p.leave(old) })
+			p.after(sessionTimeout, func() { p.expire(old) })
 			p.after(p.downtime(), func() { p.start(i, true) })
 		})
 	}

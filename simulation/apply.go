@@ -14,6 +14,7 @@ import (
 type change struct {
 	text    string
 	leave   []string          // member ids
+	stop    []string          // those in leave that shut down in order, and so may drain
 	restart []string          // ids of static members that restart in place
 	replace []strategy.Member // new metadata for existing members; nil Topics means all topics
 	join    []strategy.Member

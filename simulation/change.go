@@ -18,6 +18,9 @@ import (
 type Change struct {
 	Label string   // an optional prefix for the description, such as "generation 7"
 	Leave []string // the exact ids of the members that leave; patterns are not expanded
+	// Stop names those in Leave that shut down in order, as with the event
+	// [Leave]. The others vanish without draining, as in a crash.
+	Stop []string
 	// Set holds new metadata for existing members. Their owned partitions and
 	// instance ids do not change.
 	Set  []strategy.Member
@@ -80,7 +83,7 @@ func (e Change) changes(current *state) ([]change, error) {
 	if err := current.spend(len(e.Leave) + len(e.Set) + len(e.Join) + len(e.Topics) + len(e.Uptimes)); err != nil {
 		return nil, err
 	}
-	step := change{leave: e.Leave, join: e.Join, replace: make([]strategy.Member, len(e.Set))}
+	step := change{leave: e.Leave, stop: e.Stop, join: e.Join, replace: make([]strategy.Member, len(e.Set))}
 
 	// Leave, Set and Uptimes together may name each existing member only once.
 	seen := make(map[string]bool, len(e.Leave)+len(e.Set))
@@ -97,6 +100,12 @@ func (e Change) changes(current *state) ([]change, error) {
 	for _, id := range e.Leave {
 		if err := checkMember(id); err != nil {
 			return nil, err
+		}
+	}
+
+	for _, id := range e.Stop {
+		if !seen[id] {
+			return nil, fail(id, "member %q is in Stop, but not in Leave", id)
 		}
 	}
 

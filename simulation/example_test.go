@@ -44,7 +44,7 @@ events:
 	// Output:
 	// start: 0 moved in 1 rounds
 	// deploy 1/4: join billing-1~2: 2 moved in 2 rounds
-	// deploy 2/4: leave billing-1: 2 moved in 1 rounds
+	// deploy 2/4: leave billing-1: 2 moved in 2 rounds
 	// deploy 3/4: join billing-2~2: 2 moved in 2 rounds
-	// deploy 4/4: leave billing-2: 2 moved in 1 rounds
+	// deploy 4/4: leave billing-2: 2 moved in 2 rounds
 }

@@ -43,7 +43,10 @@ func (r *runner) playBack(step *Step) error {
 		if err := checkRecorded(table, &assignment); err != nil {
 			return fmt.Errorf("round %d: %w", i+1, err)
 		}
-		r.round(step, table, &assignment, nil)
+		err = r.round(step, table, &assignment, nil)
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }

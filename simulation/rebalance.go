@@ -123,15 +123,21 @@ func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err erro
 		return false, err
 	}
 
-	// Withheld partitions need a follow-up round, and a cooperative member
-	// rejoins after it revokes.
-	withheld := r.round(step, table, &assignment, hints)
-	again = withheld > 0 || protocol == strategy.ProtocolCooperative && revokes(group, &assignment)
+	err = r.round(step, table, &assignment, hints)
+	if err != nil {
+		return false, err
+	}
 	if r.rollout != nil {
 		r.rollout.Note(decision)
-		return r.endRolloutRound(ctx, table, &assignment, again)
+		r.moved, _ = moves(table, nil, &assignment, r.moved)
+		r.revoked += len(r.moved)
 	}
-	return again, nil
+
+	// Withheld partitions need a follow-up round, and a cooperative member
+	// rejoins after it revokes.
+	left := r.endDrain(ctx, group, hints)
+	again = left || assignment.Withholds() || protocol == strategy.ProtocolCooperative && revokes(group, &assignment)
+	return again && !r.state.isEmpty(), nil
 }
 
 // chosen returns the assignor that handles g, and whether it is a substitute.

@@ -100,56 +100,21 @@ func (r *runner) applyGracefully(ctx context.Context, step change) error {
 		updated.Generation = existing.Generation
 	}
 
-	// A member that owns partitions stays as a draining member, until
-	// endRolloutRound removes it.
-	leaving := step.leave
-	step.leave = nil
-	for _, id := range leaving {
-		member := current.editable(current.find(id, current.known[id].instance))
-		if len(member.Owned) == 0 {
-			step.leave = append(step.leave, id)
-			continue
-		}
-		member.Draining = true
-		step.replace = append(step.replace, member)
-		r.rollout.Stop(id)
+	// The scenario is known to fit the work limit, and this second run must not
+	// count against it.
+	current.effort = 0
+	gone, err := current.update(&step)
+	if err != nil {
+		return err
 	}
 	for i := range step.join {
 		r.rollout.Start(&step.join[i])
 	}
 
-	err := r.applyInRollout(ctx, &step)
-	if err != nil || step.quiet || len(current.members) == 0 {
+	step.stop = step.leave // revisions matter only to members that drain
+	err = r.stopMembers(ctx, &step, gone)
+	if err != nil || step.quiet || current.isEmpty() {
 		return err
 	}
 	return r.rebalance(ctx, &Step{})
-}
-
-// endRolloutRound counts a round's moves, and removes the members that have
-// drained: they leave in place of rejoining. It reports whether a round follows.
-func (r *runner) endRolloutRound(
-	ctx context.Context, table *strategy.Table, assignment *strategy.Assignment, again bool,
-) (bool, error) {
-	r.moved, _ = moves(table, nil, assignment, r.moved)
-	r.revoked += len(r.moved)
-
-	drained := r.rollout.Drained()
-	err := r.applyInRollout(ctx, &change{leave: drained})
-	return (again || len(drained) > 0) && len(r.state.members) > 0, err
-}
-
-// applyInRollout applies a change, and counts the partitions that the leaving
-// members still own as moves.
-func (r *runner) applyInRollout(ctx context.Context, c *change) error {
-	// The scenario is known to fit the work limit, and the rollout's extra
-	// changes must not count against it.
-	r.state.effort = 0
-	r.stopMembers(ctx, c)
-
-	gone, err := r.state.update(c)
-	for i := range gone {
-		r.revoked += strategy.Count(gone[i].Owned)
-		r.rollout.Leave(gone[i].ID)
-	}
-	return err
 }

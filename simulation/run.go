@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -37,8 +38,9 @@ type Step struct {
 	Event string
 	// Group is the assignor's input, in canonical order. It lists the members
 	// present after the event, each with the partitions that it owned before
-	// the event. It also has topics without a subscriber and undeclared
-	// signals, which the assignor does not get; see [strategy.SignalUser].
+	// the event. So it lacks those that drained and left. It has topics without
+	// a subscriber and undeclared signals, which the assignor does not get; see
+	// [strategy.SignalUser].
 	Group *strategy.Group
 	// Assignment is the result of the last round. If the step had no rebalance,
 	// it is the previous assignment, or empty if the group is empty.
@@ -54,10 +56,11 @@ type Step struct {
 	// handled the step; [PlayBack] leaves it zero.
 	Metrics strategy.Metrics
 	// Rounds is the number of rebalances in the step: usually 1, or 2 with a
-	// follow-up round. It is 0 if the group is empty or the broker does not
-	// rebalance.
+	// follow-up round or a drain. It is 0 if the group is empty or the broker
+	// does not rebalance.
 	Rounds int
-	// WithheldFirst is how many partitions the first round withheld.
+	// WithheldFirst is how many partitions of the members in Group the first
+	// round withheld.
 	WithheldFirst int
 	// Fallback names the fallback that decided a round of the step, because the
 	// assignor failed; see [strategy.Fallback]. It is usually empty.
@@ -84,8 +87,10 @@ type Step struct {
 // owners revoke the others, and the generation increases by one. Members expect
 // the partitions that were withheld for them, as consumers with hand-over do.
 //
-// A member leaves at once, as a consumer does whose context ends. A consumer's
-// Close drains first. To simulate a drain, set the capacity to 0 beforehand.
+// Under a cooperative assignor, a dynamic member that owns partitions drains
+// before it leaves, as a consumer does in Close. The step's first round still
+// has that member, with Draining set. [Scenario.NoDrain] and [Change.Leave]
+// remove members at once.
 //
 // # User data
 //
@@ -132,6 +137,7 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 	ctx, doubts := call.CollectDoubts(guard.ForStrategy(ctx, spec))
 	defer r.closeHooks(ctx)
 	r.state = current
+	r.noDrain = scenario.NoDrain || r.played
 	r.result = &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
 	r.trims = scenario.Compact
 	if r.watcher != nil && !r.watcher.KeepsSteps() {
@@ -181,6 +187,7 @@ type runner struct {
 	assignor strategy.Assignor
 	hooks    *preview.Hooks // nil before the assignor's first round
 	memory   round.Memory
+	noDrain  bool                    // members leave at once
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
@@ -206,12 +213,16 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	}
 
 	ctx = guard.At(ctx, stepName(len(r.result.Steps), applied.text))
-	r.stopMembers(ctx, applied)
-	err := ctx.Err()
+	err := cmp.Or(r.stopMembers(ctx, applied, gone), ctx.Err())
 	switch {
 	case err != nil:
 	case len(r.state.members) == 0:
-		step.Group = r.state.group()
+		// The assignor must cope with the last members' drain, though nothing
+		// can move in it.
+		if len(r.state.stopping) > 0 {
+			err = r.rebalance(ctx, &step)
+		}
+		step = Step{Event: step.Event, Group: r.state.group(), Fallback: step.Fallback}
 		step.Assignment = strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	case applied.quiet:
 		// The broker does not rebalance, so the last assignment stands.
@@ -321,44 +332,33 @@ func (r *runner) closeHooks(ctx context.Context) {
 	}
 }
 
-// stopMembers discards the hook state of the members that a change stops.
-func (r *runner) stopMembers(ctx context.Context, c *change) {
-	if r.hooks == nil {
-		return
-	}
-
-	for _, id := range c.leave {
-		r.hooks.Leave(ctx, id)
-	}
-	for _, id := range c.restart {
-		r.hooks.Restart(ctx, id)
-	}
-}
-
-// round applies an assignment and returns the number of withheld partitions.
+// round applies an assignment.
 func (r *runner) round(
 	step *Step, table *strategy.Table, assignment *strategy.Assignment, hints map[string]protocol.UserData,
-) (withheld int) {
-	group := table.Group
-	share(group, assignment)
-	r.state.leader = group.Leader // a leader stays one until it leaves
+) (err error) {
+	share(table.Group, assignment)
+	r.state.leader = table.Group.Leader // a leader stays one until it leaves
 	r.state.settle(assignment, hints)
 
-	for i := range assignment.Unassigned {
-		if assignment.Unassigned[i].Reason == strategy.ReasonWithheld {
-			withheld++
-		}
+	// A step keeps the input of its first round and the result of its last.
+	step.Assignment = *assignment
+	step.Rounds++
+	if step.Rounds > 1 {
+		return nil
 	}
 
-	// A step keeps the input of its first round and the result of its last.
-	step.Rounds++
-	if step.Rounds == 1 {
-		step.Group = group
-		step.WithheldFirst = withheld
-		r.table = table
+	r.table, err = r.state.afterEvent(table)
+	if err != nil {
+		return err
 	}
-	step.Assignment = *assignment
-	return withheld
+	step.Group = r.table.Group
+	for i := range assignment.Unassigned {
+		u := &assignment.Unassigned[i]
+		if u.Reason == strategy.ReasonWithheld && !r.state.ownerStops(table, u) {
+			step.WithheldFirst++
+		}
+	}
+	return nil
 }
 
 // share saves memory between consecutive steps. If a member's assignment has

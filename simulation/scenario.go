@@ -48,6 +48,10 @@ type Scenario struct {
 	// changes with the member's assignment.
 	UserDataFor string
 
+	// NoDrain makes every member leave at once, as it does in a crash, without
+	// hand-over, and in other clients; see [Run].
+	NoDrain bool
+
 	// Strategies lists the scenario's strategy specifications, such as
 	// "sticky", for the caller to parse. The list may be empty.
 	Strategies []string

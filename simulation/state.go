@@ -32,6 +32,10 @@ type state struct {
 	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
+	// stopping has the members that an event has removed, and that still drain.
+	// It is in canonical order, and only [state.group] and [state.settle] count them.
+	stopping []strategy.Member
+
 	hosts     map[string]string // by member id; it keeps those of members that have left
 	hostLabel string            // see Scenario.HostLabel
 
@@ -138,16 +142,16 @@ func (s *state) group() *strategy.Group {
 	group := &strategy.Group{
 		Name:       s.name,
 		Generation: s.generation,
-		Leader:     s.leader,
 		Topics:     s.topics,
 		Members:    s.members,
 	}
-	if _, ok := s.known[group.Leader]; !ok && len(s.members) > 0 {
-		group.Leader = s.members[0].ID
+	if len(s.stopping) > 0 {
+		group.Members = merged(slices.Clip(s.members), s.stopping)
 	}
+	group.Leader = s.leaderAmong(group.Members)
 
 	if s.describe != nil {
-		group.Members = slices.Clone(s.members)
+		group.Members = slices.Clone(group.Members)
 		for i := range group.Members {
 			s.describe(&group.Members[i])
 		}
@@ -156,6 +160,15 @@ func (s *state) group() *strategy.Group {
 	// A live leader fills in missing load signals in the same way.
 	group.Members = workload.WithTypicalSignals(group.Members)
 	return group
+}
+
+// leaderAmong returns the last leader, or the first member if that one has left.
+func (s *state) leaderAmong(members []strategy.Member) string {
+	leads := func(m strategy.Member) bool { return m.ID == s.leader }
+	if len(members) == 0 || slices.ContainsFunc(members, leads) {
+		return s.leader
+	}
+	return members[0].ID
 }
 
 // ownMembers returns s.members for changing in place. It copies them first if
@@ -171,12 +184,13 @@ func (s *state) ownMembers() []strategy.Member {
 // settle records each member's assigned partitions as owned in the current
 // generation, and those that the hints announce as expected.
 func (s *state) settle(assignment *strategy.Assignment, hints map[string]protocol.UserData) {
-	members := s.ownMembers()
-	for i := range members {
-		members[i].Owned = assignment.Members[members[i].ID]
-		members[i].Generation = s.generation
-		members[i].Releasing = nil
-		members[i].Expecting = hints[members[i].ID].Coming
+	for _, members := range [][]strategy.Member{s.ownMembers(), s.stopping} {
+		for i := range members {
+			members[i].Owned = assignment.Members[members[i].ID]
+			members[i].Generation = s.generation
+			members[i].Releasing = nil
+			members[i].Expecting = hints[members[i].ID].Coming
+		}
 	}
 }
 

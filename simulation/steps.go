@@ -80,7 +80,7 @@ func (e Leave) changes(current *state) ([]change, error) {
 	for i, m := range found {
 		leaving[i] = m.ID
 	}
-	return []change{{text: "leave " + enumerate(leaving), leave: leaving}}, nil
+	return []change{{text: "leave " + enumerate(leaving), leave: leaving, stop: leaving}}, nil
 }
 
 func (e Deploy) changes(current *state) ([]change, error) {
@@ -155,6 +155,7 @@ func (d *deployment) leave(old pod) {
 		}
 	}
 
+	step.stop = step.leave
 	step.quiet = len(step.leave) == 0
 	d.steps = append(d.steps, step)
 }
@@ -208,6 +209,7 @@ func (e Restart) changes(current *state) ([]change, error) {
 		}
 	}
 
+	step.stop = step.leave
 	step.text = "restart " + enumerate(names)
 	return []change{step}, nil
 }

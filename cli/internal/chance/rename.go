@@ -83,6 +83,9 @@ func (r renaming) event(c *simulation.Change) simulation.Event {
 	for _, id := range c.Leave {
 		renamed.Leave = append(renamed.Leave, r.id(id))
 	}
+	for _, id := range c.Stop {
+		renamed.Stop = append(renamed.Stop, r.id(id))
+	}
 	return renamed
 }
 

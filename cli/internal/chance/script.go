@@ -34,10 +34,19 @@ func NewScript(scenario *simulation.Scenario, result *simulation.Result) *Script
 		m.Topics = subscribed[m.ID].Topics
 	}
 
+	// A trace shows a drain as a step of its own, and all other events drain.
+	recorded := map[string]bool{}
+	for _, event := range scenario.Events {
+		change, _ := event.(simulation.Change)
+		for _, id := range change.Leave {
+			recorded[id] = true
+		}
+	}
+
 	var before *strategy.Group
 	for i, step := range result.Expand(simulation.Owners) { // a member may join with claims
 		if i > 0 {
-			s.changes = append(s.changes, changeOf(before, step))
+			s.changes = append(s.changes, changeOf(before, step, recorded))
 		}
 		before = step.Group
 	}
@@ -45,7 +54,8 @@ func NewScript(scenario *simulation.Scenario, result *simulation.Result) *Script
 }
 
 // changeOf returns the change that leads from a group to the next step.
-func changeOf(before *strategy.Group, step *simulation.Step) *simulation.Change {
+// The members in atOnce leave without draining.
+func changeOf(before *strategy.Group, step *simulation.Step, atOnce map[string]bool) *simulation.Change {
 	// The broker did not rebalance, so the replay must not either. An empty
 	// group also has no rounds, but its last members must still leave.
 	if step.Rounds == 0 && len(step.Group.Members) > 0 {
@@ -71,8 +81,12 @@ func changeOf(before *strategy.Group, step *simulation.Step) *simulation.Change 
 	}
 
 	for _, m := range before.Members {
-		if gone[m.ID] != nil {
-			c.Leave = append(c.Leave, m.ID)
+		if gone[m.ID] == nil {
+			continue
+		}
+		c.Leave = append(c.Leave, m.ID)
+		if !atOnce[m.ID] {
+			c.Stop = append(c.Stop, m.ID)
 		}
 	}
 	return c

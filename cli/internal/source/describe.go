@@ -157,6 +157,12 @@ func (s *Case) clients() (list []clients.Client) {
 	return slices.Compact(list)
 }
 
+// neverDrains reports whether the members of a real group are known to leave at
+// once. Only assignkit's consumer drains, and only under the classic protocol.
+func (s *Case) neverDrains() bool {
+	return s.Origin != nil && (s.Origin.BrokerAssigned || clients.LackRevisions(s.clients()))
+}
+
 // shownMembers returns a real group's members, without the idle ones of which
 // the input has only a count.
 func (s *Case) shownMembers() []strategy.Member {

@@ -59,6 +59,7 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 	for i := range inputs {
 		scenario := &inputs[i].Scenario
 		scenario.Compact = true
+		scenario.NoDrain = inputs[i].neverDrains()
 		if table.Table != nil {
 			scenario.Describe = table.Cached()
 		}

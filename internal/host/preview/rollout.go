@@ -92,13 +92,7 @@ func (r *Rollout) Reports(g *strategy.Group) map[string]protocol.Rollout {
 	return reports
 }
 
-// Drained returns the stopping members that the last round did not ask to wait,
-// in any order.
-func (r *Rollout) Drained() (ids []string) {
-	for id := range r.stopping {
-		if r.roles[id].Role != protocol.RoleAwaitsSuccessor {
-			ids = append(ids, id)
-		}
-	}
-	return ids
+// AwaitsSuccessor reports whether the last round asked a stopping member to wait.
+func (r *Rollout) AwaitsSuccessor(id string) bool {
+	return r.roles[id].Role == protocol.RoleAwaitsSuccessor
 }

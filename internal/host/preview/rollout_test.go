@@ -1,7 +1,6 @@
 package preview_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -27,8 +26,8 @@ func TestStoppingMemberWaitsAThirdOfCloseTimeout(t *testing.T) {
 	r.Stop("a")
 	r.Stop("b")
 	r.Note(&round.Decision{Roles: map[string]protocol.Succession{"a": {Role: protocol.RoleAwaitsSuccessor}}})
-	if got := r.Drained(); !slices.Equal(got, []string{"b"}) {
-		t.Errorf("Drained = %v, want [b]", got)
+	if a, b := r.AwaitsSuccessor("a"), r.AwaitsSuccessor("b"); !a || b {
+		t.Errorf("AwaitsSuccessor = %v for a and %v for b, want only a to wait", a, b)
 	}
 	for _, step := range []struct {
 		to, patience time.Duration

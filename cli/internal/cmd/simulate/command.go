@@ -354,10 +354,13 @@ func (o *options) check() error {
 	case o.Empty == "" && o.failover &&
 		slices.ContainsFunc(o.protocols.Protocols, func(p protosim.Protocol) bool { return !p.Classic() }):
 		return cmdutil.Usage("--failover supports only the protocols eager, cooperative and handover")
-	case o.Empty == "" && o.protocols.Check(o.failover) != nil:
-		return o.protocols.Check(o.failover)
+	case o.Empty == "" && o.protocols.Check(o.failover, o.mayStopMembers()) != nil:
+		return o.protocols.Check(o.failover, o.mayStopMembers())
 	case o.html == "-":
 		return cmdutil.Usage("--html needs a file name; it cannot write to standard output")
 	}
 	return cmp.Or(o.Check(), input.CheckOutputs([]string{o.File, o.Import, o.Trace, o.MemberTable}, o.html, o.junit))
 }
+
+// mayStopMembers reports whether the input can have events that stop members.
+func (o *options) mayStopMembers() bool { return o.File != "" || len(o.Events) > 0 }

@@ -168,9 +168,10 @@ func run(ctx context.Context, o *options) (err error) {
 		return err
 	}
 
-	// --assert applies to every case. Clip makes append copy the list.
+	// --assert and --crash apply to every case. Clip makes append copy the list.
 	for i := range inputs {
 		scenario := &inputs[i].Scenario
+		scenario.NoDrain = scenario.NoDrain || o.protocols.Crash
 		scenario.Assertions = append(slices.Clip(scenario.Assertions), o.assertions...)
 	}
 

@@ -56,7 +56,7 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 	flags.Func("seed",
 		"with --protocol: use the seed `N` for random timings, such as when members send heartbeats", o.seed)
 	flags.BoolVar(&o.Crash, "crash", false,
-		"with --protocol: members crash instead of leaving, so their sessions have to time out")
+		"members crash instead of stopping: they do not drain, and under --protocol their sessions time out")
 	_ = cmd.RegisterFlagCompletionFunc("protocol",
 		func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return names(), cobra.ShellCompDirectiveNoFileComp
@@ -64,10 +64,10 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 }
 
 // Check rejects flags and timings that would have no effect. failover is true
-// if a coordinator failover is simulated.
-func (o *Options) Check(failover bool) error {
+// if a coordinator failover is simulated, and stops if events stop members.
+func (o *Options) Check(failover, stops bool) error {
 	set := o.set
-	if o.Crash {
+	if o.Crash && !stops {
 		set = append(set, "--crash")
 	}
 	if len(o.Protocols) == 0 && !failover && len(set) > 0 {

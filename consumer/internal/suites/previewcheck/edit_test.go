@@ -34,7 +34,7 @@ var editions = []string{
 
 // After a scenario, the rules are edited several times. Within 15 s the group has
 // the owners that a preview from its present state showed. If that preview leaves
-// an owned partition unread, nothing moves.
+// an owned partition unread, nothing moves, unless the edit is a rollback.
 func TestPreviewMatchesAnEdit(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seedCount, uint64(tune.Cases(48))); seed++ {
 		embeddedtest.RunVirtual(t, strconv.FormatUint(seed, 10), func(t *testing.T) { compareEdits(t, seed) })
@@ -58,7 +58,7 @@ func compareEdits(t *testing.T, seed uint64) {
 	}}
 	decided := r.IntN(len(editions))
 	edit(decided)
-	s := drawScenario(r, p.create())
+	s := drawScenario(r, p.create(), false)
 	live := startGroup(t, p, &s.Group, func(*consumer.Config) {})
 	state := previewOf(t, p, s)
 	for _, event := range s.Events {
@@ -66,12 +66,13 @@ func compareEdits(t *testing.T, seed uint64) {
 		live.apply(event)
 	}
 	live.settle()
+	replaced := -1
 	for range 4 {
 		next := (decided + 1 + r.IntN(len(editions)-1)) % len(editions)
 		edit(next)
 		after := previewOf(t, p, &simulation.Scenario{Group: *state})
-		if !dropsPartitions(state, after) {
-			state, decided = after, next
+		if !dropsPartitions(state, after) || next == replaced {
+			state, replaced, decided = after, decided, next
 		}
 		time.Sleep(15 * time.Second)
 		want := map[string][]strategy.TopicPartitions{}
@@ -127,7 +128,7 @@ func playUndoneEdit(t *testing.T, seed uint64, controlLeader string) (owners, le
 		return a
 	}}
 	write("")
-	s := drawScenario(r, p.create())
+	s := drawScenario(r, p.create(), false)
 	var slow atomic.Bool
 	prepare := func(ctx context.Context, _ *callbacks.Preparation) error {
 		if slow.Load() {

@@ -84,8 +84,11 @@ func (g *liveGroup) apply(event simulation.Event) {
 	case simulation.Join:
 		g.join(e.Members[0])
 	case simulation.Leave:
-		g.stops[e.Members[0]]()
+		g.must(g.members[e.Members[0]].Close())
 		delete(g.members, e.Members[0])
+	case simulation.Change: // to an assignor, a crash differs from this only in its delay
+		g.stops[e.Leave[0]]()
+		delete(g.members, e.Leave[0])
 	case simulation.Grow:
 		for topic, count := range e.Topics {
 			g.must(embeddedtest.Admin(g.t, g.cluster).CreatePartitions(topic, count, nil, false))
@@ -130,6 +133,9 @@ func (g *liveGroup) settle() {
 	for range 100 {
 		time.Sleep(2 * time.Second)
 		info := g.cluster.Fake().GroupInfo(g.name)
+		if len(g.members) == 0 {
+			return
+		}
 		if info == nil || info.State != "Stable" || len(info.Members) != len(g.members) {
 			continue
 		}

@@ -45,6 +45,8 @@ func policies(t *testing.T) []policy {
 		stateless(strategy.Choose("fewest", fewest), nil),
 		stateless(strategy.ChooseWithin("within", joinedGold, fewest), nil),
 		ofRules("name: per-topic\noptions: {per_topic: true}"),
+		ofRules("name: by-tier\ncapacity: 1 / len(group.members_with['tier=' + member.labels.tier])"),
+		stateless(holding{}, nil),
 		stateless(modulo{}, nil),
 		stateless(restless{}, nil),
 		{name: "echo", create: func() strategy.Assignor { return &echo{} }},
@@ -86,6 +88,25 @@ func (gradual) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignme
 		moved = true
 	}
 	return t.Assignment(owners), err
+}
+
+// holding wraps sticky, and leaves a departed member's partitions for a new one.
+// It treats a draining member like any other that gives up partitions.
+type holding struct{}
+
+func (holding) Name() string { return "holding" }
+
+func (holding) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return strategy.Assignment{}, err
+	}
+	goal, err := sticky.Assignor{}.Assign(ctx, g)
+	expects := func(m strategy.Member) bool { return len(m.Owned) == 0 || len(m.Expecting) > 0 || m.Draining }
+	if err != nil || slices.ContainsFunc(g.Members, expects) {
+		return goal, err
+	}
+	return t.AssignmentWithin(t.Keepers(), strategy.Constraints{}), nil
 }
 
 // modulo depends on the numbers of partitions, and so on which topics the group

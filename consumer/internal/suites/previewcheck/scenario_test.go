@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/describe"
@@ -14,16 +15,17 @@ import (
 // A generator draws events, and tracks the group so that each changes something.
 type generator struct {
 	*rand.Rand
-	described bool  // the protocol carries labels, capacities and draining
+	described bool // the protocol carries labels, capacities and draining
+	deploys   bool
 	numbers   []int // for the names of future members
 	group     *strategy.Group
 }
 
-// drawScenario starts with one member, and each event concerns one member or
+// drawScenario starts with one member, and each step concerns one member or
 // topic. Simultaneous events would reach a live group in an arbitrary order.
-func drawScenario(r *rand.Rand, a strategy.Assignor) *simulation.Scenario {
+func drawScenario(r *rand.Rand, a strategy.Assignor, deploys bool) *simulation.Scenario {
 	const events = 8
-	g := &generator{Rand: r, numbers: r.Perm(events + 1), group: &strategy.Group{Name: "g"}}
+	g := &generator{Rand: r, deploys: deploys, numbers: r.Perm(events + 1), group: &strategy.Group{Name: "g"}}
 	g.described = a.Name() != protocol.StickyName && !describe.IsRaw(a)
 	for _, name := range []string{"a", "b", "c"} {
 		g.group.Topics = append(g.group.Topics, strategy.Topic{Name: name, Partitions: 1 + r.Int32N(9)})
@@ -47,12 +49,17 @@ func (g *generator) event() simulation.Event {
 	i := g.IntN(len(g.group.Members))
 	m := &g.group.Members[i]
 	id := []string{m.ID}
-	switch kind := g.IntN(10); {
+	switch kind := g.IntN(12); {
+	case kind == 10 && g.deploys:
+		return g.deploy()
 	case kind < 4 || len(g.group.Members) == 1:
 		return g.join()
 	case kind < 6:
 		g.group.Members = slices.Delete(g.group.Members, i, i+1)
 		return simulation.Leave{Members: id}
+	case kind >= 10:
+		g.group.Members = slices.Delete(g.group.Members, i, i+1)
+		return simulation.Change{Leave: id} // a crash
 	case kind == 6:
 		topic := &g.group.Topics[g.IntN(len(g.group.Topics))]
 		if !slices.Contains(m.Topics, topic.Name) {
@@ -76,6 +83,23 @@ func (g *generator) event() simulation.Event {
 	other := map[string]string{"gold": "trial", "trial": "gold"}
 	m.Labels = map[string]string{"tier": other[m.Labels["tier"]]}
 	return simulation.Set{Members: id, Labels: m.Labels}
+}
+
+// deploy replaces up to three members. It spares those that have drained, as no
+// consumer starts in that state.
+func (g *generator) deploy() simulation.Event {
+	deploy := simulation.Deploy{Surge: g.IntN(2), MaxUnavailable: g.IntN(3)}
+	for i := range min(len(g.group.Members), 3) {
+		m := &g.group.Members[i]
+		if !strings.Contains(m.ID, "~") && (m.Capacity > 0 || !g.described) {
+			deploy.Members = append(deploy.Members, m.ID)
+			m.ID += "~2"
+		}
+	}
+	if deploy.Members == nil {
+		return nil
+	}
+	return deploy
 }
 
 func (g *generator) join() simulation.Event {
