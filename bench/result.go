@@ -50,6 +50,9 @@ type Step struct {
 	Disturbed int    `json:"disturbed"`
 	Stopped   string `json:"stopped,omitempty"`
 	Fallback  string `json:"fallback,omitempty"` // see [simulation.Step]
+	// Intended counts those of Metrics.Unassigned that the assignor means to
+	// leave unread.
+	Intended int `json:"intended,omitempty"`
 
 	Cost
 }
@@ -100,6 +103,10 @@ type Total struct {
 	// Stopped counts the steps in which the assignor reached its work limit.
 	Stopped int `json:"stopped,omitempty"`
 
+	// Intended is the part of Unassigned that is no fault: the rest is the most
+	// that a step left unassigned without meaning to.
+	Intended int `json:"intended,omitempty"`
+
 	LeaderRackMisses int `json:"leader_rack_misses"`
 	// Fallbacks counts the steps in which the assignor failed, so that a fallback decided.
 	Fallbacks int `json:"fallbacks"`
@@ -114,6 +121,7 @@ func newStep(s *simulation.Step) Step {
 	return Step{
 		Event: s.Event, Metrics: s.Metrics, Moved: len(s.Moved), Rounds: s.Rounds, Disturbed: disturbed(s),
 		Stopped: s.Assignment.Stopped, Fallback: s.Fallback,
+		Intended: verdict.OfAssignment(&s.Metrics, &s.Assignment).Intended,
 	}
 }
 
@@ -152,7 +160,7 @@ func total(steps []Step) Total {
 			sum.Fallbacks++
 		}
 		sum.add(step.Cost)
-		all.Add(&step.Metrics, step.Rounds)
+		all.Add(verdict.Step{Metrics: &step.Metrics, Rounds: step.Rounds, Intended: step.Intended})
 	}
 
 	metrics := all.Metrics()
@@ -170,6 +178,7 @@ func total(steps []Step) Total {
 	sum.Bound = metrics.Bound
 	sum.TopicSkew = metrics.TopicSkew
 	sum.Unassigned = metrics.Unassigned
+	sum.Intended = all.Verdict().Intended
 	sum.RackMisses = metrics.RackMisses
 	sum.LeaderRackMisses = metrics.LeaderRackMisses
 	sum.Misplaced = metrics.Misplaced

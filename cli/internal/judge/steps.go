@@ -9,25 +9,19 @@ import (
 )
 
 // Sum returns the metrics of several steps; see [verdict.Total].
-func Sum(steps []simulation.Step) *strategy.Metrics {
-	var total verdict.Total
-	for i := range steps {
-		total.Add(&steps[i].Metrics, steps[i].Rounds)
-	}
-	sum := total.Metrics()
-	return &sum
-}
+func Sum(steps []simulation.Step) *strategy.Metrics { return new(totalOf(steps).Metrics()) }
 
 // OfSteps returns the verdict on several steps.
-func OfSteps(steps []simulation.Step) verdict.Verdict {
-	v := verdict.Of(Sum(steps))
-	v.Unassigned = 0
+func OfSteps(steps []simulation.Step) verdict.Verdict { return totalOf(steps).Verdict() }
+
+func totalOf(steps []simulation.Step) *verdict.Total {
+	var total verdict.Total
 	for i := range steps {
-		step := OfStep(&steps[i])
-		v.Unassigned = max(v.Unassigned, step.Unassigned)
-		v.Withheld = max(v.Withheld, step.Withheld)
+		s := &steps[i]
+		v := OfStep(s)
+		total.Add(verdict.Step{Metrics: &s.Metrics, Rounds: s.Rounds, Withheld: v.Withheld, Intended: v.Intended})
 	}
-	return v
+	return &total
 }
 
 // OfStep returns the verdict on a step. A recorded step ends with withheld

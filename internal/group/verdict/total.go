@@ -22,16 +22,30 @@ type Total struct {
 	sum     strategy.Metrics
 	own     strategy.PolicyMetrics
 	differs bool // some step has a Policy
+
+	unassigned, withheld int // as in a Verdict
 }
 
-// Add adds a step that had the given number of rebalances.
-func (t *Total) Add(m *strategy.Metrics, rounds int) {
+// A Step is what a [Total] needs of one step.
+type Step struct {
+	Metrics *strategy.Metrics
+	Rounds  int // the number of rebalances
+
+	Withheld, Intended int // as [OfAssignment] counts them
+}
+
+// Add adds a step.
+func (t *Total) Add(step Step) {
+	m := step.Metrics
+	t.unassigned = max(t.unassigned, m.Unassigned-step.Withheld-step.Intended)
+	t.withheld = max(t.withheld, step.Withheld)
+
 	s := &t.sum
 	s.Voluntary += m.Voluntary
 	s.Excess += m.Excess
 	s.Forced += m.Forced
 	s.Placed += m.Placed
-	if rounds > 0 { // without a rebalance, no move was possible
+	if step.Rounds > 0 { // without a rebalance, no move was possible
 		s.VoluntaryMinimum += m.VoluntaryMinimum
 	}
 
@@ -55,7 +69,7 @@ func (t *Total) Add(m *strategy.Metrics, rounds int) {
 	s.RackMisses = max(s.RackMisses, m.RackMisses)
 	s.LeaderRackMisses = max(s.LeaderRackMisses, m.LeaderRackMisses)
 	s.Misplaced = max(s.Misplaced, m.Misplaced)
-	t.addOwn(m, rounds)
+	t.addOwn(m, step.Rounds)
 }
 
 // addOwn adds a step's [OwnMetrics].
@@ -97,4 +111,14 @@ func (t *Total) Metrics() strategy.Metrics {
 		sum.Policy = t.own
 	}
 	return sum
+}
+
+// Verdict returns the verdict on all steps. Its Unassigned is the most that a
+// step left without an excuse, and Intended is the rest of the metric.
+func (t *Total) Verdict() Verdict {
+	v := Of(new(t.Metrics()))
+	v.Intended = max(0, v.Unassigned-t.unassigned-t.withheld)
+	v.Unassigned = t.unassigned
+	v.Withheld = t.withheld
+	return v
 }

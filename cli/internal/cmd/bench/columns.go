@@ -15,7 +15,7 @@ var (
 		"bytes", "leader_rack_misses", "policy_balances", "policy_constrained", "policy_violations", "policy_max",
 		"policy_min", "policy_skew", "policy_known", "policy_regret", "policy_regret_ratio",
 		"policy_voluntary_minimum", "policy_excess", "policy_bound", "deploy_partitions", "deploy_moves",
-		"deploy_moves_with_revisions", "deploy_cooperative_form", "fallbacks", "policy_split",
+		"deploy_moves_with_revisions", "deploy_cooperative_form", "fallbacks", "policy_split", "intended",
 	}
 	stepColumns = []string{
 		"workload", "strategy", "seed", "step", "event", "at", "by", "members", "partitions", "unassigned", "max",
@@ -24,7 +24,7 @@ var (
 		"disturbed", "stopped", "ns", "allocs", "bytes", "leader_rack_misses", "policy_balances",
 		"policy_constrained", "policy_violations", "policy_max", "policy_min", "policy_skew", "policy_known",
 		"policy_regret", "policy_regret_ratio", "policy_voluntary_minimum", "policy_excess", "policy_bound",
-		"fallback", "policy_split",
+		"fallback", "policy_split", "intended",
 	}
 )
 

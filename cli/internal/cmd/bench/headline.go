@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -68,19 +68,19 @@ func (t *tables) headline(praised string) string {
 	return output.Clean(strings.Join(sentences, " "))
 }
 
-// splits names the strategies whose units had several owners, and where.
-func (t *tables) splits() (sentences []string) {
+// caveats names the strategies that split units or left partitions unread as
+// intended. Either can save moves, but does not withhold a rank.
+func (t *tables) caveats() (sentences []string) {
 	for _, s := range t.sums() {
-		var workloads []string
-		for _, r := range t.rows {
-			isSplit := slices.ContainsFunc(r.totals, func(total bench.Total) bool { return total.Policy.Split > 0 })
-			if r.strategy == s.strategy && isSplit {
-				workloads = append(workloads, r.workload)
-			}
-		}
-		if workloads != nil {
-			text := s.strategy + " split units that should stay together, in " + firstOf(workloads) + "."
-			sentences = append(sentences, output.Clean(text))
+		split := t.findings(s.strategy, func(r *row) string {
+			return textIf(r.sum().split > 0, "split units that should stay together,")
+		})
+		unread := t.findings(s.strategy, func(r *row) string {
+			text := "left up to " + words.Count(s.intended, "partition") + " unread as intended"
+			return textIf(r.sum().intended > 0, text)
+		})
+		if list := slices.Concat(split, unread); list != nil {
+			sentences = append(sentences, output.Clean(s.strategy+" "+t.describe(list)+"."))
 		}
 	}
 	return sentences

@@ -82,7 +82,8 @@ func caseOf(results []*bench.Result, total int) (section page.Case, err error) {
 		for _, r := range results {
 			series := page.Series{Name: r.Strategy, Steps: make([]page.Step, len(r.Steps))}
 			for i := range r.Steps {
-				series.Steps[i] = page.Step{Metrics: r.Steps[i].Metrics, Rounds: r.Steps[i].Rounds}
+				step := &r.Steps[i]
+				series.Steps[i] = page.Step{Metrics: step.Metrics, Rounds: step.Rounds, Intended: step.Intended}
 			}
 			section.Series = append(section.Series, series)
 		}

@@ -14,7 +14,7 @@ import (
 func (t *tables) opening() string {
 	verdict, recommended := t.ownVerdict()
 	ranking := strings.TrimSpace(verdict + " " + t.headline(recommended))
-	return strings.Join(append(t.splits(), ranking), " ")
+	return strings.Join(append(t.caveats(), ranking), " ")
 }
 
 // ownVerdict says whether a strategy would do better than a real group's own,

@@ -11,16 +11,20 @@ import (
 // verdictOf returns the verdict on a run.
 func verdictOf(t *bench.Total) verdict.Verdict {
 	return verdict.Of(&strategy.Metrics{
-		Unassigned: t.Unassigned, Max: t.Max, Min: t.Min, Skew: t.Skew, Regret: t.Regret, RegretRatio: t.RegretRatio,
+		Unassigned: t.Unassigned - t.Intended,
+		Max:        t.Max, Min: t.Min, Skew: t.Skew, Regret: t.Regret, RegretRatio: t.RegretRatio,
 		VoluntaryMinimum: t.VoluntaryMinimum, Excess: t.Excess, Bound: t.Bound, Policy: t.Policy,
 	})
 }
 
 // own returns a figure as tables show it. One that depends on the optimum is in
-// the strategy's own terms, and may be unknown.
+// the strategy's own terms, and may be unknown. Partitions that stay unread as
+// intended do not count as unassigned.
 func (f *figure) own(t *bench.Total) (x float64, known bool) {
 	v := verdictOf(t)
 	switch f.name {
+	case "unassigned":
+		return float64(v.Unassigned), true
 	case "regret":
 		return v.Regret, v.HasRegret()
 	case "regret_ratio":

@@ -101,8 +101,7 @@ func whyExcluded(s sum, totals []bench.Total, missingInputs []string) string {
 func (t *tables) ignoredPolicies(strategy string) string {
 	var policies []string
 	for _, r := range t.rows {
-		constrained := slices.ContainsFunc(r.totals, func(total bench.Total) bool { return total.Policy.Constrained })
-		if constrained && !slices.Contains(policies, r.strategy) {
+		if slices.ContainsFunc(r.totals, isConstrained) && !slices.Contains(policies, r.strategy) {
 			policies = append(policies, r.strategy)
 		}
 	}
@@ -112,3 +111,7 @@ func (t *tables) ignoredPolicies(strategy string) string {
 	}
 	return "ignores the constraints of " + enumerate(policies)
 }
+
+// isConstrained reports whether a run had constraints. A plugin may leave
+// partitions unread as intended without stating any.
+func isConstrained(t bench.Total) bool { return t.Policy.Constrained || t.Intended > 0 }

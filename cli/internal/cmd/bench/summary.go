@@ -15,9 +15,10 @@ type sum struct {
 	noBalance, noMoves int // sound runs without a verdict on their balance, and on their moves
 	noVerdict          int // sound runs that lack either
 
-	unassigned, violations, rackMisses   int // in the worst step
-	voluntary, excess, rounds, disturbed int
-	bound                                bool // excess is unknown
+	unassigned, intended, violations, rackMisses int // in the worst step
+	split                                        int // units, likewise
+	voluntary, excess, rounds, disturbed         int
+	bound                                        bool // excess is unknown
 }
 
 func (s *sum) add(t *bench.Total) {
@@ -31,13 +32,23 @@ func (s *sum) add(t *bench.Total) {
 	s.noMoves += oneIf(noMoves)
 	s.noVerdict += oneIf(noBalance || noMoves)
 	s.unassigned = max(s.unassigned, v.Unassigned)
+	s.intended = max(s.intended, t.Intended)
 	s.violations = max(s.violations, v.Violations)
+	s.split = max(s.split, v.Split)
 	s.rackMisses = max(s.rackMisses, t.RackMisses)
 	s.voluntary += t.Voluntary
 	s.excess += v.Excess
 	s.rounds += t.Rounds
 	s.disturbed += t.Disturbed
 	s.bound = s.bound || !v.HasExcess()
+}
+
+// sum totals the runs of one workload.
+func (r *row) sum() (s sum) {
+	for i := range r.totals {
+		s.add(&r.totals[i])
+	}
+	return s
 }
 
 func oneIf(is bool) int {

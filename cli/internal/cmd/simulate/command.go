@@ -201,9 +201,9 @@ The default table has each strategy's moves in all steps, and its loads after
 the last. -o wide has a row for each step, and tables of partitions, hosts and
 utilisation. A rules file or a plugin goes by its name, unless two share one.
 
-UNASSIGNED leaves out the partitions that the rule allow_unread covers. JSON,
-assertions and bench count them. For utilisation, a member without load signals
-gets the median speed, scaled by its capacity.
+UNASSIGNED leaves out the partitions that the rule allow_unread covers. JSON and
+assertions count them. For utilisation, a member without load signals gets the
+median speed, scaled by its capacity.
 
 --html replaces its file atomically, so that must be a regular file. The same
 run produces the same bytes, except with bench --time. To stay below 5 MiB, a

@@ -51,8 +51,9 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 		c.optimum = optimum
 	}
 	c.rounds += s.Rounds
-	c.withheld = max(c.withheld, s.Withheld)
-	c.total.Add(&s.Metrics, s.Rounds)
+	c.total.Add(verdict.Step{Metrics: &s.Metrics, Rounds: s.Rounds, Withheld: s.Withheld, Intended: s.Intended})
+	whole := c.total.Verdict()
+	c.withheld = whole.Withheld
 
 	merged := s.Metrics
 	if !first {
@@ -60,7 +61,7 @@ func (c *column) add(s *Step, optimum float64, first bool) {
 		merged.Members = s.Metrics.Members
 		merged.Partitions = s.Metrics.Partitions
 	}
-	merged.Unassigned = max(c.metrics.Unassigned, s.Metrics.Unassigned-s.Withheld-s.Intended)
+	merged.Unassigned = whole.Unassigned
 	c.metrics = merged
 }
 
