@@ -267,7 +267,8 @@ func mixed(seed uint64) *Sequence {
 
 // active models a group that reads only a changing subset of its partitions.
 // Each partition in that subset is modeled as a separate topic, so that the
-// other partitions are not assigned.
+// other partitions are not assigned. Each has the signal active, for policies
+// that read it.
 func active(seed uint64) *Sequence {
 	const (
 		all     = 1000
@@ -277,7 +278,8 @@ func active(seed uint64) *Sequence {
 
 	deployment := newPods(seed, 8, 20)
 	partition := func(i int) strategy.Topic {
-		return strategy.Topic{Name: fmt.Sprintf("partition-%03d", i), Partitions: 1}
+		signals := map[string][]float64{strategy.SignalActive: {1}}
+		return strategy.Topic{Name: fmt.Sprintf("partition-%03d", i), Partitions: 1, Signals: signals}
 	}
 
 	order := deployment.random.Perm(all) // order[:count] holds the active partitions
