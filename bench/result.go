@@ -24,6 +24,8 @@ type Result struct {
 	// MissingInputs names what the assignor reads but no step has, such as
 	// "member.labels.tier", "signal lag" or "topic payments".
 	MissingInputs []string `json:"missing_inputs,omitempty"`
+	// Reasons says why partitions were unassigned, unless that was intended.
+	Reasons []strategy.Reason `json:"-"`
 
 	Asserted []*simulation.Assertion `json:"-"` // the assertions that were checked, or nil
 	Failed   []simulation.Failure    `json:"-"` // the failed assertions, ordered by step

@@ -248,7 +248,7 @@ func TestFallbackNeverWins(t *testing.T) {
 
 	const bench = "bench -w flapper --seeds 1 -s fragile,roundrobin"
 	stdout, _ = w.run(0, bench)
-	w.expect(stdout, "roundrobin stayed balanced", "Not ranked: fragile left steps to its fallback.")
+	w.expect(stdout, "roundrobin stayed balanced", "Not ranked: fragile left steps to its fallback in flapper.")
 
 	first.mended.Store(true)
 	saved, _ := w.run(0, bench+" -o json")

@@ -23,6 +23,7 @@ func TestDefaultOutputFitsOneScreen(t *testing.T) {
 		"simulate --brokers embedded --group audit --join 1",
 		"simulate --import DIR/known.txt",
 		"bench --import DIR/known.txt --seeds 1",
+		"bench --seeds 1 -w active,herd,growth -s sticky,rules:../examples/rules/active.yaml",
 		"bench -w herd,growth,flapper --seeds 1",
 	} {
 		stdout, _ := w.run(0, command)

@@ -63,7 +63,8 @@ To play the workloads on your own group, give it as in simulate: --members with
 --topics, --import, or --brokers with --group. It goes through deploys, crashes,
 a flapping pod, a restart of all pods, and scaling between half and twice its
 size. A real group's own strategy is compared too, if it has a model. The
-verdict says whether another would do better, and the last lines how to switch.
+verdict says whether another would do better. For a built-in one, the last lines
+say how to switch, or which page does.
 
 If the group's strategy does not stay balanced, a balanced one does better, even
 with more moves. Otherwise a strategy must win in moves or skew, and lose in
@@ -97,7 +98,8 @@ worst of all runs.
 A strategy is not ranked if it lacks an input or a topic that it names, needs
 its fallback, leaves partitions unassigned or breaks its constraints. A run with
 either of the last two counts as neither EVEN nor NO EXCESS. Beside a policy
-with constraints, a strategy that has none is not ranked either.
+with constraints, a strategy that has none is not ranked either. Partitions that
+the rule allow_unread covers do not count as unassigned.
 
 The minimum starts from the strategy's previous assignment, so an earlier
 mistake is not counted twice. DISTURBED omits members that an eager rebalance

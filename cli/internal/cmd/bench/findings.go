@@ -40,13 +40,7 @@ func (t *tables) describe(list []finding) string {
 
 // scope names some of the suite's workloads, or the others if those are few.
 func (t *tables) scope(workloads []string) string {
-	var others []string
-	for _, w := range t.suite.Workloads {
-		if !slices.Contains(workloads, w.Name) {
-			others = append(others, w.Name)
-		}
-	}
-
+	others := t.workloadsBut(workloads)
 	switch {
 	case len(others) >= len(workloads)/2:
 		return enumerate(workloads)
@@ -54,6 +48,16 @@ func (t *tables) scope(workloads []string) string {
 		return "every workload"
 	}
 	return "every workload but " + enumerate(others)
+}
+
+// workloadsBut names the suite's workloads, except the given ones.
+func (t *tables) workloadsBut(omitted []string) (names []string) {
+	for _, w := range t.suite.Workloads {
+		if !slices.Contains(omitted, w.Name) {
+			names = append(names, w.Name)
+		}
+	}
+	return names
 }
 
 func textIf(applies bool, text string) string {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
@@ -52,7 +53,9 @@ func (t *tables) headline(praised string) string {
 	for _, s := range all {
 		switch {
 		case s.excluded != "":
-			unranked = append(unranked, s.strategy+" "+s.excluded)
+			if !t.partial { // or else the whole headline has named it
+				unranked = append(unranked, s.strategy+" "+s.excluded)
+			}
 		case len(better) == 0 && len(balanced) > 0 && !s.uneven() && s.unknown != "":
 			unranked = append(unranked, fmt.Sprintf("%s (moves %s, skew up to %s), because %s",
 				s.strategy, output.Number(s.moves), output.Number(s.skew), s.unknown))
@@ -66,6 +69,36 @@ func (t *tables) headline(praised string) string {
 		return ""
 	}
 	return output.Clean(strings.Join(sentences, " "))
+}
+
+// partialHeadline ranks all strategies again, without the workloads whose faults
+// alone exclude one. It returns "" if there are none, or no others. Advice
+// ignores this ranking, because the group may meet those workloads too.
+func (t *tables) partialHeadline() string {
+	var faulty []string
+	for _, s := range t.sums() {
+		var own []string
+		for _, f := range t.faults(s.strategy) {
+			own = append(own, f.workloads...)
+		}
+		if len(own) < len(t.suite.Workloads) && t.ignoredPolicies(s.strategy) == "" {
+			faulty = append(faulty, own...)
+		}
+	}
+	sound := t.workloadsBut(faulty)
+	if faulty == nil || sound == nil || !t.finished() {
+		return ""
+	}
+
+	suite := *t.suite
+	suite.Workloads = nil
+	rest := &tables{options: t.options, suite: &suite, partial: true}
+	for _, name := range sound {
+		suite.Workloads = append(suite.Workloads, bench.Workload{Name: name})
+		rest.rows = append(rest.rows, t.of(name)...)
+	}
+	ranking := rest.headline("")
+	return textIf(ranking != "", "In "+output.Clean(t.scope(sound))+": "+ranking)
 }
 
 // caveats names the strategies that split units or left partitions unread as
@@ -185,8 +218,13 @@ func (t *tables) tradeOff(list []standing) string {
 	evenest := slices.MinFunc(list, bySkew)
 	opening := strategyNames(list) + " did not stay balanced."
 	if slices.ContainsFunc(list, func(s standing) bool { return !s.uneven() }) {
-		opening = "Balance is not proven for " + strategyNames(list) + "."
+		var names []string
+		for _, s := range list {
+			names = append(names, s.strategy+textIf(!s.uneven(), " ("+s.unknown+")"))
+		}
+		opening = "Balance is not proven for " + enumerate(names) + "."
 	}
+
 	text := fmt.Sprintf("%s %s made %s, with a skew of up to %s",
 		opening, fewest.strategy, t.moves(fewest), output.Number(fewest.skew))
 	switch {
@@ -211,6 +249,8 @@ func (t *tables) moves(s standing) string {
 		text = "1 move from a live member"
 	}
 	switch {
+	case len(t.suite.Workloads) > 1 && t.partial:
+		return text + " in total"
 	case len(t.suite.Workloads) > 1:
 		return text + " over all workloads and seeds"
 	case t.suite.Seeds > 1:

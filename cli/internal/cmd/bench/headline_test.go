@@ -16,11 +16,11 @@ func runWith(moves int, skew float64) bench.Total {
 
 // tablesOf has one run for each of the strategies a, b and so on.
 func tablesOf(totals ...bench.Total) *tables {
-	t := &tables{options: &options{}, suite: &bench.Suite{Workloads: make([]bench.Workload, 1)}}
+	t := &tables{options: &options{}, suite: &bench.Suite{Workloads: []bench.Workload{{Name: "herd"}}}}
 	for i := range totals {
 		spec := "abcd"[i : i+1]
 		t.suite.Strategies = append(t.suite.Strategies, bench.Strategy{Spec: spec})
-		t.rows = append(t.rows, &row{strategy: spec, totals: []bench.Total{totals[i]}})
+		t.rows = append(t.rows, &row{workload: "herd", strategy: spec, totals: []bench.Total{totals[i]}})
 	}
 	return t
 }
@@ -75,14 +75,15 @@ func TestHeadline(t *testing.T) {
 		{tablesOf(even, unjudged), "a stayed balanced by partition count, with 5 moves from live members. " +
 			"Not ranked: b (moves 0, skew up to 0), because it follows measured load."},
 		{tablesOf(unjudged),
-			"Balance is not proven for a. a made 0 moves from live members, with a skew of up to 0."},
+			"Balance is not proven for a (it follows measured load). " +
+				"a made 0 moves from live members, with a skew of up to 0."},
 		{tablesOf(even, bench.Total{Unassigned: 1}, broken),
-			alone + " Not ranked: b left partitions unassigned; c broke its own constraints."},
+			alone + " Not ranked: b left up to 1 partition unassigned in herd; c broke its own constraints in herd."},
 		{tablesOf(even, constrained),
 			"b stayed balanced by its own aim, with 9 moves from live members. " +
 				"Not ranked: a ignores the constraints of b."},
-		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance."},
-		{noLag, "Not ranked: a ran without signal lag."},
+		{tablesOf(bench.Total{}), "Not ranked: a had no load to balance in herd."},
+		{noLag, "Not ranked: a ran without signal lag in herd."},
 		{interrupted, "No strategy is ranked, because some runs did not finish."},
 		{seeds, "a did not stay balanced. a made a median of 6 moves from live members, with a skew of up to 3."},
 		{rivals, "a stayed balanced, with 10 moves from live members over all workloads and seeds. " +
@@ -92,6 +93,67 @@ func TestHeadline(t *testing.T) {
 		if got := test.tables.headline(""); got != test.want {
 			t.Errorf("headline = %q, want %q", got, test.want)
 		}
+	}
+}
+
+// gridOf has a row of totals for each workload, with one for each strategy.
+func gridOf(totals ...[]bench.Total) *tables {
+	all := tablesOf(totals[0]...)
+	all.suite.Workloads = nil
+	all.rows = nil
+	for i, name := range []string{"crash", "herd", "surge"} {
+		all.suite.Workloads = append(all.suite.Workloads, bench.Workload{Name: name})
+		for _, r := range tablesOf(totals[i]...).rows {
+			r.workload = name
+			all.rows = append(all.rows, r)
+		}
+	}
+	return all
+}
+
+func TestOpeningNamesTheWorkloadsThatWithholdARank(t *testing.T) {
+	type runs = []bench.Total
+	five, two := runWith(5, 0), runWith(2, 0)
+	failed := bench.Total{Max: 9, Fallbacks: 1}
+	unassigned := bench.Total{Max: 9, Unassigned: 3, Intended: 1}
+	unjudged := bench.Total{Max: 9, Policy: strategy.PolicyMetrics{Balances: strategy.BalancesWeight}}
+	intended := bench.Total{Max: 9, Unassigned: 2, Intended: 2}
+
+	const alone = "a stayed balanced, with 15 moves from live members over all workloads and seeds. "
+	for name, test := range map[string]struct {
+		tables *tables
+		want   string
+	}{
+		"all strategies lose the same workload in the second ranking": {
+			tables: gridOf(runs{five, two}, runs{five, failed}, runs{five, two}),
+			want: alone + "Not ranked: b left steps to its fallback in herd. In crash and surge: Of the strategies " +
+				"that stayed balanced, b moved least: 4 moves from live members in total, against 10 for a.",
+		},
+		"a fault in every workload leaves nothing to rank": {
+			tables: gridOf(runs{five, failed}, runs{five, failed}, runs{five, failed}),
+			want:   alone + "Not ranked: b left steps to its fallback in every workload.",
+		},
+		"each cause has its own workloads": {
+			tables: gridOf(runs{failed}, runs{unassigned}, runs{two}),
+			want: "a left up to 1 partition unread as intended in herd. Not ranked: a left steps to its fallback in " +
+				"crash, and left up to 2 partitions unassigned in herd. In surge: a stayed balanced, with 2 moves " +
+				"from live members.",
+		},
+		"an unknown optimum": {
+			tables: gridOf(runs{five, two}, runs{five, unjudged}, runs{five, two}),
+			want:   alone + "Not ranked: b (moves 4, skew up to 0), because its own optimum is not known in herd.",
+		},
+		"reading less is a constraint": {
+			tables: gridOf(runs{five, intended}, runs{five, intended}, runs{five, intended}),
+			want: "b left up to 2 partitions unread as intended in every workload. b stayed balanced, with 0 moves " +
+				"from live members over all workloads and seeds. Not ranked: a ignores the constraints of b.",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := test.tables.opening(); got != test.want {
+				t.Errorf("opening() = %q\nwant %q", got, test.want)
+			}
+		})
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 // opening returns the first paragraph of a report.
 func (t *tables) opening() string {
 	verdict, recommended := t.ownVerdict()
-	ranking := strings.TrimSpace(verdict + " " + t.headline(recommended))
+	ranking := strings.TrimSpace(verdict + " " + t.headline(recommended) + " " + t.partialHeadline())
 	return strings.Join(append(t.caveats(), ranking), " ")
 }
 

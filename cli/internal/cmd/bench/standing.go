@@ -3,10 +3,12 @@ package bench
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/internal/stats"
+	"github.com/assignkit/assignkit/internal/words"
 )
 
 // A standing is what the headline knows about all runs of one strategy.
@@ -35,18 +37,17 @@ func (s standing) isEvener(than standing) bool {
 func (t *tables) standings() (list []standing) {
 	for _, sum := range t.sums() {
 		var totals []bench.Total
-		var missing []string
 		for _, r := range t.rows {
 			if r.strategy == sum.strategy {
 				totals = append(totals, r.totals...)
-				missing = append(missing, r.missingInputs...)
 			}
 		}
 		s := newStanding(sum.strategy, totals)
 		if len(t.suite.Workloads) > 1 {
 			s.moves, s.rounds = float64(sum.voluntary), float64(sum.rounds)
 		}
-		s.excluded = cmp.Or(whyExcluded(sum, totals, missing), t.ignoredPolicies(sum.strategy))
+		s.excluded = t.whyExcluded(sum.strategy, totals)
+		s.unknown = t.whyUnknown(sum.strategy)
 		list = append(list, s)
 	}
 	slices.SortStableFunc(list, func(a, b standing) int {
@@ -66,34 +67,71 @@ func newStanding(spec string, totals []bench.Total) standing {
 		s.skew = max(s.skew, totals[i].Skew)
 		s.ownAim = s.ownAim || !v.Plain
 		s.missed += oneIf(v.Known && !v.Even())
-		if !v.Known {
-			s.unknown = v.WhyUnknown()
-		}
 	}
 	s.moves, s.rounds = stats.Median(moves), stats.Median(rounds)
 	return s
 }
 
 // whyExcluded says why a strategy's figures allow no ranking, or returns "".
-func whyExcluded(s sum, totals []bench.Total, missingInputs []string) string {
-	var causes []string
-	if len(missingInputs) > 0 {
-		names := slices.Compact(slices.Sorted(slices.Values(missingInputs)))
-		causes = append(causes, "ran without "+enumerate(names))
+func (t *tables) whyExcluded(strategy string, totals []bench.Total) string {
+	if faults := t.faults(strategy); faults != nil {
+		return t.describe(faults)
 	}
-	if slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Fallbacks > 0 }) {
-		causes = append(causes, "left steps to its fallback")
+	if !slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Max > 0 }) {
+		return "had no load to balance in " + t.scope(t.workloadsBut(nil))
 	}
-	if s.unassigned > 0 {
-		causes = append(causes, "left partitions unassigned")
+	return t.ignoredPolicies(strategy)
+}
+
+// faults returns what keeps a strategy out of the ranking in some workloads.
+func (t *tables) faults(strategy string) []finding {
+	// One figure for all workloads lets them share a finding.
+	var most int
+	var reasons []string
+	for _, r := range t.rows {
+		if r.strategy == strategy {
+			most = max(most, r.sum().unassigned)
+			reasons = append(reasons, r.reasons...)
+		}
 	}
-	if s.violations > 0 {
-		causes = append(causes, "broke its own constraints")
+	unassigned := "left up to " + words.Count(most, "partition") + " unassigned"
+	unassigned += textIf(reasons != nil, " ("+strings.Join(distinct(reasons), ", ")+")")
+
+	return t.findings(strategy, func(r *row) string {
+		var causes []string
+		if len(r.missingInputs) > 0 {
+			causes = append(causes, "ran without "+enumerate(distinct(r.missingInputs)))
+		}
+		if slices.ContainsFunc(r.totals, func(t bench.Total) bool { return t.Fallbacks > 0 }) {
+			causes = append(causes, "left steps to its fallback")
+		}
+		if r.sum().unassigned > 0 {
+			causes = append(causes, unassigned)
+		}
+		if r.sum().violations > 0 {
+			causes = append(causes, "broke its own constraints")
+		}
+		return enumerate(causes)
+	})
+}
+
+func distinct(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
+
+// whyUnknown says why some runs of a strategy have no verdict on their balance,
+// or returns "". It names the workloads unless the cause holds in all.
+func (t *tables) whyUnknown(strategy string) string {
+	list := t.findings(strategy, func(r *row) string {
+		for i := range r.totals {
+			if v := verdictOf(&r.totals[i]); !v.Known {
+				return v.WhyUnknown()
+			}
+		}
+		return ""
+	})
+	if len(list) == 1 && len(list[0].workloads) == len(t.suite.Workloads) {
+		return list[0].text
 	}
-	if causes == nil && !slices.ContainsFunc(totals, func(t bench.Total) bool { return t.Max > 0 }) {
-		return "had no load to balance"
-	}
-	return enumerate(causes)
+	return t.describe(list)
 }
 
 // ignoredPolicies says that a strategy has no constraints although others do,

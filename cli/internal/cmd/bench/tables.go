@@ -19,6 +19,8 @@ type tables struct {
 	suite *bench.Suite
 	rows  []*row
 	v     verdicts
+
+	partial bool // the suite has only some of the workloads that ran
 }
 
 // A row holds each seed's total for one workload and strategy.
@@ -27,6 +29,7 @@ type row struct {
 	totals             []bench.Total
 	deploys            []simulation.DeployMoves
 	missingInputs      []string
+	reasons            []string // why partitions were unassigned
 }
 
 func (t *tables) result(r *bench.Result) error {
@@ -44,6 +47,9 @@ func (t *tables) add(r *bench.Result) {
 	t.rows[last].totals = append(t.rows[last].totals, r.Total)
 	t.rows[last].deploys = append(t.rows[last].deploys, r.Deploys...)
 	t.rows[last].missingInputs = append(t.rows[last].missingInputs, r.MissingInputs...)
+	for _, reason := range r.Reasons {
+		t.rows[last].reasons = append(t.rows[last].reasons, string(reason))
+	}
 }
 
 func (t *tables) verdicts() *verdicts { return &t.v }
