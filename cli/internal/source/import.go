@@ -40,22 +40,20 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 	}
 	o.dropUnread(name, imported)
 
+	group := imported.Strategy()
+	notes := o.take(&group)
+
 	// Most tools print assignments but no subscriptions, so these are assumed.
-	subscriptions := kafkacli.AllTopics
-	assumed := "every member subscribes to all of these topics"
+	assumed := readAllTopics
 	counts := "no topic has more partitions than shown"
-	if o.Subscriptions == "owned" {
-		subscriptions = kafkacli.OwnedTopics
-		assumed = "members subscribe only to the topics in which they own partitions"
-	} else if o.Subscriptions == "" && imported.ShowsSubscriptions() {
-		subscriptions = kafkacli.ShownTopics
+	switch {
+	case o.Subscriptions == "owned":
+		group.Members = withOwnedTopics(group.Members)
+		assumed = readOwnedTopics
+	case o.Subscriptions == "" && imported.ShowsSubscriptions():
 		assumed = "new members subscribe to all of these topics"
 		counts = ""
-	}
-
-	group := imported.Strategy(subscriptions)
-	notes := o.take(&group)
-	if subscriptions == kafkacli.AllTopics {
+	default:
 		for i := range group.Members {
 			group.Members[i].Topics = nil // nil subscribes to all topics, including those created later
 		}
@@ -63,7 +61,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 
 	origin := &Origin{
 		Protocol: imported.Protocol, BrokerAssigned: imported.BrokerAssigned, Clients: map[string]string{},
-		MayHideIdle: imported.MayHideIdle(), GuessesTopics: subscriptions == kafkacli.AllTopics,
+		MayHideIdle: imported.MayHideIdle(), GuessesTopics: assumed == readAllTopics,
 		notes: notes, instancesUnknown: imported.InstancesUnknown,
 	}
 	for _, t := range imported.Topics {
@@ -83,6 +81,9 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 		loaded.assume(assumed)
 	}
 	loaded.assume(counts)
+	if assumed == readOwnedTopics {
+		loaded.assume(o.joinerAssumption(&group))
+	}
 	if imported.StaticByID {
 		loaded.assume("members whose IDs do not begin with their client ID are static")
 	}

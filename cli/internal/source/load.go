@@ -64,6 +64,7 @@ func (o *Options) Load(ctx context.Context) ([]Case, error) {
 			scenario.Describe = table.Cached()
 		}
 
+		o.inferSubscriptions(ctx, &inputs[i])
 		inputs[i].assume(o.applyStatic(&inputs[i]))
 		inputs[i].podsAssumed, err = o.applyPods(&inputs[i])
 		if err != nil {

@@ -173,8 +173,8 @@ func (d *ownDocument) unknownTopics() []string {
 }
 
 // complete adds to g the details that only this JSON format has: racks, labels,
-// capacities, uptimes and, if requested, subscriptions.
-func (d *ownDocument) complete(g *strategy.Group, subscriptions bool) {
+// capacities, uptimes and subscriptions.
+func (d *ownDocument) complete(g *strategy.Group) {
 	for _, from := range d.Members {
 		if i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == from.ID }); i >= 0 {
 			m := &g.Members[i]
@@ -183,9 +183,7 @@ func (d *ownDocument) complete(g *strategy.Group, subscriptions bool) {
 			if from.Capacity != nil {
 				m.Capacity, m.Draining = *from.Capacity, *from.Capacity == 0
 			}
-			if subscriptions {
-				m.Topics = append([]string{}, from.Topics...)
-			}
+			m.Topics = append([]string{}, from.Topics...)
 		}
 	}
 	for _, from := range d.Topics {

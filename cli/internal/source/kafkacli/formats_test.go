@@ -244,7 +244,7 @@ func TestOwnJSONKeepsMetadata(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := groups[0].Strategy(ShownTopics)
+	g := groups[0].Strategy()
 	a, b := g.Members[0], g.Members[1]
 	got := fmt.Sprintln(a.Rack, a.Labels, a.Capacity, a.Topics, b.Draining, b.Topics, g.Topics[0].Racks)
 	if want := "r1 map[tier:gold] 2 [t] true [] [[r1 r2]]\n"; got != want {

@@ -86,21 +86,12 @@ func (t Topic) UnknownLags() int {
 	return n
 }
 
-// Subscriptions says which topics the members are assumed to read.
-type Subscriptions uint8
-
-// Values of [Subscriptions].
-const (
-	AllTopics   Subscriptions = iota // every member reads every topic of the group
-	OwnedTopics                      // every member reads the topics in which it owns partitions
-	ShownTopics                      // every member reads the topics listed for it; see [Group.ShowsSubscriptions]
-)
-
 // Strategy converts g to an assignor's input, which shares memory with g. A
 // topic's lags become its weights and its [strategy.SignalLag]; unknown lags
 // count as 0, unless all are unknown. If no partition has lag, Strategy sets no
 // weights, because zero weights would make all assignments look balanced.
-func (g Group) Strategy(subscriptions Subscriptions) strategy.Group {
+// Members subscribe to all topics, unless [Group.ShowsSubscriptions].
+func (g Group) Strategy() strategy.Group {
 	out := strategy.Group{Name: g.Name, Generation: g.Generation + 1}
 	allTopics := make([]string, len(g.Topics))
 	hasLag := slices.ContainsFunc(g.Topics, func(t Topic) bool {
@@ -130,18 +121,12 @@ func (g Group) Strategy(subscriptions Subscriptions) strategy.Group {
 		parsed := &g.Members[i]
 		member := strategy.Member{ID: parsed.ID, InstanceID: parsed.InstanceID, Topics: allTopics,
 			Owned: parsed.Owned, Generation: parsed.Generation}
-		if subscriptions == OwnedTopics {
-			member.Topics = make([]string, len(parsed.Owned)) // not nil: a member without partitions reads nothing
-			for k := range parsed.Owned {
-				member.Topics[k] = parsed.Owned[k].Topic
-			}
-		}
 		out.Members = append(out.Members, member)
 	}
 
 	// Only assignctl's own JSON says more about the group than the tables do.
 	if g.own != nil {
-		g.own.complete(&out, subscriptions == ShownTopics)
+		g.own.complete(&out)
 	}
 	return out
 }

@@ -104,7 +104,7 @@ g      u      0          1               1               0    -            -    
 	if err != nil {
 		t.Fatal(err)
 	}
-	all := groups[0].Strategy(AllTopics)
+	all := groups[0].Strategy()
 	if err := all.Check(); err != nil {
 		t.Fatal(err)
 	}
@@ -112,9 +112,8 @@ g      u      0          1               1               0    -            -    
 	if want := "8 [{t 3 [] [7 0 0] [] map[lag:[7 0 0]]} {u 1 [] [0] [] map[lag:[0]]}] [t u]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	owned := groups[0].Strategy(OwnedTopics)
-	if a, b := owned.Members[0], owned.Members[1]; !slices.Equal(a.Topics, []string{"t"}) || b.Topics == nil || len(b.Topics) > 0 || a.Generation != 7 || b.Generation != 6 {
-		t.Errorf("got %+v and %+v", a, b)
+	if a, b := all.Members[0].Generation, all.Members[1].Generation; a != 7 || b != 6 {
+		t.Errorf("generations = %d and %d, want 7 and 6", a, b)
 	}
 }
 
@@ -129,7 +128,7 @@ func TestNoLag(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, topic := range groups[0].Strategy(AllTopics).Topics {
+	for _, topic := range groups[0].Strategy().Topics {
 		if topic.Weights != nil {
 			t.Errorf("%s weighs %v", topic.Name, topic.Weights)
 		}
@@ -252,11 +251,9 @@ func FuzzRead(f *testing.F) {
 			return
 		}
 		for _, g := range groups {
-			for _, s := range []Subscriptions{AllTopics, OwnedTopics} {
-				group := g.Strategy(s)
-				if _, err := strategy.Tabulate(&group); err != nil {
-					t.Errorf("%q: %v", text, err)
-				}
+			group := g.Strategy()
+			if _, err := strategy.Tabulate(&group); err != nil {
+				t.Errorf("%q: %v", text, err)
 			}
 		}
 	})
