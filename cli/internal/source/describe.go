@@ -45,6 +45,7 @@ func (s *Case) Describe(ctx context.Context, restarts bool) (*description.Group,
 		described.Strategy = origin.Protocol
 		described.Clients = s.clients()
 		described.Notes = origin.notes
+		described.Hot = description.HotPartitionOf(group, origin.unknownLags)
 		if origin.MayHideIdle {
 			described.Assume(idleAssumption)
 		}
@@ -93,6 +94,7 @@ func (s *Case) describeLoads(ctx context.Context, described *description.Group) 
 		described.Loads = &description.Load{
 			Span: description.SpanOf(counts), Counts: counts,
 			Balanced: metrics.Unassigned == 0 && metrics.Regret == 0, Unowned: metrics.Unassigned,
+			IdleHosts: description.IdleHostsOf(table.Group.Members, s.Scenario.Hosts),
 		}
 
 		differs := func(m strategy.Member) bool { return m.Share() != table.Group.Members[0].Share() }

@@ -12,10 +12,12 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cluster/live"
 	"github.com/assignkit/assignkit/cli/internal/cluster/stored"
 	"github.com/assignkit/assignkit/cli/internal/output"
+	facts "github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/internal/words"
 )
 
-// memberRemarks points out idle members and differing subscriptions.
+// memberRemarks points out idle members and hosts, a hot partition, and
+// differing subscriptions.
 func memberRemarks(group *live.Group) (remarks []string) {
 	if group.Moving() {
 		return nil
@@ -23,6 +25,7 @@ func memberRemarks(group *live.Group) (remarks []string) {
 
 	var idle, decoded int
 	subscribers := map[string]int{}
+	hosts := map[string]string{}
 	for _, member := range group.Members {
 		// A member is set aside if its subscription cannot be decoded.
 		if member.SetAside {
@@ -30,7 +33,11 @@ func memberRemarks(group *live.Group) (remarks []string) {
 		}
 		decoded++
 		// Draining, or a role in a deploy, explains why a member owns nothing.
-		if member.Count() == 0 && !member.Draining && group.Deploy[member.ID].Name == "" {
+		isExcused := member.Count() == 0 && (member.Draining || group.Deploy[member.ID].Name != "")
+		if !isExcused {
+			hosts[member.ID] = member.Host
+		}
+		if !isExcused && member.Count() == 0 {
 			idle++
 		}
 		for _, topic := range member.Topics {
@@ -39,6 +46,14 @@ func memberRemarks(group *live.Group) (remarks []string) {
 	}
 	if idle > 0 {
 		remarks = append(remarks, fmt.Sprintf("idle members, without partitions: %d of %d", idle, len(group.Members)))
+	}
+
+	input := group.Strategy()
+	if text := facts.IdleHostsOf(input.Members, hosts).Words(); text != "" {
+		remarks = append(remarks, text)
+	}
+	if hot := facts.HotPartitionOf(&input, group.UnknownLags()); hot != nil {
+		remarks = append(remarks, hot.Words())
 	}
 
 	var partial []string

@@ -278,3 +278,30 @@ func TestAssertOwnedNeedsKnownPartitions(t *testing.T) {
 		}
 	}
 }
+
+func TestReportNamesIdleHostsAndHotPartition(t *testing.T) {
+	topics := []string{"t"}
+	owned := func(partition int32) []strategy.TopicPartitions {
+		return []strategy.TopicPartitions{{Topic: "t", Partitions: []int32{partition}}}
+	}
+	group := &live.Group{
+		Name: "g", Type: live.Classic, Protocol: "range", State: "Stable", Epoch: strategy.NoGeneration,
+		Members: []live.Member{
+			{ID: "a", Host: "192.0.2.1", Topics: topics, Owned: owned(0)},
+			{ID: "b", Host: "192.0.2.1", Topics: topics, Owned: owned(1)},
+			{ID: "c", Host: "192.0.2.2", Topics: topics},
+			{ID: "d", Host: "192.0.2.2", Topics: topics},
+		},
+		Topics: []live.Topic{
+			{Name: "t", Subscribed: true, Owner: []int32{0, 1}, Committed: []int64{0, 0}, End: []int64{7, 50000}},
+		},
+	}
+
+	got := render(t, group, output.Table, false)
+
+	for _, want := range []string{"1 of 2 hosts has no partition", "partition t:1 has nearly all the lag"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("render() = %s, want %q in it", got, want)
+		}
+	}
+}

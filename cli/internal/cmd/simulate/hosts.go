@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/advice"
 	"github.com/assignkit/assignkit/cli/internal/report"
+	"github.com/assignkit/assignkit/cli/internal/report/description"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/sticky"
@@ -103,11 +106,12 @@ func (l hostLoads) extremes() span {
 	return span{slices.Min(counts), slices.Max(counts)}
 }
 
-// hostAdvice says how sticky would even the hosts, if no strategy has done so.
-// Otherwise it returns "".
-func (c *outcomes) hostAdvice() string {
+// hostAdvice says how to even the hosts, if no strategy has done so and the
+// group's client may have a way. Otherwise it returns "". origin is nil unless
+// the group is real.
+func (c *outcomes) hostAdvice(origin *source.Origin, group *description.Group) string {
 	var best span
-	var spec string
+	var result *simulation.Result
 	for i, found := range c.findings {
 		if found.hosts == nil {
 			return ""
@@ -116,18 +120,36 @@ func (c *outcomes) hostAdvice() string {
 			return "" // those members may or may not share a host
 		}
 
+		// In a tie, the advice is for the strategy that the group has.
 		after := found.hosts.After.extremes()
-		if spec == "" || after.to-after.from < best.to-best.from {
+		gain := best.to - best.from - (after.to - after.from)
+		if result == nil || gain > 0 || gain == 0 && origin != nil && c.results[i].Strategy == group.Model {
 			best = after
-			spec = c.results[i].Strategy
+			result = c.results[i]
 		}
 	}
 
-	even := c.findings[0].hosts.Even.extremes()
+	evened := c.findings[0].hosts.Even
+	even := evened.extremes()
 	if even.to-even.from >= best.to-best.from {
 		return ""
 	}
-	return fmt.Sprintf("With %s, hosts get %s partitions each. With %s they would get %s, if each member sent its "+
-		"host in that label. To preview that, add --host-label host --strategy 'sticky?host=host'.",
-		spec, best.words(), evenHostsName, even.words())
+
+	var remedies []string
+	if origin != nil && best.from == 0 {
+		remedies = append(remedies, advice.FillHosts(group, result.Strategy, report.LastStep(result), len(evened)))
+	}
+
+	// Neither the broker's assignors nor other clients' read labels.
+	if origin == nil || !origin.BrokerAssigned && !c.noRevisions {
+		remedies = append(remedies, fmt.Sprintf("Only assignkit has %s, which gives them %s if each member sends "+
+			"its host in that label. To preview that, add --host-label host --strategy 'sticky?host=host'.",
+			evenHostsName, even.words()))
+	}
+
+	text := strings.TrimSpace(strings.Join(remedies, " "))
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("With %s, hosts get %s partitions each. %s", result.Strategy, best.words(), text)
 }

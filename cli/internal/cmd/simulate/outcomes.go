@@ -171,11 +171,7 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 	}
 
 	out.remark(subscriptionNote(input, out.results))
-
-	// Neither the broker's assignors nor other clients' can even the hosts.
-	if input.Origin == nil || !input.Origin.BrokerAssigned && !out.noRevisions {
-		out.remark(out.hostAdvice())
-	}
+	out.remark(out.hostAdvice(input.Origin, r.group))
 
 	// A script may ignore the notes in JSON. For a real group, the remarks thus
 	// also go to standard error, where its other assumptions are.

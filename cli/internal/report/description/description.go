@@ -35,7 +35,8 @@ type Group struct {
 	Loads      *Load `json:"loads,omitempty"` // nil if no member owns a partition
 	// Idle counts the members without a partition. Without Loads, it counts
 	// those for which no strategy has one.
-	Idle int `json:"idle"`
+	Idle int           `json:"idle"`
+	Hot  *HotPartition `json:"hot_partition,omitempty"`
 
 	Protocol string           `json:"protocol,omitempty"`
 	Strategy string           `json:"strategy,omitempty"` // its name in Kafka
@@ -72,6 +73,7 @@ type Load struct {
 	Span          // of the members' counts
 	Balanced bool `json:"balanced"` // no assignment is more even
 	Unowned  int  `json:"unowned"`  // partitions without an owner
+	IdleHosts
 
 	Counts     []int `json:"-"` // of each member, the highest first
 	ByCapacity bool  `json:"-"` // the members' capacities differ
@@ -103,10 +105,11 @@ func (g *Group) Facts() (facts []page.Fact) {
 	add(label, g.members()+", "+words.Count(g.Partitions, "partition")+" of "+words.Count(g.Topics, "topic"))
 
 	if g.Loads != nil {
-		add("now", g.Loads.words(), g.idle(), g.Loads.unowned())
+		add("now", g.Loads.words(), g.idle(), g.Loads.IdleHosts.Words(), g.Loads.unowned())
 	} else {
 		add("under any strategy", g.idle())
 	}
+	add("lag", g.Hot.Words())
 
 	add("uses", g.protocol(), g.client())
 	add("assumed", g.Assumed...)
