@@ -51,9 +51,9 @@ type Switch struct {
 	MovesBefore, MovesAfter float64
 }
 
-// Advise returns one piece of advice, with the price of the switch and the way
-// to make it. It returns nil for a strategy that no client has built in, such
-// as a rules file, and for the one that the group has.
+// Advise returns the price of the switch and the way to make it, and then any
+// easier alternative. It returns nil for a strategy that no client has built
+// in, such as a rules file, and for the one that the group has.
 func (s *Switch) Advise() []clients.Advice {
 	to := kindOf(s.To)
 	var sentences []string
@@ -85,7 +85,23 @@ func (s *Switch) Advise() []clients.Advice {
 	} else {
 		sentences = append(sentences, fmt.Sprintf("To use %s, see %s.", to, clients.SettingsPage))
 	}
-	return []clients.Advice{{Text: output.Clean(strings.Join(sentences, " ")), Line: setting.Line}}
+
+	list := []clients.Advice{{Text: output.Clean(strings.Join(sentences, " ")), Line: setting.Line}}
+	if to == sticky && s.roundRobinSavesStop(used) {
+		losses := append([]string{"sticky's few moves"}, lossesOf(s.Start, roundRobin, used)...)
+		text := "roundrobin gives the same balance. It is eager like range, so the members need not stop: " +
+			"list it in front of range. It gives up " + enumerate(losses) + "."
+		list = append(list, clients.Advice{Text: output.Clean(text)})
+	}
+	return list
+}
+
+// roundRobinSavesStop reports whether roundrobin evens a group that range leaves
+// uneven, and that may have to stop for sticky, as librdkafka must.
+func (s *Switch) roundRobinSavesStop(used []clients.Client) bool {
+	mayStop := used == nil || slices.Contains(used, clients.Librdkafka)
+	isEagerRange := s.Own != nil && s.Own.Protocol == "range" && s.Own.Reproduces
+	return mayStop && isEagerRange && areAlike(s.Start.Group) && !hasEvenTotals(s.Start)
 }
 
 // losses names what the switch gives up. setting is zero if there is none
@@ -102,7 +118,7 @@ func (s *Switch) losses(to string, used []clients.Client, setting clients.Settin
 	case setting.Cooperative:
 		losses = append(losses, "eager rebalances (callbacks get only the partitions that move)")
 	case setting.Line == "" && to == sticky:
-		losses = append(losses, "eager rebalances in some clients")
+		losses = append(losses, "eager rebalances in some clients (callbacks then get only the partitions that move)")
 	}
 	return losses
 }
