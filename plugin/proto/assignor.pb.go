@@ -109,7 +109,7 @@ const (
 	// Cooperative protocol only. Another member still owns the partition, two
 	// members claim it, or it must move together with such a partition.
 	Reason_REASON_WITHHELD Reason = 1
-	// No member is eligible under the assignor's own rules.
+	// The assignor's own rules give the partition to no member.
 	Reason_REASON_INELIGIBLE Reason = 2
 	// Every eligible member has reached the assignor's own partition limit. This
 	// reason is invalid while a subscriber has no partitions at all, unless a
@@ -1004,7 +1004,10 @@ type Unassigned struct {
 	// admit a member, as a function that chooses each owner can. If it is false,
 	// "assignctl plugin test" fails such a partition. If it is unset, the command
 	// only points it out. Hosts ignore it otherwise.
-	Declined      *bool `protobuf:"varint,5,opt,name=declined,proto3,oneof" json:"declined,omitempty"`
+	Declined *bool `protobuf:"varint,5,opt,name=declined,proto3,oneof" json:"declined,omitempty"`
+	// Whether the policy means to leave each partition unread. The host then does
+	// not warn of it. Empty if all entries would be false.
+	Intended      []bool `protobuf:"varint,6,rep,packed,name=intended,proto3" json:"intended,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1072,6 +1075,13 @@ func (x *Unassigned) GetDeclined() bool {
 		return *x.Declined
 	}
 	return false
+}
+
+func (x *Unassigned) GetIntended() []bool {
+	if x != nil {
+		return x.Intended
+	}
+	return nil
 }
 
 type OnAssignmentRequest struct {
@@ -1661,7 +1671,7 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\tuser_data\x18\x04 \x03(\v21.assignkit.plugin.v1.AssignResponse.UserDataEntryR\buserData\x1a;\n" +
 	"\rUserDataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\x05R\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xdb\x01\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\xf7\x01\n" +
 	"\n" +
 	"Unassigned\x12\x1e\n" +
 	"\n" +
@@ -1671,7 +1681,8 @@ const file_assignkit_plugin_v1_assignor_proto_rawDesc = "" +
 	"\vfor_members\x18\x03 \x03(\x05R\n" +
 	"forMembers\x12'\n" +
 	"\x0fwith_partitions\x18\x04 \x03(\x05R\x0ewithPartitions\x12\x1f\n" +
-	"\bdeclined\x18\x05 \x01(\bH\x00R\bdeclined\x88\x01\x01B\v\n" +
+	"\bdeclined\x18\x05 \x01(\bH\x00R\bdeclined\x88\x01\x01\x12\x1a\n" +
+	"\bintended\x18\x06 \x03(\bR\bintendedB\v\n" +
 	"\t_declined\"\xd9\x01\n" +
 	"\x13OnAssignmentRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\tR\x05group\x12\x1e\n" +

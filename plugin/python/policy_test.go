@@ -62,3 +62,38 @@ func TestFallbackKeepsPythonConstraints(t *testing.T) {
 		t.Errorf("owners = %v, want the same for both topics", owners)
 	}
 }
+
+const sparing = `
+from assignkit_plugin import Chooser, serve
+
+class Spares(Chooser):
+    name = "cooperative-spares"
+
+    def choose(self, c):
+        return c.members[0] if c.partition == 0 else None
+
+    def assign(self, group):
+        answer = super().assign(group)
+        answer.intended = {"tenant000.topic": [0, 1], "elsewhere": [7]}
+        return answer
+
+serve(Spares())
+`
+
+func TestPythonMarksOnlyUnreadPartitionsAsIntended(t *testing.T) {
+	assignor, _ := open(t, plugin.Config{}, sparing)
+	group := groupOf(2, 1, 3)
+	group.Members[1].Generation = 1
+	group.Members[1].Owned = []strategy.TopicPartitions{{Topic: "tenant000.topic", Partitions: []int32{0}}}
+
+	got, err := assignor.Assign(t.Context(), group)
+
+	want := []strategy.Unassigned{
+		{Topic: "tenant000.topic", Partition: 0, Reason: strategy.ReasonWithheld, For: "m000"},
+		{Topic: "tenant000.topic", Partition: 1, Reason: strategy.ReasonIneligible, Intended: true},
+		{Topic: "tenant000.topic", Partition: 2, Reason: strategy.ReasonIneligible},
+	}
+	if err != nil || !slices.Equal(got.Unassigned, want) {
+		t.Errorf("Assign leaves %+v, %v, want %+v", got.Unassigned, err, want)
+	}
+}

@@ -27,6 +27,8 @@ func main() {
 		plugin.Serve(unfair{new(atomic.Int32)})
 	case "careless":
 		plugin.Serve(careless{dealer{name}})
+	case "sparing":
+		plugin.Serve(sparing{dropping{dealer{name}}})
 	case "faulty":
 		plugin.Serve(withMistake(os.Getenv("MISTAKE")))
 	default:
@@ -70,6 +72,17 @@ func (d dealer) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 		}
 	}
 	return roundrobin.Assignor{}.Assign(ctx, g)
+}
+
+// sparing leaves a partition unread on purpose.
+type sparing struct{ dropping }
+
+func (s sparing) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	a, err := s.dropping.Assign(ctx, g)
+	for i := range a.Unassigned {
+		a.Unassigned[i].Intended = true
+	}
+	return a, err
 }
 
 // unfair assigns all partitions of a topic to its first subscriber. After 20

@@ -173,7 +173,7 @@ func (e *responseEncoder) unassigned(list []strategy.Unassigned) (*pluginproto.U
 				entry.Partition, entry.Topic, entry.Reason)
 		}
 
-		// The two optional columns hold an index plus 1, so that 0 means none.
+		// These two columns hold an index plus 1, so that 0 means none.
 		if entry.For != "" {
 			member, ok := e.members[entry.For]
 			if !ok {
@@ -190,14 +190,17 @@ func (e *responseEncoder) unassigned(list []strategy.Unassigned) (*pluginproto.U
 			}
 			columns.WithPartitions = set(columns.WithPartitions, len(list), i, other+1)
 		}
+		if entry.Intended {
+			columns.Intended = set(columns.Intended, len(list), i, true)
+		}
 	}
 	return columns, nil
 }
 
 // set sets an entry of a column, and allocates the column on first use.
-func set(column []int32, length, i int, value int32) []int32 {
+func set[T any](column []T, length, i int, value T) []T {
 	if column == nil {
-		column = make([]int32, length)
+		column = make([]T, length)
 	}
 	column[i] = value
 	return column
@@ -282,6 +285,7 @@ func decodeUnassigned(table *strategy.Table, columns *pluginproto.Unassigned) ([
 		{"reasons", len(columns.GetReasons()), count == 0},
 		{"members", len(columns.GetForMembers()), true},
 		{"other partitions", len(columns.GetWithPartitions()), true},
+		{"entries of intended", len(columns.GetIntended()), true},
 	} {
 		omitted := column.optional && column.length == 0
 		if column.length != count && !omitted {
@@ -320,6 +324,7 @@ func decodeUnassignedAt(
 		return entry, fmt.Errorf("unassigned: %w", err)
 	}
 	entry.Topic, entry.Partition = p.Topic, p.Partition
+	entry.Intended = len(columns.Intended) > 0 && columns.Intended[row]
 
 	var known bool
 	entry.Reason, known = decodedReasons[columns.Reasons[row]]
@@ -328,7 +333,7 @@ func decodeUnassignedAt(
 			entry.Partition, entry.Topic, columns.Reasons[row])
 	}
 
-	// The two optional columns hold an index plus 1, so that 0 means none.
+	// These two columns hold an index plus 1, so that 0 means none.
 	if len(columns.ForMembers) > 0 && columns.ForMembers[row] != 0 {
 		member := int64(columns.ForMembers[row]) - 1
 		if member < 0 || member >= int64(len(table.Group.Members)) {

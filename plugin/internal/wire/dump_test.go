@@ -63,7 +63,7 @@ func assignmentText(a *strategy.Assignment) string {
 
 	var lines []string
 	for _, u := range a.Unassigned {
-		line := fmt.Sprintf("%q-%d %s for %q", u.Topic, u.Partition, u.Reason, u.For)
+		line := fmt.Sprintf("%q-%d %s for %q, intended %t", u.Topic, u.Partition, u.Reason, u.For, u.Intended)
 		if u.With != nil {
 			line += fmt.Sprintf(" with %q-%d", u.With.Topic, u.With.Partition)
 		}

@@ -161,6 +161,7 @@ func answer(t *rapid.T, table *strategy.Table) strategy.Assignment {
 		p := table.Name(i)
 		u := strategy.Unassigned{
 			Topic: p.Topic, Partition: p.Partition, Reason: rapid.SampledFrom(strategy.Reasons()).Draw(t, "reason"),
+			Intended: rapid.Bool().Draw(t, "intended"),
 		}
 		if len(members) > 0 && rapid.Bool().Draw(t, "promised") {
 			u.For = rapid.SampledFrom(members).Draw(t, "for").ID

@@ -126,6 +126,7 @@ def response(g: Group, answer: Answer | dict[str, Partitions], cooperative: bool
     units = answer.units if isinstance(answer, UnitAnswer) else []
     withheld = _withhold(g, owners, units) if cooperative else {}
     has_causes = any(cause for _, cause in withheld.values())
+    intended = writer.intended(answer)
     out.owners.extend(owners)
     for number, reason in sorted(writer.unassigned(answer.unassigned) + [(i, "withheld") for i in withheld]):
         out.unassigned.partitions.append(number)
@@ -135,6 +136,8 @@ def response(g: Group, answer: Answer | dict[str, Partitions], cooperative: bool
             out.unassigned.for_members.append(owner)
         if has_causes:
             out.unassigned.with_partitions.append(cause)
+        if intended:
+            out.unassigned.intended.append(number in intended)
     for member, data in answer.user_data.items():
         out.user_data[writer.member(member)] = data
     return out
@@ -203,4 +206,11 @@ class _Writer:
                 if reason not in REASONS:
                     raise _invalid("reason", f"unknown reason {reason!r}; valid reasons are {REASONS}")
                 found.append((self.numbers(topic, [p])[0], reason))
+        return found
+
+    def intended(self, answer: Answer) -> set[int]:
+        found: set[int] = set()
+        for topic, reasons in answer.unassigned.items():
+            if unread := reasons.keys() & answer.intended.get(topic, []):
+                found.update(self.numbers(topic, unread))
         return found

@@ -106,6 +106,8 @@ class Answer:
     unassigned: dict[str, dict[int, str]] = field(default_factory=dict)  # topic -> partition -> one of REASONS
     user_data: dict[str, bytes] = field(default_factory=dict)  # by member id; sent with the member's assignment
     stopped: str = ""  # the objective being optimized when the work budget ran out, or ""
+    # The policy means to leave these unread, so hosts do not warn of them. Only those in unassigned count.
+    intended: Partitions = field(default_factory=dict)
 
 
 @dataclass
