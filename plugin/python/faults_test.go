@@ -20,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -359,4 +360,18 @@ func certificate(t *testing.T) tls.Certificate {
 		t.Fatal(err)
 	}
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+}
+
+func TestMemoryErrorNamesTheLimit(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux limits a plugin's memory")
+	}
+	assignor, _ := open(t, plugin.Config{}, toFirst)
+
+	_, err := assignor.Assign(t.Context(), doing("bytes(3 << 30)"))
+
+	const want = "the host limits its memory to 2048 MiB (plugin.Config.Memory)"
+	if err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("Assign = %v, want an error with %q", err, want)
+	}
 }

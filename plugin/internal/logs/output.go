@@ -33,6 +33,7 @@ type Output struct {
 	mu    sync.Mutex
 	tail  []byte
 	cause string // the crash message, stored separately so that a long stack trace cannot displace it
+	stack stackFilter
 }
 
 // NewOutput returns the output of one process. The processes of a plugin share
@@ -69,6 +70,9 @@ func (o *Output) keep(text string) (crashing bool) {
 
 	if o.cause == "" && isCause(text) {
 		o.cause = Printable(text, causeSize)
+	}
+	if o.cause != "" && o.stack.drops(text) {
+		return true
 	}
 
 	o.tail = append(o.tail, text...)

@@ -99,6 +99,22 @@ func TestOutputTailKeepsTheCauseOfACrash(t *testing.T) {
 	}
 }
 
+func TestOutputTailKeepsOnlyTheFramesThatCrashed(t *testing.T) {
+	const cause = "fatal error: out of memory\n"
+	const own = "main.grow(...)\n\tmain.go:7\n"
+	const frame = "runtime.mallocgc(0x10)\n\truntime/malloc.go:1 +0x1\n"
+	const other = "goroutine 1 gp=0x1 m=nil [select]:\nmain.wait()\n\tmain.go:9\n" +
+		"created by main.main in goroutine 1\n\tmain.go:3\n"
+	o, _ := newTestOutput()
+
+	o.Read(strings.NewReader(cause+"\nruntime stack:\n"+frame+"\ngoroutine 9 gp=0x2 m=0 [running]:\n"+
+		frame+own+strings.Repeat(other, 50)), nil)
+
+	if got := o.Last(); got != cause+own {
+		t.Errorf("Last() = %q, want %q", got, cause+own)
+	}
+}
+
 func TestOutputSplitsAndCleansLines(t *testing.T) {
 	tests := map[string]struct{ in, logged, tail string }{
 		"ends":             {in: "a\r\nb\n\n  \nc", logged: "a b c", tail: "a\nb\nc\n"},

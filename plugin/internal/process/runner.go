@@ -18,6 +18,7 @@ import (
 
 	hcrunner "github.com/hashicorp/go-plugin/runner"
 
+	"github.com/assignkit/assignkit/internal/lazy"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
 
@@ -295,7 +296,19 @@ func (r *runner) exitStatus() string {
 	case killed && !r.cmd.ProcessState.Exited():
 		return ""
 	}
-	return "it exited: " + r.waitErr.Error()
+	return "it exited: " + r.waitErr.Error() + r.memoryHint(r.out.Last())
+}
+
+// outOfMemory matches how Go, C and Python report a failed allocation.
+var outOfMemory = lazy.Regexp(`(?i)out of memory|cannot allocate memory|\bMemoryError\b`)
+
+// memoryHint names the host's limit if the plugin's text says that it got no
+// memory. Otherwise it returns "".
+func (r *runner) memoryHint(text string) string {
+	if r.memory <= 0 || runtime.GOOS != "linux" || !outOfMemory().MatchString(text) {
+		return ""
+	}
+	return fmt.Sprintf("; the host limits its memory to %d MiB (plugin.Config.Memory)", r.memory>>20)
 }
 
 // The remaining methods implement go-plugin's Runner.

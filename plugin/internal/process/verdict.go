@@ -61,7 +61,9 @@ func (p *Process) ClassifyFailure(ctx context.Context, err error) (Verdict, erro
 	case errors.Is(err, pluginerr.ErrAnswer):
 		return Useless, err
 	}
-	return Answered, cleaned
+
+	// Python survives a failed allocation, and reports it as an error.
+	return Answered, fmt.Errorf("%w%s", cleaned, p.runner.memoryHint(cleaned.Error()))
 }
 
 // fromGRPCClient reports whether the host's gRPC client, not the plugin,

@@ -132,8 +132,8 @@ var faultTable = map[string]fault{
 	"floods its output": {plugin: "floods", answers: true, cause: "plugin output exceeds the rate " +
 		"limit; dropped lines", tail: "lines="},
 	"no bound on memory": {plugin: "allocates", memory: 512 << 20, want: pluginerr.ErrCrashed,
-		cause: "it exited: exit status 2",
-		tail:  "runtime"},
+		cause: "it exited: exit status 2; the host limits its memory to 512 MiB (plugin.Config.Memory)",
+		tail:  "supervisor.allocate("},
 	"stopped before the handshake": {
 		plugin: "stops", expires: callTimeout, hung: "the cause", want: pluginerr.ErrUnresponsive,
 		cause: "it was not ready yet",
