@@ -85,8 +85,9 @@ const (
 	// still owns the partition or two members claim it. The partition is
 	// assigned in the next round.
 	ReasonWithheld Reason = "withheld"
-	// ReasonIneligible means that the assignor's rules allow no member to own
-	// the partition.
+	// ReasonIneligible means that the assignor's rules give the partition to no
+	// member, and no other reason applies. It includes a function that chose
+	// nobody, and a limit while a subscriber is idle. [Explain] tells which.
 	ReasonIneligible Reason = "ineligible"
 	// ReasonLimit means that every eligible member has reached the assignor's
 	// limit on partitions.

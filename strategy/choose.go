@@ -237,7 +237,7 @@ func explainChoice(explanation *Explanation, name string) {
 
 	holder := explanation.Holder()
 	if holder == nil {
-		explanation.Decided = ObjectiveEligibility
+		explanation.Decided = ObjectivePreference
 		explanation.Why = fmt.Sprintf("The function of %s chose no member; it had %d to choose from.", name, offered)
 		return
 	}

@@ -27,7 +27,7 @@ func (d *derivation) decideUnassigned(explanation *Explanation) Objective {
 	case len(d.table.Subscribers(d.topic)) == 0:
 		return ObjectiveSubscription
 	case explanation.Reason == ReasonIneligible:
-		return ObjectiveEligibility
+		return decideIneligible(explanation.Members)
 	case explanation.Reason == ReasonLimit:
 		return ObjectiveLimit
 	case explanation.Reason == ReasonDraining:
@@ -36,6 +36,21 @@ func (d *derivation) decideUnassigned(explanation *Explanation) Objective {
 		return ObjectiveDispute
 	}
 	return ObjectiveUnknown
+}
+
+// decideIneligible finds the objective behind [ReasonIneligible]. An assignor
+// gives that reason whenever no other applies, so only the candidates can tell.
+func decideIneligible(candidates []Candidate) Objective {
+	has := func(test func(Candidate) bool) bool { return slices.ContainsFunc(candidates, test) }
+	switch {
+	case has(func(c Candidate) bool { return c.Barred == "" && !c.Draining }):
+		return ObjectiveUnknown
+	case has(func(c Candidate) bool { return c.Barred == "" }):
+		return ObjectiveDraining
+	case has(func(c Candidate) bool { return c.Barred == ObjectiveLimit }):
+		return ObjectiveLimit
+	}
+	return ObjectiveEligibility
 }
 
 // onlyCandidate reports whether only the partition's new owner is eligible.

@@ -208,12 +208,12 @@ func TestDerive(t *testing.T) {
 			why:        "which two members claimed",
 		},
 		{
-			name:       "nobody may have it",
+			name:       "left out, though a member is eligible",
 			members:    []Member{reader("a", "t")},
 			assignment: assigned(nil, Unassigned{Topic: "t", Reason: ReasonIneligible}),
 			fate:       FateUnassigned,
-			decided:    ObjectiveEligibility,
-			why:        "no member is eligible",
+			decided:    ObjectiveUnknown,
+			why:        "gave it to no member, and does not say why",
 		},
 		{
 			name:       "every member is at its limit",

@@ -108,15 +108,23 @@ func (e *Explanation) unassignedSentence() string {
 	case ObjectiveEligibility:
 		return fmt.Sprintf("%s is unassigned: no member is eligible under the rules of %s.", name, e.Assignor)
 	case ObjectiveLimit:
+		if len(e.Together) > 0 {
+			return fmt.Sprintf("%s is unassigned: it stays together with %d more, and no eligible member has room "+
+				"for all within its limit.", name, len(e.Together))
+		}
 		return fmt.Sprintf("%s is unassigned: every eligible member has reached its partition limit.", name)
 	case ObjectiveDraining:
-		return fmt.Sprintf("%s is unassigned: only draining members are eligible.", name)
+		return fmt.Sprintf("%s is unassigned: only draining members could take it%s.", name, e.barredSummary(""))
 	case ObjectiveDispute:
 		return fmt.Sprintf("%s is not assigned yet: two members claim it, and both must revoke it first.", name)
 	}
 
 	if e.Fate == FateWithheld && e.Before != "" {
 		return fmt.Sprintf("%s is not assigned yet: %s still owns it and must revoke it first.", name, e.Before)
+	}
+	if e.Reason == ReasonIneligible {
+		return fmt.Sprintf("%s is unassigned: %s gave it to no member, and does not say why. "+
+			"No known constraint stands in the way.", name, e.Assignor)
 	}
 	return fmt.Sprintf("%s is unassigned, and %s gives no reason.", name, e.Assignor)
 }
@@ -157,6 +165,9 @@ func (e *Explanation) barredClause(objective Objective) string {
 	case ObjectiveTogether:
 		return "cannot take all the partitions that must stay together"
 	case ObjectiveLimit:
+		if len(e.Together) > 0 {
+			return "has no room within its limit for all the partitions that must stay together"
+		}
 		return "has reached its partition limit"
 	case ObjectiveDraining:
 		return "is draining"

@@ -52,8 +52,7 @@ func TestResult(t *testing.T) {
 	}
 	want := "assignor f failed (panic: " + r.Failures[0].Err.Error() + "), so f was tried; " +
 		"the assignor reads inputs that are missing here: signal lag; " +
-		"partitions without an owner (7 ineligible): t-0, t-1, t-2, t-3, t-4 and 2 more; " +
-		"no member has labels, no racks of partitions are known"
+		"partitions without an owner (7 ineligible): t-0, t-1, t-2, t-3, t-4 and 2 more"
 	if got := h.Warning(r); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -5,33 +5,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
 // lastResort is the [strategy.Failure.Next] after all assignors have failed.
 const lastResort = "last resort"
 
-// Suspects are the causes that [Unassigned.Hint] may name. The zero value has
+// Suspects are the facts that [Unassigned.Hint] may name. The zero value has
 // none.
 type Suspects struct {
 	failure *strategy.Failure
 	inputs  []string
-	guessed bool // the assignor declares no inputs, so it may read any
 }
 
-// SuspectsOf returns the inputs that an assignor declares, or all if it
-// declares nothing.
+// SuspectsOf returns the inputs that an assignor declares. Any other would be a
+// guess.
 func SuspectsOf(a strategy.Assignor) Suspects {
-	user, ok := strategy.As[strategy.InputUser](a)
-	// An empty list from a plugin may mean that its author declared nothing.
-	// Rules, which keep their constraints by construction, list all they read.
-	complete := call.TraitsOf(user).KeepsConstraints
-	if !ok || len(user.Inputs()) == 0 && !complete {
-		all := []string{strategy.InputLabels, strategy.InputMemberRack, strategy.InputRacks}
-		return Suspects{inputs: all, guessed: true}
-	}
-
 	names := strategy.InputsOf(a)
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
 		names = append(names, strategy.InputLabels)
@@ -41,16 +30,13 @@ func SuspectsOf(a strategy.Assignor) Suspects {
 
 // After adds the first of a round's failures, if the last resort has assigned.
 // That gives no partition a new owner unless the failed assignor can state its
-// constraints. So the failure replaces any guess at the inputs.
+// constraints.
 func (s Suspects) After(failures []strategy.Failure) Suspects {
 	if len(failures) == 0 || failures[len(failures)-1].Next != lastResort {
 		return s
 	}
 
 	s.failure = &failures[0]
-	if s.guessed {
-		s.inputs = nil
-	}
 	return s
 }
 
@@ -64,9 +50,9 @@ func (s Suspects) hint(g *strategy.Group) string {
 	}
 
 	for _, missing := range []struct{ input, text string }{
-		{strategy.InputLabels, "no member has labels"},
-		{strategy.InputMemberRack, "no member has a rack"},
-		{strategy.InputRacks, "no racks of partitions are known"},
+		{strategy.InputLabels, "it reads labels and no member has any"},
+		{strategy.InputMemberRack, "it reads members' racks and no member has one"},
+		{strategy.InputRacks, "it reads partitions' racks and none are known"},
 	} {
 		if slices.Contains(s.inputs, missing.input) && !Has(g, missing.input) {
 			hints = append(hints, missing.text)

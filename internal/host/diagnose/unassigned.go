@@ -17,8 +17,8 @@ const UnassignedMessage = "the assignor left partitions without an owner"
 type Unassigned struct {
 	Partitions []strategy.TopicPartition // sorted
 	Reasons    map[strategy.Reason]int
-	// Hint may explain why no member was eligible. It names the assignor's
-	// failure, or missing inputs such as labels.
+	// Hint names the assignor's failure, and the inputs that it declares and
+	// lacks. They need not be the cause.
 	Hint string
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -15,9 +14,10 @@ type inputUser struct {
 
 func (u inputUser) Inputs() []string { return u.inputs }
 
-type constraintKeeper struct{ inputUser }
-
-func (constraintKeeper) HostTraits() call.Traits { return call.Traits{KeepsConstraints: true} }
+const (
+	noLabels = "it reads labels and no member has any"
+	noRack   = "it reads members' racks and no member has one"
+)
 
 func TestHintNamesDeclaredInputs(t *testing.T) {
 	a := &strategy.Assignment{Unassigned: []strategy.Unassigned{{Topic: "jobs", Reason: strategy.ReasonIneligible}}}
@@ -25,10 +25,9 @@ func TestHintNamesDeclaredInputs(t *testing.T) {
 		assignor strategy.Assignor
 		want     string
 	}{
-		{inputUser{}, "no member has labels, no member has a rack, no racks of partitions are known"},
-		{inputUser{inputs: []string{"member.labels.tier"}}, "no member has labels"},
-		{strategy.Fallback(inputUser{inputs: []string{strategy.InputMemberRack}}), "no member has a rack"},
-		{constraintKeeper{}, ""},
+		{inputUser{}, ""},
+		{inputUser{inputs: []string{"member.labels.tier"}}, noLabels},
+		{strategy.Fallback(inputUser{inputs: []string{strategy.InputMemberRack}}), noRack},
 	} {
 		got := UnassignedOf(labelled(nil), a, SuspectsOf(test.assignor)).Hint
 		if got != test.want {
@@ -49,9 +48,9 @@ func TestHintAfterFailures(t *testing.T) {
 		want     string
 	}{
 		"no guess":        {nil, []strategy.Failure{first, second}, "assignor p failed (exit status 1)"},
-		"fallback worked": {labels, []strategy.Failure{first}, "no member has labels"},
+		"fallback worked": {labels, []strategy.Failure{first}, noLabels},
 		"declared input": {
-			labels, []strategy.Failure{first, second}, "assignor p failed (exit status 1), no member has labels",
+			labels, []strategy.Failure{first, second}, "assignor p failed (exit status 1), " + noLabels,
 		},
 	} {
 		suspects := SuspectsOf(inputUser{inputs: test.inputs}).After(test.failures)

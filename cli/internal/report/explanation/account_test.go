@@ -174,11 +174,15 @@ func fatesOf(s *simulation.Step, of strategy.TopicPartition) (fates []strategy.F
 	return append(fates, strategy.FateKept, strategy.FatePlaced)
 }
 
+func isEligible(c strategy.Candidate) bool { return c.Barred == "" }
+
 // constraintsOn returns what left the assignor no choice, or nil if it had one.
 func constraintsOn(s *simulation.Step, of strategy.TopicPartition, x *Account) (bars []strategy.Objective) {
 	for _, u := range s.Assignment.Unassigned {
 		switch {
 		case u.Topic != of.Topic || u.Partition != of.Partition:
+		case u.Reason == strategy.ReasonIneligible && slices.ContainsFunc(x.Members, isEligible):
+			return []strategy.Objective{strategy.ObjectivePreference} // only a function declines here
 		case u.Reason == strategy.ReasonIneligible:
 			return []strategy.Objective{strategy.ObjectiveEligibility}
 		default:

@@ -49,7 +49,7 @@ func TestStrategyLogsMissingInputs(t *testing.T) {
 		for _, want := range []string{
 			`racks of partitions failed" error="timed out"`,
 			`partitions="t-0, t-1"`,
-			"no member has a rack, no racks of partitions are known",
+			"it reads members' racks and no member has one, it reads partitions' racks and none are known",
 			`inputs="[member.rack partition.racks]"`,
 		} {
 			if !strings.Contains(logged.String(), want) {
