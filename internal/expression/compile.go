@@ -179,7 +179,7 @@ func Compile(source string, opts Options) (program *Program, err error) {
 	var known *file.Error
 	switch {
 	case errors.As(err, &known):
-		problem, hint := explain(known.Message, opts)
+		problem, hint := explainAt(source, known, opts)
 		hint = cmp.Or(keyHint(source, known.From, fields(reflect.TypeOf(opts.Env))), hint)
 		return nil, fault(source, opts.At, known.Line, known.Column, problem, hint)
 	case err != nil:

@@ -25,20 +25,20 @@ func explain(message string, opts Options) (problem, hint string) {
 	// The expr library gives the cause only as text, so its messages are
 	// matched.
 	if match := unknownName.FindStringSubmatch(message); match != nil {
-		names := slices.Concat(builtins, fields(reflect.TypeOf(opts.Env)))
-		for _, f := range opts.Functions {
-			names = append(names, f.Name)
-		}
+		names := fields(reflect.TypeOf(opts.Env))
 		if slices.Contains(opts.Elsewhere, match[1]) {
-			available := strings.Join(fields(reflect.TypeOf(opts.Env)), ", ")
-			return fmt.Sprintf("%q cannot be used here", match[1]), "available names: " + available
+			return fmt.Sprintf("%q cannot be used here", match[1]), "available names: " + strings.Join(names, ", ")
 		}
 		// The author may have written a field without its variable.
 		path := qualified(match[1], reflect.TypeOf(opts.Env))
 		if path != "" {
 			return fmt.Sprintf("unknown name %q", match[1]), fmt.Sprintf("did you mean %q?", path)
 		}
-		return fmt.Sprintf("unknown name %q", match[1]), meant(match[1], names, fields(reflect.TypeOf(opts.Env)))
+		title := "available names"
+		if opts.Want == Bool {
+			title = "if it is text, quote it; " + title
+		}
+		return fmt.Sprintf("unknown name %q", match[1]), meant(match[1], names, title)
 	}
 
 	if match := unknownField.FindStringSubmatch(message); match != nil {
@@ -48,7 +48,7 @@ func explain(message string, opts Options) (problem, hint string) {
 		}
 		name, t := owner(reflect.TypeOf(opts.Env), "", match[1], 0)
 		if t != nil {
-			return fmt.Sprintf("%s has no field %q", name, match[2]), meant(match[2], fields(t), fields(t))
+			return fmt.Sprintf("%s has no field %q", name, match[2]), meant(match[2], fields(t), "available names")
 		}
 	}
 
@@ -78,9 +78,6 @@ func explain(message string, opts Options) (problem, hint string) {
 		return plainTypes(message), conversion(operator, plainTypes(message), opts.fromText())
 	}
 
-	if strings.Contains(message, `Operator("=")`) {
-		return message, "use == to compare"
-	}
 	if message == "unexpected token EOF" {
 		return "unexpected end of expression", "a bracket or an operand is missing"
 	}
@@ -115,6 +112,8 @@ func keyHint(source string, offset int, variables []string) string {
 func conversion(operator, types, fromText string) string {
 	text, number := strings.Contains(types, "text"), strings.Contains(types, "number")
 	switch {
+	case strings.Contains(types, "object"):
+		return "read one of its fields with a dot"
 	case text && number:
 		return "convert text to a number with " + fromText + ", or a number to text with string(...)"
 	case text && strings.Contains(types, "boolean"):
@@ -129,6 +128,7 @@ func conversion(operator, types, fromText string) string {
 
 var (
 	goType     = regexp.MustCompile(`\b(?:float64|int|string|bool|interface \{\}|unknown)(?:\b|$)`)
+	structType = regexp.MustCompile(`\*?\b\w+\.\w+Variables\b`)
 	plainNames = map[string]string{
 		"float64": "number", "int": "number", "string": "text", "bool": "boolean",
 		"interface {}": "anything", "unknown": "anything",
@@ -137,16 +137,18 @@ var (
 
 // plainTypes replaces Go type names with the terms of the rules language.
 func plainTypes(text string) string {
+	text = structType.ReplaceAllString(text, "object")
+	text = strings.ReplaceAll(text, "[]string", "list")
 	return goType.ReplaceAllStringFunc(text, func(name string) string { return plainNames[name] })
 }
 
-// meant returns a hint for a misspelled name. It suggests the most similar
-// name, or else lists the available names.
-func meant(written string, names, listed []string) string {
-	if best := suggest.Nearest(written, names); best != "" {
+// meant returns a hint for a misspelled name. A name that differs by more than
+// a typo, as "rate" from "name", would mislead, so it then lists them all.
+func meant(written string, names []string, title string) string {
+	if best := suggest.Nearest(written, names); best != "" && suggest.IsTypo(written, best) {
 		return fmt.Sprintf("did you mean %q?", best)
 	}
-	return "available names: " + strings.Join(listed, ", ")
+	return title + ": " + strings.Join(names, ", ")
 }
 
 // qualified returns "variable.name" for the first variable of env that has a

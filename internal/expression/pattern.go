@@ -1,7 +1,9 @@
 package expression
 
 import (
+	"errors"
 	"regexp/syntax"
+	"strings"
 
 	"github.com/expr-lang/expr/ast"
 	"github.com/expr-lang/expr/parser"
@@ -20,6 +22,11 @@ func checkPatterns(source string, at Position) error {
 	}
 	line, column := place(source, p.offset)
 	return fault(source, at, line, column, p.problem, p.hint)
+}
+
+var patternHints = map[syntax.ErrorCode]string{
+	syntax.ErrMissingRepeatArgument: "a pattern is a regular expression, with .* for any text",
+	syntax.ErrInvalidPerlOp:         `there is no lookahead; use "not matches" or &&`,
 }
 
 // patterns is a visitor that records the first regular expression that is not
@@ -42,9 +49,18 @@ func (p *patterns) Visit(n *ast.Node) {
 		return
 	}
 	p.offset = node.Right.Location().From
-	if parsed, err := syntax.Parse(text.Value, syntax.Perl); err != nil {
+	parsed, err := syntax.Parse(text.Value, syntax.Perl)
+	switch {
+	case err != nil:
 		p.problem = err.Error()
-	} else if weigh(parsed) > maxPattern {
+		if cause, ok := errors.AsType[*syntax.Error](err); ok {
+			p.hint = patternHints[cause.Code]
+		}
+	case strings.Contains(text.Value, "\b"):
+		// The other escapes of quoted text mean the same in a pattern.
+		p.problem = `in quotes, \b is a backspace and not a word boundary`
+		p.hint = backslashHint + ", and keep the rule out of YAML's double quotes"
+	case weigh(parsed) > maxPattern:
 		p.problem, p.hint = "the pattern is too large", "use smaller repetition counts"
 	}
 }

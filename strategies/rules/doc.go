@@ -58,6 +58,7 @@
 //     false. A field, n % 2 == 0 and n < count / 2 read as two sets, and load.
 //   - A value of together that does not read partition, such as false or 2. To
 //     make one set of all partitions, write true, 0, 1, a text or group.name.
+//   - matches "\borders\b", in which each \b is a backspace.
 //   - n in [3-5], which means n in [-2].
 //   - n ^ 1, which is a power, unless it is part of a numeric rule and n is not
 //     the partition's number.

@@ -80,6 +80,8 @@ func (r Reader) Explain(text []byte, err error) error {
 		return r.Fail(at.Line, at.Column, "%s", r.noAliases())
 	case says("cannot start any token") && indentedWithTab(text, at.Line):
 		return r.Fail(at.Line, at.Column, "tabs cannot be used for indentation; use spaces")
+	case says("unknown escape character"):
+		message += "; YAML reads backslashes in double quotes, so use single quotes or a | block"
 	case e.ContextMsg != "" && e.ContextMark.Line > 0 && !says("max depth"):
 		message = fmt.Sprintf("%s that begins in line %d, column %d: %s",
 			e.ContextMsg, e.ContextMark.Line, e.ContextMark.Column, message)
