@@ -16,6 +16,10 @@ const (
 	InputWeights     = "partition.weight"
 )
 
+// InputOptional precedes the name of a label, or "signal NAME", that an assignor
+// has a default for. Only a host that can never supply it then warns.
+const InputOptional = "optional "
+
 // InputUser is an optional interface for an [Assignor] that needs inputs, such
 // as racks, that some clients or brokers do not provide. The code that runs the
 // assignor warns once about each missing input.

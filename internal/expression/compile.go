@@ -122,6 +122,7 @@ type Program struct {
 	through map[string]int // per path, the number of reads by a function with [Function.Entry] set
 
 	optional map[string]bool // paths that are tested for nil
+	required map[string]bool // see [Program.Requires]
 	literals func() []Literal
 
 	bareCount bool // count is called without a condition
@@ -162,7 +163,7 @@ func Compile(source string, opts Options) (program *Program, err error) {
 	visitor := &guard{
 		reads: map[string]int{}, inner: map[string]int{}, through: map[string]int{}, hosts: map[string]Function{},
 		optional: map[string]bool{}, declared: map[string]bool{}, seen: map[ast.Node]bool{},
-		fromText: opts.fromText(),
+		guarded: map[string]bool{}, bare: map[ast.Node]string{}, fromText: opts.fromText(),
 	}
 	var compiled *vm.Program
 	var reading *reader
@@ -196,10 +197,15 @@ func Compile(source string, opts Options) (program *Program, err error) {
 		return nil, reading.refusal
 	}
 
+	required := map[string]bool{}
+	for _, path := range visitor.bare {
+		required[path] = !visitor.guarded[path]
+	}
 	return &Program{
 		source: source, at: opts.At, want: opts.Want, env: reflect.TypeOf(opts.Env), program: compiled,
 		reads: visitor.reads, inner: visitor.inner, through: visitor.through, optional: visitor.optional,
 		literals:  sync.OnceValue(func() []Literal { return findLiterals(lowered) }),
+		required:  required,
 		bareCount: visitor.bareCount,
 	}, nil
 }
@@ -250,6 +256,10 @@ func (p *Program) Needs(path string) bool {
 // Optional reports whether the expression tests a value for nil, and so
 // handles its absence itself.
 func (p *Program) Optional(path string) bool { return p.optional[path] }
+
+// Requires reports whether the expression reads exactly this path somewhere
+// without ??, and never tests its presence. A computed key counts for its map.
+func (p *Program) Requires(path string) bool { return p.required[path] }
 
 // checkNesting limits the depth of brackets before the recursive parser runs.
 func checkNesting(source string, at Position) *Error {

@@ -89,8 +89,10 @@ func (m missing) binary(node *ast.BinaryNode) {
 		}
 	case "==", "!=":
 		if isNil(node.Right) {
+			m.guarded[path(node.Left)] = true
 			m.nullable(&node.Left)
 		} else if isNil(node.Left) {
+			m.guarded[path(node.Right)] = true
 			m.nullable(&node.Right)
 		}
 	case "in":
@@ -100,10 +102,16 @@ func (m missing) binary(node *ast.BinaryNode) {
 		if list, ok := node.Right.(*ast.ArrayNode); ok && slices.ContainsFunc(list.Nodes, isNil) {
 			m.nullable(&node.Left)
 		}
-		if key, ok := node.Left.(*ast.StringNode); ok && node.Right.Type().Kind() == reflect.Map {
+		if node.Right.Type().Kind() != reflect.Map {
+			return
+		}
+
+		delete(m.bare, node.Right)
+		if key, ok := node.Left.(*ast.StringNode); ok {
 			entry := path(node.Right) + "." + key.Value
 			m.reads[entry]++
 			m.optional[entry] = true
+			m.guarded[entry] = true
 		}
 	}
 }
@@ -119,6 +127,7 @@ func (m missing) nullable(slot *ast.Node) {
 	switch node := (*slot).(type) {
 	case *ast.MemberNode:
 		m.optional[path(node)] = true
+		delete(m.bare, node)
 		*slot = call(lookupName, node, node.Node, node.Property, &ast.IdentifierNode{Value: "$env"})
 	case *ast.IdentifierNode:
 		if m.declared[node.Value] {

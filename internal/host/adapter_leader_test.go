@@ -81,6 +81,34 @@ func TestStickyHasNoRoom(t *testing.T) {
 	}
 }
 
+// defaulting has a default for a label.
+type defaulting struct {
+	sticky.Assignor
+	name string
+}
+
+func (d defaulting) Name() string   { return d.name }
+func (defaulting) Inputs() []string { return []string{strategy.InputOptional + "member.labels.tier"} }
+
+func TestOptionalLabelIsMissingOnlyWhereNoMemberCanSendIt(t *testing.T) {
+	for name, want := range map[string]string{"other": "", protocol.StickyName: "member.labels.tier"} {
+		h, err := host.NewAdapter(defaulting{name: name}, host.AdapterOptions{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		join := h.Decode([]protocol.JoinMember{member("a", h.JoinData(host.Joining{}), "t")})
+
+		r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		if got := strings.Join(r.Missing, " "); got != want {
+			t.Errorf("Missing under the name %s = %q, want %q", name, got, want)
+		}
+	}
+}
+
 // brokenPlugin has constraints, and cannot start.
 type brokenPlugin struct{ sticky.Assignor }
 

@@ -118,10 +118,14 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 
 // reads returns the inputs whose lack a result reports.
 func (h *Host) reads() []string {
+	names := diagnose.Reads(h.Chain)
 	if h.opts.Collector != nil {
-		return strategy.InputsOf(h.Chain)
+		names = strategy.InputsOf(h.Chain)
 	}
-	return diagnose.Reads(h.Chain)
+	if h.Chain.Name() == protocol.StickyName { // its user data has no room for labels
+		return diagnose.WithoutDefaults(names)
+	}
+	return names
 }
 
 func (h *Host) reportFailure(f describe.Failure) {

@@ -14,7 +14,7 @@ import (
 func (a *Assignor) Inputs() []string {
 	names := solverinput.RackInputs(a.config.Locality, a.config.LeaderRacks)
 	for _, name := range []string{
-		strategy.InputGroupName, strategy.InputDraining, strategy.InputInstanceID, strategy.InputLabels,
+		strategy.InputGroupName, strategy.InputDraining, strategy.InputInstanceID,
 		strategy.InputMemberRack, strategy.InputRacks, strategy.InputLeaderRacks, strategy.InputWeights,
 	} {
 		if a.reads(name) {
@@ -22,37 +22,71 @@ func (a *Assignor) Inputs() []string {
 		}
 	}
 
-	// These variables of the group are computed from the members' data.
+	// This variable of the group is computed from the members' data.
 	if a.reads("group.racks") {
 		names = append(names, strategy.InputMemberRack)
 	}
-	if a.reads("group.members_with") {
-		names = append(names, strategy.InputLabels)
-	}
-	for _, label := range a.labels() {
-		names = append(names, strategy.InputLabels, solverinput.LabelInput(label))
-	}
+	names = slices.Concat(names, a.labelInputs(), a.optionalSignals())
 
+	// What one rule requires is not optional.
+	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		input, isOptional := strings.CutPrefix(name, strategy.InputOptional)
+		return isOptional && slices.Contains(names, input)
+	})
 	slices.Sort(names)
 	return slices.Compact(names)
 }
 
-// labels returns the labels that the rules read by a literal name.
-func (a *Assignor) labels() (names []string) {
+// labelInputs returns the inputs for labels. One that every rule reads with a
+// default is optional.
+func (a *Assignor) labelInputs() (names []string) {
+	add := func(input string, required bool) {
+		if required {
+			names = append(names, strategy.InputLabels, input)
+		} else {
+			names = append(names, strategy.InputOptional+input)
+		}
+	}
+
 	if a.config.Host != "" {
-		names = append(names, a.config.Host)
+		add(solverinput.LabelInput(a.config.Host), true)
 	}
 	if a.reads("member.host") || a.reads("group.hosts") {
-		names = append(names, hostLabel)
+		add(solverinput.LabelInput(hostLabel), a.requires("member", "member.host") || a.reads("group.hosts"))
+	}
+	if a.reads("member.labels") || a.reads("group.members_with") {
+		add(strategy.InputLabels, a.requires("member", "member.labels", "group", "group.members_with"))
 	}
 	for _, rule := range a.programs() {
-		names = append(names, rule.Entries("member.labels")...)
+		for _, label := range rule.Entries("member.labels") {
+			add(solverinput.LabelInput(label), rule.Requires("member.labels."+label))
+		}
 		for _, pair := range rule.Entries("group.members_with") {
-			name, _, _ := strings.Cut(pair, "=")
-			names = append(names, name)
+			label, _, _ := strings.Cut(pair, "=")
+			add(solverinput.LabelInput(label), rule.Requires("group.members_with."+pair))
 		}
 	}
 	return names
+}
+
+// optionalSignals returns the inputs for the signals that every rule reads with
+// a default.
+func (a *Assignor) optionalSignals() (names []string) {
+	for _, rule := range a.programs() {
+		for _, signal := range slices.Concat(rule.Entries("member.signals"), rule.Entries("partition.signals")) {
+			if !a.requires("member.signals."+signal, "partition.signals."+signal) {
+				names = append(names, strategy.InputOptional+"signal "+signal)
+			}
+		}
+	}
+	return names
+}
+
+// requires reports whether a rule reads one of the paths without a default.
+func (a *Assignor) requires(paths ...string) bool {
+	return slices.ContainsFunc(a.programs(), func(p *expression.Program) bool {
+		return slices.ContainsFunc(paths, p.Requires)
+	})
 }
 
 // programs returns the rules that are set.

@@ -22,7 +22,8 @@ func (c *checker) checkInputs() {
 	}
 
 	for _, input := range inputs {
-		if !slices.Contains(knownInputs, input) && !strings.HasPrefix(input, strategy.InputLabels+".") {
+		isKnown := slices.Contains(knownInputs, input) || strings.HasPrefix(input, strategy.InputOptional)
+		if !isKnown && !strings.HasPrefix(input, strategy.InputLabels+".") {
 			c.notef("the assignor declares the unknown input %q, so no host warns if it is missing; %s",
 				input, fixInputName)
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 // Absent returns the inputs that a group lacks in all of the given states. The
-// first argument is the result of [Reads]. Absent omits optional load signals,
+// first argument is the result of [Reads]. Absent omits optional inputs,
 // and "member.labels" if it can name a label instead.
 func Absent(reads []string, states ...*strategy.Group) []string {
 	states = slices.DeleteFunc(slices.Clone(states), isEmpty)
@@ -34,15 +34,19 @@ func Absent(reads []string, states ...*strategy.Group) []string {
 	return names
 }
 
-// isOptional reports whether an input only refines the measured work, and the
-// assignor reads that too.
+// isOptional reports whether the assignor has a default for a signal of the
+// application, or whether a signal only refines the measured work that it reads
+// too. No default excuses a signal that a live leader would measure.
 func isOptional(name string, reads []string) bool {
-	switch strings.TrimPrefix(name, signalPrefix) {
+	signal, isSignal := strings.CutPrefix(name, signalPrefix)
+	switch signal {
+	case strategy.SignalActive, strategy.SignalLag, strategy.SignalRate, strategy.SignalUptime:
+		return false
 	case strategy.SignalLoadBurst, strategy.SignalLoadCost, strategy.SignalLoadDelay,
 		strategy.SignalLoadPartitionSpeed, strategy.SignalLoadSlowdown, strategy.SignalLoadSpeed:
 		return slices.Contains(reads, signalPrefix+strategy.SignalLoadWork)
 	}
-	return false
+	return isSignal && !workload.IsSignal(signal) && slices.Contains(reads, strategy.InputOptional+name)
 }
 
 const topicPrefix = "topic "
@@ -54,8 +58,10 @@ func IsOfTopic(input string) bool { return strings.Contains(input, topicPrefix) 
 // names, and for its signals that only some topics have.
 func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
 	names := absentTopics(a, states)
+	reads := Reads(a)
 	for _, signal := range strategy.SignalsOf(a) {
-		if signal == strategy.SignalActive || workload.IsSignal(signal) { // these have defaults
+		// These have defaults.
+		if signal == strategy.SignalActive || workload.IsSignal(signal) || isOptional(signalPrefix+signal, reads) {
 			continue
 		}
 		if topic := topicWithout(signal, states); topic != "" {

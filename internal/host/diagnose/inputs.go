@@ -29,6 +29,16 @@ func Reads(a strategy.Assignor) []string {
 	return names
 }
 
+// WithoutDefaults makes the optional names in a result of [Reads] required. It
+// is for a host whose members cannot send labels, so defaults would always
+// apply.
+func WithoutDefaults(reads []string) (names []string) {
+	for _, name := range reads {
+		names = append(names, strings.TrimPrefix(name, strategy.InputOptional))
+	}
+	return names
+}
+
 // Has reports whether any member or topic has an input that [Reads] named. It
 // inspects the group, because the inputs that a client supplies depend on its
 // version and settings. It returns true for a group with nothing to assign.

@@ -122,6 +122,9 @@ func isCooperative(a strategy.Assignor) bool {
 func (s *server) warnMissing(g *strategy.Group) {
 	hooks := describe.Hooks(s.assignor)
 	reads := slices.Concat(diagnose.Reads(s.assignor), hooks)
+	if s.table.Table == nil { // nothing else supplies labels on a broker
+		reads = diagnose.WithoutDefaults(reads)
+	}
 	if missing := s.inputs.Missing(reads, g, append(hooks, strategy.InputDraining)...); len(missing) > 0 {
 		s.warn("%s", diagnose.MissingWarning(missing))
 	}

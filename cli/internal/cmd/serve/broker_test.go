@@ -13,6 +13,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+func TestBrokerWarnsOfOptionalLabelsOnlyWithoutATable(t *testing.T) {
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := cluster(t)
+		const text = `{name: x, eligible: '(member.labels.tier ?? "a") != "x"'}`
+		spec := "rules:" + write(t, filepath.Join(t.TempDir(), "rules.yaml"), text)
+		table := write(t, filepath.Join(t.TempDir(), "members.yaml"), "members: []")
+
+		start(t, "-s", spec, "--brokers", c.Addrs()[0]).expect(request(c), "[2 4] [2 4]", "member.labels.tier")
+		start(t, "-s", spec, "--brokers", c.Addrs()[0], "--member-table", table).expect(request(c), "[2 4] [2 4]", "")
+	})
+}
+
 func init() {
 	strategy.Register("chained", strategy.Definition{
 		Summary: "nests fallbacks as a plugin's specification does", Argument: "SPECS",
