@@ -16,7 +16,8 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 	// Assignor methods such as Name run unguarded, and may panic.
 	defer strategy.Recover(&err)
 	current := r.state
-	if len(applied.stop) == 0 || r.noDrain || !handsOver(r.assignor) {
+	drains := !current.noDrain || r.rollout != nil // only members that drain have revisions
+	if len(applied.stop) == 0 || r.played || !drains || !handsOver(r.assignor) {
 		return nil
 	}
 

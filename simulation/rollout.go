@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
@@ -44,6 +45,10 @@ func (s *deploySpan) runWithRevisions(
 	defer rerun.closeHooks(ctx)
 	err := rerun.roll(ctx, s, options.At)
 	if err != nil {
+		// Users often preview a policy in its eager form, and run it cooperatively.
+		if !start.noDrain {
+			call.AddDoubt(ctx, "revisions", "it fails in a deploy in which members drain: "+err.Error())
+		}
 		return nil, fmt.Errorf("the run with revisions failed: %w", err)
 	}
 

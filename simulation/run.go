@@ -56,8 +56,8 @@ type Step struct {
 	// handled the step; [PlayBack] leaves it zero.
 	Metrics strategy.Metrics
 	// Rounds is the number of rebalances in the step: usually 1, or 2 with a
-	// follow-up round or a drain. It is 0 if the group is empty or the broker
-	// does not rebalance.
+	// follow-up round or a drain. It is 0 if no member is left to rejoin, or the
+	// broker does not rebalance.
 	Rounds int
 	// WithheldFirst is how many partitions of the members in Group the first
 	// round withheld.
@@ -137,7 +137,6 @@ func (r *runner) run(ctx context.Context, scenario *Scenario, spec string) (*Res
 	ctx, doubts := call.CollectDoubts(guard.ForStrategy(ctx, spec))
 	defer r.closeHooks(ctx)
 	r.state = current
-	r.noDrain = scenario.NoDrain || r.played
 	r.result = &Result{Strategy: spec, Steps: make([]Step, 0, steps)}
 	r.trims = scenario.Compact
 	if r.watcher != nil && !r.watcher.KeepsSteps() {
@@ -187,7 +186,6 @@ type runner struct {
 	assignor strategy.Assignor
 	hooks    *preview.Hooks // nil before the assignor's first round
 	memory   round.Memory
-	noDrain  bool                    // members leave at once
 	played   bool                    // replay recorded assignments instead of calling the assignor
 	recorded [][]strategy.Assignment // indexed by step and round
 	result   *Result
@@ -216,14 +214,8 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	err := cmp.Or(r.stopMembers(ctx, applied, gone), ctx.Err())
 	switch {
 	case err != nil:
-	case len(r.state.members) == 0:
-		// The assignor must cope with the last members' drain, though nothing
-		// can move in it.
-		if len(r.state.stopping) > 0 {
-			err = r.rebalance(ctx, &step)
-		}
-		step = Step{Event: step.Event, Group: r.state.group(), Fallback: step.Fallback}
-		step.Assignment = strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
+	case r.state.isEmpty():
+		step.Group = r.state.group()
 	case applied.quiet:
 		// The broker does not rebalance, so the last assignment stands.
 		step.Group = r.state.group()
@@ -235,6 +227,9 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	}
 	if err != nil {
 		return fail(err)
+	}
+	if len(step.Group.Members) == 0 { // the last ones may have drained, and kept their partitions until they left
+		step.Assignment = strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	}
 
 	// r.table belongs to step.Group only if the step had a rebalance.

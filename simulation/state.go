@@ -35,6 +35,7 @@ type state struct {
 	// stopping has the members that an event has removed, and that still drain.
 	// It is in canonical order, and only [state.group] and [state.settle] count them.
 	stopping []strategy.Member
+	noDrain  bool // see Scenario.NoDrain
 
 	hosts     map[string]string // by member id; it keeps those of members that have left
 	hostLabel string            // see Scenario.HostLabel
@@ -75,6 +76,7 @@ func newState(scenario *Scenario) (*state, error) {
 		hostLabel:   scenario.HostLabel,
 		describe:    scenario.Describe,
 		userDataFor: scenario.UserDataFor,
+		noDrain:     scenario.NoDrain,
 	}
 	wrap := func(err error) error { return inEvent(0, "start", err) }
 

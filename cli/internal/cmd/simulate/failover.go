@@ -122,7 +122,7 @@ func (o *options) failoverProtocols() []protosim.Protocol {
 // non-empty group, or 0 if there is none.
 func firstRebalance(r *simulation.Result) int {
 	for i := 1; i < len(r.Steps); i++ {
-		if r.Steps[i].Rounds > 0 && r.Steps[i-1].Metrics.Members > 0 {
+		if r.Steps[i].Rounds > 0 && r.Steps[i-1].Metrics.Members > 0 && r.Steps[i].Metrics.Members > 0 {
 			return i
 		}
 	}
