@@ -3,18 +3,15 @@ package strategytest
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/assignkit/assignkit/internal/group/verdict"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// checkBalance checks that the assignor's Balance is usable for every group,
-// and notes if the assignor misses it.
+// checkBalance checks that the assignor's Balance is usable for every group.
 func checkBalance(c *checker) {
-	declared := false
 	for _, group := range c.groups {
 		assignment, ok := c.answer(group)
 		if !ok || group.large() || len(group.Members) == 0 || len(c.invalid(group, &assignment)) > 0 {
@@ -31,15 +28,9 @@ func checkBalance(c *checker) {
 			c.notef("Balance names no assignor, so previews ignore it; %s", fixBalanceName)
 		}
 
-		measured, err := c.measure(group, &assignment)
-		if err != nil {
+		if _, err := c.measure(group, &assignment); err != nil {
 			c.faultAt(group, failure("measuring the assignment", err))
 		}
-		declared = declared || measured.Balances != strategy.BalancesUnknown
-	}
-
-	if declared && len(c.findings) == 0 {
-		c.noteMissedBalance()
 	}
 }
 
@@ -85,79 +76,47 @@ func (c *checker) measure(group testGroup, assignment *strategy.Assignment) (str
 	return verdict.OwnMetrics(metrics), nil
 }
 
-// noteMissedBalance lets alike members join one by one, and notes the first
-// stable group that could be more even. That is no fault, because an assignor
-// may accept some imbalance to save moves.
-func (c *checker) noteMissedBalance() {
-	for _, topics := range [][]strategy.Topic{
-		{{Name: "t", Partitions: 4}, {Name: "u", Partitions: 4}},
-		{{Name: "t", Partitions: 7}},
-		{{Name: "t", Partitions: 1}, {Name: "u", Partitions: 1}, {Name: "v", Partitions: 3}},
-		{{Name: "t", Partitions: 4, Weights: []float64{3, 1, 1, 1}}},
-	} {
-		if c.missesBalanceAsItGrows(topics) {
-			return
-		}
+// noteMissedBalance notes a stable group that provably misses the declared
+// optimum. That is no fault, because an assignor may accept some imbalance to
+// save moves.
+func (c *checker) noteMissedBalance(stable testGroup, with traits) {
+	const kind = "balance"
+	if !c.declaresBalance() || c.hasNote(kind, with) {
+		return
 	}
-
-	if c.Like != nil {
-		if group, stable := c.stabilize(subscribed(c.Like)); stable {
-			c.missesBalance(group)
-		}
-	}
-}
-
-func (c *checker) missesBalanceAsItGrows(topics []strategy.Topic) bool {
-	group := alike(4, 0)
-	joiners := group.Members
-	group.Topics = topics
-	group.Members = nil
-
-	for _, joiner := range joiners {
-		joiner.Topics = nil
-		group.Members = append(group.Members, joiner)
-
-		var stable bool
-		group, stable = c.stabilize(subscribed(group))
-		if !stable {
-			return false
-		}
-		if c.missesBalance(group) {
-			return true
-		}
-	}
-	return false
-}
-
-// missesBalance makes a note if what a group's members own is provably not the
-// declared optimum. It reports whether it did.
-func (c *checker) missesBalance(group *strategy.Group) bool {
 	owned := strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
-	for _, m := range group.Members {
+	for _, m := range stable.Members {
 		owned.Members[m.ID] = m.Owned
 	}
 
 	const rounding = 1e-9
-	stable := testGroup{"a new member", group}
 	measured, err := c.measure(stable, &owned)
 	missed := measured.Known && measured.RegretRatio > rounding
-	if !measured.Known && measured.Balances == strategy.BalancesWeight {
+
+	// Some optima are unknown, or take chains of moves or a certain rounding.
+	// Few assignors aim for those, so only a plain miss counts there.
+	intricate := with&(withSubscriptions|withCapacities|withOddities) != 0
+	if missed && intricate || !measured.Known && measured.Balances == strategy.BalancesWeight {
 		missed = c.hasEveningMove(stable, &owned)
 	}
-	if err != nil || !missed {
-		return false
+	if err == nil && missed {
+		c.noteOn(kind, with, "the assignor misses its declared balance of %s: on %s, the members end up with %s; %s",
+			measured.Balances, stable.topicSizes(), describeShares(stable, measured.Balances), fixMissedBalance)
 	}
-
-	c.notef("the assignor declares that it balances %s, but a stable group has %s; %s",
-		measured.Balances, describeShares(group), fixMissedBalance)
-	return true
 }
 
-// hasEveningMove reports whether moving one unit would even the declared
-// weights, whose optimum is not known. In a larger group, such a move may gain
-// next to nothing, so that is not tried.
+func (c *checker) declaresBalance() bool {
+	declares, _ := c.ask("Unwrap", func() bool {
+		_, ok := strategy.As[strategy.Balancer](c.shared)
+		return ok
+	})
+	return declares
+}
+
+// hasEveningMove reports whether moving one unit would clearly improve the
+// declared balance. It tries only small groups, as it explains each partition.
 func (c *checker) hasEveningMove(group testGroup, owned *strategy.Assignment) bool {
-	const maxPartitions = 8
+	const maxPartitions = 50
 	aim, err := c.balanceFor(group)
 	if err != nil || aim == nil || aim.Gradual || group.partitions() > maxPartitions {
 		return false
@@ -169,33 +128,42 @@ func (c *checker) hasEveningMove(group testGroup, owned *strategy.Assignment) bo
 
 	terms := strategy.Terms{Weights: aim.Weights, Capacities: aim.Capacities, Within: stated.Constraints}
 	terms.Count = aim.Weights == nil
-	evens := func(other strategy.Candidate) bool { return other.Effect == strategy.EffectBetter }
 	for i := range stated.table.Len() {
 		derived, err := strategy.Derive(group.Group, owned, stated.table.Name(i), terms)
-		if err == nil && slices.ContainsFunc(derived.Members, evens) {
+		if err == nil && relievesBusiest(&derived) {
 			return true
 		}
 	}
 	return false
 }
 
-// describeShares lists the first members' partition counts by topic.
-func describeShares(group *strategy.Group) string {
-	const most = 5
-	var shares []string
-	for _, m := range group.Members[:min(len(group.Members), most)] {
-		var counts []string
-		for _, owned := range m.Owned[:min(len(m.Owned), most)] {
-			counts = append(counts, fmt.Sprintf("%s=%d", owned.Topic, len(owned.Partitions)))
-		}
-		if len(m.Owned) > most {
-			counts = append(counts, "...")
-		}
-		shares = append(shares, fmt.Sprintf("%s on %q", cmp.Or(strings.Join(counts, ","), "nothing"), m.ID))
-	}
+// relievesBusiest reports whether the busiest member could give the partition
+// away, so that it and the taker have a fifth less than it has now. A smaller
+// gain may be within the assignor's tolerance.
+func relievesBusiest(e *strategy.Explanation) bool {
+	busiest := slices.MaxFunc(e.Members, func(a, b strategy.Candidate) int {
+		return cmp.Compare(a.Load/a.Capacity, b.Load/b.Capacity)
+	})
+	return busiest.Member == e.Owner && slices.ContainsFunc(e.Members, func(taker strategy.Candidate) bool {
+		then := max(busiest.LoadThen/busiest.Capacity, taker.LoadThen/taker.Capacity)
+		return taker.Effect == strategy.EffectBetter && then < 0.8*busiest.Load/busiest.Capacity
+	})
+}
 
-	if len(group.Members) > most {
-		shares = append(shares, "more")
+// describeShares lists the members' partition counts. For a balance of topics,
+// each is a sum with a term for each topic.
+func describeShares(group testGroup, balances string) string {
+	var shares []string
+	for _, m := range group.Members {
+		terms := []string{strconv.Itoa(strategy.Count(m.Owned))}
+		if balances == strategy.BalancesTopics {
+			terms = slices.Repeat([]string{"0"}, len(group.Topics))
+			for _, owned := range m.Owned {
+				n := slices.IndexFunc(group.Topics, func(t strategy.Topic) bool { return t.Name == owned.Topic })
+				terms[n] = strconv.Itoa(len(owned.Partitions))
+			}
+		}
+		shares = append(shares, joinFirst(terms, "+"))
 	}
-	return strings.Join(shares, " and ")
+	return joinFirst(shares, ", ") + " partitions"
 }

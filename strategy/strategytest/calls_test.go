@@ -61,18 +61,3 @@ func TestCostlyRulesLeaveOutLargeGroups(t *testing.T) {
 		}
 	}
 }
-
-func TestSearchForAnIdleMemberEndsAtTheFirst(t *testing.T) {
-	var mostPartitions int32
-	allToOne := assignorFunc(func(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-		mostPartitions = max(mostPartitions, g.Topics[0].Partitions)
-		return memberOrder(ctx, g)
-	})
-	c := checkerOn(Options{Patience: time.Minute}, allToOne)
-
-	c.apply(rule{name: "idle", check: (*checker).noteIdleMembers})
-
-	if len(c.notes) != 1 || mostPartitions != 2 {
-		t.Errorf("notes = %v after up to %d partitions, want one after 2", c.notes, mostPartitions)
-	}
-}

@@ -72,8 +72,13 @@ func (c *checker) settle(start testGroup, assignment strategy.Assignment) {
 		}
 	}
 
-	p := problemf("it has not settled in %d rounds: %s", limit, stillMoving(group.Group, &assignment))
-	c.faultAt(start, p)
+	c.unsettled(start, limit, group.Group, &assignment)
+}
+
+// unsettled records that the last round's assignment still changes its group.
+func (c *checker) unsettled(start testGroup, rounds int, last *strategy.Group, assignment *strategy.Assignment) {
+	p := problemf("it has not settled in %d rounds: %s", rounds, stillMoving(last, assignment))
+	c.faultAt(start, p.fixedBy(c.adviceOf("cooperative", fixSettle)))
 }
 
 // leaderCompletes reports whether the second round has chosen other moves than

@@ -32,6 +32,8 @@ const (
 	fixRestart    = "know a member by its InstanceID (member.instance in rules) or by a label, and not by its ID"
 	fixIdle       = "unless that is intended, move partitions from their owners to members with fewer, " +
 		"round quotas down, and count across topics"
+	fixSettle    = "leave in place what members have in Member.Owned, and hand out what was withheld in the next round"
+	fixForgotten = "unless that is intended, keep a topic's name apart from the partition's number, and unchanged"
 
 	fixResponse  = "correct the plugin's assignment as the error says"
 	fixUnwrap    = "return the same assignor from each call of Unwrap; to change a policy, see strategy.Versioned"

@@ -23,8 +23,8 @@ func TestFaultsSpeakOfTheFunction(t *testing.T) {
 			t.Errorf("Check = %s, want it to contain %q", text, want)
 		}
 	}
-	if strings.Contains(text, "Assign") || strings.Count(text, "\n") > 4 {
-		t.Errorf("Check = %s, want at most five lines, without Assign or Assignment", text)
+	if strings.Contains(text, "Assign") || strings.Count(text, "\n") > 5 {
+		t.Errorf("Check = %s, want at most six lines, without Assign or Assignment", text)
 	}
 }
 

@@ -9,24 +9,41 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+const (
+	madeUpGroups = 60 // the number of small generated groups
+	memberRacks  = 3
+)
+
+// madeUpTraits has the traits that the small groups get in turns, from plain to odd.
+var madeUpTraits = []traits{
+	0, withRacks, withSubscriptions, withSubscriptions, withCapacities, withWeights, withStaticMembers,
+	withRacks | withSubscriptions, withOddities, withOddities, withOddities | withSubscriptions,
+	withOddities | withSubscriptions,
+}
+
+// madeUp returns a small random group, and its traits.
+func madeUp(seed int) (testGroup, traits) {
+	random := rand.New(rand.NewPCG(uint64(seed), 2026))
+	small := shape{
+		topics: 1 + random.IntN(5), partitions: 1 + random.IntN(9), members: 1 + random.IntN(7),
+		with: madeUpTraits[seed%len(madeUpTraits)],
+	}
+	return testGroup{fmt.Sprintf("made up %d", seed), small.make(random)}, small.with
+}
+
 // generated returns random groups from fixed seeds.
 func generated() []testGroup {
 	var all []testGroup
-	for seed := range uint64(60) {
-		random := rand.New(rand.NewPCG(seed, 2026))
-		small := shape{
-			topics: 1 + random.IntN(5), partitions: 1 + random.IntN(9), members: 1 + random.IntN(7),
-			odd: seed%3 == 0, mixed: seed%2 == 1,
-		}
-		group := small.make(random)
-		all = append(all, testGroup{fmt.Sprintf("made up %d", seed), group})
+	for seed := range madeUpGroups {
+		group, _ := madeUp(seed)
+		all = append(all, group)
 	}
 
 	for k, large := range []shape{
 		{topics: 1, partitions: 3000, members: 40},
-		{topics: 50, partitions: 100, members: 60, mixed: true},
-		{topics: 1500, partitions: 2, members: 8, odd: true},
-		{topics: 100, partitions: 30, members: 300, mixed: true, odd: true},
+		{topics: 50, partitions: 100, members: 60, with: withSubscriptions},
+		{topics: 1500, partitions: 2, members: 8, with: withOddities},
+		{topics: 100, partitions: 30, members: 300, with: withSubscriptions | withOddities},
 	} {
 		random := rand.New(rand.NewPCG(uint64(k), 2027))
 		group := large.make(random)
@@ -37,61 +54,88 @@ func generated() []testGroup {
 
 // A shape holds the parameters of a generated group.
 type shape struct {
-	topics, partitions, members int  // the partition count is a maximum per topic
-	mixed                       bool // not all members subscribe to all topics
-	odd                         bool // add invalid claims and optional fields
+	topics, partitions, members int // the partition count is a maximum per topic
+	with                        traits
+}
+
+// gives reports whether one member or topic gets a trait. Among oddities, one
+// in so many does.
+func (s shape) gives(random *rand.Rand, trait traits, oneIn int) bool {
+	return s.with&trait != 0 || s.with&withOddities != 0 && random.IntN(oneIn) == 0
 }
 
 // make generates a group of this shape.
 func (s shape) make(random *rand.Rand) *strategy.Group {
-	group := &strategy.Group{}
+	group := &strategy.Group{Name: "group", Generation: 9}
+	form := random.IntN(len(topicForms))
 	for n := range s.topics {
-		topic := strategy.Topic{Name: topicName(n), Partitions: int32(s.partitions)}
+		topic := strategy.Topic{Name: topicName(form+n/2, n), Partitions: int32(s.partitions)}
 		if s.topics > 1 {
 			topic.Partitions = int32(random.IntN(s.partitions + 1))
 			if s.partitions > 20 { // in a large group, keep each topic close to the maximum size
 				topic.Partitions = int32(s.partitions - random.IntN(5))
 			}
 		}
+		s.describe(random, &topic)
 		group.Topics = append(group.Topics, topic)
 	}
 
 	for m := range s.members {
 		group.Members = append(group.Members, s.member(random, group.Topics, m))
 	}
+	group.Leader = group.Members[0].ID
+
 	s.claim(random, group)
-	if s.odd {
-		s.disturb(random, group)
+	if s.with&withOddities != 0 {
+		disturb(random, group)
 		measure(random, group)
 	}
 	return group
+}
+
+// describe gives a topic its racks and weights.
+func (s shape) describe(random *rand.Rand, topic *strategy.Topic) {
+	racks := s.gives(random, withRacks, 2)
+	weights := s.gives(random, withWeights, 3)
+	for range topic.Partitions {
+		if racks {
+			// Among oddities, a rack may be unknown or have no member.
+			replicaRacks := []string{rackName(random.IntN(memberRacks))}
+			if s.with&withOddities != 0 {
+				replicaRacks = append(replicaRacks, rackName(random.IntN(memberRacks+1)))[random.IntN(3):]
+			}
+			topic.Racks = append(topic.Racks, replicaRacks)
+		}
+		if weights {
+			topic.Weights = append(topic.Weights, float64(random.IntN(20))/4)
+		}
+	}
 }
 
 // member generates a member that owns nothing yet.
 func (s shape) member(random *rand.Rand, topics []strategy.Topic, number int) strategy.Member {
 	member := strategy.Member{ID: memberID(clientID(number), number), Generation: strategy.NoGeneration}
 	for n := range topics {
-		if !s.mixed || random.IntN(3) > 0 {
+		if s.with&withSubscriptions == 0 || random.IntN(3) > 0 {
 			member.Topics = append(member.Topics, topics[n].Name)
 		}
 	}
-	if !s.odd {
-		return member
-	}
 
-	if random.IntN(4) == 0 {
+	if s.gives(random, withStaticMembers, 4) {
 		member.InstanceID = fmt.Sprintf("billing-%d.eu-west-1", s.members-number)
 		member.ID = memberID(member.InstanceID, number)
 	}
-	if random.IntN(3) > 0 {
-		member.Rack = fmt.Sprintf("rack-%d", random.IntN(3))
+	if s.gives(random, withRacks, 2) {
+		member.Rack = rackName(random.IntN(memberRacks))
 	}
-	switch random.IntN(6) {
-	case 0:
-		member.Draining = true
-	case 1, 2:
+	if s.gives(random, withCapacities, 3) {
 		member.Capacity = int32(1 + random.IntN(4))
 	}
+	if s.with&withOddities == 0 {
+		return member
+	}
+
+	member.Draining = random.IntN(6) == 0
 	if random.IntN(3) == 0 {
 		member.Labels = map[string]string{
 			"zone": member.Rack,
@@ -130,8 +174,8 @@ func own(m *strategy.Member, topic string, partition int32) {
 }
 
 // disturb adds ownership claims that are stale, conflict or name unknown
-// partitions. It also adds racks and weights.
-func (s shape) disturb(random *rand.Rand, group *strategy.Group) {
+// partitions.
+func disturb(random *rand.Rand, group *strategy.Group) {
 	for i := range group.Members {
 		member := &group.Members[i]
 		if random.IntN(4) == 0 {
@@ -148,24 +192,6 @@ func (s shape) disturb(random *rand.Rand, group *strategy.Group) {
 			own(member, "unknown", int32(random.IntN(3)))
 		}
 	}
-
-	for n := range group.Topics {
-		topic := &group.Topics[n]
-		racks := random.IntN(2) == 0
-		weights := random.IntN(3) == 0
-		for range topic.Partitions {
-			if racks {
-				var replicaRacks []string
-				for range random.IntN(3) {
-					replicaRacks = append(replicaRacks, fmt.Sprintf("rack-%d", random.IntN(4)))
-				}
-				topic.Racks = append(topic.Racks, replicaRacks)
-			}
-			if weights {
-				topic.Weights = append(topic.Weights, float64(random.IntN(20))/4)
-			}
-		}
-	}
 }
 
 // measure adds signals, leader racks and uptimes to some topics and members.
@@ -174,7 +200,7 @@ func measure(random *rand.Rand, group *strategy.Group) {
 		topic := &group.Topics[n]
 		if random.IntN(3) == 0 {
 			for range topic.Partitions {
-				topic.LeaderRacks = append(topic.LeaderRacks, []string{"", "rack-0", "rack-1"}[random.IntN(3)])
+				topic.LeaderRacks = append(topic.LeaderRacks, []string{"", rackName(0), rackName(1)}[random.IntN(3)])
 			}
 		}
 

@@ -41,14 +41,14 @@ func TestGeneratedGroupIsMostlyOwnedAndHasANewcomer(t *testing.T) {
 func TestSubscriptionsDifferOnlyInAMixedGroup(t *testing.T) {
 	const topics, members = 20, 20
 
-	for _, mixed := range []bool{false, true} {
-		g := shape{topics: topics, partitions: 1, members: members, mixed: mixed}.make(rand.New(rand.NewPCG(1, 1)))
+	for _, with := range []traits{0, withSubscriptions} {
+		g := shape{topics: topics, partitions: 1, members: members, with: with}.make(rand.New(rand.NewPCG(1, 1)))
 
 		missing := topics * members
 		for _, m := range g.Members {
 			missing -= len(m.Topics)
 		}
-		if mixed {
+		if with == withSubscriptions {
 			checkMinority(t, "missing subscriptions", missing, topics*members)
 		} else if missing > 0 {
 			t.Errorf("%d subscriptions are missing, want none", missing)
@@ -58,7 +58,7 @@ func TestSubscriptionsDifferOnlyInAMixedGroup(t *testing.T) {
 
 func TestOdditiesOccurInAMinority(t *testing.T) {
 	const size = 300
-	g := shape{topics: size, partitions: 4, members: size, odd: true}.make(rand.New(rand.NewPCG(1, 1)))
+	g := shape{topics: size, partitions: 4, members: size, with: withOddities}.make(rand.New(rand.NewPCG(1, 1)))
 	partitions := map[string]int32{}
 	for _, topic := range g.Topics {
 		partitions[topic.Name] = topic.Partitions

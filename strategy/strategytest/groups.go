@@ -20,7 +20,6 @@ func groups() []testGroup {
 		all = append(all, testGroup{source.name, g})
 	}
 	all = append(all, literalGroups()...)
-	all = append(all, generated()...)
 
 	for _, g := range all {
 		g.Name = "group"
@@ -29,7 +28,7 @@ func groups() []testGroup {
 			g.Leader = g.Members[0].ID
 		}
 	}
-	return all
+	return append(all, generated()...)
 }
 
 // jsonGroups covers one edge case per group.

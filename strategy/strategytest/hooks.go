@@ -90,6 +90,20 @@ func receivedBy(g *strategy.Group, member *strategy.Member, answer *strategy.Ass
 	}
 }
 
+// receiveAll gives each of the members its part of the group's assignment, and
+// updates its user data. It reports whether all went well.
+func (h *hooks) receiveAll(group testGroup, answer *strategy.Assignment, members []strategy.Member) bool {
+	for i := range members {
+		member := &members[i]
+		data, ok := h.receive(group, member, receivedBy(group.Group, member, answer), "")
+		if !ok {
+			return false
+		}
+		member.UserData = data
+	}
+	return true
+}
+
 // receive calls OnAssignment and then UserData, as a consumer does. It returns
 // the member's next user data. The circumstances are "" for undamaged data.
 func (h *hooks) receive(

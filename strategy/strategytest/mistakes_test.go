@@ -387,7 +387,7 @@ var mistakes = []mistake{{
 	make: either(
 		always(strategy.Cooperative(assignorFunc(neverSettling))),
 		always(strategy.Cooperative(assignorFunc(good)))),
-	rule: "cooperative", says: "not settled in 3 rounds: t-0 is taken from", fix: ruleNamed("cooperative").fix,
+	rule: "cooperative", says: "not settled in 3 rounds: t-0 is taken from", fix: fixSettle,
 }, {
 	name: "withholds for ever",
 	make: either(
@@ -550,7 +550,7 @@ var mistakes = []mistake{{
 	},
 	rule: "scale", says: "in round 2, Assign returns the error: strange", fix: fixAnswers,
 }, {
-	name: "leaves a member idle only in the last group tried",
+	name: "leaves a member idle only for one count",
 	make: func(bug bool) strategy.Assignor {
 		return dealing(func(t *strategy.Table, i int, readers []int32) int32 {
 			if bug && len(readers) == 5 && t.Len() == 12 {
@@ -559,18 +559,23 @@ var mistakes = []mistake{{
 			return readers[i%len(readers)]
 		})
 	},
-	rule: "scale", note: true, says: "with 5 members on t=12", fix: fixIdle,
+	rule: "history", note: true, says: "5 members on t=12", fix: fixIdle,
 }, {
 	name: "rounds the quota up", make: quotas,
-	rule: "scale", note: true, says: "with 3 members on t=4, member", fix: fixIdle,
+	rule: "history", note: true, says: "3 members on t=4 leave one idle", fix: fixIdle,
 }, {
 	name: "a function always keeps the owner",
 	make: either(always(strategy.Choose("f", keepOrModulo)), always(strategy.Choose("f", fewest))),
-	rule: "scale", note: true, says: "stays idle", fix: fixIdle,
+	rule: "history", note: true, says: "leave one idle", fix: fixIdle,
 }, {
 	name: "a function always keeps the owner, in the author's group", options: Options{Like: statefulSet},
-	make: either(always(strategy.Choose("f", keepOrModulo)), always(strategy.Choose("f", fewest))),
-	rule: "scale", note: true, says: `on orders=6, member "pod-0-new" stays idle`, fix: fixIdle,
+	make: function(func(c strategy.Choice, bug bool) *strategy.Member {
+		if bug && c.Topic == "orders" {
+			return keepOrModulo(c)
+		}
+		return fewest(c)
+	}),
+	rule: "history", note: true, says: "with Options.Like, 3 members on orders=6 leave one idle", fix: fixIdle,
 }, {
 	name: "splits a unit when a topic is added",
 	make: either(always(withUnits{fillingGaps, byNumber}), always(withUnits{joining, byNumber})),
@@ -578,7 +583,7 @@ var mistakes = []mistake{{
 }, {
 	name: "has members idle without a unit that explains it",
 	make: either(always(joining), always(withUnits{joining, byNumber})),
-	rule: "scale", note: true, says: "on t=1,u=1", fix: fixIdle,
+	rule: "history", note: true, says: "on t=1,u=1", fix: fixIdle,
 }, {
 	name: "Unit panics for a name without a dot",
 	make: func(bug bool) strategy.Assignor {
@@ -607,14 +612,14 @@ var mistakes = []mistake{{
 	make: either(
 		always(strategy.WithBalance(keepingHeads, strategy.BalancesTopics)),
 		always(strategy.WithBalance(sticky.Assignor{PerTopic: true}, strategy.BalancesTopics))),
-	rule: "balance", note: true, fix: fixMissedBalance,
-	says: `balances topics, but a stable group has t=4 on "member-000" and u=4 on "member-001"`,
+	rule: "history", note: true, fix: fixMissedBalance,
+	says: "balance of topics: on t=1,u=1,v=3, the members end up with 0+0+3, 1+1+0 partitions",
 }, {
 	name: "declares a balance of partitions, and starts again for each topic",
 	make: either(
 		always(strategy.WithBalance(assignorFunc(good), strategy.BalancesPartitions)),
 		always(strategy.WithBalance(keepingHeads, strategy.BalancesPartitions))),
-	rule: "balance", note: true, says: "declares that it balances", fix: fixMissedBalance,
+	rule: "history", note: true, says: "note: the assignor misses its declared balance", fix: fixMissedBalance,
 }, {
 	name: "declares weights, and counts partitions",
 	make: declaringBalance(func(t *strategy.Table) (strategy.Balance, error) {
@@ -624,7 +629,46 @@ var mistakes = []mistake{{
 		}
 		return aim, nil
 	}),
-	rule: "balance", note: true, says: "declares that it balances", fix: fixMissedBalance,
+	rule: "history", note: true, says: "misses its declared balance of weight", fix: fixMissedBalance,
+}, {
+	name: "declares a balance of partitions, and fills racks up to the upper quota", make: racksFirst,
+	rule: "history", note: true, says: "with racks, the assignor misses its declared balance", fix: fixMissedBalance,
+}, {
+	name: "declares a balance of partitions, and ignores capacities",
+	make: func(bug bool) strategy.Assignor {
+		return strategy.WithBalance(function(byCapacity)(bug), strategy.BalancesPartitions)
+	},
+	rule: "history", note: true, says: "misses its declared balance", fix: fixMissedBalance,
+}, {
+	name: "looks up the members of its last call", make: recalling,
+	rule: "history", says: `a crash": Assign panics`, fix: ruleNamed("history").fix,
+}, {
+	name: "looks up the members in its user data", make: sendingMembers,
+	rule: "history", says: `a crash": Assign panics`, fix: ruleNamed("history").fix,
+}, {
+	name: "orders the members as they have joined", make: bySeniority,
+	rule: "history", says: "with another leader, the assignment differs", fix: ruleNamed("history").fix,
+}, {
+	name: "divides by the members of a rack that do not drain",
+	make: before(func(_ context.Context, g *strategy.Group, bug bool) error {
+		staying := map[string]int{}
+		for _, m := range g.Members {
+			staying[m.Rack] += int(min(m.Share(), 1))
+		}
+		for _, m := range g.Members {
+			if bug || !m.Draining {
+				_ = 100 / staying[m.Rack]
+			}
+		}
+		return nil
+	}),
+	rule: "history", says: `a stop": Assign panics`, fix: ruleNamed("history").fix,
+}, {
+	name: "forgets claims on topics with a hyphen", make: splittingClaims,
+	rule: "history", note: true, says: `named like "billing-events-0"`, fix: fixForgotten,
+}, {
+	name: "forgets topics with a hyphen in its user data", make: splittingUserData,
+	rule: "history", note: true, says: `named like "billing-events-0"`, fix: fixForgotten,
 }, {
 	name: "Balance fails",
 	make: declaringBalance(func(*strategy.Table) (strategy.Balance, error) { return strategy.Balance{}, errStrange }),
@@ -818,7 +862,7 @@ func TestOneUnitNeedsNoSecondMember(t *testing.T) {
 		return strategy.Constraints{Together: func(int) string { return "all" }}
 	})
 
-	faults, notes := outcome(t, Options{}, "scale", always(strategy.ChooseWithin("f", together, fewest)))
+	faults, notes := outcome(t, Options{}, "history", always(strategy.ChooseWithin("f", together, fewest)))
 
 	if faults != "" || notes != "" {
 		t.Errorf("messages = %s%s, want none", faults, notes)
@@ -830,7 +874,7 @@ func TestCorrectAssignorGetsNoNote(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		var notes strings.Builder
 
-		err := Options{Like: statefulSet, Notes: &notes}.Check(always(quotas(false)))
+		err := Options{Like: statefulSet, Notes: &notes}.Check(always(sticky.Assignor{}))
 
 		if err != nil || notes.Len() > 0 {
 			t.Errorf("Check = %v with notes %q, want neither", err, &notes)

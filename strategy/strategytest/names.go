@@ -5,19 +5,34 @@ import (
 	"math/rand/v2"
 )
 
-// The forms of generated names. Real names have dots, hyphens, underscores and
-// digits in any place, which breaks code that joins and splits them.
+// The forms of generated names. Real names have dots, hyphens, underscores,
+// capitals and digits in any place, and one may begin with another. That breaks
+// code that joins and splits them.
 var (
-	topicForms = []string{
-		"orders.v%d", "billing-events-%d", "%d-audit_log", "db1.public.table_%d", "app-KSTREAM-%010d-repartition",
+	topicForms = []struct{ name, suffix string }{
+		{"billing-events-%d", "-retry"},
+		{"orders.v%d", ".DLT"},
+		{"%d_audit_log", "2"},
+		{"db1.public.table_%d", "-1"},
+		{"app-KSTREAM-%010d", "-repartition"},
+		{"ClickStream%d", "EU"},
 	}
 	clientForms = []string{"consumer-billing.eu-%d", "web-7d9f8c-%d", "kafka-python-2.0.%d", "app_%d@10.0.0.1"}
 )
 
-// topicName returns a different name for each number.
-func topicName(number int) string {
-	return fmt.Sprintf(topicForms[number%len(topicForms)], number)
+// topicName returns a different name for each number. That of an odd number
+// begins with the one before.
+func topicName(form, number int) string {
+	chosen := topicForms[form%len(topicForms)]
+	name := fmt.Sprintf(chosen.name, number/2)
+	if number%2 == 1 {
+		name += chosen.suffix
+	}
+	return name
 }
+
+// rackName returns a different name for each number from 0 to 25.
+func rackName(number int) string { return fmt.Sprintf("eu-west-1%c", 'a'+number) }
 
 // clientID returns a different client id for each number.
 func clientID(number int) string {

@@ -20,6 +20,10 @@ func checkRestart(c *checker) {
 	}
 	web.Leader = web.Members[0].ID
 	others := []*strategy.Group{web}
+	for seed := range len(madeUpTraits) {
+		group, _ := madeUp(seed)
+		others = append(others, group.Group)
+	}
 
 	if c.Like != nil {
 		like := testGroup{"Options.Like", subscribed(c.Like)}

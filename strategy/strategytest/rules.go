@@ -66,7 +66,7 @@ var rules = []rule{{
 	name: "cooperative",
 	explanation: "A cooperative assignor must not assign a partition that another member still owns, and its " +
 		"assignment must become stable once members apply it.",
-	fix:   "leave in place what members have in Member.Owned, and hand out what was withheld in the next round",
+	fix:   fixSettle,
 	check: checkCooperative,
 }, {
 	name:        "userdata",
@@ -104,6 +104,12 @@ var rules = []rule{{
 	explanation: "A static member must get the same partitions after a restart, although Kafka gives it a new id.",
 	fix:         fixRestart,
 	check:       checkRestart,
+}, {
+	name: "history",
+	explanation: "Every rebalance must get a valid assignment, the same from any leader, while members join, stop " +
+		"and crash, and topics change.",
+	fix:   "keep no state in the assignor, and expect that a member or topic in user data may be gone",
+	check: checkHistory,
 }, {
 	// This rule is last, because a plugin that misses the deadline is killed.
 	name:        "scale",

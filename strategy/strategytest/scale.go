@@ -16,15 +16,9 @@ const (
 	noticeable = liveLimit / 10
 )
 
-// checkScale lets groups grow: first small ones, and then a large one. Placing
-// a few partitions is quick, but moving a thousand shows an algorithm that
-// rescans the whole balance for each.
+// checkScale lets a large group grow. Placing a few partitions is quick, but
+// moving a thousand shows an algorithm that rescans the whole balance for each.
 func checkScale(c *checker) {
-	c.noteIdleMembers()
-	if c.timeout.Load() != nil {
-		return
-	}
-
 	// A cooperative assignor places the revoked partitions in a second round.
 	group := scaleOut()
 	for round := 1; round <= 2; round++ {
@@ -110,15 +104,15 @@ func scaleOut() testGroup {
 
 // alike returns a new group whose members differ only in their ids.
 func alike(members int, partitions int32) *strategy.Group {
-	group := &strategy.Group{
-		Name: "group", Generation: 9,
-		Topics: []strategy.Topic{{Name: "t", Partitions: partitions}},
-	}
+	return alikeOn(members, []strategy.Topic{{Name: "t", Partitions: partitions}})
+}
+
+func alikeOn(members int, topics []strategy.Topic) *strategy.Group {
+	group := &strategy.Group{Name: "group", Generation: 9, Topics: topics}
 	for m := range members {
-		group.Members = append(group.Members, strategy.Member{
-			ID: fmt.Sprintf("member-%03d", m), Topics: []string{"t"}, Generation: strategy.NoGeneration,
-		})
+		member := strategy.Member{ID: fmt.Sprintf("member-%03d", m), Generation: strategy.NoGeneration}
+		group.Members = append(group.Members, member)
 	}
 	group.Leader = group.Members[0].ID
-	return group
+	return subscribed(group)
 }

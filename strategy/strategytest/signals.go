@@ -35,23 +35,22 @@ func checkSignals(c *checker) {
 	}
 }
 
-// withSpikes returns a copy of g whose last topic has lags and rates of many
+// withSpikes returns a copy of g whose topics have lags and rates of many
 // magnitudes, because a policy may act only above a threshold.
 func withSpikes(g *strategy.Group) *strategy.Group {
 	g = g.Canonical().Clone()
-	if len(g.Topics) == 0 {
-		return g
-	}
+	for n := range g.Topics {
+		topic := &g.Topics[n]
+		values := make([]float64, topic.Partitions)
+		for p := range values {
+			values[p] = []float64{0, 1e9, 1e3, 1e6}[(n+p)%4]
+		}
 
-	topic := &g.Topics[len(g.Topics)-1]
-	values := make([]float64, topic.Partitions)
-	for p := range values {
-		values[p] = []float64{0, 1e9, 1e3, 1e6}[p%4]
+		if topic.Signals == nil {
+			topic.Signals = map[string][]float64{}
+		}
+		topic.Signals[strategy.SignalLag] = values
+		topic.Signals[strategy.SignalRate] = values
 	}
-	if topic.Signals == nil {
-		topic.Signals = map[string][]float64{}
-	}
-	topic.Signals[strategy.SignalLag] = values
-	topic.Signals[strategy.SignalRate] = values
 	return g
 }

@@ -5,11 +5,12 @@
 //		strategytest.Run(t, func() strategy.Assignor { return pinned{table} })
 //	}
 //
-// It runs the assignor on about a hundred ordinary and unusual groups and
-// checks a list of rules. For example, assignments must be complete and valid,
-// must not depend on input order, and must leave the group unchanged. Each
-// fault is reported once, with the smallest group that has it, in the format
-// that "assignctl assign" reads. What only may be a mistake gets a note.
+// It runs the assignor on about a hundred ordinary and unusual groups, lets
+// their members join, stop and crash, and checks a list of rules. For example,
+// assignments must be complete and valid, must not depend on input order, and
+// must leave the group unchanged. Each fault is reported once, with a small
+// group that has it, in the format that "assignctl assign" reads. What only may
+// be a mistake gets a note.
 //
 // It also holds an assignor to what its optional interfaces declare, such as
 // constraints, units and a balance. To measure the quality of an assignment in

@@ -54,12 +54,8 @@ func (h *hooks) exchange(group testGroup) bool {
 	}
 
 	// After OnAssignment, each member may send other user data.
-	for i := range joined.Members {
-		member := &joined.Members[i]
-		member.UserData, ok = h.receive(joined, member, receivedBy(joined.Group, member, &answer), "")
-		if !ok {
-			return false
-		}
+	if !h.receiveAll(joined, &answer, joined.Members) {
+		return false
 	}
 	if _, ok := h.assignWithData(joined, "with its own user data after an assignment"); !ok {
 		return false

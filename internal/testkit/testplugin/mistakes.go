@@ -5,6 +5,7 @@ import (
 	"errors"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"sync/atomic"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -29,6 +30,12 @@ func withMistake(name string) strategy.Assignor {
 	case "lopsided":
 		first := func(c strategy.Choice) *strategy.Member { return c.Members[0] }
 		return strategy.WithBalance(strategy.Choose(name, first), strategy.BalancesTopics)
+	case "racks":
+		return strategy.WithBalance(strategy.Choose(name, rackFirst), strategy.BalancesPartitions)
+	case "hyphens":
+		return strategy.Choose(name, forgettingHyphens)
+	case "recalls":
+		return &recalling{dealer: dealer{name}}
 	case "holes":
 		return dropping{dealer{name}}
 	case "drops":
@@ -44,6 +51,51 @@ func highestHash(c strategy.Choice) *strategy.Member {
 		return int(crc32.Update(uint32(c.Partition), crc32.IEEETable, []byte(m.ID)))
 	}
 	return slices.MaxFunc(c.Members, func(a, b *strategy.Member) int { return score(a) - score(b) })
+}
+
+// fewest evens out the counts. The owner wins a tie.
+func fewest(c strategy.Choice) *strategy.Member {
+	least := slices.MinFunc(c.Members, func(a, b *strategy.Member) int { return c.Count(a) - c.Count(b) })
+	if c.Owner != nil && c.Count(c.Owner) == c.Count(least) {
+		return c.Owner
+	}
+	return least
+}
+
+// rackFirst is even only without racks.
+func rackFirst(c strategy.Choice) *strategy.Member {
+	for _, topic := range c.Group.Topics {
+		for _, m := range c.Members {
+			if topic.Name == c.Topic && len(topic.Racks) > 0 && slices.Contains(topic.Racks[c.Partition], m.Rack) {
+				return m
+			}
+		}
+	}
+	return fewest(c)
+}
+
+// forgettingHyphens is sticky only for topics without a hyphen.
+func forgettingHyphens(c strategy.Choice) *strategy.Member {
+	if strings.Contains(c.Topic, "-") {
+		return c.Members[int(c.Partition)%len(c.Members)]
+	}
+	return fewest(c)
+}
+
+// recalling panics if a member of the generation before has left.
+type recalling struct {
+	dealer
+	last atomic.Pointer[strategy.Group]
+}
+
+func (r *recalling) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
+	last := r.last.Swap(g.Clone())
+	if last != nil && last.Generation+1 == g.Generation {
+		for _, old := range last.Members {
+			_ = g.Members[slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == old.ID })]
+		}
+	}
+	return r.dealer.Assign(ctx, g)
 }
 
 // repeating gives the first member's partitions to the second one too.
