@@ -156,8 +156,12 @@ func play(t *testing.T, seed uint64, a compared) {
 		t.Fatalf("seed %d: error = %v, want none", seed, err)
 	}
 	for _, step := range result.Steps {
-		if step.Rounds > 2 {
-			t.Fatalf("%s, seed %d, %s: %d rounds, want at most 2", a.Name(), seed, step.Event, step.Rounds)
+		most := 2
+		if strings.Contains(step.Event, "leave") {
+			most++ // the rules may allow other owners after the drain than during it
+		}
+		if step.Rounds > most {
+			t.Fatalf("%s, seed %d, %s: %d rounds, want at most %d", a.Name(), seed, step.Event, step.Rounds, most)
 		}
 	}
 	deploys, err := simulation.Deploys(t.Context(), s, result, a, simulation.DeployOptions{})
