@@ -21,6 +21,7 @@ type change struct {
 	hosts   map[string]string    // of the members in join, by id
 	topics  func(t *state) error // changes the topics
 	quiet   bool                 // the change triggers no rebalance
+	inPlace bool                 // those in join start only once those in leave have exited
 }
 
 // changes lists the steps of an event. Errors name the event by its number.

@@ -29,6 +29,8 @@
 //   - A strategy reads a signal that only some topics have. Give it to all
 //     topics.
 //   - A strategy's UserData or OnAssignment has failed.
+//   - A strategy leaves partitions unread while a member drains, and assigns
+//     them once it has left. Do not count draining members in a limit.
 //   - A static member restarts, and the strategy assigns differently with the
 //     new member ids that Kafka would give. Use the instance id instead. The
 //     check tries only a first assignment, so it misses an assignor that

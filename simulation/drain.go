@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/partitionlist"
@@ -41,6 +42,14 @@ func (r *runner) beginDrain(applied *change, gone []strategy.Member) (err error)
 	if chosen, _ := r.chosen(current.group()); !handsOver(chosen) {
 		current.stopping = nil
 	}
+
+	if applied.inPlace && len(current.stopping) > 0 && r.rollout == nil {
+		for _, m := range applied.join {
+			current.starting = append(current.starting, *current.find(m.ID, m.InstanceID))
+		}
+		slices.SortFunc(current.starting, compareMembers)
+		current.members = without(current.ownMembers(), current.starting)
+	}
 	return nil
 }
 
@@ -64,6 +73,11 @@ func (r *runner) endDrain(ctx context.Context, group *strategy.Group, hints map[
 		r.leave(ctx, &m)
 		return true
 	})
+
+	if current := r.state; len(current.stopping) == 0 && current.starting != nil {
+		current.members = merged(current.ownMembers(), current.starting)
+		current.starting = nil
+	}
 	return len(r.state.stopping) < before
 }
 
@@ -109,14 +123,14 @@ func (r *runner) stopMembers(ctx context.Context, applied *change, gone []strate
 	return nil
 }
 
-// afterEvent returns the table of a round's group without its stopping members.
+// afterEvent returns the table of a round's group as it is once the drain ends.
 func (s *state) afterEvent(table *strategy.Table) (*strategy.Table, error) {
 	if len(s.stopping) == 0 {
 		return table, nil
 	}
 
 	group := table.Group
-	members := without(slices.Clone(group.Members), s.stopping)
+	members := merged(without(slices.Clone(group.Members), s.stopping), s.described(s.starting))
 	return strategy.Tabulate(&strategy.Group{
 		Name: group.Name, Generation: group.Generation, Leader: s.leaderAmong(members),
 		Topics: group.Topics, Members: members,
@@ -142,3 +156,25 @@ func (s *state) ownerStops(table *strategy.Table, u *strategy.Unassigned) bool {
 
 // isEmpty reports whether the group has no member, not even a stopping one.
 func (s *state) isEmpty() bool { return len(s.members)+len(s.stopping) == 0 }
+
+// doubtGap adds a doubt if the step's drain left partitions unread that the
+// remaining members then got. The step's figures show only its last round.
+func (r *runner) doubtGap(ctx context.Context, step *Step) {
+	gap := slices.DeleteFunc(slices.Clone(r.drainLeft), func(u strategy.Unassigned) bool {
+		return u.Intended || u.Reason == strategy.ReasonWithheld
+	})
+	r.drainLeft = nil
+	if len(gap) == 0 {
+		return
+	}
+
+	owners := r.table.Owners(&step.Assignment)
+	for _, u := range gap {
+		topic, _ := r.table.Topic(u.Topic)
+		if owners[r.table.Base(topic)+int(u.Partition)] >= 0 {
+			call.AddDoubt(ctx, "drain", "it leaves partitions unread while a member drains, "+
+				"and assigns them only once that member has left")
+			return
+		}
+	}
+}

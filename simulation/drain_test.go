@@ -25,13 +25,14 @@ type witness struct {
 func (*witness) Name() string { return "witness" }
 
 func (w *witness) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
-	call := ""
+	var names []string
 	for _, m := range g.Members {
-		call += m.ID
+		names = append(names, m.ID)
 		if m.Draining {
-			call += "*"
+			names = append(names, "*")
 		}
 	}
+	call := strings.Join(names, "")
 	w.calls = append(w.calls, call)
 	if w.refuse && strings.Contains(call, "*") {
 		return strategy.Assignment{}, errRefused
@@ -60,7 +61,7 @@ func TestWhoDrains(t *testing.T) {
 	}{
 		"leave":   {scenario: pair(leave), want: "a*b b"},
 		"stop":    {scenario: pair(simulation.Change{Leave: a, Stop: a}), want: "a*b b"},
-		"restart": {scenario: pair(simulation.Restart{Members: a}), want: "a*a~2b a~2b"},
+		"restart": {scenario: pair(simulation.Restart{Members: a}), want: "a*b a~2b"},
 		"deploy":  {scenario: pair(simulation.Deploy{Members: a}), want: "a*b b a~2b a~2b"},
 		"all":     {scenario: pair(simulation.Leave{Members: []string{"*"}}), want: "a*b*"},
 		"crash":   {scenario: pair(simulation.Change{Leave: a}), want: "b"},

@@ -196,7 +196,8 @@ type runner struct {
 	trims    bool      // steps do not stay whole
 	archiver *archiver // stores them before that; may be nil
 
-	restarted *strategy.Group // of the last step that restarted a static member, or nil
+	restarted *strategy.Group       // of the last step that restarted a static member, or nil
+	drainLeft []strategy.Unassigned // by the current step's drain, unless that awaits a successor
 
 	rollout *preview.Rollout // nil unless a deploy runs with revisions
 	revoked int              // how often a partition has left its owner in the rollout
@@ -231,6 +232,7 @@ func (r *runner) step(ctx context.Context, applied *change, gone []strategy.Memb
 	if len(step.Group.Members) == 0 { // the last ones may have drained, and kept their partitions until they left
 		step.Assignment = strategy.Assignment{Members: map[string][]strategy.TopicPartitions{}}
 	}
+	r.doubtGap(ctx, &step)
 
 	// r.table belongs to step.Group only if the step had a rebalance.
 	table := r.table
@@ -347,6 +349,9 @@ func (r *runner) round(
 		return err
 	}
 	step.Group = r.table.Group
+	if len(r.state.stopping) > 0 && r.state.starting == nil {
+		r.drainLeft = assignment.Unassigned
+	}
 	for i := range assignment.Unassigned {
 		u := &assignment.Unassigned[i]
 		if u.Reason == strategy.ReasonWithheld && !r.state.ownerStops(table, u) {

@@ -32,10 +32,11 @@ type state struct {
 	known     map[string]member // keyed by member id
 	instances map[string]string // instance id -> member id
 
-	// stopping has the members that an event has removed, and that still drain.
-	// It is in canonical order, and only [state.group] and [state.settle] count them.
-	stopping []strategy.Member
-	noDrain  bool // see Scenario.NoDrain
+	// While members drain, stopping has those that the event has removed, and
+	// starting those that it has added and that wait for them. Neither are in
+	// members, and both are in canonical order.
+	stopping, starting []strategy.Member
+	noDrain            bool // see Scenario.NoDrain
 
 	hosts     map[string]string // by member id; it keeps those of members that have left
 	hostLabel string            // see Scenario.HostLabel
@@ -152,16 +153,21 @@ func (s *state) group() *strategy.Group {
 	}
 	group.Leader = s.leaderAmong(group.Members)
 
+	group.Members = s.described(group.Members)
+	return group
+}
+
+// described returns members as their leader knows them.
+func (s *state) described(members []strategy.Member) []strategy.Member {
 	if s.describe != nil {
-		group.Members = slices.Clone(group.Members)
-		for i := range group.Members {
-			s.describe(&group.Members[i])
+		members = slices.Clone(members)
+		for i := range members {
+			s.describe(&members[i])
 		}
 	}
 
 	// A live leader fills in missing load signals in the same way.
-	group.Members = workload.WithTypicalSignals(group.Members)
-	return group
+	return workload.WithTypicalSignals(members)
 }
 
 // leaderAmong returns the last leader, or the first member if that one has left.
@@ -188,8 +194,14 @@ func (s *state) ownMembers() []strategy.Member {
 func (s *state) settle(assignment *strategy.Assignment, hints map[string]protocol.UserData) {
 	for _, members := range [][]strategy.Member{s.ownMembers(), s.stopping} {
 		for i := range members {
-			members[i].Owned = assignment.Members[members[i].ID]
 			members[i].Generation = s.generation
+			if s.starting != nil {
+				// A restart is the best case: the replacements join before the
+				// moves of the drain begin.
+				continue
+			}
+
+			members[i].Owned = assignment.Members[members[i].ID]
 			members[i].Releasing = nil
 			members[i].Expecting = hints[members[i].ID].Coming
 		}

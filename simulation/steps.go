@@ -195,7 +195,7 @@ func (e Restart) changes(current *state) ([]change, error) {
 
 	// Static members restart in place. The step causes a rebalance only if it
 	// replaces a dynamic member.
-	step := change{quiet: true}
+	step := change{quiet: true, inPlace: true}
 	taken := map[string]bool{}
 	names := make([]string, len(found))
 	for i, member := range found {

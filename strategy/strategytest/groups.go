@@ -90,6 +90,9 @@ var jsonGroups = []struct{ name, line string }{
 	{"a claim by an older generation", `{"topics":{"t":3},"members":[
 		{"id":"a","topics":["t"],"owned":{"t":[0]},"generation":1},
 		{"id":"b","topics":["t"],"owned":{"t":[0,1,2]},"generation":2}]}`},
+	{"an uncontested claim by an older generation", `{"topics":{"t":2},"members":[
+		{"id":"a","topics":["t"],"owned":{"t":[0,1]},"generation":7},
+		{"id":"b","topics":["t"],"generation":8}]}`},
 	{"two claims of one generation", `{"topics":{"t":4},"members":[
 		{"id":"a","topics":["t"],"owned":{"t":[0,1]},"generation":3},
 		{"id":"b","topics":["t"],"owned":{"t":[1,2]},"generation":3}]}`},

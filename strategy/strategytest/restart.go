@@ -20,7 +20,7 @@ func checkRestart(c *checker) {
 	}
 	web.Leader = web.Members[0].ID
 	others := []*strategy.Group{web}
-	for seed := range len(madeUpTraits) {
+	for seed := range madeUpTraits {
 		group, _ := madeUp(seed)
 		others = append(others, group.Group)
 	}

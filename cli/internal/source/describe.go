@@ -94,7 +94,8 @@ func (s *Case) describeLoads(ctx context.Context, described *description.Group) 
 		described.Loads = &description.Load{
 			Span: description.SpanOf(counts), Counts: counts,
 			Balanced: metrics.Unassigned == 0 && metrics.Regret == 0, Unowned: metrics.Unassigned,
-			IdleHosts: description.IdleHostsOf(table.Group.Members, s.Scenario.Hosts),
+			MayBeIntended: !judge.ByCounts(described.Strategy),
+			IdleHosts:     description.IdleHostsOf(table.Group.Members, s.Scenario.Hosts),
 		}
 
 		differs := func(m strategy.Member) bool { return m.Share() != table.Group.Members[0].Share() }

@@ -126,19 +126,24 @@ func (o *Options) liveNotes(described *live.Group, group *strategy.Group) (notes
 	return notes
 }
 
-// joinerAssumption says what new members read, if the present ones differ in
-// that. Otherwise it returns "".
+// joinerAssumption says what new members read, if that is a guess. Otherwise it
+// returns "".
 func (o *Options) joinerAssumption(group *strategy.Group) string {
+	if o.GuessesJoiners(group) {
+		return "new members subscribe to all of these topics"
+	}
+	return ""
+}
+
+// GuessesJoiners reports whether members join a group whose present ones differ
+// in the topics that they read.
+func (o *Options) GuessesJoiners(group *strategy.Group) bool {
 	differs := func(m strategy.Member) bool { return !slices.Equal(m.Topics, group.Members[0].Topics) }
 	isJoin := func(e simulation.Event) bool {
 		_, joins := e.(simulation.Join)
 		return joins
 	}
-
-	if slices.ContainsFunc(group.Members, differs) && slices.ContainsFunc(o.Events, isJoin) {
-		return "new members subscribe to all of these topics"
-	}
-	return ""
+	return slices.ContainsFunc(group.Members, differs) && slices.ContainsFunc(o.Events, isJoin)
 }
 
 // checkLive rejects a live group that has nothing to simulate.

@@ -162,5 +162,6 @@ func (o *options) check() error {
 	case o.junit != "" && len(o.assertions) == 0 && !o.doubts.Strict():
 		return cmdutil.Usage("--junit requires at least one assertion; add one with --assert")
 	}
-	return cmp.Or(o.protocols.Check(false, false), o.Check(), input.CheckOutputs([]string{o.Trace}, o.save, o.html, o.junit))
+	return cmp.Or(o.protocols.Check(false, false), o.Check(),
+		input.CheckOutputs([]string{o.Trace}, o.save, o.html, o.junit))
 }

@@ -61,7 +61,10 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 	model.unplaced = model.assignor
 	model.assignor = input.JoinersLast(model.assignor)
 	sim.strategies = append(sim.strategies, *model)
-	sim.advises = !model.own.MayBeSticky
+
+	// A guess about new members is no reason to switch a group that is balanced.
+	isBalanced := sim.group.Loads != nil && sim.group.Loads.Balanced
+	sim.advises = !model.own.MayBeSticky && (!isBalanced || !o.GuessesJoiners(&input.Scenario.Group))
 
 	if o.structured() {
 		if sim.checkSize([]source.Case{*input}) != nil {

@@ -77,6 +77,8 @@ type Load struct {
 
 	Counts     []int `json:"-"` // of each member, the highest first
 	ByCapacity bool  `json:"-"` // the members' capacities differ
+	// MayBeIntended says that the group's strategy is not known to balance counts.
+	MayBeIntended bool `json:"-"`
 }
 
 // Assume adds an assumption, unless it is empty.
@@ -105,7 +107,7 @@ func (g *Group) Facts() (facts []page.Fact) {
 	add(label, g.members()+", "+words.Count(g.Partitions, "partition")+" of "+words.Count(g.Topics, "topic"))
 
 	if g.Loads != nil {
-		add("now", g.Loads.words(), g.idle(), g.Loads.IdleHosts.Words(), g.Loads.unowned())
+		add("now", g.Loads.verdict(), g.idle(), g.Loads.Words(), g.Loads.unowned())
 	} else {
 		add("under any strategy", g.idle())
 	}
@@ -202,7 +204,7 @@ func (g *Group) client() string {
 }
 
 // words gives the verdict, and the loads. It lists a few uneven ones in full.
-func (l *Load) words() string {
+func (l *Load) verdict() string {
 	const mostListed = 8
 
 	verdict := "unbalanced"
@@ -225,6 +227,9 @@ func (l *Load) words() string {
 	noun := "partitions"
 	if counts == "1" {
 		noun = "partition"
+	}
+	if l.MayBeIntended && !l.Balanced {
+		return fmt.Sprintf("%s %s per member", counts, noun)
 	}
 	return fmt.Sprintf("%s, with %s %s per member", verdict, counts, noun)
 }

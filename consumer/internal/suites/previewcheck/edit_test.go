@@ -72,7 +72,8 @@ func compareEdits(t *testing.T, seed uint64) {
 		edit(next)
 		after := previewOf(t, p, &simulation.Scenario{Group: *state})
 		if !dropsPartitions(state, after) || next == replaced {
-			state, replaced, decided = after, decided, next
+			state = after
+			replaced, decided = decided, next
 		}
 		time.Sleep(15 * time.Second)
 		want := map[string][]strategy.TopicPartitions{}

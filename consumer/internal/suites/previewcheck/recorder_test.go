@@ -60,7 +60,7 @@ func printGroup(live *strategy.Group, userData bool) string {
 		g.Topics[i].Racks, g.Topics[i].LeaderRacks = nil, nil
 	}
 
-	text := fmt.Sprintf("%s %+v", g.Name, g.Topics)
+	lines := []string{fmt.Sprintf("%s %+v", g.Name, g.Topics)}
 	for _, m := range g.Members {
 		m.ID, _, _ = strings.Cut(m.ID, "-")
 		m.Capacity = m.Share() // no capacity counts as 1, and a draining member sends none
@@ -70,7 +70,7 @@ func printGroup(live *strategy.Group, userData bool) string {
 		if !userData {
 			m.UserData = nil
 		}
-		text += fmt.Sprintf("\n  %+v", m)
+		lines = append(lines, fmt.Sprintf("%+v", m))
 	}
-	return text
+	return strings.Join(lines, "\n  ")
 }
