@@ -36,7 +36,8 @@ type play struct {
 	mu     sync.Mutex
 	given  map[string]*strategy.Group // in the first call since the member with this id has joined
 	rounds []seenRound
-	beats  map[string]bool // the members that have sent a heartbeat in the last round's generation
+	synced map[string]int32 // the generation of each member's last SyncGroup
+	beats  map[string]bool  // the members that have sent a heartbeat after their SyncGroup of the last round
 }
 
 // A seenRound is an assignor's input, with what the broker says of it.
@@ -51,6 +52,7 @@ func newPlay(t *testing.T, start func(seat) player, cooperative bool) *play {
 	cluster := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "t", Partitions: partitions})
 	p := &play{T: t, start: start, cooperative: cooperative, brokers: cluster.Addrs(), interval: time.Hour}
 	p.given = map[string]*strategy.Group{}
+	p.synced = map[string]int32{}
 	for _, partition := range []int32{0, 2, 2} {
 		recent := &sarama.ProducerMessage{Topic: "t", Partition: partition, Timestamp: time.Now()}
 		embeddedtest.Send(t, p.brokers, sarama.NewConfig(), recent)
@@ -71,9 +73,14 @@ func (p *play) note(request kmsg.Request) {
 		delete(p.given, q.MemberID)
 		delete(p.beats, q.MemberID)
 	case *kmsg.SyncGroupRequest:
-		if len(q.GroupAssignment) == 0 {
+		// Once the leader has left, the embedded broker may tell several members
+		// that they lead. Only the first assignment counts.
+		p.synced[q.MemberID] = q.Generation
+		repeated := len(p.rounds) > 0 && q.Generation == p.rounds[len(p.rounds)-1].generation
+		if len(q.GroupAssignment) == 0 || repeated {
 			return
 		}
+
 		assigned := 0
 		for _, m := range q.GroupAssignment {
 			a, _ := protocol.DecodeAssignment(m.MemberAssignment)
@@ -82,7 +89,8 @@ func (p *play) note(request kmsg.Request) {
 		p.rounds = append(p.rounds, seenRound{p.given[q.MemberID], q.Generation, q.MemberID, assigned == partitions})
 		p.beats = map[string]bool{}
 	case *kmsg.HeartbeatRequest:
-		if n := len(p.rounds); n > 0 && q.Generation == p.rounds[n-1].generation {
+		if n := len(p.rounds); n > 0 && q.Generation == p.rounds[n-1].generation &&
+			q.Generation == p.synced[q.MemberID] {
 			p.beats[q.MemberID] = true
 		}
 	}
