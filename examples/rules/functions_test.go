@@ -55,8 +55,11 @@ func sparing(spared func(*strategy.Member) bool) function {
 	}
 }
 
-func staying(c strategy.Choice, has func(strategy.Member) bool) bool {
-	return slices.ContainsFunc(c.Group.Members, func(m strategy.Member) bool { return !m.Draining && has(m) })
+// listedFor returns the members that a rule finds in the group's lists while it
+// reads m.
+func listedFor(c strategy.Choice, m *strategy.Member) []strategy.Member {
+	hidden := func(other strategy.Member) bool { return other.Draining && !m.Draining }
+	return slices.DeleteFunc(slices.Clone(c.Group.Members), hidden)
 }
 
 // functions has the recipes that a function can state without constraints.
@@ -71,14 +74,13 @@ var functions = map[string]function{
 	}, even),
 	"ordinals": only(func(c strategy.Choice, m *strategy.Member) bool {
 		pods := 1
-		for _, other := range c.Group.Members {
+		for _, other := range listedFor(c, m) {
 			ordinal, _ := strconv.Atoi(strings.TrimPrefix(other.Labels["host"], "app-"))
-			if !other.Draining {
-				pods = max(pods, ordinal+1)
-			}
+			pods = max(pods, ordinal+1)
 		}
 		host := fmt.Sprint("app-", int(c.Partition)%pods)
-		return m.Labels["host"] == host || !staying(c, func(m strategy.Member) bool { return m.Labels["host"] == host })
+		serves := func(m strategy.Member) bool { return m.Labels["host"] == host }
+		return serves(*m) || !slices.ContainsFunc(listedFor(c, m), serves)
 	}, even),
 	"pinned": only(func(c strategy.Choice, m *strategy.Member) bool {
 		return c.Topic != "ledger" || c.Partition < 4 && m.InstanceID == []string{"ledger-a", "ledger-b"}[c.Partition/2]
@@ -90,7 +92,7 @@ var functions = map[string]function{
 			bucket = "high"
 		}
 		serves := func(m strategy.Member) bool { return m.Labels["bucket"] == bucket }
-		return serves(*m) || !staying(c, serves)
+		return serves(*m) || !slices.ContainsFunc(listedFor(c, m), serves)
 	}, even),
 	"single": only(func(c strategy.Choice, m *strategy.Member) bool { return c.Count(m) == 0 }, even),
 	"standby": only(func(c strategy.Choice, m *strategy.Member) bool {
