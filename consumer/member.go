@@ -3,9 +3,13 @@ package consumer
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer/internal/assignment"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
@@ -17,6 +21,7 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/starts"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/internal/group/membership"
+	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -215,4 +220,98 @@ func (m *member) transactional() bool { return m.cfg.extension.Results != nil }
 
 func (m *member) stuckError(p strategy.TopicPartition, offset int64, since time.Duration) *StuckError {
 	return &StuckError{Partition: p, Offset: offset, For: since, polled: m.delivery.properties().polled}
+}
+
+// describeTime limits the requests that only improve an error's message.
+const describeTime = 2 * time.Second
+
+// explainRefusal is [Config.explain]. If the group has rejected the member's
+// assignors, it asks the coordinator what the group uses.
+func (m *member) explainRefusal(ctx context.Context, refusal error) error {
+	if !errors.Is(refusal, wire.InconsistentGroupProtocol) || m.cfg.brokerAssigns() {
+		return m.cfg.explain(refusal)
+	}
+
+	var offers []string
+	for _, a := range m.cfg.Assignors {
+		offers = append(offers, a.Name())
+	}
+	text := fmt.Sprintf("consumer: group %q rejects this member (%v): it offers %q, %s",
+		m.cfg.Group, wire.InconsistentGroupProtocol, offers, m.describeMismatch(ctx))
+	return brokerMessage{text, errors.Join(ErrNoCommonAssignor, sarama.ErrInconsistentGroupProtocol)}
+}
+
+// describeMismatch asks the coordinator why the group rejects the member's
+// assignors. The result completes the sentence that explainRefusal begins.
+func (m *member) describeMismatch(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, describeTime)
+	defer cancel()
+
+	// Each group protocol has its own describe request. Try the classic one
+	// first.
+	group, err := m.client.Members(ctx, false)
+	switch {
+	case err != nil || len(group.Members) == 0:
+	case group.Kind != "consumer":
+		return fmt.Sprintf("but the name belongs to a group of type %q; use another Group", group.Kind)
+	case group.Assignor != "":
+		return fmt.Sprintf("and the group uses %q; offer that too", group.Assignor)
+	default:
+		return "and none of those is common to all members; the group is rebalancing, and does not say what it uses"
+	}
+
+	// No classic members were found, so the group may use the consumer
+	// protocol.
+	group, err = m.client.Members(ctx, true)
+	if err == nil && len(group.Members) > 0 {
+		return "but the group uses the consumer protocol; see the brokers' group.consumer.migration.policy"
+	}
+	return "and the group cannot be described; its members need one assignor in common"
+}
+
+// Some ordinary code turns hand-over off. The warnings below say so, with the
+// fix.
+
+// warnIfEager logs the assignors that make the member rebalance eagerly.
+func (m *member) warnIfEager() {
+	if m.cfg.dropIn.noEagerWarning {
+		return
+	}
+
+	var eager, cooperative []string
+	for _, a := range m.cfg.Assignors {
+		if strategy.ProtocolOf(a) == strategy.ProtocolCooperative {
+			cooperative = append(cooperative, a.Name())
+		} else {
+			eager = append(eager, a.Name())
+		}
+	}
+	if len(eager) == 0 {
+		return
+	}
+
+	fix := "wrap it in strategy.Cooperative, unless other clients need it as it is; " +
+		"a running group must offer both for one deploy"
+	if len(cooperative) > 0 {
+		// The group is migrating, and its older members need the eager assignor
+		// as it is.
+		fix = "remove it from Assignors once all members offer " + cooperative[0]
+	}
+	m.log.Warn("an eager assignor turns hand-over off; each rebalance stops all of the member's partitions",
+		"assignor", strings.Join(eager, ","), "fix", fix)
+}
+
+// warnSkippedHandOver logs that the end of Run's context has prevented a
+// hand-over.
+func (m *member) warnSkippedHandOver() {
+	reason := "Run's context ended"
+	fix := "stop the consumer with Close or Shutdown, or pass Run the context that CloseOn returns"
+	if m.cfg.dropIn.saramaAdvice {
+		reason = "the session ended before the member left"
+		fix = "call Close while Consume runs, or set Options.HandOverOnCancel; " +
+			"both need a Rebalance.Timeout longer than Heartbeat.Interval"
+	}
+
+	m.log.Warn("hand-over skipped; the member's partitions are idle until the group rebalances",
+		"reason", reason, "fix", fix)
 }
