@@ -3,9 +3,12 @@ package callbacks
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/offsetstore"
 	"github.com/assignkit/assignkit/internal/partitionlist"
@@ -262,4 +265,95 @@ func (a *Assignment) adopt(starts map[strategy.TopicPartition]Start, reset Reset
 			return
 		}
 	}
+}
+
+// A Start is the position at which reading of a partition begins. The zero
+// Start is the committed offset.
+type Start struct {
+	From   From  // the kind of start
+	Offset int64 // for FromOffset: the offset of the first record, 0 or more
+	// Time is used with FromTimestamp. Reading starts at the first record with
+	// this timestamp or a later one. If there is no such record, reading starts
+	// at the end of the log.
+	Time time.Time
+}
+
+// From is a kind of [Start].
+type From int
+
+// The kinds of start position.
+const (
+	// FromCommitted starts at the group's committed offset. If there is none,
+	// the consumer's configuration decides where to start.
+	FromCommitted From = iota
+	FromEarliest       // the oldest available record
+	FromLatest         // the end of the log
+	FromTimestamp      // the first record at or after Start.Time
+	// FromOffset starts at Start.Offset. If that offset is out of range, the
+	// consumer's configuration decides where to start.
+	FromOffset
+)
+
+func (f From) String() string {
+	names := [...]string{"committed", "earliest", "latest", "timestamp", "offset"}
+	if f < 0 || int(f) >= len(names) {
+		return fmt.Sprintf("From(%d)", int(f))
+	}
+	return names[f]
+}
+
+// Check returns an error if s is invalid, for example if it sets Offset without
+// FromOffset.
+func (s Start) Check() error {
+	switch {
+	case s.From < FromCommitted || s.From > FromOffset:
+		return fmt.Errorf("invalid Start.From value %s", s.From)
+	case s.From != FromOffset && s.Offset != 0:
+		return fmt.Errorf("offset %d is set, but the start is from %s; set From to callbacks.FromOffset",
+			s.Offset, s.From)
+	case s.From != FromTimestamp && !s.Time.IsZero():
+		return fmt.Errorf("a time is set, but the start is from %s; set From to callbacks.FromTimestamp", s.From)
+	case s.Offset < 0:
+		return fmt.Errorf("offset %d is negative; for an end of the log, use FromLatest or FromEarliest", s.Offset)
+	case s.From == FromTimestamp && s.Time.IsZero():
+		return errors.New("the start is from a timestamp, but no time is set")
+	}
+	return nil
+}
+
+// ListOffsets returns the offset that a start stands for in each added
+// partition. The start is [FromEarliest], [FromLatest] or [FromTimestamp]. A time
+// after the last record gives the end of the log. With read-committed isolation,
+// the log ends at its first open transaction.
+//
+// Each call asks the leaders of all added partitions, so make it once, not for
+// each partition. It is safe for concurrent use, and returns when ctx ends. It
+// fails with [ErrEnded] once the callback has returned.
+//
+// If some lookups fail, the map still has the other partitions, and the error
+// joins a [*PartitionError] for each missing one. Do not take a missing offset
+// for 0. The consumer retries for about two seconds if a partition has no
+// leader. It waits at most ten for a leader that has missed an election, or does
+// not respond to the first request. A search for a time may take 30 s, as in
+// tiered storage. The call then takes at most 42 s, and beyond ten at most three
+// quarters of ctx's time. The member's next rebalance waits for OnAssign.
+//
+// A call connects to each leader and sends it one request, or two for a time.
+func (a *Assignment) ListOffsets(ctx context.Context, start Start) (map[strategy.TopicPartition]int64, error) {
+	err := start.Check()
+	switch {
+	case err != nil:
+	case start.From == FromCommitted || start.From == FromOffset:
+		err = fmt.Errorf("the start is from %s; use FromEarliest, FromLatest or FromTimestamp", start.From)
+	case a.isEnded():
+		err = ErrEnded
+	case a.ListOffsetsFunc == nil:
+		err = fmt.Errorf("%w: the Assignment has no ListOffsetsFunc", errors.ErrUnsupported)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("listing offsets: %w", err)
+	}
+
+	added := slices.Collect(Each(a.Added))
+	return a.ListOffsetsFunc(ctx, added, start)
 }

@@ -1,11 +1,15 @@
 package saramagroup
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/IBM/sarama"
 
+	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/consumer/internal/topics"
 	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
@@ -115,4 +119,109 @@ func addrsOf(client sarama.Client) (addrs []string) {
 		addrs = append(addrs, b.Addr())
 	}
 	return addrs
+}
+
+const (
+	// slowRefresh is when Consume warns. Sarama's client waits 30 s for a response.
+	slowRefresh = 10 * time.Second
+	// recoveryInterval is how often a pending refresh checks on the member.
+	recoveryInterval = time.Second
+)
+
+var errRecovered = errors.New("the member has recovered before the refresh")
+
+// refreshMetadata is the client's refresh, but returns when ctx ends or the group
+// is closed. It also returns once the member has shown that brokers and topics
+// are there, as the client may be waiting on a dead connection.
+func (g *group) refreshMetadata(ctx context.Context, topics []string) error {
+	refreshing, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(g.closing, func() { cancel(nil) })()
+	if m := g.member; m != nil && slices.Equal(topics, m.topics) {
+		go m.cancelOnRecovery(refreshing, cancel)
+	}
+	slow := time.AfterFunc(slowRefresh, func() {
+		g.settings.consumer.Logger.Warn("the metadata refresh of Consume is slow; no session begins meanwhile",
+			"group", g.id, "after", slowRefresh)
+	})
+	defer slow.Stop()
+	err := g.client.refresh(refreshing, topics...)
+	if g.closing.Err() != nil {
+		return sarama.ErrClosedConsumerGroup
+	}
+	if errors.Is(context.Cause(refreshing), errRecovered) {
+		return ctx.Err()
+	}
+	return cmp.Or(err, ctx.Err())
+}
+
+func (m *member) cancelOnRecovery(ctx context.Context, cancel context.CancelCauseFunc) {
+	for wait.Sleep(ctx, recoveryInterval) {
+		if m.seesItsTopics() && m.sessions.Outage() == nil {
+			cancel(errRecovered)
+		}
+	}
+}
+
+// shortestBackoff keeps a Consumer.Retry.Backoff of 0 from making a busy loop.
+const shortestBackoff = 250 * time.Millisecond
+
+// watchLeaders reports partitions that stay without a leader, until the member
+// ends. Sarama does not report a routine fetch error, such as a leader change.
+// It backs off, looks the leader up again, and reports an error only if that
+// lookup fails. watchLeaders does the same each time that troubled is
+// signalled.
+func (m *member) watchLeaders(client lookups, backoff time.Duration, troubled wait.Signal, errs *errorChannel) {
+	for {
+		select {
+		case <-troubled:
+		case <-m.ended.Done():
+			return
+		}
+
+		waited := wait.Sleep(m.ended, max(backoff, shortestBackoff))
+		if !waited || client.Closed() {
+			return
+		}
+
+		var failing []strategy.TopicPartition
+		for _, p := range m.consumer.Stats().Partitions {
+			_, byHandler := errors.AsType[*sarama.ConsumerError](p.Err)
+			if byHandler {
+				continue // a handler's error may wrap a Kafka error, but no fetch has failed
+			}
+
+			// Only a partition's first error causes an event, so its current
+			// error is examined here. A routine one also schedules the next
+			// check.
+			errs.observe(consumer.ReadTrouble{Partition: p.Partition, Err: p.Err}, func() {
+				failing = append(failing, p.Partition)
+				troubled.Notify()
+			})
+		}
+
+		for _, topic := range strategy.ByTopic(failing) {
+			m.reportLeaderless(client, topic)
+		}
+	}
+}
+
+func (m *member) reportLeaderless(client lookups, topic strategy.TopicPartitions) {
+	failure := client.refresh(m.ended, topic.Topic)
+	var writable []int32
+	if failure == nil {
+		failure = client.do(m.ended, func() (err error) {
+			writable, err = client.WritablePartitions(topic.Topic)
+			return err
+		})
+	}
+	for _, p := range topic.Partitions {
+		err := failure
+		if err == nil && !slices.Contains(writable, p) {
+			err = sarama.ErrLeaderNotAvailable
+		}
+		if err != nil && m.sessions.InSession() {
+			m.sessions.Report(&sarama.ConsumerError{Topic: topic.Topic, Partition: p, Err: err})
+		}
+	}
 }

@@ -7,6 +7,8 @@ package call
 
 import (
 	"context"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -93,4 +95,74 @@ func Pinned(ctx context.Context, owner any) any {
 		}
 	}
 	return nil
+}
+
+// Doubts holds the first doubt of each kind about a policy. They belong to one
+// preview, because previews may share an assignor.
+type Doubts struct {
+	mu           sync.Mutex
+	kinds, texts []string
+}
+
+// CollectDoubts returns a context whose doubts go into the returned list.
+func CollectDoubts(ctx context.Context) (context.Context, *Doubts) {
+	list := &Doubts{}
+	return With(ctx, func(c *Call) { c.doubts = list }), list
+}
+
+// AddDoubt adds a doubt, unless the list has one of its kind. It returns false
+// if ctx collects no doubts; the caller then logs it.
+func AddDoubt(ctx context.Context, kind, text string) bool {
+	list := From(ctx).doubts
+	if list == nil {
+		return false
+	}
+
+	list.mu.Lock()
+	defer list.mu.Unlock()
+	if !slices.Contains(list.kinds, kind) {
+		list.kinds = append(list.kinds, kind)
+		list.texts = append(list.texts, text)
+	}
+	return true
+}
+
+// About returns the doubts so far, as doubts about the strategy spec.
+func (d *Doubts) About(spec string) (doubts []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, text := range d.texts {
+		doubts = append(doubts, "strategy "+spec+": "+text)
+	}
+	return doubts
+}
+
+// An Excuse says whether an assignor's constraints are all that may keep a
+// partition from a member. Only the checks of strategytest ask.
+type Excuse int32
+
+// The excuses, in ascending order of strength.
+const (
+	// ExcuseNone means that the constraints have to explain it.
+	ExcuseNone Excuse = iota
+	// ExcuseUnknown means that a plugin may have reasons that it does not
+	// state.
+	ExcuseUnknown
+	// ExcuseDeclined means that the function of strategy.Choose returned nil.
+	ExcuseDeclined
+)
+
+// WatchExcuse returns a context for one call of Assign, and a function that
+// returns the strongest excuse that the call has noted.
+func WatchExcuse(ctx context.Context) (context.Context, func() Excuse) {
+	noted := new(atomic.Int32)
+	ctx = With(ctx, func(c *Call) { c.excuse = noted })
+	return ctx, func() Excuse { return Excuse(noted.Load()) }
+}
+
+// NoteExcuse passes an excuse to [WatchExcuse], if ctx comes from it.
+func NoteExcuse(ctx context.Context, excuse Excuse) {
+	if noted := From(ctx).excuse; noted != nil && excuse > Excuse(noted.Load()) {
+		noted.Store(int32(excuse))
+	}
 }

@@ -1,16 +1,18 @@
 package expression
 
-// This file finds code that YAML or a comment has removed from an expression.
-
 import (
+	"errors"
 	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/parser"
 	"github.com/expr-lang/expr/parser/lexer"
 )
+
+// This file finds code that YAML or a comment has removed from an expression.
 
 // Written describes what YAML has removed from an expression.
 type Written struct {
@@ -104,5 +106,56 @@ func (r *reader) checkComment(from, to int, mayDivide bool) {
 	code := brief(comments.ReplaceAllString(lines, ""))
 	if code != "" && r.compiles(before+lines+after) {
 		r.refuse(offset, "YAML joins the lines, so the // comment swallows "+code, "use a | block, or /* ... */")
+	}
+}
+
+// CheckComment returns an error if the YAML comment after an unquoted
+// expression is really the rest of it. A "#" can only stand in brackets or in a
+// string, so such a comment closes what the source leaves open.
+func CheckComment(source, comment string) error {
+	var n nesting
+	for _, r := range source {
+		n.read(r)
+	}
+	if comment == "" || !n.isOpen() {
+		return nil
+	}
+	_, err := parser.Parse(source)
+	if err == nil { // the bracket or quote is in a comment of the expression's own
+		return nil
+	}
+	for _, r := range comment {
+		n.read(r)
+		if !n.isOpen() {
+			return errors.New(`YAML reads " #" as the start of a comment, which cuts the expression short; ` +
+				"quote the whole expression, or put it in a | block")
+		}
+	}
+	return nil
+}
+
+// A nesting tracks the open brackets and the open string of an expression.
+type nesting struct {
+	brackets int
+	quote    rune // 0 outside a string
+	escaped  bool
+}
+
+func (n *nesting) isOpen() bool { return n.brackets > 0 || n.quote != 0 }
+
+func (n *nesting) read(r rune) {
+	switch {
+	case n.escaped:
+		n.escaped = false
+	case r == n.quote:
+		n.quote = 0
+	case n.quote != 0:
+		n.escaped = r == '\\' && n.quote != '`'
+	case strings.ContainsRune("\"'`", r):
+		n.quote = r
+	case strings.ContainsRune("([{", r):
+		n.brackets++
+	case strings.ContainsRune(")]}", r):
+		n.brackets--
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/assignkit/assignkit/internal/expression"
+	"github.com/assignkit/assignkit/strategies/internal/loadplan"
 	"github.com/assignkit/assignkit/strategies/internal/solverinput"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -101,3 +102,83 @@ func (a *Assignor) reads(variable string) bool {
 
 // Inputs reloads the file if it has changed, and calls [Assignor.Inputs].
 func (f *File) Inputs() []string { return f.latest().Inputs() }
+
+// Signals returns the signals that the rules use; see [strategy.SignalUser]. It
+// detects partition.lag, partition.rate, partition.active, member.uptime and
+// group.uptime. It also detects entries of partition.signals and member.signals
+// with literal names. A signal with a computed name is not detected, so it is
+// available only if something else requests it.
+func (a *Assignor) Signals() []string {
+	var names []string
+	if a.config.ByLoad {
+		names = loadplan.Signals()
+	}
+
+	for _, rule := range a.programs() {
+		for _, variable := range []struct{ path, signal string }{
+			{"partition.lag", strategy.SignalLag},
+			{"partition.rate", strategy.SignalRate},
+			{"partition.active", strategy.SignalActive},
+			{"member.uptime", strategy.SignalUptime},
+			{"group.uptime", strategy.SignalUptime},
+		} {
+			if rule.LooksAt(variable.path) {
+				names = append(names, variable.signal)
+			}
+		}
+		names = append(names, rule.Entries("partition.signals")...)
+		names = append(names, rule.Entries("member.signals")...)
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Signals reloads the file if it has changed, and calls [Assignor.Signals].
+func (f *File) Signals() []string { return f.latest().Signals() }
+
+var (
+	_ strategy.SignalUser = (*Assignor)(nil)
+	_ strategy.SignalUser = (*File)(nil)
+)
+
+// missing reports whether a field of an expression variable is unknown, and
+// therefore holds only a default value. Such a field evaluates to nil on the
+// left of the ?? operator and in a comparison with nil.
+func missing(env, variable any, field string) bool {
+	switch v := variable.(type) {
+	case *memberVariables:
+		return v.missing(field)
+	case *partitionVariables:
+		// Every environment embeds base, which has this method.
+		topic := env.(interface{ topicOf(string) *strategy.Topic }).topicOf(v.Topic)
+		return v.missing(field, topic)
+	case *groupVariables:
+		return field == "uptime" && v.Uptime == 0
+	}
+	return false
+}
+
+func (b *base) topicOf(name string) *strategy.Topic { return b.topic(name) }
+
+func (v *memberVariables) missing(field string) bool {
+	return field == "instance" && v.Instance == "" || field == "host" && v.Host == "" ||
+		field == "rack" && v.Rack == "" || field == "uptime" && v.Uptime == 0
+}
+
+func (v *partitionVariables) missing(field string, topic *strategy.Topic) bool {
+	switch field {
+	case "racks":
+		return len(v.Racks) == 0
+	case "leader_rack":
+		return v.LeaderRack == ""
+	case "weight":
+		return len(topic.Weights) == 0
+	case strategy.SignalLag:
+		// The weight stands in for a lag that is not measured.
+		return len(topic.Signals[field]) == 0 && len(topic.Weights) == 0
+	case strategy.SignalRate, strategy.SignalActive:
+		return len(topic.Signals[field]) == 0
+	}
+	return false
+}

@@ -193,3 +193,72 @@ func (a *Assignor) problem(ctx context.Context, t *strategy.Table) (*weighted.Pr
 	p, err := r.problem(r.eligibility, r.capacities, r.weights, r.preferences, r.units, r.limits)
 	return p, r.balance, err
 }
+
+// HostTraits is for this module's own use.
+func (a *Assignor) HostTraits() call.Traits {
+	return call.Traits{
+		KeepsConstraints: true, NamedTopics: a.namedTopics,
+		MarkIntended: func(ctx context.Context, group, unassigned any) error {
+			return a.markIntended(ctx, group.(*strategy.Group), unassigned.([]strategy.Unassigned))
+		},
+	}
+}
+
+// HostTraits is for this module's own use.
+func (f *File) HostTraits() call.Traits {
+	return call.Traits{
+		KeepsConstraints: true, LogTo: f.LogTo, Policy: filePolicy{f},
+		NamedTopics: func() []string { return f.latest().namedTopics() },
+		MarkIntended: func(ctx context.Context, group, unassigned any) error {
+			return call.MarkIntended(ctx, f.rulesFor(ctx), group, unassigned)
+		},
+	}
+}
+
+type filePolicy struct{ *File }
+
+// Pin pins the rules in effect, whatever the file holds later.
+func (p filePolicy) Pin() (version string, signals []string, pin func(context.Context) context.Context) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	rules := p.rules
+	pin = func(ctx context.Context) context.Context { return call.Pin(ctx, p.File, rules.Assignor) }
+	return rules.version, rules.Signals(), pin
+}
+
+var (
+	_ strategy.Balancer = (*Assignor)(nil)
+	_ strategy.Balancer = (*File)(nil)
+)
+
+// Balance returns the values of the rules weight and capacity, or the measured
+// load; see [strategy.Balancer].
+func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (balance strategy.Balance, err error) {
+	switch {
+	case a.config.ByLoad:
+		balance = loadplan.Balance(a.Name(), table)
+	case a.weight != nil || a.capacity != nil:
+		_, balance, err = a.problem(ctx, table)
+	}
+
+	if !slices.ContainsFunc(balance.Weights, func(w float64) bool { return w > 0 }) {
+		balance.Weights = nil // the solver then counts partitions
+	}
+	for m, capacity := range balance.Capacities {
+		balance.Capacities[m] = min(capacity, strategy.MaxWeight)
+	}
+
+	if a.config.PerTopic {
+		balance.Of = strategy.BalancesTopics
+	}
+	balance.Assignor = a.Name()
+	balance.Host = a.config.Host
+	balance.Gradual = a.config.MaxMoves != 0
+	return balance, err
+}
+
+// Balance reloads the file if it has changed, and calls [Assignor.Balance].
+func (f *File) Balance(ctx context.Context, t *strategy.Table) (strategy.Balance, error) {
+	return f.rulesFor(ctx).Balance(ctx, t)
+}

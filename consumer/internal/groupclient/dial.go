@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/transport"
@@ -97,4 +100,118 @@ func addrOf(found *kmsg.FindCoordinatorResponse) string {
 
 func (c *Client) findAt(ctx context.Context, broker *transport.Conn) (*kmsg.FindCoordinatorResponse, error) {
 	return transport.FindCoordinator(ctx, broker, c.cfg.Group, c.cfg.Request)
+}
+
+// An earlyConn is the connection for the first offset fetch. It is opened while
+// the member joins. It closes after idleAfter, because the member may get no
+// partition, and an idle connection may have been dropped silently.
+type earlyConn struct {
+	offer  chan socket // closed once the connection is taken, has failed or is dropped
+	cancel context.CancelFunc
+}
+
+// dialEarly starts to open the connection of [Client.Committed], unless a fetch
+// has done that.
+func (c *Client) dialEarly(node int32) {
+	if c.offsets.needed.Load() {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(c.ended, idleAfter)
+	early := &earlyConn{offer: make(chan socket), cancel: cancel}
+	c.early.Store(early)
+
+	c.running.Go(func() {
+		defer cancel()
+		defer close(early.offer)
+		sock, err := c.dial(ctx, node, c.offsets.timeout)
+		if err != nil {
+			return // the fetch dials again, and reports its failure
+		}
+
+		select {
+		case early.offer <- sock:
+		case <-ctx.Done():
+			sock.Close()
+		}
+	})
+}
+
+// dropEarly closes the early connection, unless a fetch has taken it.
+func (c *Client) dropEarly() {
+	if early := c.early.Load(); early != nil {
+		early.cancel()
+	}
+}
+
+// takeEarly waits for the early connection, if o can use one. The caller holds
+// o.turn.
+func (o *offsetConn) takeEarly(ctx context.Context) {
+	early := o.client.early.Load()
+	if early == nil || o != o.client.offsets || o.needed.Load() {
+		return
+	}
+
+	select {
+	case c, ok := <-early.offer:
+		if ok {
+			o.conn, o.fetched = c, time.Now()
+			o.needed.Store(true)
+		}
+	case <-ctx.Done():
+	}
+}
+
+// The times before the first and each further lookup during a dial.
+const (
+	recheckAfter    = time.Second
+	recheckInterval = 500 * time.Millisecond
+)
+
+// untilFailover returns the context for a dial to the coordinator. It ends once
+// the brokers name another address. Kafka names a vanished host for some
+// seconds, and a dial to that host would use up the session.
+//
+// Once the host has accepted the connection, the address that was tried last no
+// longer counts. A stale broker still names the former coordinator, and would
+// cancel every slow login at the new one. Any other address counts during a
+// dial to the former coordinator, whose host may accept connections and then
+// hang.
+func (c *Client) untilFailover(
+	ctx context.Context, addr string, accepted *atomic.Bool,
+) (_ context.Context, stop func()) {
+	tried := c.tried.Load()
+	former := c.reached.Load() == addr
+	isStale := func(named string) bool { return !former && named == tried && accepted.Load() }
+
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		if next := c.awaitFailover(ctx, addr, isStale); next != "" {
+			c.tried.Store(next)
+			cancel(fmt.Errorf("the coordinator has moved to %s", next))
+		}
+	})
+	return ctx, func() {
+		cancel(nil)
+		watching.Wait()
+	}
+}
+
+// awaitFailover returns the coordinator's address once it differs from addr and
+// is not stale. It returns "" if ctx ends, or if no other broker responds.
+func (c *Client) awaitFailover(ctx context.Context, addr string, isStale func(string) bool) string {
+	asker, release := c.asker(false)
+	defer release()
+	for delay := recheckAfter; wait.Sleep(ctx, delay); delay = recheckInterval {
+		others := slices.DeleteFunc(c.cfg.Brokers.Addrs(), func(a string) bool { return a == addr })
+		found, err := conn.Hedge(ctx, asker, others, c.findAt)
+		if err != nil {
+			return ""
+		}
+		if found.ErrorCode == 0 && addrOf(found) != addr && !isStale(addrOf(found)) {
+			return addrOf(found)
+		}
+	}
+	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/assignkit/assignkit/internal/group/deploy"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/strategy"
@@ -125,4 +126,26 @@ func addPeers(join *protocol.Join, a *strategy.Assignment, hints map[string]prot
 			hints[id] = u
 		}
 	}
+}
+
+// Deploy describes each member that waits in a rolling deploy or has a partner,
+// by member id.
+func (p *Plan) Deploy() map[string]string {
+	if len(p.Decision.Roles) == 0 {
+		return nil
+	}
+	texts := make(map[string]string, len(p.Decision.Roles))
+	for id, role := range p.Decision.Roles {
+		texts[id] = role.String()
+	}
+	return texts
+}
+
+// Roles is like Deploy, for traces and explanations.
+func (p *Plan) Roles() deploy.Roles {
+	roles := deploy.Roles{}
+	for id, role := range p.Decision.Roles {
+		roles.Add(id, deploy.RoleOf(role))
+	}
+	return roles
 }

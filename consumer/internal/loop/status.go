@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer/internal/commit"
 	"github.com/assignkit/assignkit/consumer/internal/partition"
+	"github.com/assignkit/assignkit/consumer/internal/wait"
 	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
@@ -211,4 +213,89 @@ func (l *Loop) Problems() (errs []error) {
 		return errors.Is(err, commit.ErrPending) && h.state != membership.Stable ||
 			errors.Is(err, errEndlessRebalance) && h.unavailable
 	})...)
+}
+
+// WatchNetwork cuts a shutdown short if its hand-over has outlived the network,
+// as behind a sidecar that exits first. That is assumed once probe, which must
+// try all brokers, has failed for the given time.
+func (l *Loop) WatchNetwork(ctx context.Context, patience time.Duration, probe func(context.Context) error) {
+	select {
+	case <-l.opts.Shutdown.Begun:
+	case <-ctx.Done():
+	}
+
+	reachedAt := time.Now()
+	for wait.Sleep(ctx, time.Second) {
+		var err error
+		if status := l.Status(); status.State == membership.Leaving && status.Coordinator < 0 {
+			probing, cancel := context.WithTimeout(ctx, patience)
+			err = probe(probing)
+			cancel()
+		}
+		switch {
+		case err == nil:
+			reachedAt = time.Now()
+		case time.Since(reachedAt) >= patience && ctx.Err() == nil:
+			l.Post(func() { l.cutOff(err) })
+			return
+		}
+	}
+}
+
+func (l *Loop) cutOff(cause error) {
+	out := l.try(membership.CutOff{})
+	if out.CutOff {
+		l.opts.Log.Error("all brokers became unreachable during the hand-over; stopping without a last commit. "+
+			"A proxy or sidecar must outlive the consumer", "error", cause)
+	}
+}
+
+const (
+	// refusalPatience is how long refusals may last without a warning. A
+	// coordinator that moves or loads causes a few.
+	refusalPatience = 5 * time.Second
+	refusalReminder = 30 * time.Second
+)
+
+// refusals is a series of errors that has kept the member from joining.
+type refusals struct{ since, warnAt time.Time }
+
+// trackRefusals warns now and then while the member retries errors on its way
+// into the group.
+func (l *Loop) trackRefusals(in membership.Input) {
+	r := &l.refusals
+	reply, _ := in.(membership.Replied)
+	request, code := refusalOf(reply.Body)
+	switch state := l.Status().State; {
+	case state == membership.Stable, state == membership.Leaving:
+		*r = refusals{}
+	case code == wire.None:
+	case r.since.IsZero():
+		*r = refusals{since: time.Now(), warnAt: time.Now().Add(refusalPatience)}
+	case !time.Now().Before(r.warnAt):
+		r.warnAt = time.Now().Add(refusalReminder)
+		l.opts.Log.Warn("joining the group failed; retrying",
+			"request", request, "error", sarama.KError(code), "for", time.Since(r.since).Round(time.Second))
+	}
+}
+
+// refusalOf returns a response's error, unless that is a step of a rebalance.
+func refusalOf(reply wire.Reply) (request string, code wire.Code) {
+	switch r := reply.(type) {
+	case wire.FindCoordinatorReply:
+		return "FindCoordinator", r.Code
+	case wire.JoinReply:
+		if r.Code != wire.MemberIDRequired {
+			return "JoinGroup", r.Code
+		}
+	case wire.SyncReply:
+		if r.Code != wire.RebalanceInProgress {
+			return "SyncGroup", r.Code
+		}
+	case wire.ConsumerHeartbeatReply:
+		if r.Code.Kind() == wire.Transient || r.Code.Kind() == wire.Moved { // the machine reports the others
+			return "ConsumerGroupHeartbeat", r.Code
+		}
+	}
+	return "", wire.None
 }

@@ -1,6 +1,9 @@
 package meter
 
-import "math"
+import (
+	"math"
+	"time"
+)
 
 // A ratio is an amount per unit, such as seconds per record.
 type ratio struct{ amount, units float64 }
@@ -37,3 +40,98 @@ func (p *peak) add(dt, value float64) {
 }
 
 func (p *peak) value() float64 { return max(p.older, p.newer) }
+
+// A batchFit is a linear regression of a call's time on its number of records.
+// A handler with a fixed cost per call always looks busy, because under low
+// load it just gets more, smaller batches. Only the cost per record shows its
+// spare capacity.
+type batchFit struct{ calls, n, t, nn, nt float64 }
+
+// batchMemory is the regression's window, in calls.
+const batchMemory = 200
+
+func (f *batchFit) add(records int, took time.Duration) {
+	const keep = 1 - 1.0/batchMemory
+	if records > 0 {
+		n, t := float64(records), took.Seconds()
+		*f = batchFit{f.calls*keep + 1, f.n*keep + n, f.t*keep + t, f.nn*keep + n*n, f.nt*keep + n*t}
+	}
+}
+
+// fade forgets old calls even if there are few new ones.
+func (f *batchFit) fade(dt float64) {
+	keep := fade(dt, fadeTime)
+	*f = batchFit{f.calls * keep, f.n * keep, f.t * keep, f.nn * keep, f.nt * keep}
+}
+
+// needed returns the fraction of the measured time that the same records would
+// take in full batches. The parameter waiting is the records that wait now.
+func (f *batchFit) needed(maxBatch int, waiting float64) float64 {
+	if f.calls < 15 || f.t == 0 {
+		return 1
+	}
+	size := f.n / f.calls
+	if waiting > 3*size { // larger batches have not caught up, so they are no cheaper
+		return 1
+	}
+
+	variance := f.nn/f.calls - size*size
+	if variance < 0.1 {
+		return 1
+	}
+
+	perRecord := (f.nt/f.calls - size*f.t/f.calls) / variance
+	variable := min(1, max(0, perRecord*f.n/f.t))
+	if variable > 0.75 { // the fixed cost per call is so small that it may be noise
+		return 1
+	}
+	return variable + (1-variable)*min(1, size/float64(maxBatch))
+}
+
+const (
+	// shortestWindow is the window for smooth traffic, in seconds.
+	shortestWindow = 8
+	// windowPerBurst is the window for each second of the burst. A member at 93
+	// % still clears its burst in that time.
+	windowPerBurst = 15
+	// caughtUp is the backlog, in seconds, that counts as none.
+	caughtUp = 0.25
+)
+
+// A burst is the largest backlog that a member has recently cleared without
+// help, in seconds.
+type burst struct {
+	cleared float64 // how far the backlog is below its latest high
+	helped  bool    // the assignment has changed since the member last caught up
+	peak    peak
+}
+
+// update follows the member's backlog. A call in flight shrinks the backlog as
+// it runs. So a batch is no sudden fall, and a stall counts as a burst before
+// it has ended.
+func (b *burst) update(dt float64, accounts []*Account, slots float64) {
+	var fall, waiting, spent float64
+	for _, a := range accounts {
+		cost := a.cost.value() // the same for both counts, so that a change of cost is no fall
+		fall += (a.before.waiting-a.last.waiting)*cost + a.last.spent - a.before.spent
+		waiting += a.last.waiting * cost
+		spent += a.last.spent
+	}
+
+	b.cleared = max(0, b.cleared+fall/slots)
+	if b.helped {
+		b.cleared = 0
+	}
+
+	b.peak.add(dt, b.cleared)
+	if max(waiting, spent) < caughtUp*slots {
+		b.cleared = 0
+		b.helped = false
+	}
+}
+
+// window returns how many updates an average covers at least, and for how many
+// records must wait to be a backlog.
+func (b *burst) window() int {
+	return int(max(shortestWindow, min(memory, windowPerBurst*b.peak.value())))
+}

@@ -1,6 +1,9 @@
 package meter
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // tie is the interval within which two calls count as starting simultaneously,
 // because scheduling decides their order.
@@ -225,4 +228,22 @@ func (m *Meter) setServes(slots int, now time.Duration) {
 	m.serving = 0
 	m.waiting = m.head.next
 	m.serve(now)
+}
+
+// A Call times one handler call, for partitions whose calls run concurrently.
+type Call struct{ span Span }
+
+var calls = sync.Pool{New: func() any { return new(Call) }}
+
+// BeginCall starts a call on the account's partition.
+func (a *Account) BeginCall() *Call {
+	c := calls.Get().(*Call)
+	a.Begin(&c.span)
+	return c
+}
+
+// End ends the call, which must not be used again.
+func (c *Call) End(records int) {
+	c.span.account.meter.End(&c.span, records)
+	calls.Put(c)
 }

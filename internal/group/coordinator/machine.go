@@ -5,10 +5,139 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// Config holds a coordinator's settings. The zero value is valid.
+type Config struct {
+	// Node is part of each member id, which keeps ids unique across brokers. A
+	// single broker may leave it empty.
+	Node string
+	// SessionMin and SessionMax bound the session timeouts that members may
+	// request. They default to 6 s and 30 min.
+	SessionMin, SessionMax time.Duration
+	// InitialDelay is how long the first rebalance of an empty group waits for
+	// more members (group.initial.rebalance.delay.ms). 0 means no delay.
+	InitialDelay time.Duration
+	// MaxSize is the maximum number of members in a group; 0 means no limit.
+	MaxSize int
+	// AskRestartedLeader makes a stable group ask its restarted static leader
+	// for an assignment and ignore the result, as Redpanda does.
+	AskRestartedLeader bool
+	// KeepsTimeouts makes a member's first session and rebalance timeouts
+	// final, as before Kafka 3.3.2.
+	KeepsTimeouts bool
+}
+
+func (c *Config) setDefaults() {
+	if c.SessionMin == 0 {
+		c.SessionMin = 6 * time.Second
+	}
+	if c.SessionMax == 0 {
+		c.SessionMax = 30 * time.Minute
+	}
+}
+
+// A Phase indicates whether the machine is the active coordinator.
+type Phase uint8
+
+// The phases of a machine.
+const (
+	Down       Phase = iota // another broker is the coordinator
+	CatchingUp              // reading the log
+	Ready                   // serving
+)
+
+func (p Phase) String() string { return [...]string{"down", "catching up", "ready"}[p] }
+
+// A State is the state of one group.
+type State uint8
+
+// The states of a group. Kafka's Dead state is not needed, because a deleted
+// group is forgotten at once.
+const (
+	Empty      State = iota // the group has no members, but may have committed offsets
+	Preparing               // waiting until all members have joined or the rebalance times out
+	Completing              // JoinGroup responses were sent; waiting for the leader's assignment
+	Stable                  // every member has its assignment or can fetch it
+)
+
+func (s State) String() string {
+	if int(s) < len(stateNames) {
+		return stateNames[s]
+	}
+	return fmt.Sprintf("state %d", uint8(s))
+}
+
+var stateNames = [...]string{"empty", "preparing", "completing", "stable"}
+
+// Time is monotonic time since an origin that the event loop chooses.
+type Time = time.Duration
+
+// An Input is an event for [Machine.Step]. All input types follow.
+type Input interface{ input() }
+
+// Received is a client's request. The event loop chooses a unique, nonzero ID,
+// which the reply repeats.
+type Received struct {
+	ID      uint64
+	Request wire.Request
+}
+
+// Elected makes the machine the coordinator. Epoch must exceed that of all
+// earlier coordinators. Requests get [wire.CoordinatorLoading] until the
+// [Replayed] input arrives.
+type Elected struct{ Epoch int }
+
+// Replayed delivers all records of the group log, oldest first.
+type Replayed struct{ Records []Record }
+
+// Resigned reports that another broker is the coordinator. Pending requests get
+// [wire.NotCoordinator].
+type Resigned struct{}
+
+// Metadata sets each topic's partition count. The machine deletes the offsets
+// of partitions that do not exist, and rejects their commits. Before the first
+// Metadata, it accepts every partition.
+type Metadata struct{ Partitions map[string]int32 }
+
+// Delete removes a group and its offsets, unless it has members.
+type Delete struct{ Group string }
+
+// Tick is the input to use when only the time has changed.
+type Tick struct{}
+
+func (Received) input() {}
+func (Elected) input()  {}
+func (Replayed) input() {}
+func (Resigned) input() {}
+func (Metadata) input() {}
+func (Delete) input()   {}
+func (Tick) input()     {}
+
+// Never is a time that is never reached.
+const Never Time = 1<<63 - 1
+
+// An Output lists the actions of one step. Apply them in field order.
+type Output struct {
+	// Append must be written durably to the log before any reply is sent.
+	Append []Record
+	// Replies holds responses to this step's request or to earlier requests.
+	// Each request gets at most one response. A JoinGroup or SyncGroup request
+	// that a newer request has replaced gets no response.
+	Replies []Reply
+	// Wake is the time at which to call Step if no input arrives, or [Never].
+	Wake Time
+}
+
+// A Reply answers the request that was received with this ID.
+type Reply struct {
+	ID   uint64
+	Body wire.Reply
+}
 
 // A Machine coordinates the groups of one log. It is not safe for concurrent
 // use.

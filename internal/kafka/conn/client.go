@@ -1,6 +1,11 @@
 package conn
 
-import "github.com/IBM/sarama"
+import (
+	"sync"
+
+	"github.com/IBM/sarama"
+	"github.com/rcrowley/go-metrics"
+)
 
 // NewClient is like [sarama.NewClient], but it never changes conf, and the
 // client negotiates request versions with every kind of broker.
@@ -37,4 +42,31 @@ func VersionHint(version sarama.KafkaVersion) string {
 		return ""
 	}
 	return " (for Azure Event Hubs, Sarama's constructors write 1.0.0 into the configuration that they are given)"
+}
+
+// A Registry keeps Sarama's metrics registered until Release is called. Without
+// this wrapper, closing one sarama.Broker would unregister metrics that all
+// connections share.
+type Registry struct {
+	metrics.Registry
+	names sync.Map
+}
+
+// GetOrRegister returns or registers a metric, and records its name for
+// [Registry.Release].
+func (r *Registry) GetOrRegister(name string, metric any) any {
+	if _, known := r.names.Load(name); !known {
+		r.names.Store(name, true)
+	}
+	return r.Registry.GetOrRegister(name, metric)
+}
+
+// Unregister does nothing. Only Release unregisters metrics.
+func (r *Registry) Unregister(string) {}
+
+// Release unregisters all metrics that were registered through r.
+func (r *Registry) Release() {
+	for name := range r.names.Range {
+		r.Registry.Unregister(name.(string))
+	}
 }

@@ -286,3 +286,18 @@ func (c *Cluster) send(topic string, partition int32, records []*sarama.Record) 
 
 // epoch is the base timestamp of the sample records.
 var epoch = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// Wait polls until condition is true. It returns a context error if ctx ends or
+// a minute passes first.
+func Wait(ctx context.Context, condition func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	for !condition() {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(5 * time.Millisecond):
+		}
+	}
+	return nil
+}

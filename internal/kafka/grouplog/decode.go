@@ -5,11 +5,72 @@ import (
 	"errors"
 	"fmt"
 	"time"
+	"unicode/utf8"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// A Kind is a record's type, which Kafka stores as the version of its key.
+type Kind int16
+
+// Record types for offset commits and classic groups. This package decodes
+// their values.
+const (
+	LegacyCommit Kind = 0 // like Commit, but written by Kafka 0.8.2
+	Commit       Kind = 1 // the offset of one partition
+	Group        Kind = 2 // a classic group: a generation with its members
+)
+
+// The kinds of the consumer protocol (KIP-848), whose values are also decoded.
+// For all other kinds, only the group name is decoded.
+const (
+	ConsumerGroup             Kind = 3
+	ConsumerPartitions        Kind = 4
+	ConsumerMember            Kind = 5
+	ConsumerTarget            Kind = 6
+	ConsumerTargetMember      Kind = 7
+	ConsumerCurrentAssignment Kind = 8
+)
+
+// kinds holds Kafka's name for each record type. The key of every listed type
+// begins with the group name.
+var kinds = map[Kind]string{
+	LegacyCommit:              "LegacyOffsetCommit",
+	Commit:                    "OffsetCommit",
+	Group:                     "GroupMetadata",
+	ConsumerGroup:             "ConsumerGroupMetadata",
+	ConsumerPartitions:        "ConsumerGroupPartitionMetadata",
+	ConsumerMember:            "ConsumerGroupMemberMetadata",
+	ConsumerTarget:            "ConsumerGroupTargetAssignmentMetadata",
+	ConsumerTargetMember:      "ConsumerGroupTargetAssignmentMember",
+	ConsumerCurrentAssignment: "ConsumerGroupCurrentMemberAssignment",
+	9:                         "ShareGroupPartitionMetadata",
+	10:                        "ShareGroupMemberMetadata",
+	11:                        "ShareGroupMetadata",
+	12:                        "ShareGroupTargetAssignmentMetadata",
+	13:                        "ShareGroupTargetAssignmentMember",
+	14:                        "ShareGroupCurrentMemberAssignment",
+	15:                        "ShareGroupStatePartitionMetadata",
+	16:                        "ConsumerGroupRegularExpression",
+	17:                        "StreamsGroupMetadata",
+	18:                        "StreamsGroupPartitionMetadata",
+	19:                        "StreamsGroupMemberMetadata",
+	20:                        "StreamsGroupTargetAssignmentMetadata",
+	21:                        "StreamsGroupTargetAssignmentMember",
+	22:                        "StreamsGroupCurrentMemberAssignment",
+	23:                        "StreamsGroupTopology",
+}
+
+// String returns Kafka's name for the kind, or a text such as "unknown (24)".
+func (k Kind) String() string {
+	if name, ok := kinds[k]; ok {
+		return name
+	}
+	return fmt.Sprintf("unknown (%d)", int16(k))
+}
 
 // Errors for records that cannot be decoded.
 var (
@@ -179,3 +240,53 @@ func orEmpty(s *string) string {
 }
 
 func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
+
+// flexible reads Kafka's flexible format (KIP-482). It adds tagged fields and
+// stricter checks to [kbin.Reader], whose reads return zero after an error.
+type flexible struct{ kbin.Reader }
+
+// fail makes Ok false, as any read of an impossible length does.
+func (f *flexible) fail() { f.Span(-1) }
+
+// text reads a string; a null is "".
+func (f *flexible) text() string {
+	b := f.CompactNullableBytes()
+	if !utf8.Valid(b) {
+		f.fail()
+	}
+	return string(b)
+}
+
+// count reads the length of an array whose elements take at least size bytes
+// each. It thereby limits what a damaged record can allocate.
+func (f *flexible) count(size int) int {
+	n := int(f.Uvarint()) - 1
+	if n > len(f.Src)/size {
+		f.fail()
+		return 0
+	}
+	return max(n, 0)
+}
+
+func (f *flexible) texts() []string {
+	list := make([]string, f.count(1))
+	for i := range list {
+		list[i] = f.text()
+	}
+	return list
+}
+
+// tags reads tagged fields, and passes every tag and its body to the callback,
+// which may be nil.
+func (f *flexible) tags(each func(tag uint32, body *flexible)) {
+	for n := f.Uvarint(); n > 0 && f.Ok(); n-- {
+		tag := f.Uvarint()
+		body := &flexible{kbin.Reader{Src: f.Span(int(f.Uvarint()))}}
+		if each != nil {
+			each(tag, body)
+		}
+		if !body.Ok() {
+			f.fail()
+		}
+	}
+}

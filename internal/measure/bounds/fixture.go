@@ -13,6 +13,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/assignkit/assignkit/callbacks"
+	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/consumer/sentinel"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
 	"github.com/assignkit/assignkit/internal/kafka/grouplog"
 	"github.com/assignkit/assignkit/strategy"
@@ -92,3 +95,29 @@ func (f *fixture) broker(ctx context.Context) (string, error) {
 
 // topicID needs the cluster that [fixture.broker] starts.
 func (f *fixture) topicID(name string) []byte { return f.cluster.Fake().TopicInfo(name).TopicID[:] }
+
+// crashed is the exit code of [crashingMember].
+const crashed = 9
+
+// crashingMember is the program for "assignctl run". It takes the address of a
+// broker and a list of TOPIC=N. It joins a group, and exits without LeaveGroup
+// as soon as it has its partitions.
+func crashingMember(args []string) error {
+	var topics []string
+	for item := range strings.SplitSeq(args[1], ",") {
+		name, _, _ := strings.Cut(item, "=")
+		topics = append(topics, name)
+	}
+
+	c, err := consumer.New(consumer.Config{
+		Brokers: args[:1], Group: "crashing", Topics: topics, Sentinel: &sentinel.Sentinel{},
+		Callbacks: callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
+			os.Exit(crashed)
+			return nil
+		}},
+	})
+	if err != nil {
+		return err
+	}
+	return c.Run(context.Background(), func(context.Context, *consumer.Message) error { return nil })
+}

@@ -7,12 +7,12 @@ import (
 	"net"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
-	"go.uber.org/goleak"
-
 	"github.com/IBM/sarama"
+	"go.uber.org/goleak"
 
 	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
@@ -180,3 +180,51 @@ func Nobody(t testing.TB) string {
 	t.Cleanup(func() { _ = c.Close() })
 	return c.LocalAddr().String()
 }
+
+// Transact writes records to partition 0 of a topic, in a transaction that it
+// leaves open. The returned producer is closed when the test ends.
+func Transact(t testing.TB, addrs []string, conf *sarama.Config, id, topic string, records int) sarama.AsyncProducer {
+	t.Helper()
+	own := *conf
+	own.Producer.Partitioner, own.Producer.Return.Successes = sarama.NewManualPartitioner, true
+	own.Producer.Transaction.ID, own.Producer.Idempotent = id, true
+	own.Producer.RequiredAcks, own.Net.MaxOpenRequests = sarama.WaitForAll, 1
+	producer, err := sarama.NewAsyncProducer(addrs, &own)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = producer.Close() })
+	if err := producer.BeginTxn(); err != nil {
+		t.Fatal(err)
+	}
+	for range records {
+		producer.Input() <- &sarama.ProducerMessage{Topic: topic, Value: sarama.StringEncoder("v")}
+		select {
+		case <-producer.Successes():
+		case err := <-producer.Errors():
+			t.Fatal(err)
+		}
+	}
+	return producer
+}
+
+// SettleProducers lets Sarama's producers come to rest before a transaction ends.
+// Sarama then holds a mutex until the broker responds. A goroutine that is still
+// handling the last Produce response would wait for it, and stop virtual time.
+// [Main] calls it.
+func SettleProducers() { sarama.DebugLogger = settlingLogger{sarama.DebugLogger} }
+
+type settlingLogger struct{ sarama.StdLogger }
+
+func (settlingLogger) Printf(format string, _ ...any) {
+	if strings.Contains(format, "committing transaction") || strings.Contains(format, "aborting transaction") {
+		time.Sleep(time.Nanosecond)
+	}
+}
+
+// TB wraps a test for consumertest.NewCluster. If the test runs on virtual
+// time, that cluster then uses the in-memory network.
+type TB struct{ testing.TB }
+
+// ClusterOptions returns the options that select the test's network.
+func (t TB) ClusterOptions() embedded.Options { return OnNetwork(t.TB, embedded.Options{}) }

@@ -176,3 +176,114 @@ func (p *plan) shed(from int32, limit float64, why cause) bool {
 func (p *plan) largerFirst(a, b int32) int {
 	return cmp.Or(cmp.Compare(p.demand[b], p.demand[a]), cmp.Compare(a, b))
 }
+
+// exchange reduces the load of a member whose partitions are so large that no
+// single move helps. It moves the member's second largest partition to another
+// member, which gives up other partitions to make room. These moves are
+// reverted unless the highest load clearly falls.
+func (p *plan) exchange(from int32) bool {
+	if len(p.owned[from]) < 2 || p.load[from] <= overloaded {
+		return false
+	}
+
+	slices.SortFunc(p.owned[from], p.largerFirst)
+	partition := p.owned[from][1]
+	to := p.roomiest(partition)
+	if to < 0 || p.isQuiet(partition) {
+		return false
+	}
+
+	// Save what is needed to revert the moves.
+	oldLoad := p.load[from]
+	oldOwner := slices.Clone(p.owner)
+	oldCauses := slices.Clone(p.causes)
+	oldIntake := slices.Clone(p.intake)
+	affected := append(slices.Clone(p.owned[to]), partition)
+
+	p.move(partition, to, causeOverload)
+	for more := true; more; {
+		more = p.shed(to, overloaded, causeMakeRoom)
+	}
+	stillHigh := func(j int32) bool { return p.load[p.owner[j]]*clearGain >= oldLoad }
+	if !slices.ContainsFunc(affected, stillHigh) {
+		return true
+	}
+
+	for _, j := range affected {
+		if p.owner[j] != oldOwner[j] {
+			p.move(j, oldOwner[j], oldCauses[j])
+		}
+	}
+	// Moving back adds to the intake too, so restore that last.
+	p.intake = oldIntake
+	return false
+}
+
+// roomiest returns the member that would have the lowest load with only its
+// largest partition and the given one. It returns -1 if none would be below the
+// present owner's load.
+func (p *plan) roomiest(partition int32) int32 {
+	best := int32(-1)
+	lowest := p.load[p.owner[partition]]
+	for _, member := range p.unit[partition].Members {
+		if len(p.owned[member]) == 0 || !p.mayTake(partition, member) {
+			continue
+		}
+		largest := slices.MinFunc(p.owned[member], p.largerFirst)
+		load := p.share(largest, member) + p.share(partition, member)
+		if load < lowest {
+			best = member
+			lowest = load
+		}
+	}
+	return best
+}
+
+// giveBack evens out the partition counts that earlier moves have left uneven,
+// if that also evens out the load. Shedding alone would leave a member near its
+// limit for good, because its backlog swings and now and then clears by chance.
+func (p *plan) giveBack(ctx context.Context) {
+	for _, from := range p.active {
+		for ctx.Err() == nil && p.isCrowded(from) {
+			i, to := p.bestToGiveBack(from)
+			if i < 0 {
+				break
+			}
+			to = p.preferLocal(i, to, func(m int32) bool { return p.mayTake(i, m) && p.hasFewer(m, i) })
+			p.move(i, to, causeCrowded)
+		}
+	}
+}
+
+// isCrowded reports whether member m is near its limit, and has recently
+// kept records waiting.
+func (p *plan) isCrowded(m int32) bool { return p.load[m] > overloaded && p.Members[m].Burst > 0 }
+
+// hasFewer reports whether member m, with partition i, would have no more
+// partitions than its owner without it.
+func (p *plan) hasFewer(m, i int32) bool {
+	from := p.owner[i]
+	return p.perCapacity(m, int(p.count[m]+p.size(i))) <= p.perCapacity(from, int(p.count[from]-p.size(i)))
+}
+
+// bestToGiveBack returns the move to a member with fewer partitions that leaves
+// the higher of the two loads lowest. The partition is -1 if there is none.
+func (p *plan) bestToGiveBack(from int32) (best, to int32) {
+	best, to = -1, -1
+	peak := p.load[from] * (1 - rounding)
+	for _, partition := range p.owned[from] {
+		if p.isQuiet(partition) || p.causes[partition] != causeNone {
+			continue
+		}
+
+		hasFewer := func(m int32) bool { return p.hasFewer(m, partition) }
+		member, toLoad := p.lightest(partition, min(peak, comfortable), hasFewer)
+		after := max(toLoad, p.load[from]-p.share(partition, from))
+		if member >= 0 && after < peak {
+			best = partition
+			to = member
+			peak = after
+		}
+	}
+	return best, to
+}

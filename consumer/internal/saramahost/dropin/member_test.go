@@ -2,6 +2,7 @@ package dropin
 
 import (
 	"context"
+	"testing"
 	"time"
 
 	"github.com/IBM/sarama"
@@ -118,4 +119,27 @@ func (h journalHandler) ConsumeClaim(s sarama.ConsumerGroupSession, c sarama.Con
 func (h journalHandler) Cleanup(s sarama.ConsumerGroupSession) error {
 	h.Notef("cleanup %v", s.Claims()[parttest.Topic])
 	return nil
+}
+
+func TestOnlyALiveCooperativeSessionFollowsTheGeneration(t *testing.T) {
+	for eager, want := range map[bool]int32{true: 1, false: 2} {
+		withMember(t, func(r *parttest.Rig, m *testMember) {
+			m.Eager = eager
+			sessions := &Sessions{member: m.Member, id: Identity{MemberID: "member", Generation: 1}}
+			s := sessions.newSessionLocked(r.T.Context(), nil, nil)
+
+			m.Generation = strategy.NoGeneration
+			r.Equal(s.GenerationID(), 1)
+
+			m.Generation = 2
+			r.Equal(s.ended(), false)
+			s.end(sarama.ErrRebalanceInProgress)
+			m.Generation = 3
+
+			r.Equal(s.GenerationID(), want)
+			r.Equal(s.MemberID(), "member")
+			r.Equal(s.ended(), true)
+			r.Is(context.Cause(s.Context()), sarama.ErrRebalanceInProgress)
+		})
+	}
 }
