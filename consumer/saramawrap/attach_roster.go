@@ -12,11 +12,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A receipt is an assignment that a member of an attachment has got. Its
-// partitions are sorted.
+// A receipt records an assignment that a member of an attachment has received.
+// Its partitions are sorted. Member is empty until Setup or this process's plan
+// reveals it.
 type receipt struct {
 	protocol.Sibling
-	strategy string
+	strategy string // the name of the strategy that the group has chosen
 	userData []byte
 	follows  bool // another process has run the assignor, as far as this one knows
 }
@@ -26,9 +27,9 @@ func newReceipt(name string, a *sarama.ConsumerGroupMemberAssignment, generation
 	return receipt{Sibling: sibling, strategy: name, userData: a.UserData}
 }
 
-// is reports whether these claims are the receipt's. A partition has one owner
-// in a generation, so the first one decides.
-func (r *receipt) is(generation int32, claims map[string][]int32) bool {
+// matches reports whether these claims are the receipt's. A partition has one
+// owner in a generation, so the first one decides.
+func (r *receipt) matches(generation int32, claims map[string][]int32) bool {
 	if r.Generation != generation || len(r.Partitions) == 0 {
 		return false
 	}
@@ -43,18 +44,19 @@ func (r *receipt) topics() (names []string) {
 	return names
 }
 
-// A roster follows the members of an attachment. Sarama names no member when it
-// calls a strategy, so the roster tells them apart by their topics. The zero
-// value is ready to use. It is safe for concurrent use.
+// A roster follows the assignments of an attachment's members, and what they
+// know of the group. Sarama names no member when it calls a strategy, so the
+// roster tells them apart by their topics. The zero value is ready to use. It
+// is safe for concurrent use.
 type roster struct {
-	mu         sync.Mutex
-	receipts   []receipt // those with partitions, oldest first
-	generation int32     // of the latest assignment
-	assigned   int       // counts the assignments
-	unsure     bool      // the only assignment so far is a follower's
-	ending     bool      // the generation is ending, or is meant to
-	requested  bool      // an assignor waits for a join with new user data
-	asking     bool      // joins have served such a request since the last assignment
+	mu          sync.Mutex
+	receipts    []receipt // those with partitions, oldest first
+	generation  int32     // of the latest assignment
+	assigned    int       // counts the assignments, so a join can tell if one came since the last
+	mayLead     bool      // the only assignment so far is a follower's, which a restarted static leader also gets
+	rebalancing bool      // a rebalance is announced or requested, so no join may be repeated
+	requested   bool      // no join has served the request yet; implies rebalancing
+	asking      bool      // joins have served such a request since the last assignment
 }
 
 // noteAssignment adds a receipt in place of the earlier ones for its topics.
@@ -62,10 +64,13 @@ func (r *roster) noteAssignment(got receipt) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.assigned++
-	r.unsure = r.assigned == 1 && got.follows
+	r.mayLead = r.assigned == 1 && got.follows
+
+	// The rebalance is over. A request that none of its joins has served still
+	// needs another.
 	if got.Generation != r.generation {
 		r.generation = got.Generation
-		r.ending = r.requested
+		r.rebalancing = r.requested
 		r.asking = false
 	}
 	if len(got.Partitions) == 0 {
@@ -73,9 +78,11 @@ func (r *roster) noteAssignment(got receipt) {
 	}
 
 	claims := partitionlist.ToMap(got.Partitions)
-	if slices.ContainsFunc(r.receipts, func(old receipt) bool { return old.is(got.Generation, claims) }) {
+	if slices.ContainsFunc(r.receipts, func(old receipt) bool { return old.matches(got.Generation, claims) }) {
 		return // a follower has joined the same generation again
 	}
+
+	// Receipts of the same generation belong to other members, and stay.
 	r.receipts = slices.DeleteFunc(r.receipts, func(old receipt) bool {
 		shared := slices.ContainsFunc(old.topics(), func(topic string) bool { return claims[topic] != nil })
 		return shared && old.Generation != got.Generation
@@ -83,19 +90,19 @@ func (r *roster) noteAssignment(got receipt) {
 	r.receipts = append(r.receipts, got)
 }
 
-// noteMember adds the member id to a receipt.
+// noteMember adds the member ID to the receipt for a session's claims.
 func (r *roster) noteMember(id string, generation int32, claims map[string][]int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := range r.receipts {
-		if r.receipts[i].is(generation, claims) {
+		if r.receipts[i].matches(generation, claims) {
 			r.receipts[i].Member = id
 		}
 	}
 }
 
-// last returns the newest receipts that a member with these topics may have
-// got through a strategy. Their order does not depend on that of their arrival.
+// last returns the newest receipts that a member with these topics may have got
+// through the named strategy. They all have one generation.
 func (r *roster) last(name string, topics []string) (list []receipt) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -103,6 +110,9 @@ func (r *roster) last(name string, topics []string) (list []receipt) {
 	var newest *receipt
 	for i := range slices.Backward(r.receipts) {
 		got := &r.receipts[i]
+
+		// A receipt with another topic belongs to a member with another
+		// subscription.
 		if slices.ContainsFunc(got.topics(), func(topic string) bool { return !slices.Contains(topics, topic) }) {
 			continue
 		}
@@ -112,6 +122,8 @@ func (r *roster) last(name string, topics []string) (list []receipt) {
 		}
 	}
 
+	// The order of arrival varies, and must not change the user data, as that
+	// would cause a rebalance.
 	first := func(got receipt) strategy.TopicPartition {
 		return strategy.TopicPartition{Topic: got.Partitions[0].Topic, Partition: got.Partitions[0].Partitions[0]}
 	}
@@ -119,11 +131,12 @@ func (r *roster) last(name string, topics []string) (list []receipt) {
 	return list
 }
 
-// noteRebalance notes that the coordinator has announced a generation's end.
+// noteRebalance notes that the coordinator has announced a generation's end. It
+// ignores a slow member's report of an earlier generation.
 func (r *roster) noteRebalance(generation int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ending = r.ending || generation == r.generation
+	r.rebalancing = r.rebalancing || generation == r.generation
 }
 
 // noteRequest notes that an assignor needs a rebalance.
@@ -131,7 +144,7 @@ func (r *roster) noteRequest() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.requested = true
-	r.ending = true
+	r.rebalancing = true
 }
 
 // noteServed notes a join with new user data, which starts a rebalance. It
@@ -151,14 +164,14 @@ func (r *roster) forgetBefore(generation int32) {
 	r.receipts = slices.DeleteFunc(r.receipts, func(old receipt) bool { return old.Generation != generation })
 }
 
-// A standing is what a roster knows of the group at one moment.
-type standing struct {
-	assigned                  int
-	unsure, ending, requested bool
+// A rosterState is a consistent copy of a roster's fields of the same names.
+type rosterState struct {
+	assigned                        int
+	mayLead, rebalancing, requested bool
 }
 
-func (r *roster) standing() standing {
+func (r *roster) state() rosterState {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return standing{assigned: r.assigned, unsure: r.unsure, ending: r.ending, requested: r.requested}
+	return rosterState{assigned: r.assigned, mayLead: r.mayLead, rebalancing: r.rebalancing, requested: r.requested}
 }

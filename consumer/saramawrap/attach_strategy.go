@@ -17,42 +17,51 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 )
 
-// errEcho makes Sarama send the user data of the member's own last assignment.
+// errEcho makes Sarama send the user data of the member's own last assignment,
+// as it does after any error from SubscriptionUserData.
 var errEcho = errors.New("saramawrap: several members have these topics, and each sends back what it has got")
 
 // A sharedStrategy runs an assignor for all members of an attachment.
 //
-// Members with the same topics send the same user data, which lists the last
-// assignments of them all. A follower that joins a stable group again sends the
-// data of its last join, because other data would cause a rebalance.
+// Sarama does not say which member is joining. So members with the same topics
+// send the same user data, which lists the last assignments of them all. A
+// follower that joins a stable group again sends the data of its last join,
+// because other data would cause a rebalance.
 type sharedStrategy struct {
 	*balance.Strategy
 	attachment *Attachment
 
+	// The members call concurrently. mu is taken before the locks of the roster
+	// and the attachment.
 	mu     sync.Mutex
 	joins  map[string]*sharedJoin // by topicsKey
-	joined bool                   // the host has seen a join since its last plan
-	asked  bool                   // that join serves a request for a rebalance
+	joined bool                   // JoinData was called since the last plan or assignment
+	asked  bool                   // the last new user data serves a request for a rebalance
 
-	// The last plan, and its generation once Sarama has named that.
+	// The last plan, and its generation once Sarama has named that. plan is nil
+	// once an assignment of another generation has arrived.
 	plan       sarama.BalanceStrategyPlan
 	generation int32
 }
 
-// A sharedJoin is the last join of the members with the same topics.
+// A sharedJoin is the last join of the members with the same topics. For a
+// cooperative strategy it is empty, and only shows that they have joined
+// before.
 type sharedJoin struct {
 	data     []byte
-	assigned int  // the roster's count at the time
+	assigned int  // the roster's count of assignments at the time
 	repeated bool // it had the data of the join before
-	planned  bool // a member has led a rebalance since
-	mixed    bool // the members have sent different data
+	planned  bool // a member of this process has computed a plan since
+	mixed    bool // the members have sent different data in one rebalance
 }
 
 func topicsKey(topics []string) string {
 	return strings.Join(slices.Sorted(slices.Values(topics)), " ")
 }
 
-// SubscriptionUserData precedes each join.
+// SubscriptionUserData returns the user data for a join of any member with
+// these topics. It repeats the last data if new data would cause a needless
+// rebalance.
 func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.attachment.usage.joined.reach()
 	s.attachment.offered.meter.begin(membership.GroupRebalances)
@@ -60,7 +69,8 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	// Sarama itself reports what a cooperative member owns, so no join is repeated.
+	// Sarama itself reports what a cooperative member owns, so no join is
+	// repeated.
 	if s.Cooperative {
 		s.attachment.joining.Store(true)
 		s.asked = roster.noteServed()
@@ -69,14 +79,18 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 		return data, err
 	}
 
-	now := roster.standing()
+	now := roster.state()
 	last := s.joins[topicsKey(topics)]
-	pending := last != nil && last.assigned == now.assigned
+	pending := last != nil && last.assigned == now.assigned // that join has had no assignment yet
 	switch {
-	case last == nil:
-	case pending && (!last.repeated || last.planned): // a retry, or another member in this rebalance
+	case last == nil: // there is nothing to repeat
+	case pending && (!last.repeated || last.planned):
+		// This is a retry, or another member in the same rebalance. The data is
+		// new, or a plan is made already, which a change would discard.
 		return last.data, nil
-	case !last.mixed && !now.ending && s.attachment.mayBeStable():
+	case !last.mixed && !now.rebalancing && s.attachment.mayBeStable():
+		// Repeat the join, to leave the group stable. That cannot work after
+		// mixed data, as it is unknown which data this member has sent.
 		last.assigned = now.assigned
 		last.repeated = true
 		last.planned = false
@@ -86,6 +100,7 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	s.asked = roster.noteServed()
 	data, err := s.newUserData(topics)
 	if err != nil {
+		// Each member sends its own data, so there is none to repeat.
 		delete(s.joins, topicsKey(topics))
 		return nil, err
 	}
@@ -94,7 +109,9 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	return data, nil
 }
 
-// newUserData returns user data that names the latest assignments.
+// newUserData returns user data that names the latest assignments of the
+// members with these topics, which it calls siblings. It may return errEcho.
+// The caller holds mu.
 func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 	var siblings []protocol.Sibling
 	for _, got := range s.attachment.roster.last(s.Name(), topics) {
@@ -111,24 +128,28 @@ func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 	return data, nil
 }
 
-// isUndated reports whether a join should name the latest generation in its user
-// data. For the cooperative rule, see [offers.joining].
+// isUndated reports whether a join's user data must name the latest generation,
+// because nothing else in the join does.
 func (s *sharedStrategy) isUndated(topics []string, siblings []protocol.Sibling) bool {
 	a := s.attachment
 	switch {
-	case s.joins[topicsKey(topics)] == nil: // the member is new
+	case s.joins[topicsKey(topics)] == nil: // a new member has had no generation
 		return false
 	case !s.Cooperative:
+		// Each sibling's assignment has its generation.
 		return len(siblings) == 0
 	}
 
+	// A cooperative join names it only within a session; see [offers.joining].
+	// The joining member is unknown, so no member may be between sessions.
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return len(a.sessions) > 0 && len(a.idle) == 0 && subscriptionLacksGeneration(a.brokers.client.Config())
 }
 
-// mayBeStable reports false if the coordinator soon says that the group is not
-// stable. The member sends no heartbeats meanwhile.
+// mayBeStable reports false if the coordinator says that the group is not
+// stable. It waits only briefly, as the member sends no heartbeats meanwhile.
+// In doubt it reports true, so that a failed request causes no rebalance.
 func (a *Attachment) mayBeStable() bool {
 	ctx, cancel := context.WithTimeout(a.open, a.brokers.client.Config().Consumer.Group.Session.Timeout/10)
 	defer cancel()
@@ -140,6 +161,8 @@ func (a *Attachment) mayBeStable() bool {
 	return state == "Stable"
 }
 
+// Plan runs the assignor. It keeps the plan, from which OnAssignment learns
+// that this process leads, and which member has which partitions.
 func (s *sharedStrategy) Plan(
 	members map[string]sarama.ConsumerGroupMemberMetadata, topics map[string][]int32,
 ) (sarama.BalanceStrategyPlan, error) {
@@ -155,8 +178,10 @@ func (s *sharedStrategy) Plan(
 	return plan, err
 }
 
-// withLatestData updates the user data that the attachment's own members have
-// repeated. A leader repeats it too, but its join always causes a rebalance.
+// withLatestData returns a copy of members in which the attachment's own
+// members have new user data, if they have repeated old data. A leader repeats
+// it too, but its join always causes a rebalance. A sticky assignor would then
+// start from an outdated assignment.
 func (s *sharedStrategy) withLatestData(
 	members map[string]sarama.ConsumerGroupMemberMetadata,
 ) map[string]sarama.ConsumerGroupMemberMetadata {
@@ -166,6 +191,8 @@ func (s *sharedStrategy) withLatestData(
 		if last == nil || !last.repeated && !last.mixed {
 			continue
 		}
+
+		// A member of another process may have the same topics.
 		isOwn := slices.ContainsFunc(s.attachment.roster.last(s.Name(), m.Topics), func(got receipt) bool {
 			return got.Member == id
 		})
@@ -181,6 +208,7 @@ func (s *sharedStrategy) withLatestData(
 	return members
 }
 
+// AssignmentData also notes the plan's generation, which Plan is not told.
 func (s *sharedStrategy) AssignmentData(member string, topics map[string][]int32, generation int32) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -188,27 +216,39 @@ func (s *sharedStrategy) AssignmentData(member string, topics map[string][]int32
 	return s.Strategy.AssignmentData(member, topics, generation)
 }
 
+// OnAssignment records the assignment of any member in the roster, and passes
+// it to the assignor.
 func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	got := newReceipt(s.Name(), a, generation)
+
+	// This process leads only if its last plan is for this generation. That
+	// plan also has the member's ID, which Sarama does not pass.
 	if generation != s.generation {
 		s.plan = nil
 	}
 	got.follows = s.plan == nil
 	for id, claims := range s.plan {
-		if got.is(generation, claims) {
+		if got.matches(generation, claims) {
 			got.Member = id
 		}
 	}
-	if len(got.Partitions) == 0 && len(s.joins) == 1 { // it names no topic, but only one list is subscribed
+
+	// An empty assignment names no topic, so it replaces no earlier receipt,
+	// and the member would go on reporting its old partitions. If all members
+	// have the same topics, every earlier receipt is outdated.
+	if len(got.Partitions) == 0 && len(s.joins) == 1 {
 		s.attachment.roster.forgetBefore(generation)
 	}
 	s.attachment.synced(got)
 	s.attachment.offered.assigned(s.Strategy, a, s.plan != nil)
 
-	// The host takes each join for the end of its lead, and sees no repeated one.
+	// The host assumes that it no longer leads once an assignment follows a
+	// JoinData call. That is wrong if a follower of this process has joined
+	// while its leader stays. And the host misses a lost lead after a repeated
+	// join, which has no such call.
 	if s.plan == nil || s.joined {
 		s.SetLeads(s.plan != nil)
 	}

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// usage says how far the library has used an attachment. Sarama tells nobody
-// about strategies that it does not offer, so only time shows their absence.
+// usage says how far the library has used an attachment. A library may replace
+// the strategies, or ignore the wrapped handler. Nothing reports that, so it
+// shows only as a step that does not come in time.
 type usage struct {
 	joined  milestone // a member has offered the assignors
 	wrapped milestone // Wrap was called
@@ -30,7 +31,8 @@ func newMilestone() (m milestone) {
 
 func (m milestone) isReached() bool { return m.Err() != nil }
 
-// reportUnused logs an error if the assignors or the callbacks stay unused.
+// reportUnused logs an error if the assignors or the callbacks stay unused. It
+// runs on its own goroutine, and returns once it knows, or at Close.
 func (a *Attachment) reportUnused() {
 	settings := &a.brokers.client.Config().Consumer.Group
 	u := &a.usage
@@ -43,7 +45,8 @@ func (a *Attachment) reportUnused() {
 		return
 	}
 
-	// A first join may take as long as any rebalance.
+	// Wrap is due by the first join. Setup is due once that join has ended,
+	// which may take as long as any rebalance.
 	if a.misses(u.wrapped, settings.Session.Timeout, u.joined) ||
 		a.misses(u.setUp, settings.Session.Timeout+settings.Rebalance.Timeout, u.setUp) {
 		a.log.Error("the callbacks have reached no handler", "fix",
@@ -51,14 +54,15 @@ func (a *Attachment) reportUnused() {
 	}
 }
 
-// misses reports whether a milestone is not reached within the limit, or by the
-// time that a later one is.
+// misses waits for a milestone, and reports whether it is not reached within
+// the limit, or by the time that a later one is.
 func (a *Attachment) misses(m milestone, limit time.Duration, later milestone) bool {
 	select {
 	case <-m.Done():
 	case <-later.Done():
 	case <-time.After(limit):
 	case <-a.open.Done():
+		// An early Close is no fault, unless the step was skipped before it.
 		return later.isReached() && !m.isReached()
 	}
 	return !m.isReached()

@@ -6,15 +6,18 @@ import (
 	"github.com/assignkit/assignkit/consumer/internal/saramahost/balance"
 )
 
-// A bridge keeps a configured strategy's user data apart. Sarama would send it
-// the data of an assignor's assignment. Its sticky strategy cannot decode that,
-// so a group that returns to it would get no assignment.
+// A bridge offers one of the configured Sarama strategies beside the assignors;
+// see [Options.Bridge]. It keeps that strategy's user data apart. Sarama would
+// send the data of the last assignment, even an assignor's. Its sticky strategy
+// cannot decode that, so a group that returns to it would get no assignment.
 type bridge struct {
 	sarama.BalanceStrategy
-	static []byte // Consumer.Group.Member.UserData
-	beside *assignors
+	static    []byte // Consumer.Group.Member.UserData
+	assignors *assignors
 }
 
+// SupportedProtocols forwards an optional method, which embedding would hide
+// from Sarama.
 func (b bridge) SupportedProtocols() (list []sarama.RebalanceProtocol) {
 	for _, p := range []sarama.RebalanceProtocol{sarama.RebalanceProtocolCooperative, sarama.RebalanceProtocolEager} {
 		if balance.Supports(b.BalanceStrategy, p) {
@@ -25,7 +28,8 @@ func (b bridge) SupportedProtocols() (list []sarama.RebalanceProtocol) {
 }
 
 // ownData returns the user data that the strategy itself provides, if any.
-// Sarama prefers it to that of the last assignment, and that to the static.
+// Sarama prefers it to that of the last assignment, and that to the static
+// data. The bridges keep this order.
 func (b bridge) ownData(topics []string) (data []byte, ok bool) {
 	provider, ok := b.BalanceStrategy.(sarama.SubscriptionUserDataBalanceStrategy)
 	if !ok {
@@ -39,8 +43,10 @@ func (b bridge) ownData(topics []string) (data []byte, ok bool) {
 	return data, err == nil
 }
 
+// notify passes an assignment to the strategy, and tells the assignors that
+// none of them is in effect.
 func (b bridge) notify(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
-	b.beside.assigned(nil, a, false)
+	b.assignors.assigned(nil, a, false)
 	if notified, ok := b.BalanceStrategy.(sarama.OnAssignmentBalanceStrategy); ok {
 		notified.OnAssignment(a, generation)
 	}
@@ -75,6 +81,9 @@ type sharedBridge struct {
 	attachment *Attachment
 }
 
+// SubscriptionUserData precedes each join. Sarama does not say which member is
+// joining, so it looks for the last assignment by the topics. If several
+// members match, it leaves the choice to Sarama; see [errEcho].
 func (b sharedBridge) SubscriptionUserData(topics []string) ([]byte, error) {
 	if data, ok := b.ownData(topics); ok {
 		return data, nil

@@ -97,6 +97,8 @@ func TestOneCallbackAtATime(t *testing.T) {
 	r := newRig(t, 1, 1)
 	assigning := r.newGate()
 	s := setup{once: true}
+
+	// OnAssign's deadline comes from this timeout, and the test waits for it.
 	s.adjust = func(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = 2 * time.Second }
 	s.Callbacks = callbacks.Funcs{OnAssign: func(context.Context, *callbacks.Assignment) error {
 		assigning.pass()
@@ -272,6 +274,9 @@ func TestRefusedHeartbeatGivesTheReasonOfTheLoss(t *testing.T) {
 func TestNoLossAfterABriefOutage(t *testing.T) {
 	r := newRig(t, 1, 0)
 	var limit time.Duration
+
+	// The session timeout is below the rebalance's minute, so OnRevoke's limit
+	// shows which of them applies.
 	s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.Group.Session.Timeout = 30 * time.Second }}
 	s.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
 		deadline, _ := ctx.Deadline()
@@ -296,6 +301,8 @@ func TestNoLossAfterABriefOutage(t *testing.T) {
 func TestHandlerOutlastsTheRebalance(t *testing.T) {
 	r := newRig(t, 1, 1)
 	handling := r.newGate()
+
+	// The test waits this long for the coordinator to remove the slow member.
 	s := setup{adjust: func(c *sarama.Config) { c.Consumer.Group.Rebalance.Timeout = 3 * time.Second }}
 	slow := s
 	slow.handle = func(sarama.ConsumerGroupSession, *sarama.ConsumerMessage) { handling.pass() }

@@ -15,23 +15,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// newClient returns a client apart from the application's. It connects when it is
-// first used.
+// newClient returns a client that is separate from the application's. It
+// connects when it is first used.
 func newClient(addrs []string, config *sarama.Config) (sarama.Client, error) {
 	own := new(*config)
-	own.Metadata.Full = false
+	own.Metadata.Full = false                              // or NewClient would connect at once
 	own.MetricRegistry = sarama.NewConfig().MetricRegistry // closing a client unregisters its metrics
 	return sarama.NewClient(addrs, own)
 }
 
-// A cluster implements [host.Cluster]. It has a client of its own, because a
-// broker serves a connection's requests in order: a measurement would wait for
-// a join or a fetch, and heartbeats would wait for the measurement.
+// A cluster implements [host.Cluster], by which the leader measures lag and
+// rate. It has a client of its own, because a broker serves a connection's
+// requests in order. On a shared one, a measurement would wait for a join or a
+// fetch, and heartbeats would wait for the measurement.
 type cluster struct {
 	brokers
-	fresh atomic.Bool // the client's metadata has not proved wrong
+	fresh atomic.Bool // no lookup has failed since the last metadata refresh
 }
 
+// newCluster connects through the seeds and the brokers that are known by now.
+// The seeds of the application's own client are unknown.
 func (b brokers) newCluster() (host.Cluster, error) {
 	addrs := slices.Clone(b.seeds)
 	for _, broker := range b.client.Brokers() {
@@ -56,17 +59,24 @@ func (c *cluster) Committed(ctx context.Context, parts []strategy.TopicPartition
 	return offsets, nil, err
 }
 
+// ByLeader groups partitions by the broker that leads them, and leaves out
+// those without a leader. It refreshes the metadata first if the caller says
+// that it is stale, or if a lookup has failed. It returns what it has found
+// even with an error.
 func (c *cluster) ByLeader(
 	ctx context.Context, parts []strategy.TopicPartition, stale bool,
 ) (map[int32][]strategy.TopicPartition, error) {
 	return guard.Await(ctx, func() (led map[int32][]strategy.TopicPartition, failure error) {
+		// Without topics, RefreshMetadata would fetch those of the whole
+		// cluster.
 		if wasFresh := c.fresh.Swap(true); (stale || !wasFresh) && len(parts) > 0 {
 			failure = c.client.RefreshMetadata(partitionlist.NamesOf(parts)...)
 		}
 
 		led = map[int32][]strategy.TopicPartition{}
 		for _, t := range strategy.ByTopic(parts) {
-			// For a partition without a leader, client.Leader would wait for an election.
+			// For a partition without a leader, client.Leader would wait for an
+			// election.
 			writable, err := c.client.WritablePartitions(t.Topic)
 			failure = cmp.Or(failure, err)
 			for _, p := range t.Partitions {
@@ -82,6 +92,8 @@ func (c *cluster) ByLeader(
 	})
 }
 
+// ListOffsets asks one broker for the offset at each partition's timestamp. It
+// sends one request for each distinct timestamp.
 func (c *cluster) ListOffsets(
 	ctx context.Context, node int32, timestamps host.Offsets,
 ) (host.Offsets, host.Failures, error) {
@@ -103,10 +115,13 @@ func (c *cluster) ListOffsets(
 		return l, nil
 	})
 
-	// A broker that is gone cannot say that it no longer leads.
+	// A broker that is gone cannot say that it no longer leads. So any failure
+	// makes ByLeader refresh the metadata.
 	if err != nil || len(l.failed) > 0 {
 		c.fresh.Store(false)
 	}
+
+	// ErrMoved has the caller look for the partition's new leader.
 	for p, failure := range l.failed {
 		if transport.KindOf(failure).NeedsLeader() {
 			l.failed[p] = host.ErrMoved
@@ -115,6 +130,8 @@ func (c *cluster) ListOffsets(
 	return l.found, l.failed, err
 }
 
+// Start returns Offsets.Initial. Sarama's OffsetOldest and OffsetNewest are the
+// timestamps that ListOffsets takes for the log's start and end.
 func (c *cluster) Start(strategy.TopicPartition) (at int64, isTimestamp bool) {
 	return c.client.Config().Consumer.Offsets.Initial, true
 }

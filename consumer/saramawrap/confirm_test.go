@@ -202,6 +202,8 @@ func TestLastCommitHangs(t *testing.T) {
 func TestDeadlineAllowsForAFetch(t *testing.T) {
 	r := newRig(t, 1, 0)
 	limits := make(chan time.Duration, 1)
+
+	// A fetch may take 20 s of the rebalance's minute, which leaves 40 s.
 	s := setup{once: true, adjust: func(c *sarama.Config) { c.Consumer.MaxWaitTime = 20 * time.Second }}
 	s.Callbacks = callbacks.Funcs{OnRevoke: func(ctx context.Context, _ *callbacks.Revocation) error {
 		deadline, _ := ctx.Deadline()
@@ -267,6 +269,10 @@ func TestSlowCoordinatorStillConfirms(t *testing.T) {
 		confirms := x.Request.Key() == kmsg.Heartbeat.Int16() || x.Request.Key() == kmsg.OffsetFetch.Int16()
 		if slow.Load() && confirms && !isPeriodic(x.Request) {
 			x.Forward()
+
+			// The three requests of a confirmation then take 10.5 s. That is
+			// more than the session timeout of 10 s, while each alone takes
+			// less.
 			x.Wait(3500 * time.Millisecond)
 		}
 	}))

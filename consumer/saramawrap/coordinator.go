@@ -14,15 +14,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// brokers sends the wrapper's requests on the connections of Sarama's client.
+// brokers sends the wrapper's requests on the connections of a Sarama client.
 type brokers struct {
-	client sarama.Client
-	group  string
-	seeds  []string // nil for a client of the application
-	apart  bool     // Sarama's group does not use the client, or refresh its metadata
+	client   sarama.Client
+	group    string
+	seeds    []string // nil for a client of the application
+	attached bool     // the client is an attachment's, so no group refreshes its metadata
 }
 
-// ask sends a request to the coordinator, and follows it if it has moved.
+// ask sends a request to the coordinator. After a broken connection or a
+// retriable error code, it looks the coordinator up again, and retries; see
+// [retry]. send must return a response's error code as a sarama.KError.
 func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, error)) (T, error) {
 	return retry(ctx, b.client.Config(), func() (result T, repeat bool, err error) {
 		coordinator, err := b.client.Coordinator(b.group)
@@ -33,7 +35,7 @@ func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, er
 		result, err = send(coordinator)
 		code, responded := errors.AsType[sarama.KError](err)
 		switch {
-		case err == nil, responded && !passes(code):
+		case err == nil, responded && !isRetriable(code):
 			return result, false, err
 		case !responded:
 			_ = coordinator.Close() // stop Sarama from reusing the broken connection
@@ -43,10 +45,12 @@ func ask[T any](ctx context.Context, b brokers, send func(*sarama.Broker) (T, er
 	})
 }
 
-// confirm returns nil if the member is in the group's current generation, and the
-// time at which it asked. p is any partition of the member.
+// confirm returns nil if the member is in the group's current generation, and
+// the time at which it sent the deciding heartbeat. p is any partition of the
+// member.
 func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.TopicPartition) (time.Time, error) {
-	// Each request has its own time, as each may wait behind a slow commit.
+	// Each request gets a whole session timeout, as each may wait behind a slow
+	// commit on the same connection.
 	limit := b.client.Config().Consumer.Group.Session.Timeout
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -59,8 +63,10 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 			return asked, err
 		}
 
-		// A coordinator that is loading its groups accepts any heartbeat, but it
-		// refuses to fetch offsets. So only a heartbeat after a fetch is proof.
+		// A coordinator that is loading its groups accepts any heartbeat, but
+		// it refuses to fetch offsets. So only a heartbeat after a fetch is
+		// proof. Other errors of the fetch, as for a deleted topic, do not
+		// matter.
 		timer.Reset(limit)
 		_, err := b.fetchOffsets(coordinator, map[string][]int32{p.Topic: {p.Partition}}, false)
 		if isUnavailable(err) {
@@ -73,9 +79,10 @@ func (b brokers) confirm(ctx context.Context, e callbacks.Event, p strategy.Topi
 	})
 }
 
-// hasMovedOn reports whether the coordinator says that the member's generation is
-// over. It asks only once, as Sarama is about to join.
-func (b brokers) hasMovedOn(e callbacks.Event) bool {
+// isGenerationOver reports whether the coordinator says that the member's
+// generation is over. It asks only once, as Sarama is about to join, and
+// reports false if it gets no response.
+func (b brokers) isGenerationOver(e callbacks.Event) bool {
 	coordinator, err := b.client.Coordinator(b.group)
 	if err != nil {
 		return false
@@ -83,6 +90,8 @@ func (b brokers) hasMovedOn(e callbacks.Event) bool {
 
 	err = b.heartbeat(coordinator, e)
 	code, responded := errors.AsType[sarama.KError](err)
+
+	// Sarama is about to join on this connection, and would not open it again.
 	if err != nil && !responded {
 		balance.Reconnect(b.client, coordinator)
 	}
@@ -105,6 +114,7 @@ func (b brokers) groupState(ctx context.Context) (string, error) {
 	})
 }
 
+// heartbeat sends one heartbeat, and returns its error code as the error.
 func (b brokers) heartbeat(coordinator *sarama.Broker, e callbacks.Event) error {
 	request := &sarama.HeartbeatRequest{GroupId: b.group, MemberId: e.Member, GenerationId: e.Generation}
 	request.GroupInstanceId = b.instanceID()
@@ -138,8 +148,9 @@ func (b brokers) committed(
 // inTransaction stands for an offset that an open transaction may commit.
 const inTransaction = -2
 
-// fetchOffsets sends one request. If stable is true, it reports the offsets of
-// open transactions as inTransaction.
+// fetchOffsets sends one OffsetFetch request. The result leaves out partitions
+// without a commit. If stable is true, it has inTransaction for those with an
+// offset in an open transaction.
 func (b brokers) fetchOffsets(
 	coordinator *sarama.Broker, claims map[string][]int32, stable bool,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
@@ -163,14 +174,16 @@ func (b brokers) fetchOffsets(
 		case block.Err != sarama.ErrNoError:
 			return nil, &callbacks.PartitionError{Op: "fetch the offset of", Partition: p, Err: block.Err}
 		case block.Offset >= 0:
+			// Package consumer may have put a prefix of its own into the
+			// metadata.
 			offsets[p] = callbacks.Offset{Offset: block.Offset, Metadata: finished.Application(block.Metadata)}
 		}
 	}
 	return offsets, nil
 }
 
-// commit returns the partitions that the coordinator has refused, or an error for
-// all of them.
+// commit commits offsets as the member and generation of e. It returns the
+// partitions that the coordinator has refused, or an error for all of them.
 func (b brokers) commit(
 	ctx context.Context, e callbacks.Event, offsets map[strategy.TopicPartition]callbacks.Offset,
 ) (map[strategy.TopicPartition]error, error) {
@@ -193,8 +206,8 @@ func (b brokers) commit(
 			switch code, ok := response.Errors[p.Topic][p.Partition]; {
 			case !ok:
 				failed[p] = sarama.ErrIncompleteResponse
-			case passes(code):
-				return nil, code
+			case isRetriable(code):
+				return nil, code // ask repeats the whole request
 			case code != sarama.ErrNoError:
 				failed[p] = code
 			}

@@ -86,8 +86,8 @@ func (w *window) picks(request kmsg.Request) bool {
 	return false
 }
 
-// isPeriodic tells Sarama's heartbeats from the wrapper's, which have older
-// versions.
+// isPeriodic tells Sarama's heartbeats from the wrapper's. Sarama sends version
+// 4 under the tests' configuration, and the wrapper 0 or 3.
 func isPeriodic(request kmsg.Request) bool {
 	return request.Key() == kmsg.Heartbeat.Int16() && request.GetVersion() >= 4
 }

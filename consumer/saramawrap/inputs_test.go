@@ -278,6 +278,8 @@ func TestRejoinFails(t *testing.T) {
 	})
 }
 
+// Each partition has five records. Only partition 1 has a commit, at 2, so its
+// lag is 3. The others have all five to read, or none.
 func TestLagCountsFromTheCommitOrTheStart(t *testing.T) {
 	for initial, uncommitted := range map[int64]float64{sarama.OffsetOldest: 5, sarama.OffsetNewest: 0} {
 		t.Run(fmt.Sprint("from ", initial), func(t *testing.T) {

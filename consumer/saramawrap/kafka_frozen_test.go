@@ -55,7 +55,7 @@ func runChild(r *rig) {
 		OnLost:   func(context.Context, *callbacks.Loss) error { return say("lost") },
 	}}
 	config := r.config()
-	config.Consumer.Group.Session.Timeout = 6 * time.Second
+	config.Consumer.Group.Session.Timeout = 6 * time.Second // the least that Kafka accepts by default
 
 	group, err := options.NewConsumerGroup(r.addrs, r.name, config)
 	for err == nil {

@@ -34,7 +34,7 @@ func (r *rig) holdUpAnEdit(instance string) {
 	stuck := r.newGate()
 	s := p.member("gold")
 	s.adjust = func(c *sarama.Config) {
-		c.Consumer.Group.Rebalance.Timeout = 2 * time.Second
+		c.Consumer.Group.Rebalance.Timeout = 2 * time.Second // the stuck member leaves after this time
 		c.Consumer.Group.InstanceId = instance
 	}
 	s.handle = func(session, message) { stuck.pass() }

@@ -13,13 +13,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A listing holds the outcome of a lookup for each partition.
+// A listing holds the outcome of a lookup. A partition in failed has failed,
+// even if an earlier request has put it into found.
 type listing struct {
 	found  map[strategy.TopicPartition]int64
 	failed map[strategy.TopicPartition]error
 }
 
-// listOffsets implements [callbacks.Assignment.ListOffsets].
+// listOffsets implements [callbacks.Assignment.ListOffsets]. While some
+// partition has a retriable error, it repeats the lookup; see [retry]. It
+// returns the offsets that it has found even with an error.
 func (b brokers) listOffsets(
 	ctx context.Context, partitions []strategy.TopicPartition, at callbacks.Start,
 ) (map[strategy.TopicPartition]int64, error) {
@@ -31,6 +34,8 @@ func (b brokers) listOffsets(
 				topics = append(topics, p.Topic)
 			}
 		}
+
+		// The leaders may have moved.
 		if len(topics) > 0 {
 			slices.Sort(topics)
 			_ = b.client.RefreshMetadata(slices.Compact(topics)...) // the next attempt shows whether it has worked
@@ -50,8 +55,8 @@ func (b brokers) listOnce(
 	return l.result(partitions, cause)
 }
 
-// result returns the offsets that were found. If cause is set, the lookup was cut
-// short, and all partitions fail with it.
+// result returns the offsets that were found. If cause is set, the lookup was
+// cut short, and all partitions fail with it.
 func (l listing) result(partitions []strategy.TopicPartition, cause error) (map[strategy.TopicPartition]int64, error) {
 	var errs []error
 	for _, p := range partitions {
@@ -63,6 +68,7 @@ func (l listing) result(partitions []strategy.TopicPartition, cause error) (map[
 	return l.found, errors.Join(errs...)
 }
 
+// lookUp asks each partition's leader once for the offset of a start.
 func (b brokers) lookUp(partitions []strategy.TopicPartition, at callbacks.Start) listing {
 	l := listing{map[strategy.TopicPartition]int64{}, map[strategy.TopicPartition]error{}}
 	byLeader := map[*sarama.Broker][]strategy.TopicPartition{}
@@ -80,8 +86,9 @@ func (b brokers) lookUp(partitions []strategy.TopicPartition, at callbacks.Start
 		case callbacks.FromEarliest:
 			b.askLeader(leader, led, sarama.OffsetOldest, l)
 		case callbacks.FromTimestamp:
-			// A search that finds no record leaves the log's end. Asking for the end
-			// afterwards could skip the records that were written in between.
+			// A search that finds no record leaves the log's end. Asking for
+			// the end afterwards could skip the records that were written in
+			// between.
 			b.askLeader(leader, led, sarama.OffsetNewest, l)
 			b.askLeader(leader, led, max(0, at.Time.UnixMilli()), l) // negative times have special meanings
 		default:
@@ -91,7 +98,8 @@ func (b brokers) lookUp(partitions []strategy.TopicPartition, at callbacks.Start
 	return l
 }
 
-// askLeader adds the results of one request to l.
+// askLeader adds the results of one ListOffsets request to l. If a search by
+// time finds no record, the partition's entry in l stays as it is.
 func (b brokers) askLeader(leader *sarama.Broker, partitions []strategy.TopicPartition, timestamp int64, l listing) {
 	config := b.client.Config()
 	request := sarama.NewOffsetRequest(config.Version)

@@ -10,16 +10,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A markingSession notes the handler's marks, which Sarama does not reveal. It
-// follows Sarama's rules: a mark moves only forward, and a reset only back.
+// A markingSession notes the handler's marks, which Sarama does not reveal, for
+// the Positions of OnRevoke. It follows Sarama's rules: a mark moves only
+// forward, and a reset only back. It is safe for concurrent use.
 type markingSession struct {
 	sarama.ConsumerGroupSession
 	// marks has a topic's marks by partition number, and nil for those of other
-	// members. It does not change, so it needs no lock.
+	// members. It does not change, so it needs no lock. Hashing a topic and
+	// partition together would cost as much as Sarama's own mark.
 	marks map[string][]*mark
 }
 
-// A mark holds a partition's offsets. They are -1 if it has none.
+// A mark holds a partition's offsets, each -1 if there is none. next mirrors
+// Sarama's mark. start is the commit, or the offset that the wrapper has set
+// since. The handler has moved the partition if the two differ.
 type mark struct{ start, next atomic.Int64 }
 
 func (m *mark) startAt(offset int64) {
@@ -27,6 +31,8 @@ func (m *mark) startAt(offset int64) {
 	m.next.Store(offset)
 }
 
+// newMarkingSession starts each claimed partition at its commit, as Sarama
+// does.
 func newMarkingSession(
 	session sarama.ConsumerGroupSession, claims []strategy.TopicPartitions,
 	committed map[strategy.TopicPartition]callbacks.Offset,
@@ -63,6 +69,8 @@ func (s *markingSession) MarkMessage(m *sarama.ConsumerMessage, metadata string)
 func (s *markingSession) MarkOffset(topic string, partition int32, offset int64, metadata string) {
 	s.ConsumerGroupSession.MarkOffset(topic, partition, offset, metadata)
 
+	// Raise next without a lock. If another goroutine has marked meanwhile,
+	// compare again, so that the higher offset wins.
 	m := s.markOf(topic, partition)
 	for m != nil {
 		next := m.next.Load()
@@ -77,12 +85,16 @@ func (s *markingSession) ResetOffset(topic string, partition int32, offset int64
 
 	m := s.markOf(topic, partition)
 	if m != nil && offset < m.next.Load() {
-		m.start.Store(-1) // the handler may read up to the start again
+		// Sarama may have committed past the start by now. So the position
+		// counts as moved from here on, even if it returns to the start.
+		m.start.Store(-1)
 		m.next.Store(offset)
 	}
 }
 
 // moveTo sets a partition's offset in Sarama's session, in either direction.
+// Sarama ignores whichever of the two calls goes the wrong way. The offset does
+// not count as the handler's move.
 func (s *markingSession) moveTo(p strategy.TopicPartition, to callbacks.Offset) {
 	s.ConsumerGroupSession.MarkOffset(p.Topic, p.Partition, to.Offset, to.Metadata)
 	s.ConsumerGroupSession.ResetOffset(p.Topic, p.Partition, to.Offset, to.Metadata)

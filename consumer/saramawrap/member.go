@@ -13,24 +13,26 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A member holds what the callbacks of one member's sessions share. The
-// sessions run one after another.
+// A member holds the state that outlives a session. A member's sessions run one
+// after another, so Setup and Cleanup need no lock for it.
 type member struct {
 	brokers   brokers
 	callbacks callbacks.Callbacks // nil if the application has none
 	meter     *meter
 	log       *slog.Logger
-	failover  time.Duration
+	failover  time.Duration   // how long to wait for a new coordinator
 	open      context.Context // ends when Close is called
 
-	// deferred has the starts that the last session could not apply.
+	// deferred has the starts that the last session has taken back; see
+	// [uncheckedStart]. The next session with callbacks empties it.
 	deferred map[strategy.TopicPartition]uncheckedStart
 
-	// These fields serve sarama.OffsetNewest; see [resumingSession].
-	evidence  resume.Evidence
-	marked    sync.Map    // the set of topics in which a mark has counted
-	lookups   *lookups    // of the running session
-	mustCheck atomic.Bool // makes a session check its offsets before its claims open
+	// These fields serve sarama.OffsetNewest; see [resumingSession]. Claims use
+	// them concurrently.
+	evidence  resume.Evidence // whether the program resumes in a topic
+	marked    sync.Map        // the set of topics that have had a mark under AutoCommit
+	lookups   *lookups        // of the running session
+	mustCheck atomic.Bool     // an offset was before its log, so endSetup checks all of them
 }
 
 func (o *Options) newMember(open context.Context, all *assignors, seen *lookups) *member {
@@ -39,9 +41,10 @@ func (o *Options) newMember(open context.Context, all *assignors, seen *lookups)
 		brokers: b, meter: all.meter, log: o.logger(b.group), failover: defaultFailover, open: open, lookups: seen,
 	}
 	m.evidence.AutoCommit = b.client.Config().Consumer.Offsets.AutoCommit.Enable
-	m.evidence.Library = b.apart
+	m.evidence.Library = b.attached
 	if o.Callbacks != nil {
-		// Timeout contains panics, enforces deadlines, and keeps the calls in order.
+		// Timeout contains panics, enforces deadlines, and keeps the calls in
+		// order.
 		m.callbacks = m.meter.timed(callbacks.Log(callbacks.Timeout(o.Callbacks, 0), o.Logger))
 	}
 	return m

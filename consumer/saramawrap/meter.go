@@ -16,18 +16,20 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A meter follows the rebalances of a member, or of an attachment's members, for
-// [Options.Metrics]. It is safe for concurrent use.
+// A meter follows the rebalances of a member, or of an attachment's members,
+// for [Options.Metrics]. It is safe for concurrent use.
 type meter struct {
 	recorder record.Recorder // nil without metrics
 	log      *slog.Logger
 
+	// cause and began describe the rebalance that is under way, and end resets
+	// them. Several calls may report one rebalance, and the first one counts.
 	mu         sync.Mutex
-	cause      membership.Cause // the first one since the last rebalance
-	began      time.Time
-	generation int32 // of the last rebalance; 0 before the first
-	checks     int   // counts the calls of checkReplaced
-	replaced   bool
+	cause      membership.Cause // why it began
+	began      time.Time        // zero until it has begun
+	generation int32            // of the last rebalance; 0 before the first
+	checks     int              // counts the calls of checkReplaced, to spot outdated responses
+	replaced   bool             // the broker assigns the group, and ignores the assignor
 }
 
 // request notes a request for a rebalance, which may begin much later.
@@ -38,6 +40,7 @@ func (m *meter) request(cause membership.Cause, reason string) {
 	m.cause = cmp.Or(m.cause, cause)
 }
 
+// begin notes that a rebalance has begun, unless that is known already.
 func (m *meter) begin(cause membership.Cause) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -64,7 +67,9 @@ func (m *meter) watch(session context.Context) {
 	})
 }
 
-// end counts a rebalance, unless a member has joined the same generation again.
+// end records the cause and duration of the rebalance that has led to a
+// generation. A follower that joins a stable group gets the same generation
+// again, which is no rebalance.
 func (m *meter) end(generation int32) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -78,9 +83,12 @@ func (m *meter) end(generation int32) {
 	m.generation = generation
 }
 
-// checkReplaced finds out whether the broker has computed an assignment, if it
-// may have. Sarama does not say so. But DescribeGroups knows only classic groups,
-// and calls any other dead.
+// checkReplaced updates the metric that says whether the broker assigns the
+// group, as it does once a member uses the consumer protocol (KIP-848). If
+// mayBe is false, the caller knows that it does not.
+//
+// Sarama does not say who has computed an assignment. But DescribeGroups knows
+// only classic groups, and calls any other dead.
 func (m *meter) checkReplaced(b brokers, mayBe bool) {
 	if m.recorder == nil {
 		return
@@ -95,11 +103,14 @@ func (m *meter) checkReplaced(b brokers, mayBe bool) {
 		return
 	}
 
+	// Ask in the background, so that a metric does not delay the session.
 	go func() {
 		state, err := b.groupState(context.Background()) // Sarama's timeouts end it
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		switch {
+		// A later assignment has made the response outdated, or the group has
+		// closed.
 		case check != m.checks, errors.Is(err, sarama.ErrClosedClient):
 		case err != nil:
 			m.log.Warn("describing the group failed; assignor_replaced keeps its value", "error", err)
@@ -118,7 +129,8 @@ func (m *meter) setReplacedLocked(replaced bool) {
 	m.recorder.Replaced(replaced)
 }
 
-// timed returns callbacks that report each call of c.
+// timed returns callbacks that call c, and record each call's duration and
+// result.
 func (m *meter) timed(c callbacks.Callbacks) callbacks.Callbacks {
 	if m.recorder == nil {
 		return c

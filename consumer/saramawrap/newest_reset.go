@@ -14,14 +14,17 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A clamp is the combined effect of marks and resets on an unknown commit.
+// A clamp is the combined effect of marks and resets on a commit that is not
+// known yet. A mark raises an offset to at least its own, and a reset lowers it
+// to at most its own. So any series of them confines the commit to a range.
 type clamp struct{ low, high int64 }
 
 func (c clamp) mark(offset int64) clamp  { return clamp{max(c.low, offset), max(c.high, offset)} }
 func (c clamp) reset(offset int64) clamp { return clamp{min(c.low, offset), min(c.high, offset)} }
 func (c clamp) apply(commit int64) int64 { return min(max(commit, c.low), c.high) }
 
-// noteMove notes a mark or a reset, if it precedes the claims.
+// noteMove notes a mark or a reset, if it precedes the claims. Later ones do
+// not affect the offsets at which Sarama opens them.
 func (s *resumingSession) noteMove(p strategy.TopicPartition, move func(clamp, int64) clamp, offset int64) {
 	if s.setUp.Load() {
 		return
@@ -53,7 +56,8 @@ func (s *resumingSession) fetchWanted(
 	return wanted, nil
 }
 
-// wanted returns a partition's commit, as OnAssign and Setup have moved it.
+// wanted returns a partition's commit, as OnAssign and Setup have moved it. Its
+// Offset is negative if the claim starts at Offsets.Initial.
 func (s *resumingSession) wanted(
 	p strategy.TopicPartition, committed map[strategy.TopicPartition]callbacks.Offset,
 ) callbacks.Offset {
@@ -72,11 +76,13 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 	p := partitionOf(claim)
 	log := s.lookups.of(p)
 
-	// Sarama looks the log up a second time if it finds the offset out of range.
+	// Sarama looks the log up a second time if it finds the offset out of
+	// range.
 	if claim.InitialOffset() != sarama.OffsetNewest || log.count < 2 {
 		return true, nil
 	}
 
+	// Sarama does not reveal the offset that it has rejected, so work it out.
 	ctx, cancel := context.WithTimeout(context.Background(), s.config.Consumer.Group.Session.Timeout)
 	defer cancel()
 	offsets, err := s.fetchWanted(ctx, map[string][]int32{p.Topic: {p.Partition}})
@@ -84,18 +90,21 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 		return false, fmt.Errorf("saramawrap: checking an offset that is out of range: %w", err)
 	}
 
+	// No record was skipped if the offset is beyond the end, or the log is
+	// empty. Programs also choose such an offset in order to skip records.
 	wanted, ok := offsets[p]
 	if !ok || s.raise(p, wanted.Offset, log.start) >= log.end {
 		return true, nil
 	}
-	s.own.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
+	s.raw.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
 	s.mustCheck.Store(true)
 	return false, nil
 }
 
-// endSetup raises the offsets that are before their logs, if an earlier session
-// had one. The mark from checkClaim is not enough: it may never be committed,
-// Setup may undo it, and each further partition would end another session.
+// endSetup follows the handler's Setup. If an earlier session had an offset
+// before its log, it raises all such offsets before the claims open. The mark
+// from checkClaim is not enough: it may never be committed, Setup may undo it,
+// and each further partition would end another session.
 func (s *resumingSession) endSetup() {
 	s.setUp.Store(true)
 	if !s.mustCheck.Load() || len(s.claims) == 0 {
@@ -105,7 +114,7 @@ func (s *resumingSession) endSetup() {
 	ctx, cancel := context.WithTimeout(s.Context(), s.config.Consumer.Group.Session.Timeout)
 	defer cancel()
 	brokers := s.brokers
-	wanted, fetchErr := s.fetchWanted(ctx, s.own.Claims())
+	wanted, fetchErr := s.fetchWanted(ctx, s.raw.Claims())
 	logStarts, listErr := brokers.listOffsets(ctx, brokers.withLeaders(slices.Collect(maps.Keys(wanted))), earliest)
 	err := cmp.Or(fetchErr, listErr)
 	if err != nil {
@@ -123,5 +132,5 @@ func (s *resumingSession) endSetup() {
 	// The check goes on while it finds any, or two members that do not commit
 	// would end each other's sessions for ever.
 	s.mustCheck.Store(raised || err != nil)
-	s.commitHanded()
+	s.commitStarts()
 }

@@ -14,15 +14,18 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// lookups remembers what Sarama has looked up to open a session's claims. A
-// claim's high watermark cannot serve, as the first fetch moves it. An attachment
-// does not see Sarama's lookups, so it notes its own.
+// lookups remembers the log ranges that Sarama has looked up to open a
+// session's claims. It tells where a claim under OffsetNewest has begun. The
+// claim's high watermark cannot, as the first fetch moves it. An attachment
+// does not see Sarama's lookups, so it notes its own. It is safe for concurrent
+// use.
 type lookups struct {
 	mu   sync.Mutex
 	logs map[strategy.TopicPartition]logRange
 }
 
-// A logRange is the result of a partition's last lookup.
+// A logRange is the result of a partition's last lookup. Sarama looks a log up
+// once to open a claim, and a second time if the offset was out of range.
 type logRange struct {
 	start, end int64
 	count      int // of lookups; each asks for the end, and then for the start
@@ -36,6 +39,7 @@ func (l *lookups) clear() {
 	clear(l.logs)
 }
 
+// note records a result of Sarama's GetOffset, where at is the requested time.
 func (l *lookups) note(p strategy.TopicPartition, at, offset int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -65,19 +69,23 @@ func (l *lookups) of(p strategy.TopicPartition) logRange {
 func everyTopic(string) bool { return true }
 
 // store stores the pending starts of the selected topics, if the program
-// resumes in them.
+// resumes in them. It only logs a failure, after which they stay pending.
 func (s *resumingSession) store(selected func(topic string) bool) {
-	defer s.commitHanded()
+	defer s.commitStarts()
+
+	// Do not hold up the handler's commits if there is nothing to store.
 	if len(s.storable(selected)) == 0 {
 		return
 	}
 
-	// The time includes the wait for other calls, which may each use theirs up.
-	ctx, cancel := context.WithTimeout(context.Background(), s.patience())
+	// Start the timeout before taking the lock. Otherwise callers that queue
+	// behind a slow coordinator would each add a whole timeout.
+	ctx, cancel := context.WithTimeout(context.Background(), s.storeTimeout())
 	defer cancel()
 	s.storing.Lock()
 	defer s.storing.Unlock()
 
+	// Select again, as another call may have stored some meanwhile.
 	err := s.write(ctx, s.storable(selected))
 	if err != nil {
 		s.log.Warn("storing start offsets failed; the next owner may skip records", "error", err)
@@ -100,10 +108,11 @@ func (s *resumingSession) storable(selected func(topic string) bool) (parts []st
 // any partition whose records it is working on.
 func (s *resumingSession) isStorableLocked(p strategy.TopicPartition) bool {
 	start := s.claims[p]
-	return start.pending && (s.autoCommits() || start.halted || !start.hasRecords())
+	return start.pending && (s.autoCommits() || start.returned || !start.hasRecords())
 }
 
-// write stores the starts of partitions that have no commit.
+// write stores the starts of those partitions that have no commit. The caller
+// holds storing.
 func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicPartition) error {
 	if len(parts) == 0 {
 		return nil
@@ -113,7 +122,7 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 		return err
 	}
 
-	starts := s.settle(parts, found)
+	starts := s.decideStarts(parts, found)
 	if len(starts) == 0 {
 		return nil
 	}
@@ -123,6 +132,7 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 		return err
 	}
 
+	// A start that the coordinator has refused stays pending, for a later call.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p := range starts {
@@ -133,8 +143,9 @@ func (s *resumingSession) write(ctx context.Context, parts []strategy.TopicParti
 	return errors.Join(slices.Collect(maps.Values(failed))...)
 }
 
-// fetchTopics fetches the group's offsets of the partitions' whole topics.
-// Those of other members are a sign too.
+// fetchTopics fetches the group's offsets of the partitions' whole topics. A
+// commit in any partition, even another member's, shows that the program
+// resumes in that topic.
 func (s *resumingSession) fetchTopics(
 	ctx context.Context, parts []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]callbacks.Offset, error) {
@@ -148,6 +159,10 @@ func (s *resumingSession) fetchTopics(
 			}
 			topics[p.Topic] = all
 		}
+
+		// These settings suggest a handler that commits in transactions. An
+		// open one may be about to commit the partition, so ask to be told of
+		// it.
 		transacts := !s.autoCommits() || s.config.Consumer.IsolationLevel == sarama.ReadCommitted
 		return brokers.fetchOffsets(c, topics, transacts)
 	})
@@ -161,9 +176,9 @@ func (s *resumingSession) fetchTopics(
 	return found, nil
 }
 
-// settle decides on each start, given the group's offsets. It returns those
-// that the caller must commit.
-func (s *resumingSession) settle(
+// decideStarts decides on each start, given the group's offsets. It returns
+// those that the caller must commit in a request of its own.
+func (s *resumingSession) decideStarts(
 	parts []strategy.TopicPartition, found map[strategy.TopicPartition]callbacks.Offset,
 ) map[strategy.TopicPartition]callbacks.Offset {
 	s.mu.Lock()
@@ -173,12 +188,16 @@ func (s *resumingSession) settle(
 		start := s.claims[p]
 		switch committed := commitOf(found, p).Offset; {
 		case committed == inTransaction, !s.isStorableLocked(p), !s.evidence.Resumes(p.Topic):
-			// It stays pending.
+			// It could undo a transaction, or the program may want only new
+			// records. It stays pending, as either can change.
 		case committed >= 0:
-			start.pending = false
+			start.pending = false // the next owner resumes at that commit
 		case s.autoCommits():
-			s.handLocked(p)
+			// A request of the wrapper could replace a mark that Sarama has
+			// committed since the fetch. A mark cannot.
+			s.markStartLocked(p)
 		default:
+			// Sarama's Commit would also commit the handler's marks.
 			starts[p] = callbacks.Offset{Offset: start.offset}
 		}
 	}

@@ -181,7 +181,8 @@ func TestStartIsWhereSaramaBegan(t *testing.T) {
 	r.expectCommits(5)
 }
 
-// Sarama reads from the log's end then, and ignores marks below the commit.
+// Sarama reads from the log's end then, and ignores marks below the commit. The
+// log ends at 5, so the first new record's mark is 6.
 func TestMarksCountAfterACommitBeyondTheLog(t *testing.T) {
 	r := newRig(t, 1, 5)
 	r.commit(0, 100, "")

@@ -14,11 +14,19 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 )
 
-// errJoinAgain ends a session that the application does not see.
+// errJoinAgain is returned from Setup to end a session that the application
+// must not see. [group.Consume] then joins again.
 var errJoinAgain = errors.New("saramawrap: joining again")
 
-// offers holds the strategies that a member offers in JoinGroup. Except for a
-// request for a rebalance, only Sarama's Consume uses it, under Sarama's lock.
+// offers holds the strategies that the constructors' group offers in JoinGroup,
+// and decides what each join sends.
+//
+// In a stable group, Kafka rebalances for any join of the leader, but for a
+// follower's only if its user data has changed. So a follower repeats its last
+// user data to avoid a rebalance, and changes it to get one.
+//
+// Any goroutine may use requested and rebalance. The other fields change only
+// within Sarama's Consume, which holds Sarama's lock.
 type offers struct {
 	*assignors
 	strategies  []sarama.BalanceStrategy
@@ -27,18 +35,20 @@ type offers struct {
 
 	requested atomic.Bool   // a rebalance is wanted, and no join has served that
 	rebalance chan struct{} // wakes the session for it
-	asking    bool          // the joins serve a request, until one has succeeded
+	asking    bool          // joins ask for that rebalance, until one gets an assignment
 
-	// The latest join.
-	led     bool
-	deliver func() // passes the assignment to its assignor; nil for Sarama's strategies
-	session sarama.ConsumerGroupSession
+	// beforeJoin resets led and deliver, and OnAssignment sets them.
+	led     bool                        // this member has computed the assignment
+	deliver func()                      // passes the assignment to its assignor; nil for Sarama's strategies
+	session sarama.ConsumerGroupSession // the last one that accept has let through, or nil
 
-	joined    bool // an earlier join has succeeded
-	repeating bool // the next join must equal the last one
-	alone     bool // this follower's last session ended without a rebalance
+	joined       bool // a session has begun before
+	repeating    bool // the next join must have the user data of the last
+	endedQuietly bool // this follower's last session ended without a rebalance
 }
 
+// newOffers returns the strategies for one member: the assignors, and then the
+// bridges. Without assignors, it returns the configured strategies as they are.
 func (o *Options) newOffers(b brokers) (*offers, error) {
 	hosted, err := o.newAssignors(b)
 	if err != nil {
@@ -67,12 +77,17 @@ func (o *Options) newOffers(b brokers) (*offers, error) {
 // start starts the assignors, until ctx ends.
 func (o *offers) start(ctx context.Context) error {
 	client := host.Client{Context: ctx, Rebalance: o.requestRebalance}
+
+	// A cooperative assignment is delivered before its session exists, so the
+	// member ID is unknown then.
 	if !o.cooperative {
 		client.Member = func() (string, int32) { return o.session.MemberID(), o.session.GenerationID() }
 	}
 	return o.assignors.start(client, func(id string) bool { return o.session != nil && o.session.MemberID() == id })
 }
 
+// requestRebalance has the running session end, or else the next join serve the
+// request. It does not block.
 func (o *offers) requestRebalance(cause membership.Cause, reason string) {
 	o.meter.request(cause, reason)
 	o.requested.Store(true)
@@ -91,13 +106,16 @@ func (o *offers) synced(generation int32) {
 	}
 }
 
-// accept passes a session's assignment to its assignor, or returns errJoinAgain.
+// accept passes a new session's assignment to its assignor. It returns
+// errJoinAgain instead for the first session of a static member that seems to
+// follow.
 func (o *offers) accept(session sarama.ConsumerGroupSession) error {
-	// A restarted static leader is not told that it leads, so nobody would watch
-	// the policy. Kafka rebalances for an unchanged join only if it is the leader's.
+	// A restarted static leader is not told that it leads, so nobody would
+	// watch the policy. Repeating the join finds out: Kafka rebalances for it
+	// only if this member is the leader.
 	o.repeating = o.static && !o.joined && !o.led && o.deliver != nil
 	o.joined = true
-	o.alone = false
+	o.endedQuietly = false
 	if o.repeating {
 		return errJoinAgain
 	}
@@ -109,36 +127,42 @@ func (o *offers) accept(session sarama.ConsumerGroupSession) error {
 	return nil
 }
 
-// endedAlone notes a session that a handler, the caller or a fault has ended.
-// A cooperative member's user data names no assignment, so it needs no repeat.
-func (o *offers) endedAlone() { o.alone = !o.led && !o.cooperative }
+// noteQuietEnd notes that a handler, the caller or a fault has ended the
+// session, without a rebalance. Only an eager follower then repeats its join. A
+// leader's join always causes a rebalance, and a cooperative member's user data
+// names no assignment.
+func (o *offers) noteQuietEnd() { o.endedQuietly = !o.led && !o.cooperative }
 
-// beforeJoin decides whether a follower repeats its last join. A new one names the
-// latest assignment. Sticky assignors need that in a rebalance, but in a stable
-// group it would cause one.
+// beforeJoin decides whether the next join repeats the last one's user data.
+// New data names the latest assignment. Sticky assignors need that in a
+// rebalance, but in a stable group the change would cause one.
 func (o *offers) beforeJoin() {
 	o.meter.begin(membership.GroupRebalances)
 	o.led = false
 	o.deliver = nil
 
-	// A request that comes after this point may be for data that the join lacks,
-	// so it gets a rebalance of its own.
+	// A requested rebalance needs new user data. A request after this point may
+	// be for data that the join lacks, so it gets a rebalance of its own.
 	if o.requested.Swap(false) {
 		o.asking = true
-		o.alone = false
+		o.endedQuietly = false
 		o.repeating = false
 	}
 
-	if o.alone {
+	// A member hears of no rebalance between its sessions, so it must ask.
+	if o.endedQuietly {
 		last := callbacks.Event{Member: o.session.MemberID(), Generation: o.session.GenerationID()}
-		o.repeating = !o.brokers.hasMovedOn(last)
-		o.alone = o.repeating // Sarama may retry the join
+		o.repeating = !o.brokers.isGenerationOver(last)
+		o.endedQuietly = o.repeating // Sarama may retry the join
 	}
 }
 
-// joining describes the next join. A cooperative one names the generation only
-// within a session, as Sarama's does: otherwise each new session of a follower
-// would rebalance the group.
+// joining describes the next join. The leader needs the member's last
+// generation, which goes into the user data if the subscription lacks it.
+//
+// Sarama's eager subscriptions always lack it. A cooperative join names it only
+// within a session, as Sarama's does. Otherwise each new session of a follower
+// would change its user data, and rebalance the group.
 func (o *offers) joining(topics []string) host.Joining {
 	continues := o.session != nil && o.session.Context().Err() == nil
 	undated := !o.cooperative || continues && subscriptionLacksGeneration(o.brokers.client.Config())
@@ -155,26 +179,36 @@ type memberStrategy struct {
 	sent   []byte
 }
 
-// SubscriptionUserData precedes each join.
+// SubscriptionUserData returns the user data for a join: the last join's if the
+// member repeats that, and otherwise new data.
 func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
+	// Sarama calls every strategy for each join, in order. Decide only once.
 	if s.Strategy == s.offers.list[0] {
 		s.offers.beforeJoin()
 	}
+
+	// A join with other topics causes a rebalance anyway.
 	if !s.offers.repeating || !slices.Equal(topics, s.topics) {
 		s.topics = topics
 		s.sent = s.JoinData(s.offers.joining(topics))
 	}
-	s.TakeLed() // that of a join whose SyncGroup has failed
+
+	// Forget a plan whose SyncGroup has failed, or the member would take itself
+	// for the leader of this join.
+	s.TakeLed()
 	return s.sent, nil
 }
 
-// OnAssignment leaves the assignment to Setup, where the member id is known and
-// heartbeats cover a slow hook. A cooperative rebalance has no Setup.
+// OnAssignment notes an assignment. It leaves the delivery to Setup, where the
+// member ID is known and heartbeats cover a slow hook.
 func (s *memberStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, generation int32) {
 	o := s.offers
 	o.led = s.TakeLed()
 	o.assigned(s.Strategy, a, o.led)
 	o.deliver = func() { s.Strategy.OnAssignment(a, generation) }
+
+	// A cooperative rebalance has no Setup. deliver must not become nil, which
+	// stands for one of Sarama's strategies.
 	if s.Cooperative {
 		o.deliver()
 		o.deliver = func() {}

@@ -30,7 +30,8 @@ func (r *rig) writeHourly() {
 	}
 }
 
-// The log has ten records. The group's offset is 5, or it has none.
+// The log has ten records, one for each hour from noon. So the first after
+// 14:30 has offset 3. The group's offset is 5, or it has none.
 func TestReadingBeginsAtTheStartFromOnAssign(t *testing.T) {
 	type start = callbacks.Start
 	tests := map[string]struct {

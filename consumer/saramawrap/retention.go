@@ -18,8 +18,9 @@ const checkTimeout = 2 * time.Second
 
 var earliest, latest = callbacks.Start{From: callbacks.FromEarliest}, callbacks.Start{From: callbacks.FromLatest}
 
-// raiseToLogStarts raises the offsets that retention has removed, as Sarama may
-// skip to the log's end. It returns the partitions that it could not check.
+// raiseToLogStarts raises the offsets that retention has removed to their log's
+// start, in place. Sarama would replace them by Offsets.Initial, and so could
+// skip the whole log. It returns the partitions that it could not check.
 func (o *ownership) raiseToLogStarts(
 	ctx context.Context, offsets map[strategy.TopicPartition]int64,
 ) (unchecked []strategy.TopicPartition) {
@@ -44,16 +45,18 @@ func (o *ownership) raiseToLogStarts(
 	return unchecked
 }
 
-// listLogStarts leaves out the partitions whose leaders do not respond at once.
+// listLogStarts returns the logs' start offsets. It leaves out partitions whose
+// leaders are missing or slow, as those would hold up the whole session.
 func (o *ownership) listLogStarts(
 	ctx context.Context, partitions []strategy.TopicPartition,
 ) (map[strategy.TopicPartition]int64, error) {
-	if o.brokers.apart {
+	if o.brokers.attached {
 		o.refreshLeaders(ctx)
 	}
 	led := o.brokers.withLeaders(partitions)
 
-	// Without ResetInvalidOffsets, a claim before the log never opens.
+	// Without ResetInvalidOffsets, a claim before the log never opens, so it
+	// cannot check its own start. Then the lookup is worth its retries.
 	if !o.config.Consumer.Group.ResetInvalidOffsets {
 		return o.brokers.listOffsets(ctx, led, earliest)
 	}
@@ -63,12 +66,15 @@ func (o *ownership) listLogStarts(
 	return o.brokers.listOnce(ctx, led, earliest)
 }
 
-// refreshLeaders does what Consume does for the group's own client. After a
-// failure, the starts stay unchecked.
+// refreshLeaders refreshes an attachment's metadata, as Sarama's Consume does
+// for the group's own client. It ignores a failure, which at worst leaves
+// starts unchecked.
 func (o *ownership) refreshLeaders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	topics := slices.Collect(maps.Keys(o.session.Claims()))
+
+	// retry only puts the time limit on a call that takes no context.
 	_, _ = retry(ctx, o.config, func() (_ struct{}, repeat bool, _ error) {
 		return struct{}{}, false, o.brokers.client.RefreshMetadata(topics...)
 	})
@@ -81,7 +87,8 @@ func (b brokers) withLeaders(partitions []strategy.TopicPartition) []strategy.To
 	})
 }
 
-// isAtStart reports whether a partition's mark is still the start from OnAssign.
+// isAtStart reports whether a partition's mark is still the start from
+// OnAssign.
 func (o *ownership) isAtStart(p strategy.TopicPartition) bool {
 	start, set := o.starts[p]
 	return set && start.Offset == o.marks.markOf(p.Topic, p.Partition).next.Load()

@@ -62,6 +62,8 @@ func (a *app) expectLogStart() {
 	}
 }
 
+// The start is 5, and the log begins at 8. The commit is before the start, at
+// it, or in the log.
 func TestStartBeforeTheLog(t *testing.T) {
 	for _, committed := range []int64{3, 5, 9} {
 		t.Run(fmt.Sprint("commit at ", committed), func(t *testing.T) {
@@ -170,7 +172,8 @@ func TestUncheckedStartYieldsToALaterChoice(t *testing.T) {
 	}
 }
 
-// The log reaches the start just after Sarama has found it out of range.
+// The log reaches the start just after Sarama has found it out of range: it
+// grows from 10 records to 15, and the start is 12.
 func TestStartAtTheGrowingEnd(t *testing.T) {
 	r := newRig(t, 1, 10)
 	var lookups atomic.Int32
@@ -221,7 +224,7 @@ func TestSlowLeaderIsCheckedInTheEnd(t *testing.T) {
 			}
 			s = through(s, func(x *faultnet.Exchange) {
 				if x.Request.Key() == kmsg.ListOffsets.Int16() && checking.Swap(false) {
-					x.Wait(3 * time.Second)
+					x.Wait(3 * time.Second) // longer than checkTimeout
 				}
 			})
 			s.consume = func() { checking.Store(true) }
@@ -357,6 +360,8 @@ func TestRetentionOvertakesAClaim(t *testing.T) {
 	})
 }
 
+// The log ends at 10. A claim whose offset is out of range costs a second
+// OffsetFetch.
 func TestClaimsThatStayAtTheEnd(t *testing.T) {
 	for name, test := range map[string]struct {
 		commit, logStart int64

@@ -80,6 +80,8 @@ func (r *rig) noteHandled(record string) {
 	r.handled[record]++
 }
 
+// config has short intervals, as the tests wait for them in real time. Its
+// session timeout is long, so that no member expires on a busy machine.
 func (r *rig) config() *sarama.Config {
 	config := sarama.NewConfig()
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest

@@ -26,7 +26,9 @@ func isCooperative(config *sarama.Config) bool {
 	return len(configured) > 0 && balance.AllSupport(configured, sarama.RebalanceProtocolCooperative)
 }
 
-// assignorsFor returns the assignors as they run under config's protocol.
+// assignorsFor returns the assignors as they run under config's protocol. In a
+// cooperative group, an eager assignor is wrapped, or it would give a member
+// partitions that another still owns. A nil stays, for check to report.
 func (o *Options) assignorsFor(config *sarama.Config) []strategy.Assignor {
 	list := slices.Clone(o.Assignors)
 	for i, a := range list {
@@ -37,12 +39,13 @@ func (o *Options) assignorsFor(config *sarama.Config) []strategy.Assignor {
 	return list
 }
 
-// assignors are what a member or an attachment offers of [Options.Assignors].
+// assignors holds the strategies for [Options.Assignors], for one member or for
+// all members of an attachment.
 type assignors struct {
-	list    []*balance.Strategy
+	list    []*balance.Strategy // in order of preference
 	brokers brokers
 	meter   *meter
-	current atomic.Pointer[balance.Strategy] // the group's, as far as that is known
+	current atomic.Pointer[balance.Strategy] // the last that got an assignment; at first list[0]
 }
 
 // newAssignors returns a strategy for each assignor. They keep the protocol of
@@ -58,7 +61,11 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	}
 	for _, a := range o.assignorsFor(config) {
 		options.Rack = o.Rack
-		if a.Name() != protocol.StickyName { // its user data has no room for a rack
+
+		// The user data of "sticky" has no room for a rack, so NewAdapter
+		// refuses one. That is right for an explicit Rack, but not for the
+		// default.
+		if a.Name() != protocol.StickyName {
 			options.Rack = cmp.Or(o.Rack, config.RackID)
 		}
 
@@ -69,11 +76,17 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 		if err != nil {
 			return nil, fmt.Errorf("saramawrap: %w", err)
 		}
+
+		// The next adapter shares this one's signal collector.
 		options.Beside = adapter
 		s := &balance.Strategy{
-			Host: adapter, Client: b.client, Group: b.group, GroupsClient: !b.apart, Cooperative: cooperative,
+			Host: adapter, Client: b.client, Group: b.group, GroupsClient: !b.attached, Cooperative: cooperative,
 		}
-		if b.apart { // no heartbeats cover a lookup
+
+		// The leader looks the group up between JoinGroup and SyncGroup,
+		// without heartbeats. A lookup that hangs must not use up its session
+		// timeout.
+		if b.attached {
 			s.Timeout = min(host.DefaultTimeout, config.Consumer.Group.Session.Timeout/4)
 		}
 		all.list = append(all.list, s)
@@ -81,8 +94,10 @@ func (o *Options) newAssignors(b brokers) (*assignors, error) {
 	return all, nil
 }
 
-// start starts the plugins, and watches the policies until the client's context
-// ends. The caller sets that context, and the client's Rebalance and Member.
+// start starts the plugins, and watches the policies until client.Context ends.
+// The caller sets that field, Rebalance and, if it can, Member. isOwn reports
+// whether a member ID belongs to this group or attachment. The leader finds
+// itself by that, as Sarama does not name it.
 func (all *assignors) start(client host.Client, isOwn func(member string) bool) error {
 	if r := all.meter.recorder; r != nil {
 		if err := r.Serve(client.Context, all.brokers.group, all.policy); err != nil {
@@ -104,12 +119,14 @@ func (all *assignors) start(client host.Client, isOwn func(member string) bool) 
 	return nil
 }
 
-// rejoin implements Rejoin for a group or an attachment, which Close ends.
+// rejoin implements Rejoin for a group or an attachment. Their Close ends open.
 func (all *assignors) rejoin(open context.Context, request host.Rebalance, reason string) error {
 	switch {
 	case open.Err() != nil:
 		return sarama.ErrClosedConsumerGroup
-	case len(all.list) == 0: // Sarama's strategies cannot make a follower's join differ from its last
+	// Kafka rebalances for a follower's join only if it differs from the last.
+	// Sarama's own strategies cannot be made to change it.
+	case len(all.list) == 0:
 		return errors.New("saramawrap: Rejoin needs Assignors")
 	}
 	request(membership.Asked, reason)
@@ -123,26 +140,30 @@ func (all *assignors) policy() *edit.Status {
 	return nil
 }
 
-// assigned notes an assignment. s is nil if one of Sarama's strategies has got it.
+// assigned notes which strategy has got an assignment. s is nil for a bridged
+// one. led says that this process has computed the assignment.
 func (all *assignors) assigned(s *balance.Strategy, a *sarama.ConsumerGroupMemberAssignment, led bool) {
 	if s == nil {
+		// The adapters share one collector, so this ends all measuring.
 		all.list[0].Host.StandDown()
 	} else {
 		all.current.Store(s)
 	}
 
-	// A broker sends no user data, so most followers need not ask.
+	// An assignment that the broker has computed has no user data. So a leader,
+	// or a follower that has got some, need not ask.
 	all.meter.checkReplaced(all.brokers, !led && len(a.UserData) == 0)
 }
 
-// subscriptionLacksGeneration reports whether Sarama's Version is from before
-// subscriptions had one.
+// subscriptionLacksGeneration reports whether config.Version is too old for
+// Sarama to put the generation into its subscriptions (KIP-792).
 func subscriptionLacksGeneration(config *sarama.Config) bool {
 	return !config.Version.IsAtLeast(sarama.V3_2_0_0)
 }
 
 // subscriptionRack returns the rack that Sarama puts into its subscriptions.
-// The leader includes it in a static member's checksum.
+// The leader includes it in a static member's checksum. If the member did not,
+// each of its restarts would look like a change, and cause a rebalance.
 func subscriptionRack(config *sarama.Config) string {
 	if !config.Version.IsAtLeast(sarama.V3_5_0_0) {
 		return ""
@@ -151,20 +172,22 @@ func subscriptionRack(config *sarama.Config) string {
 }
 
 // bridges returns the configured strategies that a member offers after those of
-// its assignors.
+// its assignors. It leaves out names that are offered already, as Sarama finds
+// the chosen strategy by its name.
 func (o *Options) bridges(all *assignors, offered []sarama.BalanceStrategy) (list []bridge) {
 	if !o.Bridge {
 		return nil
 	}
 
 	config := all.brokers.client.Config()
+	static := config.Consumer.Group.Member.UserData
 	names := map[string]bool{}
 	for _, s := range offered {
 		names[s.Name()] = true
 	}
 	for _, s := range balance.Configured(config) {
 		if !names[s.Name()] {
-			list = append(list, bridge{BalanceStrategy: s, static: config.Consumer.Group.Member.UserData, beside: all})
+			list = append(list, bridge{BalanceStrategy: s, static: static, assignors: all})
 		}
 		names[s.Name()] = true
 	}

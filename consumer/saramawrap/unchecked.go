@@ -5,14 +5,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// An uncheckedStart may be before the log, as its leader has not responded. Sarama
-// commits it all the same, and another client could then fail or skip the
-// backlog. So it is taken back when its session ends, and applied in the next.
+// An uncheckedStart is a start from OnAssign that may be before the log, as its
+// leader has not responded. Sarama commits it all the same, and another client
+// could then fail or skip the backlog. So if its claim never opens, it is taken
+// back when the session ends, and applied in the member's next session.
 type uncheckedStart struct {
 	start  int64
 	commit callbacks.Offset // that it has replaced; its Offset is -1 if there was none
 }
 
+// commitOf returns a partition's commit, or the offset -1 if it has none.
 func commitOf(committed map[strategy.TopicPartition]callbacks.Offset, p strategy.TopicPartition) callbacks.Offset {
 	if found, ok := committed[p]; ok {
 		return found
@@ -20,8 +22,8 @@ func commitOf(committed map[strategy.TopicPartition]callbacks.Offset, p strategy
 	return callbacks.Offset{Offset: -1}
 }
 
-// resumeDeferred adds the last session's deferred starts to given, unless OnAssign
-// or another commit has replaced them.
+// resumeDeferred adds the last session's deferred starts to given, unless
+// OnAssign or another commit has replaced them.
 func (o *ownership) resumeDeferred(
 	starts map[strategy.TopicPartition]callbacks.Start, committed map[strategy.TopicPartition]callbacks.Offset,
 	given map[strategy.TopicPartition]int64,
@@ -37,6 +39,8 @@ func (o *ownership) resumeDeferred(
 	o.deferred = nil
 }
 
+// noteUnchecked remembers the partitions' starts, and the commits that they
+// replace, for deferUnchecked.
 func (o *ownership) noteUnchecked(
 	partitions []strategy.TopicPartition, given map[strategy.TopicPartition]int64,
 	committed map[strategy.TopicPartition]callbacks.Offset,
@@ -55,12 +59,14 @@ func (o *ownership) noteChecked(p strategy.TopicPartition) {
 	delete(o.unchecked, p)
 }
 
-// deferUnchecked takes back the starts whose claims have never opened.
+// deferUnchecked takes back the unchecked starts whose claims have never
+// opened, and keeps them for the next session. Sarama's last commit then
+// restores the earlier offsets.
 func (o *ownership) deferUnchecked() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for p, u := range o.unchecked {
-		if !o.isAtStart(p) { // the handler has moved it
+		if !o.isAtStart(p) { // the handler has chosen another offset, which wins
 			continue
 		}
 
