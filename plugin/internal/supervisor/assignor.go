@@ -31,9 +31,9 @@ type Assignor struct {
 	Timeouts   Timeouts
 	Release    func() error // the first Close calls it
 
-	described   description
+	described   description // at its creation; an upgrade keeps the name and protocol
 	notices     notices
-	lastNotice  atomic.Pointer[notice]
+	lastNotice  atomic.Pointer[notice] // the last one that was sent; nil before the first, and during a delivery
 	constraints constraintCache
 	upgraded    versionChange // the last upgrade, unless it was rolled back; guarded by Supervisor.mu
 	closing     sync.Once
@@ -108,6 +108,8 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignmen
 	ctx, cancel := context.WithTimeout(ctx, timeoutWithin(ctx, a.Timeouts.Call))
 	defer cancel()
 
+	// Refuse a request that is too large before sending it. gRPC's refusal
+	// would count as a failure of the process, and kill it.
 	request := wire.AssignRequest(table)
 	var options []grpc.CallOption
 	switch size := proto.Size(request); {
@@ -125,6 +127,7 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignmen
 	// Assign crashes or hangs.
 	cached, err := a.rememberConstraints(ctx, table)
 	if err == nil {
+		// A failed call may have partial results in its trailer.
 		var trailer metadata.MD
 		err = a.Supervisor.call(ctx, "assign", func(ctx context.Context, c wire.Client) (err error) {
 			assignment, err = askAssign(ctx, c, table, request, append(options, grpc.Trailer(&trailer))...)
@@ -132,10 +135,13 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignmen
 		})
 		err = withDecided(err, table, trailer)
 	}
+
+	// constraintCache.find needs the outcome. A plugin that states no
+	// constraints may have reasons of its own to leave partitions unassigned.
 	if cached != nil {
 		cached.assigned.Store(err == nil)
 	} else {
-		call.NoteExcuse(ctx, call.ExcuseUnknown) // it states no constraints
+		call.NoteExcuse(ctx, call.ExcuseUnknown)
 	}
 
 	// The caller may have stopped waiting, and would then never see the error.
@@ -155,6 +161,8 @@ func askAssign(
 		return strategy.Assignment{}, err
 	}
 
+	// Say why partitions may be unassigned, so that a check such as
+	// strategytest does not take that for a fault.
 	switch unassigned := response.GetUnassigned(); {
 	case unassigned.GetDeclined():
 		call.NoteExcuse(ctx, call.ExcuseDeclined)
@@ -162,6 +170,7 @@ func askAssign(
 		call.NoteExcuse(ctx, call.ExcuseUnknown)
 	}
 
+	// ErrAnswer marks an invalid response, for which the process is replaced.
 	assignment, err := wire.Assignment(t, response)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", pluginerr.ErrAnswer, err)
@@ -182,7 +191,9 @@ const (
 	marginDivisor = 10
 )
 
-// timeoutWithin returns the timeout for a call, allowing for ctx's deadline.
+// timeoutWithin returns the timeout for a call: the limit, or a little less
+// than the time until ctx's deadline. The margin lets the call return its own
+// error, with the plugin's last output, while the caller still waits.
 func timeoutWithin(ctx context.Context, limit time.Duration) time.Duration {
 	deadline, ok := ctx.Deadline()
 	if !ok {

@@ -18,11 +18,11 @@ func TestTooLargeRequestStartsNoProcess(t *testing.T) {
 	fixture := newFixture(t)
 	assignor := fixture.plugin(t, Config{StartTimeout: plugintest.Patience}, "sticky")
 	g := plugintest.SmallGroup()
-	g.Members[0].UserData = make([]byte, 65<<20)
+	g.Members[0].UserData = make([]byte, 65<<20) // 1 MiB more than wire.MaxMessage
 
 	_, err := assignor.Assign(context.Background(), g)
 
-	const want = "2 members and 4 partitions has 68"
+	const want = "2 members and 4 partitions has 68" // the size begins like that of 65 MiB, 68,157,440
 	if !errors.Is(err, pluginerr.ErrTooLarge) || !strings.Contains(err.Error(), want) {
 		t.Errorf("Assign = %v, want ErrTooLarge with %q", err, want)
 	}
@@ -33,6 +33,8 @@ func TestTooLargeRequestStartsNoProcess(t *testing.T) {
 
 func TestTimeoutWithinEndsBeforeTheDeadline(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
+		// The cases reach the call's own limit, maxMargin, a margin of a tenth,
+		// and a deadline that has passed.
 		for left, want := range map[time.Duration]time.Duration{
 			time.Hour: time.Minute, 10 * time.Second: 10*time.Second - maxMargin,
 			100 * time.Millisecond: 90 * time.Millisecond, -time.Second: 0,

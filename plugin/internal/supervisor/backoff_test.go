@@ -7,6 +7,9 @@ import (
 
 func TestBackoffDoublesUntilAResponse(t *testing.T) {
 	now := time.Unix(1000, 0)
+
+	// The first failure costs nothing. The delay then doubles from minBackoff
+	// to maxBackoff.
 	delays := []time.Duration{
 		0, 100 * time.Millisecond, 200 * time.Millisecond, 400 * time.Millisecond, 800 * time.Millisecond,
 		1600 * time.Millisecond, 3200 * time.Millisecond, 6400 * time.Millisecond, 12800 * time.Millisecond,
@@ -26,6 +29,8 @@ func TestBackoffDoublesUntilAResponse(t *testing.T) {
 			t.Errorf("left after failure %d and its delay = %s, want 0", i+1, left)
 		}
 	}
+
+	// So many doublings must not overflow.
 	if delay := backoffDelay(1 << 40); delay != maxBackoff {
 		t.Errorf("backoffDelay(1 << 40) = %s, want %s", delay, maxBackoff)
 	}

@@ -17,8 +17,10 @@ import (
 // maxCached is the number of Assign calls whose constraints are remembered.
 const maxCached = 16
 
-// A constraintCache holds the constraints of the latest Assign calls. It is safe
-// for concurrent use.
+// A constraintCache holds the constraints that were fetched before the latest
+// Assign calls. If Assign crashes or hangs, the fallback assignor needs them,
+// and the plugin may be unable to respond by then. It is safe for concurrent
+// use.
 type constraintCache struct {
 	mu      sync.Mutex
 	entries []*cachedConstraints // newest first
@@ -30,7 +32,9 @@ type cachedConstraints struct {
 	assigned    atomic.Bool // Assign has succeeded
 }
 
-// A groupKey identifies a group and the version of the plugin that saw it.
+// A groupKey identifies a group and the version of the plugin that saw it. The
+// hashes are of the encoded request, with and without the members' claims: the
+// partitions that they own, release or expect.
 type groupKey struct {
 	image         *image
 	whole         [sha256.Size]byte
@@ -39,12 +43,14 @@ type groupKey struct {
 
 // keyOf returns the cache key for a group and the version that ctx pins.
 func (a *Assignor) keyOf(ctx context.Context, t *strategy.Table) (groupKey, error) {
+	// By default, protobuf may encode equal maps in different orders.
 	encoding := proto.MarshalOptions{Deterministic: true}
 	request := wire.AssignRequest(t)
 	whole, wholeErr := encoding.Marshal(request)
 
 	// The second hash leaves out the members' claims; see
-	// [constraintCache.find].
+	// [constraintCache.find]. Clear them in a copy, as the group is the
+	// caller's.
 	group := *t.Group
 	group.Members = slices.Clone(group.Members)
 	for i := range group.Members {

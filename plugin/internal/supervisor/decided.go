@@ -11,7 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// withDecided makes the error of an Assign call partial, if it has the trailer.
+// withDecided turns the error of an Assign call into a [strategy.PartialError]
+// if the plugin has decided some partitions before it failed. A failed gRPC
+// call has no response, so those come in a trailer. If that is invalid, the
+// result is an ordinary failure.
 func withDecided(failure error, table *strategy.Table, trailer metadata.MD) error {
 	values := trailer.Get(wire.DecidedTrailer)
 	if failure == nil || len(values) == 0 {

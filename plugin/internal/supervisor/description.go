@@ -12,7 +12,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A description holds a plugin's response to Describe.
+// A description holds a plugin's response to Describe, or what the lock file
+// expects of it.
 type description struct {
 	name         string // Kafka protocol name
 	version      string
@@ -27,7 +28,8 @@ type description struct {
 // Valid names and versions are shorter.
 const nameSize = 300
 
-// decodeDescription converts a response, and makes its strings safe to print.
+// decodeDescription converts a response. A plugin can send any bytes, so it
+// limits the strings and makes them safe to print.
 func decodeDescription(response *pluginproto.DescribeResponse) description {
 	described := description{
 		name:         logs.Printable(response.GetName(), nameSize),
@@ -46,6 +48,8 @@ func decodeDescription(response *pluginproto.DescribeResponse) description {
 	for _, name := range signals[:min(len(signals), pluginfile.MaxSignals+1)] {
 		described.signals = append(described.signals, logs.Printable(name, nameSize))
 	}
+
+	// Equal sets of signals must compare as equal.
 	slices.Sort(described.signals)
 	described.signals = slices.Compact(described.signals)
 	return described
@@ -74,6 +78,7 @@ func checkDescription(described, expected description) error {
 	return fmt.Errorf("%w: the plugin reports %s, but the lock file has %s", pluginerr.ErrChanged, described, expected)
 }
 
+// String has the fields that equal compares, for the error of checkDescription.
 func (d description) String() string {
 	text := fmt.Sprintf("%q version %q, %s", d.name, d.version, d.protocol)
 	if d.userData {

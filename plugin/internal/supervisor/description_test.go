@@ -9,6 +9,8 @@ import (
 	pluginproto "github.com/assignkit/assignkit/plugin/proto"
 )
 
+// A plugin may send a huge list, a huge name or a terminal's escape codes. The
+// error must stay short and printable. 64 is pluginfile.MaxSignals.
 func TestInvalidSignalsAreRefused(t *testing.T) {
 	many := make([]string, 1<<20)
 	for i := range many {

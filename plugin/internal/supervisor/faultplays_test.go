@@ -32,6 +32,7 @@ func init() {
 			printCause()
 			time.Sleep(time.Hour)
 		},
+		// Control bytes and invalid UTF-8, with the separators of a handshake.
 		"garbage": func() {
 			fmt.Println("the cause\x00\xff\x1b[31m|1|2|3")
 			os.Exit(0)
@@ -45,7 +46,8 @@ func init() {
 		"elsewhere": func() { printHandshake(1, "unix", "/tmp/elsewhere", "") },
 		"tcp":       func() { printHandshake(1, "tcp", "127.0.0.1:1", "") },
 		"nothing":   func() { printHandshake(1, "unix", inSocketDir("none"), "") },
-		"badcert":   func() { printHandshake(1, "unix", inSocketDir("s"), strings.Repeat("QUJD", 40)) },
+		// "QUJD" is valid base64, but decodes to no certificate.
+		"badcert": func() { printHandshake(1, "unix", inSocketDir("s"), strings.Repeat("QUJD", 40)) },
 		"netrpc": func() {
 			fmt.Printf("1|1|unix|%s|netrpc|\n", inSocketDir("s"))
 			time.Sleep(time.Hour)
@@ -210,6 +212,8 @@ func between() {
 
 func logRecords() {
 	slog.Debug("low", "level", 3, "msg", "m", "time", "t", slog.Group("g", "n", 1, "level", "x"))
+
+	// The number is 2^53 + 1, which a float64 cannot hold.
 	slog.Warn("high", "n", int64(9007199254740993), "f", 1.5, "b", true, "none", nil, "list", []int{1, 2})
 }
 

@@ -114,9 +114,10 @@ var faultTable = map[string]fault{
 		cause: "the owner list has 0 partitions, but the group has 4"},
 	"no answer":              {plugin: "rawnone", want: pluginerr.ErrAnswer, cause: "received no response message"},
 	"answer that is cut off": {plugin: "rawhalf", want: pluginerr.ErrAnswer, cause: "unexpected EOF"},
-	"1 GiB declared":         {plugin: "rawdeclared", want: pluginerr.ErrTooLarge, cause: "1073741824 vs. 67108864"},
-	"1 GiB streamed":         {plugin: "rawstreamed", want: pluginerr.ErrTooLarge, cause: "1073741824 vs. 67108864"},
-	"gzip bomb":              {plugin: "rawbomb", want: pluginerr.ErrTooLarge, cause: "larger than max"},
+	// 67108864 is wire.MaxMessage, 64 MiB.
+	"1 GiB declared": {plugin: "rawdeclared", want: pluginerr.ErrTooLarge, cause: "1073741824 vs. 67108864"},
+	"1 GiB streamed": {plugin: "rawstreamed", want: pluginerr.ErrTooLarge, cause: "1073741824 vs. 67108864"},
+	"gzip bomb":      {plugin: "rawbomb", want: pluginerr.ErrTooLarge, cause: "larger than max"},
 	"answer that does not end": {plugin: "rawslow", expires: callTimeout, hung: "responding",
 		want:  pluginerr.ErrUnresponsive,
 		cause: "did not respond in time"},

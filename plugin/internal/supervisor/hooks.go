@@ -76,8 +76,8 @@ func (a *Assignor) StartSupplier(ctx context.Context) (version string, err error
 	return supervisor.pinned(ctx), err
 }
 
-// awaitNotices waits for pending OnAssignment calls, and for the start that they
-// may need. Like those calls, it tries again if the process has crashed.
+// awaitNotices waits for pending OnAssignment calls, and for the start that
+// they may need.
 func (a *Assignor) awaitNotices(ctx context.Context) error {
 	for retried := false; a.notices.pending(); retried = true {
 		// Wait for the start first, so that it does not count toward the time
@@ -94,6 +94,8 @@ func (a *Assignor) awaitNotices(ctx context.Context) error {
 			break
 		}
 
+		// After a crash, the queued call is repeated in a new process. Wait
+		// once more for that, as the restart has used up the time.
 		crashed := proc != nil && a.Supervisor.hasCrashed(proc)
 		if retried || !crashed {
 			return a.Supervisor.fail("user data", fmt.Errorf("%w: earlier OnAssignment calls are still pending: %w",
@@ -104,11 +106,15 @@ func (a *Assignor) awaitNotices(ctx context.Context) error {
 }
 
 // askUserData gets the user data of the version that ctx pins. A process that
-// has missed the last assignment, as after a restart, gets that first.
+// has missed the last assignment, as after a restart, gets that first. Its user
+// data may depend on it.
 func (a *Assignor) askUserData(ctx context.Context, topics []string) ([]byte, error) {
 	var data []byte
 	last := a.lastNotice.Load()
 	missed := false
+
+	// Decide inside the call, since only then is it known which process serves
+	// it.
 	ask := func(ctx context.Context, c wire.Client) error {
 		missed = last.isNewTo(a.Supervisor.pinned(ctx), c)
 		if missed {
@@ -133,6 +139,8 @@ func (a *Assignor) askUserData(ctx context.Context, topics []string) ([]byte, er
 
 // OnAssignment queues a member's assignment for the plugin.
 func (a *Assignor) OnAssignment(received strategy.Received) {
+	// The call runs in the background, until the supervisor closes. Pin its
+	// version now, as an upgrade may come while it is queued.
 	ctx := a.pinKept(a.Supervisor.closed)
 	if !a.Supervisor.description(ctx).onAssignment || a.closed.Load() {
 		return
@@ -153,8 +161,8 @@ func (a *Assignor) OnAssignment(received strategy.Received) {
 	}
 }
 
-// Flush waits until the plugin has got the queued OnAssignment calls, and returns
-// the error of the last one.
+// Flush waits until the plugin has got the queued OnAssignment calls, and
+// returns the error of the last one.
 func (a *Assignor) Flush(ctx context.Context) error {
 	if err := a.notices.wait(ctx); err != nil {
 		return a.Supervisor.fail("on assignment", err)
@@ -165,8 +173,8 @@ func (a *Assignor) Flush(ctx context.Context) error {
 	return nil
 }
 
-// A notice is an assignment for one version of the plugin. No other version gets
-// it, since that may not know the format of its user data.
+// A notice is an assignment for one version of the plugin. No other version
+// gets it, since that may not know the format of its user data.
 type notice struct {
 	request     *pluginproto.OnAssignmentRequest
 	version     string

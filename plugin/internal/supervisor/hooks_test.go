@@ -30,6 +30,8 @@ func (s slowData) UserData(topics []string) ([]byte, error) {
 	return s.remembering.UserData(topics)
 }
 
+// A start takes 3 s, longer than the hooks' limit of 1 s. A hook takes 600 ms,
+// so one fits into that limit, and two do not.
 func TestHooksOutlastASlowRestart(t *testing.T) {
 	tune.Bubble(t, func(t *testing.T) {
 		assignor := newFixture(t).plugin(t, Config{
@@ -123,6 +125,8 @@ func TestLateHooksBackOff(t *testing.T) {
 			call()
 		}
 
+		// Two calls time out after 1 s each. The second starts the backoff, in
+		// which the others fail at once.
 		if took := time.Since(began); took != 2*time.Second {
 			t.Errorf("got %v for 100 calls, want 2s for the first two", took)
 		}

@@ -17,8 +17,9 @@ import (
 )
 
 // An image is one version of a plugin's executable. The file is copied to a
-// private folder when that version first starts. An upgrade creates a new
-// image. An image is safe for concurrent use.
+// private folder when that version first starts, and processes run the copy. So
+// replacing the file cannot change what runs after its checksum was verified.
+// An upgrade creates a new image. An image is safe for concurrent use.
 type image struct {
 	cfg         Config
 	path        string             // path of the original executable
@@ -35,7 +36,7 @@ type image struct {
 	// Guarded by the supervisor's mutex.
 	current     *instance // the process that gets new calls, or nil
 	starting    *attempt  // the start in progress, or nil
-	restarting  bool      // a background restart is pending
+	restarting  bool      // the loop of restartLater runs
 	backoff     backoff   // delays the restart
 	hookBackoff backoff   // delays hooks after their timeouts
 	cause       error     // the most recent failure
@@ -53,6 +54,7 @@ func (i *image) launch(ctx context.Context) (*process.Launch, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 
+	// A restart reuses the copy, as the original may be a later version by now.
 	if !i.intact() {
 		i.dropCopy()
 		copied, sum, err := i.cfg.Private.Copy(ctx, i.path, i.entry)
@@ -67,6 +69,8 @@ func (i *image) launch(ctx context.Context) (*process.Launch, error) {
 		return nil, err
 	}
 
+	// The plugin inherits only the listed variables, and so cannot read the
+	// host's credentials from its environment.
 	params := &process.Launch{Path: i.copied, Dir: dir, Memory: i.cfg.Memory, Timeout: i.cfg.StartTimeout}
 	for _, name := range i.environment {
 		if value, ok := os.LookupEnv(name); ok {
@@ -76,8 +80,10 @@ func (i *image) launch(ctx context.Context) (*process.Launch, error) {
 	return params, nil
 }
 
-// check compares a process's description with the lock file. For a plugin
+// check returns an error if a process's description differs from the lock file,
+// by which hosts have already named and configured the assignor. For a plugin
 // without a lock file entry, it compares with the first process's description.
+// If they match, it keeps the process's description.
 func (i *image) check(r *pluginproto.DescribeResponse) error {
 	described := decodeDescription(r)
 
@@ -131,13 +137,16 @@ func (i *image) intact() bool {
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 
+	// The plugin may have made the file huge, so read no more than a valid one
+	// has.
 	hash := sha256.New()
 	_, err = io.Copy(hash, io.LimitReader(f, pluginfile.MaxExecutable))
 	return err == nil && bytes.Equal(hash.Sum(nil), i.sum)
 }
 
 // identity returns the platform and the hexadecimal SHA-256 of the private
-// copy. It fails if the plugin has modified that copy.
+// copy, for a lock file entry. It fails if the plugin has modified that copy,
+// whose checksum would then not be the original's.
 func (i *image) identity() (platform, sum string, err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

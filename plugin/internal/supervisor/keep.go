@@ -47,12 +47,14 @@ func (s *Supervisor) dropKeeper(kept *keeper) {
 	}
 }
 
+// pin returns a context whose calls go to the given version while that is kept,
+// and otherwise to the latest. It needs no lock.
 func (s *Supervisor) pin(ctx context.Context, version string) context.Context {
 	return call.Pin(ctx, s, version)
 }
 
-// pinKept pins the oldest version that the assignor's hosts keep. It is for hooks,
-// which get no context from their caller.
+// pinKept pins the oldest version that the assignor's hosts keep. It is for
+// hooks, which get no context from their caller.
 func (a *Assignor) pinKept(ctx context.Context) context.Context {
 	s := a.Supervisor
 	s.mu.Lock()
@@ -63,8 +65,9 @@ func (a *Assignor) pinKept(ctx context.Context) context.Context {
 // A versionChange is a switch of an assignor's hosts to another version.
 type versionChange struct{ from, to string }
 
-// pinRollback pins the latest version, and reports whether it is a rollback of
-// the kept one that the hosts have not accepted yet.
+// pinRollback pins the latest version. pending reports whether that is a
+// rollback which the hosts have not accepted yet: they still keep the version
+// to which they have upgraded from it.
 func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending bool) {
 	supervisor := a.Supervisor
 	supervisor.mu.Lock()
@@ -76,8 +79,9 @@ func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending 
 	return supervisor.pin(ctx, latest), pending
 }
 
-// recordUpgrade notes a change of the kept version. The caller holds the
-// supervisor's mu, as for the methods below.
+// recordUpgrade notes a change of the kept version, so that pinRollback can
+// recognise its reversal. The caller holds the supervisor's mu, as for the
+// methods below.
 func (a *Assignor) recordUpgrade(from, to string) {
 	switch {
 	case from == to:
@@ -143,12 +147,18 @@ func (s *Supervisor) retireUnkept() {
 	}
 }
 
-// isKept reports whether a replaced version must keep running. It must not if
-// the latest version has the same executable: that takes its place, and may
-// have other environment variables.
+// isKept reports whether a replaced version must keep running for a host.
 func (s *Supervisor) isKept(img *image) bool {
-	hasRun := img.description().policy.confirmed
-	if s.image == nil || s.image.version() == img.version() || !hasRun {
+	// A plugin that has left the lock file may not run in any version. A latest
+	// version with the same executable takes this one's place, and may have
+	// other environment variables.
+	if s.image == nil || s.image.version() == img.version() {
+		return false
+	}
+
+	// A version that has never run may have no private copy, and the upgrade
+	// may have replaced its file.
+	if !img.description().policy.confirmed {
 		return false
 	}
 

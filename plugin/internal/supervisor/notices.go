@@ -8,21 +8,23 @@ import (
 // maxNotices is the maximum number of queued OnAssignment calls.
 const maxNotices = 64
 
-// notices is a queue that runs OnAssignment calls in order, in the background.
-// It is safe for concurrent use.
+// notices is a queue that runs OnAssignment calls in order, in the background,
+// so that a slow plugin does not hold up the member. It is safe for concurrent
+// use.
 type notices struct {
 	mu    sync.Mutex
 	queue []func()
-	idle  chan struct{} // closed when the queue drains; nil while idle
+	idle  chan struct{} // not nil exactly while a worker runs, which closes it at its end
 }
 
-// add queues a call, and drops the oldest call if the queue is full. The first
-// argument starts the worker goroutine. If the worker cannot be started,
-// nothing is queued.
+// add queues a call. background starts the worker goroutine, and reports false
+// if the supervisor is closed. Nothing is queued then.
 func (n *notices) add(background func(func()) bool, call func()) (dropped, queued bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 
+	// A plugin that hangs must not make the queue grow without bound. The
+	// oldest assignment is the most outdated, so that one goes.
 	if len(n.queue) == maxNotices {
 		n.queue = append(n.queue[:0:0], n.queue[1:]...)
 		dropped = true

@@ -68,8 +68,9 @@ func (a *Assignor) Balance(ctx context.Context, table *strategy.Table) (strategy
 	return balance, err
 }
 
-// Constraints returns the plugin's constraints, if possible those that Assign
-// has remembered.
+// Constraints returns the plugin's constraints. It prefers those that Assign
+// has fetched for this group, as a fallback asks just after the plugin has
+// failed.
 func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (strategy.Constraints, error) {
 	if !a.Supervisor.description(ctx).policy.constraints {
 		return strategy.Constraints{}, nil
@@ -147,7 +148,7 @@ func askConstraints(ctx context.Context, c wire.Client, table *strategy.Table) (
 	return stated, err
 }
 
-// awaitBackoff waits until the plugin may restart, if ctx lasts that long.
+// awaitBackoff waits until the version that ctx pins may restart.
 func (s *Supervisor) awaitBackoff(ctx context.Context) {
 	var until time.Time
 	s.mu.Lock()
@@ -156,6 +157,7 @@ func (s *Supervisor) awaitBackoff(ctx context.Context) {
 	}
 	s.mu.Unlock()
 
+	// A wait that cannot succeed would only use up the caller's time.
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 		return
 	}

@@ -32,6 +32,9 @@ func TestConcurrentCallsShareOneProcess(t *testing.T) {
 	assignor := fixture.plugin(t, Config{StartTimeout: plugintest.Patience, CallTimeout: plugintest.Patience}, "busy")
 
 	var asking sync.WaitGroup
+
+	// 20 callers make 5 calls each, of different lengths so that they
+	// interleave.
 	for i := range 20 {
 		asking.Go(func() {
 			for range 5 {
@@ -69,6 +72,7 @@ func TestOtherCallsAreRetriedAfterAHang(t *testing.T) {
 
 		var asking sync.WaitGroup
 		asking.Go(func() {
+			// This call times out while the others, of 500 ms, are in flight.
 			ctx, cancel := context.WithTimeout(context.Background(), 200*time.Millisecond)
 			defer cancel()
 			if _, err := assignor.Assign(ctx, lasting(time.Hour)); !errors.Is(err, pluginerr.ErrUnresponsive) {

@@ -39,10 +39,15 @@ func init() {
 	}
 	plays["rawcloses"] = func() { playSocket(func(c net.Conn) { _ = c.Close() }, true) }
 
+	// 0xff 0x13 is a protobuf tag with the invalid wire type 7.
 	plays["rawgarbage"] = rawAnswer(func(w io.Writer) { frame(w, 0, bytes.Repeat([]byte{0xff, 0x13}, 100)) })
+
+	// Field 1 declares 127 bytes, and has 3.
 	plays["rawtruncated"] = rawAnswer(func(w io.Writer) { frame(w, 0, []byte{0x0a, 0x7f, 1, 2, 3}) })
 	plays["rawempty"] = rawAnswer(func(w io.Writer) { frame(w, 0, nil) })
 	plays["rawnone"] = rawAnswer(func(io.Writer) {})
+
+	// The gRPC header declares 256 bytes, and one follows.
 	plays["rawhalf"] = rawAnswer(func(w io.Writer) { _, _ = w.Write([]byte{0, 0, 0, 1, 0, 7}) })
 	plays["rawdeclared"] = rawAnswer(func(w io.Writer) {
 		head(w, 0, 1<<30)
@@ -69,6 +74,8 @@ func init() {
 	plays["rawbomb"] = rawAnswer(func(w io.Writer) {
 		var small bytes.Buffer
 		z, _ := gzip.NewWriterLevel(&small, gzip.BestSpeed)
+
+		// 128 MiB of zeros, twice wire.MaxMessage.
 		for range 1 << 7 {
 			_, _ = z.Write(make([]byte, 1<<20))
 		}
@@ -77,7 +84,7 @@ func init() {
 	})
 	plays["rawstatus"] = func() {
 		playHTTP(func(w http.ResponseWriter) {
-			w.Header().Set("Grpc-Status", "13")
+			w.Header().Set("Grpc-Status", "13") // Internal
 			w.Header().Set("Grpc-Message", strings.Repeat("x", 500<<10))
 		})
 	}
@@ -144,13 +151,14 @@ func playHTTP(assign func(http.ResponseWriter)) {
 		case pluginproto.AssignorService_Assign_FullMethodName:
 			assign(w)
 		default:
-			w.Header().Set("Grpc-Status", "12")
+			w.Header().Set("Grpc-Status", "12") // Unimplemented
 		}
 	})}
 
 	_ = srv.ServeTLS(l, "", "")
 }
 
+// head writes the header of a gRPC message: a compression flag and the size.
 func head(w io.Writer, compressed byte, size uint32) {
 	_, _ = w.Write(binary.BigEndian.AppendUint32([]byte{compressed}, size))
 }

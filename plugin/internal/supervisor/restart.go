@@ -11,6 +11,8 @@ import (
 // Starting the process during the next call could exceed that call's deadline,
 // and a broker does not retry a failed call. The caller holds s.mu.
 func (s *Supervisor) restartLater(img *image) {
+	// A plugin that has never run is retried only after Start. One loop serves
+	// each version, and a closed supervisor takes no new tasks.
 	if !s.keepRunning || img.restarting || s.closed.Err() != nil {
 		return
 	}
@@ -19,6 +21,9 @@ func (s *Supervisor) restartLater(img *image) {
 	s.tasks.Go(func() {
 		for s.awaitRestart(img) {
 			err := s.awaitStart(s.pin(s.closed, img.version()))
+
+			// ErrBackoff only means that another failure has extended the
+			// delay.
 			if err != nil && s.closed.Err() == nil && !errors.Is(err, pluginerr.ErrBackoff) {
 				s.log.Warn("restarting the plugin failed; retrying", "error", err)
 			}

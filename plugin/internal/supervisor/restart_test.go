@@ -72,6 +72,8 @@ func TestFailedStartIsRetried(t *testing.T) {
 		for _, p := range system.All() {
 			starts = append(starts, p.Started.Sub(began).Milliseconds())
 		}
+
+		// The first retry is immediate. The delays then double from minBackoff.
 		if want := []int64{0, 0, 100, 300, 700, 1500}; !slices.Equal(starts, want) {
 			t.Errorf("started after %v ms, want %v", starts, want)
 		}

@@ -25,7 +25,8 @@ func selfTest(ctx context.Context, proc *instance, timeout time.Duration) error 
 			return fmt.Errorf("group number %d, %s: %w", i+1, group.Name, err)
 		}
 
-		// An assignment must depend only on the group.
+		// The contract of strategy.Assignor says that the same group gives the
+		// same assignment.
 		again, err := tryGroup(ctx, proc, group, timeout)
 		if err == nil && !reflect.DeepEqual(assignment, again) {
 			err = errors.New("two calls for the same group returned different assignments")
@@ -38,7 +39,8 @@ func selfTest(ctx context.Context, proc *instance, timeout time.Duration) error 
 }
 
 // tryGroup makes the calls that [Assignor.Assign] makes, but directly on one
-// process, without a retry and without counting a failure.
+// process, as a new version is not current yet. It does not retry, and counts
+// no failure.
 func tryGroup(
 	ctx context.Context, proc *instance, group *strategy.Group, timeout time.Duration,
 ) (assignment strategy.Assignment, err error) {
@@ -57,6 +59,7 @@ func tryGroup(
 		assignment, err = askAssign(ctx, proc.Client, table, wire.AssignRequest(table))
 	}
 	if err != nil {
+		// Replace gRPC's error by its cause, such as the process's exit status.
 		_, err = proc.ClassifyFailure(ctx, err)
 	}
 	return assignment, err

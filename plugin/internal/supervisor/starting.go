@@ -12,7 +12,7 @@ import (
 )
 
 // An attempt is one try at starting the plugin. Several callers may wait for
-// it.
+// it. They may read err once done is closed.
 type attempt struct {
 	image *image
 	out   *logs.Output
@@ -68,8 +68,9 @@ func (s *Supervisor) failsToStart(ctx context.Context) bool {
 }
 
 // enter returns the running process, and counts the caller as a call in flight.
-// If there is no process, it returns a start attempt to wait for. It begins an
-// attempt unless one is in progress.
+// If there is no process, it returns a start attempt to wait for. Both happen
+// under one lock, so callers share one attempt, and a process that they have
+// got is not stopped under them by an upgrade.
 func (s *Supervisor) enter(ctx context.Context) (*instance, *attempt, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,6 +89,8 @@ func (s *Supervisor) enter(ctx context.Context) (*instance, *attempt, error) {
 	}
 
 	if img.starting == nil {
+		// Fail at once, so that the caller can use its fallback, and a plugin
+		// in a crash loop is not started for every call.
 		if left := img.backoff.left(time.Now()); left > 0 {
 			return nil, nil, s.fail("start", fmt.Errorf("%w by %s after %d failures; the last one was: %w",
 				pluginerr.ErrBackoff, left.Round(time.Millisecond), img.backoff.failures, img.cause))
@@ -137,12 +140,15 @@ func (s *Supervisor) attempt(pending *attempt) {
 	close(pending.done)
 }
 
-// start starts and verifies a process. ctx must be cancelled when the
-// supervisor closes.
+// start starts a process from a verified copy, and checks its description. The
+// caller must adopt or discard it. ctx must be cancelled when the supervisor
+// closes.
 func (s *Supervisor) start(ctx context.Context, op string, img *image, out *logs.Output) (*instance, error) {
+	// Statistics and callers tell failures apart by their sentinels. An error
+	// that has none, as from copying the file, counts as a failed start.
 	params, err := img.launch(ctx)
 	if err != nil && !isAny(err, refusals...) && !isAny(err, pluginerr.ErrStart, pluginerr.ErrClosed) {
-		err = fmt.Errorf("%w: %w", pluginerr.ErrStart, err) // an OS error while copying
+		err = fmt.Errorf("%w: %w", pluginerr.ErrStart, err)
 	}
 	if err != nil {
 		return nil, s.fail(op, err)
@@ -181,7 +187,8 @@ func (s *Supervisor) leastStartTimeout() time.Duration {
 	return s.longestCall
 }
 
-// discard kills a process that never became the current process.
+// discard kills a process that never became the current process. It has no
+// goroutine that watches its exit, so its cleanup starts here.
 func (s *Supervisor) discard(proc *instance) {
 	proc.Kill()
 	s.tasks.Go(proc.CleanUp)

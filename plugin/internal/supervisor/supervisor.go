@@ -57,35 +57,41 @@ type Supervisor struct {
 	// entry has changed. Its errors are like those of [Config.NewError].
 	relock func(context.Context) error
 
-	closed context.Context // cancelled when the supervisor closes, to abort starts in progress
+	// closed is cancelled under mu when the supervisor closes, which aborts
+	// starts in progress. Close then waits for tasks. So add a task only under
+	// mu while closed has not ended, or from another task.
+	closed context.Context
 	end    context.CancelFunc
-	tasks  sync.WaitGroup // tracks the goroutines that Close waits for
+	tasks  sync.WaitGroup
 
+	// mu guards the fields below, and the marked fields of images and
+	// instances. It is never held during a call of the plugin or file I/O.
 	mu       sync.Mutex
-	image    *image   // the latest version; nil if the plugin may no longer run
-	replaced []*image // the earlier versions that hosts keep, oldest first
-	keepers  map[*keeper]bool
-	gone     error              // why the plugin may no longer run
+	image    *image             // the latest version; nil if the plugin may no longer run
+	replaced []*image           // the earlier versions that hosts keep, oldest first
+	keepers  map[*keeper]bool   // the calls of Keep that are not released
+	gone     error              // why the plugin may no longer run; set if image is nil
 	refused  error              // why the last reload could not upgrade the plugin; nil after an upgrade
 	running  map[*instance]bool // all live processes, including those that an upgrade replaced
 	stats    Stats
 
-	keepRunning bool // the plugin has run, or Start was called
+	keepRunning bool // restart in the background, as the plugin has run or Start was called
 	// longestCall is the longest call timeout that any specification sets for
 	// this plugin. The start timeout is at least this long.
 	longestCall time.Duration
 }
 
-// An instance is a process with the supervisor's record of it.
+// An instance is a process with the supervisor's record of it. It gets new
+// calls only while it is its image's current one, and never becomes that again.
 type instance struct {
 	*process.Process
 	image *image
 
 	// Guarded by the supervisor's mutex.
-	adopted    time.Time
-	calls      int   // the number of calls in flight
-	retired    bool  // stop the process once no call is in flight
-	unreported error // exit cause that has not been reported yet
+	adopted    time.Time // when it became the current process
+	calls      int       // the number of calls in flight
+	retired    bool      // stop the process once no call is in flight
+	unreported error     // exit cause that has not been reported yet
 }
 
 // New returns the supervisor of a locked plugin, and starts nothing. It calls
@@ -116,7 +122,8 @@ func (s *Supervisor) call(ctx context.Context, op string, rpc func(context.Conte
 	return s.callWithin(ctx, 0, op, rpc)
 }
 
-// callHook is like call, with a time limit that begins once a process runs.
+// callHook is like call, for UserData and OnAssignment. Its time limit begins
+// once a process runs, so that a slow start does not use it up.
 //
 // Timeouts of hooks delay only further hooks, not the restart. Assign follows
 // UserData at once, and may well be healthy.
@@ -130,6 +137,8 @@ func (s *Supervisor) callHook(
 	}
 	s.mu.Unlock()
 
+	// Hooks that keep timing out would cost the whole limit each time, and a
+	// preview calls them for every member.
 	if left := hookBackoff.left(time.Now()); left > 0 {
 		return s.fail(op, fmt.Errorf("%w: its hooks are skipped for %s after %d timeouts",
 			pluginerr.ErrUnresponsive, left.Round(time.Millisecond), hookBackoff.failures))
@@ -137,7 +146,8 @@ func (s *Supervisor) callHook(
 	return s.callWithin(ctx, limit, op, rpc)
 }
 
-// callWithin implements call and callHook. Only a hook has a limit other than 0.
+// callWithin implements call and callHook. Only a hook has a limit other than
+// 0. It applies to each attempt.
 func (s *Supervisor) callWithin(
 	ctx context.Context, limit time.Duration, op string, rpc func(context.Context, wire.Client) error,
 ) error {
@@ -164,12 +174,15 @@ func (s *Supervisor) callWithin(
 		err = s.ask(callCtx, proc, op, hook, rpc)
 		cancel()
 
+		// The caller gets no error, so only the log shows the crash.
 		if err == nil && crash != nil {
 			s.log.Warn("plugin crashed; the retry succeeded",
 				"op", op, "cause", errors.Unwrap(crash), "wrote", crashOutput)
 		}
 
-		// Only a crash is retried, and only once.
+		// Only a crash is retried. It may be no fault of this call, as when the
+		// process was killed for another that hung. A request that itself
+		// crashes the plugin would do so for ever, so one retry is all.
 		if crash != nil || !errors.Is(err, pluginerr.ErrCrashed) || ctx.Err() != nil {
 			return err
 		}
@@ -178,8 +191,8 @@ func (s *Supervisor) callWithin(
 	}
 }
 
-// ask runs rpc on a process, and then releases the process. It has the process
-// replaced if the call leaves it busy or unusable.
+// ask runs rpc on an acquired process, and then releases the process. It has
+// the process replaced if the call leaves it busy or unusable.
 func (s *Supervisor) ask(
 	ctx context.Context, proc *instance, op string, hook bool, rpc func(context.Context, wire.Client) error,
 ) error {
@@ -195,7 +208,8 @@ func (s *Supervisor) ask(
 		s.recordResponse(proc)
 		return s.fail(op, cause)
 	case process.Abandoned:
-		// The process may keep working on the cancelled call indefinitely.
+		// The caller has cancelled, which is no failure of the plugin. But the
+		// process may keep working on that call indefinitely.
 		s.recycle(proc)
 		s.release(proc)
 		return s.fail(op, cause)
@@ -216,17 +230,22 @@ func (s *Supervisor) ask(
 }
 
 // dropUnused removes the private copy of an executable if no current or future
-// process needs it. The caller must hold s.mu. If the supervisor is closed, the
-// s.tasks wait group must include the caller.
+// process needs it. The caller holds s.mu. If the supervisor may be closed, the
+// caller must be one of s.tasks, as this adds another.
 func (s *Supervisor) dropUnused(img *image) {
 	if s.inUse(img) || img.starting != nil {
 		return
 	}
+
+	// A retired process may still be finishing its calls. Its exit leads here
+	// again.
 	for proc := range s.running {
 		if proc.image == img {
 			return
 		}
 	}
+
+	// File I/O must not hold s.mu.
 	s.tasks.Go(img.drop)
 }
 
@@ -238,6 +257,8 @@ func (s *Supervisor) adopt(proc *instance) {
 	s.keepRunning = true
 
 	s.stats.Starts++
+
+	// The statistics name the latest version, even if a kept one restarts.
 	if proc.image == s.image {
 		s.stats.Version = proc.Described.GetVersion()
 	}
@@ -316,6 +337,8 @@ func (s *Supervisor) recordResponse(proc *instance) {
 func (s *Supervisor) markLost(proc *instance, cause error, delay *backoff) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	// The call's error reports the failure, even if the exit was noticed first.
 	if cause != nil {
 		proc.unreported = nil
 	}
@@ -344,8 +367,9 @@ func (s *Supervisor) hasCrashed(proc *instance) bool {
 	return proc.image.current != proc && errors.Is(proc.image.cause, pluginerr.ErrCrashed)
 }
 
-// recordFailure counts a failure in the statistics and toward delay, and
-// schedules a restart. The caller holds s.mu.
+// recordFailure counts a failure in the statistics and toward delay, which is
+// one of img's two backoffs. It then schedules a restart. The caller holds
+// s.mu.
 func (s *Supervisor) recordFailure(img *image, err error, delay *backoff) {
 	now := time.Now()
 	delay.failed(now)
@@ -418,6 +442,7 @@ func (s *Supervisor) Close() {
 	}
 	s.mu.Unlock()
 
+	// A process that cannot be reaped must not block the host's shutdown.
 	done := make(chan struct{})
 	go func() {
 		s.tasks.Wait()

@@ -14,16 +14,8 @@ import (
 // Unlocked starts the executable at path without a lock file. Closing the
 // assignor removes cfg.Private, and so does a failure.
 func Unlocked(ctx context.Context, cfg Config, path string, environment ...string) (*Assignor, error) {
-	a, _, err := startUnlocked(ctx, cfg, path, environment)
-	return a, err
-}
-
-// startUnlocked is like [Unlocked], but also returns the [image] that describes
-// the running executable.
-func startUnlocked(ctx context.Context, cfg Config, path string, environment []string) (*Assignor, *image, error) {
 	name := strings.TrimPrefix(filepath.Base(path), pluginfile.FilePrefix)
-	img := &image{cfg: cfg, path: path, environment: environment}
-	supervisor := newSupervisor(cfg, name, img)
+	supervisor := newSupervisor(cfg, name, &image{cfg: cfg, path: path, environment: environment})
 	closeAll := func() error {
 		supervisor.Close()
 		return cfg.Private.Remove()
@@ -33,16 +25,16 @@ func startUnlocked(ctx context.Context, cfg Config, path string, environment []s
 	proc, err := supervisor.acquire(ctx)
 	if err != nil {
 		closeErr := closeAll()
-		return nil, nil, errors.Join(err, closeErr)
+		return nil, errors.Join(err, closeErr)
 	}
 	supervisor.release(proc)
 
 	described := decodeDescription(proc.Described)
 	if err := described.check(); err != nil {
 		closeErr := closeAll()
-		return nil, nil, errors.Join(supervisor.fail("describe", err), closeErr)
+		return nil, errors.Join(supervisor.fail("describe", err), closeErr)
 	}
-	return supervisor.newAssignor(described, closeAll), img, nil
+	return supervisor.newAssignor(described, closeAll), nil
 }
 
 // Describe runs the executable at path as [Unlocked] does, and returns its lock
@@ -57,7 +49,7 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 		return pluginfile.Locked{}, err
 	}
 
-	assignor, img, err := startUnlocked(ctx, cfg, path, environment)
+	assignor, err := Unlocked(ctx, cfg, path, environment...)
 	if err != nil {
 		return pluginfile.Locked{}, err
 	}
@@ -67,7 +59,8 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 	}
 
 	// Hash the private copy, which is the file that passed the self-test.
-	platform, sum, err := img.identity()
+	// Nothing upgrades this supervisor, so reading its image needs no lock.
+	platform, sum, err := assignor.Supervisor.image.identity()
 	if err != nil {
 		return pluginfile.Locked{}, assignor.Supervisor.fail("describe", err)
 	}
@@ -86,6 +79,8 @@ func Describe(ctx context.Context, cfg Config, path string, environment ...strin
 		SHA256:       map[string]string{platform: sum},
 		Constraints:  described.policy.constraints,
 	}
+
+	// Return no entry that a host would refuse when it reads the lock file.
 	if err := entry.Check(); err != nil {
 		return pluginfile.Locked{}, assignor.Supervisor.fail("describe", err)
 	}

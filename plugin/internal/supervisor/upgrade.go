@@ -19,6 +19,7 @@ func (s *Supervisor) Upgrade(ctx context.Context, path string, entry *pluginfile
 // the self-test. The old process finishes its calls and exits, unless a host
 // keeps its version.
 func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Duration) error {
+	// Close must wait for the upgrade, which may start a process and add tasks.
 	if !s.addTask() {
 		return s.fail("upgrade", pluginerr.ErrClosed)
 	}
@@ -52,6 +53,7 @@ func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 		return err
 	}
 
+	// retireUnkept ends the old version, unless a host keeps it.
 	if s.image != nil {
 		s.replaced = append(s.replaced, s.image)
 	}
@@ -63,8 +65,10 @@ func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 	return nil
 }
 
-// Dismiss stops each version once its calls finish. Later calls fail with err.
+// Dismiss stops each version once its calls finish, for a plugin that has left
+// the lock file. Later calls fail with err, until an upgrade succeeds.
 func (s *Supervisor) Dismiss(err error) {
+	// Retiring adds tasks. A closed supervisor has stopped all versions itself.
 	if !s.addTask() {
 		return
 	}

@@ -3,7 +3,7 @@ package supervisor
 import "time"
 
 // PolicyVersion returns the latest version, and why the last reload or start
-// was refused.
+// was refused. It implements strategy.Versioned, and complete is always zero.
 func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused error) {
 	supervisor := a.Supervisor
 	supervisor.mu.Lock()
@@ -21,8 +21,9 @@ func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused 
 	return version, complete, supervisor.refused
 }
 
-// version returns the image's version. The image is nil for a plugin that may
-// no longer run.
+// version identifies an image: by its lock file entry, or else by the version
+// that the plugin reports. The image is nil for a plugin that may no longer
+// run.
 func (i *image) version() string {
 	switch {
 	case i == nil:
@@ -33,7 +34,7 @@ func (i *image) version() string {
 	return i.entry.PolicyVersion()
 }
 
-// RecordReload records the result of a reload.
+// RecordReload records the result of a reload, for [Assignor.PolicyVersion].
 func (s *Supervisor) RecordReload(err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
