@@ -211,3 +211,43 @@ func (a *Assignor) Close() (err error) {
 	a.closing.Do(func() { err = a.Release() })
 	return err
 }
+
+// withDecided turns the error of an Assign call into a [strategy.PartialError]
+// if the plugin has decided some partitions before it failed. A failed gRPC
+// call has no response, so those come in a trailer. If that is invalid, the
+// result is an ordinary failure.
+func withDecided(failure error, table *strategy.Table, trailer metadata.MD) error {
+	values := trailer.Get(wire.DecidedTrailer)
+	if failure == nil || len(values) == 0 {
+		return failure
+	}
+
+	var response pluginproto.AssignResponse
+	partial := &strategy.PartialError{Err: failure}
+	err := proto.Unmarshal([]byte(values[0]), &response)
+	if err == nil {
+		partial.Decided, err = wire.Assignment(table, &response)
+	}
+	if err != nil {
+		return fmt.Errorf("%w; reading the decided partitions: %w", failure, err)
+	}
+	return partial
+}
+
+// PluginName returns the name that the lock file lists.
+func (a *Assignor) PluginName() string { return a.Supervisor.name }
+
+// Pin pins the latest version. Calls go to that version while it is kept, and
+// afterwards to the latest.
+func (a *Assignor) Pin() (version string, signals []string, pin func(context.Context) context.Context) {
+	version, _, _ = a.PolicyVersion()
+	pin = func(ctx context.Context) context.Context { return a.Supervisor.pin(ctx, version) }
+	pinned := pin(context.Background())
+	return version, slices.Clone(a.Supervisor.description(pinned).signals), pin
+}
+
+// Hooks reports which hooks the kept version has.
+func (a *Assignor) Hooks() (userData, onAssignment bool) {
+	described := a.Supervisor.description(a.pinKept(context.Background()))
+	return described.userData, described.onAssignment
+}

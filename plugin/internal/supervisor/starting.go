@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/delay"
 	"github.com/assignkit/assignkit/internal/pluginerr"
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
@@ -192,4 +193,87 @@ func (s *Supervisor) leastStartTimeout() time.Duration {
 func (s *Supervisor) discard(proc *instance) {
 	proc.Kill()
 	s.tasks.Go(proc.CleanUp)
+}
+
+// restartLater starts a process in the background after the backoff delay.
+// Starting the process during the next call could exceed that call's deadline,
+// and a broker does not retry a failed call. The caller holds s.mu.
+func (s *Supervisor) restartLater(img *image) {
+	// A plugin that has never run is retried only after Start. One loop serves
+	// each version, and a closed supervisor takes no new tasks.
+	if !s.keepRunning || img.restarting || s.closed.Err() != nil {
+		return
+	}
+
+	img.restarting = true
+	s.tasks.Go(func() {
+		for s.awaitRestart(img) {
+			err := s.awaitStart(s.pin(s.closed, img.version()))
+
+			// ErrBackoff only means that another failure has extended the
+			// delay.
+			if err != nil && s.closed.Err() == nil && !errors.Is(err, pluginerr.ErrBackoff) {
+				s.log.Warn("restarting the plugin failed; retrying", "error", err)
+			}
+		}
+	})
+}
+
+// awaitRestart waits for the backoff. It reports false if no process is needed.
+func (s *Supervisor) awaitRestart(img *image) bool {
+	// Decide and update the flag under one lock. A failure in between would
+	// otherwise rely on a restart loop that is about to end.
+	s.mu.Lock()
+	needed := img.current == nil && s.inUse(img) && s.closed.Err() == nil
+	img.restarting = needed
+	left := img.backoff.left(time.Now())
+	s.mu.Unlock()
+	if !needed {
+		return false
+	}
+
+	select {
+	case <-time.After(left):
+		return true
+	case <-s.closed.Done():
+		return false
+	}
+}
+
+// The minimum and maximum restart delays. A restart is delayed only after two
+// or more consecutive failures.
+const (
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 30 * time.Second
+)
+
+// backoff decides when a failed plugin may restart. The caller supplies the
+// time.
+//
+// The first failure after a response causes no delay, so a killed plugin can
+// serve the next call. After further failures, the delay doubles up to
+// maxBackoff.
+type backoff struct {
+	failures int
+	until    time.Time
+}
+
+// failed notes that the plugin crashed, hung or did not start.
+func (b *backoff) failed(now time.Time) {
+	b.failures++
+	b.until = now.Add(backoffDelay(b.failures))
+}
+
+// answered resets the backoff after a response.
+func (b *backoff) answered() { *b = backoff{} }
+
+// left returns the remaining restart delay.
+func (b *backoff) left(now time.Time) time.Duration { return max(0, b.until.Sub(now)) }
+
+// backoffDelay returns the restart delay after consecutive failures.
+func backoffDelay(failures int) time.Duration {
+	if failures < 2 {
+		return 0
+	}
+	return delay.Doubled(minBackoff, maxBackoff, failures-2)
 }
