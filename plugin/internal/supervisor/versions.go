@@ -120,8 +120,7 @@ func (a *Assignor) pinRollback(ctx context.Context) (_ context.Context, pending 
 }
 
 // recordUpgrade notes a change of the kept version, so that pinRollback can
-// recognise its reversal. The caller holds the supervisor's mu, as for the
-// methods below.
+// recognise its reversal. The caller holds the supervisor's mu.
 func (a *Assignor) recordUpgrade(from, to string) {
 	switch {
 	case from == to:
@@ -136,7 +135,7 @@ func (a *Assignor) recordUpgrade(from, to string) {
 }
 
 // keptVersion returns the oldest version that the assignor's hosts keep, or
-// else the latest.
+// else the latest. The caller holds the supervisor's mu.
 func (a *Assignor) keptVersion() string {
 	supervisor := a.Supervisor
 	for _, img := range supervisor.replaced {
@@ -149,7 +148,8 @@ func (a *Assignor) keptVersion() string {
 	return supervisor.image.version()
 }
 
-// imageFor returns the version that ctx pins, or else the latest.
+// imageFor returns the version that ctx pins, or else the latest. The caller
+// holds s.mu.
 func (s *Supervisor) imageFor(ctx context.Context) *image { return s.imageOf(s.pinned(ctx)) }
 
 // pinned returns the version that ctx pins, or "". It needs no lock.
@@ -159,7 +159,7 @@ func (s *Supervisor) pinned(ctx context.Context) string {
 }
 
 // imageOf returns the given version if it is kept, or else the latest. That is
-// nil if the plugin may no longer run.
+// nil if the plugin may no longer run. The caller holds s.mu.
 func (s *Supervisor) imageOf(version string) *image {
 	for _, img := range s.replaced {
 		if img.version() == version {
@@ -169,12 +169,14 @@ func (s *Supervisor) imageOf(version string) *image {
 	return s.image
 }
 
-// inUse reports whether a version is the latest or is kept.
+// inUse reports whether a version is the latest or is kept. The caller holds
+// s.mu.
 func (s *Supervisor) inUse(img *image) bool {
 	return img == s.image || slices.Contains(s.replaced, img)
 }
 
-// retireUnkept ends the replaced versions that no host keeps.
+// retireUnkept ends the replaced versions that no host keeps. The rules of
+// [Supervisor.dropUnused] apply.
 func (s *Supervisor) retireUnkept() {
 	all := s.replaced
 	s.replaced = nil
@@ -187,7 +189,8 @@ func (s *Supervisor) retireUnkept() {
 	}
 }
 
-// isKept reports whether a replaced version must keep running for a host.
+// isKept reports whether a replaced version must keep running for a host. The
+// caller holds s.mu.
 func (s *Supervisor) isKept(img *image) bool {
 	// A plugin that has left the lock file may not run in any version. A latest
 	// version with the same executable takes this one's place, and may have
