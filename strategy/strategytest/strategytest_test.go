@@ -16,6 +16,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+func TestMain(m *testing.M) {
+	tune.LessGC()
+	m.Run()
+}
+
 // virtual runs test on virtual time, where only a call that hangs can exceed
 // Options.Patience. It then lets the hung calls return.
 func virtual(t *testing.T, test func(*testing.T)) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -229,4 +230,82 @@ func measure(random *rand.Rand, group *strategy.Group) {
 			}
 		}
 	}
+}
+
+// traits is a set of the ways in which a group differs from alike members on
+// alike partitions. Most generated groups have one, so that a note can name it.
+type traits uint8
+
+const (
+	withRacks traits = 1 << iota
+	withSubscriptions
+	withCapacities
+	withWeights
+	withStaticMembers
+	withOddities // some of each but withSubscriptions, and labels, signals, draining members and invalid claims
+	withLike
+)
+
+var traitNames = []string{
+	"racks", "unequal subscriptions", "capacities", "weights", "static members", "mixed metadata", "Options.Like",
+}
+
+func (t traits) String() string {
+	var names []string
+	for bit, name := range traitNames {
+		if t&(1<<bit) != 0 {
+			names = append(names, name)
+		}
+	}
+	return strings.Join(names, " and ")
+}
+
+// covers reports whether a group with these traits may have all the others.
+func (t traits) covers(others traits) bool {
+	if t&withOddities != 0 {
+		t |= withRacks | withCapacities | withWeights | withStaticMembers
+	}
+	return others&^t == 0
+}
+
+// The forms of generated names. Real names have dots, hyphens, underscores,
+// capitals and digits in any place, and one may begin with another. That breaks
+// code that joins and splits them.
+var (
+	topicForms = []struct{ name, suffix string }{
+		{"billing-events-%d", "-retry"},
+		{"orders.v%d", ".DLT"},
+		{"%d_audit_log", "2"},
+		{"db1.public.table_%d", "-1"},
+		{"app-KSTREAM-%010d", "-repartition"},
+		{"ClickStream%d", "EU"},
+	}
+	clientForms = []string{"consumer-billing.eu-%d", "web-7d9f8c-%d", "kafka-python-2.0.%d", "app_%d@10.0.0.1"}
+)
+
+// topicName returns a different name for each number. That of an odd number
+// begins with the one before.
+func topicName(form, number int) string {
+	chosen := topicForms[form%len(topicForms)]
+	name := fmt.Sprintf(chosen.name, number/2)
+	if number%2 == 1 {
+		name += chosen.suffix
+	}
+	return name
+}
+
+// rackName returns a different name for each number from 0 to 25.
+func rackName(number int) string { return fmt.Sprintf("eu-west-1%c", 'a'+number) }
+
+// clientID returns a different client id for each number.
+func clientID(number int) string {
+	return fmt.Sprintf(clientForms[number%len(clientForms)], number)
+}
+
+// memberID returns an id as Kafka makes it: the client id, or a static member's
+// instance id, and a UUID.
+func memberID(prefix string, number int) string {
+	random := rand.New(rand.NewPCG(uint64(number), 2029))
+	return fmt.Sprintf("%s-%08x-%04x-%04x-%04x-%012x", prefix,
+		random.Uint32(), random.IntN(1<<16), random.IntN(1<<16), random.IntN(1<<16), random.Int64N(1<<48))
 }
