@@ -3,7 +3,9 @@ package strategy
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
+	"runtime/debug"
 )
 
 // Assignor decides which member of a group consumes which partition.
@@ -99,4 +101,67 @@ func Close(a Assignor) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Protocol is a rebalance protocol of Kafka's classic consumer groups.
+type Protocol uint8
+
+const (
+	// ProtocolEager makes members revoke all partitions before they rejoin, so
+	// any partition can be reassigned immediately.
+	ProtocolEager Protocol = iota
+	// ProtocolCooperative lets members keep their partitions while they rejoin
+	// (KIP-429). A partition that moves is withheld for one round, in which its
+	// owner revokes it. It is assigned in the next round.
+	ProtocolCooperative
+)
+
+// String returns "eager" or "cooperative".
+func (p Protocol) String() string {
+	if p == ProtocolCooperative {
+		return "cooperative"
+	}
+	return "eager"
+}
+
+// Protocoler is an optional interface for an [Assignor] that declares its
+// rebalance protocol. The default is eager. An assignor that returns
+// [ProtocolCooperative] must never assign a partition that another member still
+// owns. [Cooperative] ensures that for any assignor.
+type Protocoler interface {
+	Protocol() Protocol
+}
+
+// ProtocolOf returns an assignor's rebalance protocol. A member rebalances
+// cooperatively only if all its assignors are cooperative.
+func ProtocolOf(a Assignor) Protocol {
+	if p, ok := As[Protocoler](a); ok {
+		return p.Protocol()
+	}
+	return ProtocolEager
+}
+
+// A PanicError is a recovered panic from an assignor or from other application
+// code, such as a callback.
+type PanicError struct {
+	Value any    // the value passed to panic
+	Stack []byte // the goroutine's stack, from debug.Stack
+}
+
+func (e *PanicError) Error() string { return fmt.Sprintf("panic: %v", e.Value) }
+
+// Unwrap returns the panic's value if that is an error, such as a
+// [runtime.Error]. For any other value, it returns nil.
+func (e *PanicError) Unwrap() error {
+	err, _ := e.Value.(error)
+	return err
+}
+
+// Recover recovers from a panic and stores it in *err as a [*PanicError]. Defer
+// it in code that calls an assignor, so that a panic does not crash the
+// process.
+func Recover(err *error) {
+	if v := recover(); v != nil {
+		*err = &PanicError{Value: v, Stack: debug.Stack()}
+	}
 }

@@ -466,3 +466,25 @@ func ExampleChoose() {
 	fmt.Println(a.Name(), answer.Members, err)
 	// Output: cooperative-gold map[a:[{orders [2]} {payments [0 1]}] b:[{orders [0 1 3]}]] <nil>
 }
+
+// BenchmarkChoose lets a member join 499 others that own 10,000 partitions.
+func BenchmarkChoose(b *testing.B) {
+	g := &strategy.Group{Topics: []strategy.Topic{{Name: "t", Partitions: 10_000}}}
+	for m := range 500 {
+		owned := strategy.TopicPartitions{Topic: "t"}
+		for p := int32(m); m < 499 && p < 10_000; p += 499 {
+			owned.Partitions = append(owned.Partitions, p)
+		}
+		g.Members = append(g.Members, strategy.Member{
+			ID: fmt.Sprintf("member-%03d", m), Topics: []string{"t"}, Owned: []strategy.TopicPartitions{owned},
+		})
+	}
+	a := strategy.Choose("fewest", fewest)
+
+	for b.Loop() {
+		_, err := a.Assign(b.Context(), g)
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
+}

@@ -157,3 +157,122 @@ func withhold(table *Table, assignment *Assignment, provider UnitProvider) {
 func (t *Table) keepsAll(member int, list []TopicPartitions) bool {
 	return t.tidy[member] && sameSlice(list, t.Group.Members[member].Owned)
 }
+
+// notePromises tells the built-in assignors that [Cooperative] calls them.
+func notePromises(ctx context.Context, some bool) context.Context {
+	return call.With(ctx, func(c *call.Call) { c.Cooperative, c.Promises = true, c.Promises || some })
+}
+
+// promised returns a copy of the group in which members already own the
+// partitions that an earlier round chose for them. If there are no such
+// partitions, it returns t.Group.
+func (t *Table) promised() *Group {
+	expects := t.expectations()
+	if len(expects) == 0 {
+		return t.Group
+	}
+
+	owner := slices.Clone(t.owner)
+	for i, m := range expects {
+		owner[i] = m
+	}
+	promised := t.Assignment(owner).Members
+
+	group := *t.Group
+	group.Members = slices.Clone(group.Members)
+	for m := range group.Members {
+		member := &group.Members[m]
+		// These claims never conflict, so generations do not matter.
+		member.Owned = promised[member.ID]
+		member.Releasing = nil
+		member.Expecting = nil
+	}
+	return &group
+}
+
+// expectations maps partition numbers to the members that list them in
+// [Member.Expecting]. It includes a partition only if a single non-draining
+// member expects it, and that member subscribes to the topic. The partition
+// must be unowned, or its owner must be releasing it.
+func (t *Table) expectations() map[int32]int32 {
+	// A partition that is expected twice is marked here, and dropped below.
+	var expects map[int32]int32
+	for m := range t.Group.Members {
+		if t.Group.Members[m].Draining || len(t.Group.Members[m].Expecting) == 0 {
+			continue
+		}
+		t.eachPartition(t.Group.Members[m].Expecting, func(i int32) {
+			if expects == nil {
+				expects = map[int32]int32{}
+			}
+			if _, twice := expects[i]; twice {
+				expects[i] = Disputed
+				return
+			}
+			expects[i] = int32(m)
+		})
+	}
+	if len(expects) == 0 {
+		return nil
+	}
+
+	releasing := map[int32]bool{} // partitions that their owner is releasing
+	for m := range t.Group.Members {
+		t.eachPartition(t.Group.Members[m].Releasing, func(i int32) {
+			if t.Owner(int(i)) == m {
+				releasing[i] = true
+			}
+		})
+	}
+
+	// A promise never takes a partition from a member that still wants it.
+	for i, member := range expects {
+		topic, _ := t.Locate(int(i))
+		owner := t.Owner(int(i))
+		if member < 0 || !t.Subscribed(int(member), topic) || owner == Disputed || owner >= 0 && !releasing[i] {
+			delete(expects, i)
+		}
+	}
+	return expects
+}
+
+// A cooperativeWrapper makes a wrapper safe that changes the result of a
+// cooperative assignor.
+type cooperativeWrapper struct{ declaration }
+
+func (cooperativeWrapper) Protocol() Protocol { return ProtocolCooperative }
+
+func (w cooperativeWrapper) Assign(ctx context.Context, group *Group) (Assignment, error) {
+	table, err := Tabulate(group)
+	if err != nil {
+		return Assignment{}, err
+	}
+
+	// A wrapper may rely on seeing what is withheld, so a valid result stands.
+	assignment, err := w.Assignor.Assign(ctx, group)
+	if err != nil || withholdsLater(ctx) || table.Validate(&assignment, ProtocolCooperative) == nil {
+		return assignment, err
+	}
+
+	assignment, err = w.Assignor.Assign(withholdingLater(ctx, true), group)
+	if err != nil {
+		return Assignment{}, err
+	}
+	provider, err := UnitsOf(ctx, w.Assignor, group)
+	if err != nil {
+		return Assignment{}, err
+	}
+	withhold(table, &assignment, provider)
+	return assignment, nil
+}
+
+// withholdingLater returns a context that says whether the caller of a
+// cooperative assignor withholds in its place.
+func withholdingLater(ctx context.Context, later bool) context.Context {
+	if withholdsLater(ctx) == later {
+		return ctx
+	}
+	return call.With(ctx, func(c *call.Call) { c.WithholdsLater = later })
+}
+
+func withholdsLater(ctx context.Context) bool { return call.From(ctx).WithholdsLater }

@@ -10,6 +10,37 @@ import (
 	"github.com/assignkit/assignkit/internal/balance/weighted"
 )
 
+// PolicyMetrics measures an assignment by what its assignor balances, within
+// the assignor's [Constraints]. Its fields mean the same as those of [Metrics].
+type PolicyMetrics struct {
+	// Balances is the assignor's [Balance.Of]. If it is [BalancesUnknown], the
+	// figures count partitions.
+	Balances    string `json:"balances"`
+	Constrained bool   `json:"constrained,omitempty"`
+	Violations  int    `json:"violations,omitempty"` // breaches of the constraints
+	// Split counts the units of [Constraints.Together] or a [UnitProvider] that
+	// have several owners. That is no violation if no member may own a whole unit.
+	Split int `json:"split,omitempty"`
+
+	Max  float64 `json:"max"`
+	Min  float64 `json:"min"`
+	Skew float64 `json:"skew"`
+
+	// Known is true if the assignor's own optimum is known. Otherwise Regret
+	// and RegretRatio allow no verdict, even if they are 0. With
+	// [Balance.Host], they measure the hosts' loads if the members' are
+	// optimal.
+	Known       bool    `json:"known"`
+	Regret      float64 `json:"regret"`
+	RegretRatio float64 `json:"regret_ratio"`
+
+	VoluntaryMinimum int `json:"voluntary_minimum"`
+	Excess           int `json:"excess"`
+	// Bound is true if the assignor may need more moves than VoluntaryMinimum.
+	// Excess then allows no verdict.
+	Bound bool `json:"bound,omitempty"`
+}
+
 // MeasureFor is like [Table.Measure], and also fills in [Metrics.Policy] for
 // the assignor that made the assignment. It asks the assignor for its
 // [Constraints] and its [Balance]. A panic is returned as an error.

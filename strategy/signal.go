@@ -1,5 +1,10 @@
 package strategy
 
+import (
+	"context"
+	"time"
+)
+
 // Names of the built-in signals; see [Topic.Signals] and [Member.Uptime]. The
 // application may define others.
 const (
@@ -51,3 +56,88 @@ type SignalUser interface {
 // without duplicates. For a [*FallbackAssignor], it includes the signals of all
 // its assignors.
 func SignalsOf(a Assignor) []string { return collectNames[SignalUser](a, SignalUser.Signals) }
+
+// Signals configures how the group's leader measures the values that assignors
+// use; see [SignalUser]. The leader measures only the signals that the
+// group's assignor uses. Two partition signals are built in:
+//
+//   - [SignalLag] is the number of offsets from the committed offset to
+//     the end of the log. Without a committed offset, it counts from where the
+//     leader would start. Open transactions count only if the leader reads
+//     uncommitted records.
+//   - [SignalRate] is the number of new offsets per second since the
+//     previous measurement. The first rate counts the records whose timestamps are
+//     within the last Interval.
+//
+// Members report [SignalUptime] themselves, if one of their assignors
+// uses that signal. Members of packages consumer and saramagroup likewise report
+// the load signals, such as [SignalLoadWork].
+//
+// An assignment waits at most Timeout for a measurement. The assignor then runs
+// without the missing values, and the leader warns. All rounds of one rebalance
+// see the same values, unless they are older than MaxAge.
+//
+// While the group is stable, the leader does a dry run of the assignor after
+// each measurement, without applying the result. If two dry runs in a row would
+// move partitions, the leader triggers a rebalance. After a change of
+// [SignalActive], one such dry run is enough. While a member has slowed
+// down, it takes four. If a dry run times out, the leader runs no more dry runs until
+// the next assignment.
+//
+// Further rules apply:
+//
+//   - Partitions on an unresponsive broker get their topic's average, if at
+//     least half of the topic was measured.
+//   - The leader starts no rebalance for signals while it has fewer
+//     measurements than it had for the last assignment.
+//   - A new leader starts without the delay of HoldDown.
+//   - Uptime compares the member's clock with the leader's, and is never
+//     negative. A static member that reports it causes a rebalance when it
+//     restarts.
+type Signals struct {
+	// Measure lists the application's own signals. A signal named "lag" or
+	// "rate" replaces the built-in signal of that name.
+	Measure []Signal
+	// Interval is the time between two measurements. The default is 30 s, or 1
+	// s if an assignor uses load signals.
+	Interval time.Duration
+	// Timeout is how long an assignment waits for a measurement, if earlier
+	// values are missing or too old, or if Rejoin was called and the assignor
+	// uses one of Measure. The default is 1 s, or a sixth of the
+	// rebalance timeout if that is less; under saramawrap, also of the session
+	// timeout.
+	Timeout time.Duration
+	// MaxAge is how long a measured value stays usable. The default is twice
+	// Interval, or 10 s with the default Interval for load signals.
+	MaxAge time.Duration
+	// HoldDown is the minimum time between two rebalances that signals trigger.
+	// The time doubles after each such rebalance that does not stabilize the
+	// assignment, up to 64 times HoldDown. The doubling does not apply once the
+	// highest lag of any member has grown by 50%. With load signals, dry runs must
+	// propose moves for all that time, and it halves only after two minutes
+	// without such a dry run. If HoldDown is negative, neither signals nor a change
+	// of rules or a plugin trigger a rebalance, but other rebalances still use
+	// them. The default is 5 min, or 3 s if an assignor uses load signals.
+	HoldDown time.Duration
+}
+
+// A Signal is a value that the application measures. Set either Partitions or
+// Members to the function that measures it. The leader calls the function on a
+// separate goroutine, once per Interval and whenever an assignment needs the
+// value. A member never makes two calls at once, but members that share a
+// function may call it concurrently.
+//
+// The context ends when the result would be too late or is no longer needed. If
+// the function keeps running after that, it is not called again until it has
+// returned. Errors, panics and invalid values are logged, and the last good
+// values are used until they are older than MaxAge.
+type Signal struct {
+	Name string // the name that assignors use, such as [SignalActive]
+
+	// Partitions returns a finite number for each partition, by topic. Topics that
+	// it leaves out have no value.
+	Partitions func(ctx context.Context, topics []Topic) (map[string][]float64, error)
+	// Members returns a finite number for each member, by id. Members that it
+	// leaves out have no value.
+	Members func(ctx context.Context, members []Member) (map[string]float64, error)
+}
