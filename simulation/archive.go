@@ -2,6 +2,8 @@ package simulation
 
 import (
 	"bytes"
+	"encoding/binary"
+	"iter"
 	"maps"
 	"reflect"
 	"slices"
@@ -10,6 +12,77 @@ import (
 	"github.com/assignkit/assignkit/internal/partitionlist"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// A Detail says how much of a compact step to rebuild; see [Scenario.Compact].
+// Each includes those before it, and takes longer.
+type Detail uint8
+
+const (
+	// Figures rebuilds nothing.
+	Figures Detail = iota
+	// Members rebuilds Group.Members, except for their Owned lists.
+	Members
+	// Owners also rebuilds the Owned lists and Assignment.Members.
+	Owners
+	// Moves also rebuilds Moved, and so the whole step.
+	Moves
+)
+
+// Step returns step i with at least the given detail. The caller must not
+// modify it. Step is safe for concurrent use.
+func (r *Result) Step(i int, detail Detail) *Step { return r.expand(i, detail, &listReader{}) }
+
+// Expand iterates over the steps, each with at least the given detail. It is
+// faster than a call of [Result.Step] for each.
+func (r *Result) Expand(detail Detail) iter.Seq2[int, *Step] {
+	return func(yield func(int, *Step) bool) {
+		lists := &listReader{}
+		for i := range r.Steps {
+			if !yield(i, r.expand(i, detail, lists)) {
+				return
+			}
+		}
+	}
+}
+
+// Ever reports whether holds is true for the group of any step. The members may
+// lack their Owned lists.
+func (r *Result) Ever(holds func(*strategy.Group) bool) bool {
+	for _, step := range r.Expand(Members) {
+		if holds(step.Group) {
+			return true
+		}
+	}
+	return false
+}
+
+// Map returns a copy of r in which change has replaced the Group, the
+// Assignment.Members or the Moved of each step. For a compact step, change runs
+// whenever the step is rebuilt, and may then get only part of it.
+func (r *Result) Map(change func(*Step)) *Result {
+	mapped := *r
+	mapped.changes = append(slices.Clip(r.changes), change)
+	mapped.Steps = slices.Clone(r.Steps)
+	for i := range mapped.Steps {
+		if !r.archive.has(i) {
+			change(&mapped.Steps[i])
+		}
+	}
+	return &mapped
+}
+
+func (r *Result) expand(i int, detail Detail, lists *listReader) *Step {
+	if detail == Figures || !r.archive.has(i) {
+		return &r.Steps[i]
+	}
+
+	step := r.Steps[i]
+	r.archive.restore(i, &step, detail, lists)
+	for _, change := range r.changes {
+		change(&step)
+	}
+	return &step
+}
 
 // An archive holds the members and assignments of a result's compact steps. A
 // whole step takes hundreds of bytes for each member, and may take a hundred for
@@ -222,3 +295,120 @@ func sameMap[V comparable](a, b map[string]V) bool {
 
 // aliases reports whether two slices are the same memory.
 func aliases[T any](a, b []T) bool { return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0]) }
+
+// A listRef is the position of a list in a listStore, or one of the constants.
+// The position is the block times blockSize, plus the offset in that block.
+type listRef int32
+
+const (
+	nilList listRef = -1
+	noList  listRef = -2 // the assignment does not name the member
+)
+
+// blockSize is the size beyond which no list begins in a block. One buffer for
+// all lists would be copied each time it grew.
+const blockSize = 64 << 10
+
+// A listStore holds lists of partitions as varints: the numbers of topics and of
+// partitions, and then each topic's index, count and partitions. Indexes and
+// partitions are differences from the one before. A count of 1, which is usual
+// in a large group, is left out; the lowest bit of the index says so.
+type listStore struct {
+	topics []string
+	blocks [][]byte
+}
+
+// add stores a list. topics holds the indexes of s.topics, and add extends both.
+func (s *listStore) add(list []strategy.TopicPartitions, topics map[string]int) listRef {
+	if n := len(s.blocks); n == 0 || len(s.blocks[n-1]) >= blockSize {
+		s.blocks = append(s.blocks, nil)
+	}
+	last := len(s.blocks) - 1
+	block := s.blocks[last]
+	ref := listRef(last*blockSize + len(block))
+
+	block = binary.AppendVarint(block, int64(len(list)))
+	block = binary.AppendVarint(block, int64(strategy.Count(list)))
+	previousTopic := 0
+	for _, tp := range list {
+		topic, known := topics[tp.Topic]
+		if !known {
+			topic = len(s.topics)
+			topics[tp.Topic] = topic
+			s.topics = append(s.topics, tp.Topic)
+		}
+		head := int64(topic-previousTopic) << 1
+		previousTopic = topic
+		if len(tp.Partitions) == 1 {
+			block = binary.AppendVarint(block, head|1)
+		} else {
+			block = binary.AppendVarint(block, head)
+			block = binary.AppendVarint(block, int64(len(tp.Partitions)))
+		}
+
+		previous := int32(0)
+		for _, partition := range tp.Partitions {
+			block = binary.AppendVarint(block, int64(partition-previous))
+			previous = partition
+		}
+	}
+
+	s.blocks[last] = block
+	return ref
+}
+
+func (s *listStore) get(ref listRef) []strategy.TopicPartitions {
+	data := s.blocks[ref/blockSize][ref%blockSize:]
+	next := func() int {
+		value, size := binary.Varint(data)
+		data = data[size:]
+		return int(value)
+	}
+
+	list := make([]strategy.TopicPartitions, next())
+	numbers := make([]int32, next())
+	topic := 0
+	for i := range list {
+		head := next()
+		topic += head >> 1
+		count := 1
+		if head&1 == 0 {
+			count = next()
+		}
+		list[i] = strategy.TopicPartitions{Topic: s.topics[topic], Partitions: numbers[:count:count]}
+
+		partition := int32(0)
+		for k := range count {
+			partition += int32(next())
+			numbers[k] = partition
+		}
+		numbers = numbers[count:]
+	}
+	return list
+}
+
+// A listReader decodes lists. It remembers the latest one of each member, so
+// that consecutive steps share the lists that have not changed.
+type listReader struct {
+	latest []decodedList // by the member's slot; see [profile]
+}
+
+type decodedList struct {
+	ref  listRef
+	list []strategy.TopicPartitions // nil if nothing has been decoded
+}
+
+func (r *listReader) get(store *listStore, slot int, ref listRef) []strategy.TopicPartitions {
+	if ref == nilList {
+		return nil
+	}
+	for len(r.latest) <= slot {
+		r.latest = append(r.latest, decodedList{})
+	}
+
+	latest := &r.latest[slot]
+	if latest.list == nil || latest.ref != ref {
+		*latest = decodedList{ref, store.get(ref)}
+	}
+	return latest.list
+}

@@ -1,10 +1,13 @@
 package simulation
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/assignkit/assignkit/internal/expression"
 	"github.com/assignkit/assignkit/internal/group/verdict"
+	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -260,4 +263,89 @@ func weightOf(t *strategy.Topic, partition int) float64 {
 		return 1
 	}
 	return t.Weights[partition]
+}
+
+// idRanks holds the place of each member id of a result in the order of
+// words.CompareNatural. That comparison is too slow to sort every step with.
+type idRanks map[string]int
+
+func ranksOf(result *Result) idRanks {
+	ranks := idRanks{}
+	for _, step := range result.Expand(Members) {
+		for i := range step.Group.Members {
+			ranks[step.Group.Members[i].ID] = 0
+		}
+	}
+
+	for rank, id := range slices.SortedFunc(maps.Keys(ranks), words.CompareNatural) {
+		ranks[id] = rank
+	}
+	return ranks
+}
+
+// order returns the members' indexes in the order of their ids.
+func (r idRanks) order(members []strategy.Member) []int {
+	// Each key has the rank above the index, as integers sort fastest.
+	keys := make([]int64, len(members))
+	for i := range members {
+		keys[i] = int64(r[members[i].ID])<<32 | int64(i)
+	}
+	slices.Sort(keys)
+
+	indexes := make([]int, len(keys))
+	for i, key := range keys {
+		indexes[i] = int(int32(key))
+	}
+	return indexes
+}
+
+// ownerFunction returns a partition's owner after the step, or "" if the
+// partition is unassigned or does not exist. It fails for a topic that never
+// exists in the scenario. Without that check, a misspelled topic would make a
+// != comparison always pass.
+var ownerFunction = expression.Function{
+	Name: "owner", Usage: `owner("topic", number)`,
+	Call: func(env any, args ...any) (any, error) {
+		vars := env.(*variables)
+		topic := args[0].(string)
+		number := args[1].(int)
+
+		id, description, err := vars.owner(topic, number)
+		if len(vars.asked) < maxShown && err == nil {
+			vars.asked = append(vars.asked, fmt.Sprintf("owner(%q, %d) is %s", clip(topic), number, description))
+		}
+		return id, err
+	},
+	Types: []any{(func(string, int) string)(nil)},
+}
+
+// owner returns the owner's id, and a description for failure messages.
+func (v *variables) owner(topic string, number int) (id, description string, err error) {
+	topicIndex, ok := v.table.Topic(topic)
+	if !ok {
+		// A topic that another step has is not a typing mistake.
+		all := v.topics()
+		if !all[topic] {
+			hint := nearest(topic, sorted(slices.Collect(maps.Keys(all))))
+			return "", "", fmt.Errorf("no topic %q at any step%s", clip(topic), hint)
+		}
+		return "", "nobody, because the topic does not exist", nil
+	}
+	if number < 0 || number >= int(v.table.Group.Topics[topicIndex].Partitions) {
+		return "", "nobody, because the partition does not exist", nil
+	}
+
+	id = v.idOf(int(v.owners[v.table.Base(topicIndex)+number]))
+	if id == "" {
+		return "", "nobody", nil
+	}
+	return id, fmt.Sprintf("%q", clip(id)), nil
+}
+
+// idOf returns the id of the member with this index, or "" if it is negative.
+func (v *variables) idOf(member int) string {
+	if member < 0 {
+		return ""
+	}
+	return v.table.Group.Members[member].ID
 }

@@ -4,6 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/assignkit/assignkit/internal/format/topicname"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Read reads a scenario from YAML. The file name is used only in errors. Any
@@ -154,4 +162,153 @@ func (d *decoder) scenario(root *node) (*Scenario, error) {
 		scenario.Events, err = d.events(events)
 	}
 	return scenario, err
+}
+
+// sorted sorts names in place and returns them.
+func sorted(names []string) []string {
+	slices.Sort(names)
+	return names
+}
+
+// aScenario is what errors call the top level of a file.
+const aScenario = "a scenario"
+
+// rulesFields are the fields with which a rules file usually begins.
+var rulesFields = []string{"name", "eligible", "weight"}
+
+const rulesHint = "; if this is a rules file, give it as the strategy rules:"
+
+// fields decodes a mapping with known keys. It calls each key's function in the
+// order of the file. Errors refer to the mapping as what.
+func (d *decoder) fields(value *node, what string, known map[string]func(v *node) error) error {
+	names := sorted(slices.Collect(maps.Keys(known)))
+	if value.kind != mapping {
+		return d.at(value, "%s must be a mapping of %s, not %s", what, strings.Join(names, ", "), value)
+	}
+
+	for _, field := range value.pairs {
+		decode, ok := known[field.key.text]
+		if !ok {
+			hint := nearest(field.key.text, names)
+			if hint == "" {
+				hint = "; choose from " + strings.Join(names, ", ")
+			}
+			if what == aScenario && slices.Contains(rulesFields, field.key.text) {
+				hint += rulesHint + d.file
+			}
+			return d.at(field.key, "%s has no field %q%s", what, clip(field.key.text), hint)
+		}
+
+		if err := decode(field.value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// name decodes a non-empty string. It accepts an unquoted number as text.
+func (d *decoder) name(value *node, what string) (string, error) {
+	switch {
+	case value.kind != scalar:
+		return "", d.at(value, "%s must be a string, not %s", what, value)
+	case value.text == "":
+		return "", d.at(value, "%s is empty", what)
+	case len(value.text) > MaxName:
+		return "", d.at(value, "%s is longer than %d bytes", what, MaxName)
+	case strings.ContainsFunc(value.text, unicode.IsControl):
+		return "", d.at(value, "%s %q contains control characters", what, clip(value.text))
+	}
+	return value.text, nil
+}
+
+// items returns a list's items. It treats any other value as a one-item list.
+func items(n *node) []*node {
+	if n.kind == list {
+		return n.items
+	}
+	return []*node{n}
+}
+
+// names decodes a name or a list of names.
+func (d *decoder) names(n *node, what string) ([]string, error) {
+	list := items(n)
+	out := make([]string, len(list))
+	for i, item := range list {
+		name, err := d.name(item, what)
+		if err != nil {
+			return nil, err
+		}
+		out[i] = name
+	}
+	return out, nil
+}
+
+// isCount reports whether a value is a bare number.
+func isCount(n *node) bool {
+	if n.kind != scalar || n.quoted {
+		return false
+	}
+
+	// A number that is out of range still counts, so that it is rejected as a
+	// number and not taken for a name.
+	_, err := strconv.ParseFloat(strings.ReplaceAll(n.text, "_", ""), 64)
+	return err == nil || errors.Is(err, strconv.ErrRange)
+}
+
+// number decodes a whole number within bounds.
+func (d *decoder) number(value *node, what string, least, most int64) (int64, error) {
+	if value.kind != scalar || value.quoted {
+		return 0, d.at(value, "%s must be an integer, not %s", what, value)
+	}
+
+	// Accept only plain decimal numbers. In YAML, a leading zero may mean
+	// octal.
+	text := value.text
+	digits := strings.TrimPrefix(text, "-")
+	if digits == "" || strings.Trim(digits, "0123456789") != "" {
+		return 0, d.at(value, "%s must be an integer, not %s", what, value)
+	}
+	if len(digits) > 1 && digits[0] == '0' {
+		return 0, d.at(value, "%s must be an integer without leading zeros, not %s", what, value)
+	}
+
+	parsed, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || parsed < least || parsed > most {
+		return 0, d.at(value, "%s %s is not within %d..%d", what, clip(text), least, most)
+	}
+	return parsed, nil
+}
+
+// topicList decodes a mapping of topics, and records that they exist.
+func (d *decoder) topicList(value *node) ([]strategy.Topic, error) {
+	if value.kind != mapping {
+		return nil, d.at(value,
+			"topics must be a mapping of names to partition counts, such as {orders: 12}, not %s", value)
+	}
+
+	topics := make([]strategy.Topic, 0, len(value.pairs))
+	for _, entry := range value.pairs {
+		name, err := d.name(entry.key, "a topic's name")
+		if err != nil {
+			return nil, err
+		}
+		if err := topicname.Check(name); err != nil {
+			return nil, d.at(entry.key, "%v", err)
+		}
+		topic, err := d.topic(name, entry.value)
+		if err != nil {
+			return nil, err
+		}
+
+		d.topics[name] = true
+		d.subject(name, entry.key)
+		topics = append(topics, topic)
+	}
+	return topics, nil
+}
+
+// later returns a decoder that only saves a field's YAML node. The caller
+// decodes that node after the fields that it depends on.
+func later(kept **node) func(v *node) error {
+	return func(v *node) error { *kept = v; return nil }
 }

@@ -323,12 +323,6 @@ func (r *runner) metrics(
 	})
 }
 
-func (r *runner) closeHooks(ctx context.Context) {
-	if r.hooks != nil {
-		r.hooks.Close(ctx)
-	}
-}
-
 // round applies an assignment.
 func (r *runner) round(
 	step *Step, table *strategy.Table, assignment *strategy.Assignment, hints map[string]protocol.UserData,

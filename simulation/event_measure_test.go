@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -131,5 +132,20 @@ func TestEventString(t *testing.T) {
 		if got := event.String(); got != want {
 			t.Errorf("String() = %q, want %q", got, want)
 		}
+	}
+}
+
+func TestMemberWithoutLoadSignalsIsTypical(t *testing.T) {
+	measured := map[string]float64{strategy.SignalLoadSpeed: 16, strategy.SignalLoadDelay: 9}
+	joiner := strategy.Member{ID: "b", Capacity: 2, Signals: map[string]float64{"own": 1}}
+	scenario := &Scenario{Events: []Event{Join{Members: []strategy.Member{joiner}}}}
+	scenario.Group.Topics = []strategy.Topic{{Name: "t", Partitions: 2}}
+	scenario.Group.Members = []strategy.Member{{ID: "a", Signals: measured}}
+
+	result := mustRun(t, scenario, sticky.Assignor{})
+
+	got := fmt.Sprint(result.Steps[1].Group.Members[1].Signals, joiner.Signals)
+	if want := "map[load_delay:0 load_partition_speed:16 load_speed:32 own:1] map[own:1]"; got != want {
+		t.Errorf("signals of b in the step and in the scenario = %s, want %s", got, want)
 	}
 }

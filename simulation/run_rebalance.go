@@ -44,30 +44,6 @@ func (r *runner) rebalance(ctx context.Context, step *Step) (err error) {
 	return unsettled(step)
 }
 
-// startHooks creates the hooks, and applies [Scenario.UserDataFor].
-func (r *runner) startHooks() {
-	current := r.state
-	r.hooks = preview.NewHooks(current.name, r.assignor)
-	if current.userDataFor == "" {
-		return
-	}
-
-	// Real members sent the initial user data for one assignor. An assignor
-	// that cannot read that format must not get it.
-	reads := preview.Reads(r.assignor, current.userDataFor)
-	members := current.ownMembers()
-	for i := range members {
-		member := &members[i]
-		switch {
-		case !current.known[member.ID].initial:
-		case reads:
-			r.hooks.Record(member.ID)
-		default:
-			member.UserData = nil
-		}
-	}
-}
-
 // runRound runs one round, and reports whether another follows.
 func (r *runner) runRound(ctx context.Context, step *Step) (again bool, err error) {
 	r.state.generation++
