@@ -2,6 +2,7 @@ package bench
 
 import (
 	"reflect"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -89,5 +90,55 @@ func TestMembersOfAPodShareTheirTraits(t *testing.T) {
 		if host := start.Hosts[member.ID]; member.Rack != want[host] {
 			t.Errorf("rack of %s on %s = %q, want %q", member.ID, host, member.Rack, want[host])
 		}
+	}
+}
+
+// A static member leaves the group only if it is down for longer than its
+// session timeout.
+func TestFewStaticMembersOutlastTheirSession(t *testing.T) {
+	const (
+		seeds = 40
+		stops = seeds * deployed
+	)
+
+	var expired, restarted int
+	for seed := range uint64(seeds) {
+		for _, event := range rolling(seed, true, deployed).Scenario.Events {
+			switch event := event.(type) {
+			case simulation.Restart:
+				restarted += len(event.Members)
+			case simulation.Change:
+				expired += len(event.Leave)
+				for _, member := range event.Join {
+					if member.InstanceID != member.ID {
+						t.Errorf("seed %d: InstanceID = %q, want %q", seed, member.InstanceID, member.ID)
+					}
+				}
+			}
+		}
+	}
+
+	if expired == 0 || expired > stops/50 {
+		t.Errorf("expired sessions = %d, want 1 to %d", expired, stops/50)
+	}
+	if expired+restarted != stops {
+		t.Errorf("%d sessions expired and %d members restarted in time, want %d in all", expired, restarted, stops)
+	}
+}
+
+func TestDowntimeHasTheDocumentedDistribution(t *testing.T) {
+	deployment := newPods(1, 1, 1)
+
+	seconds := make([]float64, 20_001)
+	for i := range seconds {
+		seconds[i] = deployment.downtime().Seconds()
+	}
+	slices.Sort(seconds)
+
+	if median := seconds[len(seconds)/2]; median < 14.7 || median > 15.3 {
+		t.Errorf("median = %v s, want 14.7 to 15.3", median)
+	}
+	if high := seconds[len(seconds)*95/100]; high < 34 || high > 36 {
+		t.Errorf("95th percentile = %v s, want 34 to 36", high)
 	}
 }
