@@ -364,3 +364,12 @@ func (o *options) check() error {
 
 // mayStopMembers reports whether the input can have events that stop members.
 func (o *options) mayStopMembers() bool { return o.File != "" || len(o.Events) > 0 }
+
+func (o *options) addAssertion(text string) error {
+	a, err := simulation.ParseAssertion(text)
+	if err != nil {
+		return err
+	}
+	o.assertions = append(o.assertions, a)
+	return nil
+}

@@ -1,11 +1,13 @@
 package simulate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/assignkit/assignkit/cli/internal/clients"
+	"github.com/assignkit/assignkit/cli/internal/judge"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/explanation"
@@ -14,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // outcomes holds the results for one scenario. The result recorded in a trace
@@ -224,4 +227,116 @@ func (c *outcomes) costs() (all [][]protocols.Costs) {
 		all = append(all, f.costs)
 	}
 	return all
+}
+
+// doubtRun adds the doubts about a strategy's steps, and returns the inputs that
+// it reads but does not get.
+func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, result *simulation.Result) []string {
+	missing, doubts := s.Doubts(ctx, c.assignor, result)
+	r.addDoubts(s, doubts)
+	for _, text := range s.Notes(c.assignor, result) {
+		r.note(text)
+	}
+	return missing
+}
+
+func (r *runner) addDoubts(s *source.Case, doubts []string) {
+	for _, text := range doubts {
+		r.doubts.Add(source.Prefix(s.Name) + text)
+	}
+}
+
+// subjectsIn looks for the subjects of --assert in all cases.
+func (o *options) subjectsIn(inputs []source.Case) verdict.Subjects {
+	if len(inputs) == 1 {
+		return verdict.Subjects{}
+	}
+	var scenarios []*simulation.Scenario
+	for i := range inputs {
+		scenarios = append(scenarios, &inputs[i].Scenario)
+	}
+	return verdict.Subjects{Shared: o.assertions, Inputs: slices.Values(scenarios)}
+}
+
+// assert checks the assertions against one case's results. It skips the result
+// recorded in a trace.
+func (r *runner) assert(ctx context.Context, s *source.Case, out *outcomes) (err error) {
+	r.doubts.Add(s.LagDoubts()...)
+	for i, result := range out.results {
+		if result == s.Recorded {
+			continue
+		}
+		out.findings[i].failed, err = r.verdicts.Check(ctx, source.Prefix(s.Name), result, s.Scenario.Assertions)
+		if err != nil {
+			return err
+		}
+	}
+	r.verdicts.Settle()
+	return nil
+}
+
+// measureDeploys sums up the deploys of a result.
+func (r *runner) measureDeploys(
+	ctx context.Context, s *source.Case, result *simulation.Result, a strategy.Assignor,
+) ([]simulation.DeployMoves, error) {
+	list, err := simulation.Deploys(ctx, &s.Scenario, result, a, simulation.DeployOptions{AnySize: r.full})
+	for i := range list {
+		d := &list[i]
+		if d.Problem == preview.DeployTooLarge {
+			d.Problem += "; --full runs it"
+		}
+		if d.WithRevisions != nil && s.Origin != nil && s.Origin.BrokerAssigned {
+			r.note("Revisions have no effect while the broker assigns this group (KIP-848).")
+		}
+	}
+	return list, err
+}
+
+// deployTable lists the strategies for each deploy. The prefix names the case.
+func (c *outcomes) deployTable(prefix string) (table report.Deploys) {
+	if c.noRevisions { // the table exists to show their effect
+		return nil
+	}
+
+	for i, f := range c.findings {
+		for _, d := range f.deploys {
+			name := fmt.Sprintf("%swhole deploy, steps %d to %d", prefix, d.FirstStep, d.LastStep)
+			table = append(table, report.Deploy{Name: name, Strategy: c.results[i].Strategy, DeployMoves: d})
+		}
+	}
+	slices.SortStableFunc(table, func(a, b report.Deploy) int { return cmp.Compare(a.FirstStep, b.FirstStep) })
+	return table
+}
+
+// In a live or imported group, each partition is weighted by its lag. JSON
+// output and assertions use those weights. Table output ignores the weights and
+// counts partitions, as Kafka's strategies do. It shows lag in separate
+// columns.
+
+// byCounts returns r with its metrics recomputed from partition counts,
+// ignoring weights.
+func byCounts(r *simulation.Result) (*simulation.Result, error) {
+	if !hasWeights(r) {
+		return r, nil
+	}
+	counted := r.Map(dropWeights)
+	for i, s := range counted.Expand(simulation.Owners) {
+		m, err := strategy.Measure(s.Group, &s.Assignment)
+		if err != nil {
+			return nil, err
+		}
+		// Copy Forced and Placed from the simulation. They depend on which
+		// partitions belonged to members that left, so they cannot be
+		// recomputed here.
+		m.Forced, m.Placed = s.Metrics.Forced, s.Metrics.Placed
+		m.Policy = s.Metrics.Policy
+		counted.Steps[i].Metrics = m
+	}
+	return counted, nil
+}
+
+func dropWeights(s *simulation.Step) { s.Group = judge.Unweighted(s.Group) }
+
+func hasWeights(r *simulation.Result) bool {
+	return slices.ContainsFunc(r.Steps[0].Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
 }

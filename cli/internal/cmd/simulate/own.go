@@ -5,12 +5,18 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/advice"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
+	"github.com/assignkit/assignkit/internal/host/describe"
+	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategies/rules"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -163,4 +169,147 @@ func (r *runner) appendNotes(dst []byte, term output.Terminal) []byte {
 		dst = append(term.Wrap(append(dst, '\n'), output.Cell{Text: note}), '\n')
 	}
 	return dst
+}
+
+// recommend adds the advice on a case, and the notes on what the models of the
+// group's client leave out.
+func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
+	if err := r.recommendDefault(out); err != nil {
+		return err
+	}
+
+	for _, result := range out.results {
+		// The advice has said what the default strategy does in the group's client.
+		if r.advice == nil || result.Strategy != defaultStrategy {
+			r.note(advice.Unmodelled(r.group, result.Strategy, result))
+		}
+	}
+
+	for _, c := range r.strategies {
+		if c.own != nil {
+			out.ownSpec = c.spec
+		}
+	}
+
+	// The remedy for an alternative could lead back to the group's own strategy.
+	result, _ := out.lopsided(output.FullNames())
+	if result != nil && !r.standsIn && (out.ownSpec == "" || out.ownSpec == result.Strategy) {
+		out.spread, err = advice.Spread(ctx, r.group, result.Strategy, report.LastStep(result))
+	}
+	return err
+}
+
+// recommendDefault advises the default strategy, if it has beaten a real
+// group's own.
+func (r *runner) recommendDefault(out *outcomes) error {
+	if !r.advises || len(out.results) != 2 {
+		return nil
+	}
+
+	own, alternative := 0, 1
+	if out.results[0].Strategy == defaultStrategy { // as in JSON
+		own, alternative = 1, 0
+	}
+
+	better, err := out.beats(alternative, own)
+	if better {
+		present := out.results[own]
+		change := advice.Switch{
+			Group: r.group, Own: r.candidateOf(present).own, Start: &present.Steps[0], To: defaultStrategy,
+			MovesBefore: out.allMoves(own), MovesAfter: out.allMoves(alternative),
+		}
+		r.advice = change.Advise()
+	}
+	return err
+}
+
+// allMoves counts a result's moves at worst, with those of the switch itself.
+func (c *outcomes) allMoves(i int) float64 {
+	return c.chanceOf(i).Moves.Max + float64(len(c.results[i].Steps[0].Moved))
+}
+
+// lopsided returns a result that ends with a lopsided topic, and a sentence on
+// that. One serves all forms of sticky: the group's own, or else the first.
+func (c *outcomes) lopsided(names *output.Names) (found *simulation.Result, text string) {
+	for _, result := range c.results {
+		if found != nil && result.Strategy != c.ownSpec {
+			continue
+		}
+		if sentence := advice.Lopsided(result.Strategy, report.LastStep(result), names); sentence != "" {
+			found, text = result, sentence
+		}
+	}
+	return found, text
+}
+
+// tryEdit says if a real group's leader would reject a rules file or a plugin as
+// an edit of its policy. Like the leader, it runs the candidate without its
+// fallbacks on the group as it is now.
+func (o *options) tryEdit(ctx context.Context, sim *runner, tested *candidate, input *source.Case) {
+	if input.Origin.BrokerAssigned || !describe.CanChange(tested.assignor) {
+		return
+	}
+
+	// Only a strategy with the group's protocol name can be an edit.
+	spec := output.Clean(tested.spec)
+	name := strings.TrimPrefix(tested.assignor.Name(), "cooperative-")
+	inUse := strings.TrimPrefix(input.Origin.Protocol, "cooperative-")
+	if name != inUse {
+		if input.Origin.HasPolicy {
+			sim.note(output.Clean(fmt.Sprintf("Strategy %s is no edit of the group's policy: its "+
+				"protocol name is %s, not %s. Running members refuse another name, which takes two deploys.",
+				spec, name, inUse)))
+		}
+		return
+	}
+
+	chain := describe.Assignor(tested.assignor)
+	now := input.Scenario
+	now.Events = nil
+
+	result, err := simulation.Run(ctx, &now, tested.spec, chain.WithoutFallbacks())
+	if ctx.Err() != nil {
+		return
+	}
+
+	verdict := "The group's leader would reject " + spec + " as an edit: "
+	if err != nil {
+		tested.rejected = "it fails: " + err.Error()
+		// The preview may end with the whole error, and then prints no notes.
+		firstLine, _, _ := strings.Cut(tested.rejected, "\n")
+		o.Say(o.IO.Name + ": " + verdict + output.Clean(firstLine))
+		return
+	}
+
+	// The leader also rejects an edit that unintentionally leaves owned
+	// partitions without an owner.
+	unread := dropped(&now.Group, &result.Steps[0].Assignment, diagnose.SuspectsOf(chain.Root().First))
+	if unread == "" {
+		return
+	}
+	tested.rejected = "it would leave " + unread
+	advice := "To stop reading a topic, remove it from the members' subscriptions."
+	if _, ok := strategy.As[*rules.File](chain); ok {
+		advice = "If they are meant to stay unread, name them in the rule allow_unread."
+	}
+	sim.rejections = append(sim.rejections, verdict+output.Clean(tested.rejected)+". They are read now. "+advice)
+}
+
+// appendRejections writes the verdicts of [options.tryEdit].
+func appendRejections(dst []byte, rejections []string, term output.Terminal) []byte {
+	for _, text := range rejections {
+		dst = append(term.Wrap(dst, output.Cell{Text: text, Style: output.Bad}), '\n')
+	}
+	return dst
+}
+
+// dropped describes the partitions that have an owner in g, and that a leaves
+// unread without intending to. It returns "" if there are none.
+func dropped(g *strategy.Group, a *strategy.Assignment, suspects diagnose.Suspects) string {
+	t, err := strategy.Tabulate(g)
+	if err != nil {
+		return "" // unreachable, as the simulation has accepted the group
+	}
+	lost := edit.Dropped(t, a, func(i int) bool { return t.Owner(i) != strategy.NoOwner })
+	return diagnose.UnassignedOf(g, &strategy.Assignment{Unassigned: lost}, suspects).Warning()
 }

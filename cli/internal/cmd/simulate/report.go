@@ -87,3 +87,19 @@ func (o *options) names(r *simulation.Result, term output.Terminal) *output.Name
 	}
 	return output.ShortNames(slices.Collect(maps.Keys(ids)), term.Width).Prefixed(o.clients)
 }
+
+// printText prints a report after the group's description and the doubts, and
+// before the notes and the advice.
+func (o *options) printText(r *runner, tables []byte) error {
+	term := o.term()
+	text := r.group.Append(nil, term)
+	text = o.doubts.AppendHeadline(text, term)
+	text = append(text, tables...)
+	text = r.appendNotes(text, term)
+	if r.advice != nil {
+		text = report.AppendAdvice(append(text, '\n'), r.advice, term)
+	}
+
+	_, err := o.IO.Out.Write(text)
+	return err
+}
