@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
 	"github.com/assignkit/assignkit/bench"
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/input"
@@ -22,6 +24,7 @@ import (
 	"github.com/assignkit/assignkit/internal/suggest"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // Names for sets of workloads.
@@ -228,3 +231,141 @@ func checked(w bench.Workload, s *simulation.Scenario) (bench.Workload, error) {
 
 // maxInput is the maximum size of an input file, in bytes.
 const maxInput = 64 << 20
+
+// printList prints the workloads as a table or as JSON lines.
+func (o *options) printList(list []bench.Workload) error {
+	if o.format == output.JSON {
+		for _, w := range list {
+			err := writeLine(o.io.Out, struct {
+				Name    string `json:"name"`
+				Summary string `json:"summary"`
+				Source  string `json:"source,omitempty"`
+			}{w.Name, w.Summary, w.Source})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	if o.format == output.Wide {
+		return o.printWide(list)
+	}
+
+	// Workloads named grid/... have long, descriptive names, so their table
+	// needs no summary column.
+	profiles := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}, {Title: "SUMMARY", Fold: true}}}
+	grid := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}}}
+	profileRows, gridRows := 0, 0
+	for _, w := range list {
+		if group(w.Name) == "grid" {
+			grid.Row(output.Cell{Text: w.Name})
+			gridRows++
+			continue
+		}
+		profiles.Row(output.Cell{Text: output.Clean(w.Name)}, output.Cell{Text: w.Summary})
+		profileRows++
+	}
+
+	var text []byte
+	if profileRows > 0 {
+		text = profiles.Append(text, o.term())
+	}
+	if profileRows > 0 && gridRows > 0 {
+		text = append(text, '\n')
+	}
+	if gridRows > 0 {
+		text = grid.Append(text, o.term())
+	}
+	_, err := o.io.Out.Write(text)
+	return err
+}
+
+func (o *options) printWide(list []bench.Workload) error {
+	g := output.Grid{Columns: []output.Column{{Title: "WORKLOAD"}, {Title: "SUMMARY"}, {Title: "SOURCE"}}}
+	for _, w := range list {
+		row := []output.Cell{{Text: output.Clean(w.Name)}, {Text: w.Summary}}
+		if w.Source != "" {
+			row = append(row, output.Cell{Text: w.Source})
+		}
+		g.Row(row...)
+	}
+	_, err := o.io.Out.Write(g.Append(nil, o.term()))
+	return err
+}
+
+// term returns the terminal settings for tables.
+func (o *options) term() output.Terminal {
+	if o.format == output.Wide {
+		return output.Terminal{Color: o.io.Color}
+	}
+	return output.Terminal{Width: o.io.Width, Color: o.io.Color}
+}
+
+// traits holds the flags that adapt generated workloads to a policy.
+type traits bench.Traits
+
+func (t *traits) addFlags(flags *pflag.FlagSet) {
+	flags.Func("label", "give members a label, whose values they take in turn: `KEY=VALUE`,VALUE,...", t.addLabel)
+	flags.Func("racks", "spread members and partitions over the racks with these `NAMES`", t.addRacks)
+	flags.Func("topics", "use these topics: `TOPIC=N`,... where N is the partition count", t.addTopics)
+}
+
+func (t *traits) addLabel(text string) error {
+	key, values, _ := strings.Cut(text, "=")
+	key = strings.TrimSpace(key)
+	switch {
+	case key == "" || strings.Trim(values, ", ") == "":
+		return fmt.Errorf("%q is not KEY=VALUE,..., such as tier=gold,trial", text)
+	case strings.Contains(values, "="):
+		return fmt.Errorf("%q: repeat --label for each key", text)
+	case t.Labels[key] != nil:
+		return fmt.Errorf("label %s is given twice; list its values in one flag", key)
+	}
+	if t.Labels == nil {
+		t.Labels = map[string][]string{}
+	}
+	for value := range strings.SplitSeq(values, ",") {
+		t.Labels[key] = append(t.Labels[key], strings.TrimSpace(value))
+	}
+	return nil
+}
+
+func (t *traits) addRacks(text string) error {
+	if strings.Trim(text, "0123456789") == "" || strings.Contains(text, "=") {
+		return fmt.Errorf("%q: give the racks' names, such as a,b,c", text)
+	}
+	racks, err := source.List(text)
+	t.Racks = append(t.Racks, racks...)
+	return err
+}
+
+func (t *traits) addTopics(text string) error {
+	topics, err := source.Topics(text)
+	for _, topic := range topics {
+		if slices.ContainsFunc(t.Topics, func(other strategy.Topic) bool { return other.Name == topic.Name }) {
+			return fmt.Errorf("topic %s is listed twice", topic.Name)
+		}
+	}
+	t.Topics = append(t.Topics, topics...)
+	return err
+}
+
+// apply returns the workloads with the traits.
+func (t *traits) apply(workloads []bench.Workload) ([]bench.Workload, error) {
+	if len(t.Labels)+len(t.Racks)+len(t.Topics) == 0 {
+		return workloads, nil
+	}
+	var list []bench.Workload
+	for _, w := range workloads {
+		if isFile(w.Name) {
+			return nil, cmdutil.Usage("--label, --racks and --topics cannot be used with %s, which has its own group",
+				w.Name)
+		}
+		adapted, err := w.With(bench.Traits(*t))
+		if err != nil {
+			return nil, cmdutil.Usage("%w; choose other workloads with --workload", err)
+		}
+		list = append(list, adapted)
+	}
+	return list, nil
+}
