@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/report/doubt"
+	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/guard"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
@@ -15,6 +17,51 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
+
+// A Runner simulates cases, and collects the doubts and notes about the results.
+type Runner struct {
+	Doubts *doubt.List
+	Note   func(text string)
+}
+
+// Run simulates a case with one strategy, and passes the result to examine. It
+// also passes the inputs that the strategy reads but does not get. If examine
+// calls the assignor again with its context, any new doubts are added too.
+func (r Runner) Run(
+	ctx context.Context, s *Case, tested specs.Strategy,
+	examine func(ctx context.Context, result *simulation.Result, missing []string) error,
+) error {
+	result, err := simulation.Run(ctx, &s.Scenario, tested.Spec, tested.Assignor)
+	if err != nil {
+		return err
+	}
+
+	ctx, rerunDoubts := preview.Reruns(ctx, tested.Spec, result.Doubts)
+	missing := r.Review(ctx, s, tested, result)
+	if err := examine(ctx, result, missing); err != nil {
+		return err
+	}
+	r.AddDoubts(s, rerunDoubts())
+	return nil
+}
+
+// Review adds the doubts and notes about a strategy's result. It returns the
+// inputs that the strategy reads but does not get.
+func (r Runner) Review(ctx context.Context, s *Case, tested specs.Strategy, result *simulation.Result) []string {
+	missing, doubts := s.Doubts(ctx, tested.Assignor, result)
+	r.AddDoubts(s, doubts)
+	for _, text := range s.Notes(tested.Assignor, result) {
+		r.Note(text)
+	}
+	return missing
+}
+
+// AddDoubts adds doubts about a case, each with the case's name.
+func (r Runner) AddDoubts(s *Case, doubts []string) {
+	for _, text := range doubts {
+		r.Doubts.Add(Prefix(s.Name) + text)
+	}
+}
 
 const lagInput = "signal " + strategy.SignalLag
 

@@ -28,10 +28,10 @@ func usage(a strategy.Assignor, err error) (strategy.Assignor, error) {
 	return a, err
 }
 
-// OfScenario parses one of a scenario's strategies. A scenario may name a
+// ofScenario parses one of a scenario's strategies. A scenario may name a
 // plugin from the default lock file. Naming another lock file is an error,
 // because an untrusted scenario could then run any program.
-func OfScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
+func ofScenario(s *simulation.Scenario, i int) (strategy.Assignor, error) {
 	head, parameters, _ := strings.Cut(s.Strategies[i], "?")
 	if strings.HasPrefix(head, "plugin:") && parameters != "" && parameters != "cooperative" {
 		return nil, s.StrategyError(i, errors.New("a scenario may name a plugin, but may not set its lock file or "+

@@ -46,6 +46,7 @@ type options struct {
 	failWorse  bool
 	format     output.Format
 
+	parsed  specs.List
 	labels  specs.Labels
 	remarks []string  // notes on how to read the results
 	own     *ownGroup // nil unless groupFlags give a group
@@ -188,7 +189,7 @@ const example = `  assignctl bench --list
 // NewCommand returns the command. If runF is not nil, the command calls it
 // instead of [run].
 func NewCommand(io *iostreams.Streams, runF func(context.Context, *options) error) *cobra.Command {
-	opts := &options{io: io, labels: specs.Labels{}}
+	opts := &options{io: io}
 	opts.groupFlags.IO = io
 	if runF == nil {
 		runF = run

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/strategy"
 )
 
 // defaultStrategies lists the strategies to compare if --strategy is not given.
@@ -99,31 +97,17 @@ func (o *options) prepare(ctx context.Context, s *bench.Suite) error {
 	return o.prepareGroup(ctx, s)
 }
 
-// parse creates the strategies. The caller closes them, even after an error.
-func (o *options) parse(s *bench.Suite) error {
+// parse creates the strategies. The caller closes o.parsed.
+func (o *options) parse(s *bench.Suite) (err error) {
 	list := o.strategies
 	if len(list) == 0 {
 		list = o.defaultStrategies()
 	}
 
-	var all []strategy.Assignor
-	for _, spec := range o.own.withModel(list, o.strategies) {
-		a, err := specs.Parse(spec)
-		if err != nil {
-			return err
-		}
-		s.Strategies = append(s.Strategies, bench.Strategy{Spec: spec, Assignor: a})
-		all = append(all, a)
-		o.labels.Add(spec, a)
+	o.parsed, err = specs.ParseList(o.io, o.own.withModel(list, o.strategies), nil)
+	o.labels = o.parsed.Labels()
+	for _, parsed := range o.parsed {
+		s.Strategies = append(s.Strategies, bench.Strategy(parsed))
 	}
-	specs.Attend(o.io, all...)
-	return nil
-}
-
-func closeAll(list []bench.Strategy) error {
-	var errs []error
-	for _, s := range list {
-		errs = append(errs, strategy.Close(s.Assignor))
-	}
-	return errors.Join(errs...)
+	return err
 }

@@ -23,10 +23,6 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// defaultStrategy is used if neither --strategy nor the scenario names a
-// strategy.
-const defaultStrategy = "sticky"
-
 // options holds the flags and arguments.
 type options struct {
 	source.Options
@@ -183,7 +179,7 @@ func run(ctx context.Context, o *options) (err error) {
 		return fmt.Errorf("explain accepts only one case, but the input has %d", len(inputs))
 	}
 	loaded := &inputs[0]
-	scenario := &loaded.Scenario
+	loaded.Name = "" // the doubts about a single case need no name
 	if loaded.Origin != nil {
 		group, err := loaded.Describe(ctx, false)
 		if err != nil {
@@ -198,31 +194,53 @@ func run(ctx context.Context, o *options) (err error) {
 		o.strategy, _ = loaded.Model(ctx)
 	}
 	if usesModel && o.strategy == "" {
-		doubts.Add("the group's strategy is " + loaded.Origin.Protocol + ", but this explains " + defaultStrategy +
+		doubts.Add("the group's strategy is " + loaded.Origin.Protocol + ", but this explains " + specs.Default +
 			"; give the group's own with --strategy")
 	}
 
-	spec, assignor, err := o.assignor(scenario)
+	list, err := o.parse(loaded.Scenario)
 	if err != nil {
 		return err
 	}
-	// The argument is bound now, because JoinersLast may wrap the assignor.
-	defer func(parsed strategy.Assignor) { err = errors.Join(err, strategy.Close(parsed)) }(assignor)
-	specs.Attend(o.IO, assignor)
-	o.MeasureRates(ctx, loaded, assignor)
+	defer func() { err = errors.Join(err, list.Close()) }()
+	tested := list[0]
+	o.MeasureRates(ctx, loaded, tested.Assignor)
 	if usesModel {
-		assignor = loaded.JoinersLast(assignor)
+		tested.Assignor = loaded.JoinersLast(tested.Assignor)
 	}
 
-	result, err := simulation.Run(ctx, scenario, spec, assignor)
+	var account *explanation.Account
+	runner := source.Runner{Doubts: &doubts, Note: func(string) {}} // an explanation has no notes
+	err = runner.Run(ctx, loaded, tested, func(ctx context.Context, result *simulation.Result, _ []string) (err error) {
+		account, err = o.explain(ctx, loaded, tested.Assignor, result, &doubts)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	_, texts := loaded.Doubts(ctx, assignor, result)
-	doubts.Add(texts...)
 
+	if err := o.print(account, &doubts); err != nil {
+		return err
+	}
+	return doubts.Finish(o.IO)
+}
+
+// parse parses one strategy: that of --strategy, or else the scenario's first,
+// or else the default.
+func (o *options) parse(scenario simulation.Scenario) (specs.List, error) {
+	if o.strategy != "" {
+		return specs.ParseList(o.IO, []string{o.strategy}, nil)
+	}
+	scenario.Strategies = scenario.Strategies[:min(1, len(scenario.Strategies))]
+	return specs.ParseList(o.IO, nil, &scenario)
+}
+
+// explain explains the partition's owner in the selected step of a result.
+func (o *options) explain(
+	ctx context.Context, loaded *source.Case, assignor strategy.Assignor, result *simulation.Result, doubts *doubt.List,
+) (*explanation.Account, error) {
 	if o.step >= len(result.Steps) {
-		return cmdutil.Usage("--step %d: must be between 0 (the start) and %d", o.step, len(result.Steps)-1)
+		return nil, cmdutil.Usage("--step %d: must be between 0 (the start) and %d", o.step, len(result.Steps)-1)
 	}
 	if o.step < 0 {
 		o.step = len(result.Steps) - 1
@@ -230,11 +248,11 @@ func run(ctx context.Context, o *options) (err error) {
 	account, err := explanation.Of(ctx, result, assignor, o.step,
 		strategy.TopicPartition{Topic: o.topic, Partition: o.partition})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if loaded.Origin != nil {
-		if err := o.checkPresent(loaded, assignor, result, &doubts); err != nil {
-			return err
+		if err := o.checkPresent(loaded, assignor, result, doubts); err != nil {
+			return nil, err
 		}
 	}
 	loaded.Roles(o.step).Explain(&account.Explanation)
@@ -244,14 +262,10 @@ func run(ctx context.Context, o *options) (err error) {
 	id, ambiguous := membername.One(o.member, loaded.Names())
 	if id == "" || account.Ask(id) != nil {
 		if err := account.Ask(o.member); err != nil {
-			return cmp.Or(ambiguous, err)
+			return nil, cmp.Or(ambiguous, err)
 		}
 	}
-
-	if err := o.print(account, &doubts); err != nil {
-		return err
-	}
-	return doubts.Finish(o.IO)
+	return account, nil
 }
 
 func (o *options) print(account *explanation.Account, doubts *doubt.List) error {
@@ -270,19 +284,4 @@ func (o *options) print(account *explanation.Account, doubts *doubt.List) error 
 		Full: o.full, Steps: true}
 	_, err := o.IO.Out.Write(account.Append(doubts.AppendHeadline(nil, v.Terminal), v))
 	return err
-}
-
-// assignor parses the strategy given by --strategy. Without that flag, it uses
-// the scenario's first strategy, or defaultStrategy.
-func (o *options) assignor(s *simulation.Scenario) (string, strategy.Assignor, error) {
-	switch {
-	case o.strategy != "":
-		a, err := specs.Parse(o.strategy)
-		return o.strategy, a, err
-	case len(s.Strategies) > 0:
-		a, err := specs.OfScenario(s, 0)
-		return s.Strategies[0], a, err
-	}
-	a, err := specs.Parse(defaultStrategy)
-	return defaultStrategy, a, err
 }

@@ -21,8 +21,6 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-const defaultStrategy = "sticky"
-
 // options holds the flags and arguments.
 type options struct {
 	source.Options

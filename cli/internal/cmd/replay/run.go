@@ -12,7 +12,6 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
-	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -24,7 +23,7 @@ type replayed struct {
 	results  []*simulation.Result
 	failed   [][]simulation.Failure // failed assertions per result; nil without assertions
 	costs    [][]protocols.Costs    // rebalance costs per result and protocol
-	missing  map[string][]string    // the inputs that each strategy lacks
+	missing  [][]string             // the inputs that each result's strategy lacks
 	verdicts verdict.Verdicts
 }
 
@@ -35,61 +34,39 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	replays := &replayed{loaded: &inputs[0], missing: map[string][]string{}}
+	replays := &replayed{loaded: &inputs[0]}
 	replays.verdicts = verdict.Verdicts{Keep: o.junit != "", Doubts: &o.doubts}
 
-	list := o.strategies
-	if len(list) == 0 {
-		list = []string{defaultStrategy}
+	list, err := specs.ParseList(o.IO, o.strategies, &replays.loaded.Scenario)
+	if err != nil {
+		return err
 	}
-	assignors := make([]strategy.Assignor, 0, len(list))
-	defer func() {
-		for _, a := range assignors {
-			err = errors.Join(err, strategy.Close(a))
-		}
-	}()
-	for _, spec := range list {
-		a, err := specs.Parse(spec)
-		if err != nil {
-			return err
-		}
-		assignors = append(assignors, a)
-	}
-	specs.Attend(o.IO, assignors...)
+	defer func() { err = errors.Join(err, list.Close()) }()
 
 	// The recorded result is only for comparison, so assertions skip it.
 	if replays.loaded.Recorded != nil {
-		if err := replays.add(ctx, o, replays.loaded.Recorded, nil, nil); err != nil {
+		if err := replays.add(ctx, o, replays.loaded.Recorded, nil, nil, nil); err != nil {
 			return err
 		}
 	}
 
-	for i, assignor := range assignors {
-		result, err := simulation.Run(ctx, &replays.loaded.Scenario, list[i], assignor)
-		if err != nil {
+	runner := source.Runner{Doubts: &o.doubts, Note: func(text string) { o.Say(o.IO.Name + ": " + text) }}
+	for _, tested := range list {
+		add := func(ctx context.Context, result *simulation.Result, missing []string) error {
+			failed, err := replays.verdicts.Check(ctx, "", result, o.assertions)
+			if err != nil {
+				return err
+			}
+			return replays.add(ctx, o, result, tested.Assignor, failed.Reported, missing)
+		}
+		if err := runner.Run(ctx, replays.loaded, tested, add); err != nil {
 			return err
 		}
-		missing, doubts := replays.loaded.Doubts(ctx, assignor, result)
-		replays.missing[list[i]] = missing
-		o.doubts.Add(doubts...)
-		for _, text := range replays.loaded.Notes(assignor, result) {
-			o.Say(o.IO.Name + ": " + text)
-		}
-
-		ctx, rerunDoubts := preview.Reruns(ctx, list[i], result.Doubts)
-		failed, err := replays.verdicts.Check(ctx, "", result, o.assertions)
-		if err != nil {
-			return err
-		}
-		if err := replays.add(ctx, o, result, assignor, failed.Reported); err != nil {
-			return err
-		}
-		o.doubts.Add(rerunDoubts()...)
 	}
 
 	replays.verdicts.Settle()
 	if o.format != output.JSON && o.format != output.YAML {
-		replays.relabel(list, assignors)
+		replays.relabel(list.Labels())
 	}
 	if err := o.print(replays); err != nil {
 		return err
@@ -99,25 +76,19 @@ func run(ctx context.Context, o *options) (err error) {
 }
 
 // relabel gives the results the names that tables show.
-func (r *replayed) relabel(list []string, assignors []strategy.Assignor) {
-	labels := specs.Labels{}
-	for i, spec := range list {
-		labels.Add(spec, assignors[i])
-	}
-
+func (r *replayed) relabel(labels specs.Labels) {
 	for i, result := range r.results {
-		label := labels.Of(result.Strategy)
-		r.missing[label] = r.missing[result.Strategy]
-		result.Strategy = label
+		result.Strategy = labels.Of(result.Strategy)
 		for k := range r.costs[i] {
-			r.costs[i][k].Strategy = label
+			r.costs[i][k].Strategy = result.Strategy
 		}
 	}
 }
 
 // add adds a result, with its cost under each protocol.
 func (r *replayed) add(
-	ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor, failed []simulation.Failure,
+	ctx context.Context, o *options, result *simulation.Result, a strategy.Assignor,
+	failed []simulation.Failure, missing []string,
 ) error {
 	costs, err := o.protocols.Simulate(ctx, result, a)
 	if err != nil {
@@ -126,6 +97,7 @@ func (r *replayed) add(
 	r.results = append(r.results, result)
 	r.failed = append(r.failed, failed)
 	r.costs = append(r.costs, costs)
+	r.missing = append(r.missing, missing)
 	return nil
 }
 
@@ -170,8 +142,8 @@ func (o *options) appendReport(dst []byte, r *replayed) []byte {
 	}
 
 	dst = o.doubts.AppendHeadline(dst, term)
-	for _, result := range r.results {
-		dst = report.Summary{Result: result, Missing: r.missing[result.Strategy]}.Append(dst, term)
+	for i, result := range r.results {
+		dst = report.Summary{Result: result, Missing: r.missing[i]}.Append(dst, term)
 	}
 
 	if wide || o.full {

@@ -28,8 +28,8 @@ func (r *runner) tryOrders(
 
 	limit := r.affordableOrders(input, tested, result)
 	if limit == 0 {
-		if sortsByID(tested.assignor) {
-			out.remark("With " + tested.spec +
+		if sortsByID(tested.Assignor) {
+			out.remark("With " + tested.Spec +
 				", this preview is too large to try other orders of the IDs that a broker " +
 				"makes up. --full tries some.")
 		}
@@ -39,8 +39,8 @@ func (r *runner) tryOrders(
 	// Other orders are made with new IDs. They say nothing about an assignor
 	// that matches or hashes the IDs.
 	script := chance.NewScript(&input.Scenario, result)
-	if !goesByOrder(tested) && !script.Repeats(ctx, orders, tested.assignor) {
-		out.remark("With " + tested.spec +
+	if !goesByOrder(tested) && !script.Repeats(ctx, orders, tested.Assignor) {
+		out.remark("With " + tested.Spec +
 			", the result depends on more than the order of member IDs, so other orders " +
 			"were not tried.")
 		return nil, ctx.Err()
@@ -94,7 +94,7 @@ func (r *runner) measureOrders(ctx context.Context, input *source.Case, tested c
 		}
 		if err != nil {
 			// The preview itself has succeeded, so this is only a doubt.
-			r.doubts.Add(fmt.Sprintf("%sstrategy %s fails %s: %v", source.Prefix(input.Name), tested.spec, other, err))
+			r.doubts.Add(fmt.Sprintf("%sstrategy %s fails %s: %v", source.Prefix(input.Name), tested.Spec, other, err))
 			found.All = false
 			break
 		}
@@ -132,8 +132,8 @@ const (
 // affordableOrders returns how many other orders to try. A large preview
 // usually gets none, because even one would double its cost.
 func (r *runner) affordableOrders(s *source.Case, c candidate, result *simulation.Result) int {
-	_, isPlugin := strategy.As[*plugin.Assignor](c.assignor)
-	linear := sortsByID(c.assignor) && len(s.Scenario.Assertions) == 0
+	_, isPlugin := strategy.As[*plugin.Assignor](c.Assignor)
+	linear := sortsByID(c.Assignor) && len(s.Scenario.Assertions) == 0
 
 	work := int64(0)
 	for i := range result.Steps {
@@ -158,7 +158,7 @@ func (r *runner) affordableOrders(s *source.Case, c candidate, result *simulatio
 		return limit
 	case len(s.Scenario.Assertions) > 0:
 		return extremeOrders // a verdict is worth its time
-	case s.Origin != nil && s.CountsJoiners() && sortsByID(c.assignor):
+	case s.Origin != nil && s.CountsJoiners() && sortsByID(c.Assignor):
 		return extremeOrders // an operator is about to scale this very group
 	}
 	return 0
@@ -177,6 +177,6 @@ func sortsByID(a strategy.Assignor) bool {
 // goesByOrder reports whether a strategy is known to read nothing of the member
 // IDs but their order. That spares the run that would show it.
 func goesByOrder(c candidate) bool {
-	name, _, _ := strings.Cut(c.spec, "?")
-	return name == "sticky" || sortsByID(c.assignor)
+	name, _, _ := strings.Cut(c.Spec, "?")
+	return name == "sticky" || sortsByID(c.Assignor)
 }

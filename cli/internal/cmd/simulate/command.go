@@ -22,10 +22,6 @@ import (
 	"github.com/assignkit/assignkit/simulation"
 )
 
-// defaultStrategy is used if neither --strategy nor the scenario names a
-// strategy.
-const defaultStrategy = "sticky"
-
 // options holds the command's flags.
 type options struct {
 	source.Options

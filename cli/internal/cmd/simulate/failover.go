@@ -15,8 +15,8 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/page"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/source"
+	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/guard"
-	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/words"
 	"github.com/assignkit/assignkit/simulation"
 )
@@ -42,46 +42,15 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 
 	var all []failover
 	for _, tested := range sim.strategies {
-		ctx := guard.ForStrategy(ctx, tested.spec)
-		result, err := simulation.Run(ctx, &inputs[0].Scenario, tested.spec, tested.assignor)
-		if err != nil {
+		crash := func(ctx context.Context, result *simulation.Result, _ []string) error {
+			crashes, err := o.crashInEachPhase(ctx, sim, &inputs[0], tested, result)
+			all = append(all, crashes...)
 			return err
 		}
-		ctx, rerunDoubts := preview.Reruns(ctx, tested.spec, result.Doubts)
-		sim.doubtRun(ctx, &inputs[0], tested, result)
-		sim.note(kafkaRangeNote(ctx, tested, result))
-		sim.note(dynamicJoinerNote(&inputs[0], result))
-
-		step := firstRebalance(result)
-		if step == 0 {
-			return cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
+		ctx := guard.ForStrategy(ctx, tested.Spec)
+		if err := sim.simulator.Run(ctx, &inputs[0], tested.Strategy, crash); err != nil {
+			return err
 		}
-		if later := len(result.Steps) - 1 - step; later > 0 {
-			sim.note("--failover takes the first rebalance, and leaves out " + words.Count(later, "later step") + ".")
-		}
-
-		// Replay that rebalance once for each protocol and phase, and crash the
-		// coordinator in that phase.
-		before := result.Step(step-1, simulation.Owners)
-		for _, protocol := range o.failoverProtocols() {
-			crashes := failover{strategy: tested.spec, protocol: protocol, event: result.Steps[step].Event}
-			cfg := o.protocols.Config
-			cfg.Protocol = protocol
-			for _, phase := range protosim.Phases() {
-				crash, err := protosim.Failover(ctx, cfg, before.Group.Topics, tested.assignor, before.Group.Members,
-					protosim.ChangeOf(result, step, o.protocols.Crash),
-					phase, cmp.Or(o.protocols.Takeover, protosim.DefaultTakeover))
-				if errors.Is(err, protosim.ErrNoPhase) {
-					continue // this rebalance never reaches the phase, so there is no crash to report
-				}
-				if err != nil {
-					return fmt.Errorf("--failover, %s, %s: %w", protocol, phase, err)
-				}
-				crashes.results = append(crashes.results, crash)
-			}
-			all = append(all, crashes)
-		}
-		sim.addDoubts(&inputs[0], rerunDoubts())
 	}
 
 	if o.html != "" {
@@ -95,6 +64,46 @@ func (o *options) runFailover(ctx context.Context, sim *runner, inputs []source.
 	return o.printText(sim, o.appendFailover(nil, all))
 }
 
+// crashInEachPhase returns a failover for each protocol, in the first rebalance
+// of a strategy's result.
+func (o *options) crashInEachPhase(
+	ctx context.Context, sim *runner, input *source.Case, tested candidate, result *simulation.Result,
+) (all []failover, err error) {
+	sim.note(kafkaRangeNote(ctx, tested, result))
+	sim.note(dynamicJoinerNote(input, result))
+
+	step := firstRebalance(result)
+	if step == 0 {
+		return nil, cmdutil.Usage("--failover needs a rebalance after the start; add an event such as --join 1")
+	}
+	if later := len(result.Steps) - 1 - step; later > 0 {
+		sim.note("--failover takes the first rebalance, and leaves out " + words.Count(later, "later step") + ".")
+	}
+
+	// Replay that rebalance once for each protocol and phase, and crash the
+	// coordinator in that phase.
+	before := result.Step(step-1, simulation.Owners)
+	for _, protocol := range o.failoverProtocols() {
+		crashes := failover{strategy: tested.Spec, protocol: protocol, event: result.Steps[step].Event}
+		cfg := o.protocols.Config
+		cfg.Protocol = protocol
+		for _, phase := range protosim.Phases() {
+			crash, err := protosim.Failover(ctx, cfg, before.Group.Topics, tested.Assignor, before.Group.Members,
+				protosim.ChangeOf(result, step, o.protocols.Crash),
+				phase, cmp.Or(o.protocols.Takeover, protosim.DefaultTakeover))
+			if errors.Is(err, protosim.ErrNoPhase) {
+				continue // this rebalance never reaches the phase, so there is no crash to report
+			}
+			if err != nil {
+				return nil, fmt.Errorf("--failover, %s, %s: %w", protocol, phase, err)
+			}
+			crashes.results = append(crashes.results, crash)
+		}
+		all = append(all, crashes)
+	}
+	return all, nil
+}
+
 // otherStrategyNote says if a real group does not use the default strategy,
 // which --failover runs. Otherwise it returns "".
 func otherStrategyNote(s *source.Case) string {
@@ -103,11 +112,11 @@ func otherStrategyNote(s *source.Case) string {
 	}
 
 	// --protocol decides whether the rebalance is cooperative.
-	if strings.TrimPrefix(s.Origin.Protocol, "cooperative-") == defaultStrategy {
+	if strings.TrimPrefix(s.Origin.Protocol, "cooperative-") == specs.Default {
 		return ""
 	}
 	return fmt.Sprintf("The group's strategy is %s, but --failover runs %s. Choose with --strategy and --protocol.",
-		output.Clean(s.Origin.Protocol), defaultStrategy)
+		output.Clean(s.Origin.Protocol), specs.Default)
 }
 
 // failoverProtocols returns the selected protocols; the default is cooperative.

@@ -84,24 +84,18 @@ func (r *runner) run(ctx context.Context, s *source.Case) (*outcomes, error) {
 // simulate adds the recorded result, and that of each strategy.
 func (r *runner) simulate(ctx context.Context, s *source.Case, out *outcomes) error {
 	if s.Recorded != nil {
-		if err := r.addResult(ctx, s, candidate{}, s.Recorded, out); err != nil {
+		if err := r.addResult(ctx, s, candidate{}, s.Recorded, nil, out); err != nil {
 			return err
 		}
 	}
 
 	for _, c := range r.strategies {
-		result, err := simulation.Run(ctx, &s.Scenario, c.spec, c.assignor)
-		if err != nil {
+		add := func(ctx context.Context, result *simulation.Result, missing []string) error {
+			return r.addResult(ctx, s, c, result, missing, out)
+		}
+		if err := r.simulator.Run(ctx, s, c.Strategy, add); err != nil {
 			return err
 		}
-
-		ctx, rerunDoubts := preview.Reruns(ctx, c.spec, result.Doubts)
-		missing := r.doubtRun(ctx, s, c, result)
-		if err := r.addResult(ctx, s, c, result, out); err != nil {
-			return err
-		}
-		out.findings[len(out.findings)-1].missing = missing
-		r.addDoubts(s, rerunDoubts())
 	}
 	return nil
 }
@@ -109,21 +103,21 @@ func (r *runner) simulate(ctx context.Context, s *source.Case, out *outcomes) er
 // addResult adds a result, with what the flags ask about it. A recorded result has
 // the zero candidate.
 func (r *runner) addResult(
-	ctx context.Context, s *source.Case, c candidate, result *simulation.Result, out *outcomes,
+	ctx context.Context, s *source.Case, c candidate, result *simulation.Result, missing []string, out *outcomes,
 ) (err error) {
-	var f findings
-	f.explained, err = r.question.explain(ctx, s, result, c.assignor)
+	f := findings{missing: missing}
+	f.explained, err = r.question.explain(ctx, s, result, c.Assignor)
 	if err != nil {
 		return err
 	}
 
-	f.costs, err = r.protocols.Simulate(ctx, result, c.assignor)
+	f.costs, err = r.protocols.Simulate(ctx, result, c.Assignor)
 	if err != nil {
 		return err
 	}
 
-	if c.assignor != nil {
-		f.deploys, err = r.measureDeploys(ctx, s, result, c.assignor)
+	if c.Assignor != nil {
+		f.deploys, err = r.measureDeploys(ctx, s, result, c.Assignor)
 		if err != nil {
 			return err
 		}
@@ -164,7 +158,7 @@ func (r *runner) qualify(ctx context.Context, input *source.Case, out *outcomes)
 		found := &out.findings[i]
 
 		out.remark(kafkaRangeNote(ctx, tested, result))
-		r.doubts.Add(input.IdleDoubts(ctx, tested.assignor, result)...)
+		r.doubts.Add(input.IdleDoubts(ctx, tested.Assignor, result)...)
 		found.chance, err = r.tryOrders(ctx, input, tested, result, found.failed.All, out)
 		if err != nil {
 			return err
@@ -194,7 +188,7 @@ func (r *runner) shown(out *outcomes) (*outcomes, error) {
 	shown.results, shown.findings = slices.Clone(out.results), slices.Clone(out.findings)
 	shown.lag = r.counts && hasWeights(out.results[0])
 
-	labels := r.labels()
+	labels := r.parsed.Labels()
 	for i, result := range out.results {
 		counted, err := r.asShown(result)
 		if err != nil {
@@ -227,23 +221,6 @@ func (c *outcomes) costs() (all [][]protocols.Costs) {
 		all = append(all, f.costs)
 	}
 	return all
-}
-
-// doubtRun adds the doubts about a strategy's steps, and returns the inputs that
-// it reads but does not get.
-func (r *runner) doubtRun(ctx context.Context, s *source.Case, c candidate, result *simulation.Result) []string {
-	missing, doubts := s.Doubts(ctx, c.assignor, result)
-	r.addDoubts(s, doubts)
-	for _, text := range s.Notes(c.assignor, result) {
-		r.note(text)
-	}
-	return missing
-}
-
-func (r *runner) addDoubts(s *source.Case, doubts []string) {
-	for _, text := range doubts {
-		r.doubts.Add(source.Prefix(s.Name) + text)
-	}
 }
 
 // subjectsIn looks for the subjects of --assert in all cases.

@@ -32,7 +32,7 @@ func findOwn(ctx context.Context, s *source.Case) (*candidate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &candidate{spec: own.Spec, assignor: a, own: own}, nil
+	return &candidate{Spec: own.Spec, Assignor: a, own: own}, nil
 }
 
 // previewOwn adds the group's current strategy to the comparison. Tables show
@@ -54,18 +54,19 @@ func (o *options) previewOwn(ctx context.Context, sim *runner, input *source.Cas
 		sim.standsIn = true
 		return nil
 	}
-	sim.group.Model = model.spec
+	sim.parsed = append(sim.parsed, model.Strategy)
+	sim.group.Model = model.Spec
 	sim.note(input.AimNote(model.own))
 
 	// So far, the default strategy is the only candidate. It need not run
 	// twice.
-	if model.spec == defaultStrategy {
+	if model.Spec == specs.Default {
 		sim.strategies[0].own = model.own
 		return nil
 	}
 
-	model.unplaced = model.assignor
-	model.assignor = input.JoinersLast(model.assignor)
+	model.unplaced = model.Assignor
+	model.Assignor = input.JoinersLast(model.Assignor)
 	sim.strategies = append(sim.strategies, *model)
 
 	// A guess about new members is no reason to switch a group that is balanced.
@@ -130,7 +131,7 @@ func accuracyNote(own *candidate, s *source.Case) string {
 	}
 
 	text := s.Accuracy(own.own, "preview")
-	if !own.own.Approximate && (own.own.IsSticky() || own.spec == "uniform") {
+	if !own.own.Approximate && (own.own.IsSticky() || own.Spec == "uniform") {
 		text += " It predicts the loads and the number of moves, not which partitions move."
 	}
 	return text
@@ -180,14 +181,14 @@ func (r *runner) recommend(ctx context.Context, out *outcomes) (err error) {
 
 	for _, result := range out.results {
 		// The advice has said what the default strategy does in the group's client.
-		if r.advice == nil || result.Strategy != defaultStrategy {
+		if r.advice == nil || result.Strategy != specs.Default {
 			r.note(advice.Unmodelled(r.group, result.Strategy, result))
 		}
 	}
 
 	for _, c := range r.strategies {
 		if c.own != nil {
-			out.ownSpec = c.spec
+			out.ownSpec = c.Spec
 		}
 	}
 
@@ -207,7 +208,7 @@ func (r *runner) recommendDefault(out *outcomes) error {
 	}
 
 	own, alternative := 0, 1
-	if out.results[0].Strategy == defaultStrategy { // as in JSON
+	if out.results[0].Strategy == specs.Default { // as in JSON
 		own, alternative = 1, 0
 	}
 
@@ -215,7 +216,7 @@ func (r *runner) recommendDefault(out *outcomes) error {
 	if better {
 		present := out.results[own]
 		change := advice.Switch{
-			Group: r.group, Own: r.candidateOf(present).own, Start: &present.Steps[0], To: defaultStrategy,
+			Group: r.group, Own: r.candidateOf(present).own, Start: &present.Steps[0], To: specs.Default,
 			MovesBefore: out.allMoves(own), MovesAfter: out.allMoves(alternative),
 		}
 		r.advice = change.Advise()
@@ -246,13 +247,13 @@ func (c *outcomes) lopsided(names *output.Names) (found *simulation.Result, text
 // an edit of its policy. Like the leader, it runs the candidate without its
 // fallbacks on the group as it is now.
 func (o *options) tryEdit(ctx context.Context, sim *runner, tested *candidate, input *source.Case) {
-	if input.Origin.BrokerAssigned || !describe.CanChange(tested.assignor) {
+	if input.Origin.BrokerAssigned || !describe.CanChange(tested.Assignor) {
 		return
 	}
 
 	// Only a strategy with the group's protocol name can be an edit.
-	spec := output.Clean(tested.spec)
-	name := strings.TrimPrefix(tested.assignor.Name(), "cooperative-")
+	spec := output.Clean(tested.Spec)
+	name := strings.TrimPrefix(tested.Assignor.Name(), "cooperative-")
 	inUse := strings.TrimPrefix(input.Origin.Protocol, "cooperative-")
 	if name != inUse {
 		if input.Origin.HasPolicy {
@@ -263,11 +264,11 @@ func (o *options) tryEdit(ctx context.Context, sim *runner, tested *candidate, i
 		return
 	}
 
-	chain := describe.Assignor(tested.assignor)
+	chain := describe.Assignor(tested.Assignor)
 	now := input.Scenario
 	now.Events = nil
 
-	result, err := simulation.Run(ctx, &now, tested.spec, chain.WithoutFallbacks())
+	result, err := simulation.Run(ctx, &now, tested.Spec, chain.WithoutFallbacks())
 	if ctx.Err() != nil {
 		return
 	}

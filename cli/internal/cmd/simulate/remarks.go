@@ -83,7 +83,7 @@ func podJoinerNote(s *source.Case, result *simulation.Result) string {
 // range, in the latest step in which it does. It returns "" for any other
 // strategy.
 func kafkaRangeNote(ctx context.Context, c candidate, result *simulation.Result) string {
-	ours, isRange := strategy.As[rangeassignor.Assignor](c.assignor)
+	ours, isRange := strategy.As[rangeassignor.Assignor](c.Assignor)
 	if !isRange || ours.Even {
 		return ""
 	}

@@ -22,7 +22,9 @@ import (
 // A runner simulates each input scenario (a [source.Case]) with every strategy
 // being compared.
 type runner struct {
+	parsed     specs.List // all that must be closed, even if left out of the comparison
 	strategies []candidate
+	simulator  source.Runner
 	verdicts   verdict.Verdicts
 	doubts     *doubt.List
 	question   question
@@ -62,8 +64,7 @@ func (r *runner) note(text string) {
 
 // A candidate is a strategy to compare, with its specification.
 type candidate struct {
-	spec     string
-	assignor strategy.Assignor
+	specs.Strategy
 	own      *source.OwnStrategy // nil unless the candidate models a real group's current strategy
 	rejected string              // why a real group's leader would reject it as an edit, or ""
 
@@ -76,55 +77,7 @@ func (c *candidate) plain() strategy.Assignor {
 	if c.unplaced != nil {
 		return c.unplaced
 	}
-	return c.assignor
-}
-
-// newRunner parses the strategies. Flags override the scenario's list.
-func newRunner(flags []string, scenario *simulation.Scenario) (r *runner, err error) {
-	list := flags
-	if len(list) == 0 {
-		list = scenario.Strategies
-	}
-	if len(list) == 0 {
-		list = []string{defaultStrategy}
-	}
-	r = &runner{}
-	for i, spec := range list {
-		var a strategy.Assignor
-		if len(flags) > 0 || len(scenario.Strategies) == 0 {
-			a, err = specs.Parse(spec)
-		} else {
-			a, err = specs.OfScenario(scenario, i)
-		}
-		if err != nil {
-			return nil, errors.Join(err, r.close())
-		}
-		r.strategies = append(r.strategies, candidate{spec: spec, assignor: a})
-	}
-	return r, nil
-}
-
-func (r *runner) assignors() (all []strategy.Assignor) {
-	for _, s := range r.strategies {
-		all = append(all, s.assignor)
-	}
-	return all
-}
-
-func (r *runner) labels() specs.Labels {
-	labels := specs.Labels{}
-	for _, c := range r.strategies {
-		labels.Add(c.spec, c.assignor)
-	}
-	return labels
-}
-
-func (r *runner) close() error {
-	var errs []error
-	for _, s := range r.strategies {
-		errs = append(errs, strategy.Close(s.assignor))
-	}
-	return errors.Join(errs...)
+	return c.Assignor
 }
 
 // checkSize rejects a simulation whose results would take too much memory.
@@ -153,7 +106,7 @@ func (r *runner) checkSize(inputs []source.Case) error {
 // value for a recorded result.
 func (r *runner) candidateOf(result *simulation.Result) candidate {
 	for _, c := range r.strategies {
-		if c.spec == result.Strategy {
+		if c.Spec == result.Strategy {
 			return c
 		}
 	}
@@ -175,14 +128,18 @@ func run(ctx context.Context, o *options) (err error) {
 		scenario.Assertions = append(slices.Clip(scenario.Assertions), o.assertions...)
 	}
 
-	sim, err := newRunner(o.strategies, &inputs[0].Scenario)
+	parsed, err := specs.ParseList(o.IO, o.strategies, &inputs[0].Scenario)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, sim.close()) }()
-	specs.Attend(o.IO, sim.assignors()...)
-	o.MeasureRates(ctx, &inputs[0], sim.assignors()...)
+	sim := &runner{parsed: parsed}
+	defer func() { err = errors.Join(err, sim.parsed.Close()) }()
+	o.MeasureRates(ctx, &inputs[0], parsed.Assignors()...)
 
+	for _, s := range parsed {
+		sim.strategies = append(sim.strategies, candidate{Strategy: s})
+	}
+	sim.simulator = source.Runner{Doubts: &o.doubts, Note: sim.note}
 	sim.question = o.question
 	sim.protocols = &o.protocols
 	sim.full = o.full
@@ -300,7 +257,7 @@ func (o *options) runWhatIf(ctx context.Context, r *runner, inputs []source.Case
 		return o.printDocument(r, "results", list)
 	}
 	text := appendRejections(nil, r.rejections, o.term())
-	text = appendWhatIf(text, forTable(list, r.labels()), o.term())
+	text = appendWhatIf(text, forTable(list, r.parsed.Labels()), o.term())
 	return o.printText(r, text)
 }
 
