@@ -16,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
 	"github.com/assignkit/assignkit/strategies/rules"
@@ -225,7 +226,8 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.IntVar(&o.seeds, "seeds", 5, "number of seeds to run each workload with")
 	flags.Uint64Var(&o.first, "seed", 1, "the first `SEED`; further seeds count up from it")
 	flags.BoolVar(&o.time, "time", false, "measure each strategy's time and memory, one run at a time")
-	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'excess == 0', is true after every step", o.addAssertion)
+	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'excess == 0', is true after every step",
+		verdict.AssertFlag(&o.assertions))
 	o.doubts.AddFlag(cmd)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with tables and charts of all steps to `FILE`")
@@ -267,15 +269,6 @@ func add(list *[]string, text string) error {
 			*list = append(*list, item)
 		}
 	}
-	return nil
-}
-
-func (o *options) addAssertion(text string) error {
-	a, err := simulation.ParseAssertion(text)
-	if err != nil {
-		return err
-	}
-	o.assertions = append(o.assertions, a)
 	return nil
 }
 

@@ -6,7 +6,6 @@ package replay
 
 import (
 	"cmp"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
@@ -110,7 +110,8 @@ func NewCommand(io *iostreams.Streams) *cobra.Command {
 func (o *options) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky)", o.addStrategies)
+	flags.FuncP("strategy", "s", "compare these strategies: `SPEC`,... (default sticky)",
+		source.ListFlag(&o.strategies))
 	flags.StringVarP(&o.Group, "group", "g", "", "the `NAME` of the group, if the trace has several")
 	flags.StringVar(&o.Weights, "weights", "",
 		"weight partitions by `lag|none`; lag is used only where the trace recorded it (default lag)")
@@ -119,7 +120,7 @@ func (o *options) addFlags(cmd *cobra.Command) {
 		"replace the names of the group, its members, topics, racks and labels")
 	flags.StringVar(&o.save, "save", "", "with --anonymise: write the anonymised trace to `FILE`")
 	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'moved.excess == 0', is true after every step",
-		o.addAssertion)
+		verdict.AssertFlag(&o.assertions))
 	o.doubts.AddFlag(cmd)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
 	flags.StringVar(&o.html, "html", "", "write an HTML report with charts and tables of all steps to `FILE`")
@@ -128,24 +129,6 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("weights",
 		cobra.FixedCompletions([]string{"lag", "none"}, cobra.ShellCompDirectiveNoFileComp))
 	specs.CompleteFlag(cmd, "strategy", true)
-}
-
-func (o *options) addStrategies(text string) error {
-	specs, err := source.List(text)
-	for _, spec := range specs {
-		if !slices.Contains(o.strategies, spec) {
-			o.strategies = append(o.strategies, spec)
-		}
-	}
-	return err
-}
-
-func (o *options) addAssertion(text string) error {
-	a, err := simulation.ParseAssertion(text)
-	if err == nil {
-		o.assertions = append(o.assertions, a)
-	}
-	return err
 }
 
 // check rejects conflicting flags.

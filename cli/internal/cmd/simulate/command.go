@@ -17,6 +17,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/report/measure"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
+	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/simulation"
@@ -295,10 +296,12 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	flags.SortFlags = false
 	o.AddGroupFlags(cmd)
 	flags.FuncP("strategy", "s",
-		"compare these strategies: `SPEC`,... (default: the scenario's or the group's, else sticky)", o.addStrategies)
+		"compare these strategies: `SPEC`,... (default: the scenario's or the group's, else sticky)",
+		source.ListFlag(&o.strategies))
 	o.AddEventFlags(cmd)
 	flags.Func("what-if", "compare group sizes: `members=FROM..TO`", o.whatIf.parse)
-	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'skew <= 1', is true after every step", o.addAssertion)
+	flags.Func("assert", "exit with 3 unless `EXPR`, such as 'skew <= 1', is true after every step",
+		verdict.AssertFlag(&o.assertions))
 	o.doubts.AddFlag(cmd)
 	flags.Func("explain", "also explain why `TOPIC:PARTITION` went to its final owner", o.question.parse)
 	flags.StringVar(&o.junit, "junit", "", "write assertion results to `FILE` as JUnit XML")
@@ -312,16 +315,6 @@ func (o *options) addFlags(cmd *cobra.Command) {
 	o.AddClusterFlags(cmd)
 
 	specs.CompleteFlag(cmd, "strategy", true)
-}
-
-func (o *options) addStrategies(text string) error {
-	list, err := source.List(text)
-	for _, spec := range list {
-		if !slices.Contains(o.strategies, spec) {
-			o.strategies = append(o.strategies, spec)
-		}
-	}
-	return err
 }
 
 // structured reports whether the output format is JSON or YAML.
@@ -360,12 +353,3 @@ func (o *options) check() error {
 
 // mayStopMembers reports whether the input can have events that stop members.
 func (o *options) mayStopMembers() bool { return o.File != "" || len(o.Events) > 0 }
-
-func (o *options) addAssertion(text string) error {
-	a, err := simulation.ParseAssertion(text)
-	if err != nil {
-		return err
-	}
-	o.assertions = append(o.assertions, a)
-	return nil
-}

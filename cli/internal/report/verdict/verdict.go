@@ -154,3 +154,14 @@ func (v *Verdicts) Err() error {
 func (v *Verdicts) Write(file, command string) error {
 	return junit.Write(file, command, slices.Concat(v.suites, v.Doubts.Suites()))
 }
+
+// AssertFlag returns the function of the flag --assert, which adds to list.
+func AssertFlag(list *[]*simulation.Assertion) func(string) error {
+	return func(text string) error {
+		assertion, err := simulation.ParseAssertion(text)
+		if err == nil {
+			*list = append(*list, assertion)
+		}
+		return err
+	}
+}
