@@ -51,7 +51,7 @@ func (o *Options) importGroup(file string, text *bufio.Reader) ([]Case, error) {
 		group.Members = withOwnedTopics(group.Members)
 		assumed = readOwnedTopics
 	case o.Subscriptions == "" && imported.ShowsSubscriptions():
-		assumed = "new members subscribe to all of these topics"
+		assumed = JoinersReadAllTopics
 		counts = ""
 	default:
 		for i := range group.Members {

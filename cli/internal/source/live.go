@@ -130,7 +130,7 @@ func (o *Options) liveNotes(described *live.Group, group *strategy.Group) (notes
 // returns "".
 func (o *Options) joinerAssumption(group *strategy.Group) string {
 	if o.GuessesJoiners(group) {
-		return "new members subscribe to all of these topics"
+		return JoinersReadAllTopics
 	}
 	return ""
 }

@@ -14,6 +14,10 @@ const (
 	readOwnedTopics = "members subscribe only to the topics in which they own partitions"
 )
 
+// JoinersReadAllTopics is the assumption for members that an event adds to a
+// real group.
+const JoinersReadAllTopics = "new members subscribe to all of these topics"
+
 // inferSubscriptions applies --subscriptions owned unasked, if the group's
 // strategy reproduces the present assignment only with it.
 func (o *Options) inferSubscriptions(ctx context.Context, s *Case) {
