@@ -6,6 +6,7 @@ package plugin
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -145,4 +147,58 @@ func (p *place) lockedNames() []string {
 		names[i] = l.Plugins[i].Name + "\t" + strings.TrimSpace(l.Plugins[i].Version)
 	}
 	return names
+}
+
+// nearbyLocks returns the lock files in the working directory's folders, where
+// "plugin lock DIR/assignor-NAME" writes them. Given a name, it returns those
+// that list the plugin. They are for messages only: a plugin runs from such a
+// file only if the user names it.
+func nearbyLocks(name string) []string {
+	paths, _ := filepath.Glob(filepath.Join("*", pluginfile.DefaultLock)) // the pattern is valid
+	return slices.DeleteFunc(paths, func(path string) bool { return name != "" && !lists(path, name) })
+}
+
+// lists reports whether a lock file has an entry for a plugin.
+func lists(path, name string) bool {
+	l, err := pluginfile.ReadLock(path)
+	if err != nil {
+		return false
+	}
+	_, found := l.Find(name)
+	return found
+}
+
+// lockAdvice shows the present command with each of the [nearbyLocks]. It
+// returns "" if the user has named a lock file.
+func lockAdvice(io *iostreams.Streams, name string) string {
+	named, args := cmdutil.CutFlags(io.Args, "--lock")
+	if named != nil {
+		return ""
+	}
+	var advice strings.Builder
+	for _, path := range nearbyLocks(name) {
+		fmt.Fprintf(&advice, "\nThere is a lock file at %s. To use it, run:%s",
+			path, io.Suggest(append(args, "--lock", path)...))
+	}
+	return advice.String()
+}
+
+// addTimeouts adds the flags of the commands that start a plugin.
+func addTimeouts(flags *pflag.FlagSet, start, call *time.Duration) {
+	flags.DurationVar(call, "timeout", 5*time.Second, "time limit for each call to the plugin")
+	flags.DurationVar(start, "start-timeout", 5*time.Second, "time limit for starting the plugin")
+}
+
+func checkTimeouts(start, call time.Duration) error {
+	switch {
+	case call <= 0:
+		return cmdutil.Usage("--timeout %v: must be positive", call)
+	case start <= 0:
+		return cmdutil.Usage("--start-timeout %v: must be positive", start)
+	}
+	return nil
+}
+
+func startTimedOut(err error) bool {
+	return errors.Is(err, host.ErrStart) && errors.Is(err, context.DeadlineExceeded)
 }

@@ -4,10 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
-	"github.com/assignkit/assignkit/cli/internal/report"
 	"github.com/assignkit/assignkit/cli/internal/report/protocols"
 	"github.com/assignkit/assignkit/cli/internal/report/verdict"
 	"github.com/assignkit/assignkit/cli/internal/source"
@@ -99,81 +97,4 @@ func (r *replayed) add(
 	r.costs = append(r.costs, costs)
 	r.missing = append(r.missing, missing)
 	return nil
-}
-
-// print writes the --save, --junit and --html files, and prints the report only
-// if that succeeds.
-func (o *options) print(r *replayed) error {
-	if o.save != "" {
-		if err := output.WriteFile(o.save,
-			func(w io.Writer) error { _, err := io.Copy(w, r.loaded.Anonymous.Open()); return err }); err != nil {
-			return fmt.Errorf("--save: %w", err)
-		}
-	}
-	if o.junit != "" {
-		if err := r.verdicts.Write(o.junit, "assignctl replay"); err != nil {
-			return err
-		}
-	}
-	if o.html != "" {
-		if err := o.writeHTML(r); err != nil {
-			return err
-		}
-	}
-	if o.format == output.JSON || o.format == output.YAML {
-		doc, err := r.document(o.doubts.All())
-		if err != nil {
-			return err
-		}
-		return output.Print(o.IO.Out, o.format, doc)
-	}
-	_, err := o.IO.Out.Write(o.appendReport(nil, r))
-	return err
-}
-
-// appendReport formats each strategy's verdict and the totals. -o wide adds the
-// steps, and more totals.
-func (o *options) appendReport(dst []byte, r *replayed) []byte {
-	term := output.Terminal{Width: o.IO.Width, Color: o.IO.Color}
-	wide := o.format == output.Wide
-	names := output.FullNames()
-	if !wide {
-		names = output.ShortNames(members(&r.loaded.Scenario), term.Width)
-	}
-
-	dst = o.doubts.AppendHeadline(dst, term)
-	for i, result := range r.results {
-		dst = report.Summary{Result: result, Missing: r.missing[i]}.Append(dst, term)
-	}
-
-	if wide || o.full {
-		steps := &report.StepTable{Results: r.results, Names: names, Titles: titles, Wide: wide, Full: o.full}
-		dst = steps.Append(append(dst, '\n'), term)
-	}
-	if len(r.results[0].Steps) > 1 {
-		dst = term.Wrap(append(dst, '\n'), output.Cell{Text: totalsTitle(r), Style: output.Bold})
-		dst = sumTable(r, wide).Append(append(dst, '\n'), term)
-	}
-	return report.AppendCosts(dst, r.results, r.costs, names, wide, term)
-}
-
-// members returns every member id in the scenario.
-func members(s *simulation.Scenario) []string {
-	seen := map[string]bool{}
-	var ids []string
-	add := func(list []strategy.Member) {
-		for i := range list {
-			if id := list[i].ID; !seen[id] {
-				seen[id] = true
-				ids = append(ids, id)
-			}
-		}
-	}
-	add(s.Group.Members)
-	for _, e := range s.Events {
-		if c, ok := e.(simulation.Change); ok {
-			add(c.Join)
-		}
-	}
-	return ids
 }

@@ -5,9 +5,11 @@ package root
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/assignkit/assignkit/cli/internal/cmd/assign"
 	"github.com/assignkit/assignkit/cli/internal/cmd/bench"
@@ -28,6 +30,7 @@ import (
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/iostreams"
 	"github.com/assignkit/assignkit/cli/internal/watchdog"
+	"github.com/assignkit/assignkit/internal/suggest"
 )
 
 // Run runs the command that args selects. It returns a [*cmdutil.UsageError] if
@@ -164,4 +167,37 @@ func rename(cmd *cobra.Command, name string) {
 	for _, c := range cmd.Commands() {
 		rename(c, name)
 	}
+}
+
+// synonyms maps the flags that people know from Kafka and other tools to ours.
+var synonyms = map[string]string{
+	"assignor":         "strategy",
+	"bootstrap-server": "brokers",
+	"consumers":        "members",
+	"json":             "output json",
+	"partitions":       "topics TOPIC=PARTITIONS",
+}
+
+// unknownFlag adds a suggestion to an unknown-flag error.
+func unknownFlag(cmd *cobra.Command, err error) error {
+	var missing *pflag.NotExistError
+	if !errors.As(err, &missing) || missing.GetSpecifiedName() == "" {
+		return err
+	}
+	written := missing.GetSpecifiedName()
+	if (written == "f" || written == "file") && strings.Contains(cmd.Use, "SCENARIO") {
+		return fmt.Errorf("%w; give the file as an argument, without a flag", err)
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+	meant := suggest.Nearest(written, names)
+	ours, _, _ := strings.Cut(synonyms[written], " ")
+	// A flag that differs only in the plural is a better guess than a synonym.
+	if cmd.Flags().Lookup(ours) != nil && meant+"s" != written {
+		meant = synonyms[written]
+	}
+	if meant == "" {
+		return err
+	}
+	return fmt.Errorf("%w; did you mean --%s?", err, meant)
 }

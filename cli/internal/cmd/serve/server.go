@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/membertable"
@@ -15,6 +16,7 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
+	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -175,4 +177,35 @@ func assignments(q *pipe.Request, a *strategy.Assignment, userData map[string][]
 		}
 	}
 	return list
+}
+
+const minReloadPause, maxReloadPause = time.Second, 30 * time.Second
+
+// keepReloading reloads changed plugins until ctx ends. It polls, because the
+// Java assignor sends no reload signal. Reloading during a request would take
+// too long, as the plugin must be started and tested.
+func keepReloading(ctx context.Context, log *slog.Logger, reload func(context.Context) error) {
+	pause, logged := minReloadPause, ""
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(pause):
+		}
+		err := reload(ctx)
+		if err == nil || ctx.Err() != nil {
+			pause, logged = minReloadPause, ""
+			continue
+		}
+		pause = min(2*pause, maxReloadPause) // each attempt may start a process
+		if err.Error() != logged {
+			logged = err.Error()
+			log.Warn("reloading plugins failed; retrying", "error", err)
+		}
+	}
+}
+
+func (s *server) reload(ctx context.Context) error {
+	s.forgetLeaders()
+	return plugin.ReloadAll(ctx)
 }
