@@ -5,12 +5,16 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/assignkit/assignkit/cli/internal/cluster/live"
+	"github.com/assignkit/assignkit/cli/internal/output"
 	"github.com/assignkit/assignkit/cli/internal/report/doubt"
 	"github.com/assignkit/assignkit/cli/internal/specs"
 	"github.com/assignkit/assignkit/internal/group/workload"
 	"github.com/assignkit/assignkit/internal/guard"
+	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/internal/words"
@@ -193,4 +197,107 @@ func (s *Case) LagDoubts() (doubts []string) {
 		}
 	}
 	return doubts
+}
+
+// unlikeLeader returns doubts about the inputs that an assignor gets in a preview of
+// a real group, but that the group's leader would not give it.
+func (s *Case) unlikeLeader(
+	ctx context.Context, spec string, a strategy.Assignor, steps []simulation.Step,
+) (doubts []string) {
+	name := "Strategy " + output.Clean(spec)
+	if s.needsUserData(a) && !preview.Reads(a, s.Scenario.UserDataFor) {
+		doubts = append(doubts, name+" has no user data of the members here, so its UserData hook on this machine "+
+			"stands in for them. The real assignment may differ.")
+	}
+	if s.Origin != nil && declaresRate(a) && s.Origin.unknownRates > 0 {
+		doubts = append(doubts, name+" gets 0 for the unknown rate of "+
+			words.Count(s.Origin.unknownRates, "partition")+".")
+	}
+	weighted := slices.ContainsFunc(s.Scenario.Group.Topics, func(t strategy.Topic) bool { return t.Weights != nil })
+	if s.Origin != nil && weighted && readsWeights(ctx, a, steps[len(steps)-1].Group) {
+		doubts = append(doubts, name+" reads weights, which are lags here. A real leader has no weights; "+
+			"--weights none shows what it does.")
+	}
+	return doubts
+}
+
+// Notes names the inputs of a real group that any preview can only estimate.
+func (s *Case) Notes(a strategy.Assignor, result *simulation.Result) (notes []string) {
+	if s.needsUserData(a) && preview.Reads(a, s.Scenario.UserDataFor) && s.addsMembers(result) {
+		notes = append(notes, "New members get their user data from this machine, so the real assignment may differ.")
+	}
+	if s.Origin != nil && declaresRate(a) && s.Origin.roughRates {
+		notes = append(notes, fmt.Sprintf("Strategy %s gets rates from only %s, because a topic has no recent "+
+			"timestamps.", output.Clean(result.Strategy), live.RateWatch))
+	}
+	return notes
+}
+
+// needsUserData reports whether an assignor's members send user data, and are real.
+func (s *Case) needsUserData(a strategy.Assignor) bool {
+	sendsData, _ := describe.HasHooks(a)
+	return sendsData && (s.Origin != nil || s.Past != nil)
+}
+
+// readsWeights reports whether an assignor declares weights, or assigns g
+// differently without them.
+func readsWeights(ctx context.Context, a strategy.Assignor, g *strategy.Group) bool {
+	if slices.Contains(strategy.InputsOf(a), strategy.InputWeights) {
+		return true
+	}
+	if len(g.Members) == 0 {
+		return false
+	}
+	probe := preview.ProbeOf(ctx, a)
+	g = probe.Sample(preview.Declared(a, g))
+	plain := g.Clone()
+	for i := range plain.Topics {
+		plain.Topics[i].Weights = nil
+	}
+	return probe.Differs(g, plain)
+}
+
+// addsMembers reports whether a step has a member that the input lacks.
+func (s *Case) addsMembers(result *simulation.Result) bool {
+	known := map[string]bool{}
+	for _, m := range s.Scenario.Group.Members {
+		known[m.ID] = true
+	}
+	return result.Ever(func(g *strategy.Group) bool {
+		return slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return !known[m.ID] })
+	})
+}
+
+// idleAssumption describes a group whose input may hide members.
+const idleAssumption = "no member is idle, although this input would omit one " +
+	"(import the output of --describe --members --verbose)"
+
+// IdleDoubts returns a doubt for each assertion that holds in an assignor's result,
+// but fails if the group has idle members that the input omits.
+func (s *Case) IdleDoubts(ctx context.Context, a strategy.Assignor, result *simulation.Result) []string {
+	const condition = "if the group has idle members (~idle-N here), which the input omits"
+	if s.Origin == nil || !s.Origin.MayHideIdle || len(s.Scenario.Assertions) == 0 {
+		return nil
+	}
+
+	// With more members than partitions, some are idle under any strategy. Their IDs
+	// sort last, where range and round robin have their idle members.
+	scenario := s.Scenario
+	members := slices.Clone(scenario.Group.Members)
+	wanted := min(max(result.Steps[0].Metrics.Partitions, len(members))+1, simulation.MaxMembers/2)
+	for i := 1; len(members) < wanted; i++ {
+		members = append(members, strategy.Member{ID: "~idle-" + strconv.Itoa(i), Generation: strategy.NoGeneration})
+	}
+	scenario.Group.Members = members
+
+	crowded, err := simulation.Run(ctx, &scenario, result.Strategy, a)
+	if err != nil {
+		return []string{fmt.Sprintf("strategy %s could not be checked %s: %v", result.Strategy, condition, err)}
+	}
+
+	failures, _, err := simulation.Assert(ctx, result, s.Scenario.Assertions)
+	if err != nil {
+		return nil // checking the result itself reports that
+	}
+	return s.Recheck(result, failures).On(ctx, crowded, condition)
 }

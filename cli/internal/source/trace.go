@@ -2,6 +2,7 @@ package source
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,6 +12,8 @@ import (
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/klauspost/compress/s2"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 	"github.com/assignkit/assignkit/cli/internal/judge"
@@ -215,4 +218,27 @@ func playBack(ctx context.Context, p *replay.Past) (*simulation.Result, error) {
 		r.Steps[i].Metrics = judged.Metrics
 	}
 	return r, nil
+}
+
+// A Spool holds text in memory, compressed. A trace repeats its names so often
+// that it shrinks to a small part. The zero value is empty.
+type Spool struct {
+	packed bytes.Buffer
+	writer *s2.Writer
+}
+
+// Write appends text.
+func (s *Spool) Write(text []byte) (int, error) {
+	if s.writer == nil {
+		s.writer = s2.NewWriter(&s.packed, s2.WriterConcurrency(1))
+	}
+	return s.writer.Write(text)
+}
+
+// Open returns a reader of all that has been written.
+func (s *Spool) Open() io.Reader {
+	if s.writer != nil {
+		_ = s.writer.Flush() // writing to a buffer cannot fail
+	}
+	return s2.NewReader(bytes.NewReader(s.packed.Bytes()))
 }
