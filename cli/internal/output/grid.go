@@ -1,5 +1,11 @@
 package output
 
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
 // A Grid is a table. [Grid.Append] renders it for a terminal, and package page
 // for an HTML report. Pass names through [Clean] first.
 type Grid struct {
@@ -51,4 +57,98 @@ func (g *Grid) AddFigures(title, help string, cell func(row int) Cell) {
 			index++
 		}
 	}
+}
+
+// A Cell is a piece of styled text.
+type Cell struct {
+	Text  string
+	Style Style
+	Kind  Kind
+	Value float64 // the unrounded number that a figure's text shows
+}
+
+// A Kind tells figures from other text. Only figures may be typeset, so that a
+// member named "-" or "12345" stays as it is.
+type Kind uint8
+
+// The kinds of cells.
+const (
+	Verbatim Kind = iota
+	Numeric       // a number, perhaps with a mark or a unit
+	Bounded       // an upper bound; see [Cell.AtMost]
+	Missing       // see [Unknown]
+)
+
+// Figure returns a cell that shows x as [Number] does.
+func Figure[T int | int32 | int64 | float64](x T) Cell {
+	return Formatted(Number(float64(x)), float64(x))
+}
+
+// Formatted returns a cell that shows value as text, such as "31 ms".
+func Formatted(text string, value float64) Cell { return Cell{Text: text, Kind: Numeric, Value: value} }
+
+// Unknown returns the placeholder for a number that is not known.
+func Unknown() Cell { return Cell{Text: "-", Style: Faint, Kind: Missing} }
+
+// Faults returns a cell with a count that is highlighted unless it is 0.
+func Faults(n int) Cell {
+	if n > 0 {
+		return Figure(n).In(Bad)
+	}
+	return Figure(n)
+}
+
+// AtMost marks a figure as an upper bound.
+func (c Cell) AtMost() Cell {
+	c.Text = "<=" + c.Text
+	c.Kind = Bounded
+	return c
+}
+
+// In returns the cell in another style.
+func (c Cell) In(style Style) Cell {
+	c.Style = style
+	return c
+}
+
+// A Legend maps column titles to one-line explanations. Columns that have the
+// same explanation share a line.
+type Legend map[string]string
+
+// Append writes an empty line, then explains the grids' columns in order. It
+// writes nothing if no column has an explanation. Call it directly to print one
+// legend below several tables.
+func (l Legend) Append(dst []byte, p Terminal, grids ...*Grid) []byte {
+	var texts []string
+	titles := map[string][]string{}
+	for _, g := range grids {
+		for _, c := range g.Columns {
+			text := l[c.Title]
+			if text == "" || slices.Contains(titles[text], c.Title) {
+				continue
+			}
+			if titles[text] == nil {
+				texts = append(texts, text)
+			}
+			titles[text] = append(titles[text], c.Title)
+		}
+	}
+	if len(texts) > 0 {
+		dst = append(dst, '\n')
+	}
+	for _, text := range texts {
+		line := strings.Join(titles[text], ", ") + ": " + text
+		dst = append(p.Wrap(dst, Cell{Text: line, Style: Faint}), '\n')
+	}
+	return dst
+}
+
+// ColumnHelp returns a column's entry in a command's help. A long title gets a
+// line of its own.
+func ColumnHelp(title, help string) string {
+	const width = 11
+	if len(title) > width {
+		return "  " + title + "\n" + ColumnHelp("", help)
+	}
+	return fmt.Sprintf("  %-*s  %s\n", width, title, help)
 }

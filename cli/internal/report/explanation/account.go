@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/assignkit/assignkit/cli/internal/output"
@@ -234,4 +235,17 @@ func (x *Account) Ask(member string) error {
 	}
 	return fmt.Errorf("%d members begin with %s, such as %s and %s",
 		len(begin), output.Clean(member), output.Clean(begin[0]), output.Clean(begin[1]))
+}
+
+// ParsePartition parses TOPIC:PARTITION.
+func ParsePartition(text string) (strategy.TopicPartition, error) {
+	colon := strings.LastIndexByte(text, ':')
+	if colon <= 0 {
+		return strategy.TopicPartition{}, fmt.Errorf("%q is not TOPIC:PARTITION, such as orders:7", text)
+	}
+	n, err := strconv.ParseUint(text[colon+1:], 10, 31)
+	if err != nil {
+		return strategy.TopicPartition{}, fmt.Errorf("%q: %q is not a partition number", text, text[colon+1:])
+	}
+	return strategy.TopicPartition{Topic: text[:colon], Partition: int32(n)}, nil
 }
