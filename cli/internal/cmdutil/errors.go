@@ -27,3 +27,8 @@ func (e *AssertionError) Error() string { return e.Text }
 func Assertion(format string, args ...any) error {
 	return &AssertionError{Text: fmt.Sprintf(format, args...)}
 }
+
+// An ExitError passes on a child process's exit code, without a message.
+type ExitError struct{ Code int }
+
+func (e *ExitError) Error() string { return fmt.Sprintf("exit status %d", e.Code) }

@@ -4,6 +4,7 @@
 package input
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
 )
@@ -148,4 +150,83 @@ func sameFile(a, b string) bool {
 		return errA == nil && errB == nil && os.SameFile(x, y)
 	}
 	return identical(a, b) || filepath.Base(a) == filepath.Base(b) && identical(filepath.Dir(a), filepath.Dir(b))
+}
+
+// ShowProgress reports to w how much has been read, until the returned function
+// is called. On a terminal, it rewrites one line and erases it at the end. It
+// prints nothing if reading finishes quickly.
+func (s *Source) ShowProgress(w io.Writer, terminal bool) (stop func()) {
+	interval := 10 * time.Second
+	erase := ""
+	end := "\n"
+	if terminal {
+		interval = time.Second
+		erase = "\r\x1b[K"
+		end = ""
+	}
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		for shown := ""; ; shown = erase {
+			select {
+			case <-time.After(interval):
+				fmt.Fprint(w, erase, s.progress(), end)
+			case <-stopping:
+				fmt.Fprint(w, shown)
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stopping)
+		<-stopped
+	}
+}
+
+func (s *Source) progress() string {
+	name, n := filepath.Base(s.Name), s.consumed.Load()
+	if s.Size > 0 {
+		return fmt.Sprintf("reading %.60s: %d%%", name, min(100, 100*n/s.Size))
+	}
+	return fmt.Sprintf("reading %.30s until it ends: %d MiB so far", name, n>>20)
+}
+
+// Until returns a reader whose Read fails as soon as ctx ends. A blocked read
+// of r cannot be cancelled, so it is abandoned and its data is lost.
+func Until(ctx context.Context, r io.Reader) io.Reader {
+	return &interruptible{ctx: ctx, in: r, result: make(chan read, 1)}
+}
+
+type interruptible struct {
+	ctx    context.Context //nolint:containedctx // io.Reader has no place for it
+	in     io.Reader
+	buf    []byte // buffer for the background read; must not be used while that read is pending
+	result chan read
+}
+
+// A read is the result of one Read call.
+type read struct {
+	n   int
+	err error
+}
+
+func (i *interruptible) Read(p []byte) (int, error) {
+	if err := i.ctx.Err(); err != nil {
+		return 0, err
+	}
+	if len(i.buf) < len(p) {
+		i.buf = make([]byte, len(p))
+	}
+	buf := i.buf[:len(p)]
+	go func() {
+		n, err := i.in.Read(buf)
+		i.result <- read{n, err}
+	}()
+	select {
+	case r := <-i.result:
+		copy(p, buf[:r.n])
+		return r.n, r.err
+	case <-i.ctx.Done():
+		return 0, i.ctx.Err()
+	}
 }

@@ -2,14 +2,19 @@ package input
 
 import (
 	"bytes"
+	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
+	"time"
 
 	"github.com/assignkit/assignkit/cli/internal/cmdutil"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 func TestLimit(t *testing.T) {
@@ -57,5 +62,71 @@ func TestCheckFiles(t *testing.T) {
 	}
 	if err := CheckFiles([]string{Stdin}); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestProgress(t *testing.T) {
+	for _, test := range []struct {
+		size     int64
+		terminal bool
+		wait     time.Duration
+		want     string
+	}{
+		{8, true, 0, ""},
+		{8, true, 1500 * time.Millisecond, "\r\x1b[Kreading log: 50%\r\x1b[K"},
+		{-1, false, 15 * time.Second, "reading log until it ends: 0 MiB so far\n"},
+	} {
+		tune.Bubble(t, func(t *testing.T) {
+			var out strings.Builder
+			s := &Source{Name: "log", Size: test.size, raw: strings.NewReader("text")}
+			stop := s.ShowProgress(&out, test.terminal)
+			_, err := io.ReadAll(s)
+			time.Sleep(test.wait)
+			stop()
+			if err != nil || out.String() != test.want {
+				t.Errorf("got %q, %v; want %q", &out, err, test.want)
+			}
+		})
+	}
+}
+
+func TestLargeGzipFailsAtFirstRead(t *testing.T) {
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, _ = z.Write(bytes.Repeat([]byte("a"), 1<<20))
+	_ = z.Close()
+	for limit, fits := range map[int64]bool{1 << 20: true, 1<<20 - 1: false} {
+		s := &Source{Name: "log", Size: int64(packed.Len()), raw: bytes.NewReader(packed.Bytes())}
+		in, _ := s.Limit(limit)
+		if _, err := in.Read(make([]byte, 1)); (err == nil) != fits {
+			t.Errorf("limit %d: %v", limit, err)
+		}
+	}
+}
+
+func TestUntilReadsAll(t *testing.T) {
+	text := strings.Repeat("a line\n", 1000)
+	if err := iotest.TestReader(Until(context.Background(), iotest.HalfReader(strings.NewReader(text))), []byte(text)); err != nil {
+		t.Error(err)
+	}
+}
+
+// TestUntilEnds interrupts a blocked read. Later reads must fail immediately.
+func TestUntilEnds(t *testing.T) {
+	in, out := io.Pipe()
+	defer out.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	r := Until(ctx, in)
+	read := make(chan error, 1)
+	go func() {
+		_, err := r.Read(make([]byte, 10))
+		read <- err
+	}()
+	cancel()
+	if err := <-read; !errors.Is(err, context.Canceled) {
+		t.Errorf("the read that waited returned %v", err)
+	}
+	if _, err := r.Read(make([]byte, 20)); !errors.Is(err, context.Canceled) {
+		t.Errorf("the one after it returned %v", err)
 	}
 }

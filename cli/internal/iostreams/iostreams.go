@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+
+	"al.essio.dev/pkg/shellescape"
 )
 
 // Streams holds the standard streams for one run of the program. Only one
@@ -48,4 +50,16 @@ func Test(in string) (s *Streams, out, err *bytes.Buffer) {
 	out, err = &bytes.Buffer{}, &bytes.Buffer{}
 	s = &Streams{Name: "assignctl", In: bytes.NewBufferString(in), Out: NewWriter(out), Err: err, Width: 80}
 	return s, out, err
+}
+
+// Command returns the shell-quoted command line. The result contains no
+// passwords, because passwords are read from files or the environment.
+func (s *Streams) Command() string { return s.command(s.Args) }
+
+// Suggest returns the shell-quoted command with other arguments, on a line of
+// its own, for the end of a message.
+func (s *Streams) Suggest(args ...string) string { return "\n  " + s.command(args) }
+
+func (s *Streams) command(args []string) string {
+	return shellescape.QuoteCommand(append([]string{s.Name}, args...))
 }

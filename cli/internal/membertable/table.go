@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -153,4 +154,27 @@ func (p pattern) matches(name string) bool {
 	// separators.
 	ok, _ := path.Match(strings.ReplaceAll(p.text, "/", "\x00"), strings.ReplaceAll(name, "/", "\x00"))
 	return ok && name != ""
+}
+
+// Cached returns a function like [Table.Apply] that searches the table only
+// once for each instance id and rack. It suits a simulation, which describes
+// every member in every step. The function is safe for concurrent use, and its
+// memory grows with the names that it sees.
+func (t *Table) Cached() func(*strategy.Member) {
+	type name struct{ instance, rack string }
+	var mu sync.Mutex
+	known := map[name]settings{}
+
+	return func(m *strategy.Member) {
+		mu.Lock()
+		defer mu.Unlock()
+
+		key := name{m.InstanceID, m.Rack}
+		found, ok := known[key]
+		if !ok {
+			found = t.settingsOf(m)
+			known[key] = found
+		}
+		found.apply(m)
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/assignkit/assignkit/strategy"
 )
@@ -62,4 +64,75 @@ func (g *Group) Close(ctx context.Context) {
 	if c, ok := g.simulator.(*classic); ok {
 		c.hooks.Close(ctx)
 	}
+}
+
+// A Change is a set of simultaneous events in a group. A joining member's Owned
+// field is used only if the group is empty.
+type Change struct {
+	Join  []strategy.Member
+	Set   []strategy.Member // new metadata for existing members
+	Leave []string          // ids of members that send LeaveGroup
+	Crash []string          // ids of members that stop without LeaveGroup
+	// Topics replaces the list of topics, unless it is nil.
+	Topics []strategy.Topic
+}
+
+// check rejects unknown and duplicate members. The callback reports whether an
+// id is in the group.
+func (c *Change) check(has func(id string) bool) error {
+	gone := slices.Concat(c.Leave, c.Crash)
+	for _, id := range gone {
+		if !has(id) {
+			return fmt.Errorf("%w: cannot remove unknown member %q", ErrChange, id)
+		}
+	}
+	for i := range c.Set {
+		if id := c.Set[i].ID; !has(id) || slices.Contains(gone, id) {
+			return fmt.Errorf("%w: cannot change unknown member %q", ErrChange, id)
+		}
+	}
+	seen := map[string]bool{}
+	for i := range c.Join {
+		id := c.Join[i].ID
+		if seen[id] || has(id) && !slices.Contains(gone, id) {
+			return fmt.Errorf("%w: member %q already exists", ErrChange, id)
+		}
+		seen[id] = true
+	}
+	return nil
+}
+
+// claims reports whether any joining member already owns partitions, which
+// means that the change describes a running group.
+func (c *Change) claims() bool {
+	return slices.ContainsFunc(c.Join, func(m strategy.Member) bool { return len(m.Owned) > 0 })
+}
+
+// owners determines one owner per partition from the joining members' Owned
+// fields.
+func (c *Change) owners(topics []strategy.Topic) (*strategy.Table, error) {
+	group := &strategy.Group{Name: groupName, Topics: topics, Members: slices.Clone(c.Join)}
+	slices.SortFunc(group.Members, func(a, b strategy.Member) int { return a.Compare(&b) })
+	return strategy.Tabulate(group)
+}
+
+// A Cost measures one change, from its start until the group is stable.
+type Cost struct {
+	// Rounds is the number of generations, or of group epochs under [Consumer].
+	// Under [ZooKeeper], it is the most attempts that any member made.
+	Rounds int
+	Settle time.Duration // time until the group was stable and processing again
+
+	LongestGap time.Duration           // longest time that a partition went unprocessed
+	Longest    strategy.TopicPartition // the partition with LongestGap; in a tie, the first in sort order
+	Unowned    time.Duration           // unprocessed time, summed over partitions
+	Double     time.Duration           // time with two active owners, summed over partitions
+
+	Disturbed int // members that stopped consuming a partition, even if they got it back
+	Requests  int // requests or ZooKeeper operations, except routine heartbeats
+
+	// GaveUp counts members that ran out of retries. Orphaned counts subscribed
+	// partitions that end without an owner. Both fields are set only under the
+	// [ZooKeeper] protocol.
+	GaveUp, Orphaned int
 }

@@ -1,6 +1,7 @@
 package protosim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -245,4 +246,59 @@ func (p *process) lose(o origin) {
 // settled says whether the process has nothing more to do.
 func (p *process) settled() bool {
 	return p.gone || p.machine.State() == membership.Stable && !p.inCallback && p.starting == 0 && !p.leaving
+}
+
+// receive passes an assignment to the member's assignor.
+func (p *process) receive(a *membership.Assigned) {
+	if !p.c.hooks.Exist() {
+		return
+	}
+	// The assignment of classic.bootstrap does not come from the assignor.
+	if p.c.owners == nil {
+		err := p.c.hooks.Receive(p.c.ctx, &p.spec, a.Generation, strategy.ByTopic(a.Partitions), a.UserData)
+		p.c.err = cmp.Or(p.c.err, err)
+	}
+	p.c.after(0, p.sendUserData)
+}
+
+// sendUserData gives the state machine the user data for its next join.
+func (p *process) sendUserData() {
+	if p.gone || !p.c.hooks.Exist() {
+		return
+	}
+	data, err := p.c.hooks.UserData(p.c.ctx, &p.spec)
+	p.c.err = cmp.Or(p.c.err, err)
+	p.step(membership.UserData{ByName: map[string][]byte{p.c.format.Name: data}})
+}
+
+// prepare starts loading state for each given partition, unless loading has
+// already begun. It cancels the loading of all other partitions.
+func (p *process) prepare(parts []strategy.TopicPartition) {
+	before := p.warmAt
+	p.warmAt = make(map[strategy.TopicPartition]time.Duration, len(parts))
+	for _, tp := range parts {
+		at, running := before[tp]
+		if !running {
+			at = p.c.now + p.c.cfg.Prepare
+			p.c.at(at, func() {
+				if p.warmAt[tp] == at {
+					p.step(membership.Prepared{Partition: tp})
+				}
+			})
+		}
+		p.warmAt[tp] = at
+	}
+}
+
+// warmUpLeft returns how long the assign callback still needs to load the state
+// of the given partitions. Partitions load in parallel.
+func (p *process) warmUpLeft(parts []strategy.TopicPartition) (left time.Duration) {
+	for _, tp := range parts {
+		at, begun := p.warmAt[tp]
+		if !begun {
+			return p.c.cfg.Prepare
+		}
+		left = max(left, at-p.c.now)
+	}
+	return left
 }

@@ -3,7 +3,44 @@ package cmdutil
 import (
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 )
+
+// UnknownCommand reports the arguments of a parent command as an unknown
+// subcommand.
+func UnknownCommand(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return nil
+	}
+	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		return Usage("unknown command %q; did you mean %q?", args[0], near[0])
+	}
+	var names []string
+	for _, c := range cmd.Commands() {
+		if c.IsAvailableCommand() {
+			names = append(names, c.Name())
+		}
+	}
+	return Usage("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
+}
+
+// GroupArgument lets a command accept the group name as a positional argument
+// as well as with --group. Use it as the Args function of a cobra.Command.
+func GroupArgument(cmd *cobra.Command, args []string) error {
+	flag := cmd.Flags().Lookup("group")
+	switch {
+	case len(args) == 0:
+		return nil
+	case len(args) > 1:
+		return Usage("unexpected argument %q; give only one group", args[1])
+	case args[0] == "":
+		return Usage("the group name is empty")
+	case flag.Changed && flag.Value.String() != args[0]:
+		return Usage("conflicting group names: %q and --group %q; give only one", args[0], flag.Value)
+	}
+	return cmd.Flags().Set("group", args[0])
+}
 
 // A Flag is a flag with a value, as the user wrote it. Errors use it to show a
 // corrected command line, also when parsing has stopped halfway.
