@@ -20,6 +20,8 @@ type Batch struct {
 	// read, starting at offset Next.
 	Diverged bool
 
+	// A part is the records of one Kafka record batch. No part is empty unless
+	// the Batch is, and left is the sum of their lengths.
 	part  records.Records // has the next record
 	later []records.Records
 	left  int
@@ -76,7 +78,8 @@ func (b *Batch) Drop() {
 	b.later, b.left = nil, 0
 }
 
-// Skip drops the records below an offset.
+// Skip drops the records below an offset. Offsets ascend, so it stops at the
+// first part that keeps a record.
 func (b *Batch) Skip(before int64) {
 	for b.left > 0 {
 		part := &b.part

@@ -2,12 +2,13 @@ package fetch
 
 import "time"
 
-// A broker holds the request loops for one Kafka broker.
+// A broker holds the request loops and connections for one Kafka broker. The
+// fetcher's mutex guards it.
 type broker struct {
 	fetcher                                *Fetcher
 	node                                   int32
 	offsets, search, backlog, poll, bridge *requestLoop
-	spare                                  []*link
+	spare                                  []*link        // idle connections, the latest last
 	closer                                 *sessionCloser // nil before shutdown
 
 	down       bool      // true if the broker has been reported as unreachable
@@ -18,6 +19,9 @@ type broker struct {
 	noRackUntil time.Time
 }
 
+// broker returns a broker's state, which it creates on first use. That starts
+// no goroutine and opens no connection. Only the poll loop has a fetch session,
+// as its partitions rarely change between requests.
 func (f *Fetcher) broker(node int32) *broker {
 	b := f.brokers[node]
 	if b == nil {
@@ -35,18 +39,19 @@ func (f *Fetcher) broker(node int32) *broker {
 
 func (b *broker) addr() string { return b.fetcher.cfg.Brokers.Addr(b.node) }
 
-// reached records a request's result, and reports when the broker goes down or
-// recovers.
-func (b *broker) reached(err error) {
+// noteResult records a request's result, and reports when the broker goes down
+// or recovers.
+func (b *broker) noteResult(err error) {
 	if down := err != nil; down != b.down {
 		b.down = down
 		b.fetcher.report(BrokerTrouble{Broker: b.node, Addr: b.addr(), Err: err})
 	}
 }
 
-// broke records a failed connection. After repeated failures, fetching backs
-// off, even if each connection delivered a response before it failed.
-func (b *broker) broke() {
+// noteBrokenConnection records a failed connection. After repeated failures,
+// fetching backs off, even if each connection delivered a response before it
+// failed.
+func (b *broker) noteBrokenConnection() {
 	b.closeSpare() // the idle connections may be dead too
 	cfg, now := &b.fetcher.cfg, time.Now()
 	if until := now.Add(cfg.Backoff); now.Sub(b.brokeAt) < cfg.MaxBackoff && until.After(b.mutedUntil) {

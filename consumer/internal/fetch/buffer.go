@@ -7,10 +7,12 @@ import "errors"
 // handlers cannot starve the others. Each partition gets one share for fetched
 // data and one share for decompression.
 
+// free returns what is left of the three quarters. It may be negative.
 func (f *Fetcher) free() int64 {
 	return f.cfg.Buffer - f.cfg.Buffer/4 - f.buffered
 }
 
+// share returns half of one partition's part of the last quarter.
 func (f *Fetcher) share() int64 { return max(1, f.cfg.Buffer/8/int64(max(1, len(f.parts)))) }
 
 // maxBytes returns the size limit for the next response.
@@ -27,6 +29,8 @@ func (p *Partition) hasOwnRoom() bool {
 	return p.bytes+int64(p.fetcher.cfg.PartitionBytes) <= p.fetcher.cfg.PartitionBuffer
 }
 
+// awaitRoom pauses a partition until charge frees space. If only the shared
+// limit is reached, any other partition's reader may free it.
 func (f *Fetcher) awaitRoom(p *Partition) {
 	p.full = true
 	if p.hasOwnRoom() && !p.starved {
@@ -48,6 +52,8 @@ func (f *Fetcher) charge(p *Partition, bytes int64) {
 		f.route(p)
 	}
 
+	// A starved partition may have been rescheduled or closed since, and is
+	// then no longer full. One that still finds no room joins the new list.
 	if f.free() <= 0 {
 		return
 	}
@@ -79,7 +85,9 @@ func (p *Partition) release(bytes int64) {
 	p.fetcher.charge(p, -bytes)
 }
 
-// take returns the next batch, or nil if there is none.
+// take returns the next batch, or nil if there is none. The call shows that the
+// reader has finished with the previous batch, so take frees its space first. A
+// permanent error comes only after the queued records.
 func (p *Partition) take() (*Batch, error) {
 	p.fetcher.mu.Lock()
 	defer p.fetcher.mu.Unlock()
@@ -92,7 +100,9 @@ func (p *Partition) take() (*Batch, error) {
 }
 
 // decodeNext takes a batch from the queue. The caller must hold the mutex,
-// which is released during decompression.
+// which is released during decompression. That is safe because only the reader
+// uses a queued chunk, and other goroutines only append to the queue or drop
+// all of it.
 func (p *Partition) decodeNext() (*Batch, error) {
 	f := p.fetcher
 	c, budget := p.queue[0], min(f.share(), f.cfg.PartitionBuffer-p.bytes)
@@ -104,13 +114,18 @@ func (p *Partition) decodeNext() (*Batch, error) {
 
 	switch {
 	case errors.Is(p.err, ErrClosed):
+		// Close has freed the partition's space meanwhile. Nothing would free a
+		// new charge.
 		return nil, p.err
 	case err != nil:
+		// Delivering the later chunks would skip the undecodable records.
 		p.fail(c.next.Offset, err)
 		p.drop()
 		return nil, p.err
 	}
 
+	// Decompressed records take new memory. The chunk's own is freed with its
+	// last batch, as uncompressed records point into it.
 	f.charge(p, b.Bytes)
 	if len(c.raw) == 0 {
 		p.queue = dropFirst(p.queue)

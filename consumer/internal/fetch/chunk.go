@@ -72,6 +72,8 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	start := Position{a.offset, unknown}
 	epochs, times := a.outline.epochs[:0], a.outline.times[:0]
 	end := start
+	// Only the headers are read. A batch may begin before the requested offset,
+	// and one that ends before it must not move the position back.
 	for rest := raw; len(rest) > 0; rest = rest[records.Size(rest):] {
 		if b := records.Batch(rest); b.LastOffset() >= end.Offset {
 			epochs = appendEpoch(epochs, epochStart{b.LeaderEpoch(), end.Offset})
@@ -85,10 +87,13 @@ func newChunk(a *partitionRequest, readCommitted bool) *chunk {
 	}
 
 	a.outline = outline{end, epochs, times}
+	// The whole buffer stays in memory, so its capacity counts.
 	c := &chunk{
 		raw: raw, buffer: raw, size: int64(cap(raw)) + chunkOverhead, next: start, highWatermark: r.HighWatermark,
 	}
 
+	// The broker sends aborted records too, with a list by which the client
+	// drops them.
 	if readCommitted && len(r.AbortedTransactions) > 0 {
 		c.aborted, c.aborting = r.AbortedTransactions, map[int64]bool{}
 		slices.SortFunc(c.aborted, func(a, b kmsg.FetchResponseTopicPartitionAbortedTransaction) int {
@@ -106,6 +111,9 @@ func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 	out := &Batch{HighWatermark: c.highWatermark, Rewind: c.rewind, Diverged: c.diverged}
 	for from := c.next.Offset; len(c.raw) > 0; {
 		b := records.Batch(c.raw[:records.Size(c.raw)])
+		// A Batch has one leader epoch, which its commits carry. The limits
+		// apply only once it has made progress, so that a record batch of any
+		// size gets through. Only decompression adds to out.Bytes.
 		begun := c.next.Offset > from
 		if begun && (b.LeaderEpoch() != c.next.Epoch || out.left >= maxRecords ||
 			out.Bytes > 0 && (out.Bytes >= budget || out.left >= maxDecompressed)) {
@@ -119,6 +127,8 @@ func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 		c.raw = c.raw[len(b):]
 	}
 
+	// Records point into the chunk's buffer, so only its last Batch may return
+	// it.
 	if pool != nil && len(c.raw) == 0 {
 		out.buffers = append(out.buffers, c.buffer)
 	}
@@ -130,10 +140,13 @@ func (c *chunk) decode(budget int64, pool *records.Pool) (*Batch, error) {
 // aborted records.
 func (c *chunk) add(out *Batch, b records.Batch, pool *records.Pool) error {
 	last := b.LastOffset()
+	// The batch ends before the requested offset.
 	if last < c.next.Offset {
 		return nil
 	}
 
+	// A producer's transactional records count as aborted from the listed first
+	// offset up to its abort marker.
 	for len(c.aborted) > 0 && c.aborted[0].FirstOffset <= last {
 		c.aborting[c.aborted[0].ProducerID] = true
 		c.aborted = c.aborted[1:]
@@ -161,6 +174,8 @@ func (c *chunk) add(out *Batch, b records.Batch, pool *records.Pool) error {
 		}
 	}
 
+	// Advance by the header. Compaction may have removed the batch's last
+	// records, but its offsets stay used.
 	c.next = Position{last + 1, b.LeaderEpoch()}
 	return nil
 }

@@ -30,6 +30,8 @@ func (f *Fetcher) PrepareClose() {
 	if f.closed {
 		return
 	}
+	// Close does not wait for a broker that is down, so such a broker needs no
+	// connection.
 	for _, b := range f.brokers {
 		if !b.down {
 			b.dialCloser()
@@ -43,6 +45,8 @@ func (b *broker) dialCloser() {
 		return
 	}
 
+	// The fetcher's own context has ended by the time that the closer sends its
+	// request.
 	ctx, cancel := context.WithCancel(context.Background())
 	closer := &sessionCloser{id: make(chan int32, 1), cancel: cancel, done: make(chan struct{})}
 	b.closer = closer
@@ -67,8 +71,8 @@ func (s *sessionCloser) run(ctx context.Context, b *broker) error {
 
 	r := kmsg.NewPtrFetchRequest()
 	r.Version = c.Version(kmsg.Fetch)
-	r.ReplicaID = -1
-	r.SessionEpoch = -1
+	r.ReplicaID = -1    // the sender is a consumer
+	r.SessionEpoch = -1 // closes the session (KIP-227)
 
 	select {
 	case r.SessionID = <-s.id:
@@ -81,8 +85,9 @@ func (s *sessionCloser) run(ctx context.Context, b *broker) error {
 	return err
 }
 
-// close ends a session, unless its id is 0, and closes the connection. It needs
-// no mutex.
+// close ends a session, unless its id is 0, and closes the connection. It gives
+// up after closeTimeout, even during the dial, but always waits for the
+// goroutine. It needs no mutex.
 func (s *sessionCloser) close(id int32) {
 	if id != 0 {
 		s.id <- id

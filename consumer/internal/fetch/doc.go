@@ -34,13 +34,10 @@
 // that handlers get. Its tests compare it with Sarama's decoder.
 //
 // Fetch buffers are reused only with [Config.Reuse], as an application may keep
-// a message, and with it the buffer. Profiles blame the clearing of new
-// buffers, but that time goes to touching the memory first: uncleared buffers
-// are no faster. Reusing the buffers and giving the application a copy helps
-// only a program with a small heap, which can raise GOGC instead.
+// a message, and with it the buffer.
 //
 // A waiting batch stays in the fetch buffer. [Partition.Extend] grows it there,
-// so lag, commits and memory limits need no second account.
+// so its records count towards lag and memory limits as prefetched ones do.
 //
 // Truncation is checked by OffsetForLeaderEpoch. Since Kafka 2.8 a fetch can
 // carry the last epoch instead. The separate request costs one round trip for

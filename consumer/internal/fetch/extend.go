@@ -33,10 +33,13 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 
 	switch {
 	case p.held >= f.cfg.PartitionBuffer, p.held >= f.share() && f.free() <= 0:
+		// The reader holds all the memory that it may, and must use it first.
 		return false, false
 	case len(p.queue) == 0:
+		// A failed or full partition is not fetched, so nothing would arrive.
 		return false, p.err == nil && !p.full
 	case p.queue[0].rewind:
+		// A batch's offsets must ascend, and the reader must see the rewind.
 		return false, false
 	}
 
@@ -53,6 +56,7 @@ func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
 	b.Next = next.Next
 	b.LeaderEpoch = next.LeaderEpoch
 	b.HighWatermark = next.HighWatermark
+	// Not a sum: Trim frees all but this much.
 	b.Bytes = next.Bytes
 	return true, true
 }

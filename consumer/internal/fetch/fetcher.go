@@ -16,23 +16,23 @@ import (
 // A Fetcher reads partitions. Its methods are safe for concurrent use.
 type Fetcher struct {
 	cfg     Config
-	ended   context.Context
+	ended   context.Context // cancelled by Close, which ends all requests
 	end     context.CancelFunc
 	pool    *records.Pool  // nil without Config.Reuse
 	running sync.WaitGroup // tracks the fetcher's goroutines; none is added after Close
 
-	mu       sync.Mutex
-	closed   bool
-	parts    map[strategy.TopicPartition]*Partition
-	brokers  map[int32]*broker
-	lost     map[*Partition]bool // partitions whose leader must be looked up
-	find     wait.Signal         // signalled when a partition needs a leader lookup
-	loops    int                 // running request loops, across all brokers
-	buffered int64               // total bytes buffered for all partitions
-	starved  []*Partition        // partitions that wait for other partitions to free buffer space
-	movedAt  time.Time           // when a partition last got another leader
-	reports  []Report
-	reported wait.Signal // signals new reports
+	mu         sync.Mutex
+	closed     bool
+	parts      map[strategy.TopicPartition]*Partition
+	brokers    map[int32]*broker
+	leaderless map[*Partition]bool // partitions whose leader must be looked up
+	lookupDue  wait.Signal         // signalled when a partition needs a leader lookup
+	loops      int                 // running request loops, across all brokers
+	buffered   int64               // total bytes buffered for all partitions
+	starved    []*Partition        // partitions that wait for other partitions to free buffer space
+	movedAt    time.Time           // when a partition last got another leader
+	reports    []Report            // not yet passed to Config.Report
+	reported   wait.Signal         // signals new reports
 }
 
 // New returns a fetcher that reads nothing yet.
@@ -48,8 +48,8 @@ func New(cfg Config) (*Fetcher, error) {
 
 	f := &Fetcher{
 		cfg: cfg, parts: map[strategy.TopicPartition]*Partition{}, brokers: map[int32]*broker{},
-		lost: map[*Partition]bool{},
-		find: wait.NewSignal(), reported: wait.NewSignal(),
+		leaderless: map[*Partition]bool{},
+		lookupDue:  wait.NewSignal(), reported: wait.NewSignal(),
 	}
 	if cfg.Reuse {
 		f.pool = new(records.Pool)
@@ -61,7 +61,7 @@ func New(cfg Config) (*Fetcher, error) {
 		context.AfterFunc(f.ended, f.cfg.Metadata.Close)
 	}
 
-	f.cfg.Metadata.Watch(f.updated)
+	f.cfg.Metadata.Watch(f.applyMetadata)
 	f.running.Go(f.refreshMetadata)
 	f.running.Go(f.reporter)
 	return f, nil
@@ -82,6 +82,8 @@ func (f *Fetcher) OpenGapless(at strategy.TopicPartition, start callbacks.Start,
 	return f.open(at, start, epoch, true)
 }
 
+// open registers a partition and schedules its first request. It does not wait
+// for the network.
 func (f *Fetcher) open(
 	at strategy.TopicPartition, start callbacks.Start, epoch int32, gapless bool,
 ) (*Partition, error) {
@@ -109,8 +111,11 @@ func (f *Fetcher) open(
 	}
 
 	f.parts[at] = p
+	// Cached metadata saves a request, but may describe a deleted topic of the
+	// same name. A partition that is not pinned would adopt that topic's id, so
+	// it waits for fresh metadata.
 	if t := f.cfg.Metadata.Topic(at.Topic); t != nil && (p.pinned || t.ID == topicID{}) {
-		_ = f.follow(p, t) // after an error, f.route requests new metadata
+		_ = f.adoptLeader(p, t) // after an error, f.route requests new metadata
 	}
 	f.route(p)
 	return p, nil
@@ -133,8 +138,11 @@ func (f *Fetcher) Close() {
 	}
 	f.mu.Unlock()
 
+	// No loop may use a session or a connection once they are closed below.
 	f.running.Wait()
 
+	// The brokers' sessions are closed in parallel. Wait is deferred first, so
+	// that it runs without the mutex.
 	var closing sync.WaitGroup
 	defer closing.Wait()
 	f.mu.Lock()

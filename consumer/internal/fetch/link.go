@@ -10,8 +10,8 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// idle is how long an unused connection is kept.
-const idle = 10 * time.Second
+// idleTimeout is how long an unused connection is kept.
+const idleTimeout = 10 * time.Second
 
 // A link is a pooled connection to a broker. Request loops borrow a link only
 // while they send requests. One connection therefore usually serves a
@@ -60,7 +60,7 @@ func (l *requestLoop) connect() error {
 
 	opened := &link{Conn: dialled}
 	opened.ctx, opened.cut = context.WithCancelCause(fetcher.ended)
-	opened.expiry = time.AfterFunc(idle, func() {
+	opened.expiry = time.AfterFunc(idleTimeout, func() {
 		fetcher.mu.Lock()
 		defer fetcher.mu.Unlock()
 		// A link that is in use is not among the spare ones, and stays open.
@@ -81,10 +81,12 @@ func (l *requestLoop) release(failed bool) {
 	switch {
 	case borrowed == nil:
 	case failed || borrowed.ctx.Err() != nil:
+		// A late response could still arrive on a failed connection. A link
+		// that was cut would fail its next request at once.
 		borrowed.close()
 	default:
 		borrowed.OnRecords = nil
-		borrowed.expiry.Reset(idle)
+		borrowed.expiry.Reset(idleTimeout)
 		l.broker.spare = append(l.broker.spare, borrowed)
 	}
 }

@@ -12,23 +12,23 @@ import (
 	"github.com/assignkit/assignkit/internal/kafka/transport"
 )
 
-// The constant gather is a short delay that lets partitions opened together
-// share a request.
-const gather = 500 * time.Microsecond
+// gatherDelay lets partitions that are opened together share a request.
+const gatherDelay = 500 * time.Microsecond
 
 // A requestLoop sends one kind of request to a broker, one at a time. Its
-// goroutine runs only while there is work.
+// goroutine runs only while there is work. The fetcher's mutex guards its
+// fields, unless they say otherwise.
 type requestLoop struct {
 	broker *broker
 	// send sends the loop's next request and handles the response. It is called
 	// without the mutex.
 	send func(*requestLoop)
 
-	queue    []queueEntry
-	session  *session // the incremental fetch session; nil except in the loop that long-polls
-	running  bool
-	inFlight bool
-	link     *link // the borrowed connection, or nil; only the loop's goroutine changes it
+	queue    []queueEntry // partitions for the next request; may have invalid entries
+	session  *session     // the incremental fetch session; nil except in the loop that long-polls
+	running  bool         // the goroutine exists, and counts in Fetcher.loops
+	inFlight bool         // a fetch request is built, and its result is not handled yet
+	link     *link        // the borrowed connection, or nil; only the loop's goroutine changes it
 
 	searching atomic.Bool // a lookup by time is in flight
 
@@ -46,7 +46,7 @@ type requestLoop struct {
 // [Fetcher.route] for the partition invalidates the entry.
 type queueEntry struct {
 	*Partition
-	issued uint64
+	issued uint64 // the partition's turn when it was queued
 }
 
 func (e queueEntry) valid() bool { return e.issued == e.turn }
@@ -56,7 +56,9 @@ func newRequestLoop(b *broker, send func(*requestLoop)) *requestLoop {
 	return &requestLoop{broker: b, send: send, timeout: conn.Timeout{Min: cfg.Timeout, Max: cfg.Sarama.Net.ReadTimeout}}
 }
 
-// add queues a partition for the next request.
+// add queues a partition for the next request, and starts the loop's goroutine
+// if needed. None starts after Close, which may be waiting for the goroutines
+// already.
 func (l *requestLoop) add(p *Partition) {
 	b := l.broker
 	f := b.fetcher
@@ -75,7 +77,7 @@ func (l *requestLoop) add(p *Partition) {
 }
 
 func (l *requestLoop) run() {
-	wait.Sleep(l.broker.fetcher.ended, gather)
+	wait.Sleep(l.broker.fetcher.ended, gatherDelay)
 	for l.hasWork() {
 		l.send(l)
 	}
@@ -88,6 +90,9 @@ func (l *requestLoop) hasWork() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 
+	// A session's partitions are not queued again, as the broker remembers
+	// them. running is cleared under the same lock, so a later add cannot miss
+	// that the goroutine has ended.
 	l.queue = slices.DeleteFunc(l.queue, func(e queueEntry) bool { return !e.valid() })
 	l.running = len(l.queue) > 0 || l.session != nil && len(l.session.asks) > 0
 	if !l.running {

@@ -87,6 +87,8 @@ func TestUnreadPartition(t *testing.T) {
 			for p := int32(1); p < 3; p++ {
 				wantOffsets(t, offsets(t, s.open("orders", p, earliest), 5000), 0, 5000)
 			}
+			// A buffer may be exceeded by one record batch, so the limit has
+			// slack.
 			if state := unread.State(); !state.Full || state.Bytes > 100_000 {
 				t.Errorf("its state is %+v", state)
 			}
@@ -274,6 +276,7 @@ func testClosedGivesRoomBack(t *testing.T) {
 	embeddedtest.Eventually(t, "it is full", func() bool { return first.State().Full })
 	first.Close()
 	second := s.open("orders", 1, earliest)
+	// One partition may prefetch three quarters of Config.Buffer.
 	embeddedtest.Eventually(t, "all the room is the other's", func() bool { return second.State().Bytes >= room*3/4 })
 }
 

@@ -47,16 +47,20 @@ func (f *Fetcher) refreshMetadata() {
 			return
 		case <-ticker.C:
 			periodic = true
-		case <-f.find:
-			wait.Sleep(f.ended, gather)
+		case <-f.lookupDue:
+			wait.Sleep(f.ended, gatherDelay)
 		}
 
-		names, failures := f.wanted(periodic)
+		// A failed lookup is not repeated here. Each partition has its own
+		// backoff, and then signals again.
+		names, failures := f.topicsToRefresh(periodic)
 		if len(names) == 0 {
 			continue
 		}
 
-		switch { // this broker's metadata may be stale, so try another
+		// Repeated failures suggest that this broker's metadata is stale, so
+		// try another. In a lasting outage, do not reconnect for each retry.
+		switch {
 		case failures > maxRetries:
 			f.cfg.Metadata.Rotate(5 * time.Second)
 		case failures > 1:
@@ -64,7 +68,7 @@ func (f *Fetcher) refreshMetadata() {
 		}
 
 		response, err := f.cfg.Metadata.Refresh(f.ended, names, nil)
-		f.lookedUp(names, response, err)
+		f.finishLookups(names, response, err)
 	}
 }
 
@@ -72,14 +76,14 @@ func (f *Fetcher) refreshMetadata() {
 // age of its metadata.
 const refreshChecks = 4
 
-// wanted returns the topics of partitions that need a leader, and the highest
-// failure count among those partitions. If periodic is set, it adds the topics
-// whose metadata is old.
-func (f *Fetcher) wanted(periodic bool) (names []string, failures int) {
+// topicsToRefresh returns the sorted topics of partitions that need a leader,
+// and the highest failure count among those partitions. If periodic is set, it
+// adds the topics whose metadata is old.
+func (f *Fetcher) topicsToRefresh(periodic bool) (names []string, failures int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	topics := map[string]bool{}
-	for p := range f.lost {
+	for p := range f.leaderless {
 		topics[p.at.Topic], failures = true, max(failures, p.failures)
 	}
 
@@ -103,7 +107,9 @@ func (f *Fetcher) outdated() []string {
 
 	for at, p := range f.parts {
 		t := f.cfg.Metadata.Topic(at.Topic)
-		if t == nil || p.replica != nobody && isOld(t, f.cfg.ReplicaRefresh) {
+		// A follower that falls out of sync keeps responding, and only the
+		// metadata shows it. So its topic is never left to the sample.
+		if t == nil || p.replica != noBroker && isOld(t, f.cfg.ReplicaRefresh) {
 			due[at.Topic] = true
 			continue
 		}
@@ -111,6 +117,8 @@ func (f *Fetcher) outdated() []string {
 			old[t.Name] = true
 			size += len(t.Partitions)
 		}
+		// Preferring the newest metadata picks the same topic each time. A
+		// topic that was refreshed recently has checked its broker already.
 		if s := sample[p.leader]; s == nil || cmp.Or(t.Received.Compare(s.Received), cmp.Compare(s.Name, t.Name)) > 0 {
 			sample[p.leader] = t
 		}
@@ -146,41 +154,46 @@ func (f *Fetcher) sorted(pick func(*Partition) bool) (parts []*Partition) {
 	return parts
 }
 
-// updated applies a new metadata response to the partitions whose leader is
-// already known.
-func (f *Fetcher) updated(r *metadata.Response) {
+// applyMetadata applies a new metadata response, whoever requested it.
+// Partitions that wait for a leader are left to [Fetcher.finishLookups].
+func (f *Fetcher) applyMetadata(r *metadata.Response) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, p := range f.sorted(func(p *Partition) bool { return !f.lost[p] && r.Topics[p.at.Topic] != nil }) {
-		f.review(p, r.Topics[p.at.Topic])
+	for _, p := range f.sorted(func(p *Partition) bool { return !f.leaderless[p] && r.Topics[p.at.Topic] != nil }) {
+		f.reviewLeader(p, r.Topics[p.at.Topic])
 	}
 }
 
-// lookedUp passes the result of a metadata request to the partitions that were
-// waiting for it.
-func (f *Fetcher) lookedUp(names []string, r *metadata.Response, failure error) {
+// finishLookups passes the result of a metadata request for the sorted names to
+// the partitions that were waiting for it. Partitions of other topics have lost
+// their leader since, and wait for the next request.
+func (f *Fetcher) finishLookups(names []string, r *metadata.Response, failure error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, p := range f.sorted(func(p *Partition) bool {
 		_, asked := slices.BinarySearch(names, p.at.Topic)
-		return asked && f.lost[p]
+		return asked && f.leaderless[p]
 	}) {
-		delete(f.lost, p)
+		delete(f.leaderless, p)
 		if failure != nil {
-			f.setback(p, fmt.Errorf("finding the leader: %w", failure))
+			f.reportAndRetry(p, fmt.Errorf("finding the leader: %w", failure))
 			continue
 		}
 
-		err := f.follow(p, r.Topics[p.at.Topic])
+		err := f.adoptLeader(p, r.Topics[p.at.Topic])
+		// Only a leader ends the missing state. A recreated topic that has none
+		// yet would otherwise pass for the old one.
 		p.missing = errors.Is(err, ErrMissing) || p.missing && err != nil
 		if err != nil {
-			f.setback(p, err)
+			f.reportAndRetry(p, err)
 		} else {
 			f.route(p)
 		}
 	}
 }
 
+// leaderError translates a metadata error to the one that a partition reports.
+// A partition may lack a leader without any error code.
 func leaderError(err error) error {
 	switch kind := transport.KindOf(err); {
 	case kind == transport.Denied:
@@ -198,10 +211,10 @@ var (
 	errStale     = errors.New("metadata has an older leader epoch than the partition's last one")
 )
 
-// follow sets a partition's leader from metadata. It returns an error if the
-// metadata has no leader, is stale, or describes another topic of the same
+// adoptLeader sets a partition's leader from metadata. It returns an error if
+// the metadata has no leader, is stale, or describes another topic of the same
 // name.
-func (f *Fetcher) follow(part *Partition, topic *metadata.Topic) error {
+func (f *Fetcher) adoptLeader(part *Partition, topic *metadata.Topic) error {
 	if topic == nil {
 		return ErrMissing
 	}
@@ -239,41 +252,49 @@ func (f *Fetcher) follow(part *Partition, topic *metadata.Topic) error {
 	if topic.ID != (topicID{}) {
 		part.topicID = topic.ID
 	}
-	f.lead(part, described.Leader, described.LeaderEpoch)
+	f.setLeader(part, described.Leader, described.LeaderEpoch)
 	return nil
 }
 
-func (f *Fetcher) lead(p *Partition, node, epoch int32) {
-	if p.last != nobody && p.last != node {
-		f.report(LeaderMoved{Partition: p.at, From: p.last, To: node, Epoch: epoch})
+// setLeader makes a partition read from the given leader, and reports a move.
+// The old leader's choice of replica and its log end no longer count. The
+// caller must then route the partition.
+func (f *Fetcher) setLeader(p *Partition, node, epoch int32) {
+	if p.lastLeader != noBroker && p.lastLeader != node {
+		f.report(LeaderMoved{Partition: p.at, From: p.lastLeader, To: node, Epoch: epoch})
 		f.movedAt = time.Now()
 	}
 
 	p.leader = node
-	p.last = node
+	p.lastLeader = node
 	p.leaderEpoch = epoch
 	p.mismatches = 0
-	p.replica = nobody
+	p.replica = noBroker
 	p.caughtUp = false
 }
 
-// review updates a partition's leader from new metadata. It also stops reading
-// from a follower that is out of sync or that has been used for longer than
-// [replicaLease].
-func (f *Fetcher) review(p *Partition, t *metadata.Topic) {
+// reviewLeader updates a partition's leader from new metadata. It also stops
+// reading from a follower that is out of sync or that has been used for longer
+// than [replicaLease].
+func (f *Fetcher) reviewLeader(p *Partition, t *metadata.Topic) {
 	m := t.Partition(p.at.Partition)
 	switch {
-	case m == nil || p.leader == nobody || m.Leader < 0 || p.replacedBy(t):
+	case m == nil || p.leader == noBroker || m.Leader < 0 || p.replacedBy(t):
+		// One response, perhaps from a stale broker, must not stop a fetch that
+		// works. If the fetch fails, adoptLeader deals with these cases.
 	case p.isNewerThan(m):
+		// The metadata is stale, and would lead back to an earlier leader.
 	case m.LeaderEpoch > p.leaderEpoch || m.Leader != p.leader: // diskless brokers keep the epoch
-		f.lead(p, m.Leader, m.LeaderEpoch)
+		f.setLeader(p, m.Leader, m.LeaderEpoch)
 		f.route(p)
-	case p.replica == nobody:
+	case p.replica == noBroker:
 	case !slices.Contains(m.ISR, p.replica) || slices.Contains(m.OfflineReplicas, p.replica):
+		// Such a follower gets new records late, or never.
 		f.leaveReplica(p)
 		f.route(p)
 	case time.Now().After(p.replicaUntil):
-		p.replica, p.caughtUp = nobody, false
+		// The rack stays in the request, so that the leader chooses again.
+		p.replica, p.caughtUp = noBroker, false
 		f.route(p)
 	}
 }

@@ -20,12 +20,13 @@ type query struct {
 	queueEntry
 	leaderEpoch, positionEpoch int32
 	timestamp                  int64      // the partition's start position, as a ListOffsets timestamp
-	found                      []Position // the result of each request
-	err                        error
+	found                      []Position // the result of each request, in the order of sending
+	err                        error      // the first error code that a response had for the partition
 }
 
 // findOffsets sends one round of offset lookups. It checks positions for log
-// truncation, resolves start offsets, and resets out-of-range positions.
+// truncation, resolves start offsets, and resets out-of-range positions. It is
+// called without the mutex.
 func (l *requestLoop) findOffsets() {
 	fetcher := l.broker.fetcher
 	all := l.drain()
@@ -45,7 +46,7 @@ func (l *requestLoop) findOffsets() {
 			if entry.start.From == callbacks.FromTimestamp {
 				timed = append(timed, lookup)
 			}
-		case entry.unchecked():
+		case entry.needsTruncationCheck():
 			unchecked = append(unchecked, lookup)
 		default:
 			outside = append(outside, lookup)
@@ -61,6 +62,7 @@ func (l *requestLoop) findOffsets() {
 	if err == nil {
 		err = l.epochEnds(unchecked)
 	}
+	// A request can name a partition only once, so each offset takes its own.
 	for _, list := range []struct {
 		queries   []*query
 		timestamp int64 // the timestamp to look up; 0 means use each query's own timestamp
@@ -69,6 +71,9 @@ func (l *requestLoop) findOffsets() {
 		// Look up the log end before the timestamp, or records written between
 		// the two requests would be skipped.
 		{timed, sarama.OffsetNewest, fetcher.cfg.ReadCommitted}, {starting, 0, fetcher.cfg.ReadCommitted},
+		// An offset is valid up to the high watermark, even beyond the last
+		// stable offset. But a reset to the latest record must not skip an open
+		// transaction, so both ends are needed.
 		{outside, sarama.OffsetOldest, false}, {outside, sarama.OffsetNewest, false},
 		{outside, sarama.OffsetNewest, fetcher.cfg.ReadCommitted},
 	} {
@@ -77,17 +82,17 @@ func (l *requestLoop) findOffsets() {
 		}
 	}
 	if err != nil {
-		l.failed(all, err)
+		l.handleFailure(all, err)
 		return
 	}
 
 	fetcher.mu.Lock()
 	defer fetcher.mu.Unlock()
 	l.release(false)
-	l.broker.reached(nil)
+	l.broker.noteResult(nil)
 
 	l.apply(unchecked, func(q *query) {
-		q.check(q.found[0])
+		q.checkTruncation(q.found[0])
 		fetcher.route(q.Partition)
 	})
 	l.apply(starting, func(q *query) {
@@ -98,18 +103,19 @@ func (l *requestLoop) findOffsets() {
 	l.apply(outside, func(q *query) {
 		start, end := q.found[0], q.found[1]
 		readable := q.found[2]
-		q.resume(start, end, readable)
+		q.handleOutOfRange(start, end, readable)
 	})
 }
 
-// apply passes each successful query to the callback, and retries the failed
-// queries.
+// apply passes each successful query to the callback. A failed one makes its
+// partition look up the leader and try again. It ignores partitions that were
+// closed or rescheduled during the requests.
 func (l *requestLoop) apply(queries []*query, then func(*query)) {
 	for _, q := range queries {
 		switch {
 		case !q.valid():
 		case q.err != nil:
-			l.broker.fetcher.relead(q.Partition,
+			l.broker.fetcher.findNewLeader(q.Partition,
 				fmt.Errorf("finding the position at broker %d: %w", l.broker.node, q.err))
 		default:
 			then(q)
@@ -126,7 +132,7 @@ func (p *Partition) begin(at, end Position) {
 	p.first = at
 	p.next = at
 	p.checked = p.leaderEpoch
-	p.announce(&chunk{})
+	p.queuePosition(&chunk{})
 }
 
 // Timestamp converts a start position to a ListOffsets timestamp.
@@ -152,13 +158,17 @@ func (l *requestLoop) epochEnds(queries []*query) error {
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	request.Version = l.link.Version(kmsg.OffsetForLeaderEpoch)
 	request.ReplicaID = -1 // the sender is a consumer, not a follower
+	// If the broker lacks the request, an unknown end lets reading go on
+	// unchecked.
 	if len(queries) == 0 || request.Version < 0 {
-		for _, q := range queries { // the broker does not support the request
+		for _, q := range queries {
 			q.found = []Position{{unknown, unknown}}
 		}
 		return nil
 	}
 
+	// The queries are sorted by topic. CurrentLeaderEpoch makes a deposed
+	// leader refuse, as its log may be the one that gets truncated.
 	for i, q := range queries {
 		if i == 0 || q.at.Topic != queries[i-1].at.Topic {
 			request.Topics = append(request.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: q.at.Topic})
@@ -194,8 +204,9 @@ func (l *requestLoop) epochEnds(queries []*query) error {
 	return nil
 }
 
-// listOffsets asks for one offset of each partition. It is called without the
-// mutex.
+// listOffsets asks for one offset of each partition, and appends it to the
+// query's results. A timestamp of 0 stands for each query's own. It is called
+// without the mutex.
 func (l *requestLoop) listOffsets(queries []*query, timestamp int64, committed bool) error {
 	if len(queries) == 0 {
 		return nil

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	unknown = -1 // an unknown offset or leader epoch
-	nobody  = -1 // the broker id that means no broker
+	unknown  = -1 // an unknown offset or leader epoch
+	noBroker = -1 // the broker id that means no broker
 )
 
 // A Position is the offset of the next record to read, with the leader epoch of
@@ -24,6 +24,11 @@ type Position struct {
 // A Partition prefetches the records of one partition. Only one goroutine may
 // call Next and TryNext; the other methods are safe for concurrent use.
 type Partition struct {
+	// The fetcher's mutex guards every field that changes. Until err is set,
+	// the partition waits for one thing at a time: a request loop, a leader
+	// lookup, buffer space or a retry timer. Fetcher.route chooses which. The
+	// bridge loop only stands in for the poll loop.
+
 	fetcher *Fetcher
 	at      strategy.TopicPartition
 	wake    wait.Signal // signalled when records or an error are ready for the reader
@@ -36,6 +41,8 @@ type Partition struct {
 	session   *session          // the fetch session that includes the partition, or nil
 	inSession *partitionRequest // its entry there
 
+	// The position. Records before next are queued or were handed to the
+	// reader, so a fetch runs ahead of the reader.
 	start      callbacks.Start
 	gapless    bool         // see [Fetcher.OpenGapless]
 	first      Position     // where reading began
@@ -50,9 +57,11 @@ type Partition struct {
 	wasReset   bool  // p.next has been reset at least once
 	rejected   int64 // the last offset that was out of range
 
+	// Where to fetch. A replica is set only while the leader is known.
 	topicID      topicID
-	pinned       bool // true if topicID came from Config.TopicID, not from metadata
-	leader, last int32
+	pinned       bool      // true if topicID came from Config.TopicID, not from metadata
+	leader       int32     // noBroker until a lookup finds it, and again after an error
+	lastLeader   int32     // outlasts such an error, so that a move can be reported
 	leaderEpoch  int32     // the highest leader epoch seen
 	mismatches   int       // metadata responses in a row that contradicted topicID or leaderEpoch
 	replica      int32     // follower to read from instead of the leader
@@ -61,19 +70,20 @@ type Partition struct {
 	caughtUp bool // true if fetching has reached the log end, so the next fetch may long-poll
 	// missed counts consecutive responses that had no records for the
 	// partition, although its log has unread records.
-	missed   int
-	alone    bool  // the partition gets its own request, because it may be making responses too large
-	needs    int32 // fetch size needed for a batch that arrived incomplete
-	failures int   // consecutive failures
-	missing  bool  // see [State.Missing]
-	trouble  error // the current transient error
-	err      error // the permanent error that ended reading
+	missed       int
+	alone        bool  // the partition gets its own request, because it may be making responses too large
+	neededBytes  int32 // fetch size needed for a batch that arrived incomplete
+	failures     int   // consecutive failures
+	missing      bool  // see [State.Missing]
+	transientErr error // the current transient error
+	err          error // the permanent error that ended reading
 
+	// The buffer. bytes includes held, and is part of Fetcher.buffered.
 	queue   []*chunk
 	bytes   int64 // size of the records that are queued or that the reader is handling
 	held    int64 // size in bytes of the last batch returned to the reader
 	loan    loan
-	full    bool
+	full    bool // the partition is in no request until buffer space is freed
 	starved bool // true while the partition is in Fetcher.starved, waiting for buffer space
 
 	highWatermark, logStart int64
@@ -81,11 +91,15 @@ type Partition struct {
 	answered                time.Time
 }
 
+// newPartition returns a partition without a leader. Its position is unknown
+// unless start is an offset. The given epoch also counts as the highest one
+// seen, so that older metadata is recognised as stale.
 func newPartition(f *Fetcher, at strategy.TopicPartition, start callbacks.Start, epoch int32) *Partition {
 	p := &Partition{
 		fetcher: f, at: at, wake: wait.NewSignal(), start: start,
 		next: Position{unknown, unknown}, checked: unknown, rejected: unknown,
-		leader: nobody, last: nobody, replica: nobody, highWatermark: unknown, logStart: unknown, readable: unknown,
+		leader: noBroker, lastLeader: noBroker, replica: noBroker,
+		highWatermark: unknown, logStart: unknown, readable: unknown,
 	}
 	if start.From == callbacks.FromOffset {
 		p.next = Position{start.Offset, max(epoch, unknown)}
@@ -108,6 +122,8 @@ func (p *Partition) Start() (at Position, known bool) {
 // No more batches follow ErrClosed or a PartitionError.
 func (p *Partition) Next(ctx context.Context) (*Batch, error) {
 	for {
+		// Check this first, or a reader that always finds a batch would never
+		// notice its cancellation.
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
@@ -158,7 +174,7 @@ type State struct {
 	LogStart      int64     // -1 before the first response
 	Rejected      int64     // the last offset that was out of range; -1 if none
 	Answered      time.Time // time of the last successful response
-	Progress      time.Time // when bytes last arrived of an unfinished response that it waits for; now in a search
+	Progress      time.Time // when bytes of the awaited response last arrived; the present during a search by time
 	Full          bool      // fetching is paused until buffer space is freed
 	Throttled     bool      // fetches from the partition's broker are throttled
 	Missing       bool      // the fetch has failed with ErrMissing, and has not found the leader since
@@ -172,7 +188,8 @@ func (p *Partition) State() State {
 	defer p.fetcher.mu.Unlock()
 	s := State{
 		Next: p.next.Offset, HighWatermark: p.highWatermark, End: p.readable, LogStart: p.logStart,
-		Rejected: p.rejected, Answered: p.answered, Full: p.full, Missing: p.missing, Bytes: p.bytes, Err: p.trouble,
+		Rejected: p.rejected, Answered: p.answered, Full: p.full, Missing: p.missing, Bytes: p.bytes,
+		Err: p.transientErr,
 	}
 	if p.err != nil {
 		s.Err = p.err

@@ -15,6 +15,8 @@ type epochStart struct {
 // reaches back only a few epochs.
 const maxEpochs = 16
 
+// appendEpoch adds e unless it continues the last epoch. It drops the oldest
+// entry of a full list.
 func appendEpoch(list []epochStart, e epochStart) []epochStart {
 	if n := len(list); n > 0 && list[n-1].epoch == e.epoch {
 		return list
@@ -22,7 +24,8 @@ func appendEpoch(list []epochStart, e epochStart) []epochStart {
 	return append(list[max(0, len(list)+1-maxEpochs):], e)
 }
 
-// advance queues a chunk and moves the position past it.
+// advance queues a chunk and moves the position past it. It remembers the
+// chunk's leader epochs for truncation checks, and its timestamps for TimeAt.
 func (p *Partition) advance(c *chunk, o *outline) {
 	for _, e := range o.epochs {
 		p.epochs = appendEpoch(p.epochs, e)
@@ -32,9 +35,11 @@ func (p *Partition) advance(c *chunk, o *outline) {
 	}
 
 	p.next = o.end
+	// These records come from the current leader's log, so the position needs
+	// no truncation check until the next election.
 	p.checked = p.leaderEpoch
 	p.confirmed = true
-	p.recovered()
+	p.noteSuccess()
 	p.push(c)
 }
 
@@ -43,7 +48,9 @@ func (p *Partition) advance(c *chunk, o *outline) {
 // truncation is detected.
 func (p *Partition) confirm() {
 	p.checked = p.leaderEpoch
-	p.recovered()
+	p.noteSuccess()
+	// An idle partition gets an empty response to every poll. Only the first
+	// one tells the reader something: that its position is valid.
 	if p.confirmed {
 		return
 	}
@@ -52,26 +59,29 @@ func (p *Partition) confirm() {
 	if p.next.Epoch == unknown {
 		p.next.Epoch = p.leaderEpoch
 	}
-	p.announce(&chunk{})
+	p.queuePosition(&chunk{})
 }
 
-// announce queues an empty chunk that reports the current position to the
+// queuePosition queues an empty chunk that reports the current position to the
 // reader.
-func (p *Partition) announce(empty *chunk) {
+func (p *Partition) queuePosition(empty *chunk) {
 	empty.next, empty.highWatermark = p.next, p.highWatermark
 	p.push(empty)
 }
 
-// unchecked reports whether a new leader was elected since the fetch position
-// was last checked for log truncation. No election goes unnoticed, because
-// brokers reject a fetch with an old leader epoch.
-func (p *Partition) unchecked() bool {
+// needsTruncationCheck reports whether a new leader was elected since the fetch
+// position was last checked for log truncation. No election goes unnoticed,
+// because brokers reject a fetch with an old leader epoch. A position without
+// an epoch cannot be checked.
+func (p *Partition) needsTruncationCheck() bool {
 	return p.next.Epoch != unknown && p.next.Epoch < p.leaderEpoch && p.checked != p.leaderEpoch
 }
 
-// check detects log truncation (KIP-320). The parameter end is the
-// OffsetForLeaderEpoch response for the position's epoch.
-func (p *Partition) check(end Position) {
+// checkTruncation detects log truncation (KIP-320), and moves the position back
+// to where the logs diverge, or fails the partition under the [Fail] policy.
+// end is the OffsetForLeaderEpoch response: the leader's latest epoch up to the
+// position's, and the offset at which that epoch ends.
+func (p *Partition) checkTruncation(end Position) {
 	f := p.fetcher
 	p.checked = p.leaderEpoch
 	if end.Offset < 0 || end.Epoch < 0 {
@@ -84,7 +94,7 @@ func (p *Partition) check(end Position) {
 		end.Offset = min(end.Offset, p.epochs[i].offset)
 	}
 	if end.Offset >= p.next.Offset {
-		return
+		return // the leader has every record that was fetched
 	}
 
 	report := Truncated{Partition: p.at, Wanted: p.next.Offset, Diverged: end.Offset, Next: end.Offset}
@@ -98,35 +108,39 @@ func (p *Partition) check(end Position) {
 	p.reset(end)
 }
 
-// resume handles an offset that the leader rejected as out of range, given the
-// log's start and end offsets.
-func (p *Partition) resume(start, end, latest Position) {
+// handleOutOfRange applies Config.OutOfRange to an offset that the leader has
+// rejected. start is the log's start and end its high watermark. latest is
+// where [Latest] resumes: with ReadCommitted, the last stable offset.
+func (p *Partition) handleOutOfRange(start, end, latest Position) {
 	f := p.fetcher
 	report := OutOfRangeReport{Partition: p.at, Wanted: p.next.Offset, Start: start.Offset, End: end.Offset}
 	to := start
+	var failure error
 	switch {
 	case p.recreated:
-	// The offset is in the log now. A new leader may have rejected it while
-	// catching up.
+		// Every record of the new topic is unread, whatever the policy.
 	case start.Offset <= report.Wanted && report.Wanted <= end.Offset:
+		// The offset is in the log now. A new leader may have rejected it while
+		// catching up, and a reset would skip or repeat records.
 		p.outOfRange = false
 		if p.failures >= maxMissed {
-			p.troubled(fmt.Errorf("broker %d rejected offset %d, although it is within the log", p.leader,
+			p.noteError(fmt.Errorf("broker %d rejected offset %d, although it is within the log", p.leader,
 				report.Wanted))
 		}
 		f.retry(p)
 		return
 	case p.gapless && report.Wanted < start.Offset:
-		report.Next = unknown
-		f.report(report)
-		p.fail(report.Wanted, &DeletedError{From: report.Wanted, LogStart: start.Offset})
-		return
+		// The caller must learn of deleted records under any policy.
+		failure = &DeletedError{From: report.Wanted, LogStart: start.Offset}
 	case f.cfg.OutOfRange == Latest, f.cfg.OutOfRange == Nearest && report.Wanted > end.Offset:
 		to = latest
 	case f.cfg.OutOfRange == Fail:
+		failure = fmt.Errorf("%w: the valid range is %d to %d", ErrOutOfRange, start.Offset, end.Offset)
+	}
+	if failure != nil {
 		report.Next = unknown
 		f.report(report)
-		p.fail(report.Wanted, fmt.Errorf("%w: the valid range is %d to %d", ErrOutOfRange, start.Offset, end.Offset))
+		p.fail(report.Wanted, failure)
 		return
 	}
 
@@ -137,20 +151,36 @@ func (p *Partition) resume(start, end, latest Position) {
 	f.route(p)
 }
 
-// reset moves the position after a truncation or an out-of-range error.
+// reset moves the position after a truncation or an out-of-range error. The
+// current leader must have supplied the new position. Afterwards, p.epochs and
+// p.timeline describe only offsets before p.next, as they do after a fetch.
+//
+// Queued records stay. The reader learns of the move from an empty batch that
+// follows them, so it sees the move in order.
 func (p *Partition) reset(to Position) {
-	news := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
+	// A rewind tells the reader that offsets will repeat, so that it lowers its
+	// commits. A recreated topic's offsets are unrelated to the old ones, even
+	// if they are higher. Only a truncation check shows where the logs diverge.
+	notice := &chunk{rewind: to.Offset < p.next.Offset || p.recreated, diverged: !p.outOfRange}
+
+	// Epochs of lost records would make the next check find a truncation again.
+	// After an out-of-range error, none is known to match the leader's log.
 	p.epochs = slices.DeleteFunc(p.epochs, func(e epochStart) bool { return e.offset >= to.Offset || p.outOfRange })
+
+	// The timeline's offsets must ascend. With the old value of thinned, no
+	// marks would be merged until reading passes it again.
 	p.timeline = p.timeline[:p.timeline.before(to.Offset)]
 	p.thinned = 0
 
 	p.next = to
-	p.checked = p.leaderEpoch
-	p.wasReset = true
-	p.confirmed = false
+	p.checked = p.leaderEpoch // this leader named the position, so it needs no check
+	p.wasReset = true         // the queue is no longer one run of the log; see Covers
+	p.confirmed = false       // no fetch has tried the position yet
+
+	// Left set, these would send the partition to the offsets loop again.
 	p.outOfRange = false
 	p.recreated = false
-	p.announce(news)
+	p.queuePosition(notice)
 }
 
 // Covers reports whether p's prefetched records can be reused when reading
@@ -163,6 +193,9 @@ func (p *Partition) Covers(at Position) bool {
 		return false
 	}
 
+	// Find the epoch of the fetched record before the position. If the caller
+	// knows another, one of the two logs was truncated, and only a new fetch
+	// can check which.
 	epoch := p.first.Epoch
 	for _, e := range p.epochs {
 		if e.offset < at.Offset {

@@ -26,8 +26,10 @@ type quotaLimit struct {
 	throttled bool  // the previous response was throttled
 }
 
-// observe adjusts the limit after a response. The parameter asked is the
-// request's MaxBytes.
+// observe adjusts the limit after a response with size bytes of records. asked
+// is the request's MaxBytes. Throttled, empty responses in a row halve the
+// limit. Each response with records doubles it again, as the quota may have
+// room by then.
 func (q *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	switch {
 	case size > 0:
@@ -38,6 +40,8 @@ func (q *quotaLimit) observe(asked int32, size int64, throttled bool) {
 	case !q.throttled: // keep the limit at first, because one throttle delay is usually enough
 		q.throttled = true
 	case q.last > 0:
+		// MaxBytes may be far above the responses' size, and halving it would
+		// then change nothing.
 		q.limit = max(1, min(int64(asked), q.last)/2)
 	default:
 		q.limit = max(1, int64(asked)/2)

@@ -68,7 +68,8 @@ func (Trouble) report()          {}
 func (LeaderMoved) report()      {}
 func (BrokerTrouble) report()    {}
 
-// report queues a report for delivery. The caller must hold f.mu.
+// report queues a report for delivery. The caller must hold f.mu. It drops
+// reports after Close, as cancelled requests would look like failures.
 func (f *Fetcher) report(r Report) {
 	if f.closed {
 		return
@@ -78,6 +79,8 @@ func (f *Fetcher) report(r Report) {
 }
 
 // reporter delivers reports until the fetcher is closed and the queue is empty.
+// It calls Config.Report without the mutex, so that a slow callback holds up no
+// fetch.
 func (f *Fetcher) reporter() {
 	var limit wait.LogLimit // a broker may fail and recover with each request
 	for ended := false; !ended; {
@@ -101,8 +104,8 @@ func (f *Fetcher) reporter() {
 	}
 }
 
-// log logs a [BrokerTrouble] report. The fetcher's user logs all other kinds of
-// report.
+// log logs a [BrokerTrouble] report, within a rate limit. The fetcher's user
+// logs all other kinds of report.
 func log(l *slog.Logger, limit *wait.LogLimit, report Report) {
 	r, ok := report.(BrokerTrouble)
 	if !ok {

@@ -15,10 +15,10 @@ const (
 	// fetched with short polls. Each short poll waits for about MaxWait /
 	// bridgeRounds.
 	bridgeRounds = 25
-	// The constant expected is the minimum number of bytes that a lagging
-	// partition is assumed to add to a response. This estimate keeps requests
-	// from naming far more partitions than fit in a response.
-	expected = 16 << 10
+	// minPartitionBytes is the least that a lagging partition is assumed to add
+	// to a response. This estimate keeps requests from naming far more
+	// partitions than fit in a response.
+	minPartitionBytes = 16 << 10
 )
 
 // A round is a fetch request and the partitions in it.
@@ -29,7 +29,8 @@ type round struct {
 	index   map[key]*partitionRequest // every partition that the response may contain
 }
 
-// fetch sends one fetch request and handles the response.
+// fetch sends one fetch request and handles the response. It is called without
+// the mutex.
 func (l *requestLoop) fetch() {
 	fetcher := l.broker.fetcher
 
@@ -43,8 +44,10 @@ func (l *requestLoop) fetch() {
 		return
 	}
 
+	// Connect before building the request, so that it reflects what has changed
+	// during a dial.
 	if err := l.connect(); err != nil {
-		l.failed(l.drain(), err)
+		l.handleFailure(l.drain(), err)
 		return
 	}
 	round := l.collect()
@@ -62,15 +65,15 @@ func (l *requestLoop) fetch() {
 	began := time.Now()
 	response, err := l.do[*kmsg.FetchResponse](round.request, round.wait)
 	if err != nil {
-		l.failed(entriesOf(round.asks), err)
+		l.handleFailure(entriesOf(round.asks), err)
 		return
 	}
-	news := l.handleResponse(round, response)
+	productive := l.handleResponse(round, response)
 
 	// Back off after repeated early, empty responses. A broker that ignores
 	// MaxWait or keeps rejecting the session would otherwise cause a busy loop.
 	left := round.wait - time.Since(began)
-	if news || left < round.wait/2 {
+	if productive || left < round.wait/2 {
 		l.early = 0
 		return
 	}
@@ -116,6 +119,9 @@ func (l *requestLoop) collect() *round {
 		}
 	}
 
+	// Every partition may have been closed or rescheduled by now. The session
+	// is updated only after this check, or its forgotten partitions would go
+	// into a request that is never sent.
 	l.inFlight = len(next.index) > 0
 	if !l.inFlight {
 		l.release(false)
@@ -144,9 +150,8 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	r := kmsg.NewPtrFetchRequest()
 	r.Version = l.link.Version(kmsg.Fetch)
 	r.MinBytes = f.cfg.MinBytes
-	r.MaxBytes = f.maxBytes()
-	r.SessionEpoch = -1
-	r.MaxBytes = l.quotaLimit.apply(r.MaxBytes)
+	r.MaxBytes = l.quotaLimit.apply(f.maxBytes())
+	r.SessionEpoch = -1 // asks for no session
 
 	// A lagging partition must not wait for MinBytes. The partitions that could
 	// supply the missing bytes may be in other requests, or have a full buffer.
@@ -155,8 +160,10 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 	}
 
 	if f.cfg.ReadCommitted {
-		r.IsolationLevel = 1
+		r.IsolationLevel = 1 // READ_COMMITTED
 	}
+	// After a follower has failed, the rack would only make the leader name it
+	// again.
 	if !time.Now().Before(l.broker.noRackUntil) {
 		r.Rack = f.cfg.Rack
 	}
@@ -168,9 +175,11 @@ func (l *requestLoop) newRequest() *kmsg.FetchRequest {
 // that has any.
 func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	f := l.broker.fetcher
+	// Lagging partitions fill a response, so naming more than fit only enlarges
+	// the request. The rest stay at the front of the queue.
 	most := len(l.queue)
 	if l == l.broker.backlog {
-		most = max(8, int(maxBytes/expected))
+		most = max(8, int(maxBytes/minPartitionBytes))
 	}
 
 	list := make([]queueEntry, 0, min(most, len(l.queue)))
@@ -181,8 +190,11 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 		switch t := l.queue[taken]; {
 		case !t.valid():
 		case !f.hasRoom(t.Partition):
+			// The buffer has filled since the partition was queued.
 			f.route(t.Partition)
 		case len(list) > 0 && (t.alone || list[0].alone):
+			// After an oversized response, each of its partitions is fetched
+			// alone to find the cause.
 			return list
 		default:
 			list = append(list, t)
@@ -191,8 +203,10 @@ func (l *requestLoop) take(maxBytes int32) []queueEntry {
 	return list
 }
 
-// ask returns what a request of the given version asks of a partition.
-func (l *requestLoop) ask(p *Partition, version int16) *partitionRequest {
+// partitionRequestFor returns a partition's entry in a request of the given
+// version. The entry copies the position, as the response is decoded without
+// the mutex.
+func (l *requestLoop) partitionRequestFor(p *Partition, version int16) *partitionRequest {
 	k := key{topic: p.at.Topic, partition: p.at.Partition}
 	if version >= firstWithTopicIDs {
 		k.topic, k.id = "", p.topicID
@@ -208,7 +222,7 @@ func (l *requestLoop) ask(p *Partition, version int16) *partitionRequest {
 
 	a.queueEntry = queueEntry{p, p.turn}
 	a.offset, a.epoch = p.next.Offset, p.leaderEpoch
-	a.limit = max(p.fetcher.cfg.PartitionBytes, p.needs)
+	a.limit = max(p.fetcher.cfg.PartitionBytes, p.neededBytes)
 	return a
 }
 
@@ -217,9 +231,11 @@ func (l *requestLoop) addTopic(r *round, list []queueEntry) {
 	topic := kmsg.FetchRequestTopic{Topic: list[0].at.Topic, TopicID: list[0].topicID}
 	topic.Partitions = make([]kmsg.FetchRequestTopicPartition, len(list))
 	for i, t := range list {
-		a := l.ask(t.Partition, r.request.Version)
+		a := l.partitionRequestFor(t.Partition, r.request.Version)
 		r.asks = append(r.asks, a)
-		r.request.MaxBytes = max(r.request.MaxBytes, t.needs)
+		// A batch that needs a higher partition limit must fit in the response
+		// too.
+		r.request.MaxBytes = max(r.request.MaxBytes, t.neededBytes)
 
 		wire := &topic.Partitions[i]
 		wire.Default()
@@ -231,7 +247,9 @@ func (l *requestLoop) addTopic(r *round, list []queueEntry) {
 	l.link.CountFetch(topic.Topic)
 }
 
-// addAll appends partitions to a request, in their order.
+// addAll appends partitions to a request. It groups only neighbours by topic,
+// and so may name a topic twice. That keeps their order, in which the broker
+// fills the response.
 func (l *requestLoop) addAll(r *round, list []queueEntry) {
 	r.asks = make([]*partitionRequest, 0, len(list))
 	for len(list) > 0 {

@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	// The constant steady is a threshold in bytes. If a response has this much
-	// data for a partition, more records are probably arriving.
-	steady = 64 << 10
+	// burstBytes is how much data for one partition in a response suggests that
+	// more records are arriving.
+	burstBytes = 64 << 10
 	// maxMissed is how many consecutive responses may lack a lagging
 	// partition's records before the fetcher reports an error.
 	maxMissed = 3
@@ -24,30 +24,37 @@ const (
 	replicaPenalty = 10 * time.Second // how long to read from the leader after a replica fails
 )
 
-// failed handles a request that got no response.
-func (l *requestLoop) failed(list []queueEntry, err error) {
+// handleFailure handles a request that got no usable response. It closes the
+// connection, and retries the request's partitions.
+func (l *requestLoop) handleFailure(list []queueEntry, err error) {
 	f := l.broker.fetcher
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	l.inFlight = false
 	l.release(true)
 
+	// The broker may or may not have seen the request, so its session epoch is
+	// unknown. The next request is a full fetch. The failure concerns the whole
+	// session, and not only the partitions that the request named.
 	if l.session != nil {
 		l.session.epoch = 0
 		list = append(list, l.session.entries()...)
 	}
 
+	// An oversized fetch response is no fault of the broker, and repeating the
+	// request would repeat it. Each partition is fetched alone instead. If its
+	// response is still too large, it can never be read.
 	tooLarge := l != l.broker.offsets && l != l.broker.search && errors.Is(err, transport.ErrTooLarge)
 	if !tooLarge {
-		l.broker.reached(err)
-		l.broker.broke()
+		l.broker.noteResult(err)
+		l.broker.noteBrokenConnection()
 	}
 
 	for _, t := range list {
 		switch {
 		case !t.valid():
 		case !tooLarge:
-			l.refused(t.Partition, err)
+			l.handleRetriable(t.Partition, err)
 		case t.alone:
 			t.fail(t.next.Offset, fmt.Errorf("%w: %w", ErrTooLarge, err))
 		default:
@@ -57,9 +64,11 @@ func (l *requestLoop) failed(list []queueEntry, err error) {
 	}
 }
 
-// handleResponse handles a fetch response. It returns false if the response was
-// empty and nothing else will delay the next request.
-func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse) (news bool) {
+// handleResponse handles a fetch response, and is called without the mutex. It
+// returns false if the response may be part of a busy loop: it had no records,
+// and no throttle delays the next request. An immediate response is normal in
+// the backlog loop, where each partition has its own backoff.
+func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse) (productive bool) {
 	fetcher := l.broker.fetcher
 	named := l.match(round, response)
 
@@ -80,21 +89,23 @@ func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse)
 	defer fetcher.mu.Unlock()
 	defer l.release(false)
 	l.inFlight = false
-	l.broker.reached(nil)
+	l.broker.noteResult(nil)
 	l.broker.throttle(time.Duration(response.ThrottleMillis) * time.Millisecond)
 
+	// These are the addresses of the new leaders that the response names
+	// (KIP-951).
 	for _, b := range response.Brokers {
 		fetcher.cfg.Brokers.Set(b.NodeID, address(b.Host, b.Port))
 	}
 
 	if response.ErrorCode != 0 {
-		l.rejected(round, sarama.KError(response.ErrorCode))
+		l.handleTopLevelError(round, sarama.KError(response.ErrorCode))
 		return false
 	}
 
 	// A response that is throttled or may be full can omit partitions. An
-	// incremental one omits all that have not changed, so only the others are
-	// settled.
+	// incremental one omits all that have not changed, so only those that it
+	// names are handled.
 	asks := round.asks
 	mayOmit := size > 0 || response.ThrottleMillis > 0
 	if l.session != nil {
@@ -103,7 +114,7 @@ func (l *requestLoop) handleResponse(round *round, response *kmsg.FetchResponse)
 			asks = named
 		}
 	}
-	l.settle(asks, mayOmit)
+	l.handlePartitions(asks, mayOmit)
 
 	// A session reuses these entries. If one kept its response, match would
 	// ignore the next response as a duplicate.
@@ -121,6 +132,9 @@ func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*pa
 	l.broker.fetcher.mu.Lock()
 	defer l.broker.fetcher.mu.Unlock()
 
+	// The transport has passed each partition's records to l.sets, in the
+	// response's order. An invalid entry's partition has been closed or
+	// rescheduled, so its records may no longer follow its position.
 	sets := l.sets
 	named = make([]*partitionRequest, 0, len(sets))
 	for i := range response.Topics {
@@ -136,8 +150,10 @@ func (l *requestLoop) match(r *round, response *kmsg.FetchResponse) (named []*pa
 	return named
 }
 
-// rejected handles a fetch response's top-level error code.
-func (l *requestLoop) rejected(r *round, code sarama.KError) {
+// handleTopLevelError handles an error code of a whole fetch response. Brokers
+// evict sessions routinely, so a lost session is no failure of its partitions.
+// A rejected full fetch is one, or it would be repeated without a backoff.
+func (l *requestLoop) handleTopLevelError(r *round, code sarama.KError) {
 	list := entriesOf(r.asks)
 	if s := l.session; s != nil {
 		s.epoch = 0
@@ -149,37 +165,42 @@ func (l *requestLoop) rejected(r *round, code sarama.KError) {
 
 	for _, t := range list {
 		if t.valid() {
-			l.refused(t.Partition, fmt.Errorf("broker %d: %w", l.broker.node, code))
+			l.handleRetriable(t.Partition, fmt.Errorf("broker %d: %w", l.broker.node, code))
 		}
 	}
 }
 
-// settle schedules the next fetch for each partition of a response. Partitions
-// that got records are queued last, so that the others come first in the next
-// request. The mayOmit parameter is true if the response may omit partitions,
-// because it is throttled or may have reached MaxBytes.
-func (l *requestLoop) settle(asks []*partitionRequest, mayOmit bool) {
+// handlePartitions applies each partition's part of a response, and schedules
+// its next fetch. Partitions that got records are queued last, so that the
+// others come first in the next request. mayOmit is true if the response may
+// omit partitions, because it is throttled or may have reached MaxBytes.
+func (l *requestLoop) handlePartitions(asks []*partitionRequest, mayOmit bool) {
 	f, now := l.broker.fetcher, time.Now()
 	served := make([]*Partition, 0, len(asks))
 	for _, a := range asks {
 		switch {
 		case !a.valid():
 		case a.response == nil && !mayOmit:
-			l.refused(a.Partition, fmt.Errorf("broker %d: %w", l.broker.node, sarama.ErrIncompleteResponse))
+			l.handleRetriable(a.Partition, fmt.Errorf("broker %d: %w", l.broker.node, sarama.ErrIncompleteResponse))
 		case a.response == nil:
+			// The broker is alive, so the partition must not count as stalled.
 			a.answered = now
-			l.keep(a.Partition)
+			l.requeue(a.Partition)
 		case a.response.ErrorCode != 0:
-			l.partitionError(a)
+			l.handlePartitionError(a)
 		case a.chunk == nil && a.set.corrupt != nil:
-			l.damaged(a.Partition, a.set.corrupt)
+			// Valid batches before a corrupt one are delivered first. The
+			// corrupt one then leads the next response, and ends up here.
+			l.handleCorrupt(a.Partition, a.set.corrupt)
 		case a.chunk == nil:
-			l.note(a, now)
-			l.empty(a, len(served) == 0 && !now.Before(l.broker.mutedUntil))
+			l.noteOffsets(a, now)
+			l.handleEmpty(a, len(served) == 0 && !now.Before(l.broker.mutedUntil))
 		default:
-			l.note(a, now)
+			l.noteOffsets(a, now)
 			a.advance(a.chunk, &a.outline)
-			a.caughtUp = a.next.Offset >= a.readable && (l.session != nil || a.chunk.size < steady)
+			// During a burst, a partition outside the session stays in the
+			// backlog loop. It would probably lag again by the next response.
+			a.caughtUp = a.next.Offset >= a.readable && (l.session != nil || a.chunk.size < burstBytes)
 			served = append(served, a.Partition)
 		}
 	}
@@ -189,15 +210,16 @@ func (l *requestLoop) settle(asks []*partitionRequest, mayOmit bool) {
 	}
 }
 
-// keep includes a partition in this loop's next request too.
-func (l *requestLoop) keep(p *Partition) {
+// requeue includes a partition in this loop's next request too. A session does
+// that by itself.
+func (l *requestLoop) requeue(p *Partition) {
 	if l.session == nil {
 		l.add(p)
 	}
 }
 
-// note stores the log offsets and the preferred replica from a response.
-func (l *requestLoop) note(a *partitionRequest, now time.Time) {
+// noteOffsets stores the log offsets and the preferred replica from a response.
+func (l *requestLoop) noteOffsets(a *partitionRequest, now time.Time) {
 	f, r := l.broker.fetcher, a.response
 	a.highWatermark = r.HighWatermark
 	a.readable = r.HighWatermark
@@ -207,6 +229,7 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 		a.readable = r.LastStableOffset
 	}
 
+	// Only the leader chooses a replica to read from (KIP-392).
 	node := r.PreferredReadReplica
 	if node < 0 || node == a.leader || l.broker.node != a.leader {
 		return
@@ -219,95 +242,111 @@ func (l *requestLoop) note(a *partitionRequest, now time.Time) {
 	}
 }
 
-// empty handles a partition that got no records. The owed flag means that no
-// earlier partition in the response got records either. In that case the broker
-// should have sent this partition's records, if it had any.
-func (l *requestLoop) empty(a *partitionRequest, owed bool) {
+// handleEmpty finds out why a partition got no records, and schedules its next
+// fetch. guaranteed means that the response is not throttled, and that no
+// earlier partition in it got records. Kafka then sends a partition's first
+// batch whatever its size (KIP-74), so its absence is a fault.
+func (l *requestLoop) handleEmpty(a *partitionRequest, guaranteed bool) {
 	f, p := l.broker.fetcher, a.Partition
-	was := p.caughtUp
+	wasCaughtUp := p.caughtUp
 	p.caughtUp = a.offset >= p.readable && p.source() == l.broker.node
-	partial := records.Size(a.set.raw)
+	partial := records.Size(a.set.raw) // the declared size of an incomplete batch, or 0
 
 	switch {
 	case p.source() != l.broker.node:
+		// The leader has named a replica instead of sending records.
 		f.route(p)
 	case p.caughtUp:
 		p.confirm()
-		if was {
-			l.keep(p)
+		if wasCaughtUp {
+			l.requeue(p)
 		} else {
 			f.route(p)
 		}
-	case partial > int64(max(a.limit, p.needs)) && partial < int64(sarama.MaxResponseSize):
-		p.needs = int32(partial)
+	case partial > int64(max(a.limit, p.neededBytes)) && partial < int64(sarama.MaxResponseSize):
+		// The partition's limit cut the batch off, and would do so every time.
+		p.neededBytes = int32(partial)
 		f.route(p)
 	case partial == 0 && len(a.set.raw) >= int(a.limit): // the limit cut off the batch's length field
-		p.needs = max(p.needs, records.SizePrefix)
+		p.neededBytes = max(p.neededBytes, records.SizePrefix)
 		f.route(p)
-	case !owed || l != l.broker.backlog:
+	case !guaranteed || l != l.broker.backlog:
+		// Other partitions may have filled the response, or a poll has just
+		// found that this one lags. The backlog loop fetches it next.
 		f.route(p)
 	default:
-		l.withheld(a, partial > int64(len(a.set.raw)))
+		l.handleWithheld(a, partial > int64(len(a.set.raw)))
 	}
 }
 
-// withheld handles a response that lacks a partition's records although the log
-// has some.
-func (l *requestLoop) withheld(a *partitionRequest, cutOff bool) {
+// handleWithheld handles a response that lacks a partition's records although
+// the log has some. The first misses are retried at once. After that, it
+// returns from a follower to the leader, or else reports the error and backs
+// off. The position stays, as skipping could lose records. cutOff says that
+// part of a batch arrived.
+func (l *requestLoop) handleWithheld(a *partitionRequest, cutOff bool) {
 	f, p := l.broker.fetcher, a.Partition
 	p.missed++
 	switch {
 	case p.missed < maxMissed:
 		f.route(p)
-	case p.replica != nobody:
-		l.refused(p, ErrNoRecords)
+	case p.replica != noBroker:
+		l.handleRetriable(p, ErrNoRecords)
 	case cutOff:
-		f.setback(p, fmt.Errorf("%w: broker %d sent only part of the batch at offset %d", ErrTooLarge, l.broker.node,
-			a.offset))
+		f.reportAndRetry(p, fmt.Errorf("%w: broker %d sent only part of the batch at offset %d",
+			ErrTooLarge, l.broker.node, a.offset))
 	default:
-		f.setback(p, fmt.Errorf("%w: broker %d returned nothing at offset %d, although the log is readable up to %d",
+		f.reportAndRetry(p, fmt.Errorf(
+			"%w: broker %d returned nothing at offset %d, although the log is readable up to %d",
 			ErrNoRecords, l.broker.node, a.offset, p.readable))
 	}
 }
 
-// partitionError handles an error code of one partition.
-func (l *requestLoop) partitionError(a *partitionRequest) {
+// handlePartitionError handles an error code of one partition. Most codes lead
+// to a leader lookup and a retry.
+func (l *requestLoop) handlePartitionError(a *partitionRequest) {
 	f, p := l.broker.fetcher, a.Partition
 	code, hint := sarama.KError(a.response.ErrorCode), a.response.CurrentLeader
 	err := fmt.Errorf("broker %d: %w", l.broker.node, code)
 	switch {
 	case hint.LeaderID >= 0 && hint.LeaderEpoch > p.leaderEpoch && f.cfg.Brokers.Addr(hint.LeaderID) != "":
-		f.lead(p, hint.LeaderID, hint.LeaderEpoch) // the response names the new leader (KIP-951)
+		// The response names the new leader (KIP-951), which saves a lookup.
+		// Only a higher epoch proves that the hint is not stale.
+		f.setLeader(p, hint.LeaderID, hint.LeaderEpoch)
 		f.route(p)
-	case code == sarama.ErrOffsetOutOfRange && p.replica == nobody:
+	case code == sarama.ErrOffsetOutOfRange && p.replica == noBroker:
+		// Only the leader's word counts: a follower may merely lag.
 		p.outOfRange = true
 		f.route(p)
-	case code == sarama.ErrInvalidMessage:
-		l.damaged(p, fmt.Errorf("%w: %w", ErrCorrupt, err))
+	case code == sarama.ErrInvalidMessage: // CORRUPT_MESSAGE
+		l.handleCorrupt(p, fmt.Errorf("%w: %w", ErrCorrupt, err))
 	default:
-		l.refused(p, err)
+		l.handleRetriable(p, err)
 	}
 }
 
-// damaged handles corrupt records. It fetches them again a few times, because
-// they may have been corrupted in transit.
-func (l *requestLoop) damaged(p *Partition, err error) {
-	if p.replica == nobody && p.failures >= maxRetries && errors.Is(p.trouble, ErrCorrupt) {
+// handleCorrupt handles corrupt records. It fetches them again a few times,
+// because they may have been corrupted in transit. Only the leader's copy can
+// fail the partition for good.
+func (l *requestLoop) handleCorrupt(p *Partition, err error) {
+	if p.replica == noBroker && p.failures >= maxRetries && errors.Is(p.transientErr, ErrCorrupt) {
 		p.fail(p.next.Offset, err)
 		return
 	}
-	l.refused(p, err)
+	l.handleRetriable(p, err)
 }
 
-// refused handles an error that a retry or another broker may resolve.
-func (l *requestLoop) refused(p *Partition, err error) {
+// handleRetriable handles an error that a retry or another broker may resolve.
+// After a leader's error it looks the leader up again. After a follower's, it
+// returns to the leader.
+func (l *requestLoop) handleRetriable(p *Partition, err error) {
 	f := l.broker.fetcher
-	if p.replica == nobody {
-		f.relead(p, err)
+	if p.replica == noBroker {
+		f.findNewLeader(p, err)
 		return
 	}
 	f.leaveReplica(p)
-	f.again(p, err)
+	f.retryAfterError(p, err)
 }
 
 // leaveReplica switches a partition from a follower back to the leader. Fetches
@@ -315,7 +354,7 @@ func (l *requestLoop) refused(p *Partition, err error) {
 // replica.
 func (f *Fetcher) leaveReplica(p *Partition) {
 	f.broker(p.leader).noRackUntil = time.Now().Add(replicaPenalty)
-	p.replica = nobody
+	p.replica = noBroker
 	p.caughtUp = false
 	p.missed = 0
 }

@@ -223,6 +223,8 @@ func TestNothingThoughThereIs(t *testing.T) { embeddedtest.Virtual(t, testNothin
 func testNothingThoughThereIs(t *testing.T) {
 	s := scripted(t, 1, 1)
 	s.answer = func(_ int32, _ *kmsg.FetchRequest, p kmsg.FetchRequestTopicPartition, to *kmsg.FetchResponseTopicPartition) {
+		// Six empty responses are twice as many as the fetcher accepts without
+		// a report.
 		if s.asked > 6 {
 			serve([]batch{records(0, 0, 0, -1, 0)}, p, to)
 		}

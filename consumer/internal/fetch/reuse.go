@@ -28,6 +28,7 @@ func (p *Partition) recycle(n int) {
 // Keep leaves the memory of the batch's records to the garbage collector, so
 // that they stay valid. Only the partition's reader may call it.
 func (b *Batch) Keep() {
+	// Without Config.Reuse there is no lender, and records stay valid anyway.
 	p := b.lender
 	if p == nil {
 		return

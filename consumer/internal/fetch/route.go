@@ -14,7 +14,8 @@ import (
 const maxRetries = 8
 
 // route decides what a partition does next: wait for metadata, wait for buffer
-// space, or join a request loop.
+// space, or join a request loop. It invalidates whatever the partition waited
+// for before, so it may be called at any time.
 func (f *Fetcher) route(p *Partition) {
 	if p.err != nil {
 		return
@@ -22,10 +23,13 @@ func (f *Fetcher) route(p *Partition) {
 
 	var to *requestLoop
 	switch {
-	case p.leader == nobody:
+	case p.leader == noBroker:
 	case p.next.Offset == unknown && p.start.From == callbacks.FromTimestamp:
+		// A search by time can be slow, and must not hold up other lookups.
 		to = f.broker(p.leader).search
-	case p.next.Offset == unknown || p.outOfRange || p.unchecked():
+	case p.next.Offset == unknown || p.outOfRange || p.needsTruncationCheck():
+		// The leader must settle the position first. A fetch from an unchecked
+		// one could skip the records that have replaced truncated ones.
 		to = f.broker(p.leader).offsets
 	case !f.hasRoom(p):
 	case p.caughtUp:
@@ -38,9 +42,9 @@ func (f *Fetcher) route(p *Partition) {
 	switch {
 	case to != nil:
 		to.add(p)
-	case p.leader == nobody:
-		f.lost[p] = true
-		f.find.Notify()
+	case p.leader == noBroker:
+		f.leaderless[p] = true
+		f.lookupDue.Notify()
 	default:
 		f.awaitRoom(p)
 	}
@@ -53,6 +57,8 @@ func (p *Partition) move(to *requestLoop) {
 	p.turn++
 	p.loop = to
 	p.full = false
+	// Only the poll loop keeps track of the log's end. Elsewhere, a fetch must
+	// show again that the partition has caught up.
 	if to == nil || to.session == nil {
 		p.caughtUp = false
 	}
@@ -63,15 +69,16 @@ func (p *Partition) move(to *requestLoop) {
 
 // source returns the broker to fetch from.
 func (p *Partition) source() int32 {
-	if p.replica != nobody {
+	if p.replica != noBroker {
 		return p.replica
 	}
 	return p.leader
 }
 
-// setback reports a transient error, and retries the partition after a backoff.
-func (f *Fetcher) setback(p *Partition, err error) {
-	p.troubled(err)
+// reportAndRetry reports a transient error, and retries the partition after a
+// backoff.
+func (f *Fetcher) reportAndRetry(p *Partition, err error) {
+	p.noteError(err)
 	f.retry(p)
 }
 
@@ -80,6 +87,9 @@ func (f *Fetcher) retry(p *Partition) {
 	p.failures++
 	p.move(nil)
 
+	// The timer is never stopped. It does nothing if the partition was closed
+	// or rescheduled meanwhile. The first failure is usually retried at once,
+	// so the delay doubles only after the second.
 	turn := p.turn
 	time.AfterFunc(delay.Doubled(f.cfg.Backoff, f.cfg.MaxBackoff, min(p.failures-2, 10)), func() {
 		f.mu.Lock()
@@ -90,46 +100,48 @@ func (f *Fetcher) retry(p *Partition) {
 	})
 }
 
-// again retries the partition after an error. The first failure is retried at
-// once and not reported, because leaders move routinely.
-func (f *Fetcher) again(p *Partition, err error) {
+// retryAfterError retries the partition. The first failure is retried at once
+// and not reported, because leaders move routinely.
+func (f *Fetcher) retryAfterError(p *Partition, err error) {
 	if p.failures > 0 {
-		f.setback(p, err)
+		f.reportAndRetry(p, err)
 		return
 	}
 	p.failures = 1
 	f.route(p)
 }
 
-// relead looks up the partition's leader after an error.
-func (f *Fetcher) relead(p *Partition, err error) {
-	p.leader, p.replica = nobody, nobody
+// findNewLeader looks up the partition's leader after an error. A missing ACL
+// is reported at once, as no other leader would mend it.
+func (f *Fetcher) findNewLeader(p *Partition, err error) {
+	p.leader, p.replica = noBroker, noBroker
 	if transport.KindOf(err) == transport.Denied {
-		f.setback(p, ErrUnauthorized)
+		f.reportAndRetry(p, ErrUnauthorized)
 		return
 	}
-	f.again(p, err)
+	f.retryAfterError(p, err)
 }
 
-// troubled records a transient error. It reports the first error since the last
-// successful fetch, and any change to ErrMissing.
-func (p *Partition) troubled(err error) {
+// noteError records a transient error. It reports the first error since the
+// last successful fetch, and any change to ErrMissing.
+func (p *Partition) noteError(err error) {
 	// A missing topic is reported even after another error, because the caller
 	// then checks whether it was deleted.
-	if p.trouble == nil || errors.Is(err, ErrMissing) && !errors.Is(p.trouble, ErrMissing) {
+	if p.transientErr == nil || errors.Is(err, ErrMissing) && !errors.Is(p.transientErr, ErrMissing) {
 		p.fetcher.report(Trouble{Partition: p.at, Err: err})
 	}
-	p.trouble = err
+	p.transientErr = err
 }
 
-// recovered records a successful fetch.
-func (p *Partition) recovered() {
+// noteSuccess records a successful fetch. It ends the backoff and the measures
+// against oversized batches, and reports the recovery if an error was reported.
+func (p *Partition) noteSuccess() {
 	p.failures = 0
 	p.missed = 0
-	p.needs = 0
+	p.neededBytes = 0
 	p.alone = false
-	if p.trouble != nil {
-		p.trouble = nil
+	if p.transientErr != nil {
+		p.transientErr = nil
 		p.fetcher.report(Trouble{Partition: p.at})
 	}
 }
@@ -147,12 +159,15 @@ func (p *Partition) close() {
 	p.drop()
 }
 
+// end takes the partition out of all requests and lookups for good. The reader
+// gets err after the queued records.
 func (p *Partition) end(err error) {
 	f := p.fetcher
+	// A partition may be closed again after its successor has been opened.
 	if f.parts[p.at] == p {
 		delete(f.parts, p.at)
 	}
-	delete(f.lost, p)
+	delete(f.leaderless, p)
 	p.move(nil)
 	p.err = err
 	p.wake.Notify()

@@ -45,6 +45,8 @@ func (s *script) control(r kmsg.Request) (kmsg.Response, error, bool) {
 		for _, p := range topic.Partitions {
 			rp := kmsg.NewFetchResponseTopicPartition()
 			rp.Partition = p.Partition
+			// The log ends beyond every test's offsets, so a partition lags
+			// unless the script says otherwise.
 			rp.HighWatermark = 1000
 			rp.LastStableOffset = 1000
 			rp.LogStartOffset = 0
@@ -97,6 +99,7 @@ type batch struct {
 	aborted []kmsg.FetchResponseTopicPartitionAbortedTransaction
 }
 
+// Bits of a record batch's attributes.
 const (
 	logAppend = 0x08
 	inTxn     = 0x10
@@ -119,12 +122,15 @@ func records(first, last int64, attributes int16, producer int64, at ...int64) b
 			r.Value = make([]byte, 6)
 			r.Headers = nil
 		}
+		// The length excludes its own field, which is one byte while it is 0.
 		r.Length = int32(len(r.AppendTo(nil)) - 1)
 		b.Records = r.AppendTo(b.Records)
 	}
 	return seal(b)
 }
 
+// seal encodes a batch with its length and checksum. The length is at byte 8,
+// and counts the bytes after the first 12.
 func seal(b kmsg.RecordBatch) batch {
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
@@ -132,12 +138,14 @@ func seal(b kmsg.RecordBatch) batch {
 	return batch{bytes: raw, last: b.FirstOffset + int64(b.LastOffsetDelta)}
 }
 
-// sum writes the checksum of a batch into it.
+// sum writes the checksum of a batch into it. The checksum is at byte 17, and
+// covers everything from byte 21 on.
 func sum(raw []byte) {
 	binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 }
 
 // claiming returns a copy of the batch that declares the given record count.
+// The count is at byte 57.
 func (b batch) claiming(records uint32) batch {
 	b.bytes = bytes.Clone(b.bytes)
 	binary.BigEndian.PutUint32(b.bytes[57:], records)

@@ -32,19 +32,23 @@ type partitionRequest struct {
 }
 
 // A session mirrors the partitions that a broker remembers for an incremental
-// fetch session (KIP-227), so that requests name only what has changed.
+// fetch session (KIP-227), so that requests name only what has changed. The
+// fetcher's mutex guards it. No key is in both asks and forgotten, because a
+// broker drops a partition that one request both adds and forgets.
 type session struct {
-	id, epoch int32 // epoch 0 means that the next request is a full fetch
-	byID      bool
-	asks      map[key]*partitionRequest
-	forgotten map[key]bool
-	answered  time.Time
+	id, epoch int32                     // epoch 0 means that the next request is a full fetch
+	byID      bool                      // the keys have topic ids, and not names
+	asks      map[key]*partitionRequest // each one's Partition points back to it
+	forgotten map[key]bool              // removed since the last request, so the broker still has them
+	answered  time.Time                 // the last response, which counts for every partition
 }
 
 func newSession() *session {
 	return &session{asks: map[key]*partitionRequest{}, forgotten: map[key]bool{}}
 }
 
+// remove takes a partition out of the session. The broker goes on sending its
+// records until a request lists it as forgotten.
 func (s *session) remove(p *Partition) {
 	k := p.inSession.key
 	delete(s.asks, k)
@@ -101,6 +105,7 @@ func (s *session) add(p *Partition, k key) *partitionRequest {
 // because no later one names the same forgotten partitions.
 func (s *session) update(r *kmsg.FetchRequest) {
 	r.SessionID, r.SessionEpoch = s.id, s.epoch
+	// A full fetch replaces the session, so it has nothing to forget.
 	if s.epoch != 0 {
 		topics := map[key][]int32{}
 		for k := range s.forgotten {
@@ -119,7 +124,7 @@ func (s *session) update(r *kmsg.FetchRequest) {
 // no session if its cache is full or it throttles a full request.
 func (s *session) advance(id int32) {
 	s.id, s.answered = id, time.Now()
-	s.epoch = s.epoch%math.MaxInt32 + 1
+	s.epoch = s.epoch%math.MaxInt32 + 1 // wraps to 1, as 0 and -1 have special meanings
 	if id == 0 {
 		s.epoch = 0
 	}

@@ -24,7 +24,8 @@ func emptiedSession(t *testing.T) (*embedded.Cluster, *faultnet.Proxy, *setup) {
 	last := s.open("orders", 0, earliest)
 	time.Sleep(2 * time.Second)
 
-	// Idle connections expire during a long throttle, which forces a dial.
+	// A throttle of 15 s outlasts the 10 s for which idle connections are kept,
+	// which forces a dial.
 	proxy.SetEdit(func(x *faultnet.Exchange) {
 		if r, ok := x.Forward().(*kmsg.FetchResponse); ok {
 			r.ThrottleMillis = 15_000

@@ -19,6 +19,8 @@ type (
 // The fetch size grows if a broker cuts a batch off at the partition's limit,
 // even before the batch's length field.
 func TestBatchCutAtLimit(t *testing.T) {
+	// The length field ends at byte 12 of a batch, so 11 hides it and 12 shows
+	// it. 50 is still within the batch's header of 61 bytes.
 	for _, limit := range []int32{1, 11, 12, 50} {
 		embeddedtest.RunVirtual(t, strconv.Itoa(int(limit)), func(t *testing.T) {
 			s := scripted(t, 1, 3)

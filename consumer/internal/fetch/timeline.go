@@ -27,6 +27,7 @@ const (
 	mostPastMarks = 512
 )
 
+// add appends a mark, unless its timestamp is close to that of the last one.
 func (t timeline) add(m mark) timeline {
 	n := len(t)
 	if n > 0 && max(m.millis-t[n-1].millis, t[n-1].millis-m.millis) < markMillis {
@@ -40,8 +41,9 @@ func (t timeline) before(offset int64) int {
 	return sort.Search(len(t), func(i int) bool { return t[i].offset >= offset })
 }
 
-// thinTimeline merges the marks below an offset, now and then. The caller must
-// hold the mutex.
+// thinTimeline merges the marks below the reader's offset, so that the timeline
+// stays small even if nobody calls TimeAt. It does so only every thinEvery
+// marks, as a merge visits them all. The caller must hold the mutex.
 func (p *Partition) thinTimeline(offset int64) {
 	n := p.timeline.before(offset)
 	if n-p.timeline.before(p.thinned) <= thinEvery {
@@ -50,6 +52,8 @@ func (p *Partition) thinTimeline(offset int64) {
 
 	now := time.Now().UnixMilli()
 	past := p.timeline[:n-1].merge(now, 0) // add may still extend the last one
+	// Timestamps that jump back and forth do not merge by age, so allow ever
+	// wider marks. The loop ends at the latest when span overflows.
 	for span := int64(markMillis); len(past) > mostPastMarks && span > 0; span *= 2 {
 		past = past.merge(now, span)
 	}
@@ -58,8 +62,10 @@ func (p *Partition) thinTimeline(offset int64) {
 	p.thinned = offset
 }
 
-// merge joins neighbours in place, if their age or leastSpan allows it. t must
-// not be empty.
+// merge joins neighbouring marks in place. A joined mark spans at most
+// leastSpan or its age divided by agePerSpan, which bounds the error of TimeAt.
+// It keeps the earliest timestamp, so a record never seems younger for it. t
+// must not be empty.
 func (t timeline) merge(now, leastSpan int64) timeline {
 	kept := t[:1]
 	for _, m := range t[1:] {

@@ -31,6 +31,9 @@ func TestTimeAtIsTrueWithinATenth(t *testing.T) {
 				p.takeRecord(time.Now())
 				want := time.Duration(n-waiting(n)) * time.Second
 				got := time.Since(p.TimeAt(waiting(n)))
+				// A merged mark spans a twelfth of its age, which is within a
+				// tenth. Without merging there would be a mark for each of the
+				// 86,400 records.
 				if got < want || got > want+want/10 || len(p.timeline) > 250 {
 					t.Fatalf("%s: an age of %v with %d marks, want %v with few", name, got, len(p.timeline), want)
 				}
