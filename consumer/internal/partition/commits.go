@@ -57,10 +57,14 @@ func (t *Table) Check(p strategy.TopicPartition, o callbacks.Offset) (wire.Offse
 	return t.checkLocked(p, o)
 }
 
+// checkLocked is Check for a caller that holds t.mu.
 func (t *Table) checkLocked(p strategy.TopicPartition, o callbacks.Offset) (wire.Offset, error) {
+	// An abandoned handler's partition may have another owner by now. Once the
+	// member has a new worker for it, the commit may be that worker's.
 	if e := t.entries[p]; e != nil && e.abandoned != nil && (e.worker == nil || e.worker == e.abandoned) {
 		return wire.Offset{}, callbacks.ErrNotOwned
 	}
+	// With parallel handlers, records before the offset may be unfinished.
 	if w := t.unordered[p]; w != nil {
 		var err error
 		o.Offset, err = w.limitCommit(o.Offset)
@@ -97,6 +101,8 @@ func (t *Table) Admit(
 			c.Metadata = t.withFinished(w, o)
 		}
 		if e := t.entries[p]; e != nil && e.owned {
+			// Later automatic commits must not amend a lower offset than this
+			// one. Renewals need to know which deliveries it covers.
 			e.commits.request(c)
 			c.covered = offsetrule.Position{Epoch: e.epoch, Next: o.Offset}
 			if c.Rewind && e.worker != nil {
@@ -113,6 +119,7 @@ func (t *Table) Admit(
 // withFinished returns the metadata for the application's commit of a partition
 // with parallel handlers. The commit replaces the automatic one of the same
 // offset, so it must list the finished records too. The caller must hold t.mu.
+// For another offset it lists none, as the ranges count from the automatic one.
 func (t *Table) withFinished(w *Worker, o wire.Offset) string {
 	automatic, set, ok := w.due()
 	if !ok || automatic.Offset != o.Offset {
@@ -147,6 +154,8 @@ func (t *Table) Due(workers []*Worker, last bool) (list []Commit) {
 			// The last commit cannot rely on one in flight, which may yet be
 			// refused.
 			changed := c.Metadata != w.autoMetadata || last && c.Metadata != w.autoStored
+			// An amendment overwrites the stored offset, so it must not follow
+			// a commit of a higher one.
 			c.Amend = (changed || w.AutoCommitted == NoOffset) && o.Offset+1 == e.commits.requested
 		}
 
@@ -178,9 +187,12 @@ func (t *Table) Sending(list []Commit) {
 }
 
 // Settle records the coordinator's response to a commit. If the partition is
-// still owned, it calls whileOwned with the lock held.
+// still owned, it calls whileOwned with the lock held. Call it on the event
+// loop.
 func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 	defer t.opts.Guard.EndCommit(c.TopicPartition)
+	// The partition has an offset now, which no start may replace. A negative
+	// offset stands for none.
 	if ok && c.Offset.Offset >= 0 {
 		t.opts.Starts.Committed(c.Offset)
 	}
@@ -206,10 +218,13 @@ func (t *Table) Settle(c Commit, ok bool, whileOwned func()) {
 
 	if !ok {
 		e.rewind = e.rewind || c.Rewind // let the next commit lower the offset instead
+		// Have Due send the offset again, unless it has sent another since.
 		if c.Worker != nil && c.Worker.AutoCommitted == c.Offset.Offset {
 			c.Worker.AutoCommitted = NoOffset
 		}
 	} else if w := e.worker; w != nil && (c.Rewind || c.Offset.Offset >= w.Committed.Load()) {
+		// Only a rewind lowers the group's offset. Any other lower commit is
+		// ignored, although it succeeds.
 		w.Committed.Store(max(NoOffset, c.Offset.Offset))
 		t.opts.Positions.Store(c.Offset)
 	}

@@ -17,6 +17,8 @@ type control struct {
 	interrupted atomic.Bool // the partition is paused, or a seek is pending
 	changed     wait.Signal
 
+	// mu guards the rest. Whoever changes paused or target updates interrupted
+	// under it.
 	mu          sync.Mutex
 	paused      bool
 	target      *callbacks.Start // a seek that the partition's goroutine has not applied yet
@@ -105,6 +107,7 @@ func (p *Partition) AwaitResume(ctx context.Context, offset int64, waiting func(
 		if begun {
 			return true
 		}
+		// TryBegin may have marked the record before it saw the pause.
 		p.Progress.Idle()
 		if p.Repositioned() || ctx.Err() != nil {
 			return false

@@ -15,11 +15,12 @@ func TestSeekIsVisibleBeforeFetchCloses(t *testing.T) {
 	c.setTarget(callbacks.Start{From: callbacks.FromEarliest}, 7, func() {
 		closed = true
 		if !c.Interrupted() {
-			t.Error("the fetch is closed before the seek is visible")
+			t.Error("the fetch is closed before the seek is visible, want it closed afterwards")
 		}
 	})
 	if !closed || !c.Repositioned() || c.targetEpoch != 7 {
-		t.Errorf("closed: %v, repositioned: %v, epoch %d", closed, c.Repositioned(), c.targetEpoch)
+		t.Errorf("closed, repositioned, epoch = %v, %v, %d, want true, true, 7",
+			closed, c.Repositioned(), c.targetEpoch)
 	}
 	<-c.Changes()
 }

@@ -17,6 +17,8 @@ import (
 // lag and are neither in flight nor committable.
 func (p *Partition) Fill(b *fetch.Batch, records int, maxWait time.Duration) {
 	f := p.Fetch.Load()
+	// The records of earlier calls are delivered by now. Their space would
+	// otherwise stay in use, and stop the fetch.
 	f.Trim(b)
 	if b.Len() >= records {
 		return

@@ -14,6 +14,6 @@ func TestRanges(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	if got := Ranges(nil); got != "none" {
-		t.Errorf("no partitions are %q", got)
+		t.Errorf("Ranges(nil) = %q, want none", got)
 	}
 }

@@ -63,9 +63,11 @@ func (w *Worker) reset(next int64) {
 	w.Progress.Reset(next)
 }
 
-// inherit loads, from the commit metadata, the offsets that earlier owners
-// finished beyond the committed offset.
-func (w *Worker) inherit() {
+// loadFinished reads, from the commit metadata, the offsets that earlier owners
+// finished beyond the committed offset. Their records are not handled again.
+// They apply only if reading resumes at that commit. Unreadable metadata is no
+// failure, as it only repeats records.
+func (w *Worker) loadFinished() {
 	if w.parallel == nil || !w.start.Resumed {
 		return
 	}
@@ -94,7 +96,8 @@ func (w *Worker) finishedSet(next int64) finished.Set {
 // With parallel handlers, a commit proves only that the record just before its
 // offset was processed. limitCommit also rejects a commit that would undo a
 // pending seek. A handler that started before the seek could send such a
-// commit.
+// commit. Records before the offset that are still unfinished would otherwise
+// be lost in a crash.
 func (w *Worker) limitCommit(offset int64) (int64, error) {
 	switch seek, first := w.Target(), w.Progress.Committable(); {
 	case seek != nil && (seek.From != callbacks.FromOffset || seek.Offset < offset):
@@ -127,6 +130,7 @@ func (h *commitHistory) metadataFor(offset int64) string {
 	return h.metadata
 }
 
+// request records a commit that is about to be sent.
 func (h *commitHistory) request(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.requested {
 		h.requested = c.Offset.Offset + 1
@@ -137,13 +141,15 @@ func (h *commitHistory) request(c Commit) {
 func (h *commitHistory) store(c Commit) {
 	if c.Rewind || c.Offset.Offset >= h.stored {
 		h.stored = c.Offset.Offset + 1
+		// Only the application's own commit changes its metadata.
 		if c.Worker == nil {
 			h.metadata, h.inheritedAt = finished.Application(c.Metadata), 0
 		}
 	}
 }
 
-// inherit takes the application's metadata from an earlier owner's commit.
+// inherit takes the application's metadata from an earlier owner's commit. A
+// commit that the member has stored meanwhile, as in OnAssign, is newer.
 func (h *commitHistory) inherit(offset int64, metadata string) {
 	if h.stored == 0 {
 		h.metadata, h.inheritedAt = finished.Application(metadata), offset+1
@@ -160,6 +166,9 @@ func (t *Table) ShrinkMetadata(c Commit) bool {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// The broker does not name its limit. So halve the room for finished
+	// offsets first, and drop the application's metadata only if it was all
+	// there was.
 	if finished.Application(c.Metadata) != c.Metadata {
 		t.metadataLimit = min(t.metadataLimit, len(c.Metadata)/2)
 	} else if e := t.entries[c.TopicPartition]; e != nil {

@@ -124,6 +124,9 @@ func (p *Partition) Stopped() bool { return p.stopped.Load() }
 // Delivering notes that the records of b, up to and including offset last, are
 // being delivered to the application.
 func (p *Partition) Delivering(b *fetch.Batch, last int64) {
+	// The offsets from last up to b.Next hold no records only if b is used up.
+	// A limit empties b too, but a commit must not pass the records that it has
+	// dropped.
 	through := b.Next
 	if b.Len() > 0 || p.Limit != nil && p.Limit.Reached != NoOffset {
 		through = last + 1
@@ -191,7 +194,8 @@ func Unreadable(p strategy.TopicPartition, err error) error {
 func isClosed(err error) bool { return errors.Is(err, fetch.ErrClosed) }
 
 // Take returns the next batch of f. If it has to wait, it first calls the
-// dispatcher's Idle method.
+// dispatcher's Idle method. Once ctx has ended, it returns the cause even if a
+// batch is ready.
 func (p *Partition) Take(ctx context.Context, f *fetch.Partition) (*fetch.Batch, error) {
 	if ctx.Err() == nil {
 		if b, ok := f.TryNext(); ok {

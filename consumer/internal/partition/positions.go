@@ -38,10 +38,11 @@ type Positions struct {
 }
 
 // A position describes one partition. Offsets are NoOffset if unknown.
+// Positions.mu guards it.
 type position struct {
-	// spans holds the leader epochs of the records that were read. Each commit
-	// includes a leader epoch, so that the next reader can detect a truncated
-	// log.
+	// spans holds the leader epochs of the records that were read. It is never
+	// empty, and its ends ascend. Each commit includes a leader epoch, so that
+	// the next reader can detect a truncated log.
 	spans []epochSpan
 	// delivered is the offset after the last delivered record. The range
 	// [delivered, through) holds only transaction markers, aborted records and
@@ -92,6 +93,8 @@ func (ps *Positions) TrackTopic(p strategy.TopicPartition, lookUp func(topic str
 	ps.lookUp = lookUp
 }
 
+// topicID returns the id that TrackTopic has tied a partition to, or zero. The
+// metadata may have had no id at first, so it looks again until there is one.
 func (ps *Positions) topicID(p strategy.TopicPartition) [16]byte {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
@@ -131,6 +134,8 @@ func (ps *Positions) setFloor(p strategy.TopicPartition, offset int64) {
 // Read records the end offset and leader epoch of a fetched batch.
 func (ps *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 	ps.with(p, func(at *position) {
+		// After a truncation, deliveries and commits describe a log that is
+		// gone. rewoundFrom lets Admit reject the commits of its messages.
 		if b.Rewind {
 			at.rewoundFrom = max(at.rewoundFrom, at.spans[len(at.spans)-1].end)
 			at.delivered = NoOffset
@@ -138,10 +143,13 @@ func (ps *Positions) Read(p strategy.TopicPartition, b *fetch.Batch) {
 			at.stored.Offset = NoOffset
 		}
 
+		// An empty batch extends the gap that a commit may skip.
 		if b.Len() == 0 {
 			at.through = b.Next
 		}
 
+		// The new span replaces those that a rewind has cut off, and continues
+		// the last one if that has the same epoch.
 		list := slices.DeleteFunc(at.spans, func(e epochSpan) bool { return e.end >= b.Next })
 		if n := len(list); n > 0 && list[n-1].epoch == b.LeaderEpoch {
 			list = list[:n-1]
@@ -202,6 +210,7 @@ func (ps *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (w
 		TopicPartition: p, Offset: offset, LeaderEpoch: NoOffset, Metadata: asked.Metadata, TopicID: ps.topicID(p),
 	}
 
+	// A Sarama handler may reset an offset to OffsetNewest or OffsetOldest.
 	if offset < 0 && ps.ExactCommits {
 		o.Offset = max(offset, sarama.OffsetOldest)
 		return o, nil
@@ -210,15 +219,18 @@ func (ps *Positions) Admit(p strategy.TopicPartition, asked callbacks.Offset) (w
 		return o, fmt.Errorf("offset %d is negative", offset)
 	}
 
-	err := callbacks.ErrNotOwned
+	err := callbacks.ErrNotOwned // unless the partition is tracked
 	ps.with(p, func(at *position) {
 		switch {
 		case ps.ExactCommits:
 			o.LeaderEpoch, err = at.epochBefore(offset), nil
 		case offset < at.floor:
+			// The message is from an earlier ownership. Its commit would undo
+			// the progress of the owners in between.
 			err = fmt.Errorf("%w when offset %d was read; the group has committed %d since",
 				callbacks.ErrNotOwned, offset, at.floor)
 		case at.truncated(offset):
+			// The commit would skip the records that replace the lost ones.
 			err = ErrSeeked
 		default:
 			o.Offset, err = at.skipGap(offset), nil
@@ -250,6 +262,8 @@ func (p *position) truncated(offset int64) bool {
 
 // Gap returns the last committed offset, advanced past fetched offsets that
 // have no records, such as transaction markers. ok reports whether it advanced.
+// An application commits only after records, so without this its lag would
+// never reach zero.
 func (ps *Positions) Gap(p strategy.TopicPartition) (o wire.Offset, ok bool) {
 	if ps.ExactCommits {
 		return o, false

@@ -17,10 +17,11 @@ type prefetcher struct {
 	opts *Options
 
 	mu      sync.Mutex
-	wanted  map[strategy.TopicPartition]bool
+	wanted  map[strategy.TopicPartition]bool // about to move, and not yet taken by a worker
 	fetches map[strategy.TopicPartition]prefetch
 }
 
+// A prefetch is an open fetch, with what was known when it was opened.
 type prefetch struct {
 	*fetch.Partition
 	start       callbacks.Start
@@ -56,13 +57,16 @@ func (t *Table) Prefetch(coming, assigning []strategy.TopicPartition) {
 		}
 	}
 
+	// open asks the coordinator for offsets, which the caller must not wait
+	// for.
 	if len(added) > 0 {
 		f.opts.Shutdown.Workers.Go(func() { f.open(added) })
 	}
 }
 
 // open starts to fetch each partition at its current start position, if that
-// position is known.
+// position is known. A failure costs only time, as the worker then opens its
+// own fetch.
 func (pf *prefetcher) open(parts []strategy.TopicPartition) {
 	ctx := pf.opts.Shutdown.Handlers
 	offsets, err := pf.opts.fetchOffsets(ctx, parts, 0)
@@ -83,6 +87,8 @@ func (pf *prefetcher) open(parts []strategy.TopicPartition) {
 	for _, p := range parts {
 		r := pf.opts.startOf(p, offsets)
 		start := r.Start.Start
+		// The move may have been cancelled or completed during the request. The
+		// log's end is not prefetched, as it may have moved by the assignment.
 		_, open := pf.fetches[p]
 		if open || !pf.wanted[p] || offsets.Refused[p] != nil || start.From == callbacks.FromLatest {
 			continue
@@ -108,6 +114,9 @@ func (pf *prefetcher) take(p strategy.TopicPartition, start callbacks.Start, lea
 	}
 
 	delete(pf.fetches, p)
+	// The previous owner has usually committed more since the prefetch began,
+	// so a later offset within it fits too. A prefetch that fails, or that
+	// reads a deleted topic, is closed so that the worker can open its own.
 	fits := start == got.start && leaderEpoch == got.leaderEpoch ||
 		start.From == callbacks.FromOffset && got.Covers(fetch.Position{Offset: start.Offset, Epoch: leaderEpoch})
 	if !fits || got.State().Err != nil || got.topicID != pf.opts.Topics.ID(p.Topic) {

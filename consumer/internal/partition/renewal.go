@@ -6,15 +6,17 @@ import (
 )
 
 // A knownOffset is the group's offset of an owned partition, as far as the
-// member has seen its commits.
+// member has seen its commits. Table.mu guards it. A renewal commits this
+// offset again, so that Kafka does not let it expire.
 type knownOffset struct {
 	wire.Offset
 	exists  bool
 	covered offsetrule.Position // see [offsetrule.Renewal]
 }
 
-// inherit records what an earlier owner has committed, if anything.
-func (e *entry) inherit(offset int64, leaderEpoch int32, metadata string, exists bool) {
+// inheritOffset records what an earlier owner has committed, if anything. A
+// commit that the member has stored meanwhile, as in OnAssign, is newer.
+func (e *entry) inheritOffset(offset int64, leaderEpoch int32, metadata string, exists bool) {
 	if !e.known.exists {
 		o := wire.Offset{Offset: offset, LeaderEpoch: leaderEpoch, Metadata: metadata}
 		e.known = knownOffset{Offset: o, exists: exists, covered: offsetrule.Position{Epoch: e.epoch, Next: NoOffset}}
@@ -27,6 +29,7 @@ func (k *knownOffset) store(c Commit) {
 		return
 	}
 	k.Offset, k.exists = c.Offset, true
+	// Only the application's own commit says which deliveries it has covered.
 	if c.Worker == nil {
 		k.covered = c.covered
 	}
@@ -43,6 +46,10 @@ func (t *Table) Known(workers []*Worker) (list []wire.Offset) {
 	return list
 }
 
+// knownLocked returns the group's offset of a worker's partition: the last
+// commit, or else the stored start. It is NoOffset if the worker no longer owns
+// the partition, as another member may have committed since. The caller must
+// hold t.mu.
 func (t *Table) knownLocked(w *Worker) wire.Offset {
 	o := wire.Offset{Offset: NoOffset}
 	switch e := t.entries[w.At]; {
@@ -60,7 +67,9 @@ func (t *Table) knownLocked(w *Worker) wire.Offset {
 }
 
 // Renewable returns the known offsets that can be committed again without
-// undoing a transaction. last says that the workers have stopped.
+// undoing a transaction of the application's own producer, which the member
+// cannot see. [offsetrule.Renewal] has the rules. last says that the workers
+// have stopped.
 func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -74,7 +83,7 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 		renewal := offsetrule.Renewal{
 			Offset:    o.Offset,
 			Covered:   e.known.covered,
-			Sought:    w.soughtOffset(),
+			Sought:    w.fetchStart(),
 			Delivered: offsetrule.Position{Epoch: e.epoch, Next: t.opts.Positions.delivered(w.At)},
 			Transacts: t.opts.Guard.Transacts(),
 			Trusted:   t.opts.Guard.Trusts(),
@@ -88,9 +97,10 @@ func (t *Table) Renewable(workers []*Worker, last bool) (list []wire.Offset) {
 	return list
 }
 
-// soughtOffset returns the offset at which the latest seek has ended, or
-// NoOffset.
-func (w *Worker) soughtOffset() int64 {
+// fetchStart returns the offset at which the current fetch began, which after a
+// seek is its target. It is NoOffset until a broker has resolved it, and while
+// a seek is pending.
+func (w *Worker) fetchStart() int64 {
 	f, _ := w.CurrentFetch()
 	if f == nil {
 		return NoOffset

@@ -15,11 +15,13 @@ import (
 // awaitStart waits until a retry finds the start position, or until a seek sets
 // it. It returns false if the worker must stop.
 func (w *Worker) awaitStart() bool {
-	why, opts := w.refusal.Load(), &w.table.opts
+	why, opts := w.startErr.Load(), &w.table.opts
 	if why == nil {
 		return true
 	}
 
+	// The default start cannot stand in for a committed offset that is unknown:
+	// it could skip or repeat records.
 	opts.Trouble(w.At, *why)
 	w.table.retries.add(w)
 	for waiting := true; waiting && !w.Repositioned(); {
@@ -28,11 +30,12 @@ func (w *Worker) awaitStart() bool {
 			w.mu.Lock()
 			w.start, waiting = r.Start, false
 			w.mu.Unlock()
+			// This is what SetStarts does for a start that is known in time.
 			opts.beginAt(w.At, r)
 			if r.Resumed {
 				w.Committed.Store(r.Offset)
 				opts.resumeAt(w.At, r.Offset)
-				w.table.inherit(w, r)
+				w.table.inheritCommit(w, r)
 			} else {
 				opts.logUncommitted(opts.Starts.Default(w.At), w.At)
 			}
@@ -42,17 +45,20 @@ func (w *Worker) awaitStart() bool {
 		}
 	}
 
-	w.refusal.Store(nil)
+	// This also ends the retries after a seek.
+	w.startErr.Store(nil)
 	opts.Trouble(w.At, nil)
 	return true
 }
 
-func (t *Table) inherit(w *Worker, start resolvedStart) {
+// inheritCommit records an earlier owner's commit that was fetched late, unless
+// the worker has lost the partition meanwhile.
+func (t *Table) inheritCommit(w *Worker, start resolvedStart) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if e := t.entries[w.At]; e != nil && e.worker == w {
 		e.commits.inherit(start.Offset, start.Metadata)
-		e.inherit(start.Offset, start.leaderEpoch, start.Metadata, true)
+		e.inheritOffset(start.Offset, start.leaderEpoch, start.Metadata, true)
 	}
 }
 
@@ -64,7 +70,7 @@ type offsetRetries struct {
 
 	mu      sync.Mutex
 	workers []*Worker // workers that wait for their committed offset
-	running bool
+	running bool      // the goroutine of run exists
 }
 
 func (r *offsetRetries) add(w *Worker) {
@@ -77,7 +83,10 @@ func (r *offsetRetries) add(w *Worker) {
 	}
 }
 
-// run retries the offset fetch until no worker is waiting.
+// run retries the offset fetch until no worker is waiting. One request serves
+// all workers. An open transaction or a missing leader usually passes quickly,
+// so those are retried sooner than a refusal. A failure of the whole fetch ends
+// Run.
 func (r *offsetRetries) run() {
 	ctx := r.opts.Shutdown.Handlers
 	soon := min(r.opts.RetryInterval, PendingInterval)
@@ -105,12 +114,14 @@ func (r *offsetRetries) run() {
 func (r *offsetRetries) waiting() []*Worker {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.workers = slices.DeleteFunc(r.workers, func(w *Worker) bool { return w.refusal.Load() == nil || w.Stopped() })
+	r.workers = slices.DeleteFunc(r.workers, func(w *Worker) bool { return w.startErr.Load() == nil || w.Stopped() })
 	r.running = len(r.workers) > 0
 	return slices.Clone(r.workers)
 }
 
-// retry fetches the offsets once, and reports whether to try again soon.
+// retry fetches the offsets once, and resolves the default start of partitions
+// without one. It sends each worker its start, or updates the reason for its
+// wait. It reports whether to try again soon.
 func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending bool, err error) {
 	var parts []strategy.TopicPartition
 	for _, w := range workers {
@@ -130,10 +141,12 @@ func (r *offsetRetries) retry(ctx context.Context, workers []*Worker) (pending b
 	for _, w := range workers {
 		why := r.opts.whyUnknown(w.At, offsets)
 		if why == nil {
+			// A worker leaves the list with its first result, so the send never
+			// blocks.
 			r.workers = slices.DeleteFunc(r.workers, func(other *Worker) bool { return other == w })
 			w.resolved <- r.opts.startOf(w.At, offsets)
-		} else if before := w.refusal.Load(); before != nil { // nil means that a seek has ended the wait
-			w.refusal.CompareAndSwap(before, &why)
+		} else if before := w.startErr.Load(); before != nil { // nil means that a seek has ended the wait
+			w.startErr.CompareAndSwap(before, &why)
 		}
 	}
 	return len(offsets.Pending)+len(offsets.Unresolved) > 0, nil

@@ -32,17 +32,23 @@ func (t *Table) SeekBy(p strategy.TopicPartition, to callbacks.Start, by *Seeker
 	return err
 }
 
+// seek does the part of SeekBy that needs the table's lock. If finish is not
+// nil, the caller must call it without the lock.
 func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) (finish func() error, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[p]
 	switch {
 	case e == nil, !e.owned, e.worker != nil && !e.worker.takesSeeks(), by != nil && by.Worker != e.worker:
+		// Another worker means that the message is from an earlier ownership.
 		return nil, notOwned("seek", p)
 	case by != nil && by.Epoch != e.epoch:
+		// An old message must not undo a newer seek.
 		return nil, StaleSeek(p, "the partition was repositioned after this message was delivered")
 	}
 
+	// A parallel dispatcher may absorb the seek, and reposition the partition
+	// only later, or never.
 	w, epoch := e.worker, e.epoch
 	later := func() {
 		t.mu.Lock()
@@ -58,6 +64,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 	}
 	if !absorbed {
 		t.reposition(p, e, to)
+		// DiscardInFlight must tell a handler's seek from an operator's.
 		e.seekEpoch, e.seeker = e.epoch, ""
 		if by == nil {
 			e.seeker = process.GoroutineID()
@@ -68,7 +75,7 @@ func (t *Table) seek(p strategy.TopicPartition, to callbacks.Start, by *Seeker) 
 
 // DiscardInFlight is called when the results of the records in flight, which
 // begin at offset first, are discarded because of an error. If their handler
-// has sought to an offset in (first, last], that seek would skip records
+// has seeked to an offset in (first, last], that seek would skip records
 // without results. DiscardInFlight then seeks back and ends Run, as a retry
 // cannot follow a seek. It returns the error to pass on. Call it on the
 // handler's goroutine.
@@ -78,7 +85,7 @@ func (t *Table) DiscardInFlight(p strategy.TopicPartition, first, last int64, ca
 	var w *Worker
 	var to *callbacks.Start
 	// A seek after Stop is limited already; see [Worker.limitLateSeek].
-	if e != nil && e.worker != nil && e.soughtByHandler() && e.worker.lateSeekAt.Load() == NoOffset {
+	if e != nil && e.worker != nil && e.handlerSeekedLast() && e.worker.lateSeekAt.Load() == NoOffset {
 		w = e.worker
 		to = w.Target()
 	}
@@ -95,16 +102,18 @@ func (t *Table) DiscardInFlight(p strategy.TopicPartition, first, last int64, ca
 		"offset were discarded; seek last, and return the seek's error: %w", to.Offset, cause))
 }
 
-// soughtByHandler reports whether the handler, and no operator, was the last to
-// reposition the partition. Call it on the handler's goroutine, with Table.mu.
-func (e *entry) soughtByHandler() bool {
+// handlerSeekedLast reports whether the handler, and no operator, was the last
+// to reposition the partition. Call it on the handler's goroutine, with
+// Table.mu.
+func (e *entry) handlerSeekedLast() bool {
 	return e.seekEpoch == e.epoch && (e.seeker == "" || e.seeker == process.GoroutineID())
 }
 
 // takesSeeks reports whether the final commit would still see a seek. That
-// commit waits for the records in flight, even if their handler is cancelled. A
-// refused handler that returned nil would have its unfinished records
-// committed. Sarama's handlers commit only what they mark.
+// commit waits for the records in flight, even if their handler is cancelled.
+// If that handler's seek were refused and it returned nil, its unfinished
+// records would be committed. A Sarama handler runs no such risk, as only what
+// it marks is committed.
 func (w *Worker) takesSeeks() bool {
 	return !w.Stopped() || w.Progress.InFlight() != NoOffset && !w.table.opts.Marks
 }
@@ -113,10 +122,10 @@ func (w *Worker) takesSeeks() bool {
 // a seek passes no unfinished record, as shutdown may yet break its handler.
 func (w *Worker) limitLateSeek(target int64) int64 {
 	switch first := w.lateSeekAt.Load(); {
-	case first == NoOffset:
+	case first == NoOffset: // no seek came after Stop
 	case w.parallel != nil: // any of the records in flight may fail
 		return min(w.Progress.Committable(), target)
-	case w.Progress.Committable() <= first:
+	case w.Progress.Committable() <= first: // the handler has not succeeded
 		return min(first, target)
 	}
 	return target
@@ -149,13 +158,17 @@ func (staleError) Unwrap() error   { return ErrSeeked }
 // reposition applies a seek to a partition. The caller must hold t.mu.
 func (t *Table) reposition(p strategy.TopicPartition, e *entry, to callbacks.Start) {
 	e.newEpoch()
-	e.sought = true
+	e.seeked = true
+	// The seek may lead below the offset at which the partition resumed, and
+	// commits must be able to follow it.
 	t.opts.Positions.setFloor(p, NoOffset)
 	w := e.worker
 	if w == nil {
 		e.seek = &to
 		return
 	}
+	// The worker will not follow this seek, so only the final commit sees it.
+	// See [Worker.limitLateSeek].
 	if w.Stopped() {
 		w.lateSeekAt.Store(w.Progress.InFlight())
 	}
@@ -170,6 +183,8 @@ func (t *Table) Rewind(p strategy.TopicPartition) {
 	t.entry(p).newEpoch()
 }
 
+// newEpoch invalidates the offsets that were chosen so far, and lets the next
+// commit lower the group's offset.
 func (e *entry) newEpoch() {
 	e.rewind = true
 	e.epoch++
@@ -186,6 +201,7 @@ func (w *Worker) followControl() bool {
 				return false
 			}
 		case w.Dispatcher.QueuesWhilePaused():
+			// The dispatcher holds the records back itself.
 			return true
 		default:
 			w.awaitChange(w.Reading)
@@ -213,18 +229,28 @@ func (w *Worker) CurrentFetch() (*fetch.Partition, callbacks.Start) {
 	return w.Fetch.Load(), w.start.Start
 }
 
+// followSeek applies the pending seek: it discards the worker's progress, and
+// opens a fetch at the target. It runs on the worker's goroutine.
 func (w *Worker) followSeek() error {
 	w.lookup.Lock()
 	defer w.lookup.Unlock()
+	// Seek has closed the fetch that it saw, but the worker may have opened
+	// another since. A partition can have only one.
 	if f := w.Fetch.Load(); f != nil {
 		f.Close()
 	}
 
+	// The new fetch does not know the log's start until its first response.
 	w.logStart.Store(w.knownLogStart())
+	// A record that finished after the reset would count as progress at the new
+	// position.
 	w.drain()
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	// Read the target only now, as further seeks may have come during the
+	// drain. Holding the lock until the fetch is open lets the next seek close
+	// that fetch.
 	to := *w.target
 	w.target = nil
 	w.interrupted.Store(w.paused)
@@ -251,31 +277,17 @@ func (w *Worker) followSeek() error {
 // followTruncation moves the worker back to batch.Next after a log truncation,
 // as a seek would. It returns false if the worker must stop.
 func (w *Worker) followTruncation(batch *fetch.Batch) bool {
+	// Records before the truncation are not read again, so the queued ones must
+	// finish first.
 	if !w.flush() {
 		return false
 	}
 
-	table := w.table
-	if w.onReset != nil {
-		before := w.Target()
-		w.Dispatcher.Idle()
-		table.mu.Lock()
-		table.entry(w.At).rewind = true // OnReset may commit the lower offset
-		table.mu.Unlock()
-		w.Positions.setFloor(w.At, NoOffset)
-
-		reset := callbacks.Reset{Partition: w.At, Next: batch.Next, Diverged: batch.Diverged}
-		proceed := table.opts.CallReset(w, w.onReset, reset)
-		if !proceed {
-			return false
-		}
-		if w.Target() != before {
-			// OnReset called Seek, and its offset refers to the log after the
-			// truncation.
-			w.Positions.Read(w.At, batch)
-		}
+	if w.onReset != nil && !w.callOnReset(batch) {
+		return false
 	}
 
+	table := w.table
 	table.mu.Lock()
 	defer table.mu.Unlock()
 	w.mu.Lock()
@@ -290,7 +302,30 @@ func (w *Worker) followTruncation(batch *fetch.Batch) bool {
 	w.Positions.Read(w.At, batch)
 	entry.newEpoch()
 	w.SeekEpoch.Store(entry.epoch)
-	w.skip = 0
+	w.skip = 0 // the offsets that the previous owner processed may hold new records
 	w.reset(batch.Next)
 	return true
+}
+
+// callOnReset tells the application of a truncation. It holds no lock during
+// the call, as OnReset may commit or seek. It returns false if the worker must
+// stop.
+func (w *Worker) callOnReset(batch *fetch.Batch) bool {
+	before := w.Target()
+	w.Dispatcher.Idle()
+
+	// OnReset may commit the lower offset.
+	w.table.mu.Lock()
+	w.table.entry(w.At).rewind = true
+	w.table.mu.Unlock()
+	w.Positions.setFloor(w.At, NoOffset)
+
+	reset := callbacks.Reset{Partition: w.At, Next: batch.Next, Diverged: batch.Diverged}
+	proceed := w.table.opts.CallReset(w, w.onReset, reset)
+	if proceed && w.Target() != before {
+		// OnReset called Seek, and its offset refers to the log after the
+		// truncation.
+		w.Positions.Read(w.At, batch)
+	}
+	return proceed
 }

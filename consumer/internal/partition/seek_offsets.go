@@ -24,9 +24,13 @@ func (w *Worker) latestSeek() offsetrule.Seek {
 	return w.latestSeekLocked()
 }
 
+// latestSeekLocked is latestSeek for a caller that holds w.mu.
 func (w *Worker) latestSeekLocked() offsetrule.Seek {
 	s := offsetrule.Seek{To: w.start.Start, LogStart: w.knownLogStart(), Newest: w.newest.Load()}
+	// Seeks and truncations both raise SeekEpoch, but only seeks set
+	// targetEpoch.
 	s.Truncated = w.SeekEpoch.Load() > w.targetEpoch
+	// The fetch and the progress still describe the position before the seek.
 	if w.target != nil {
 		s.To, s.Pending = *w.target, true
 		return s
@@ -52,6 +56,9 @@ func (w *Worker) knownLogStart() int64 {
 // LimitInFlight lowers next, the offset after the records in flight, to the
 // target of a seek since their delivery. It waits for the lookup of a target
 // that is no offset. After an error, the records' results must not be stored.
+//
+// A transaction stores the result with those records' output. A higher offset
+// would, after a crash, skip the records that the seek was to deliver again.
 func (w *Worker) LimitInFlight(ctx context.Context, next int64) (int64, error) {
 	// A broker that fails must not hold up a revocation.
 	giveUp := func(err error) bool { return isFinal(err) || err != nil && w.Stopped() }
@@ -91,6 +98,7 @@ func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, fi
 	case err != nil, to == next:
 		return err
 	case to <= max(first, w.knownLogStart()):
+		// All of the records come again, so the caller only has to roll back.
 		return callbacks.ErrRepositioned
 	default:
 		return w.abandonSeek(fmt.Errorf("a seek to offset %d splits the records that are being stored; "+
@@ -98,6 +106,7 @@ func (t *Table) CheckInFlight(ctx context.Context, p strategy.TopicPartition, fi
 	}
 }
 
+// isFinal reports whether a fetch has failed for good.
 func isFinal(err error) bool {
 	_, final := errors.AsType[*fetch.PartitionError](err)
 	return final
@@ -115,12 +124,14 @@ func (w *Worker) LimitFinished(epoch uint64, next int64) int64 {
 }
 
 // Seeks returns the positions to store for stopped workers that Seek has moved.
+// With transactions, no automatic commit would keep a seek after which no
+// record was handled.
 func (t *Table) Seeks(workers []*Worker) (list []wire.Offset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, w := range workers {
 		e := t.entries[w.At]
-		if e == nil || e.worker != w || !e.sought {
+		if e == nil || e.worker != w || !e.seeked {
 			continue
 		}
 		if next := w.latestSeek().Last(); next != NoOffset {
@@ -179,18 +190,20 @@ func (t *Table) ResolveSeeks(
 func (t *Table) needsLookupLocked(w *Worker) bool {
 	e := t.entry(w.At)
 	if !t.opts.Transactional {
+		// The seek is not committed yet, and has no offset to commit.
 		_, _, due := w.due()
 		return e.rewind && !due
 	}
 
 	// A transaction takes such a seek only if it leads back.
 	s := w.latestSeek()
-	unknown := s.To.From != callbacks.FromOffset && w.soughtOffset() == NoOffset
-	return e.sought && e.worker == w && unknown && s.MayLeadBack()
+	unknown := s.To.From != callbacks.FromOffset && w.fetchStart() == NoOffset
+	return e.seeked && e.worker == w && unknown && s.MayLeadBack()
 }
 
-// resolveSeek looks up the offset of the latest seek, and makes it the seek's
-// target. It does nothing if the worker has a fetch that does so. giveUp gets
+// resolveSeek looks up the offset of the latest seek with a temporary fetch,
+// and makes it the seek's target. It does nothing if a running worker has
+// followed the seek, as the worker's own fetch then resolves it. giveUp gets
 // the lookup's current error, or nil.
 func (w *Worker) resolveSeek(ctx context.Context, giveUp func(error) bool) error {
 	w.lookup.Lock()
@@ -215,7 +228,7 @@ func (w *Worker) resolveSeek(ctx context.Context, giveUp func(error) bool) error
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch first, known := f.Start(); {
-	case w.target != pending: // a newer seek
+	case w.target != pending: // the result must not replace a newer seek
 	case known:
 		w.target = new(AtOffset(first.Offset))
 		w.interrupted.Store(true)

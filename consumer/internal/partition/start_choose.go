@@ -12,7 +12,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// startOf returns where a partition starts unless the application sets a start.
+// startOf returns where a partition starts unless the application sets a start:
+// at the committed offset, or else at the default start. That is an offset if
+// it was resolved or stored before.
 func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedStart {
 	if c, ok := offsets.Committed[p]; ok {
 		start := Start{Start: AtOffset(c.Offset), Resumed: true, Metadata: c.Metadata}
@@ -24,7 +26,9 @@ func (o *Options) startOf(p strategy.TopicPartition, offsets Offsets) resolvedSt
 	return resolvedStart{Start: Start{Start: o.Starts.Default(p)}, leaderEpoch: NoOffset}
 }
 
-// whyUnknown returns why a partition's start is not known yet, or nil.
+// whyUnknown returns why a partition's start is not known yet, or nil. A
+// failure to fetch the committed offset comes first, as no default start is
+// resolved without it.
 func (o *Options) whyUnknown(p strategy.TopicPartition, offsets Offsets) error {
 	why := cmp.Or(offsets.Refused[p], offsets.Pending[p])
 	if why == nil {

@@ -37,11 +37,14 @@ func (t *Table) FetchOffsets(
 	return t.opts.fetchOffsets(ctx, parts, patience)
 }
 
+// fetchOffsets implements [Table.FetchOffsets].
 func (o *Options) fetchOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, patience time.Duration,
 ) (Offsets, error) {
 	committed, err := o.Client.CommittedWithin(ctx, parts, patience)
 	refused, err := groupclient.SplitRefusal(err)
+	// Each partition then waits and retries, as it does for a missing topic
+	// ACL.
 	if o.OutlastsDenial && errors.Is(err, sarama.ErrGroupAuthorizationFailed) {
 		refused = map[strategy.TopicPartition]error{}
 		for _, p := range parts {
@@ -50,6 +53,8 @@ func (o *Options) fetchOffsets(
 		err = nil
 	}
 
+	// A pending offset is no refusal: it is known as soon as its transaction
+	// ends.
 	pending := map[strategy.TopicPartition]error{}
 	for p, why := range refused {
 		if groupclient.IsPending(why) {
@@ -61,6 +66,8 @@ func (o *Options) fetchOffsets(
 	offsets := Offsets{Committed: committed, Refused: refused, Pending: pending}
 	offsets.Starts = map[strategy.TopicPartition]starts.Start{}
 	for p, offset := range committed {
+		// A false leader epoch would look like a log truncation, and repeat
+		// records.
 		offset.LeaderEpoch = o.trustedEpoch(offset)
 		if o.Positions.NoEpochs && offset.LeaderEpoch != leaderepoch.None {
 			offset.LeaderEpoch = leaderepoch.None
@@ -68,6 +75,8 @@ func (o *Options) fetchOffsets(
 		}
 		committed[p] = offset
 
+		// OnAssign must not take a stored start for progress, or it would not
+		// choose a start of its own.
 		if start, ok := starts.Stored(offset); ok {
 			offsets.Starts[p] = start
 			delete(committed, p)
@@ -95,6 +104,8 @@ func (o *Offsets) Postpone(p strategy.TopicPartition, why error) {
 func (o *Offsets) ResolveStarts(
 	ctx context.Context, t *starts.Tracker, parts []strategy.TopicPartition, patience starts.Patience,
 ) (err error) {
+	// A refused or pending partition may have a commit, which a default start
+	// would skip or repeat.
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p strategy.TopicPartition) bool {
 		_, committed := o.Committed[p]
 		return committed || o.Refused[p] != nil || o.Pending[p] != nil

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"errors"
 	"maps"
 	"slices"
 
@@ -45,38 +44,41 @@ func (t *Table) SetStarts(
 		entry := t.entry(part)
 		committed, ok := offsets.Committed[part]
 		entry.onReset = onReset
-		entry.settled = true
+		entry.hasStart = true
 		entry.commits.inherit(committed.Offset, committed.Metadata)
-		entry.inherit(committed.Offset, committed.LeaderEpoch, committed.Metadata, ok)
+		entry.inheritOffset(committed.Offset, committed.LeaderEpoch, committed.Metadata, ok)
 
-		chosen := set[part].From != callbacks.FromCommitted && !t.opts.skipsUnfinished(part, set[part], committed)
-		if chosen {
-			first := !ok && offsets.Refused[part] == nil
-			entry.start = Start{Start: set[part], Metadata: committed.Metadata, first: first}
-			entry.refusal = nil
-			if set[part] != AtOffset(committed.Offset) { // keep the leader epoch only at the committed offset
-				t.opts.Positions.Begin(part, NoOffset, NoOffset)
-			}
-			continue
+		entry.start, entry.startErr = t.opts.beginAssigned(part, set[part], offsets)
+		if entry.startErr == nil && !ok && set[part].From == callbacks.FromCommitted {
+			kind := t.opts.Starts.Default(part)
+			uncommitted[kind] = append(uncommitted[kind], part)
 		}
-
-		entry.start = Start{}
-		entry.refusal = t.opts.whyUnknown(part, offsets)
-		if entry.refusal != nil {
-			continue
-		}
-
-		resolved := t.opts.startOf(part, offsets)
-		entry.start = resolved.Start
-		if resolved.Resumed {
-			t.opts.resumeAt(part, committed.Offset)
-			continue
-		}
-
-		t.opts.beginAt(part, resolved)
-		kind := t.opts.Starts.Default(part)
-		uncommitted[kind] = append(uncommitted[kind], part)
 	}
+}
+
+// beginAssigned returns an assigned partition's start, and tracks its position
+// from there. It prefers the start that OnAssign has set, then the committed
+// offset, then the default. The error says why the start is not known yet.
+func (o *Options) beginAssigned(p strategy.TopicPartition, set callbacks.Start, offsets Offsets) (Start, error) {
+	committed, ok := offsets.Committed[p]
+	if set.From != callbacks.FromCommitted && !o.skipsUnfinished(p, set, committed) {
+		if set != AtOffset(committed.Offset) { // keep the leader epoch only at the committed offset
+			o.Positions.Begin(p, NoOffset, NoOffset)
+		}
+		// A refused partition may have a commit, which no start may replace.
+		return Start{Start: set, Metadata: committed.Metadata, toStore: !ok && offsets.Refused[p] == nil}, nil
+	}
+	if err := o.whyUnknown(p, offsets); err != nil {
+		return Start{}, err
+	}
+
+	resolved := o.startOf(p, offsets)
+	if resolved.Resumed {
+		o.resumeAt(p, committed.Offset) // Track has begun the position already
+	} else {
+		o.beginAt(p, resolved)
+	}
+	return resolved.Start, nil
 }
 
 // beginAt tracks a partition's position from its start.
@@ -110,19 +112,21 @@ func (o *Options) resumeAt(p strategy.TopicPartition, offset int64) {
 }
 
 // commitStart stores the start that the application has set for a partition
-// without an offset, before the first record is delivered.
+// without an offset, before the first record is delivered. The group would
+// otherwise keep a default start that was never used.
 func (w *Worker) commitStart() {
 	tracker := w.table.opts.Starts
-	if !w.start.first || !tracker.StoresOverrides() {
+	if !w.start.toStore || !tracker.StoresOverrides() {
 		return
 	}
 
 	f := w.Fetch.Load()
+	// Only an offset can be stored, so wait until a broker has resolved the
+	// start, or until this fetch never will.
 	wait.Until(w.Reading, func() bool {
 		_, known := f.Start()
 		err := f.State().Err
-		_, failed := errors.AsType[*fetch.PartitionError](err)
-		return known || failed || isClosed(err) || w.Repositioned()
+		return known || isFinal(err) || isClosed(err) || w.Repositioned()
 	})
 
 	first, known := f.Start()
@@ -130,6 +134,8 @@ func (w *Worker) commitStart() {
 		return
 	}
 
+	// A prefetch may have begun before the start. The fetch's leader epoch then
+	// belongs to another offset.
 	o := w.Positions.Offset(w.At, max(first.Offset, w.skip))
 	if o.Offset == first.Offset {
 		o.LeaderEpoch = first.Epoch
@@ -137,7 +143,8 @@ func (w *Worker) commitStart() {
 	tracker.Override(w.Reading, o)
 }
 
-// reviewStart warns if the first batches cast doubt on the worker's start.
+// reviewStart warns if a default start leads to records that are too old for a
+// new topic. It looks only at the first batch with records.
 func (w *Worker) reviewStart(f *fetch.Partition, b *fetch.Batch) {
 	if w.reviewed {
 		return
@@ -159,6 +166,6 @@ func (t *Table) AwaitsEnds(assigned []strategy.TopicPartition) bool {
 	}
 	return slices.ContainsFunc(workers, func(w *Worker) bool {
 		_, start := w.CurrentFetch()
-		return start.From == callbacks.FromLatest && w.soughtOffset() == NoOffset && t.opts.Starts.AwaitsEnd(w.At)
+		return start.From == callbacks.FromLatest && w.fetchStart() == NoOffset && t.opts.Starts.AwaitsEnd(w.At)
 	})
 }

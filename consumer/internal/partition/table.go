@@ -80,32 +80,35 @@ type Table struct {
 	metadataLimit int                               // maximum size of an automatic commit's metadata, in bytes
 }
 
+// An entry is the table's state of one partition. Table.mu guards it.
 type entry struct {
 	ownership
-	// These fields are kept after the member loses the partition.
+	// These fields are kept after the member loses the partition. The epoch
+	// never falls, so an offset from before a seek stays invalid for good.
 	epoch     uint64  // how often the partition was repositioned
 	rewind    bool    // the next commit may lower the offset
 	seekEpoch uint64  // the epoch that the latest seek began, or 0
-	seeker    string  // the goroutine of that seek; empty for a message's
+	seeker    string  // the goroutine that called that seek; empty for Message.Seek
 	abandoned *Worker // an earlier worker whose handler has not returned
 }
 
 // An ownership holds a partition's state from OnAssign until OnRevoke or
-// OnLost.
+// OnLost. Add sets owned, SetStarts sets hasStart, and Start sets worker.
+// Remove clears everything.
 type ownership struct {
 	owned   bool
 	paused  bool
-	sought  bool    // Seek has repositioned the partition
+	seeked  bool    // Seek has repositioned the partition
 	worker  *Worker // nil until OnAssign has returned
 	commits commitHistory
 	known   knownOffset
 
 	// These fields configure the worker before it starts.
-	settled bool // OnAssign has succeeded
-	start   Start
-	refusal error // why the committed offset is unknown
-	onReset callbacks.ResetFunc
-	seek    *callbacks.Start
+	hasStart bool // OnAssign has succeeded
+	start    Start
+	startErr error // why the start is unknown; start is then zero
+	onReset  callbacks.ResetFunc
+	seek     *callbacks.Start // a seek that came before the worker; it replaces start
 }
 
 // NewTable returns an empty table.
@@ -140,11 +143,15 @@ func (t *Table) Add(parts []strategy.TopicPartition) {
 	defer t.mu.Unlock()
 	for _, p := range parts {
 		e := t.entry(p)
+		// A seek of an earlier ownership must not let a commit lower what other
+		// members have committed since.
 		e.owned, e.rewind = true, false
 	}
 }
 
 // Remove ends the ownership of partitions, and returns those that were owned.
+// It precedes OnRevoke or OnLost. OnRevoke may still commit, so the state that
+// commits need stays until [Table.Forget].
 func (t *Table) Remove(parts []strategy.TopicPartition) (owned []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -180,7 +187,7 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 
 	for _, part := range parts {
 		entry := t.entries[part]
-		if entry == nil || !entry.settled || entry.worker != nil {
+		if entry == nil || !entry.hasStart || entry.worker != nil {
 			continue
 		}
 
@@ -188,26 +195,31 @@ func (t *Table) Start(parts []strategy.TopicPartition) {
 		// committed offset.
 		if entry.seek != nil {
 			entry.start = Start{Start: *entry.seek}
-			entry.refusal = nil
+			entry.startErr = nil
 			entry.seek = nil
 			t.opts.Positions.Begin(part, NoOffset, NoOffset)
 		}
 
 		worker := t.newWorker(part, entry.start)
+		// The worker waits for an abandoned one, so that two handlers never
+		// have the partition at once.
 		previous := entry.abandoned
 		worker.onReset = entry.onReset
-		if refusal := entry.refusal; refusal != nil {
-			worker.refusal.Store(&refusal)
+		if startErr := entry.startErr; startErr != nil {
+			worker.startErr.Store(&startErr)
 		}
 		worker.Pause(entry.paused || t.allPaused)
 		worker.SeekEpoch.Store(entry.epoch)
-		if entry.sought {
+		// A SeekEpoch above targetEpoch would look like a truncation.
+		if entry.seeked {
 			worker.targetEpoch = entry.epoch
 		}
 
 		entry.worker = worker
 		t.workers = nil // Workers rebuilds its sorted list
 		if worker.parallel != nil {
+			// Commits are limited by the worker's unfinished records from now
+			// on.
 			t.unordered[part] = worker
 		}
 		t.opts.Shutdown.Workers.Go(func() { worker.run(previous) })
@@ -310,6 +322,7 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	// Check all partitions first, so that an error leaves none of them changed.
 	var errs []error
 	for _, p := range parts {
 		if e := t.entries[p]; e == nil || !e.owned {
@@ -330,17 +343,17 @@ func (t *Table) Pause(parts []strategy.TopicPartition, paused bool) error {
 	return nil
 }
 
-// PausedOrRepositioned reports whether Pause holds p, or Seek has moved it since
-// it was assigned.
+// PausedOrRepositioned reports whether Pause has paused p, or Seek has moved it
+// since it was assigned. PauseAll does not count.
 func (t *Table) PausedOrRepositioned(p strategy.TopicPartition) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	e := t.entries[p]
-	return e != nil && (e.paused || e.sought)
+	return e != nil && (e.paused || e.seeked)
 }
 
-// PauseAll pauses or resumes all present and future partitions. The pauses of
-// single partitions stay.
+// PauseAll pauses or resumes all present and future partitions. A partition
+// that Pause has paused stays paused.
 func (t *Table) PauseAll(paused bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -353,7 +366,8 @@ func (t *Table) PauseAll(paused bool) {
 }
 
 // KeepPositions lets Position return the last positions of stopped partitions
-// even after Remove, until the returned function is called.
+// even after Remove, until the returned function is called. OnRevoke runs after
+// Remove, and may ask where its partitions stand.
 func (t *Table) KeepPositions(parts []strategy.TopicPartition) (drop func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -384,9 +398,13 @@ func (t *Table) Position(p strategy.TopicPartition) (int64, error) {
 	return NoOffset, notOwned("position", p)
 }
 
+// position returns the offset of the next record to deliver, or NoOffset. The
+// caller must hold Table.mu.
 func (e *entry) position() int64 {
 	switch {
 	case e.worker != nil:
+		// Records in flight count as delivered, unless a seek has overtaken
+		// them. Stats has the seek's target, or the position of an idle worker.
 		next := e.worker.Progress.Delivered()
 		if next != NoOffset && !e.worker.Repositioned() {
 			return next

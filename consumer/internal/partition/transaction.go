@@ -29,6 +29,8 @@ func (p *Partition) OpenTransaction() error {
 // checkTransaction reports a partition that has long waited at the same last
 // stable offset, and the end of that wait. Short transactions move that offset.
 func (w *Watchdog) checkTransaction(now time.Time, p *Partition, wait *transactionWait, state *fetch.State) {
+	// With read_committed, fetching stops at the last stable offset, state.End.
+	// The reader waits only once it has also used up its buffer.
 	withheld := state.Err == nil && state.End <= state.Next && state.Next < state.HighWatermark
 	if !withheld || state.Bytes > 0 || state.End != wait.offset {
 		*wait = transactionWait{offset: state.End}
@@ -39,6 +41,7 @@ func (w *Watchdog) checkTransaction(now time.Time, p *Partition, wait *transacti
 		return
 	}
 
+	// The wait is timed from the first check that finds it, and reported once.
 	if wait.since.IsZero() {
 		wait.since = now
 	}

@@ -63,6 +63,8 @@ func (w *Watchdog) Run(ctx context.Context) {
 		}
 
 		now := time.Now()
+		// A tick that is this late means that the process did not run, as after
+		// SIGSTOP. Handlers and fetches could not run either.
 		var suspended time.Duration
 		if gap := now.Sub(last); gap > 2*interval {
 			suspended = gap - interval
@@ -84,6 +86,7 @@ func (w *Watchdog) check(now time.Time, suspended time.Duration) {
 		w.resumed = now
 	}
 
+	// A new map drops the partitions that are no longer read.
 	seen := make(map[*Partition]*observation, len(parts))
 	for _, p := range parts {
 		o := w.seen[p]
@@ -109,6 +112,8 @@ func (w *Watchdog) check(now time.Time, suspended time.Duration) {
 	w.seen = seen
 }
 
+// checkCall reports a call that is still the oldest after StuckAfter, once, and
+// reports its return when another call or none has taken its place.
 func (w *Watchdog) checkCall(now time.Time, p *Partition, o *observation, call Call) {
 	switch {
 	case o.callSince.IsZero() || call != o.call:
@@ -118,6 +123,8 @@ func (w *Watchdog) checkCall(now time.Time, p *Partition, o *observation, call C
 		o.call = call
 		o.callSince = now
 		o.stuck = false
+		// A concurrent call may have been hidden behind older ones, so it is
+		// timed from its start, or from the end of a suspension since then.
 		if !call.Began.IsZero() {
 			o.callSince = slices.MaxFunc([]time.Time{call.Began, w.resumed}, time.Time.Compare)
 		}
@@ -137,6 +144,8 @@ func (w *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation)
 		seen.stalled = false
 		return
 	}
+	// A new fetch gets the full time. It stays marked as stalled until a
+	// response arrives.
 	if seen.fetch != current {
 		seen.fetch = current
 		seen.healthySince = now
@@ -174,7 +183,8 @@ func (w *Watchdog) checkFetch(now time.Time, part *Partition, seen *observation)
 }
 
 // Problems returns the partitions with a stuck handler, and an error for each
-// stalled fetch. Both are sorted.
+// stalled fetch. Both are sorted. It reads the last check's results, so a
+// readiness probe never waits for a worker.
 func (w *Watchdog) Problems() (stuck []strategy.TopicPartition, stalled []error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -53,6 +53,8 @@ func TestWatchdogDiscountsSuspension(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), suspension+2*limit)
 			defer cancel()
 			d.Run(ctx)
+			// The limit counts from the first check, and a suspension right
+			// after it moves that start to the suspension's length.
 			if want := max(interval, suspension) + limit; stuck != want || stalled != want {
 				t.Errorf("stuck after %v and stalled after %v, want %v", stuck, stalled, want)
 			}

@@ -38,11 +38,11 @@ type Worker struct {
 	parallel ParallelDispatcher      // nil if records finish in order
 	buffered BufferedDispatcher      // nil if Dispatch waits for the application
 
-	refusal  atomic.Pointer[error]           // why the committed offset is still unknown, or nil
-	resolved chan resolvedStart              // receives the start position once the committed offset is known
-	first    atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
+	startErr   atomic.Pointer[error]           // why the start is still unknown, or nil
+	resolved   chan resolvedStart              // receives the start position once the committed offset is known
+	firstFetch atomic.Pointer[fetch.Partition] // the fetch that resolves the start offset
 
-	logStart   atomic.Int64 // as the fetches before the last seek saw it
+	logStart   atomic.Int64 // the log's start, as the fetches before the last seek saw it
 	readFailed atomic.Bool  // the last fetch has failed for good; set when the worker ends
 
 	// lateSeekAt is the first offset in flight at a seek after Stop, or
@@ -65,11 +65,14 @@ type Start struct {
 	callbacks.Start
 	Resumed  bool   // reading starts at the committed offset
 	Metadata string // metadata of the committed offset
-	first    bool   // the application has set the start, and the group has no offset
+	toStore  bool   // the application has set the start, and the group has no offset
 
 	byDefault bool // neither a commit nor the application has set the start
 }
 
+// newWorker returns a worker with its dispatcher. It starts no goroutine and no
+// fetch. The worker gets its own handler context, so that one partition can be
+// cancelled alone.
 func (t *Table) newWorker(at strategy.TopicPartition, start Start) *Worker {
 	w := &Worker{
 		table: t, start: start, position: NoOffset, AutoCommitted: NoOffset,
@@ -120,6 +123,8 @@ func (w *Worker) Owned() bool {
 // run reads and dispatches records until the worker is stopped. If the
 // partition's previous worker was abandoned, run first waits for it to end.
 func (w *Worker) run(previous *Worker) {
+	// In reverse order: done is closed only when no record is in flight, as a
+	// revocation then commits and gives the partition up.
 	defer close(w.done)
 	defer w.Cancel(nil)
 	defer w.Dispatcher.Idle()
@@ -136,7 +141,7 @@ func (w *Worker) run(previous *Worker) {
 		return
 	}
 
-	w.inherit()
+	w.loadFinished()
 	if err := w.begin(); err != nil {
 		w.Fail(err)
 		return
@@ -148,7 +153,7 @@ func (w *Worker) run(previous *Worker) {
 		batch, err := w.Next(w.Reading)
 		switch {
 		case w.Stopped():
-			return
+			return // a batch that has arrived meanwhile is left to the next owner
 		case err != nil && w.Repositioned():
 			continue // followControl applies the seek
 		case err != nil && w.buffered != nil && w.buffered.ReadFailed(err):
@@ -167,6 +172,9 @@ func (w *Worker) run(previous *Worker) {
 		if batch.Len() > 0 && !w.deliver(batch) {
 			return
 		}
+		// Offsets without records count as processed too, or a log that ends in
+		// a transaction marker would always show lag. A pending seek overrides
+		// this offset.
 		w.advance(batch.Next)
 		if w.Interrupted() {
 			batch.Keep() // or a paused partition would hold its finished buffers
@@ -174,6 +182,8 @@ func (w *Worker) run(previous *Worker) {
 	}
 }
 
+// closeFetch closes the last fetch. It first notes a permanent error, which
+// closing would replace by ErrClosed.
 func (w *Worker) closeFetch() {
 	f := w.Fetch.Load()
 	w.readFailed.Store(isFinal(f.State().Err))
@@ -183,6 +193,8 @@ func (w *Worker) closeFetch() {
 // deliver dispatches a batch's records until the partition is repositioned. It
 // returns false if the worker must stop.
 func (w *Worker) deliver(b *fetch.Batch) bool {
+	// Wait for a write of the partition's start. It could otherwise overwrite
+	// an offset that the handler commits in a transaction.
 	if !w.table.opts.Guard.BeginDelivery(w.Reading, w.At) {
 		return false
 	}
@@ -212,8 +224,9 @@ func (w *Worker) begin() error {
 	if f == nil {
 		return w.open(w.start.Start)
 	}
+	// The prefetch may have begun at an older commit of the previous owner.
 	w.skip = w.start.Offset
-	w.first.Store(f)
+	w.firstFetch.Store(f)
 	w.Fetch.Store(f)
 	return nil
 }
@@ -233,8 +246,10 @@ func (w *Worker) open(from callbacks.Start) error {
 	if err != nil {
 		return err
 	}
+	// After the watchdog's restart, reading goes on, so the first fetch still
+	// says where it began.
 	if w.position == NoOffset {
-		w.first.Store(f)
+		w.firstFetch.Store(f)
 	}
 	w.Fetch.Store(f)
 	return nil
@@ -252,6 +267,8 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 		f := w.Fetch.Load()
 		b, err := w.Take(ctx, f)
 		if err != nil {
+			// A seek and shutdown close the fetch too, and must not reopen it
+			// here.
 			if !isClosed(err) || !w.restarted.Swap(false) {
 				return nil, err
 			}
@@ -277,7 +294,9 @@ func (w *Worker) Next(ctx context.Context) (*fetch.Batch, error) {
 	return nil, fetch.ErrClosed
 }
 
-// resumePoint returns the position at which to reopen a closed fetch.
+// resumePoint returns the position at which to reopen a closed fetch. It reuses
+// a start that was resolved already: a second lookup of the log's end would
+// skip the records written since.
 func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
 	if w.position != NoOffset {
 		return AtOffset(w.position)
@@ -289,7 +308,8 @@ func (w *Worker) resumePoint(closed *fetch.Partition) callbacks.Start {
 }
 
 // onlyConfirmsStart reports whether b is an empty first batch that only carries
-// the start offset. Such a batch does not count as progress.
+// the start offset. Such a batch does not count as progress, as nothing was
+// processed.
 func (w *Worker) onlyConfirmsStart(f *fetch.Partition, b *fetch.Batch) bool {
 	if b.Len() > 0 || b.Rewind || w.position != NoOffset {
 		return false
@@ -306,6 +326,8 @@ func (w *Worker) Processed() int64 {
 	return w.processedLocked()
 }
 
+// processedLocked is Processed for a caller that holds w.mu. A pending seek to
+// a time or an end of the log has no offset yet, and the old one would undo it.
 func (w *Worker) processedLocked() int64 {
 	switch {
 	case w.target == nil:
@@ -330,6 +352,8 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 	}
 
 	next := w.processedLocked()
+	// Nothing is processed yet. Without a commit of the start, the next owner
+	// would choose another, and might skip records.
 	if next == NoOffset && w.target == nil && !w.start.Resumed {
 		next = w.began()
 	}
@@ -339,7 +363,7 @@ func (w *Worker) due() (o wire.Offset, set finished.Set, ok bool) {
 
 // began returns the offset at which reading began, or NoOffset.
 func (w *Worker) began() int64 {
-	if f := w.first.Load(); f != nil {
+	if f := w.firstFetch.Load(); f != nil {
 		if first, known := f.Start(); known {
 			return max(first.Offset, w.skip)
 		}
@@ -347,7 +371,8 @@ func (w *Worker) began() int64 {
 	return NoOffset
 }
 
-// Stats returns the partition's state. Any goroutine may call it.
+// Stats returns the partition's state. Any goroutine may call it. A closed
+// fetch is no error, as seeks and the watchdog close fetches routinely.
 func (w *Worker) Stats() Stats {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -355,7 +380,7 @@ func (w *Worker) Stats() Stats {
 	stats := Stats{Partition: w.At, Position: w.processedLocked(), Committed: w.Committed.Load(), End: NoOffset}
 	current := w.Fetch.Load()
 	if current == nil { // waiting for the previous worker, or for the committed offset
-		if why := w.refusal.Load(); why != nil {
+		if why := w.startErr.Load(); why != nil {
 			stats.Err = *why
 		}
 		return stats
@@ -387,7 +412,7 @@ func (w *Worker) Stats() Stats {
 	}
 
 	// The sources of the position follow in order of preference.
-	switch first, known := w.first.Load().Start(); {
+	switch first, known := w.firstFetch.Load().Start(); {
 	case buffered:
 		stats.Position = offered
 	case state.Bytes == 0 && stats.Pending == 0 && state.Next != NoOffset && !isClosed(state.Err):
