@@ -17,8 +17,9 @@ import (
 // stores them. It first ensures that no other member can commit the partition,
 // and then checks that the partition has no offset.
 
-// departureTimeout limits each request that shutdown makes to store starts.
-const departureTimeout = 2 * time.Second
+// fallbackTimeout limits each request that stores starts during shutdown, or
+// for another member.
+const fallbackTimeout = 2 * time.Second
 
 // A Reserve function returns the partitions whose offsets only this member can
 // commit now. Its second result reports whether a later call may return more
@@ -28,7 +29,7 @@ type Reserve func(context.Context, []strategy.TopicPartition) (reserved []strate
 // StoreBeforeLeaving refreshes the metadata one last time, and stores the
 // starts of the added partitions that it can reserve.
 func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
-	refreshing, cancel := context.WithTimeout(ctx, departureTimeout)
+	refreshing, cancel := context.WithTimeout(ctx, fallbackTimeout)
 	defer cancel()
 	err := t.opts.Topics.RefreshOnce(refreshing)
 	if err != nil && ctx.Err() == nil {
@@ -36,12 +37,15 @@ func (t *Tracker) StoreBeforeLeaving(ctx context.Context, reserve Reserve) {
 			"error", err)
 	}
 
+	// Other members may have stored some starts, which then need no lookup.
 	_, err = t.fetchInTime(ctx, t.unstoredAdded())
-	t.lookUp(ctx, t.unstoredAdded(), departureTimeout)
+	t.lookUp(ctx, t.unstoredAdded(), fallbackTimeout)
 
+	// Only reserved partitions are written, as another member's commit could be
+	// overwritten. A rebalance may make more of them reservable, so try again.
 	for n := 1; err == nil && len(t.unstoredAdded()) > 0; n++ {
 		reserved, again := reserve(ctx, t.unstoredAdded())
-		err = t.storeVacant(ctx, writer{t.opts.Commit, t.opts.Guard}, t.unstoredAdded(), reserved)
+		err = t.storeIfLacking(ctx, writer{t.opts.Commit, t.opts.Guard}, t.unstoredAdded(), reserved)
 		if errors.Is(err, sarama.ErrUnknownMemberId) { // the generation has changed
 			err = nil
 		}
@@ -60,9 +64,11 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
+	ctx, cancel := context.WithTimeout(ctx, fallbackTimeout)
 	defer cancel()
-	t.lookUp(ctx, t.unstoredAdded(), departureTimeout/2)
+	t.lookUp(ctx, t.unstoredAdded(), fallbackTimeout/2)
+	// Another member may have read a backlog without committing it. So for its
+	// partitions, only a start that skips nothing is safe.
 	parts := t.filter(t.Due(t.unstored()), func(s *topic, p strategy.TopicPartition) bool {
 		if !contains(owned, p) {
 			return s.skipsNothing(p.Partition)
@@ -71,8 +77,11 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	})
 
 	// The application has ended, and the member's earlier commits are void.
-	err := t.storeVacant(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
+	err := t.storeIfLacking(ctx, writer{t.opts.Group.CommitOutside, &commitguard.Guard{}}, parts, parts)
 
+	// If a topic has any offset, the next member can tell which partitions were
+	// added. Without one, it takes them for original, and uses the configured
+	// start.
 	atRisk := t.filter(t.unstoredAdded(), func(s *topic, _ strategy.TopicPartition) bool {
 		return s.offsets == noOffsets
 	})
@@ -82,9 +91,9 @@ func (t *Tracker) StoreAfterLeaving(ctx context.Context, owned []strategy.TopicP
 	}
 }
 
-// storeVacant finds out which of the wanted partitions have got an offset by
+// storeIfLacking finds out which of the wanted partitions have got an offset by
 // now. It stores the starts of the reserved ones that have none.
-func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []strategy.TopicPartition) error {
+func (t *Tracker) storeIfLacking(ctx context.Context, w writer, wanted, reserved []strategy.TopicPartition) error {
 	f, err := t.fetchInTime(ctx, wanted)
 	if err != nil {
 		return err
@@ -94,7 +103,7 @@ func (t *Tracker) storeVacant(ctx context.Context, w writer, wanted, reserved []
 }
 
 func (t *Tracker) fetchInTime(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
-	ctx, cancel := context.WithTimeout(ctx, departureTimeout)
+	ctx, cancel := context.WithTimeout(ctx, fallbackTimeout)
 	defer cancel()
 	return t.fetch(ctx, partitionlist.NamesOf(parts))
 }

@@ -44,5 +44,6 @@
 //
 // Every member looks up every start, and reports what is new. A leader that did
 // so for all would take that knowledge with it when it dies. The leader only
-// relays the lowest baseline of each topic.
+// relays each topic's lowest baseline, which is its first added partition as a
+// member knows it.
 package starts

@@ -28,7 +28,7 @@ const (
 )
 
 // ListOffsets implements [callbacks.Assignment.ListOffsets]. It changes no
-// start.
+// start. It returns the offsets that it has found, even if others have failed.
 func (t *Tracker) ListOffsets(
 	ctx context.Context, parts []strategy.TopicPartition, at callbacks.Start,
 ) (map[strategy.TopicPartition]int64, error) {
@@ -46,6 +46,7 @@ func (t *Tracker) ListOffsets(
 			found[p] = lookups[p].offset
 			continue
 		}
+		// Keep both: why the retries ended, and why they were needed.
 		if cause := context.Cause(ctx); cause != nil && !errors.Is(err, cause) {
 			err = fmt.Errorf("%w; before that: %w", cause, err)
 		}
@@ -54,8 +55,10 @@ func (t *Tracker) ListOffsets(
 	return found, errors.Join(errs...)
 }
 
-// askRepeatedly is like askLeaders, but follows leaders that have moved. It
-// modifies the list of open partitions.
+// askRepeatedly is like askLeaders, but follows leaders that have moved.
+// Between attempts it backs off and refreshes the metadata. It gives up after
+// listAttempts or listTimeout, and never retries an error that would only
+// recur. It modifies the list of open partitions.
 func (t *Tracker) askRepeatedly(
 	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, open []strategy.TopicPartition,
 ) {

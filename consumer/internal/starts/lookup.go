@@ -24,12 +24,12 @@ type Start struct {
 
 // A position is a start as an offset.
 type position struct {
-	offset  int64
-	epoch   int32
-	added   bool  // the partition counted as added
-	chosen  bool  // the application has set it, and it is not stored yet
-	late    bool  // other partitions had offsets before this end was looked up; false once logged
-	backlog int64 // offsets up to the log's end at the time of the lookup; 0 once logged
+	offset   int64
+	epoch    int32
+	added    bool  // the partition counted as added
+	override bool  // the application has set it, and it is not stored yet
+	late     bool  // other partitions had offsets before this end was looked up; false once logged
+	backlog  int64 // offsets up to the log's end at the time of the lookup; 0 once logged
 }
 
 func startAt(offset int64, leaderEpoch int32) Start {
@@ -40,7 +40,7 @@ func startAt(offset int64, leaderEpoch int32) Start {
 // member learned whether the partition was added.
 func (t *topic) start(partition int32) (position, bool) {
 	at, ok := t.resolved[partition]
-	return at, ok && (at.chosen || at.added == t.isAdded(partition))
+	return at, ok && (at.override || at.added == t.isAdded(partition))
 }
 
 // A lookup is one partition's query, and its result.
@@ -81,7 +81,9 @@ func (t *Tracker) lookUp(
 }
 
 // prepare returns a lookup for each unresolved partition, and the partitions
-// whose leader must be asked.
+// whose leader must be asked. An added partition starts at its first offset, so
+// that none of its records is skipped. The others use the configured start,
+// which needs no request if it is an offset.
 func (t *Tracker) prepare(
 	parts []strategy.TopicPartition,
 ) (lookups map[strategy.TopicPartition]*lookup, asked []strategy.TopicPartition) {
@@ -106,6 +108,8 @@ func (t *Tracker) prepare(
 			l.position = position{offset: start.Offset, epoch: -1}
 			continue
 		default:
+			// The group has begun this topic before. Its end may have been
+			// lower then, which is worth a warning.
 			l.late = s.offsets != noOffsets && !t.opts.Manual
 		}
 		l.err = sarama.ErrLeaderNotAvailable // until a leader responds
@@ -115,7 +119,9 @@ func (t *Tracker) prepare(
 }
 
 // askLeaders fills in the lookups of the asked partitions that have a leader.
-// The timeout covers everything but a search by time.
+// The timeout covers everything but a search by time. It asks all leaders at
+// once, so that a silent one delays no other. A lookup without a leader keeps
+// its error.
 func (t *Tracker) askLeaders(
 	ctx context.Context, lookups map[strategy.TopicPartition]*lookup, asked []strategy.TopicPartition,
 	timeout time.Duration,
@@ -161,7 +167,7 @@ func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup,
 	}
 
 	ends, err := transport.ListOffsets(quick, leader, forEnds, committed, timeout)
-	found := ends
+	found := ends // a start at the log's end needs no second request
 	// Only a search by time may outlast the timeout.
 	if !transport.HasSearch(forStarts) {
 		ctx = quick
@@ -176,7 +182,7 @@ func (t *Tracker) askLeader(ctx context.Context, addr string, lookups []*lookup,
 	for i, lookup := range lookups {
 		start := found[i]
 		lookup.err = cmp.Or(ends[i].Err, start.Err)
-		if start.Offset < 0 {
+		if start.Offset < 0 { // no record is as new as the timestamp
 			start = ends[i]
 		}
 		lookup.offset = start.Offset

@@ -20,6 +20,7 @@ import (
 // with offset -1, as a marker. The format must stay compatible.
 const tagPrefix = "assignkit:first-added="
 
+// parseTag reports whether commit metadata is a tag, and returns its number.
 func parseTag(metadata string) (firstAdded int32, ok bool) {
 	number, ok := strings.CutPrefix(metadata, tagPrefix)
 	if !ok {
@@ -36,21 +37,23 @@ func Stored(o groupclient.Offset) (Start, bool) {
 	return startAt(o.Offset, o.LeaderEpoch), tagged
 }
 
-// A fetched holds some of the group's offsets.
+// A fetched holds some of the group's offsets. Each partition that was asked
+// for is in exactly one of the maps.
 type fetched struct {
-	after   commitguard.Moment
-	offsets map[strategy.TopicPartition]groupclient.Offset // without those of vacant partitions
+	after   commitguard.Moment // from before the request, so the response may lack any later commit
+	offsets map[strategy.TopicPartition]groupclient.Offset
 	refused map[strategy.TopicPartition]error
-	vacant  map[strategy.TopicPartition]bool // partitions that certainly have no offset to keep
+	lacking map[strategy.TopicPartition]bool // partitions that certainly have no offset to keep
 }
 
-func (f fetched) vacantOf(parts []strategy.TopicPartition) (vacant []strategy.TopicPartition) {
+// lackingOf returns those of parts that certainly have no offset to keep.
+func (f fetched) lackingOf(parts []strategy.TopicPartition) (lacking []strategy.TopicPartition) {
 	for _, p := range parts {
-		if f.vacant[p] {
-			vacant = append(vacant, p)
+		if f.lacking[p] {
+			lacking = append(lacking, p)
 		}
 	}
-	return vacant
+	return lacking
 }
 
 // fetch fetches the group's offsets of whole topics, and notes what they show.
@@ -71,6 +74,8 @@ func (t *Tracker) partitionsOf(names []string) (parts []strategy.TopicPartition)
 
 // fetchPartitions is like fetch, for partitions that are grouped by topic.
 func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPartition) (fetched, error) {
+	// Pick the topics' states before the request. If a topic is recreated
+	// meanwhile, the response then does not apply to the new one.
 	asked := map[string]*topic{}
 	t.mu.Lock()
 	for _, tp := range strategy.ByTopic(parts) {
@@ -85,11 +90,13 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 		return fetched{}, err
 	}
 
-	f := fetched{after: after, offsets: offsets, refused: refused, vacant: map[strategy.TopicPartition]bool{}}
+	f := fetched{after: after, offsets: offsets, refused: refused, lacking: map[strategy.TopicPartition]bool{}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, tp := range strategy.ByTopic(parts) {
 		s := asked[tp.Topic]
+		// Only a topic's first response decides whether to guess. Later commits
+		// may be those of members that started together with this one.
 		answered := s.note(tp, f, t.opts.Stored)
 		if !answered || s.checked() {
 			continue
@@ -102,9 +109,10 @@ func (t *Tracker) fetchPartitions(ctx context.Context, parts []strategy.TopicPar
 	return f, nil
 }
 
-// note updates a topic's state from the group's offsets, and marks the vacant
-// partitions in result. It calls stored for each stored start that is new to
-// the member. It returns false if the coordinator has refused all partitions.
+// note updates a topic's state from the group's offsets, and marks the
+// partitions without an offset in result. It calls stored for each stored start
+// that is new to the member. It returns false if the coordinator has refused
+// all partitions.
 func (t *topic) note(
 	tp strategy.TopicPartitions, result fetched, stored func(strategy.TopicPartition),
 ) (answered bool) {
@@ -128,21 +136,24 @@ func (t *topic) note(
 		}
 
 		// A start that the application has chosen replaces a stored one.
-		outdated := tagged && t.resolved[number].chosen
+		outdated := tagged && t.resolved[number].override
 		switch {
 		case !found || offset.Offset < 0 || outdated:
-			delete(t.stored, number)
+			// A negative offset is only a marker, which a start may replace.
+			delete(t.hasOffset, number)
 			delete(result.offsets, part)
-			result.vacant[part] = true
+			result.lacking[part] = true
 			if t.unstartedAt.IsZero() {
 				t.unstartedAt = time.Now()
 			}
 		case tagged:
-			if !t.stored[number] {
+			if !t.hasOffset[number] {
 				stored(part)
 			}
-			t.stored[number] = true
-			t.resumes = t.resumes || number < firstAdded // its owner has had a reason to store it
+			t.hasOffset[number] = true
+			// An original partition's start is stored only if the application
+			// resumes, so the topic's other starts are due too.
+			t.resumes = t.resumes || number < firstAdded
 			t.written[number] = wire.Offset{
 				Offset: offset.Offset, LeaderEpoch: offset.LeaderEpoch, Metadata: offset.Metadata,
 			}
@@ -153,9 +164,11 @@ func (t *topic) note(
 	return answered
 }
 
+// noteCommit records the application's commit, which makes the partition's
+// start obsolete.
 func (t *topic) noteCommit(partition int32) {
 	t.offsets = commits
-	t.stored[partition] = true
+	t.hasOffset[partition] = true
 	delete(t.resolved, partition)
 }
 
@@ -168,9 +181,9 @@ func (t *Tracker) Resumes(name string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.topicLocked(name)
-	news := t.opts.Manual && !s.resumes && s.offsets != commits
+	becomeDue := t.opts.Manual && !s.resumes && s.offsets != commits
 	s.resumes = true
-	if news {
+	if becomeDue {
 		t.opts.Topics.RefreshSoon() // a refresh ends with Flush
 	}
 }

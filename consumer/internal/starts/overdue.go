@@ -15,8 +15,9 @@ import (
 // within a few round trips unless it has died.
 const ownerPatience = 5 * time.Second
 
-// A vacancy holds other members' partitions that had no offset at one time.
-type vacancy struct {
+// An unstoredSince holds other members' partitions that had no offset at one
+// time, and the member's generation then.
+type unstoredSince struct {
 	parts  []strategy.TopicPartition // sorted
 	since  time.Time
 	sender groupclient.Sender
@@ -36,34 +37,37 @@ func (t *Tracker) storeOverdue(ctx context.Context) {
 	if len(overdue) == 0 {
 		return
 	}
+	// The member does not own these partitions, so they bypass its ordinary
+	// commits. The coordinator refuses them if the generation has ended.
 	commit := func(ctx context.Context, offsets []wire.Offset) ([]wire.Code, error) {
-		ctx, cancel := context.WithTimeout(ctx, departureTimeout)
+		ctx, cancel := context.WithTimeout(ctx, fallbackTimeout)
 		defer cancel()
 		return t.opts.Group.CommitAs(ctx, sender, offsets)
 	}
 
-	t.lookUp(ctx, overdue, departureTimeout)
-	err := t.storeVacant(ctx, writer{commit, t.opts.Guard}, overdue, overdue)
+	t.lookUp(ctx, overdue, fallbackTimeout)
+	err := t.storeIfLacking(ctx, writer{commit, t.opts.Guard}, overdue, overdue)
 	if err != nil && ctx.Err() == nil {
 		t.failures.Warn(t.opts.Log, "storing the starts of other members' partitions failed; retrying", "error", err)
 	}
 }
 
 // overdue returns other members' added partitions that have had no offset for
-// ownerPatience.
+// ownerPatience. A partition counts if two calls that far apart both find it
+// so, in one generation. After a rebalance, its new owner gets the full time.
 func (t *Tracker) overdue(sender groupclient.Sender) []strategy.TopicPartition {
 	owned := slices.Collect(callbacks.Each(t.opts.Owned()))
-	vacant := slices.DeleteFunc(t.unstoredAdded(), func(p strategy.TopicPartition) bool { return contains(owned, p) })
+	lacking := slices.DeleteFunc(t.unstoredAdded(), func(p strategy.TopicPartition) bool { return contains(owned, p) })
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	before := t.vacancy
+	before := t.lastUnstored
 	continues := len(before.parts) > 0 && before.sender == sender
 	if continues && time.Since(before.since) < ownerPatience {
 		return nil
 	}
-	t.vacancy = vacancy{vacant, time.Now(), sender}
-	return slices.DeleteFunc(slices.Clone(vacant), func(p strategy.TopicPartition) bool {
+	t.lastUnstored = unstoredSince{lacking, time.Now(), sender}
+	return slices.DeleteFunc(slices.Clone(lacking), func(p strategy.TopicPartition) bool {
 		return !continues || !contains(before.parts, p)
 	})
 }

@@ -36,25 +36,29 @@ type Patience struct {
 // Resolve returns the starts of owned partitions that have no committed offset,
 // and stores them. It fails only if it cannot fetch the group's offsets.
 func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, patience Patience) (Result, error) {
+	// The assignment may name partitions that this member's metadata lacks.
 	t.opts.Topics.Confirm(ctx, parts, false)
-	t.forgetChosen(parts)
+	t.forgetOverrides(parts)
 	f, err := t.fetch(ctx, partitionlist.NamesOf(parts)) // other partitions may show which ones were added
 	if err != nil {
 		return Result{}, err
 	}
 
-	vacant := f.vacantOf(parts)
-	t.forgetUnstorable(vacant)
-	failed := t.lookUpOwned(ctx, vacant, patience)
+	lacking := f.lackingOf(parts)
+	t.forgetUnstorable(lacking)
+	failed := t.lookUpOwned(ctx, lacking, patience)
+	// The metadata may have named the wrong leaders.
 	if len(failed) > 0 {
 		t.opts.Topics.RefreshElsewhere()
 	}
 
-	t.warnOfGuesses(vacant)
-	t.warnOfLateStarts(vacant)
+	t.warnOfGuesses(lacking)
+	t.warnOfLateStarts(lacking)
+	// A start that cannot be stored now is used all the same, so that a refused
+	// commit does not keep the partition from being read.
 	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
 	defer cancel()
-	_ = t.storeOwned(ctx, f, vacant) // Flush tries again
+	_ = t.storeOwned(ctx, f, lacking) // Flush tries again
 
 	r := Result{map[strategy.TopicPartition]Start{}, map[strategy.TopicPartition]error{}}
 	for _, p := range parts {
@@ -72,27 +76,30 @@ func (t *Tracker) Resolve(ctx context.Context, parts []strategy.TopicPartition, 
 func (t *Tracker) lookUpOwned(
 	ctx context.Context, parts []strategy.TopicPartition, patience Patience,
 ) map[strategy.TopicPartition]error {
-	if patience.Background {
-		return t.lookUp(ctx, parts, patience.Timeout)
+	if !patience.Background { // a rebalance waits, so even a search by time must end
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, patience.Timeout)
+		defer cancel()
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience.Timeout)
-	defer cancel()
 	return t.lookUp(ctx, parts, patience.Timeout)
 }
 
-// forgetChosen drops the starts that the application set in earlier
-// assignments.
-func (t *Tracker) forgetChosen(parts []strategy.TopicPartition) {
+// forgetOverrides drops the starts that the application set in earlier
+// assignments. OnAssign chooses anew each time.
+func (t *Tracker) forgetOverrides(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, p := range parts {
-		if s := t.topicLocked(p.Topic); s.resolved[p.Partition].chosen {
+		if s := t.topicLocked(p.Topic); s.resolved[p.Partition].override {
 			delete(s.resolved, p.Partition)
 		}
 	}
 }
 
-// forgetUnstorable drops the starts that hold for one assignment only.
+// forgetUnstorable drops the starts that hold for one assignment only: those
+// that will not be stored, and those that the reader resolves. The application
+// expects the configured start as of this assignment, and not an earlier log
+// end.
 func (t *Tracker) forgetUnstorable(parts []strategy.TopicPartition) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -103,10 +110,15 @@ func (t *Tracker) forgetUnstorable(parts []strategy.TopicPartition) {
 	}
 }
 
+// startOf returns a partition's start, given the group's offsets in f. It
+// prefers a stored start to the member's own lookup, so that all owners use the
+// same one. An error means that the caller must try again.
 func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.topicLocked(p.Topic)
+	// Records must wait for the write, which could otherwise overwrite the
+	// offset of a transaction that has handled them.
 	if t.opts.Guard.Writing(p) {
 		return Start{}, errStoring
 	}
@@ -115,19 +127,22 @@ func (t *Tracker) startOf(p strategy.TopicPartition, f fetched) (Start, error) {
 		if start, ok := Stored(o); ok {
 			return start, nil
 		}
+		// The caller's earlier fetch found no commit. Its next one resumes at
+		// this commit.
 		return Start{}, errCommitted
 	}
-	if f.vacant[p] && t.leftToReader(s, p) {
+	if f.lacking[p] && t.leftToReader(s, p) {
 		return Start{t.opts.Start, -1}, nil
 	}
-	if at, ok := s.start(p.Partition); ok && f.vacant[p] {
+	if at, ok := s.start(p.Partition); ok && f.lacking[p] {
 		return startAt(at.offset, at.epoch), nil
 	}
 	return Start{}, cmp.Or(f.refused[p], errUnknown)
 }
 
 // AwaitsEnd reports whether a partition is to start at the end of its log,
-// which has not been looked up yet.
+// which has not been looked up yet. A record that is written now could then
+// still be skipped, so the member is not ready.
 func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 	if t.opts.Start.From != callbacks.FromLatest {
 		return false
@@ -136,7 +151,7 @@ func (t *Tracker) AwaitsEnd(p strategy.TopicPartition) bool {
 	defer t.mu.Unlock()
 	s := t.topicLocked(p.Topic)
 	_, resolved := s.start(p.Partition)
-	return !resolved && !s.stored[p.Partition] && !s.isAdded(p.Partition)
+	return !resolved && !s.hasOffset[p.Partition] && !s.isAdded(p.Partition)
 }
 
 // StoresOverrides reports whether [Tracker.Override] does anything.
@@ -148,17 +163,21 @@ func (t *Tracker) StoresOverrides() bool { return t.Active() || t.opts.Transacti
 // committed meanwhile stays.
 func (t *Tracker) Override(ctx context.Context, o wire.Offset) {
 	parts := []strategy.TopicPartition{o.TopicPartition}
+	// A write of the default start may be in flight. If it ended later, the
+	// override would count as stored.
 	t.opts.Guard.AwaitIdle(ctx, o.TopicPartition)
 
 	t.mu.Lock()
 	s := t.topicLocked(o.Topic)
-	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, chosen: true}
-	s.stored[o.Partition] = false
+	s.resolved[o.Partition] = position{offset: o.Offset, epoch: o.LeaderEpoch, override: true}
+	s.hasOffset[o.Partition] = false
 	t.mu.Unlock()
 
 	if len(t.Due(parts)) == 0 {
 		return
 	}
+	// Kafka has no conditional commit, so every write follows a fetch that has
+	// found no commit.
 	f, err := t.fetchPartitions(ctx, parts)
 	if err == nil { // otherwise Flush tries again
 		_ = t.storeOwned(ctx, f, parts)
@@ -171,7 +190,9 @@ func (t *Tracker) Began(p strategy.TopicPartition, offset int64, leaderEpoch int
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s := t.topicLocked(p.Topic)
-	if !t.leftToReader(s, p) || s.stored[p.Partition] {
+	// The reader's position must replace neither the tracker's own start nor an
+	// offset of the group.
+	if !t.leftToReader(s, p) || s.hasOffset[p.Partition] {
 		return
 	}
 	s.resolved[p.Partition] = position{offset: offset, epoch: leaderEpoch}

@@ -22,7 +22,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Each test checks one invariant of the package comment.
+// Each test checks one invariant of the package comment. The rig's topic has
+// two partitions of 10 records each. So a start at 10 is the log's end, and a
+// start at 0 means that the partition counts as added.
 
 func TestMain(m *testing.M) { embeddedtest.Main(m) }
 
@@ -119,8 +121,8 @@ func TestGuessIsLoggedOnce(t *testing.T) {
 	})
 }
 
-// share plays a leader that gives the first partition to a member called "old", and
-// the second to "new".
+// share plays a leader that gives the first partition to a member called "old",
+// and the second to "new".
 func (m *member) share(old, newcomer *protocol.Baselines) (hint protocol.UserData, needed map[string]bool) {
 	var members []protocol.JoinMember
 	for id, b := range map[string]*protocol.Baselines{"old": old, "new": newcomer} {

@@ -28,21 +28,26 @@ func (t *Tracker) Due(parts []strategy.TopicPartition) []strategy.TopicPartition
 // pending reports whether a partition has a resolved start, but no offset.
 func (t *topic) pending(partition int32) bool {
 	_, resolved := t.start(partition)
-	return resolved && !t.stored[partition]
+	return resolved && !t.hasOffset[partition]
 }
 
 // Flush stores the starts of owned partitions that Resolve could not store, or
-// did not because the application had not committed yet.
+// did not because the application had not committed yet. It writes only where a
+// new fetch finds no offset, so that no start replaces a commit.
 func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) error {
 	if !t.StoresOverrides() {
 		return nil
 	}
 
 	parts = t.filter(parts, func(s *topic, p strategy.TopicPartition) bool { return s.pending(p.Partition) })
+	// The guard refuses a write if a commit has ended since the fetch, so let
+	// those in flight end first.
 	for _, p := range parts {
 		t.opts.Guard.AwaitIdle(ctx, p)
 	}
 
+	// Fetch whole topics: a commit of another partition can make these starts
+	// due.
 	f, err := t.fetch(ctx, partitionlist.NamesOf(parts))
 	if err != nil {
 		return err
@@ -50,9 +55,10 @@ func (t *Tracker) Flush(ctx context.Context, parts []strategy.TopicPartition) er
 	return t.storeOwned(ctx, f, parts)
 }
 
-// FlushDue is like Flush, but sends nothing unless a start is due. Until it
-// returns, the application commits no transaction for the idle partitions. A
-// start that is not stored stays due.
+// FlushDue is like Flush, but sends nothing unless a start is due. The caller
+// promises that the application commits no transaction for the idle partitions
+// until it returns. Their starts can then be stored although the application
+// holds records. A start that is not stored stays due.
 func (t *Tracker) FlushDue(ctx context.Context, parts, idle []strategy.TopicPartition) {
 	due := t.Due(parts)
 	if len(due) == 0 {
@@ -85,9 +91,9 @@ type write struct {
 	topic *topic
 }
 
-// store commits the due starts of those partitions that found shows as vacant.
-// It returns the refused ones, and an error for one of them. If ctx ends first,
-// the commit goes on.
+// store commits the due starts of those partitions for which found has no
+// offset. It returns the refused ones, and an error for one of them. If ctx
+// ends first, the commit goes on.
 func (t *Tracker) store(
 	ctx context.Context, writer writer, found fetched, parts []strategy.TopicPartition,
 ) (refused map[strategy.TopicPartition]error, err error) {
@@ -126,14 +132,18 @@ func (t *Tracker) store(
 	return refused, err
 }
 
+// beginWrites returns the commits of the due starts among parts, and marks each
+// as in flight. The caller must pass them to endWrites.
 func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strategy.TopicPartition) (writes []write) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, p := range f.vacantOf(parts) {
+	for _, p := range f.lackingOf(parts) {
 		s := t.topicLocked(p.Topic)
 		if !s.pending(p.Partition) || !t.storesLocked(s, p.Partition) {
 			continue
 		}
+		// The guard refuses if the application has committed since the fetch,
+		// or may do so unseen. The start would overwrite that commit.
 		begun := guard.BeginWrite(p, f.after)
 		if !begun {
 			continue
@@ -144,8 +154,12 @@ func (t *Tracker) beginWrites(guard *commitguard.Guard, f fetched, parts []strat
 		if t.opts.NoLeaderEpochs {
 			o.LeaderEpoch = -1
 		}
+		// The tag tells a start from the application's progress, and tells
+		// later members which partitions were added. With transactions, the
+		// application's own start counts as progress, and is marked as their
+		// commits are.
 		o.Metadata = tagPrefix + strconv.Itoa(int(s.firstAdded()))
-		if at.chosen && t.opts.Transactional {
+		if at.override && t.opts.Transactional {
 			o.Metadata = commitguard.NewMark()
 		}
 		writes = append(writes, write{o, s})
@@ -166,9 +180,11 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 		t.opts.Stored(o.TopicPartition)
 		s := o.topic
 		s.offsets = max(s.offsets, tags)
-		s.stored[o.Partition] = true
+		s.hasOffset[o.Partition] = true
 		s.written[o.Partition] = o.Offset
-		if s.resolved[o.Partition].chosen {
+		// While an override is listed, fetches take the stored start for an
+		// outdated one.
+		if s.resolved[o.Partition].override {
 			delete(s.resolved, o.Partition)
 		}
 	}
@@ -180,7 +196,7 @@ func (t *Tracker) endWrites(guard *commitguard.Guard, writes []write, codes []wi
 // up.
 func (t *Tracker) storeOwned(ctx context.Context, f fetched, parts []strategy.TopicPartition) error {
 	refused, err := t.store(ctx, writer{t.opts.Commit, t.opts.Guard}, f, parts)
-	for _, p := range f.vacantOf(parts) {
+	for _, p := range f.lackingOf(parts) {
 		t.opts.Guard.AwaitIdle(ctx, p)
 	}
 

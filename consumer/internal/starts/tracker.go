@@ -64,13 +64,18 @@ type Options struct {
 
 // A Tracker resolves and stores the starts of a member's partitions. It is safe
 // for concurrent use. It takes the topic watcher's lock while it holds its own.
+//
+// A start is where a partition without a committed offset begins. A partition
+// is added if it appeared after the group subscribed. It then begins at its
+// first offset, whatever the configured start, so that none of its records is
+// skipped.
 type Tracker struct {
 	opts     Options
 	failures wait.LogLimit
 
-	mu      sync.Mutex
-	topics  map[string]*topic
-	vacancy vacancy
+	mu           sync.Mutex
+	topics       map[string]*topic
+	lastUnstored unstoredSince // see [Tracker.overdue]
 }
 
 // New returns a tracker, without sending a request.
@@ -101,19 +106,21 @@ func (t *Tracker) Default(p strategy.TopicPartition) callbacks.Start {
 	return t.opts.Start
 }
 
-// topicLocked returns a topic's state, with its current metadata. The state
-// begins anew whenever the topic's baseline does.
+// topicLocked returns a topic's state, with its current metadata. A topic that
+// is recreated or subscribed to again has a new baseline, and gets a new state:
+// the old starts and offsets do not apply to it.
 func (t *Tracker) topicLocked(name string) *topic {
 	metadata, baseline := t.opts.Topics.Baseline(name)
 	s := t.topics[name]
 	if s == nil || s.baseline != baseline {
+		// Without a baseline, no partition is known to be added.
 		first := int32(math.MaxInt32)
 		if baseline != nil {
 			first = baseline.FirstAdded
 		}
 		s = &topic{
 			baseline: baseline, firstSeen: first, firstKnown: first,
-			stored: map[int32]bool{}, resolved: map[int32]position{}, written: map[int32]wire.Offset{},
+			hasOffset: map[int32]bool{}, resolved: map[int32]position{}, written: map[int32]wire.Offset{},
 		}
 		t.topics[name] = s
 	}
@@ -121,7 +128,11 @@ func (t *Tracker) topicLocked(name string) *topic {
 	return s
 }
 
-// storesLocked reports whether a partition's start is to be stored.
+// storesLocked reports whether a partition's start is to be stored. An
+// application that commits by itself may never do so, and then expects the
+// configured start after each restart. So its starts wait for a sign that it
+// resumes. An added partition's does not, as a later member might not know that
+// it was added.
 func (t *Tracker) storesLocked(s *topic, partition int32) bool {
 	return !t.opts.Manual || s.offsets == commits || s.resumes || s.isAdded(partition)
 }
@@ -133,7 +144,7 @@ func (t *Tracker) leftToReader(s *topic, p strategy.TopicPartition) bool {
 }
 
 // filter returns the partitions that keep accepts. It calls keep with the lock
-// held.
+// held. keep may change the topic's state.
 func (t *Tracker) filter(
 	parts []strategy.TopicPartition, keep func(s *topic, p strategy.TopicPartition) bool,
 ) (kept []strategy.TopicPartition) {

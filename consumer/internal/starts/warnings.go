@@ -7,7 +7,8 @@ import (
 )
 
 // warnOfGuesses logs how many records are read only because their partitions
-// seem to be added. It names each partition once.
+// seem to be added. A wrong guess reads a backlog that the configured start
+// would have skipped. It names each partition once, and no empty one.
 func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
 	var records int64
 	guessed := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
@@ -26,8 +27,9 @@ func (t *Tracker) warnOfGuesses(parts []strategy.TopicPartition) {
 	}
 }
 
-// warnOfLateStarts logs the partitions whose start may lie after the group's
-// own. It names each partition once.
+// warnOfLateStarts logs the partitions whose log end was looked up after the
+// group had begun their topic. Records that were written in between are
+// skipped. It names each partition once.
 func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
 	late := t.filter(parts, func(s *topic, p strategy.TopicPartition) bool {
 		at, ok := s.start(p.Partition)
@@ -48,7 +50,9 @@ func (t *Tracker) warnOfLateStarts(parts []strategy.TopicPartition) {
 const oldAge = time.Hour
 
 // WarnOfAge logs if a topic counts as new, but the record at a partition's
-// start is much older. It does so once for each topic.
+// start is much older. It does so once for each topic. Such a topic may only be
+// new to the group, and its whole backlog is read although the configured start
+// would skip it.
 func (t *Tracker) WarnOfAge(p strategy.TopicPartition, written time.Time) {
 	if !t.Active() || written.IsZero() {
 		return
