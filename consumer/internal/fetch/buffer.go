@@ -1,6 +1,10 @@
 package fetch
 
-import "errors"
+import (
+	"context"
+	"errors"
+	"slices"
+)
 
 // Three quarters of Config.Buffer go to whichever partitions prefetch first.
 // The rest is divided among all partitions, so that partitions with blocked
@@ -147,4 +151,115 @@ func dropFirst(queue []*chunk) []*chunk {
 		return queue[:0]
 	}
 	return queue[1:]
+}
+
+// Extend appends the next batch to b, which must be the latest result of Next.
+// Both batches keep their buffer space until Trim or Next frees it.
+//
+// Extend waits for the next batch until ctx ends. It appends a batch that is
+// already prefetched even if ctx has ended. It returns false at once if the
+// buffer is full, or if a rewind or an error is pending. The following call of
+// Next returns that rewind or error.
+func (p *Partition) Extend(ctx context.Context, b *Batch) bool {
+	for {
+		extended, possible := p.tryExtend(b)
+		if extended || !possible {
+			return extended
+		}
+
+		select {
+		case <-p.wake:
+		case <-ctx.Done():
+			return false
+		}
+	}
+}
+
+// tryExtend is like Extend, but without waiting. It also reports whether
+// waiting may help.
+func (p *Partition) tryExtend(b *Batch) (extended, possible bool) {
+	f := p.fetcher
+	f.mu.Lock()
+	defer f.mu.Unlock()
+
+	switch {
+	case p.held >= f.cfg.PartitionBuffer, p.held >= f.share() && f.free() <= 0:
+		// The reader holds all the memory that it may, and must use it first.
+		return false, false
+	case len(p.queue) == 0:
+		// A failed or full partition is not fetched, so nothing would arrive.
+		return false, p.err == nil && !p.full
+	case p.queue[0].rewind:
+		// A batch's offsets must ascend, and the reader must see the rewind.
+		return false, false
+	}
+
+	next, err := p.decodeNext()
+	if err != nil {
+		return false, false
+	}
+
+	b.add(next.part)
+	for _, part := range next.later {
+		b.add(part)
+	}
+
+	b.Next = next.Next
+	b.LeaderEpoch = next.LeaderEpoch
+	b.HighWatermark = next.HighWatermark
+	// Not a sum: Trim frees all but this much.
+	b.Bytes = next.Bytes
+	return true, true
+}
+
+// Trim frees the buffer space of an extended batch, except for the records that
+// the last Extend appended. The caller must have finished with the earlier
+// records.
+func (p *Partition) Trim(b *Batch) {
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	p.recycle(p.loan.latest)
+	p.release(max(0, p.held-b.Bytes))
+}
+
+// With Config.Reuse, a buffer goes back to the pool only on the goroutine that
+// reads its partition, when that asks for further records. A reader that is
+// stuck in a handler asks for none, and closing a partition gives nothing back.
+
+// A loan lists the pooled buffers that a partition's reader may still use.
+type loan struct {
+	buffers [][]byte
+	latest  int // the index of the first buffer of the latest batch
+}
+
+// lend adds the buffers that no batch after b needs.
+func (p *Partition) lend(b *Batch) {
+	b.lender = p
+	p.loan.latest = len(p.loan.buffers)
+	p.loan.buffers = append(p.loan.buffers, b.buffers...)
+}
+
+// recycle returns the first n buffers of the loan to the pool.
+func (p *Partition) recycle(n int) {
+	p.fetcher.pool.Put(p.loan.buffers[:n])
+	p.loan = loan{buffers: slices.Delete(p.loan.buffers, 0, n)}
+}
+
+// Keep leaves the memory of the batch's records to the garbage collector, so
+// that they stay valid. Only the partition's reader may call it.
+func (b *Batch) Keep() {
+	// Without Config.Reuse there is no lender, and records stay valid anyway.
+	p := b.lender
+	if p == nil {
+		return
+	}
+
+	p.fetcher.mu.Lock()
+	defer p.fetcher.mu.Unlock()
+	p.loan = loan{}
+
+	// Uncompressed records lie in their chunk, which may have more to decode.
+	if len(p.queue) > 0 {
+		p.queue[0].buffer = nil
+	}
 }
