@@ -105,6 +105,10 @@ func (p *Partition) checkTruncation(end Position) {
 		return
 	}
 	f.report(report)
+
+	// The last leader may have rejected the position just before the election.
+	// The truncation explains that, and the reader must learn of it as one.
+	p.outOfRange = false
 	p.reset(end)
 }
 
