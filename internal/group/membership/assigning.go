@@ -15,7 +15,7 @@ type assignedTopic struct {
 
 // compute asks the assignor for the new generation's assignment.
 func (m *Machine) compute(r *wire.JoinReply) {
-	m.plan = nil
+	m.assignedTopics = nil
 	c := Compute{Generation: r.Generation, Protocol: r.Protocol, Leader: r.MemberID, Members: r.Members}
 	c.Reissue = m.led.Reissue
 	if c.Generation <= m.led.Generation && !reflect.DeepEqual(c, m.led) {
@@ -29,8 +29,8 @@ func (m *Machine) compute(r *wire.JoinReply) {
 	}
 }
 
-// computed sends the leader's assignment in a SyncGroup.
-func (m *Machine) computed(in Computed) {
+// handleComputed sends the leader's assignment in a SyncGroup.
+func (m *Machine) handleComputed(in Computed) {
 	if !m.completing || m.awaitsRound() || in.Generation != m.round || in.Reissue != m.led.Reissue {
 		return // the result belongs to an earlier rebalance
 	}
@@ -46,13 +46,13 @@ func (m *Machine) computed(in Computed) {
 		return
 	}
 
-	m.plan = []assignedTopic{} // a non-nil m.plan marks this member as the leader
+	m.assignedTopics = []assignedTopic{} // a non-nil m.assignedTopics marks this member as the leader
 	for _, t := range sortedCounts(in.Topics) {
-		m.plan = append(m.plan, assignedTopic{TopicCount: t})
+		m.assignedTopics = append(m.assignedTopics, assignedTopic{TopicCount: t})
 	}
 	m.checkTopics()
 	if in.Withheld {
-		m.overdue = m.now + m.cfg.Rebalance
+		m.followUpBy = m.now + m.cfg.Rebalance
 	}
 
 	if f := m.inFlight[slotGroup]; f != nil { // abandon the in-flight heartbeat, which SyncGroup makes redundant
@@ -68,7 +68,7 @@ func (m *Machine) sendSync(s wire.Sync) {
 	s.Generation = m.round
 	s.Protocol = m.protocol
 
-	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+slack, s)
+	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+roundSlack, s)
 	if m.state != Leaving {
 		m.becomeSyncing()
 	}

@@ -180,7 +180,7 @@ func TestMissedRoundCancelsCallbackOfLostPartitions(t *testing.T) {
 			r.completeRound(4, test.after...)
 
 			r.wantCancelled(running, test.wantCancelled)
-			if len(r.m.lost.plus(r.m.refused)) == 0 {
+			if len(r.m.lost.plus(r.m.lostInRevoke)) == 0 {
 				t.Errorf("lost partitions = nothing, want some: %s", r.describe())
 			}
 		})

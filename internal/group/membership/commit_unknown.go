@@ -18,10 +18,10 @@ import (
 // Revocation does not wait for the repair. At worst, the next owner processes
 // some records again.
 
-// several is a marker in commitState.doubtful that forces the member to commit
-// again. It is used if commits of different offsets got no response, or if such
-// a commit had metadata.
-const several = -1
+// alwaysRepair is a marker in commitState.doubtful that forces the member to
+// commit again. It is used if commits of different offsets got no response, or
+// if such a commit had metadata.
+const alwaysRepair = -1
 
 // markInDoubt records the offsets of a commit that will get no response.
 func (m *member) markInDoubt(f *inFlightRequest) {
@@ -31,7 +31,7 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 
 	for _, o := range f.body.(wire.Commit).Offsets {
 		if before, some := m.commits.doubtful[o.TopicPartition]; some && before != o.Offset || o.Metadata != "" {
-			m.commits.doubtful[o.TopicPartition] = several
+			m.commits.doubtful[o.TopicPartition] = alwaysRepair
 			continue
 		}
 		m.commits.doubtful[o.TopicPartition] = o.Offset
@@ -50,7 +50,7 @@ func (m *member) repairDue() bool { return len(m.commits.doubtful) > 0 && m.now 
 func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.commits.doubtful {
 		high, stored := m.commits.high[p]
-		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.owns(p) {
+		if !stored || high.Offset == abandoned && high.Metadata == "" || !m.Owns(p) {
 			delete(m.commits.doubtful, p) // the stored offset is safe, or the member no longer owns the partition
 			continue
 		}

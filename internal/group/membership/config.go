@@ -234,8 +234,8 @@ func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 	return d*4/5 + time.Duration(x%1024)*d*2/5/1024
 }
 
-// backoffPart returns a pseudo-random duration between 0 and d.
-func (c *Config) backoffPart(d time.Duration, salt uint64) time.Duration {
+// randomPart returns a pseudo-random duration between 0 and d.
+func (c *Config) randomPart(d time.Duration, salt uint64) time.Duration {
 	one := Config{RetryMin: time.Second, RetryMax: time.Second, Seed: c.Seed}
 	return time.Duration(float64(d) * (one.backoff(1, salt).Seconds() - 0.8) / 0.4)
 }

@@ -26,22 +26,22 @@ type ConsumerMachine struct {
 	granted    set // partitions that the broker allows the member to own
 	unreleased set // partitions that the broker has revoked and the member has yet to release
 
-	denied     []string          // subscribed topics that the user may not describe
-	matched    []string          // subscribed topics that only a pattern selects
-	acked      *wire.MemberState // the state sent in the last successful heartbeat
-	unacked    bool              // the broker may have applied a heartbeat whose response has not arrived
-	askedAt    Time              // earliest time at which a heartbeat may have started the rebalance timeout
-	repeated   bool              // the unacked field was already true when the last heartbeat was sent
-	beatAt     Time              // time of the last successful heartbeat response
-	urgent     bool              // the next heartbeat does not wait for its interval
-	interval   Time              // the broker's heartbeat interval
-	inGroup    bool              // the broker may know the member id
-	evict      int32             // if not 0, the member must leave with this epoch before it joins
-	fullUntil  Time              // until this time, the broker may still apply an abandoned heartbeat
-	mutedUntil Time              // time until which the broker throttles the member
-	refusedAt  Time              // when the broker began to refuse joins, or 0
-	refreshAt  Time              // earliest time for the next metadata refresh
-	metadataBy Time              // deadline for the metadata that the assignment waits for, or 0
+	denied         []string          // subscribed topics that the user may not describe
+	matched        []string          // subscribed topics that only a pattern selects
+	acked          *wire.MemberState // the state sent in the last successful heartbeat
+	unacked        bool              // the broker may have applied a heartbeat whose response has not arrived
+	unackedSince   Time              // earliest time at which a heartbeat may have started the rebalance timeout
+	repeated       bool              // the unacked field was already true when the last heartbeat was sent
+	acceptedAt     Time              // time of the last successful heartbeat response
+	urgent         bool              // the next heartbeat does not wait for its interval
+	interval       Time              // the broker's heartbeat interval
+	inGroup        bool              // the broker may know the member id
+	leaveFirst     int32             // if not 0, the member must leave with this epoch before it joins
+	fullUntil      Time              // until this time, the broker may still apply an abandoned heartbeat
+	throttledUntil Time              // time until which the broker throttles the member
+	refusedAt      Time              // when the broker began to refuse joins, or 0
+	refreshAt      Time              // earliest time for the next metadata refresh
+	metadataBy     Time              // deadline for the metadata that the assignment waits for, or 0
 
 	reported *Assigned // the last Output.Assigned
 	move     move
@@ -111,7 +111,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		m.reportAssignment()
 		m.emitPrefetch()
 		m.emitPrepare()
-		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.unsubscribed() &&
+		m.out.Drained = m.draining && m.pendingLeave == nil && m.state == Stable && m.unsubscribed() &&
 			len(m.granted)+len(m.unreleased)+len(m.announced) == 0
 	}
 
@@ -122,7 +122,7 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		releaseBy = m.rebalanceFrom + m.cfg.Rebalance
 	}
 	m.out.Wake = m.wakeAt(
-		releaseBy, m.mutedUntil, m.metadataBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt,
+		releaseBy, m.throttledUntil, m.metadataBy, m.move.holdUntil, m.move.describeAt, m.deferred.wakeAt,
 	)
 	return m.out
 }
@@ -181,12 +181,12 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		m.out.Refused = ErrBrokerAssigns
 
 	case Replied:
-		m.replied(in)
+		m.handleReply(in)
 	case Disconnected:
 		if in.Lane == Group && m.describing() {
 			m.abandonDescribe(wire.NetworkException)
 		} else {
-			m.disconnected(in.Lane)
+			m.handleDisconnect(in.Lane)
 		}
 
 	case CallbackDone:
@@ -213,7 +213,7 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	}
 }
 
-func (m *ConsumerMachine) replied(in Replied) {
+func (m *ConsumerMachine) handleReply(in Replied) {
 	f := m.takeInFlight(in.ID)
 	if f == nil {
 		return
@@ -226,9 +226,9 @@ func (m *ConsumerMachine) replied(in Replied) {
 		m.handleHeartbeat(f, &body)
 	case wire.ConsumerDescribeReply:
 		if m.deferred.describing {
-			m.describedForDeferral(&body)
+			m.handleDeferralDescribe(&body)
 		} else {
-			m.described(&body)
+			m.handleDescribe(&body)
 		}
 	case wire.CommitReply:
 		m.handleCommit(f, body.Codes)
@@ -240,8 +240,8 @@ func (m *ConsumerMachine) replied(in Replied) {
 // settle emits all callbacks and requests that are due.
 func (m *ConsumerMachine) settle() {
 	for again := true; again; again = m.callbacks.unsettled {
-		m.hold()
-		m.advanceParting()
+		m.endHoldIfDue()
+		m.advanceLastHandOver()
 		m.reconcile()
 		m.pumpCommits() // runs first, as it may complete the commits that a revocation waits for
 		switch m.state {
@@ -251,7 +251,7 @@ func (m *ConsumerMachine) settle() {
 			if m.describeForDeferral() {
 				break
 			}
-			if m.move.hasTurn { // alternate with heartbeats, so that throttling cannot starve describes
+			if m.move.afterHeartbeat { // alternate with heartbeats, so that throttling cannot starve describes
 				m.describeGroup()
 			}
 			m.maybeHeartbeat()
@@ -264,7 +264,7 @@ func (m *ConsumerMachine) settle() {
 }
 
 func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
-	if !m.found(r) {
+	if !m.applyCoordinator(r) {
 		return
 	}
 
@@ -288,7 +288,7 @@ func (m *ConsumerMachine) setReason(r Reason) {
 
 // setDraining drains the member by subscribing to nothing.
 func (m *ConsumerMachine) setDraining(to bool, why Reason) {
-	if m.draining != to && m.parting == nil && m.state != Leaving {
+	if m.draining != to && m.pendingLeave == nil && m.state != Leaving {
 		m.draining = to
 		m.setReason(why)
 	}
@@ -304,7 +304,7 @@ func (m *ConsumerMachine) resolve() {
 	given := m.byName(m.granted)
 	m.retain(m.retainable(m.assigned.minus(given)), given)
 	m.assign(given)
-	m.expect()
+	m.expectIncoming()
 }
 
 // checkUnread reports a problem if the broker has assigned partitions of a
@@ -356,7 +356,7 @@ func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
 		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
 	}
 
-	switch code := m.committed(f, codes); {
+	switch code := m.applyCommitCodes(f, codes); {
 	case code == wire.None, code.Kind() == wire.Transient:
 	case code == wire.UnknownMemberID:
 		m.rejoin(code, Reason{UnknownMember, "commit refused: the group does not know the member"})

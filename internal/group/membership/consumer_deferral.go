@@ -63,11 +63,11 @@ func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 // other requests must wait.
 func (m *ConsumerMachine) describeForDeferral() bool {
 	d := &m.deferred
-	due := len(d.topics) > 0 && (d.until == 0 || m.move.hasTurn && m.now >= d.describeAt)
+	due := len(d.topics) > 0 && (d.until == 0 || m.move.afterHeartbeat && m.now >= d.describeAt)
 	switch {
 	case !due && !d.describing:
 		return false
-	case !m.laneFree():
+	case !m.maySendToGroup():
 		return d.until == 0
 	case d.describing: // the describe request got no response
 		d.describing = false
@@ -80,7 +80,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 	return true
 }
 
-func (m *ConsumerMachine) describedForDeferral(r *wire.ConsumerDescribeReply) {
+func (m *ConsumerMachine) handleDeferralDescribe(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	m.deferred.describing = false
 
@@ -112,7 +112,7 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	var owned []wire.TopicPartitions
 	subscribed := map[string]bool{} // by a running member
 	kept := map[string]bool{}       // topics of this member's previous instance
-	parting := false                // another member is shutting down
+	stopping := false               // another member is shutting down
 	for _, other := range reply.Members {
 		if other.ID == m.memberID {
 			continue
@@ -130,7 +130,7 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 			for _, t := range slices.Concat(other.Topics, m.matched) {
 				subscribed[t] = true
 			}
-			parting = parting || len(other.Topics) == 0 && len(other.Owned) > 0
+			stopping = stopping || len(other.Topics) == 0 && len(other.Owned) > 0
 		}
 	}
 
@@ -140,7 +140,7 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 
 	deferred.topics = slices.DeleteFunc(deferred.topics, func(topic string) bool {
 		unstarted := deferred.unstarted[topic]
-		alone := !subscribed[topic] && !parting
+		alone := !subscribed[topic] && !stopping
 		switch {
 		case kept[topic]:
 			return true

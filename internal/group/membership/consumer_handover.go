@@ -32,18 +32,18 @@ const (
 	peerPrefix = "assignkit-"
 	peerIDSize = 22
 
-	// A member that waits for partitions sends a heartbeat every fastPulse. The
-	// interval grows if many members wait, so that together they send at most
-	// one heartbeat per groupPulse.
-	fastPulse  = 50 * time.Millisecond
-	groupPulse = 2 * time.Millisecond
-	// earlyPulse is the longest heartbeat interval while incoming partitions
+	// A member that waits for partitions sends a heartbeat every
+	// minIncomingDelay. The interval grows if many members wait, so that
+	// together they send at most one heartbeat per delayPerReceiver.
+	minIncomingDelay = 50 * time.Millisecond
+	delayPerReceiver = 2 * time.Millisecond
+	// maxEarlyDelay is the longest heartbeat interval while incoming partitions
 	// are not yet expected to arrive.
-	earlyPulse = time.Second
-	// outdatedPulse is the shortest heartbeat interval while a member waits for
-	// the broker to compute a new target assignment. The broker does that only
-	// while handling a heartbeat, and at most once a second.
-	outdatedPulse = 250 * time.Millisecond
+	maxEarlyDelay = time.Second
+	// minOutdatedDelay is the shortest heartbeat interval while a member waits
+	// for the broker to compute a new target assignment. The broker does that
+	// only while handling a heartbeat, and at most once a second.
+	minOutdatedDelay = 250 * time.Millisecond
 
 	// describeBudget limits the total response bytes when every member
 	// describes the group once, as happens in each epoch. Each response lists
@@ -69,12 +69,12 @@ const (
 
 // A move holds the member's state for pending hand-overs.
 type move struct {
-	wanted      bool // describe the group as soon as possible
-	describeAt  Time // when to describe the group next, or 0
-	hasTurn     bool // the last request was a heartbeat
-	failed      bool // the last describe request failed
-	pausedUntil Time // earliest time for the next describe request
-	outdatedAt  Time // when the member began to wait for a new target assignment, or 0
+	describeNow    bool // describe the group as soon as possible
+	describeAt     Time // when to describe the group next, or 0
+	afterHeartbeat bool // the last request was a heartbeat
+	failed         bool // the last describe request failed
+	pausedUntil    Time // earliest time for the next describe request
+	outdatedAt     Time // when the member began to wait for a new target assignment, or 0
 
 	holdUntil Time  // when the member revokes its outgoing partitions
 	readyIn   int32 // the epoch in which all next owners know of the move, or 0
@@ -112,7 +112,7 @@ func (m *ConsumerMachine) describing() (is bool) {
 // awaitsTarget reports whether the member is waiting to learn its target
 // assignment.
 func (m *ConsumerMachine) awaitsTarget() bool {
-	return m.describing() || m.move.wanted || m.move.outdatedAt > 0
+	return m.describing() || m.move.describeNow || m.move.outdatedAt > 0
 }
 
 // describeGroup sends a describe request if one is due.
@@ -120,15 +120,15 @@ func (m *ConsumerMachine) describeGroup() {
 	v := &m.move
 	switch {
 	case !m.mayDescribe():
-		v.wanted, v.describeAt = false, 0
+		v.describeNow, v.describeAt = false, 0
 	case v.failed && (m.urgent || m.unacked): // a heartbeat must succeed first
-	case m.laneFree() && (v.wanted || v.describeAt > 0 && m.now >= v.describeAt):
-		v.wanted, v.describeAt = false, 0
+	case m.maySendToGroup() && (v.describeNow || v.describeAt > 0 && m.now >= v.describeAt):
+		v.describeNow, v.describeAt = false, 0
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	}
 }
 
-func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
+func (m *ConsumerMachine) handleDescribe(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 
 	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
@@ -144,18 +144,18 @@ func (m *ConsumerMachine) described(r *wire.ConsumerDescribeReply) {
 		m.describeFailed(r.Code)
 	case r.Code == wire.GroupIDNotFound || r.Code == wire.None && self < 0:
 		m.urgent = true // the member was removed
-	case r.Code != wire.None || budgets(r) > 1:
-		pause := min(max(budgets(r), 1)*float64(describeRetry), float64(maxDescribeRetry))
-		m.usePlain(Time(pause), Plain{Code: r.Code, Members: len(r.Members), Bytes: r.Bytes})
+	case r.Code != wire.None || budgetShare(r) > 1:
+		pause := min(max(budgetShare(r), 1)*float64(describeRetry), float64(maxDescribeRetry))
+		m.pauseHandOvers(Time(pause), Plain{Code: r.Code, Members: len(r.Members), Bytes: r.Bytes})
 	default:
 		m.move.failed = false
 		m.follow(r, &r.Members[self])
 	}
 }
 
-// budgets returns the bytes that all members would fetch to describe the group
-// once, as a multiple of describeBudget.
-func budgets(r *wire.ConsumerDescribeReply) float64 {
+// budgetShare returns the bytes that all members would fetch to describe the
+// group once, as a multiple of describeBudget.
+func budgetShare(r *wire.ConsumerDescribeReply) float64 {
 	return float64(len(r.Members)) * float64(r.Bytes) / describeBudget
 }
 
@@ -174,18 +174,18 @@ func (m *ConsumerMachine) abandonDescribe(code wire.Code) {
 func (m *ConsumerMachine) describeFailed(code wire.Code) {
 	m.urgent = true
 	if m.move.failed {
-		m.usePlain(describeRetry, Plain{Code: code})
+		m.pauseHandOvers(describeRetry, Plain{Code: code})
 		return
 	}
 
-	m.move.failed, m.move.wanted = true, true
+	m.move.failed, m.move.describeNow = true, true
 	m.retry()
 }
 
-// usePlain disables the member's hand-overs for the given time.
-func (m *ConsumerMachine) usePlain(pause Time, why Plain) {
+// pauseHandOvers disables the member's hand-overs for the given time.
+func (m *ConsumerMachine) pauseHandOvers(pause Time, why Plain) {
 	m.move, m.out.Plain = move{pausedUntil: m.now + pause}, &why
-	m.expect()
+	m.expectIncoming()
 }
 
 // follow updates the hand-over state from a ConsumerGroupDescribe response.
@@ -248,8 +248,8 @@ func (m *ConsumerMachine) follow(reply *wire.ConsumerDescribeReply, self *wire.D
 	}
 	pending.incoming = ownedByPeers.plus(ownerless)
 	pending.until = m.now + m.peerTimeout()
-	pending.heartbeatDelay = max(fastPulse, groupPulse*Time(receivers+1))
-	m.expect()
+	pending.heartbeatDelay = max(minIncomingDelay, delayPerReceiver*Time(receivers+1))
+	m.expectIncoming()
 
 	// The broker computes a new target only while it handles a heartbeat. A
 	// member that has no partitions, or retains some, sends heartbeats faster
@@ -277,17 +277,17 @@ func (m *ConsumerMachine) follow(reply *wire.ConsumerDescribeReply, self *wire.D
 		// per epoch.
 		if pending.readyIn != reply.AssignmentEpoch {
 			pending.readyIn = reply.AssignmentEpoch
-			pending.holdUntil = m.holdFor(m.cfg.HoldAfter)
+			pending.holdUntil = m.holdDeadline(m.cfg.HoldAfter)
 		}
 	case pending.readyIn > 0: // another move has changed the next owners
 		pending.readyIn = 0
-		pending.holdUntil = m.holdFor(m.peerTimeout())
+		pending.holdUntil = m.holdDeadline(m.peerTimeout())
 	}
 
 	// Keep describing the group meanwhile, as the target may change again.
-	pause := max(describePause, Time(budgets(reply)*float64(time.Second)))
+	pause := max(describePause, Time(budgetShare(reply)*float64(time.Second)))
 	if pending.readyIn > 0 && len(pending.incoming) == 0 {
-		pause = max(pause, earlyPulse)
+		pause = max(pause, maxEarlyDelay)
 	}
 	pending.describeAt = m.now + pause
 }
@@ -300,17 +300,20 @@ func (m *ConsumerMachine) peerTimeout() Time { return m.interval + noticeSlack +
 func (m *ConsumerMachine) retain(taken, given set) {
 	if len(taken) > 0 && m.mayDescribe() {
 		m.retained = m.retained.plus(taken)
-		m.move.wanted = true
+		m.move.describeNow = true
 		m.move.readyIn = 0
-		m.move.holdUntil = m.holdFor(m.peerTimeout())
+		m.move.holdUntil = m.holdDeadline(m.peerTimeout())
 	}
 	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
 }
 
-func (m *ConsumerMachine) holdFor(d Time) Time { return min(m.now+d, m.rebalanceFrom+m.cfg.MaxHold) }
+func (m *ConsumerMachine) holdDeadline(d Time) Time {
+	return min(m.now+d, m.rebalanceFrom+m.cfg.MaxHold)
+}
 
-// hold lets the outgoing partitions be revoked once holdUntil has passed.
-func (m *ConsumerMachine) hold() {
+// endHoldIfDue lets the outgoing partitions be revoked once holdUntil has
+// passed.
+func (m *ConsumerMachine) endHoldIfDue() {
 	v := &m.move
 	if len(m.retained) > 0 && m.now >= v.holdUntil {
 		m.release()
@@ -322,8 +325,8 @@ func (m *ConsumerMachine) hold() {
 	}
 }
 
-// expect marks the incoming partitions for prefetching and preparation.
-func (m *ConsumerMachine) expect() {
+// expectIncoming marks the incoming partitions for prefetching and preparation.
+func (m *ConsumerMachine) expectIncoming() {
 	m.move.incoming = m.move.incoming.minus(m.granted)
 	incoming := m.byName(m.move.incoming)
 	m.coming, m.prefetchStale = incoming.minus(m.announced).filter(m.mayCome), true
@@ -340,10 +343,10 @@ func (m *ConsumerMachine) heartbeatDelay() Time {
 	}
 
 	if v.outdatedAt > 0 {
-		d = min(d, max(outdatedPulse, (m.beatAt-v.outdatedAt)/4))
+		d = min(d, max(minOutdatedDelay, (m.acceptedAt-v.outdatedAt)/4))
 	}
 	if len(v.incoming) > 0 && len(m.unreleased) == 0 {
-		early, late := min((v.due-m.beatAt)/8, earlyPulse), v.heartbeatDelay+(m.beatAt-v.until)/10
+		early, late := min((v.due-m.acceptedAt)/8, maxEarlyDelay), v.heartbeatDelay+(m.acceptedAt-v.until)/10
 		d = min(d, max(v.heartbeatDelay, early, late))
 	}
 	return d

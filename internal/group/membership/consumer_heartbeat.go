@@ -27,12 +27,12 @@ const (
 // maybeHeartbeat sends a heartbeat if one is due, or if the member's state has
 // changed.
 func (m *ConsumerMachine) maybeHeartbeat() {
-	m.heartbeatAt = m.beatAt + m.heartbeatDelay()
-	if !m.laneFree() {
+	m.heartbeatAt = m.acceptedAt + m.heartbeatDelay()
+	if !m.maySendToGroup() {
 		return
 	}
-	if m.evict != 0 {
-		m.sendLeave(m.evict)
+	if m.leaveFirst != 0 {
+		m.sendLeave(m.leaveFirst)
 		return
 	}
 
@@ -74,21 +74,21 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 		fallthrough
 	default:
 		m.unacked = true
-		m.askedAt = m.now
+		m.unackedSince = m.now
 	}
 
 	m.urgent = false
 	m.sendToGroup(request)
 }
 
-func (m *ConsumerMachine) laneFree() bool {
-	return m.node >= 0 && m.inFlight[slotGroup] == nil && m.now >= max(m.retryAt, m.mutedUntil)
+func (m *ConsumerMachine) maySendToGroup() bool {
+	return m.node >= 0 && m.inFlight[slotGroup] == nil && m.now >= max(m.retryAt, m.throttledUntil)
 }
 
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 	timeout := min(m.cfg.Request, m.cfg.Session/2)
-	_, m.move.hasTurn = request.(wire.ConsumerHeartbeat)
-	if !m.move.hasTurn {
+	_, m.move.afterHeartbeat = request.(wire.ConsumerHeartbeat)
+	if !m.move.afterHeartbeat {
 		timeout = min(timeout, describeTimeout)
 	}
 	m.send(slotGroup, Group, m.generation, timeout, request)
@@ -121,7 +121,7 @@ func (m *ConsumerMachine) unsubscribed() bool {
 func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
 	request := f.body.(wire.ConsumerHeartbeat)
 	if request.Epoch >= wire.JoinEpoch {
-		m.discountRefused(f.sent, r.Code)
+		m.noteUnapplied(f.sent, r.Code)
 	}
 
 	switch {
@@ -130,26 +130,26 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	case r.Code.Kind() == wire.Transient:
 		m.retry()
 	case request.Epoch < wire.JoinEpoch:
-		m.left()
+		m.markLeft()
 		m.recordLeaveCode(r.Code)
 	case r.Code != wire.None:
-		m.heartbeatRefused(r, request.Epoch == wire.JoinEpoch)
+		m.handleHeartbeatError(r, request.Epoch == wire.JoinEpoch)
 	default:
 		if request.State != nil {
 			m.acked = request.State
 		}
 		m.contact, m.confirmed = f.sent, f.sent
-		m.accepted(r)
+		m.applyHeartbeat(r)
 	}
 
 	m.throttle(r.Throttle)
 }
 
-// discountRefused records that the broker did not apply a heartbeat, if the
+// noteUnapplied records that the broker did not apply a heartbeat, if the
 // error code proves that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE prove
 // nothing, because the broker also returns them after a write whose outcome is
 // unknown.
-func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
+func (m *ConsumerMachine) noteUnapplied(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
 	}
@@ -158,21 +158,22 @@ func (m *ConsumerMachine) discountRefused(sent Time, code wire.Code) {
 	m.urgent = true
 	m.fullUntil = m.now + m.cfg.Session
 	if code == wire.CoordinatorLoading { // loading the group restarts its rebalance timeouts
-		m.askedAt, m.rebalanceFrom = sent, sent
+		m.unackedSince, m.rebalanceFrom = sent, sent
 	}
 }
 
 // throttle delays the next heartbeat or describe request by d, but by at most a
 // third of the session timeout.
 func (m *ConsumerMachine) throttle(d time.Duration) {
-	m.mutedUntil = m.now + min(d, m.cfg.Session/3)
+	m.throttledUntil = m.now + min(d, m.cfg.Session/3)
 }
 
-// accepted applies the epoch and the assignment of a successful heartbeat.
-func (m *ConsumerMachine) accepted(reply *wire.ConsumerHeartbeatReply) {
+// applyHeartbeat applies the epoch and the assignment of a successful
+// heartbeat.
+func (m *ConsumerMachine) applyHeartbeat(reply *wire.ConsumerHeartbeatReply) {
 	m.unacked = false
 	m.inGroup = true
-	m.beatAt = m.now
+	m.acceptedAt = m.now
 	m.attempt = 0
 	m.refusedAt = 0
 	if reply.Interval > 0 {
@@ -195,7 +196,7 @@ func (m *ConsumerMachine) accepted(reply *wire.ConsumerHeartbeatReply) {
 
 		// A new epoch may have a new target, which only a describe request
 		// shows.
-		m.move.wanted = true
+		m.move.describeNow = true
 		m.move.outdatedAt = 0
 	}
 
@@ -203,7 +204,7 @@ func (m *ConsumerMachine) accepted(reply *wire.ConsumerHeartbeatReply) {
 	// that is no longer granted. A response may omit an unchanged assignment.
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
-		m.rebalanceFrom = m.askedAt // no earlier revocation has started the rebalance timeout
+		m.rebalanceFrom = m.unackedSince // no earlier revocation has started the rebalance timeout
 	}
 	before := m.granted
 	if reply.Assignment != nil {
@@ -218,7 +219,7 @@ func (m *ConsumerMachine) accepted(reply *wire.ConsumerHeartbeatReply) {
 
 	// The broker may know of a topic or partition that the member's metadata
 	// lacks.
-	if len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.unheardOf) {
+	if len(m.assigned) < len(m.granted) || slices.ContainsFunc(m.assigned, m.lacksMetadata) {
 		m.refresh()
 	}
 }
@@ -243,7 +244,7 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 	}
 }
 
-func (m *ConsumerMachine) unheardOf(p strategy.TopicPartition) bool { return !m.mayCome(p) }
+func (m *ConsumerMachine) lacksMetadata(p strategy.TopicPartition) bool { return !m.mayCome(p) }
 
 // refresh requests a metadata refresh, at most once per refreshPause.
 func (m *ConsumerMachine) refresh() {
@@ -252,8 +253,8 @@ func (m *ConsumerMachine) refresh() {
 	}
 }
 
-// heartbeatRefused handles an error that concerns the member.
-func (m *ConsumerMachine) heartbeatRefused(reply *wire.ConsumerHeartbeatReply, joining bool) {
+// handleHeartbeatError handles an error that concerns the member.
+func (m *ConsumerMachine) handleHeartbeatError(reply *wire.ConsumerHeartbeatReply, joining bool) {
 	var err error = reply.Code
 	if reply.Message != "" {
 		err = &Refusal{Code: reply.Code, Message: reply.Message}
@@ -266,7 +267,7 @@ func (m *ConsumerMachine) heartbeatRefused(reply *wire.ConsumerHeartbeatReply, j
 		// The broker still has this member id, so leave before joining again.
 		// It rejects a repeated join from a static member, and on Kafka 4.0
 		// from any member.
-		m.evict = m.leaveEpoch(false)
+		m.leaveFirst = m.leaveEpoch(false)
 	case code == wire.UnreleasedInstanceID:
 		// The previous member with this instance id may have died, so retry for
 		// longer than its session lasts.
@@ -341,7 +342,7 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 		// Leave first, or the broker might readmit the member in the epoch in
 		// which it lost its partitions. Applications and commits need a new
 		// epoch for fencing.
-		m.evict = wire.LeaveEpoch
+		m.leaveFirst = wire.LeaveEpoch
 	}
 
 	m.lose()

@@ -7,28 +7,28 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// beginParting starts the hand-over before shutdown by subscribing to no
+// beginLastHandOver starts the hand-over before shutdown by subscribing to no
 // topics. The broker then chooses the next owners while this member is still in
 // the group.
-func (m *ConsumerMachine) beginParting() {
+func (m *ConsumerMachine) beginLastHandOver() {
 	m.draining = true
-	m.setReason(partingReason)
+	m.setReason(lastHandOverReason)
 }
 
-func (m *ConsumerMachine) mayPart() bool { return m.state == Stable && m.mayDescribe() }
+func (m *ConsumerMachine) mayHandOver() bool { return m.state == Stable && m.mayDescribe() }
 
-// advanceParting starts leaving the group once the hand-over has ended or is
-// impossible.
-func (m *ConsumerMachine) advanceParting() {
-	if m.parting == nil {
+// advanceLastHandOver starts leaving the group once the hand-over has ended or
+// is impossible.
+func (m *ConsumerMachine) advanceLastHandOver() {
+	if m.pendingLeave == nil {
 		return
 	}
 
 	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
-	late := m.now >= m.partBy
-	if done || late || !m.mayPart() {
+	late := m.now >= m.handOverBy
+	if done || late || !m.mayHandOver() {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.move.readyIn > 0 && m.cfg.Prepares
-		m.becomeLeaving(*m.parting)
+		m.becomeLeaving(*m.pendingLeave)
 	}
 }
 
@@ -47,26 +47,26 @@ func (m *ConsumerMachine) advanceLeaving() {
 		m.lose()
 	}
 	late = late || m.leave.cutOff
-	if m.hurry() {
-		m.mutedUntil = 0
+	if m.endCommitWait() {
+		m.throttledUntil = 0
 	}
 
 	_, refused := errors.AsType[wire.Code](m.leave.err)
-	tell := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
-	if tell && late {
-		tell, m.leave.code = false, wire.RequestTimedOut
+	notify := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
+	if notify && late {
+		notify, m.leave.code = false, wire.RequestTimedOut
 	}
 
 	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	switch {
-	case m.node < 0 && (tell || !clean) && !late:
+	case m.node < 0 && (notify || !clean) && !late:
 		m.locate()
 	case !clean || m.lingering():
 		if m.generation != strategy.NoGeneration {
 			m.maybeHeartbeat()
 		}
-	case tell:
-		if m.laneFree() {
+	case notify:
+		if m.maySendToGroup() {
 			m.leave.requested = m.leave.leaveGroup
 			m.sendLeave(m.leaveEpoch(m.leave.leaveGroup))
 		}
@@ -90,12 +90,12 @@ func (m *ConsumerMachine) sendLeave(epoch int32) {
 	})
 }
 
-// left records that the member has left the group, whatever the response's
+// markLeft records that the member has left the group, whatever the response's
 // error code.
-func (m *ConsumerMachine) left() {
+func (m *ConsumerMachine) markLeft() {
 	m.inGroup = false
 	m.unacked = false
-	m.evict = 0
+	m.leaveFirst = 0
 	m.generation = strategy.NoGeneration
 	m.unreleased = nil
 }

@@ -40,7 +40,7 @@ func (m *Machine) followDowngrade() bool {
 	case m.generation < m.round || m.generation >= m.round+maxEpochLag:
 		return false
 	default:
-		m.enter(m.generation + 1)
+		m.enterGeneration(m.generation + 1)
 		m.heartbeatAt = m.now
 		m.requestRejoin(reason)
 	}
@@ -50,4 +50,4 @@ func (m *Machine) followDowngrade() bool {
 // drainsByBroker reports whether the member must drain by subscribing to no
 // topics. In a converted group the broker assigns, and it ignores the draining
 // flag in the user data. A member that shuts down just leaves.
-func (m *Machine) drainsByBroker() bool { return m.draining && m.parting == nil && m.converted() }
+func (m *Machine) drainsByBroker() bool { return m.draining && m.pendingLeave == nil && m.converted() }

@@ -130,7 +130,7 @@ func TestRestartedStaticMemberRejoinsIfItsConversionSettingChanged(t *testing.T)
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			r := newJoiningRig(t, Config{InstanceID: "i", Conversion: test.own})
-			checksum := protocol.Checksum([]string{"t"}, "", r.m.described())
+			checksum := protocol.Checksum([]string{"t"}, "", r.m.attributes())
 			hints := protocol.UserData{Conversion: test.echoed, Checksum: checksum}
 			assignment := protocol.Assignment{UserData: encode(t, &hints)}
 

@@ -31,20 +31,21 @@ type announcedRound struct {
 	grace time.Duration // extra delay for a member that has partitions to revoke
 }
 
-// follow applies an assignment and the hand-over hints in its user data.
-func (m *Machine) follow(given set, userData []byte) {
-	gives := m.claimed.minus(given)
+// followAssignment applies an assignment and the hand-over hints in its user
+// data.
+func (m *Machine) followAssignment(given set, userData []byte) {
+	outgoing := m.claimed.minus(given)
 	m.becomeStable()
 
 	interval := m.heartbeatInterval()
-	m.heartbeatAt = m.now + interval/2 + m.cfg.backoffPart(interval/2, m.requests)
+	m.heartbeatAt = m.now + interval/2 + m.cfg.randomPart(interval/2, m.requests)
 	if m.cfg.Steady {
 		m.heartbeatAt = m.now + interval
 	}
 
 	hint := m.announcement(userData)
 	m.coming = newSet(hint.Coming).minus(given).minus(m.announced).filter(m.mayCome)
-	retainable := m.retainable(gives)
+	retainable := m.retainable(outgoing)
 	m.assign(given)
 	if hint.FollowUp != nil {
 		m.schedule(hint.FollowUp)
@@ -52,9 +53,9 @@ func (m *Machine) follow(given set, userData []byte) {
 
 	m.followPostponed(hint.Postponed)
 	m.followRole(hint.Succession)
-	m.followTrial(gives)
+	m.followTrial(outgoing)
 
-	if len(gives) == 0 {
+	if len(outgoing) == 0 {
 		return
 	}
 	m.retained = retainable
@@ -93,8 +94,8 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 // that is shutting down leaves the group instead.
 func (m *Machine) followUp() {
 	switch {
-	case m.parting != nil && m.drainReported && !m.keepsPartitions():
-		m.becomeLeaving(*m.parting)
+	case m.pendingLeave != nil && m.drainReported && !m.keepsPartitions():
+		m.becomeLeaving(*m.pendingLeave)
 	case len(m.retained) > 0:
 		m.becomeRevoking(followUpReason, m.now+m.revokeWait())
 	default:
@@ -110,10 +111,10 @@ const (
 	shortRevoke = 10 * time.Millisecond
 	longRevoke  = 100 * time.Millisecond
 
-	// foreignRevoke replaces shortRevoke and longRevoke if some member ignores
-	// the leader's hand-over hints. An extra rebalance would then leave the
-	// partition idle for a heartbeat interval.
-	foreignRevoke = time.Second
+	// mixedGroupRevoke replaces shortRevoke and longRevoke if some member
+	// ignores the leader's hand-over hints. An extra rebalance would then leave
+	// the partition idle for a heartbeat interval.
+	mixedGroupRevoke = time.Second
 
 	slowSync     = 50 * time.Millisecond
 	maxRoundCost = 2 * time.Second
@@ -124,8 +125,8 @@ const (
 // callback and of recent commits.
 func (m *Machine) revokeWait() time.Duration {
 	long, wait := longRevoke, min(max(m.callbacks.revokeTook, m.commits.took), longRevoke)+shortRevoke
-	if m.foreign() {
-		long = min(foreignRevoke, m.cfg.Rebalance/8)
+	if m.hintsIgnored() {
+		long = min(mixedGroupRevoke, m.cfg.Rebalance/8)
 		wait = long
 	}
 
@@ -146,10 +147,10 @@ func (m *Machine) roundCost() time.Duration {
 	return min(4*m.syncTook, maxRoundCost, m.cfg.Rebalance/8)
 }
 
-// foreign reports whether some member seems to ignore hand-over hints. That is
-// assumed if the leader announced no follow-up rebalance, or chose a long grace
-// period.
-func (m *Machine) foreign() bool { return m.next.since == 0 || m.next.grace >= foreignRevoke }
+// hintsIgnored reports whether some member seems to ignore hand-over hints.
+// That is assumed if the leader announced no follow-up rebalance, or chose a
+// long grace period.
+func (m *Machine) hintsIgnored() bool { return m.next.since == 0 || m.next.grace >= mixedGroupRevoke }
 
 // minHeartbeatDelay is the shortest time between heartbeats.
 const minHeartbeatDelay = 30 * time.Millisecond
@@ -163,34 +164,34 @@ func (m *Machine) heartbeatDelay() time.Duration {
 	case m.next.since > 0 && m.next.at == 0:
 		return min(max((m.now-m.next.since)/100, minHeartbeatDelay), m.heartbeatInterval())
 	case m.preparation.since > 0:
-		return min(max((m.now-m.preparation.since)/10, preparedPulse), m.heartbeatInterval())
+		return min(max((m.now-m.preparation.since)/10, minPostponedDelay), m.heartbeatInterval())
 	}
 	return m.heartbeatInterval()
 }
 
-// beginParting drains the member before it leaves.
-func (m *Machine) beginParting() {
+// beginLastHandOver drains the member before it leaves.
+func (m *Machine) beginLastHandOver() {
 	if !m.draining {
 		m.draining = true
-		m.requestRejoin(partingReason)
+		m.requestRejoin(lastHandOverReason)
 	}
 }
 
-func (m *Machine) mayPart() bool {
+func (m *Machine) mayHandOver() bool {
 	return m.generation != strategy.NoGeneration && m.state != Rediscovering && m.state != Discovering
 }
 
-// advanceParting starts leaving once the hand-over is complete, impossible or
-// out of time.
-func (m *Machine) advanceParting() {
-	if m.parting == nil {
+// advanceLastHandOver starts leaving once the hand-over is complete, impossible
+// or out of time.
+func (m *Machine) advanceLastHandOver() {
+	if m.pendingLeave == nil {
 		return
 	}
 
-	lone := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
-	late := m.now >= m.partBy
-	if lone || !m.mayPart() || late || len(m.announced) == len(m.lost) {
+	nothingPending := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
+	late := m.now >= m.handOverBy
+	if nothingPending || !m.mayHandOver() || late || len(m.announced) == len(m.lost) {
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.preparation.outgoing
-		m.becomeLeaving(*m.parting)
+		m.becomeLeaving(*m.pendingLeave)
 	}
 }

@@ -9,8 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// slack is added to the rebalance timeout to get the timeout of a join or sync.
-const slack = 5 * time.Second
+// roundSlack is added to the rebalance timeout to get the timeout of a join or
+// sync.
+const roundSlack = 5 * time.Second
 
 // advanceJoining sends JoinGroup. It first waits for any heartbeat in flight,
 // the retry backoff, the user data and the metadata refresh.
@@ -39,9 +40,9 @@ func (m *Machine) advanceJoining() {
 	m.metadataBy = 0
 
 	// The new round replaces the last one's assignment and follow-up.
-	m.plan = nil
+	m.assignedTopics = nil
 	m.inherits = false
-	m.overdue = 0
+	m.followUpBy = 0
 	m.next = announcedRound{}
 
 	// Remember what this join reports, to recognize later changes.
@@ -56,7 +57,7 @@ func (m *Machine) advanceJoining() {
 
 	// The coordinator may hold the response for the whole rebalance timeout.
 	m.shortenSession()
-	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+slack, wire.Join{
+	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+roundSlack, wire.Join{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, ClientID: m.cfg.ClientID,
 		Session: m.session(), Rebalance: m.cfg.Rebalance, Offers: offers, Reason: m.cfg.wording(m.reason),
 	})
@@ -83,7 +84,7 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 		// Kafka first gives a new dynamic member an id, with which it must join
 		// again.
 		m.memberID = reply.MemberID
-		m.bounce()
+		m.countQuickRejoin()
 		return
 	case wire.RebalanceInProgress, wire.IllegalGeneration:
 		m.retry()
@@ -169,7 +170,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
-	case code.Kind() == wire.Transient, m.outlasts(code):
+	case code.Kind() == wire.Transient, m.toleratesDenial(code):
 		m.retry()
 	// A group that no longer exists does not know the member either.
 	case code == wire.UnknownMemberID, code == wire.GroupIDNotFound && m.memberID != "":
@@ -200,7 +201,7 @@ func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 	case code == wire.IllegalGeneration:
 		switch {
 		case f.generation != m.generation:
-		case m.state == Leaving && !m.completing && m.roundOver(f):
+		case m.state == Leaving && !m.completing && m.tryOtherGeneration(f):
 			// The previous rebalance was interrupted. A JoinGroup may be in
 			// flight.
 		case m.inRound():

@@ -27,7 +27,7 @@ func (m *Machine) advanceLeaving() {
 		m.lose()
 	}
 	late = late || m.leave.cutOff
-	m.hurry()
+	m.endCommitWait()
 
 	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	if clean && !m.awaitsMemberID() || late {
@@ -71,31 +71,31 @@ func (m *Machine) awaitsMemberID() bool {
 func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 	if code == wire.RebalanceInProgress {
 		m.contact = max(m.contact, f.sent)
-		m.adopt(m.round)
+		m.adoptGeneration(m.round)
 		return true
 	}
 	return code == wire.IllegalGeneration || code.Kind() == wire.Transient
 }
 
-// roundOver handles ILLEGAL_GENERATION during shutdown, and reports whether
-// there is another generation to try.
-func (m *Machine) roundOver(f *inFlightRequest) bool {
+// tryOtherGeneration handles ILLEGAL_GENERATION during shutdown, and reports
+// whether there is another generation to try.
+func (m *Machine) tryOtherGeneration(f *inFlightRequest) bool {
 	if m.completing { // the rebalance was aborted; the group may be back in the previous generation
 		m.completing = false
 		return m.generation != strategy.NoGeneration
 	}
-	return f.generation < m.round && m.adopt(m.round)
+	return f.generation < m.round && m.adoptGeneration(m.round)
 }
 
-// adopt switches to a generation whose assignment the member has not received,
-// and reports whether it did. This is safe if the member missed no rebalance,
-// because the leader never gives a member's owned partitions directly to
-// another member.
-func (m *Machine) adopt(round int32) bool {
+// adoptGeneration switches to a generation whose assignment the member has not
+// received, and reports whether it did. This is safe if the member missed no
+// rebalance, because the leader never gives a member's owned partitions
+// directly to another member.
+func (m *Machine) adoptGeneration(round int32) bool {
 	if m.missed || m.generation == strategy.NoGeneration {
 		return false
 	}
-	m.enter(round)
+	m.enterGeneration(round)
 	return true
 }
 

@@ -52,7 +52,7 @@ func (m *member) setReserved(s set) {
 // endReservation gives up the reserved partitions, and fails their pending
 // commits.
 func (m *member) endReservation() {
-	m.settleCommits(m.linger.reserved)
+	m.failCommitsOf(m.linger.reserved)
 	m.linger.reserved = nil
 }
 
@@ -85,7 +85,7 @@ func (m *ConsumerMachine) reserve(wanted set) {
 // assignment.
 type appliedRound struct {
 	generation int32
-	plan       []assignedTopic // topic metadata used by the assignor; nil on a follower
+	topics     []assignedTopic // topic metadata used by the assignor; nil on a follower
 }
 
 // reserve lets a leaving member commit the wanted partitions that were in its
@@ -95,9 +95,9 @@ func (m *Machine) reserve(wanted set) {
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return
 	}
-	plan := m.applied.plan
+	topics := m.applied.topics
 	m.setReserved(wanted.filter(func(p strategy.TopicPartition) bool {
-		return m.previous.has(p) || plan != nil && !slices.ContainsFunc(plan, func(t assignedTopic) bool {
+		return m.previous.has(p) || topics != nil && !slices.ContainsFunc(topics, func(t assignedTopic) bool {
 			return t.Topic == p.Topic && p.Partition < t.Partitions
 		})
 	}))

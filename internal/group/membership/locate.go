@@ -15,12 +15,12 @@ func (m *member) locate() {
 	}
 }
 
-// found reports whether a response names the coordinator.
-func (m *member) found(r wire.FindCoordinatorReply) bool {
+// applyCoordinator reports whether a response names the coordinator.
+func (m *member) applyCoordinator(r wire.FindCoordinatorReply) bool {
 	switch {
 	case r.Code == wire.None:
 		m.node = r.Node
-	case r.Code.Kind() == wire.Final && !m.outlasts(r.Code):
+	case r.Code.Kind() == wire.Final && !m.toleratesDenial(r.Code):
 		m.fail(r.Code)
 	default:
 		m.failAttempt(m.commits.asked, r.Code)
@@ -30,7 +30,7 @@ func (m *member) found(r wire.FindCoordinatorReply) bool {
 }
 
 func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
-	if !m.found(r) {
+	if !m.applyCoordinator(r) {
 		return
 	}
 

@@ -38,27 +38,27 @@ type Machine struct {
 	applied  appliedRound // the rebalance that produced the last assignment
 
 	// The contents and timing of the next join.
-	userData      map[string][]byte
-	data          dataCollection
-	baselines     *protocol.Baselines
-	uptime        []string        // assignors whose user data includes the member's start time
-	dataBy        Time            // time until which the next join waits for the assignors' user data
-	drainReported bool            // the last join reported draining
-	rejoinReason  Reason          // set if the member needs a rebalance
-	gatherBy      Time            // when to start the rebalance for rejoinReason
-	metadataBy    Time            // deadline for the metadata refresh
-	joinAt        Time            // when to join even if Revoke is still running, or Never
-	baseline      []TopicCount    // the subscribed topics at the last join
-	overdue       Time            // when the leader starts the follow-up rebalance, if no other member has
-	plan          []assignedTopic // the topics that this member assigned as leader
+	userData       map[string][]byte
+	data           dataCollection
+	baselines      *protocol.Baselines
+	uptime         []string        // assignors whose user data includes the member's start time
+	dataBy         Time            // time until which the next join waits for the assignors' user data
+	drainReported  bool            // the last join reported draining
+	rejoinReason   Reason          // set if the member needs a rebalance
+	gatherBy       Time            // when to start the rebalance for rejoinReason
+	metadataBy     Time            // deadline for the metadata refresh
+	joinAt         Time            // when to join even if Revoke is still running, or Never
+	baseline       []TopicCount    // the subscribed topics at the last join
+	followUpBy     Time            // when the leader starts the follow-up rebalance, if no other member has
+	assignedTopics []assignedTopic // the topics that this member assigned as leader
 
 	// These count the Rejoin inputs: all, those before the last join, and those
 	// before the join that led to the last assignment.
-	rejoins struct{ asked, sent, heard int }
+	rejoins struct{ asked, sent, served int }
 
-	nudge   bool // another member has signalled a rebalance since the last heartbeat
-	nudgeAt Time // earliest time at which another member's rebalance signal may trigger a heartbeat
-	bounces int
+	nudge        bool // another member has signalled a rebalance since the last heartbeat
+	nudgeAt      Time // earliest time at which another member's rebalance signal may trigger a heartbeat
+	quickRejoins int
 }
 
 // New returns a member in state [Down].
@@ -88,7 +88,7 @@ func (m *Machine) Step(now Time, in Input) Output {
 		m.settle()
 		m.emitPrefetch()
 		m.emitPrepare()
-		m.out.Drained = m.draining && m.parting == nil && m.state == Stable && m.rejoinReason == (Reason{}) &&
+		m.out.Drained = m.draining && m.pendingLeave == nil && m.state == Stable && m.rejoinReason == (Reason{}) &&
 			len(m.assigned) == 0 && len(m.announced) == 0
 	}
 
@@ -121,13 +121,13 @@ func (m *Machine) handleInput(in Input) {
 		m.setLabels(in.To)
 
 	case Replied:
-		m.replied(in)
+		m.handleReply(in)
 	case Disconnected:
-		m.disconnected(in.Lane)
+		m.handleDisconnect(in.Lane)
 	case CallbackDone:
 		m.callbackDone(in)
 	case Computed:
-		m.computed(in)
+		m.handleComputed(in)
 
 	case Commit:
 		m.handleCommitInput(in)
@@ -150,13 +150,13 @@ func (m *Machine) handleInput(in Input) {
 		m.cutOff()
 
 	case StopWaiting:
-		m.rollout.impatient = true
+		m.rollout.stopWaiting = true
 	case Health:
 		m.setHealth(in)
 	case Nudged:
-		m.nudged()
+		m.handleNudged()
 	case Prepared:
-		m.prepared(in)
+		m.handlePrepared(in)
 
 	case Tick:
 		// Step checks the timers after every input.
@@ -171,7 +171,7 @@ func (m *Machine) handleInput(in Input) {
 func (m *Machine) settle() {
 	for range 20 {
 		before := m.state
-		m.advanceParting()
+		m.advanceLastHandOver()
 		m.reconcile()
 		m.advance()
 		m.pumpCommits()
@@ -200,8 +200,8 @@ func (m *Machine) advance() {
 	}
 }
 
-// replied dispatches a response to its handler.
-func (m *Machine) replied(in Replied) {
+// handleReply dispatches a response to its handler.
+func (m *Machine) handleReply(in Replied) {
 	f := m.takeInFlight(in.ID)
 	if f == nil {
 		return
@@ -217,7 +217,7 @@ func (m *Machine) replied(in Replied) {
 	case wire.HeartbeatReply:
 		m.handleHeartbeat(f, body.Code)
 	case wire.CommitReply:
-		m.handleCommitError(f, m.committed(f, body.Codes))
+		m.handleCommitError(f, m.applyCommitCodes(f, body.Codes))
 	case wire.LeaveReply:
 		m.handleLeaveGroup(body.Code)
 	default:
@@ -244,23 +244,23 @@ func (m *Machine) Claims() []strategy.TopicPartitions {
 	return m.announced.minus(m.lost).plus(m.assigned).lists()
 }
 
-// freeBounces is the number of consecutive rejoins that need no backoff.
+// freeRejoins is the number of consecutive rejoins that need no backoff.
 // Members that start together interrupt a few rebalances, but unlimited rejoins
 // could become a busy loop.
-const freeBounces = 8
+const freeRejoins = 8
 
-// bounce counts a response that requires an immediate rejoin, and backs off if
-// there have been too many.
-func (m *Machine) bounce() {
-	m.bounces++
-	if m.bounces > freeBounces {
+// countQuickRejoin counts a response that requires an immediate rejoin, and
+// backs off if there have been too many.
+func (m *Machine) countQuickRejoin() {
+	m.quickRejoins++
+	if m.quickRejoins > freeRejoins {
 		m.retry()
 	}
 }
 
 func (m *Machine) resetRetries() {
 	m.attempt = 0
-	m.bounces = 0
+	m.quickRejoins = 0
 	m.retryAt = 0
 }
 
@@ -293,5 +293,5 @@ func (m *Machine) wake() Time {
 		ask = m.trial.askAt
 	}
 
-	return m.wakeAt(m.dataBy, m.metadataBy, m.overdue, gather, next, join, partner, ask, m.trial.restUntil)
+	return m.wakeAt(m.dataBy, m.metadataBy, m.followUpBy, gather, next, join, partner, ask, m.trial.restUntil)
 }

@@ -65,21 +65,21 @@ func (m *Machine) keptThroughRound() bool {
 	return m.cfg.cooperative() && m.generation != strategy.NoGeneration && m.round > m.generation && !m.missed
 }
 
-// described returns the member's labels, capacity and draining flag.
-func (m *Machine) described() *protocol.UserData {
+// attributes returns the member's labels, capacity and draining flag.
+func (m *Machine) attributes() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 }
 
 // userDataOf encodes the user data of one assignor's subscription.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
-	u := m.described()
+	u := m.attributes()
 	u.Follows = m.cfg.handsOver()
 	u.Nudge = m.cfg.Nudge
 	u.Assignor = m.userData[o.Name]
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
 	u.Baselines = m.baselines
-	u.Reassign = m.rejoins.asked > m.rejoins.heard && (o.Protocol == strategy.ProtocolCooperative || o.OwnSignals)
+	u.Reassign = m.rejoins.asked > m.rejoins.served && (o.Protocol == strategy.ProtocolCooperative || o.OwnSignals)
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}

@@ -26,9 +26,10 @@ const (
 	// preparedGather is how long a member waits for its other preparations
 	// after one has finished. One rebalance can then cover them all.
 	preparedGather = time.Second
-	// preparedPulse is the shortest time between heartbeats while a move waits.
-	// No partition is idle then, so a shorter time would only add requests.
-	preparedPulse = time.Second
+	// minPostponedDelay is the shortest time between heartbeats while a move
+	// waits. No partition is idle then, so a shorter time would only add
+	// requests.
+	minPostponedDelay = time.Second
 )
 
 // followPostponed applies the leader's list of postponed moves. The caller must
@@ -52,7 +53,7 @@ func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	m.reportPrepared()
 }
 
-func (m *Machine) prepared(in Prepared) {
+func (m *Machine) handlePrepared(in Prepared) {
 	if p := &m.preparation; p.running.has(in.Partition) {
 		p.done = p.done.plus(set{in.Partition})
 		m.reportPrepared()

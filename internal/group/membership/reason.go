@@ -42,11 +42,11 @@ var Causes = []Cause{
 
 // The reasons for the rounds that follow another round or precede leaving.
 var (
-	followUpReason    = Reason{FollowUp, "second round: reassigning the revoked partitions"}
-	announcedReason   = Reason{Announced, "second round: carrying out the announced moves"}
-	noFollowUpReason  = Reason{FollowUpMissing, "the expected second round did not start"}
-	interruptedReason = Reason{Interrupted, "the previous rebalance was interrupted"}
-	partingReason     = Reason{ShuttingDown, "handing over partitions before leaving"}
+	followUpReason     = Reason{FollowUp, "second round: reassigning the revoked partitions"}
+	announcedReason    = Reason{Announced, "second round: carrying out the announced moves"}
+	noFollowUpReason   = Reason{FollowUpMissing, "the expected second round did not start"}
+	interruptedReason  = Reason{Interrupted, "the previous rebalance was interrupted"}
+	lastHandOverReason = Reason{ShuttingDown, "handing over partitions before leaving"}
 )
 
 // wording returns the text that tells the coordinator of a reason.

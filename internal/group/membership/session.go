@@ -28,7 +28,7 @@ const (
 // shortenSession makes the next join ask for a short session, if the member is
 // stopping. A static member's session must outlast its restart.
 func (m *member) shortenSession() {
-	helps := m.parting != nil && m.cfg.InstanceID == "" && m.cfg.StoppingSession < m.cfg.Session
+	helps := m.pendingLeave != nil && m.cfg.InstanceID == "" && m.cfg.StoppingSession < m.cfg.Session
 	if helps && m.sessionKind == sessionOrdinary {
 		m.sessionKind = sessionShort
 	}

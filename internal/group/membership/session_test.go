@@ -10,7 +10,7 @@ import (
 
 func (r *rig) wantNothingLost() {
 	r.t.Helper()
-	r.wantPartitions("lost partitions", r.m.lost.plus(r.m.refused), "nothing")
+	r.wantPartitions("lost partitions", r.m.lost.plus(r.m.lostInRevoke), "nothing")
 }
 
 func TestSessionExpiresWithoutResponses(t *testing.T) {

@@ -22,8 +22,8 @@ type leaving struct {
 	handedOver bool // a hand-over was under way before
 	cutOff     bool // see [CutOff]
 
-	hurried bool      // the member has stopped waiting for commits, and has failed them
-	code    wire.Code // the error of a failed attempt to leave
+	commitWaitOver bool      // the member has stopped waiting for commits, and has failed them
+	code           wire.Code // the error of a failed attempt to leave
 }
 
 func (m *member) handleLeaveInput(in Leave) {
@@ -35,16 +35,16 @@ func (m *member) handleLeaveInput(in Leave) {
 	default:
 		l := leaving{reason: in.Reason,
 			leaveGroup: !in.Stay && (in.AlwaysLeave || m.draining || m.cfg.InstanceID == "")}
-		hands := l.leaveGroup && m.cfg.handsOver()
+		handsOver := l.leaveGroup && m.cfg.handsOver()
 		switch {
-		case in.Prompt || m.parting == nil && !hands:
+		case in.Prompt || m.pendingLeave == nil && !handsOver:
 			owns := len(m.announced) > len(m.lost)
-			m.out.HandOverSkipped = hands && owns && m.hasPeers && m.machine.mayPart()
+			m.out.HandOverSkipped = handsOver && owns && m.hasPeers && m.machine.mayHandOver()
 			m.machine.becomeLeaving(l)
-		case m.parting == nil:
+		case m.pendingLeave == nil:
 			l.deadline = m.now + m.cfg.Leave
-			m.parting, m.partBy = &l, m.now+m.cfg.Leave/3
-			m.machine.beginParting()
+			m.pendingLeave, m.handOverBy = &l, m.now+m.cfg.Leave/3
+			m.machine.beginLastHandOver()
 		}
 	}
 }
@@ -53,13 +53,13 @@ func (m *member) handleLeaveInput(in Leave) {
 func (m *member) beginLeaving(l leaving) {
 	m.state = Leaving
 	l.deadline = m.now + m.cfg.Leave
-	if m.parting != nil {
-		l.handedOver = l.deadline > m.parting.deadline
-		l.deadline = m.parting.deadline
+	if m.pendingLeave != nil {
+		l.handedOver = l.deadline > m.pendingLeave.deadline
+		l.deadline = m.pendingLeave.deadline
 	}
 
 	m.leave = l
-	m.parting = nil
+	m.pendingLeave = nil
 	m.coming = nil
 	m.release()
 	m.cancelPreparing()
@@ -69,24 +69,24 @@ func (m *member) beginLeaving(l leaving) {
 // leaveBy is when the member stops waiting for commits.
 func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveShare }
 
-// hurry completes the commits whose offsets are already stored, which needs no
-// coordinator. Once m.leaveBy has passed and revocation is complete, it fails
-// the remaining commits. It then also abandons the requests that would delay
-// leaving, and returns true.
-func (m *member) hurry() bool {
+// endCommitWait completes the commits whose offsets are already stored, which
+// needs no coordinator. Once m.leaveBy has passed and revocation is complete,
+// it fails the remaining commits. It then also abandons the requests that would
+// delay leaving, and returns true.
+func (m *member) endCommitWait() bool {
 	if m.commits.mayBeStored {
 		m.due()
 	}
 	if m.leave.cutOff {
-		m.settleAll(wire.RequestTimedOut)
+		m.failAllCommits(wire.RequestTimedOut)
 	}
 
-	if m.leave.hurried || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {
+	if m.leave.commitWaitOver || m.now < m.leaveBy() || len(m.announced) > len(m.lost) {
 		return false
 	}
 
-	m.leave.hurried, m.retryAt = true, 0
-	m.settleAll(wire.RequestTimedOut)
+	m.leave.commitWaitOver, m.retryAt = true, 0
+	m.failAllCommits(wire.RequestTimedOut)
 	for _, f := range m.inFlight {
 		if f != nil && f.lane != Any && !m.leave.requested {
 			m.closeLane(f.lane)

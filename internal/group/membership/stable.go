@@ -12,7 +12,7 @@ import (
 func (m *Machine) advanceStable() {
 	// The leader starts an overdue follow-up rebalance itself.
 	switch {
-	case m.overdue == 0 || m.now < m.overdue:
+	case m.followUpBy == 0 || m.now < m.followUpBy:
 	case m.preparation.since > 0:
 		// Do not wait forever for a new owner to report that it is prepared. A
 		// static member may have restarted with an older build that sends no
@@ -76,10 +76,10 @@ func (m *Machine) maybeHeartbeat() {
 // inputs.
 const nudgePause = 200 * time.Millisecond
 
-// nudged schedules a heartbeat after another member's notification of a
+// handleNudged schedules a heartbeat after another member's notification of a
 // rebalance. A joining member needs no heartbeat. A member that waits for
 // SyncGroup does, because the notification may concern a newer rebalance.
-func (m *Machine) nudged() {
+func (m *Machine) handleNudged() {
 	m.nudge = m.state == Stable || m.state == Syncing
 }
 
@@ -112,7 +112,7 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		return
 	case code == wire.RebalanceInProgress:
 		m.contact = max(m.contact, request.sent)
-	case m.outlasts(code): // the session expires if this goes on
+	case m.toleratesDenial(code): // the session expires if this goes on
 		return
 	case code.Kind() == wire.Transient:
 		// The backoff is capped, because the session keeps running.
@@ -126,7 +126,7 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 			m.becomeRevoking(interruptedReason, m.now)
 			return
 		}
-		if m.state == Leaving && m.roundOver(request) {
+		if m.state == Leaving && m.tryOtherGeneration(request) {
 			return
 		}
 		m.handleError(code, "heartbeat refused")
@@ -160,6 +160,6 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		// The coordinator has accepted this generation, so the last commits can
 		// use it.
 		m.completing = false
-		m.adopt(request.generation)
+		m.adoptGeneration(request.generation)
 	}
 }

@@ -12,11 +12,11 @@ import (
 type rollout struct {
 	protocol.Succession // from the last assignment
 
-	size      succession.RecentSize
-	since     Time // when the member got its first assignment, or 0
-	started   bool // the member has had partitions, so it is no longer new
-	impatient bool // see [StopWaiting]
-	offered   bool // the last join offered to wait
+	size        succession.RecentSize
+	since       Time // when the member got its first assignment, or 0
+	started     bool // the member has had partitions, so it is no longer new
+	stopWaiting bool // see [StopWaiting]
+	offered     bool // the last join offered to wait
 }
 
 // waits reports whether the member must rejoin when its patience ends. A new
@@ -26,10 +26,10 @@ func (r *rollout) waits() bool { return r.offered && (r.Role.Waits() || !r.start
 // waitsUntil returns when the member stops waiting for a partner.
 func (m *Machine) waitsUntil() Time {
 	switch {
-	case m.cfg.Revision == "" || m.rollout.impatient:
+	case m.cfg.Revision == "" || m.rollout.stopWaiting:
 		return 0
-	case m.parting != nil:
-		began := m.parting.deadline - m.cfg.Leave
+	case m.pendingLeave != nil:
+		began := m.pendingLeave.deadline - m.cfg.Leave
 		return began + succession.StoppingPatience(m.cfg.Leave)
 	case m.draining || m.state == Leaving || m.rollout.started:
 		return 0
@@ -55,8 +55,8 @@ func (m *Machine) followRole(s protocol.Succession) {
 		r.since = max(m.now, 1)
 	}
 
-	if m.parting != nil && s.Role.Outgoing() {
-		m.partBy = m.parting.deadline - m.cfg.Leave/3
+	if m.pendingLeave != nil && s.Role.Outgoing() {
+		m.handOverBy = m.pendingLeave.deadline - m.cfg.Leave/3
 	}
 }
 

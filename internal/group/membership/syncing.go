@@ -23,7 +23,7 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		// The session does not expire while a sync waits. That wait is long if
 		// the leader has died.
 		m.contact = m.now
-		m.bounce()
+		m.countQuickRejoin()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
 	case reply.Code == wire.IllegalGeneration:
@@ -33,7 +33,7 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		m.retry()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
-	case reply.Code.Kind() == wire.Transient, m.outlasts(reply.Code):
+	case reply.Code.Kind() == wire.Transient, m.toleratesDenial(reply.Code):
 		m.retry()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
@@ -47,7 +47,7 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		err = fmt.Errorf("group %s, generation %d: decoding the leader's assignment failed: %w", m.cfg.Group,
 			m.round, err)
 		// The last commits need the group's new generation.
-		m.enter(m.round)
+		m.enterGeneration(m.round)
 		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
 		return
 	}
@@ -58,7 +58,7 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 	// The coordinator may give a restarted static member its old assignment,
 	// without a rebalance.
 	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
-		m.compareWithFormer(given, &assignment, reply.Assignment)
+		m.checkOldAssignment(given, &assignment, reply.Assignment)
 	}
 	if m.mayHaveReplaced && mayBeIgnored(request.body.(wire.Sync), reply) {
 		m.requestRejoin(leaderRestarted)
@@ -84,8 +84,9 @@ func mayBeIgnored(sent wire.Sync, r wire.SyncReply) bool {
 	return len(sent.Assignments) > 1
 }
 
-// enter sets the generation that the member uses in subscriptions and commits.
-func (m *Machine) enter(generation int32) {
+// enterGeneration sets the generation that the member uses in subscriptions and
+// commits.
+func (m *Machine) enterGeneration(generation int32) {
 	if m.generation != generation {
 		m.commits.repairAt = m.now                   // the broker now rejects unanswered older commits
 		m.commits.sendAt, m.commits.tries = m.now, 0 // retry rejected commits at once
@@ -97,7 +98,7 @@ func (m *Machine) enter(generation int32) {
 // lost if the member missed a generation.
 func (m *Machine) apply(given set, userData []byte) {
 	last := m.generation
-	m.enter(m.round)
+	m.enterGeneration(m.round)
 
 	if m.state != Leaving {
 		m.out.Assigned = &Assigned{
@@ -116,14 +117,14 @@ func (m *Machine) apply(given set, userData []byte) {
 	if m.state == Leaving {
 		return // a leaving member needs only the generation, to commit
 	}
-	m.previous, m.applied = given, appliedRound{m.round, m.plan}
-	m.rejoins.heard = m.rejoins.sent
-	m.follow(given, userData)
+	m.previous, m.applied = given, appliedRound{m.round, m.assignedTopics}
+	m.rejoins.served = m.rejoins.sent
+	m.followAssignment(given, userData)
 }
 
-// compareWithFormer requests a rebalance if a restarted static member got an
+// checkOldAssignment requests a rebalance if a restarted static member got an
 // assignment computed from its old metadata.
-func (m *Machine) compareWithFormer(given set, a *protocol.Assignment, encoded []byte) {
+func (m *Machine) checkOldAssignment(given set, a *protocol.Assignment, encoded []byte) {
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
 		m.requestRejoin(Reason{Subscribed, "the former self subscribed to more"})
 	}
@@ -146,8 +147,9 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	}
 
 	if len(a.UserData) > 0 {
-		return err == nil && (u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.described()) ||
-			u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated))
+		otherChecksum := u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.attributes())
+		otherConversion := u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated)
+		return err == nil && (otherChecksum || otherConversion)
 	}
 
 	if a.Version != protocol.Newest {

@@ -33,10 +33,10 @@ func (m *member) forgetTopics(gone []string) {
 		has[p.Topic] = true
 	}
 	for _, t := range gone {
-		m.ended[t] = true
+		m.deletedTopics[t] = true
 	}
 
-	maps.DeleteFunc(m.ended, func(t string, _ bool) bool { return m.subscribes(t) || !has[t] })
+	maps.DeleteFunc(m.deletedTopics, func(t string, _ bool) bool { return m.subscribes(t) || !has[t] })
 	maps.DeleteFunc(m.ids, func(t string, _ [16]byte) bool { return !m.subscribes(t) && !has[t] })
 }
 
@@ -77,7 +77,7 @@ func (m *member) noticeRecreated() {
 		}
 		if before, ok := m.ids[t.Topic]; ok && before != t.ID {
 			had := m.announced.filter(func(p strategy.TopicPartition) bool { return p.Topic == t.Topic })
-			m.replaced = m.replaced.plus(had)
+			m.recreated = m.recreated.plus(had)
 			m.loseSome(had, m.generation)
 		}
 		m.ids[t.Topic] = t.ID
@@ -88,7 +88,7 @@ func (m *member) noticeRecreated() {
 // Absence from the metadata is not enough: the leader may assign a new
 // partition before this member refreshes its metadata.
 func (m *member) gone(p strategy.TopicPartition) bool {
-	return m.ended[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
+	return m.deletedTopics[p.Topic] || m.subscribes(p.Topic) && m.vanished.has(p)
 }
 
 func (m *member) subscribes(topic string) bool {

@@ -78,8 +78,8 @@ func TestUnsubscribedTopicIsRevokedAndThenForgotten(t *testing.T) {
 			r.completeRound(3)
 			r.step(Subscribe{Topics: []string{"v"}})
 
-			if len(r.m.ended) > 0 {
-				t.Errorf("deleted topics = %v, want none", r.m.ended)
+			if len(r.m.deletedTopics) > 0 {
+				t.Errorf("deleted topics = %v, want none", r.m.deletedTopics)
 			}
 		})
 	}

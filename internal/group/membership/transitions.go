@@ -68,7 +68,7 @@ func (m *Machine) becomeLeaving(l leaving) {
 }
 
 // lose gives up the generation, because the partitions may have other owners.
-// It does not change m.state. The next join clears m.plan and m.next.
+// It does not change m.state. The next join clears m.assignedTopics and m.next.
 func (m *Machine) lose() {
 	if m.generation != strategy.NoGeneration {
 		m.lostGeneration = m.generation

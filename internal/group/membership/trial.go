@@ -27,7 +27,7 @@ func (m *Machine) setHealth(h Health) {
 	t.health = h.Is
 	t.passed = t.passed || h.Passed
 
-	if h.Proven && t.failed && m.rollout.OnTrial && m.parting == nil {
+	if h.Proven && t.failed && m.rollout.OnTrial && m.pendingLeave == nil {
 		// Other members of the revision may get no record to prove themselves
 		// with.
 		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
@@ -68,7 +68,7 @@ func (m *Machine) noteHealthReported() {
 func (m *Machine) advanceTrial() {
 	handsBack := m.rollout.Role == protocol.RoleHandsBack
 	switch {
-	case m.parting != nil:
+	case m.pendingLeave != nil:
 	case !handsBack && m.health() == protocol.HealthFailing && m.now >= m.trial.askAt:
 		m.requestRejoin(Reason{MemberChanged, "the new revision keeps failing"})
 	case handsBack && m.trial.reported.AsksToHandBack() && !m.health().AsksToHandBack():
@@ -76,14 +76,15 @@ func (m *Machine) advanceTrial() {
 	}
 }
 
-// followTrial applies an assignment, which takes away the partitions in gives.
-func (m *Machine) followTrial(gives set) {
+// followTrial applies an assignment, which takes away the partitions in
+// outgoing.
+func (m *Machine) followTrial(outgoing set) {
 	t := &m.trial
 	switch {
 	case m.rollout.Role != protocol.RoleHandsBack:
 		t.restUntil = 0
 		m.out.HandBackRefused = t.reported == protocol.HealthFailing && !m.draining
-	case len(gives) > 0:
+	case len(outgoing) > 0:
 		if t.restUntil == 0 {
 			m.out.Rest = succession.Rest
 		}

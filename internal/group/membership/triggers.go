@@ -51,7 +51,7 @@ func (m *Machine) drain() {
 // setCapacity changes the capacity, unless the member is shutting down.
 func (m *Machine) setCapacity(to int32) {
 	switch {
-	case m.parting != nil || m.state == Leaving:
+	case m.pendingLeave != nil || m.state == Leaving:
 	case to == 0:
 		m.drain()
 	case m.describable(m.cfg.Labels, to) && (m.draining || to != max(m.cfg.Capacity, 1)):
@@ -119,8 +119,8 @@ func (m *Machine) checkTopics() {
 		m.gather(Reason{TopicsChanged, "topics changed"})
 	}
 
-	for i := range m.plan {
-		t := &m.plan[i]
+	for i := range m.assignedTopics {
+		t := &m.assignedTopics[i]
 		n, ok := m.count(t.Topic)
 		if ok && n != t.Partitions || !ok && t.seen {
 			m.gather(Reason{TopicsChanged, "topics changed"})
