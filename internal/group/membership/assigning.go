@@ -41,7 +41,7 @@ func (m *Machine) handleComputed(in Computed) {
 		m.assignorFailed = true
 		m.lose()
 		if m.state != Leaving {
-			m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "the assignor failed", err: in.Err})
+			m.leaveAfterError("the assignor failed", in.Err)
 		}
 		return
 	}
@@ -55,9 +55,7 @@ func (m *Machine) handleComputed(in Computed) {
 		m.followUpBy = m.now + m.cfg.Rebalance
 	}
 
-	if f := m.inFlight[slotGroup]; f != nil { // abandon the in-flight heartbeat, which SyncGroup makes redundant
-		m.inFlight[slotGroup] = nil
-	}
+	m.inFlight[slotGroup] = nil // abandon any heartbeat in flight, which SyncGroup makes redundant
 	m.sendSync(wire.Sync{Assignments: in.Assignments})
 }
 

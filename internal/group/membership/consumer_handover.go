@@ -53,6 +53,10 @@ const (
 	// describePause. The pause is longer if all members together would exceed
 	// describeBudget bytes per second.
 	describePause = 200 * time.Millisecond
+	// readyDescribePause replaces describePause once the next owners know of
+	// the move, unless the member also expects partitions. Only a change of the
+	// group can then alter the time of the revocation.
+	readyDescribePause = time.Second
 	// describeTimeout is how long a describe request may delay the next
 	// heartbeat.
 	describeTimeout = 5 * time.Second
@@ -149,7 +153,7 @@ func (m *ConsumerMachine) handleDescribe(r *wire.ConsumerDescribeReply) {
 		m.pauseHandOvers(Time(pause), Plain{Code: r.Code, Members: len(r.Members), Bytes: r.Bytes})
 	default:
 		m.move.failed = false
-		m.follow(r, &r.Members[self])
+		m.followGroup(r, &r.Members[self])
 	}
 }
 
@@ -188,108 +192,165 @@ func (m *ConsumerMachine) pauseHandOvers(pause Time, why Plain) {
 	m.expectIncoming()
 }
 
-// follow updates the hand-over state from a ConsumerGroupDescribe response.
-func (m *ConsumerMachine) follow(reply *wire.ConsumerDescribeReply, self *wire.DescribedMember) {
-	pending := &m.move
-	missing := byID(self.Target).minus(m.granted).minus(m.unreleased)
+// followGroup updates the pending hand-overs from a description of the group,
+// in which self is this member.
+func (m *ConsumerMachine) followGroup(reply *wire.ConsumerDescribeReply, self *wire.DescribedMember) {
+	group := m.summarize(reply, self)
+	m.hasPeers = group.peers > 0
+	m.trackIncoming(&group)
+	m.trackOutdatedTarget(group.outdated)
 
-	var (
-		owned        set // missing partitions that another member still owns
-		ownedByPeers set // those of them that a peer owns
-		behind       int // members that have not reached the target's epoch
-		peers        int
-		receivers    int // peers that wait for any partition
-		nextOwners   int // peers that wait for a partition of this member
-		unaware      int // next owners that are behind
-	)
+	// A heartbeat would bring a free partition or the new epoch right now. The
+	// broker grants neither while the member has partitions to release.
+	if len(m.unreleased) == 0 && (group.free || self.Epoch < reply.AssignmentEpoch) {
+		m.urgent = true
+	}
+
+	if len(m.retained) > 0 {
+		m.adjustHold(&group, reply.AssignmentEpoch)
+		m.move.describeAt = m.now + m.describeDelay(reply)
+	}
+}
+
+// A groupSummary is what a description of the group means for this member's
+// hand-overs. A missing partition is in the member's target, but not yet in its
+// assignment.
+type groupSummary struct {
+	fromPeers set  // missing partitions that a peer owns, by topic id
+	ownerless set  // missing partitions for which the broker shows no owner, by topic id
+	free      bool // the ownerless partitions exist, and no member is still revoking them
+	outdated  bool // the group has changed, and the broker has yet to compute the new targets
+
+	peers      int
+	receivers  int // peers that wait for any partition
+	nextOwners int // peers that wait for a partition of this member
+	unaware    int // next owners that have not reached the targets' epoch, and so do not know of the move
+}
+
+// summarize compares this member's partitions with those of the other members.
+func (m *ConsumerMachine) summarize(reply *wire.ConsumerDescribeReply, self *wire.DescribedMember) groupSummary {
+	missing := byID(self.Target).minus(m.granted).minus(m.unreleased)
+	group := groupSummary{ownerless: missing, outdated: reply.Epoch > reply.AssignmentEpoch}
+
+	anyBehind := false
 	for i := range reply.Members {
 		other := &reply.Members[i]
 		if other == self {
 			continue
 		}
 
-		has := byID(other.Owned)
-		target := byID(other.Target)
-		owned = owned.plus(missing.and(has))
-		late := other.Epoch < reply.AssignmentEpoch
-		if late {
-			behind++
-		}
+		owned := byID(other.Owned)
+		group.ownerless = group.ownerless.minus(owned)
+		behind := other.Epoch < reply.AssignmentEpoch
+		anyBehind = anyBehind || behind
 		if !isPeer(other) {
-			continue
+			continue // it neither delays a revocation nor prefetches
 		}
 
-		peers++
-		ownedByPeers = ownedByPeers.plus(missing.and(has))
-		if len(target.minus(has)) > 0 {
-			receivers++
+		target := byID(other.Target)
+		group.peers++
+		group.fromPeers = group.fromPeers.plus(missing.and(owned))
+		if len(target.minus(owned)) > 0 {
+			group.receivers++
 		}
 		if len(target.and(m.unreleased)) > 0 {
-			nextOwners++
-			if late {
-				unaware++
+			group.nextOwners++
+			if behind {
+				group.unaware++
 			}
 		}
 	}
-	m.hasPeers = peers > 0
 
-	// Kafka 4.0 shows no owner for a partition that is being revoked. So an
-	// ownerless partition is surely free only if no member can be revoking, or
-	// if this broker shows the member's own unreleased partitions.
-	ownerless := missing.minus(owned)
-	free := len(ownerless) > 0 && (behind == 0 || len(m.unreleased.and(byID(self.Owned))) > 0)
+	// Kafka 4.0 shows no owner for a partition that is being revoked, so an
+	// ownerless partition need not be free. It is free if every member has the
+	// targets' epoch, because a member keeps its old epoch until it has
+	// revoked. It is also free if this broker does show owners during a
+	// revocation, which the member can tell from its own unreleased partitions.
+	showsRevoking := len(m.unreleased.and(byID(self.Owned))) > 0
+	group.free = len(group.ownerless) > 0 && (!anyBehind || showsRevoking)
+	return group
+}
 
-	// Expect the partitions that a peer may be handing over.
-	if peers == 0 {
+// trackIncoming records which partitions the member expects from peers, and
+// when. The member prefetches them, and sends frequent heartbeats until the
+// broker grants them.
+func (m *ConsumerMachine) trackIncoming(group *groupSummary) {
+	pending := &m.move
+
+	// An ownerless partition may be one that a peer is revoking. Without peers
+	// no new hand-over can have begun, but one from a peer that has just left
+	// is still expected.
+	ownerless := group.ownerless
+	if group.peers == 0 {
 		ownerless = ownerless.and(pending.incoming)
 	}
+
+	// The owners keep the partitions for HoldAfter once this member knows of
+	// the move, so a wait that is under way keeps its due time. No wait is
+	// under way while the member has partitions to release, because the broker
+	// grants none before that.
 	if len(pending.incoming) == 0 || len(m.unreleased) > 0 {
 		pending.due = m.now + m.cfg.HoldAfter
 	}
-	pending.incoming = ownedByPeers.plus(ownerless)
+
+	pending.incoming = group.fromPeers.plus(ownerless)
 	pending.until = m.now + m.peerTimeout()
-	pending.heartbeatDelay = max(minIncomingDelay, delayPerReceiver*Time(receivers+1))
+	pending.heartbeatDelay = max(minIncomingDelay, delayPerReceiver*Time(group.receivers+1))
 	m.expectIncoming()
+}
 
-	// The broker computes a new target only while it handles a heartbeat. A
-	// member that has no partitions, or retains some, sends heartbeats faster
-	// until then.
-	outdated := reply.Epoch > reply.AssignmentEpoch
-	if !outdated || len(m.granted) > 0 && len(m.retained) == 0 {
-		pending.outdatedAt = 0
-	} else if pending.outdatedAt == 0 {
-		pending.outdatedAt = max(m.now, 1) // 0 means that the member does not wait
+// trackOutdatedTarget records whether the member waits for the broker to
+// compute new targets. The broker does that only while it handles a heartbeat,
+// so a waiting member sends more of them. Only two kinds of member wait: one
+// that has no partitions, and one that retains partitions until their next
+// owners are known.
+func (m *ConsumerMachine) trackOutdatedTarget(outdated bool) {
+	waits := outdated && (len(m.granted) == 0 || len(m.retained) > 0)
+	if !waits {
+		m.move.outdatedAt = 0
+	} else if m.move.outdatedAt == 0 {
+		m.move.outdatedAt = max(m.now, 1) // 0 means that the member does not wait
 	}
+}
 
-	// A heartbeat would bring a free partition or the new epoch right now.
-	m.urgent = m.urgent || len(m.unreleased) == 0 && (free || self.Epoch < reply.AssignmentEpoch)
-
-	// Decide how long to keep processing the outgoing partitions.
+// adjustHold decides how long the member keeps processing its outgoing
+// partitions. The epoch is that of the targets. Outdated targets may not name
+// the next owners yet, so they neither end the hold nor start HoldAfter.
+func (m *ConsumerMachine) adjustHold(group *groupSummary, epoch int32) {
+	pending := &m.move
 	switch {
-	case len(m.retained) == 0:
-		return
-	case free, peers == 0, nextOwners == 0 && !outdated:
-		// Revoke now if a delay would not help, because the broker assigns this
-		// member nothing new until it has revoked.
+	case group.free:
+		// The broker grants nothing until the member has revoked, so the hold
+		// would keep the free partitions idle.
 		pending.holdUntil = m.now
-	case unaware == 0 && !outdated:
+	case group.peers == 0, group.nextOwners == 0 && !group.outdated:
+		// No peer gets the partitions, so nobody would use the time to
+		// prefetch.
+		pending.holdUntil = m.now
+	case group.unaware == 0 && !group.outdated:
 		// All next owners know of the move. Their time to prepare starts once
-		// per epoch.
-		if pending.readyIn != reply.AssignmentEpoch {
-			pending.readyIn = reply.AssignmentEpoch
+		// per epoch, or each description would postpone the revocation again.
+		if pending.readyIn != epoch {
+			pending.readyIn = epoch
 			pending.holdUntil = m.holdDeadline(m.cfg.HoldAfter)
 		}
-	case pending.readyIn > 0: // another move has changed the next owners
+	case pending.readyIn > 0:
+		// The group has changed since the next owners knew of the move. The
+		// partitions may now go to others, which must learn of it first.
 		pending.readyIn = 0
 		pending.holdUntil = m.holdDeadline(m.peerTimeout())
 	}
+}
 
-	// Keep describing the group meanwhile, as the target may change again.
-	pause := max(describePause, Time(budgetShare(reply)*float64(time.Second)))
-	if pending.readyIn > 0 && len(pending.incoming) == 0 {
-		pause = max(pause, maxEarlyDelay)
+// describeDelay returns the time until the next describe request of a member
+// that retains partitions. That member keeps describing the group, as the
+// targets may change again.
+func (m *ConsumerMachine) describeDelay(last *wire.ConsumerDescribeReply) Time {
+	delay := max(describePause, Time(budgetShare(last)*float64(time.Second)))
+	if m.move.readyIn > 0 && len(m.move.incoming) == 0 {
+		return max(delay, readyDescribePause)
 	}
-	pending.describeAt = m.now + pause
+	return delay
 }
 
 // peerTimeout is how long to wait for the other member of a hand-over.

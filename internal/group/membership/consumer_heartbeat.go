@@ -184,22 +184,32 @@ func (m *ConsumerMachine) applyHeartbeat(reply *wire.ConsumerHeartbeatReply) {
 	}
 
 	if reply.Epoch != m.generation {
-		// Refresh the metadata in a new epoch, because another member may have
-		// found a new topic.
-		m.out.RefreshPattern = m.generation != strategy.NoGeneration && m.cfg.RefreshWait > 0 &&
-			!m.draining && m.state != Leaving
-		m.generation = reply.Epoch
-
-		// Commits that were refused for a stale epoch can succeed now.
-		m.commits.sendAt = m.now
-		m.commits.tries = 0
-
-		// A new epoch may have a new target, which only a describe request
-		// shows.
-		m.move.describeNow = true
-		m.move.outdatedAt = 0
+		m.enterEpoch(reply.Epoch)
 	}
+	m.applyGrant(reply.Assignment)
+}
 
+// enterEpoch switches to the member epoch of a heartbeat response.
+func (m *ConsumerMachine) enterEpoch(epoch int32) {
+	// The cause of the new epoch may be that another member has found a new
+	// topic, for which this member must look too. A member that has just joined
+	// or that gives up its partitions has no need to.
+	m.out.RefreshPattern = m.generation != strategy.NoGeneration && m.cfg.RefreshWait > 0 &&
+		!m.draining && m.state != Leaving
+	m.generation = epoch
+
+	// Commits that were refused for a stale epoch can succeed now.
+	m.commits.sendAt = m.now
+	m.commits.tries = 0
+
+	// A new epoch may have a new target, which only a describe request shows.
+	m.move.describeNow = true
+	m.move.outdatedAt = 0
+}
+
+// applyGrant applies the assignment of a successful heartbeat. It is nil if the
+// response omits an unchanged assignment.
+func (m *ConsumerMachine) applyGrant(assignment *[]wire.TopicPartitions) {
 	// The member must release each partition that it has listed as owned, and
 	// that is no longer granted. A response may omit an unchanged assignment.
 	owned := byID(m.acked.Owned)
@@ -207,8 +217,8 @@ func (m *ConsumerMachine) applyHeartbeat(reply *wire.ConsumerHeartbeatReply) {
 		m.rebalanceFrom = m.unackedSince // no earlier revocation has started the rebalance timeout
 	}
 	before := m.granted
-	if reply.Assignment != nil {
-		m.granted = byID(*reply.Assignment)
+	if assignment != nil {
+		m.granted = byID(*assignment)
 	}
 	m.unreleased = owned.minus(m.granted)
 

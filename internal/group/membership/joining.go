@@ -27,7 +27,7 @@ func (m *Machine) advanceJoining() {
 	m.settleUserData()
 	offers, err := m.offers()
 	if err != nil {
-		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad subscription", err: err})
+		m.leaveAfterError("bad subscription", err)
 		return
 	}
 
@@ -80,20 +80,21 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 	m.contact = m.now // the session does not expire while a join waits
 	switch reply.Code {
 	case wire.None:
+		m.enterRound(&reply)
 	case wire.MemberIDRequired:
 		// Kafka first gives a new dynamic member an id, with which it must join
 		// again.
 		m.memberID = reply.MemberID
 		m.countQuickRejoin()
-		return
 	case wire.RebalanceInProgress, wire.IllegalGeneration:
 		m.retry()
-		return
 	default:
 		m.handleError(reply.Code, "join refused")
-		return
 	}
+}
 
+// enterRound applies a successful JoinGroup response, and goes on to SyncGroup.
+func (m *Machine) enterRound(reply *wire.JoinReply) {
 	m.mayHaveReplaced = m.joinedWithoutID
 	m.memberID = reply.MemberID
 	m.joinedWithoutID = false
@@ -124,11 +125,11 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 	// The leader syncs once it has computed the assignment. A follower syncs at
 	// once.
 	if reply.Leader == reply.MemberID && len(reply.Members) > 0 {
-		m.compute(&reply)
+		m.compute(reply)
 		return
 	}
 	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
-		m.joinedAfterRestart(&reply)
+		m.joinedAfterRestart(reply)
 	}
 	m.sendSync(wire.Sync{})
 }

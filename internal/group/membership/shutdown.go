@@ -49,6 +49,12 @@ func (m *member) handleLeaveInput(in Leave) {
 	}
 }
 
+// leaveAfterError shuts the member down without a hand-over. As in an ordinary
+// shutdown, a static member keeps its place in the group for its restart.
+func (m *member) leaveAfterError(reason string, err error) {
+	m.machine.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: reason, err: err})
+}
+
 // beginLeaving enters state Leaving and starts revoking all partitions.
 func (m *member) beginLeaving(l leaving) {
 	m.state = Leaving

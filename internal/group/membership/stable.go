@@ -10,27 +10,8 @@ import (
 // advanceStable starts a rebalance if one is due, and otherwise sends
 // heartbeats.
 func (m *Machine) advanceStable() {
-	// The leader starts an overdue follow-up rebalance itself.
-	switch {
-	case m.followUpBy == 0 || m.now < m.followUpBy:
-	case m.preparation.since > 0:
-		// Do not wait forever for a new owner to report that it is prepared. A
-		// static member may have restarted with an older build that sends no
-		// such report.
-		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
-	default:
-		// The member that should have revoked and rejoined may be a static one
-		// that stopped without leaving.
-		m.requestRejoin(noFollowUpReason)
-	}
-
-	// In a deploy, the leader learns of a member's progress only from a join.
-	if m.rollout.Unproven && m.trial.proven {
-		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
-	}
-	if m.rollout.waits() && m.now >= m.waitsUntil() {
-		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
-	}
+	m.checkFollowUp()
+	m.advanceRollout()
 	m.advanceTrial()
 
 	switch {
@@ -50,6 +31,24 @@ func (m *Machine) advanceStable() {
 	}
 }
 
+// checkFollowUp makes the leader start the follow-up rebalance, if no other
+// member has started it within the rebalance timeout. The partitions that the
+// leader has withheld would otherwise never move.
+func (m *Machine) checkFollowUp() {
+	switch {
+	case m.followUpBy == 0 || m.now < m.followUpBy:
+	case m.preparation.since > 0:
+		// Do not wait forever for a new owner to report that it is prepared. A
+		// static member may have restarted with an older build that sends no
+		// such report.
+		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
+	default:
+		// The member that should have revoked and rejoined may be a static one
+		// that stopped without leaving.
+		m.requestRejoin(noFollowUpReason)
+	}
+}
+
 // maybeHeartbeat sends a heartbeat when one is due.
 func (m *Machine) maybeHeartbeat() {
 	if m.generation == strategy.NoGeneration && !m.completing || m.node < 0 ||
@@ -57,11 +56,7 @@ func (m *Machine) maybeHeartbeat() {
 		return
 	}
 
-	generation := m.generation
-	if m.completing {
-		generation = m.round
-	}
-
+	generation := m.heartbeatGeneration()
 	m.heartbeatAt = m.now + m.heartbeatDelay()
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
@@ -70,6 +65,15 @@ func (m *Machine) maybeHeartbeat() {
 	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.session()/2), wire.Heartbeat{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation,
 	})
+}
+
+// heartbeatGeneration returns the generation to send in heartbeats. From the
+// JoinGroup response on, the coordinator accepts only the new one.
+func (m *Machine) heartbeatGeneration() int32 {
+	if m.completing {
+		return m.round
+	}
+	return m.generation
 }
 
 // nudgePause is the minimum interval between heartbeats caused by [Nudged]
@@ -86,11 +90,7 @@ func (m *Machine) handleNudged() {
 // handleHeartbeat applies a Heartbeat response, unless it is for another
 // generation.
 func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
-	current := m.generation
-	if m.completing {
-		current = m.round
-	}
-	if request.generation != current {
+	if request.generation != m.heartbeatGeneration() {
 		return
 	}
 
@@ -109,34 +109,29 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		m.contact = max(m.contact, request.sent)
 		m.rebalanceFrom = request.sent
 		m.confirmed = request.sent
-		return
 	case code == wire.RebalanceInProgress:
-		m.contact = max(m.contact, request.sent)
-	case m.toleratesDenial(code): // the session expires if this goes on
-		return
+		m.contact = max(m.contact, request.sent) // this response renews the session too
+		m.handleRebalanceInProgress(request)
+	case m.toleratesDenial(code):
+		// The session expires if this goes on.
 	case code.Kind() == wire.Transient:
 		// The backoff is capped, because the session keeps running.
 		longest := max(m.heartbeatInterval(), m.cfg.RetryMin)
 		m.heartbeatAt = m.now + min(m.cfg.backoff(m.heartbeatTries, m.requests), longest)
-		return
-	case code == wire.IllegalGeneration:
-		// During a round, the member joins again instead of losing its
-		// partitions.
-		if m.state == Assigning || m.state == Joining {
-			m.becomeRevoking(interruptedReason, m.now)
-			return
-		}
-		if m.state == Leaving && m.tryOtherGeneration(request) {
-			return
-		}
-		m.handleError(code, "heartbeat refused")
-		return
+	case code == wire.IllegalGeneration && (m.state == Assigning || m.state == Joining):
+		// The coordinator still knows the member, so it joins again with its
+		// partitions. The JoinGroup response shows whether it missed a round.
+		m.becomeRevoking(interruptedReason, m.now)
+	case code == wire.IllegalGeneration && m.state == Leaving && m.tryOtherGeneration(request):
+		// The next heartbeat or commit uses that generation.
 	default:
 		m.handleError(code, "heartbeat refused")
-		return
 	}
+}
 
-	// Only REBALANCE_IN_PROGRESS gets here.
+// handleRebalanceInProgress reacts to a heartbeat response which says that the
+// group is waiting for the members' joins.
+func (m *Machine) handleRebalanceInProgress(request *inFlightRequest) {
 	switch m.state {
 	case Stable:
 		if len(m.retained) > 0 {

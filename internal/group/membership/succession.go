@@ -37,6 +37,18 @@ func (m *Machine) waitsUntil() Time {
 	return cmp.Or(m.rollout.since, m.now) + succession.NewcomerPatience(m.cfg.Leave)
 }
 
+// advanceRollout requests a rebalance once the member has proven its revision,
+// or has stopped waiting for a partner. The leader keeps no clock, and learns
+// of either only from a join.
+func (m *Machine) advanceRollout() {
+	if m.rollout.Unproven && m.trial.proven {
+		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
+	}
+	if m.rollout.waits() && m.now >= m.waitsUntil() {
+		m.requestRejoin(Reason{MemberChanged, "no longer waiting for the deploy"})
+	}
+}
+
 func (m *Machine) describeRollout() protocol.Rollout {
 	return protocol.Rollout{
 		Revision: m.cfg.Revision, Proven: m.trial.proven, Patience: max(m.waitsUntil()-m.now, 0),

@@ -26,14 +26,10 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		m.countQuickRejoin()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
-	case reply.Code == wire.IllegalGeneration:
+	case reply.Code == wire.IllegalGeneration, reply.Code.Kind() == wire.Transient, m.toleratesDenial(reply.Code):
 		// The group is in a later generation, or the coordinator has lost this
 		// rebalance's state. The coordinator still knows the member, so the
 		// member keeps its partitions.
-		m.retry()
-		m.becomeRevoking(interruptedReason, m.now)
-		return
-	case reply.Code.Kind() == wire.Transient, m.toleratesDenial(reply.Code):
 		m.retry()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
@@ -48,7 +44,7 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 			m.round, err)
 		// The last commits need the group's new generation.
 		m.enterGeneration(m.round)
-		m.becomeLeaving(leaving{leaveGroup: m.cfg.InstanceID == "", reason: "bad assignment", err: err})
+		m.leaveAfterError("bad assignment", err)
 		return
 	}
 
