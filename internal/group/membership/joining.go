@@ -65,10 +65,6 @@ func (m *Machine) advanceJoining() {
 
 // handleJoin applies a JoinGroup response.
 func (m *Machine) handleJoin(reply wire.JoinReply) {
-	if m.state != Joining && m.state != Leaving {
-		return
-	}
-
 	// If the broker allows no short session, the next join asks for the
 	// ordinary one.
 	if reply.Code == wire.InvalidSessionTimeout && m.sessionKind == sessionShort {
