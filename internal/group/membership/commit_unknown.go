@@ -23,8 +23,10 @@ import (
 // if such a commit had metadata.
 const alwaysRepair = -1
 
-// markInDoubt records the offsets of a commit that will get no response.
+// markInDoubt records the offsets of a commit that will get no response, and
+// schedules their repair.
 func (m *member) markInDoubt(f *inFlightRequest) {
+	// The broker rejects the commits of a lost membership.
 	if f.void {
 		return
 	}
@@ -54,6 +56,9 @@ func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 			delete(m.commits.doubtful, p) // the stored offset is safe, or the member no longer owns the partition
 			continue
 		}
+
+		// A commit that is due anyway repairs the offset too. The repair counts
+		// as a rewind, since the late commit may have stored a higher offset.
 		if _, ok := due[p]; !ok {
 			due[p] = dueOffset{Offset: high, rewind: true}
 		}

@@ -150,6 +150,8 @@ var (
 		"use an assignor with another name")
 )
 
+// validate checks the settings of a classic member and fills in the defaults.
+// It reports all errors together.
 func (c *Config) validate() error {
 	var errs []error
 	if len(c.Offers) == 0 {
@@ -196,6 +198,7 @@ func (c *Config) setDefaults() error {
 		}
 	}
 
+	// The session would expire between two heartbeats.
 	if c.Heartbeat >= c.Session {
 		errs = append(errs, fmt.Errorf("membership: heartbeat interval %v must be shorter than session timeout %v",
 			c.Heartbeat, c.Session))
@@ -223,7 +226,9 @@ func (c *Config) cooperative() bool { return c.protocol() == strategy.ProtocolCo
 // handsOver reports whether the member takes part in hand-overs.
 func (c *Config) handsOver() bool { return c.HandOver && c.cooperative() && !c.sticky() }
 
-// backoff returns the delay before a retry. Attempts are numbered from 1.
+// backoff returns the delay before a retry. Attempts are numbered from 1. A
+// jitter of up to 20% either way keeps members from retrying together. It is a
+// hash of the seed, the salt and the attempt, so that a run can be replayed.
 func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 	d := delay.Doubled(c.RetryMin, c.RetryMax, attempt-1)
 
@@ -234,7 +239,8 @@ func (c *Config) backoff(attempt int, salt uint64) time.Duration {
 	return d*4/5 + time.Duration(x%1024)*d*2/5/1024
 }
 
-// randomPart returns a pseudo-random duration between 0 and d.
+// randomPart returns a pseudo-random duration between 0 and d. It rescales the
+// jitter of a backoff of one second, which lies between 0.8 s and 1.2 s.
 func (c *Config) randomPart(d time.Duration, salt uint64) time.Duration {
 	one := Config{RetryMin: time.Second, RetryMax: time.Second, Seed: c.Seed}
 	return time.Duration(float64(d) * (one.backoff(1, salt).Seconds() - 0.8) / 0.4)

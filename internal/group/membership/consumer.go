@@ -19,6 +19,11 @@ var ErrBrokerAssigns = errors.New("membership: the broker assigns the partitions
 //
 // Only one heartbeat or describe request is in flight at a time, on the [Group]
 // connection. Each response is therefore newer than the previous response.
+//
+// The sets granted and unreleased are disjoint, and only a successful heartbeat
+// adds to them. The broker gives none of their partitions to another member.
+// m.assigned has those of granted whose topic is in the metadata, except during
+// a shutdown or while metadataBy is set.
 type ConsumerMachine struct {
 	member
 
@@ -31,7 +36,7 @@ type ConsumerMachine struct {
 	acked          *wire.MemberState // the state sent in the last successful heartbeat
 	unacked        bool              // the broker may have applied a heartbeat whose response has not arrived
 	unackedSince   Time              // earliest time at which a heartbeat may have started the rebalance timeout
-	repeated       bool              // the unacked field was already true when the last heartbeat was sent
+	repeated       bool              // the last heartbeat repeated an unacked one
 	acceptedAt     Time              // time of the last successful heartbeat response
 	urgent         bool              // the next heartbeat does not wait for its interval
 	interval       Time              // the broker's heartbeat interval
@@ -59,6 +64,7 @@ var brokerChanged = Reason{GroupRebalances, "the broker changed the assignment"}
 // NewConsumer returns a member in state [Down]. Its heartbeats follow the
 // broker's interval, unless [Config.Heartbeat] is shorter.
 func NewConsumer(cfg Config) (*ConsumerMachine, error) {
+	// The classic default of 3 s would shorten the broker's usual interval.
 	cfg.Heartbeat = cmp.Or(cfg.Heartbeat, cmp.Or(cfg.Session, defaultSession)/3)
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
@@ -68,11 +74,15 @@ func NewConsumer(cfg Config) (*ConsumerMachine, error) {
 	m := &ConsumerMachine{interval: cfg.Heartbeat}
 	m.init(cfg, m)
 	m.releaseTime = min(cfg.Rebalance/10, maxReleaseTime)
+
+	// Under this protocol, the member chooses its own id.
 	m.memberID, m.node = newMemberID(&cfg), -1
 	return m, nil
 }
 
-// Step applies an input at time now, and returns the actions to take.
+// Step applies an input at time now, and returns the actions to take. It
+// expires overdue requests, applies the input, checks the timers, and then
+// emits the callbacks and requests that are due.
 func (m *ConsumerMachine) Step(now Time, in Input) Output {
 	// A reason explains one assignment. The event loop has reported it by now.
 	if m.out.Assigned != nil {
@@ -111,6 +121,9 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 		m.reportAssignment()
 		m.emitPrefetch()
 		m.emitPrepare()
+
+		// Until the broker has the empty subscription, it may grant partitions
+		// again.
 		m.out.Drained = m.draining && m.pendingLeave == nil && m.state == Stable && m.unsubscribed() &&
 			len(m.granted)+len(m.unreleased)+len(m.announced) == 0
 	}
@@ -140,6 +153,8 @@ func (m *ConsumerMachine) Status() Status {
 // Describe renders the member on one line, for logs and failures.
 func (m *ConsumerMachine) Describe() string { return m.describe(m.move.holdUntil) }
 
+// handleInput passes an input to its handler. Most handlers only update fields,
+// from which settle then derives the callbacks and requests.
 func (m *ConsumerMachine) handleInput(in Input) {
 	switch in := in.(type) {
 	case Start:
@@ -148,6 +163,8 @@ func (m *ConsumerMachine) handleInput(in Input) {
 		}
 
 	case Subscribe:
+		// The next heartbeat carries the changes. setRegex compares with the
+		// old topics, so it comes before setTopics.
 		m.deferTopics(in.Unstarted)
 		m.setRegex(&in)
 		m.denied = in.Denied
@@ -183,6 +200,8 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	case Replied:
 		m.handleReply(in)
 	case Disconnected:
+		// A failed describe request does not show that the coordinator is gone.
+		// Only a heartbeat decides that.
 		if in.Lane == Group && m.describing() {
 			m.abandonDescribe(wire.NetworkException)
 		} else {
@@ -213,6 +232,9 @@ func (m *ConsumerMachine) handleInput(in Input) {
 	}
 }
 
+// handleReply dispatches a response to its handler, unless its request was
+// abandoned. Hand-overs and the deferral of topics both describe the group, and
+// each gets the responses to its own requests.
 func (m *ConsumerMachine) handleReply(in Replied) {
 	f := m.takeInFlight(in.ID)
 	if f == nil {
@@ -237,7 +259,8 @@ func (m *ConsumerMachine) handleReply(in Replied) {
 	}
 }
 
-// settle emits all callbacks and requests that are due.
+// settle emits all callbacks and requests that are due. It repeats while one of
+// its steps has changed the partitions, as a callback may then be due.
 func (m *ConsumerMachine) settle() {
 	for again := true; again; again = m.callbacks.unsettled {
 		m.endHoldIfDue()
@@ -248,6 +271,9 @@ func (m *ConsumerMachine) settle() {
 		case Discovering, Rediscovering:
 			m.locate()
 		case Joining, Stable:
+			// These requests share a connection, so the first one that is due
+			// gets it. The deferral comes first, as it decides which topics the
+			// join names.
 			if m.describeForDeferral() {
 				break
 			}
@@ -263,11 +289,14 @@ func (m *ConsumerMachine) settle() {
 	}
 }
 
+// handleFindCoordinator resumes heartbeats once the coordinator is known. A
+// member that has kept its epoch goes on without joining again.
 func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.applyCoordinator(r) {
 		return
 	}
 
+	// The session has kept running during the lookup.
 	m.urgent = true
 	switch m.state {
 	case Discovering:
@@ -278,15 +307,16 @@ func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	}
 }
 
-// setReason records the reason for the next assignment, unless the member is
-// joining.
+// setReason records the reason for the next assignment. A member that is
+// joining keeps the reason for its join.
 func (m *ConsumerMachine) setReason(r Reason) {
 	if m.generation != strategy.NoGeneration {
 		m.reason = r
 	}
 }
 
-// setDraining drains the member by subscribing to nothing.
+// setDraining drains the member by subscribing to nothing, or ends that. A
+// member that is shutting down ignores it, so that it gets no new partitions.
 func (m *ConsumerMachine) setDraining(to bool, why Reason) {
 	if m.draining != to && m.pendingLeave == nil && m.state != Leaving {
 		m.draining = to
@@ -295,7 +325,8 @@ func (m *ConsumerMachine) setDraining(to bool, why Reason) {
 }
 
 // resolve applies the broker's assignment, except for partitions whose topic id
-// is not in the member's metadata.
+// is not in the member's metadata. It does nothing for a leaving member, or
+// while a refresh is checking whether a revoked topic was deleted.
 func (m *ConsumerMachine) resolve() {
 	if m.state == Leaving || m.metadataBy > 0 {
 		return
@@ -308,8 +339,9 @@ func (m *ConsumerMachine) resolve() {
 }
 
 // checkUnread reports a problem if the broker has assigned partitions of a
-// topic id that is missing from the member's metadata. It first waits two
-// heartbeat intervals for the metadata to catch up.
+// topic id that is missing from the member's metadata. Nobody reads those
+// partitions, although the group looks healthy. It first waits two heartbeat
+// intervals for the metadata to catch up, and reports the problem once.
 func (m *ConsumerMachine) checkUnread() {
 	switch {
 	case len(m.assigned) >= len(m.granted) || m.state == Leaving:
@@ -332,15 +364,16 @@ func (m *ConsumerMachine) checkUnread() {
 	}
 }
 
-// reportAssignment notifies observers of a new epoch or assignment. An empty
-// first assignment is not reported until the member knows its target
-// assignment.
+// reportAssignment notifies observers of a new epoch or assignment.
 func (m *ConsumerMachine) reportAssignment() {
 	last := m.reported
 	switch {
 	case m.generation == strategy.NoGeneration || m.state == Leaving:
 	case last != nil && last.Generation == m.generation && slices.Equal(last.Partitions, m.assigned):
 	case last == nil && len(m.assigned) == 0 && m.awaitsTarget():
+		// A new member's first assignment is empty while others still own its
+		// target. The report waits until the member knows whether partitions
+		// are coming, or observers would take it for one that stays idle.
 	default:
 		m.reported = &Assigned{
 			Generation: m.generation, Protocol: cmp.Or(m.cfg.ServerAssignor, "broker"), Partitions: m.assigned,
@@ -350,8 +383,12 @@ func (m *ConsumerMachine) reportAssignment() {
 	}
 }
 
-// handleCommit applies the response to a commit.
+// handleCommit applies the response to a commit, and reacts to an error that
+// concerns the whole request. Its offsets stay pending, and are retried unless
+// the membership ends.
 func (m *ConsumerMachine) handleCommit(f *inFlightRequest, codes []wire.Code) {
+	// A group that no longer exists does not know the member either. The code
+	// would otherwise fail only the offsets.
 	if slices.Contains(codes, wire.GroupIDNotFound) {
 		codes = slices.Repeat([]wire.Code{wire.UnknownMemberID}, len(codes))
 	}

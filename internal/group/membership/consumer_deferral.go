@@ -26,16 +26,17 @@ type Unstarted struct {
 
 // A deferral delays a new member's subscription to the topics in
 // [Subscribe.Unstarted]. Only a running member can know whether their
-// partitions were added after the group subscribed. The delay lets that member
-// get the partitions first, and store their starts.
+// partitions were added after the group subscribed, and so must be read from
+// the beginning. The delay lets that member get the partitions first, and store
+// their start offsets.
 type deferral struct {
 	topics     []string // the topics whose subscription is delayed, sorted
 	unstarted  map[string]Unstarted
 	owned      set  // partitions that other members have owned, by topic id
 	describing bool // a describe request is checking for running members
-	describeAt Time
+	describeAt Time // when to describe the group next
 	until      Time // when the delay ends; 0 until the group is described
-	wakeAt     Time
+	wakeAt     Time // when followDeferral must run next, or 0
 }
 
 func contains(sorted []string, topic string) bool {
@@ -43,8 +44,9 @@ func contains(sorted []string, topic string) bool {
 	return ok
 }
 
-// deferTopics sets the topics whose subscription is delayed. Once the member
-// has started, the list can only shrink.
+// deferTopics sets the topics whose subscription is delayed. A topic is dropped
+// once all its partitions have offsets. After the member has started, the list
+// can only shrink, because unsubscribing would cost the member its partitions.
 func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 	d := &m.deferred
 	d.unstarted = map[string]Unstarted{}
@@ -63,6 +65,10 @@ func (m *ConsumerMachine) deferTopics(unstarted []Unstarted) {
 // other requests must wait.
 func (m *ConsumerMachine) describeForDeferral() bool {
 	d := &m.deferred
+
+	// The first request precedes the join, as it shows whether there is anybody
+	// to wait for. Later ones alternate with heartbeats, which keep the session
+	// alive.
 	due := len(d.topics) > 0 && (d.until == 0 || m.move.afterHeartbeat && m.now >= d.describeAt)
 	switch {
 	case !due && !d.describing:
@@ -80,6 +86,9 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 	return true
 }
 
+// handleDeferralDescribe applies the response to a deferral's describe request.
+// A missing group has no members to wait for. If the broker refuses the
+// request, a dynamic member must assume that there are some, and waits.
 func (m *ConsumerMachine) handleDeferralDescribe(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 	m.deferred.describing = false
@@ -153,8 +162,8 @@ func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	})
 }
 
-// continueDeferral follows each describe request. The first one begins the
-// wait.
+// continueDeferral schedules the next describe request after one has ended. The
+// first one begins the wait, and so lets the member join.
 func (m *ConsumerMachine) continueDeferral() {
 	d := &m.deferred
 	d.describeAt = m.now + refreshPause
@@ -165,12 +174,15 @@ func (m *ConsumerMachine) continueDeferral() {
 	}
 }
 
-// followDeferral requests refreshes of the group's committed offsets while the
-// subscription to some topics is delayed.
+// followDeferral ends the deferral once no topic is left or its time is up.
+// Until then it requests refreshes, which show whether the partitions have
+// offsets by now.
 func (m *ConsumerMachine) followDeferral() {
 	switch d := &m.deferred; {
 	case d.until == 0:
+		// The wait has not begun.
 	case len(d.topics) == 0 || m.now >= d.until:
+		// Warn only of topics in which records may be skipped.
 		d.topics = slices.DeleteFunc(d.topics, func(t string) bool { return d.unstarted[t].Guessed })
 		if len(d.topics) > 0 {
 			m.out.Trouble = append(m.out.Trouble, fmt.Errorf("no member has started all partitions of topics %v "+

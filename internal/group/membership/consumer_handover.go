@@ -32,9 +32,10 @@ const (
 	peerPrefix = "assignkit-"
 	peerIDSize = 22
 
-	// A member that waits for partitions sends a heartbeat every
-	// minIncomingDelay. The interval grows if many members wait, so that
-	// together they send at most one heartbeat per delayPerReceiver.
+	// The broker grants a partition only in a heartbeat response, so a member
+	// that expects one sends a heartbeat every minIncomingDelay. If many
+	// members wait, each adds delayPerReceiver to the interval. That limits the
+	// whole group to 500 such heartbeats a second.
 	minIncomingDelay = 50 * time.Millisecond
 	delayPerReceiver = 2 * time.Millisecond
 	// maxEarlyDelay is the longest heartbeat interval while incoming partitions
@@ -71,11 +72,15 @@ const (
 	noticeSlack = 2 * time.Second
 )
 
-// A move holds the member's state for pending hand-overs.
+// A move holds the member's state for pending hand-overs, in three parts: the
+// describe requests, the outgoing partitions and the incoming ones. The fields
+// describeAt, holdUntil and readyIn are 0 while the member retains no
+// partitions. The fields due, until and heartbeatDelay count only while
+// incoming has some.
 type move struct {
 	describeNow    bool // describe the group as soon as possible
 	describeAt     Time // when to describe the group next, or 0
-	afterHeartbeat bool // the last request was a heartbeat
+	afterHeartbeat bool // the last request was a heartbeat, so a describe request may go first
 	failed         bool // the last describe request failed
 	pausedUntil    Time // earliest time for the next describe request
 	outdatedAt     Time // when the member began to wait for a new target assignment, or 0
@@ -88,7 +93,9 @@ type move struct {
 	heartbeatDelay Time // heartbeat interval while incoming partitions are expected
 }
 
-// newMemberID returns a UUID in Kafka's usual form.
+// newMemberID returns a UUID in Kafka's usual form. Its first bit is 0, so that
+// it never begins with a dash. With hand-overs, peerPrefix replaces its
+// beginning.
 func newMemberID(cfg *Config) string {
 	random := rand.NewPCG(cfg.Seed, 0)
 	id := base64.RawURLEncoding.EncodeToString(
@@ -99,10 +106,14 @@ func newMemberID(cfg *Config) string {
 	return id
 }
 
+// isPeer reports whether another member takes part in hand-overs. A static
+// member that has left is still listed, with a negative epoch, but does
+// nothing.
 func isPeer(d *wire.DescribedMember) bool {
 	return strings.HasPrefix(d.ID, peerPrefix) && len(d.ID) == peerIDSize && d.Epoch >= wire.JoinEpoch
 }
 
+// mayDescribe reports whether hand-overs are enabled and not paused.
 func (m *ConsumerMachine) mayDescribe() bool { return m.cfg.HandOver && m.now >= m.move.pausedUntil }
 
 // describing reports whether a describe request is in flight.
@@ -125,17 +136,23 @@ func (m *ConsumerMachine) describeGroup() {
 	switch {
 	case !m.mayDescribe():
 		v.describeNow, v.describeAt = false, 0
-	case v.failed && (m.urgent || m.unacked): // a heartbeat must succeed first
+	case v.failed && (m.urgent || m.unacked):
+		// A heartbeat must succeed before the retry. Otherwise a dead
+		// coordinator would fail both requests, and pause the hand-overs.
 	case m.maySendToGroup() && (v.describeNow || v.describeAt > 0 && m.now >= v.describeAt):
 		v.describeNow, v.describeAt = false, 0
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
 	}
 }
 
+// handleDescribe applies the response to a hand-over's describe request.
 func (m *ConsumerMachine) handleDescribe(r *wire.ConsumerDescribeReply) {
 	defer m.throttle(r.Throttle)
 
 	self := slices.IndexFunc(r.Members, func(d wire.DescribedMember) bool { return d.ID == m.memberID })
+
+	// The broker copies a static member's rack to its next instance, and a
+	// heartbeat cannot clear it. So the member can only warn.
 	if self >= 0 && m.cfg.Rack == "" && r.Members[self].Rack != "" && !m.rackReported {
 		m.rackReported = true
 		m.out.Trouble = append(m.out.Trouble, fmt.Errorf("the broker keeps the rack %q of this instance id's "+
@@ -144,11 +161,14 @@ func (m *ConsumerMachine) handleDescribe(r *wire.ConsumerDescribeReply) {
 
 	switch {
 	case m.state == Leaving:
+		// Its hand-over has ended.
 	case r.Code.Kind() == wire.Moved || r.Code.Kind() == wire.Transient:
 		m.describeFailed(r.Code)
 	case r.Code == wire.GroupIDNotFound || r.Code == wire.None && self < 0:
 		m.urgent = true // the member was removed
 	case r.Code != wire.None || budgetShare(r) > 1:
+		// The broker refuses the request, or the group is too large for every
+		// member to describe it in each epoch. Neither changes soon.
 		pause := min(max(budgetShare(r), 1)*float64(describeRetry), float64(maxDescribeRetry))
 		m.pauseHandOvers(Time(pause), Plain{Code: r.Code, Members: len(r.Members), Bytes: r.Bytes})
 	default:
@@ -186,7 +206,8 @@ func (m *ConsumerMachine) describeFailed(code wire.Code) {
 	m.retry()
 }
 
-// pauseHandOvers disables the member's hand-overs for the given time.
+// pauseHandOvers disables the member's hand-overs for the given time. Resetting
+// m.move also ends the hold of retained partitions, and the prefetching.
 func (m *ConsumerMachine) pauseHandOvers(pause Time, why Plain) {
 	m.move, m.out.Plain = move{pausedUntil: m.now + pause}, &why
 	m.expectIncoming()
@@ -356,8 +377,8 @@ func (m *ConsumerMachine) describeDelay(last *wire.ConsumerDescribeReply) Time {
 // peerTimeout is how long to wait for the other member of a hand-over.
 func (m *ConsumerMachine) peerTimeout() Time { return m.interval + noticeSlack + m.cfg.HoldAfter }
 
-// retain keeps processing partitions that the broker has taken back, unless the
-// application no longer wants them.
+// retain keeps processing the partitions that the broker has taken back, until
+// their next owners know of the move. Given is the new assignment.
 func (m *ConsumerMachine) retain(taken, given set) {
 	if len(taken) > 0 && m.mayDescribe() {
 		m.retained = m.retained.plus(taken)
@@ -365,15 +386,22 @@ func (m *ConsumerMachine) retain(taken, given set) {
 		m.move.readyIn = 0
 		m.move.holdUntil = m.holdDeadline(m.peerTimeout())
 	}
+
+	// A retained partition must be one that heartbeats still list as owned, or
+	// another member could get it. Partitions of deleted or unsubscribed topics
+	// are revoked at once.
 	m.retained = m.retained.minus(given).and(m.byName(m.unreleased)).filter(m.mayCome)
 }
 
+// holdDeadline returns the end of a hold that lasts for d. [Config.MaxHold]
+// caps it, so that the revocation still fits into the rebalance timeout.
 func (m *ConsumerMachine) holdDeadline(d Time) Time {
 	return min(m.now+d, m.rebalanceFrom+m.cfg.MaxHold)
 }
 
 // endHoldIfDue lets the outgoing partitions be revoked once holdUntil has
-// passed.
+// passed. With none left, the member has no reason to keep describing the
+// group.
 func (m *ConsumerMachine) endHoldIfDue() {
 	v := &m.move
 	if len(m.retained) > 0 && m.now >= v.holdUntil {
@@ -387,6 +415,8 @@ func (m *ConsumerMachine) endHoldIfDue() {
 }
 
 // expectIncoming marks the incoming partitions for prefetching and preparation.
+// A granted partition is no longer incoming, but its preparation goes on until
+// its Assign callback begins.
 func (m *ConsumerMachine) expectIncoming() {
 	m.move.incoming = m.move.incoming.minus(m.granted)
 	incoming := m.byName(m.move.incoming)
@@ -396,16 +426,28 @@ func (m *ConsumerMachine) expectIncoming() {
 	}
 }
 
-// heartbeatDelay is the time from the last heartbeat to the next.
+// heartbeatDelay returns the time from the last heartbeat to the next. It is
+// shorter than the usual interval while the member waits for something that
+// only a heartbeat brings.
 func (m *ConsumerMachine) heartbeatDelay() Time {
 	v, d := &m.move, min(m.interval, m.cfg.Heartbeat)
+
+	// A join waits only for its backoff.
 	if m.generation == strategy.NoGeneration {
 		return 0
 	}
 
+	// The broker has yet to compute the targets. The delay is a quarter of the
+	// wait so far, so a slow broker gets ever fewer requests.
 	if v.outdatedAt > 0 {
 		d = min(d, max(minOutdatedDelay, (m.acceptedAt-v.outdatedAt)/4))
 	}
+
+	// An incoming partition is idle from its release until this member's next
+	// heartbeat. So the delay shrinks as v.due approaches, and is shortest from
+	// then to v.until. After that the owner may be stuck, and the delay grows
+	// by a tenth of the lateness. The broker grants nothing while this member
+	// has partitions to release.
 	if len(v.incoming) > 0 && len(m.unreleased) == 0 {
 		early, late := min((v.due-m.acceptedAt)/8, maxEarlyDelay), v.heartbeatDelay+(m.acceptedAt-v.until)/10
 		d = min(d, max(v.heartbeatDelay, early, late))

@@ -31,6 +31,9 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 	if !m.maySendToGroup() {
 		return
 	}
+
+	// The broker may still have the member's previous membership, which must
+	// end before the next join.
 	if m.leaveFirst != 0 {
 		m.sendLeave(m.leaveFirst)
 		return
@@ -81,10 +84,16 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 	m.sendToGroup(request)
 }
 
+// maySendToGroup reports whether a heartbeat or describe request may be sent:
+// the coordinator is known, no such request is in flight, and neither a backoff
+// nor throttling applies.
 func (m *ConsumerMachine) maySendToGroup() bool {
 	return m.node >= 0 && m.inFlight[slotGroup] == nil && m.now >= max(m.retryAt, m.throttledUntil)
 }
 
+// sendToGroup sends a heartbeat or describe request. A timeout of at most half
+// the session leaves time to find another coordinator. A describe request gets
+// less, as heartbeats wait behind it.
 func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 	timeout := min(m.cfg.Request, m.cfg.Session/2)
 	_, m.move.afterHeartbeat = request.(wire.ConsumerHeartbeat)
@@ -97,8 +106,10 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 // subscription returns the topic names to send in heartbeats. It omits topics
 // that the user may not describe, because the broker would refuse the whole
 // heartbeat. It also omits deferred topics, and new topics that the regex
-// covers.
+// covers. A member that lingers at shutdown names even those new topics whose
+// partitions it wants to commit.
 func (m *ConsumerMachine) subscription() []string {
+	// A draining member subscribes to nothing, unless it lingers.
 	if m.draining {
 		return m.linger.topics
 	}
@@ -117,7 +128,8 @@ func (m *ConsumerMachine) unsubscribed() bool {
 	return m.acked != nil && len(m.acked.Topics) == 0 && m.acked.Regex == ""
 }
 
-// handleHeartbeat applies the response to a heartbeat.
+// handleHeartbeat applies the response to a heartbeat. Joining and leaving are
+// heartbeats too: a join has epoch 0, and a request to leave a negative one.
 func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHeartbeatReply) {
 	request := f.body.(wire.ConsumerHeartbeat)
 	if request.Epoch >= wire.JoinEpoch {
@@ -130,6 +142,7 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	case r.Code.Kind() == wire.Transient:
 		m.retry()
 	case request.Epoch < wire.JoinEpoch:
+		// Another request to leave would get the same response.
 		m.markLeft()
 		m.recordLeaveCode(r.Code)
 	case r.Code != wire.None:
@@ -138,6 +151,9 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 		if request.State != nil {
 			m.acked = request.State
 		}
+
+		// The broker renewed the session some time after the sending. Counting
+		// from the sending makes the member stop before the broker removes it.
 		m.contact, m.confirmed = f.sent, f.sent
 		m.applyHeartbeat(r)
 	}
@@ -145,15 +161,18 @@ func (m *ConsumerMachine) handleHeartbeat(f *inFlightRequest, r *wire.ConsumerHe
 	m.throttle(r.Throttle)
 }
 
-// noteUnapplied records that the broker did not apply a heartbeat, if the
-// error code proves that. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE prove
-// nothing, because the broker also returns them after a write whose outcome is
-// unknown.
+// noteUnapplied records that the broker did not apply a heartbeat, if the error
+// code proves that. The rebalance timeout would otherwise count from that
+// heartbeat, and after a long outage the first revocation would be overdue on
+// arrival. NOT_COORDINATOR and COORDINATOR_NOT_AVAILABLE prove nothing, because
+// the broker also returns them after a write whose outcome is unknown.
 func (m *ConsumerMachine) noteUnapplied(sent Time, code wire.Code) {
 	if code != wire.CoordinatorLoading && code != wire.TopicAuthorizationFailed {
 		return
 	}
 
+	// An earlier heartbeat may still be in doubt. As after any error, the retry
+	// does not wait for the interval, and has all fields set.
 	m.unacked = m.repeated
 	m.urgent = true
 	m.fullUntil = m.now + m.cfg.Session
@@ -162,14 +181,16 @@ func (m *ConsumerMachine) noteUnapplied(sent Time, code wire.Code) {
 	}
 }
 
-// throttle delays the next heartbeat or describe request by d, but by at most a
-// third of the session timeout.
+// throttle delays the next heartbeat or describe request by d. The limit of a
+// third of the session timeout keeps throttling from costing the member its
+// partitions.
 func (m *ConsumerMachine) throttle(d time.Duration) {
 	m.throttledUntil = m.now + min(d, m.cfg.Session/3)
 }
 
-// applyHeartbeat applies the epoch and the assignment of a successful
-// heartbeat.
+// applyHeartbeat applies a successful heartbeat. It shows that the broker knows
+// the member and its state, so it ends all doubts and backoffs. A joining
+// member is then in the group.
 func (m *ConsumerMachine) applyHeartbeat(reply *wire.ConsumerHeartbeatReply) {
 	m.unacked = false
 	m.inGroup = true
@@ -211,7 +232,8 @@ func (m *ConsumerMachine) enterEpoch(epoch int32) {
 // response omits an unchanged assignment.
 func (m *ConsumerMachine) applyGrant(assignment *[]wire.TopicPartitions) {
 	// The member must release each partition that it has listed as owned, and
-	// that is no longer granted. A response may omit an unchanged assignment.
+	// that is no longer granted. The broker's rebalance timeout starts with the
+	// heartbeat that first takes one away, and runs until all are released.
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
 		m.rebalanceFrom = m.unackedSince // no earlier revocation has started the rebalance timeout
@@ -239,6 +261,8 @@ func (m *ConsumerMachine) applyGrant(assignment *[]wire.TopicPartitions) {
 // callback must report that to the application. Commits identify topics by
 // name, so a commit could also overwrite the offsets of a recreated topic.
 func (m *ConsumerMachine) suspectDeletion(before set) {
+	// A wait that is under way is not extended. A draining or leaving member
+	// expects to lose whole topics, as does one that has unsubscribed.
 	if m.cfg.RefreshWait == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
 	}
@@ -254,6 +278,8 @@ func (m *ConsumerMachine) suspectDeletion(before set) {
 	}
 }
 
+// lacksMetadata reports whether p is missing from the metadata of the
+// subscribed topics.
 func (m *ConsumerMachine) lacksMetadata(p strategy.TopicPartition) bool { return !m.mayCome(p) }
 
 // refresh requests a metadata refresh, at most once per refreshPause.
@@ -263,7 +289,8 @@ func (m *ConsumerMachine) refresh() {
 	}
 }
 
-// handleHeartbeatError handles an error that concerns the member.
+// handleHeartbeatError handles a heartbeat's error that concerns the member and
+// not the coordinator. Joining says whether that heartbeat was a join.
 func (m *ConsumerMachine) handleHeartbeatError(reply *wire.ConsumerHeartbeatReply, joining bool) {
 	var err error = reply.Code
 	if reply.Message != "" {
@@ -290,6 +317,8 @@ func (m *ConsumerMachine) handleHeartbeatError(reply *wire.ConsumerHeartbeatRepl
 	case code == wire.UnknownMemberID || code == wire.GroupIDNotFound:
 		m.rejoin(wire.UnknownMemberID, Reason{UnknownMember, "heartbeat refused: the group does not know the member"})
 	case code == wire.InvalidRegularExpression:
+		// The member also finds the pattern's topics itself, so it can name
+		// them.
 		m.regex.dropped = m.regex.text
 		m.out.Trouble = append(m.out.Trouble,
 			fmt.Errorf("the broker refused the pattern; subscribing by name: %w", err))
@@ -318,9 +347,11 @@ func (r *Refusal) Error() string { return fmt.Sprintf("%v: %s", r.Code, r.Messag
 // Unwrap returns the code.
 func (r *Refusal) Unwrap() error { return r.Code }
 
-// retryJoin handles a rejected join that the member may retry. Once rejections
-// have lasted for the given time, the member fails with err.
+// retryJoin handles a rejected join whose cause may pass. It reports the first
+// rejection. Once rejections have lasted for the given time, the member fails
+// with err.
 func (m *ConsumerMachine) retryJoin(err error, patience Time) {
+	// The broker has not admitted the member, so there is nothing to leave.
 	m.unacked, m.inGroup = false, false
 	switch {
 	case m.state == Leaving:
@@ -332,7 +363,8 @@ func (m *ConsumerMachine) retryJoin(err error, patience Time) {
 }
 
 // expireMembership gives up the partitions as soon as the broker may have
-// removed the member.
+// removed the member and given them to others. The broker does that after the
+// session timeout, and if a revocation outlasts the rebalance timeout.
 func (m *ConsumerMachine) expireMembership() {
 	switch {
 	case m.sessionOver():
@@ -344,6 +376,7 @@ func (m *ConsumerMachine) expireMembership() {
 }
 
 // rejoin marks all partitions as lost, and joins again with the same member id.
+// A member that the broker no longer knows has nothing to leave first.
 func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	m.callbacks.lossCode, m.reason = code, why
 	if code == wire.UnknownMemberID {
@@ -365,6 +398,9 @@ func (m *ConsumerMachine) rejoin(code wire.Code, why Reason) {
 	}
 }
 
+// lose forgets all that the broker has granted or acknowledged, and marks the
+// partitions as lost. A pause of hand-overs goes on, because its cause lies in
+// the group and not in this membership.
 func (m *ConsumerMachine) lose() {
 	if m.inFlight[slotGroup] != nil {
 		m.closeLane(Group) // the in-flight request belongs to the old membership

@@ -15,6 +15,7 @@ func (m *ConsumerMachine) beginLastHandOver() {
 	m.setReason(lastHandOverReason)
 }
 
+// mayHandOver reports whether the member is in the group and may describe it.
 func (m *ConsumerMachine) mayHandOver() bool { return m.state == Stable && m.mayDescribe() }
 
 // advanceLastHandOver starts leaving the group once the hand-over has ended or
@@ -24,6 +25,9 @@ func (m *ConsumerMachine) advanceLastHandOver() {
 		return
 	}
 
+	// The hand-over has ended once the broker has taken the partitions back,
+	// the member has applied that, and it holds none of them any longer. A
+	// member without partitions has nothing to hand over.
 	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.handOverBy
 	if done || late || !m.mayHandOver() {
@@ -42,15 +46,23 @@ func (m *ConsumerMachine) becomeLeaving(l leaving) {
 // that keeps its assignment must still send StaticLeaveEpoch, or the restarted
 // instance could not join.
 func (m *ConsumerMachine) advanceLeaving() {
+	// At the deadline the remaining partitions are lost, as nothing more can be
+	// committed. The member then stops trying to leave the group, as it does
+	// once it is cut off from all brokers.
 	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {
 		m.lose()
 	}
 	late = late || m.leave.cutOff
+
+	// Throttling must not use up the time that is left for leaving.
 	if m.endCommitWait() {
 		m.throttledUntil = 0
 	}
 
+	// The member notifies the broker only if the broker may know it. It does
+	// not after a fatal response, such as a fenced instance id or a missing
+	// ACL, which the broker would repeat.
 	_, refused := errors.AsType[wire.Code](m.leave.err)
 	notify := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
 	if notify && late {
@@ -62,6 +74,9 @@ func (m *ConsumerMachine) advanceLeaving() {
 	case m.node < 0 && (notify || !clean) && !late:
 		m.locate()
 	case !clean || m.lingering():
+		// Leaving would let the partitions move before their last commits.
+		// Heartbeats keep the session alive, but one without an epoch would
+		// join.
 		if m.generation != strategy.NoGeneration {
 			m.maybeHeartbeat()
 		}

@@ -24,7 +24,8 @@ type regexSubscription struct {
 	implied map[string]Time
 }
 
-// activeRegex returns the regex to send in heartbeats.
+// activeRegex returns the regex to send in heartbeats. It is empty while the
+// member drains or defers topics, as the regex would subscribe to them anyway.
 func (m *ConsumerMachine) activeRegex() string {
 	if m.draining || len(m.deferred.topics) > 0 || m.regex.text == m.regex.dropped {
 		return ""
@@ -32,12 +33,16 @@ func (m *ConsumerMachine) activeRegex() string {
 	return m.regex.text
 }
 
+// regexStated reports whether the broker has acknowledged the active regex, or
+// its absence.
 func (m *ConsumerMachine) regexStated() bool {
 	return m.acked != nil && m.acked.Regex == m.activeRegex()
 }
 
 // setRegex records the regex, and the newly created topics that are subscribed
-// only through it. It must run before setTopics.
+// only through it. Each keeps its first deadline. A topic that the member
+// already subscribes to by name stays so, which is why setRegex must run before
+// setTopics.
 func (m *ConsumerMachine) setRegex(in *Subscribe) {
 	implied := map[string]Time{}
 	for _, t := range in.Created {
@@ -57,6 +62,8 @@ func (m *ConsumerMachine) setRegex(in *Subscribe) {
 // adding the name moves no partition.
 func (m *ConsumerMachine) followRegex() {
 	implied := m.regex.implied
+
+	// Without the regex, the broker learns of the topics only by name.
 	if m.activeRegex() == "" || !m.regexStated() {
 		clear(implied)
 	}
@@ -64,6 +71,7 @@ func (m *ConsumerMachine) followRegex() {
 		return
 	}
 
+	// A partition of the topic shows that the regex works for it.
 	for _, p := range m.assigned {
 		if implied[p.Topic] > 0 {
 			implied[p.Topic] = m.now + regexPatience

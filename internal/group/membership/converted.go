@@ -38,8 +38,12 @@ func (m *Machine) followDowngrade() bool {
 	case m.cfg.cooperative() && m.state != Leaving:
 		m.becomeRevoking(reason, m.now)
 	case m.generation < m.round || m.generation >= m.round+maxEpochLag:
+		// The search starts only from an epoch whose assignment the member has,
+		// and ends after maxEpochLag numbers. The partitions are then lost.
 		return false
 	default:
+		// A heartbeat tests the number at once. Another ILLEGAL_GENERATION
+		// leads back here.
 		m.enterGeneration(m.generation + 1)
 		m.heartbeatAt = m.now
 		m.requestRejoin(reason)

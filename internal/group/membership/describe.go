@@ -36,8 +36,8 @@ func (m *member) describe(until Time) string {
 	return b.String()
 }
 
-// DescribePartitions renders partitions as topic and ranges of numbers: t[0-3
-// 7] u[1].
+// DescribePartitions renders sorted partitions for logs and test failures. Runs
+// of consecutive numbers become ranges, as in "t[0-3 7] u[1]".
 func DescribePartitions(list []strategy.TopicPartition) string {
 	if len(list) == 0 {
 		return "nothing"
@@ -68,7 +68,9 @@ func DescribePartitions(list []strategy.TopicPartition) string {
 	return b.String()
 }
 
-// DescribeOutput renders an output with one action per line. It omits Wake.
+// DescribeOutput renders an output's main actions, one per line, in the order
+// in which the event loop applies them. Traces of simulations and failing tests
+// show these lines.
 func DescribeOutput(out *Output) []string {
 	var lines []string
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }

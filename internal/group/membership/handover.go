@@ -31,12 +31,15 @@ type announcedRound struct {
 	grace time.Duration // extra delay for a member that has partitions to revoke
 }
 
-// followAssignment applies an assignment and the hand-over hints in its user
-// data.
+// followAssignment makes the member stable with the given partitions, and
+// applies the hand-over hints in the assignment's user data. If the assignment
+// takes partitions away, it also decides when to revoke them and join again.
 func (m *Machine) followAssignment(given set, userData []byte) {
 	outgoing := m.claimed.minus(given)
 	m.becomeStable()
 
+	// All members get their assignments at once. A random first interval
+	// spreads their heartbeats out.
 	interval := m.heartbeatInterval()
 	m.heartbeatAt = m.now + interval/2 + m.cfg.randomPart(interval/2, m.requests)
 	if m.cfg.Steady {
@@ -61,8 +64,11 @@ func (m *Machine) followAssignment(given set, userData []byte) {
 	m.retained = retainable
 	switch {
 	case len(m.retained) > 0 && m.next.at > 0:
+		// The owner keeps processing, and joins after the other members.
 		m.next.at += max(m.next.grace, m.roundCost())
 	case len(m.retained) > 0 && m.next.since > 0:
+		// The second round has no set time, and the other members are already
+		// watching for it. So the owner revokes now and joins soon.
 		m.becomeRevoking(followUpReason, m.now+m.revokeWait())
 	default: // the leader has scheduled no second rebalance, so finish revoking before the join
 		m.becomeRevoking(followUpReason, Never)
@@ -87,6 +93,8 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 		m.next.at = m.now + min(f.After, m.cfg.Rebalance/2)
 		return
 	}
+
+	// Without a time, only frequent heartbeats show when the rebalance begins.
 	m.heartbeatAt = m.now + m.heartbeatDelay()
 }
 
@@ -95,8 +103,12 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 func (m *Machine) followUp() {
 	switch {
 	case m.pendingLeave != nil && m.drainReported && !m.keepsPartitions():
+		// The leader knew of the draining, so the announced moves cover all its
+		// partitions. LeaveGroup starts the second round as a join would.
 		m.becomeLeaving(*m.pendingLeave)
 	case len(m.retained) > 0:
+		// The other members are waiting, so the Revoke may delay the join only
+		// briefly.
 		m.becomeRevoking(followUpReason, m.now+m.revokeWait())
 	default:
 		m.becomeRevoking(announcedReason, m.now)
@@ -121,8 +133,9 @@ const (
 )
 
 // revokeWait returns how long a Revoke callback may delay a join while other
-// members wait. The result is based on the durations of the last Revoke
-// callback and of recent commits.
+// members wait. If the callback ends in that time, the move needs no extra
+// round. The estimate is based on the durations of the last Revoke callback and
+// of recent commits.
 func (m *Machine) revokeWait() time.Duration {
 	long, wait := longRevoke, min(max(m.callbacks.revokeTook, m.commits.took), longRevoke)+shortRevoke
 	if m.hintsIgnored() {
@@ -130,6 +143,8 @@ func (m *Machine) revokeWait() time.Duration {
 		wait = long
 	}
 
+	// A callback that was too slow last time would probably outlast the wait,
+	// which would hold up the group for nothing.
 	if !m.cfg.handsOver() || m.callbacks.revokeTook > max(long, m.roundCost()) {
 		return 0
 	}
@@ -155,10 +170,11 @@ func (m *Machine) hintsIgnored() bool { return m.next.since == 0 || m.next.grace
 // minHeartbeatDelay is the shortest time between heartbeats.
 const minHeartbeatDelay = 30 * time.Millisecond
 
-// heartbeatDelay returns the time until the next heartbeat. While the member
-// expects a rebalance at an unknown time, the delay is 1% of the time waited so
-// far. While it waits for a postponed move, the delay is 10%, because no
-// partition is idle.
+// heartbeatDelay returns the time until the next heartbeat. A member learns of
+// a rebalance only from a heartbeat, so it sends more while it expects one at
+// an unknown time. The delay is then 1% of the time waited so far, which bounds
+// both the added pause and the number of requests. While it waits for a
+// postponed move, the delay is 10%, because no partition is idle.
 func (m *Machine) heartbeatDelay() time.Duration {
 	switch {
 	case m.next.since > 0 && m.next.at == 0:
@@ -169,7 +185,8 @@ func (m *Machine) heartbeatDelay() time.Duration {
 	return m.heartbeatInterval()
 }
 
-// beginLastHandOver drains the member before it leaves.
+// beginLastHandOver drains the member before it leaves, so that the leader
+// announces the next owners of its partitions.
 func (m *Machine) beginLastHandOver() {
 	if !m.draining {
 		m.draining = true
@@ -177,6 +194,8 @@ func (m *Machine) beginLastHandOver() {
 	}
 }
 
+// mayHandOver reports whether the member is in the group and knows its
+// coordinator.
 func (m *Machine) mayHandOver() bool {
 	return m.generation != strategy.NoGeneration && m.state != Rediscovering && m.state != Discovering
 }
@@ -188,6 +207,9 @@ func (m *Machine) advanceLastHandOver() {
 		return
 	}
 
+	// There is nothing to wait for if no rebalance is due or announced, and the
+	// leader has not asked the member to keep its partitions. Nor is there if
+	// the member has no partitions left.
 	nothingPending := m.state == Stable && m.rejoinReason == (Reason{}) && m.next.at == 0 && !m.keepsPartitions()
 	late := m.now >= m.handOverBy
 	if nothingPending || !m.mayHandOver() || late || len(m.announced) == len(m.lost) {

@@ -14,7 +14,9 @@ import (
 const roundSlack = 5 * time.Second
 
 // advanceJoining sends JoinGroup. It first waits for any heartbeat in flight,
-// the retry backoff, the user data and the metadata refresh.
+// which uses the same connection, and for the retry backoff. It also waits for
+// the user data and the metadata refresh, because joining with outdated ones
+// would need a second rebalance.
 func (m *Machine) advanceJoining() {
 	if m.inFlight[slotGroup] != nil || m.now < max(m.retryAt, m.dataBy, m.metadataBy) {
 		return
@@ -83,6 +85,8 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 		m.memberID = reply.MemberID
 		m.countQuickRejoin()
 	case wire.RebalanceInProgress, wire.IllegalGeneration:
+		// The coordinator still knows the member, which keeps its partitions
+		// and joins again.
 		m.retry()
 	default:
 		m.handleError(reply.Code, "join refused")
@@ -91,6 +95,8 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 
 // enterRound applies a successful JoinGroup response, and goes on to SyncGroup.
 func (m *Machine) enterRound(reply *wire.JoinReply) {
+	// A static member that joins without an id may take the place of its
+	// previous instance, and the group then does not rebalance.
 	m.mayHaveReplaced = m.joinedWithoutID
 	m.memberID = reply.MemberID
 	m.joinedWithoutID = false
@@ -119,7 +125,7 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 	m.heartbeatAt = m.now + m.heartbeatInterval()
 
 	// The leader syncs once it has computed the assignment. A follower syncs at
-	// once.
+	// once, and so does a leader that got no members to assign to.
 	if reply.Leader == reply.MemberID && len(reply.Members) > 0 {
 		m.compute(reply)
 		return
@@ -134,6 +140,9 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 // one. The coordinator may have replaced the old instance without rebalancing,
 // so no leader has seen the new metadata.
 func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
+	// Kafka names the previous instance as the leader, if that instance led. A
+	// static member's id begins with its instance id. The member can lead with
+	// the old assignment if its assignor is [Offer.Plain].
 	wasLeader := strings.HasPrefix(r.Leader, m.cfg.InstanceID+"-") && r.Leader != r.MemberID
 	plain := slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Plain && o.Name == r.Protocol })
 	m.inherits = wasLeader && plain
@@ -149,12 +158,15 @@ func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 		// member.
 		m.requestRejoin(Reason{MemberChanged, "the group may have become classic again"})
 	case m.draining:
+		// The old assignment has partitions that the member no longer wants.
 		m.requestRejoin(Reason{Draining, "draining"})
 	}
 }
 
 var leaderRestarted = Reason{LeaderRestarted, "the leader restarted"}
 
+// refuseInheritance applies an [InheritanceRefused] input. A join since then
+// has already replaced the inherited assignment.
 func (m *Machine) refuseInheritance() {
 	if m.inherits {
 		m.requestRejoin(leaderRestarted)
@@ -162,20 +174,26 @@ func (m *Machine) refuseInheritance() {
 }
 
 // handleError handles the error codes that all group requests share. It may
-// change the state.
+// change the state. The argument what begins the reason of a resulting join.
 func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case code.Kind() == wire.Transient, m.toleratesDenial(code):
 		m.retry()
-	// A group that no longer exists does not know the member either.
+	// The group has removed the member, so its partitions are lost and its id
+	// is useless. A group that no longer exists does not know the member
+	// either.
 	case code == wire.UnknownMemberID, code == wire.GroupIDNotFound && m.memberID != "":
 		m.callbacks.lossCode = wire.UnknownMemberID
 		m.retry()
 		m.forget(Reason{UnknownMember, what + ": the group does not know the member"})
 	case code == wire.IllegalGeneration && m.followDowngrade():
+		// The group has returned to the classic protocol, which changes the
+		// generation but moves no partition.
 	case code == wire.IllegalGeneration:
+		// The group has rebalanced without the member, so its partitions may
+		// have other owners. The member id is still valid.
 		m.callbacks.lossCode = code
 		m.lose()
 		m.startOver(Reason{OtherGeneration, what + ": the group is in another generation"})
@@ -190,18 +208,23 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	}
 }
 
-// handleCommitError handles an error that applies to a whole commit. During a
-// rebalance, ILLEGAL_GENERATION is expected, and the commit is retried in the
-// new generation.
+// handleCommitError handles an error that applies to a whole commit, whose
+// offsets are still pending. Commits have their own connection, so a response
+// may be older than what the member knows. The member gives up its partitions
+// only if the error concerns its current generation and id.
 func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.IllegalGeneration:
 		switch {
 		case f.generation != m.generation:
+			// The member has entered a new generation since, in which the
+			// commit is retried.
 		case m.state == Leaving && !m.completing && m.tryOtherGeneration(f):
-			// The previous rebalance was interrupted. A JoinGroup may be in
-			// flight.
+			// The previous rebalance was interrupted, and the commit is retried
+			// in its generation. A JoinGroup may be in flight.
 		case m.inRound():
+			// The coordinator starts the new generation before the member
+			// learns of it. The commit is retried after the assignment.
 		default:
 			m.handleError(code, "commit refused")
 		}
@@ -210,6 +233,8 @@ func (m *Machine) handleCommitError(f *inFlightRequest, code wire.Code) {
 			m.handleError(code, "commit refused")
 		}
 	case code.Kind() == wire.Moved:
+		// Rediscovery would abandon the join or sync in flight, whose own
+		// response shows whether the coordinator has moved.
 		if !m.awaitsRound() {
 			m.loseCoordinator()
 		}

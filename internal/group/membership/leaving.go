@@ -22,6 +22,9 @@ import (
 // completes the shutdown. After the shutdown deadline, it waits only for
 // callbacks.
 func (m *Machine) advanceLeaving() {
+	// At the deadline the remaining partitions are lost, as nothing more can be
+	// committed. The member then stops trying to leave the group, as it does
+	// once it is cut off from all brokers.
 	late := m.now >= m.leave.deadline
 	if late && m.generation != strategy.NoGeneration {
 		m.lose()
@@ -29,10 +32,14 @@ func (m *Machine) advanceLeaving() {
 	late = late || m.leave.cutOff
 	m.endCommitWait()
 
+	// Only revocations and commits need the round. Lost callbacks do not.
 	clean := len(m.announced) == len(m.lost) && len(m.commits.pending) == 0
 	if clean && !m.awaitsMemberID() || late {
 		m.quitRound()
 	}
+
+	// The group may know a static member by its instance id before the member
+	// has learned its member id.
 	leaveGroup := m.leave.leaveGroup && (m.memberID != "" || m.joinedWithoutID)
 	if leaveGroup && late {
 		leaveGroup, m.leave.code = false, wire.RequestTimedOut
@@ -42,8 +49,11 @@ func (m *Machine) advanceLeaving() {
 	case m.node < 0 && (leaveGroup || len(m.commits.pending) > 0) && !late:
 		m.locate()
 	case !clean || m.awaitsMemberID() && !late:
+		// LeaveGroup would let the partitions move before their last commits.
+		// Heartbeats keep the session alive until then.
 		m.maybeHeartbeat()
 	case m.lingering():
+		// The event loop may still commit reserved partitions.
 	case leaveGroup:
 		m.sendLeaveGroup()
 	case len(m.announced) == 0:
@@ -67,9 +77,12 @@ func (m *Machine) awaitsMemberID() bool {
 }
 
 // handleLeavingSync handles SyncGroup errors during shutdown, and reports
-// whether it handled this code.
+// whether it handled this code. These are the errors after which other members
+// join again, which a leaving member must not do.
 func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 	if code == wire.RebalanceInProgress {
+		// The coordinator has accepted the round's generation and waits for
+		// joins, so it accepts commits in that generation.
 		m.contact = max(m.contact, f.sent)
 		m.adoptGeneration(m.round)
 		return true
@@ -99,8 +112,9 @@ func (m *Machine) adoptGeneration(round int32) bool {
 	return true
 }
 
-// sendLeaveGroup sends LeaveGroup on the same connection as commits, so that it
-// cannot overtake the last commit.
+// sendLeaveGroup sends LeaveGroup, unless one is in flight or backing off. It
+// uses the same connection as commits, so that it cannot overtake the last
+// commit.
 func (m *Machine) sendLeaveGroup() {
 	if m.inFlight[slotLeave] != nil || m.now < m.retryAt {
 		return
@@ -117,6 +131,9 @@ func (m *Machine) sendLeaveGroup() {
 	})
 }
 
+// handleLeaveGroup applies a LeaveGroup response. After an error that may pass,
+// advanceLeaving repeats the request until the deadline. Otherwise the group
+// would wait a whole session for the member.
 func (m *Machine) handleLeaveGroup(code wire.Code) {
 	switch code.Kind() {
 	case wire.Moved:
@@ -127,6 +144,9 @@ func (m *Machine) handleLeaveGroup(code wire.Code) {
 		m.leave.leaveGroup = false // another request would get the same response
 		m.recordLeaveCode(code)
 	}
+
+	// The member is done with the group, so no commit may be sent and no
+	// session may expire while its last callback runs.
 	if !m.leave.leaveGroup {
 		m.generation = strategy.NoGeneration
 	}

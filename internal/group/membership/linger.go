@@ -30,8 +30,8 @@ func (m *member) lingering() bool {
 }
 
 // mayReserve reports whether a leaving member has revoked and committed all its
-// partitions. While that work is unfinished, mayReserve asks the event loop to
-// repeat the [Reserve] input.
+// partitions, and still lingers. While that work is unfinished, mayReserve asks
+// the event loop to repeat the [Reserve] input.
 func (m *member) mayReserve() bool {
 	if m.state != Leaving {
 		m.out.ReserveAgain = true
@@ -63,7 +63,8 @@ func (m *member) endLinger() {
 
 // reserve subscribes to the topics of the wanted partitions, and reserves each
 // partition that the broker has granted. A partition cannot move to another
-// member without a new epoch.
+// member without a new epoch. The broker needs some heartbeats to grant the
+// others, so the event loop repeats the input for up to reservePatience.
 func (m *ConsumerMachine) reserve(wanted set) {
 	if !m.mayReserve() {
 		return
@@ -92,6 +93,7 @@ type appliedRound struct {
 // last assignment. A leader may also commit partitions that it did not know of
 // when it computed the assignment, because those partitions have no owner.
 func (m *Machine) reserve(wanted set) {
+	// The last assignment says nothing about the owners in a later generation.
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return
 	}

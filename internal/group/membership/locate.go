@@ -15,7 +15,9 @@ func (m *member) locate() {
 	}
 }
 
-// applyCoordinator reports whether a response names the coordinator.
+// applyCoordinator applies a FindCoordinator response, and reports whether it
+// names the coordinator. A fatal error ends the member. After any other, the
+// lookup is repeated with a backoff.
 func (m *member) applyCoordinator(r wire.FindCoordinatorReply) bool {
 	switch {
 	case r.Code == wire.None:
@@ -29,6 +31,9 @@ func (m *member) applyCoordinator(r wire.FindCoordinatorReply) bool {
 	return r.Code == wire.None
 }
 
+// handleFindCoordinator resumes what the member was doing when it needed a
+// coordinator. A member without a generation joins. One that has kept its
+// partitions needs no rebalance, unless it was already in one.
 func (m *Machine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 	if !m.applyCoordinator(r) {
 		return

@@ -11,6 +11,10 @@ import (
 
 // A Machine is a member of the classic protocol. It is not safe for concurrent
 // use.
+//
+// A JoinGroup response sets round, seen, protocol and leader. The assignment
+// then copies round to generation, and completing is true in between. So
+// generation is behind round during a sync, and after one that failed.
 type Machine struct {
 	member
 
@@ -56,9 +60,10 @@ type Machine struct {
 	// before the join that led to the last assignment.
 	rejoins struct{ asked, sent, served int }
 
-	nudge        bool // another member has signalled a rebalance since the last heartbeat
-	nudgeAt      Time // earliest time at which another member's rebalance signal may trigger a heartbeat
-	quickRejoins int
+	nudge   bool // another member has signalled a rebalance since the last heartbeat
+	nudgeAt Time // earliest time at which another member's rebalance signal may trigger a heartbeat
+
+	quickRejoins int // rejoins without a backoff since the last assignment; see freeRejoins
 }
 
 // New returns a member in state [Down].
@@ -76,8 +81,9 @@ func New(cfg Config) (*Machine, error) {
 	return m, nil
 }
 
-// Step applies an input at time now, and returns the actions to take. It
-// expires overdue requests first.
+// Step applies an input at time now, and returns the actions to take. A time
+// before that of the last step counts as that time. Step expires overdue
+// requests first, so a response after its deadline is ignored.
 func (m *Machine) Step(now Time, in Input) Output {
 	m.now, m.out = max(m.now, now), Output{}
 
@@ -88,6 +94,9 @@ func (m *Machine) Step(now Time, in Input) Output {
 		m.settle()
 		m.emitPrefetch()
 		m.emitPrepare()
+
+		// A draining member without partitions is not drained while a rebalance
+		// is due, as the group may not know yet that it drains.
 		m.out.Drained = m.draining && m.pendingLeave == nil && m.state == Stable && m.rejoinReason == (Reason{}) &&
 			len(m.assigned) == 0 && len(m.announced) == 0
 	}
@@ -96,7 +105,8 @@ func (m *Machine) Step(now Time, in Input) Output {
 	return m.out
 }
 
-// handleInput dispatches an input.
+// handleInput passes an input to its handler. Most handlers only update fields,
+// from which settle then derives the callbacks and requests.
 func (m *Machine) handleInput(in Input) {
 	switch in := in.(type) {
 	case Start:
@@ -165,9 +175,10 @@ func (m *Machine) handleInput(in Input) {
 	}
 }
 
-// settle emits callbacks and requests until the state stops changing. A few
-// iterations suffice, as each transition leads to a request, a callback or a
-// wait.
+// settle emits callbacks and requests until the state stops changing, so that
+// nothing that is due waits for the next input. A few iterations suffice, as
+// each transition leads to a request, a callback or a wait. More would mean a
+// cycle of transitions, which is a bug.
 func (m *Machine) settle() {
 	for range 20 {
 		before := m.state
@@ -182,7 +193,8 @@ func (m *Machine) settle() {
 	panic("membership: does not settle in state " + m.state.String())
 }
 
-// advance runs the current state's next action.
+// advance runs the current state's next action. Syncing has none, because its
+// request occupies the connection that heartbeats use.
 func (m *Machine) advance() {
 	switch m.state {
 	case Discovering, Rediscovering:
@@ -192,6 +204,7 @@ func (m *Machine) advance() {
 	case Joining:
 		m.advanceJoining()
 	case Assigning:
+		// The session runs while the assignor does.
 		m.maybeHeartbeat()
 	case Stable:
 		m.advanceStable()
@@ -203,6 +216,8 @@ func (m *Machine) advance() {
 // handleReply dispatches a response to its handler.
 func (m *Machine) handleReply(in Replied) {
 	f := m.takeInFlight(in.ID)
+
+	// An abandoned request belongs to an earlier connection or membership.
 	if f == nil {
 		return
 	}
@@ -250,7 +265,7 @@ func (m *Machine) Claims() []strategy.TopicPartitions {
 const freeRejoins = 8
 
 // countQuickRejoin counts a response that requires an immediate rejoin, and
-// backs off if there have been too many.
+// backs off if there have been too many since the last assignment.
 func (m *Machine) countQuickRejoin() {
 	m.quickRejoins++
 	if m.quickRejoins > freeRejoins {
@@ -264,7 +279,9 @@ func (m *Machine) resetRetries() {
 	m.retryAt = 0
 }
 
-// expireSession marks all partitions as lost once the session may have expired.
+// expireSession marks all partitions as lost once the session may have expired,
+// because the group may then give them to other members. The coordinator has
+// accepted no heartbeat for that long, so the member also looks it up again.
 func (m *Machine) expireSession() {
 	if m.sessionOver() {
 		m.callbacks.lossCode = wire.None
@@ -274,7 +291,8 @@ func (m *Machine) expireSession() {
 	}
 }
 
-// wake returns the time of the next timer.
+// wake returns the time of the next timer. A timer counts only in the state
+// that acts on it, as the member would otherwise wake for nothing.
 func (m *Machine) wake() Time {
 	var gather, next, join, partner, ask Time
 	if m.state == Stable && m.rejoinReason != (Reason{}) {

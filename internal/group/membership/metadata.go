@@ -33,6 +33,8 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 		generation = m.lostGeneration
 	}
 	topics := m.topics
+
+	// The broker assigns in a converted group, and ignores the draining flag.
 	if m.drainsByBroker() {
 		topics = nil
 	}
@@ -44,6 +46,9 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 		}
 		var err error
 		subscription.UserData, err = m.userDataOf(&offer, releasing)
+
+		// A raw assignor is another client's, which would take an older
+		// generation's claims for stale.
 		if offer.Raw && m.keptThroughRound() {
 			subscription.ClaimIn(m.round, offer.Name)
 		}
@@ -70,7 +75,10 @@ func (m *Machine) attributes() *protocol.UserData {
 	return &protocol.UserData{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 }
 
-// userDataOf encodes the user data of one assignor's subscription.
+// userDataOf encodes the user data of one assignor's subscription. It has the
+// assignor's own data, and what the leader needs to know of the member beyond
+// Kafka's fields. Releasing lists the claimed partitions that the member is
+// giving up. [protocol.Joiner] drops what the assignor's format cannot carry.
 func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u := m.attributes()
 	u.Follows = m.cfg.handsOver()
@@ -79,7 +87,14 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u.Conversion = m.cfg.Conversion
 	u.Rollout = m.describeRollout()
 	u.Baselines = m.baselines
+
+	// The flag is repeated until a join with it has led to an assignment. It
+	// matters only if the leader has earlier moves to override, which needs the
+	// cooperative protocol, or signals to measure anew.
 	u.Reassign = m.rejoins.asked > m.rejoins.served && (o.Protocol == strategy.ProtocolCooperative || o.OwnSignals)
+
+	// The start time makes each restart of a static member cause a rebalance,
+	// so only assignors that ask for it get it.
 	if slices.Contains(m.uptime, o.Name) {
 		u.Started = m.cfg.Started
 	}
@@ -89,6 +104,9 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 
 	j := protocol.Joiner{Name: o.Name, Raw: o.Raw, Self: *u, Preparation: m.describePreparation}
 	j.Previous.Generation = m.generation
+
+	// An eager member claims no partitions, so a sticky assignor needs its last
+	// assignment. Java's sticky format always carries it.
 	if !m.cfg.cooperative() || o.Name == protocol.StickyName {
 		j.Previous.Partitions = m.previous.lists()
 	}

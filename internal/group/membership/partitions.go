@@ -9,6 +9,8 @@ import (
 // A set is an immutable, sorted list of distinct partitions.
 type set []strategy.TopicPartition
 
+// newSet flattens lists by topic, which may be unsorted or repeat partitions,
+// into a set.
 func newSet(list []strategy.TopicPartitions) set {
 	n := 0
 	for i := range list {
@@ -45,6 +47,8 @@ func (s set) filter(keep func(strategy.TopicPartition) bool) set {
 	return out
 }
 
+// minus returns the partitions of s that are not in t. Sets are immutable, so
+// the result may be s itself.
 func (s set) minus(t set) set {
 	if len(t) == 0 || len(s) == 0 {
 		return s
@@ -57,6 +61,7 @@ func (s set) minus(t set) set {
 	})
 }
 
+// and returns the partitions that are in both sets.
 func (s set) and(t set) set {
 	return s.merge(t, func(out set, c int, p strategy.TopicPartition) set {
 		if c == 0 {
@@ -66,6 +71,7 @@ func (s set) and(t set) set {
 	})
 }
 
+// plus returns the partitions that are in either set.
 func (s set) plus(t set) set {
 	if len(t) == 0 {
 		return s

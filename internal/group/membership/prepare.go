@@ -11,6 +11,10 @@ import (
 // preparation holds the member's state for moves that the leader has postponed
 // until the new owners are prepared. A new owner reports that it is prepared by
 // rejoining.
+//
+// Each assignment replaces since, outgoing and incoming. The other sets outlive
+// it, because a move takes further rounds after its postponement ends. The
+// consumer protocol uses only wanted and running.
 type preparation struct {
 	since    Time // when the leader postponed moves; 0 if no move is postponed
 	outgoing bool // a postponed move takes a partition from this member
@@ -43,16 +47,26 @@ func (m *Machine) followPostponed(hint *protocol.Postponed) {
 		p.since = max(m.now, 1)
 		p.outgoing = hint.Outgoing
 		p.incoming = newSet(hint.Incoming).minus(m.assigned)
+
+		// A new owner may start a rebalance at any time, which this member must
+		// notice soon.
 		m.heartbeatAt = min(m.heartbeatAt, m.now+m.heartbeatDelay())
 	}
 
+	// A preparation stays valid while its partition is on the way: postponed,
+	// being handed over, or waiting for its Assign callback.
 	expected := p.incoming.plus(m.coming).plus(m.assigned.minus(m.announced))
 	possible := p.incoming.filter(func(tp strategy.TopicPartition) bool { return m.cfg.Prepares && m.mayCome(tp) })
 	p.wanted = p.wanted.and(expected).plus(possible)
+
+	// A partition that the member will not prepare counts as done, or the
+	// leader would wait for it in vain.
 	p.done = p.done.and(expected).plus(p.incoming.minus(p.wanted))
 	m.reportPrepared()
 }
 
+// handlePrepared applies a [Prepared] input, unless that preparation has been
+// cancelled since.
 func (m *Machine) handlePrepared(in Prepared) {
 	if p := &m.preparation; p.running.has(in.Partition) {
 		p.done = p.done.plus(set{in.Partition})
@@ -69,6 +83,9 @@ func (m *Machine) reportPrepared() {
 	}
 
 	wait := m.cfg.Gather
+
+	// Other preparations are still running, and may finish in time for the same
+	// rebalance.
 	if len(p.incoming.minus(p.done)) > 0 {
 		wait = preparedGather
 	}

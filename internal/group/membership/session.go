@@ -45,6 +45,8 @@ func (m *member) session() time.Duration {
 // heartbeatInterval returns the longest time between heartbeats.
 func (m *member) heartbeatInterval() time.Duration {
 	if m.sessionKind == sessionShort {
+		// One heartbeat a second lets the default of 9 s outlast a pause of 8
+		// s.
 		return min(m.cfg.Heartbeat, m.session()/9)
 	}
 	return m.cfg.Heartbeat

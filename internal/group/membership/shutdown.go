@@ -26,6 +26,9 @@ type leaving struct {
 	code           wire.Code // the error of a failed attempt to leave
 }
 
+// handleLeaveInput begins the shutdown, with a hand-over first if possible. A
+// repeated input never extends the deadline, but [Leave.Prompt] ends a
+// hand-over that is under way.
 func (m *member) handleLeaveInput(in Leave) {
 	m.linger.on = m.linger.on || in.Linger
 	switch m.state {
@@ -35,13 +38,18 @@ func (m *member) handleLeaveInput(in Leave) {
 	default:
 		l := leaving{reason: in.Reason,
 			leaveGroup: !in.Stay && (in.AlwaysLeave || m.draining || m.cfg.InstanceID == "")}
+		// A member that does not leave the group keeps its assignment, so it
+		// has nothing to hand over.
 		handsOver := l.leaveGroup && m.cfg.handsOver()
 		switch {
 		case in.Prompt || m.pendingLeave == nil && !handsOver:
+			// Report a skipped hand-over only if one could have taken place.
 			owns := len(m.announced) > len(m.lost)
 			m.out.HandOverSkipped = handsOver && owns && m.hasPeers && m.machine.mayHandOver()
 			m.machine.becomeLeaving(l)
 		case m.pendingLeave == nil:
+			// The hand-over gets a third of the time, which leaves the rest for
+			// callbacks, commits and leaving the group.
 			l.deadline = m.now + m.cfg.Leave
 			m.pendingLeave, m.handOverBy = &l, m.now+m.cfg.Leave/3
 			m.machine.beginLastHandOver()
@@ -59,6 +67,9 @@ func (m *member) leaveAfterError(reason string, err error) {
 func (m *member) beginLeaving(l leaving) {
 	m.state = Leaving
 	l.deadline = m.now + m.cfg.Leave
+
+	// The hand-over counts towards the shutdown timeout. One that ends at the
+	// instant at which it began was never under way.
 	if m.pendingLeave != nil {
 		l.handedOver = l.deadline > m.pendingLeave.deadline
 		l.deadline = m.pendingLeave.deadline
@@ -75,10 +86,11 @@ func (m *member) beginLeaving(l leaving) {
 // leaveBy is when the member stops waiting for commits.
 func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveShare }
 
-// endCommitWait completes the commits whose offsets are already stored, which
-// needs no coordinator. Once m.leaveBy has passed and revocation is complete,
-// it fails the remaining commits. It then also abandons the requests that would
-// delay leaving, and returns true.
+// endCommitWait keeps commits from using up the time for leaving the group. It
+// completes those whose offsets are already stored, which needs no coordinator.
+// Once m.leaveBy has passed and revocation is complete, it fails the remaining
+// commits. It then also abandons the requests that would delay leaving, and
+// returns true. That happens only once.
 func (m *member) endCommitWait() bool {
 	if m.commits.mayBeStored {
 		m.due()
@@ -93,6 +105,9 @@ func (m *member) endCommitWait() bool {
 
 	m.leave.commitWaitOver, m.retryAt = true, 0
 	m.failAllCommits(wire.RequestTimedOut)
+
+	// The request to leave needs a free connection, and may need the
+	// coordinator lookup. Once it has been sent, it must not be abandoned.
 	for _, f := range m.inFlight {
 		if f != nil && f.lane != Any && !m.leave.requested {
 			m.closeLane(f.lane)
@@ -118,13 +133,16 @@ func (m *member) recordLeaveCode(code wire.Code) {
 	m.leave.code = code
 }
 
-// fail ends the membership after a fatal error.
+// fail ends the membership after a fatal error. The member can no longer
+// commit, so its partitions are lost and not revoked. It sends no LeaveGroup.
 func (m *member) fail(err error) {
 	if code := wire.None; errors.As(err, &code) {
 		m.callbacks.lossCode = code
 	}
 
 	m.machine.lose()
+
+	// A shutdown that is under way keeps its deadline.
 	if m.state == Leaving {
 		m.leave.err, m.leave.leaveGroup = err, false
 		return

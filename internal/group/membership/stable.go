@@ -18,7 +18,8 @@ func (m *Machine) advanceStable() {
 	case m.next.at > 0 && m.now >= m.next.at:
 		m.followUp()
 	// If the leader has scheduled a rebalance, the member waits for it instead
-	// of starting another.
+	// of starting another. No other member is waiting yet, so the join has no
+	// deadline.
 	case m.rejoinReason != (Reason{}) && m.now >= m.gatherBy && m.next.at == 0:
 		m.becomeRevoking(m.rejoinReason, Never)
 	default:
@@ -49,7 +50,8 @@ func (m *Machine) checkFollowUp() {
 	}
 }
 
-// maybeHeartbeat sends a heartbeat when one is due.
+// maybeHeartbeat sends a heartbeat when one is due. It needs a generation to
+// name, a coordinator, and a connection without a request in flight.
 func (m *Machine) maybeHeartbeat() {
 	if m.generation == strategy.NoGeneration && !m.completing || m.node < 0 ||
 		m.inFlight[slotGroup] != nil || m.now < m.heartbeatAt {
@@ -58,10 +60,15 @@ func (m *Machine) maybeHeartbeat() {
 
 	generation := m.heartbeatGeneration()
 	m.heartbeatAt = m.now + m.heartbeatDelay()
+
+	// This heartbeat checks the hint. The pause keeps false hints from flooding
+	// the coordinator.
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
 	}
 
+	// A timeout of at most half the session leaves time to find another
+	// coordinator before the partitions are lost.
 	m.send(slotGroup, Group, generation, min(m.cfg.Request, m.session()/2), wire.Heartbeat{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, Generation: generation,
 	})
@@ -87,8 +94,9 @@ func (m *Machine) handleNudged() {
 	m.nudge = m.state == Stable || m.state == Syncing
 }
 
-// handleHeartbeat applies a Heartbeat response, unless it is for another
-// generation.
+// handleHeartbeat applies a Heartbeat response. It ignores one for a generation
+// that the member has left since, whose error would not concern the current
+// one.
 func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 	if request.generation != m.heartbeatGeneration() {
 		return
@@ -98,6 +106,8 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 	if code.Kind() != wire.Transient {
 		m.heartbeatTries = 0
 	}
+
+	// The coordinator works, so the backoff of its rediscovery ends.
 	if m.state == Stable && (code == wire.None || code == wire.RebalanceInProgress) {
 		m.attempt = 0
 	}
@@ -143,6 +153,7 @@ func (m *Machine) handleRebalanceInProgress(request *inFlightRequest) {
 		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())
 		m.awaitMetadata()
 	case Assigning:
+		// The round that this leader is computing has been superseded.
 		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now)
 		m.awaitMetadata()
 	case Revoking:

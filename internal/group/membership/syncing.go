@@ -20,16 +20,18 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 	switch {
 	case reply.Code == wire.None:
 	case reply.Code == wire.RebalanceInProgress:
-		// The session does not expire while a sync waits. That wait is long if
-		// the leader has died.
+		// Another rebalance has begun, so the member joins again. The session
+		// does not expire while a sync waits. That wait is long if the leader
+		// has died.
 		m.contact = m.now
 		m.countQuickRejoin()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
 	case reply.Code == wire.IllegalGeneration, reply.Code.Kind() == wire.Transient, m.toleratesDenial(reply.Code):
-		// The group is in a later generation, or the coordinator has lost this
-		// rebalance's state. The coordinator still knows the member, so the
-		// member keeps its partitions.
+		// The round has failed for this member, which joins again. After
+		// ILLEGAL_GENERATION, the group is in a later generation, or the
+		// coordinator has lost this rebalance's state. The coordinator still
+		// knows the member, so the member keeps its partitions.
 		m.retry()
 		m.becomeRevoking(interruptedReason, m.now)
 		return
@@ -56,12 +58,17 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 	if m.cfg.InstanceID != "" && m.generation == strategy.NoGeneration {
 		m.checkOldAssignment(given, &assignment, reply.Assignment)
 	}
+
+	// If the old assignment stays, partitions that were added since have no
+	// owner.
 	if m.mayHaveReplaced && mayBeIgnored(request.body.(wire.Sync), reply) {
 		m.requestRejoin(leaderRestarted)
 	}
 	m.apply(given, assignment.UserData)
 
-	// A slow response may already be stale, so check it with a heartbeat.
+	// The session counts from this response. The next rebalance may have begun
+	// at any time since the request, so a slow response may already be stale. A
+	// heartbeat checks that at once.
 	m.contact = m.now
 	m.rebalanceFrom = request.sent
 	if m.now-request.sent > m.heartbeatInterval() {
@@ -104,6 +111,8 @@ func (m *Machine) apply(given set, userData []byte) {
 		m.awaitUserData()
 	}
 
+	// After a missed generation, the omitted partitions may have had other
+	// owners already. A Revoke would commit over their offsets.
 	if m.missed {
 		m.callbacks.lossCode = wire.IllegalGeneration
 		m.loseSome(m.announced.minus(given), last)
@@ -119,7 +128,8 @@ func (m *Machine) apply(given set, userData []byte) {
 }
 
 // checkOldAssignment requests a rebalance if a restarted static member got an
-// assignment computed from its old metadata.
+// assignment computed from its old metadata. The coordinator starts none, so
+// the new topics, labels or capacity would never take effect.
 func (m *Machine) checkOldAssignment(given set, a *protocol.Assignment, encoded []byte) {
 	if slices.ContainsFunc(given, func(p strategy.TopicPartition) bool { return !m.subscribes(p.Topic) }) {
 		m.requestRejoin(Reason{Subscribed, "the former self subscribed to more"})
@@ -129,9 +139,10 @@ func (m *Machine) checkOldAssignment(given set, a *protocol.Assignment, encoded 
 	}
 }
 
-// mayHaveChanged reports whether the assignment may have been computed from
-// outdated metadata of this member. See [protocol.Conversion] for assignments
-// without a checksum.
+// mayHaveChanged reports whether a restarted static member's assignment may
+// have been computed from other metadata than the member has now. The leader
+// normally echoes a checksum of the metadata in the assignment. Without one,
+// the member goes by what else the assignment shows.
 func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Raw && o.Name == m.protocol }) {
 		return false // raw user data carries no checksum
@@ -142,6 +153,7 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 		return true // a leader that runs Sarama may use labels and capacities, yet send no checksum
 	}
 
+	// A value of 0 means that the leader has not echoed that field.
 	if len(a.UserData) > 0 {
 		otherChecksum := u.Checksum != 0 && u.Checksum != protocol.Checksum(m.topics, m.cfg.Rack, m.attributes())
 		otherConversion := u.Conversion != 0 && u.Conversion != cmp.Or(m.cfg.Conversion, protocol.ConversionUnstated)
@@ -151,6 +163,15 @@ func (m *Machine) mayHaveChanged(a *protocol.Assignment, encoded []byte) bool {
 	if a.Version != protocol.Newest {
 		return false // the leader is another client, which sends no checksum
 	}
+
+	// An assignkit leader has omitted the checksum, because user data would
+	// block the group's conversion; see [protocol.Conversion]. It then lists
+	// all the topics of the previous instance. The user data is null if that
+	// instance had no labels, capacity or draining flag, and otherwise empty.
+	// So the member is surely unchanged only if neither instance has any of
+	// those, it still lets the checksum be omitted, and its topics are the
+	// same. An application's own assignor may also use the rack, of which the
+	// assignment shows nothing.
 	self := &strategy.Member{Labels: m.cfg.Labels, Capacity: m.cfg.Capacity, Draining: m.draining}
 	return a.UserData != nil || m.cfg.OwnAssignors || !protocol.Plain(self) || !m.cfg.Conversion.DropsChecksum(self) ||
 		!slices.Equal(protocol.ListedTopics(encoded), m.topics)

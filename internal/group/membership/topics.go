@@ -25,8 +25,10 @@ func (m *member) setKnown(topics []TopicCount) {
 	m.noticeRecreated()
 }
 
-// forgetTopics records the given topics as deleted. It drops the state of
-// unsubscribed topics in which the member has no partitions.
+// forgetTopics records the given topics as deleted, for [Callback.Gone]. It
+// drops the state of unsubscribed topics in which the member has no partitions.
+// The id of a topic with partitions is kept, because a deleted topic leaves a
+// pattern's subscription and may return under a new id.
 func (m *member) forgetTopics(gone []string) {
 	has := map[string]bool{}
 	for _, p := range m.announced.plus(m.assigned) {
@@ -69,7 +71,8 @@ func (m *member) forgetVanished() {
 
 // noticeRecreated marks the partitions of topics whose id has changed as lost,
 // so that old offsets are not committed to the new topic. The partitions are
-// assigned again after the Lost callback.
+// assigned again after the Lost callback. A zero id means that the broker
+// reports none.
 func (m *member) noticeRecreated() {
 	for _, t := range m.known {
 		if t.ID == ([16]byte{}) || !m.subscribes(t.Topic) {

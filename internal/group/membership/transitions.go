@@ -70,6 +70,8 @@ func (m *Machine) becomeLeaving(l leaving) {
 // lose gives up the generation, because the partitions may have other owners.
 // It does not change m.state. The next join clears m.assignedTopics and m.next.
 func (m *Machine) lose() {
+	// The next join names this generation. That changes its bytes, so the
+	// coordinator rebalances instead of readmitting the member to it.
 	if m.generation != strategy.NoGeneration {
 		m.lostGeneration = m.generation
 	}
@@ -92,6 +94,8 @@ func (m *Machine) forget(reason Reason) {
 // startOver rejoins after the member has lost its partitions. It abandons any
 // join or sync in flight.
 func (m *Machine) startOver(reason Reason) {
+	// A leaving member does not join again, and a discovering one joins once it
+	// has a coordinator.
 	if m.state == Leaving || m.state == Discovering {
 		return
 	}
@@ -102,7 +106,8 @@ func (m *Machine) startOver(reason Reason) {
 }
 
 // loseCoordinator closes the coordinator's connections and starts rediscovery.
-// The outcome of requests in flight is unknown.
+// The outcome of requests in flight is unknown. The group survives a change of
+// coordinator, so the member keeps its partitions until its session expires.
 func (m *member) loseCoordinator() {
 	if m.awaitsRound() {
 		m.contact = m.now // the session timeout does not run while a join or sync is pending
@@ -115,6 +120,7 @@ func (m *member) loseCoordinator() {
 
 	switch {
 	case m.state == Leaving:
+		// advanceLeaving looks the coordinator up if it still needs one.
 	case m.generation == strategy.NoGeneration:
 		m.becomeDiscovering(m.reason)
 	default:

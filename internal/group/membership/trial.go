@@ -7,9 +7,14 @@ import (
 	"github.com/assignkit/assignkit/internal/group/succession"
 )
 
-// trial is the state of a member whose revision may fail. The member reports
-// its health, and the leader decides whether it hands its partitions back. So
-// the application's own draining and capacity stay as they are.
+// trial is the state of a member whose revision is new in a rolling deploy, and
+// may turn out not to work. If the member keeps failing, the leader hands its
+// partitions back to members of the older revision. The member then rests for
+// [succession.Rest], and is tried again. Once it has worked for a while, it has
+// proven its revision.
+//
+// The member only reports its health, and the leader decides. So the
+// application's own draining and capacity stay as they are.
 type trial struct {
 	health   protocol.Health // see [Health]
 	reported protocol.Health // in the last join
@@ -18,18 +23,20 @@ type trial struct {
 	askedAt  Time            // when a join of this trial first reported a failure, or 0
 	askAt    Time            // when a failing member may start its next rebalance
 
-	restUntil Time // when the next trial is due; 0 unless it has handed some back in this role
+	restUntil Time // when the next trial is due; 0 unless the member is handing partitions back
 	failed    bool // see [Status.FailedTrial]
 }
 
+// setHealth applies a [Health] input. Later joins report it.
 func (m *Machine) setHealth(h Health) {
 	t := &m.trial
 	t.health = h.Is
 	t.passed = t.passed || h.Passed
 
 	if h.Proven && t.failed && m.rollout.OnTrial && m.pendingLeave == nil {
-		// Other members of the revision may get no record to prove themselves
-		// with.
+		// The revision's other members stay unready after a failed trial, and
+		// may get no record to prove themselves with. A rebalance tells them
+		// that this member has proven it.
 		m.requestRejoin(Reason{MemberChanged, "the revision has proven itself"})
 	}
 	if h.Proven != t.proven {
@@ -38,37 +45,50 @@ func (m *Machine) setHealth(h Health) {
 	}
 }
 
-// health returns what the next join reports.
+// health returns the health that the next join reports. Both HealthFailing and
+// HealthResting ask the leader to give the revision's partitions to older
+// members.
 func (m *Machine) health() protocol.Health {
 	switch {
 	case m.now < m.trial.restUntil:
+		// The member has no partitions to fail on, and must not get any before
+		// its next trial.
 		return protocol.HealthResting
 	case m.trial.health == protocol.HealthFailing && (!m.rollout.OnTrial || m.trial.passed):
+		// Either no older revision can take over, or this one has been seen to
+		// work. The failure is then no reason to hand partitions back.
 		return protocol.HealthUnknown
 	case m.trial.health == protocol.HealthFailing && m.rollout.Role == protocol.RoleHandsBack:
-		return protocol.HealthResting // the leader judges the older members only once
+		// The leader has agreed already. A new report of a failure would make
+		// it check the older members' health again, and perhaps stop halfway.
+		return protocol.HealthResting
 	}
 	return m.trial.health
 }
 
-// noteHealthReported is called for each join. The leader refuses during an
-// outage, so a failing member asks again, after waits that double.
+// noteHealthReported records the health that a join reports. The leader refuses
+// a hand-back while the older members fail too, as in an outage. So a failing
+// member asks again, after waits that double.
 func (m *Machine) noteHealthReported() {
 	t := &m.trial
 	t.reported = m.health()
-	t.passed = t.passed || t.proven // others may become ready for it
+
+	// Other members become ready on this proof, and old ones are stopped for
+	// them. So the member must never ask for a hand-back afterwards.
+	t.passed = t.passed || t.proven
 	if t.reported == protocol.HealthFailing {
 		t.askedAt = cmp.Or(t.askedAt, m.now)
 		t.askAt = m.now + max(m.now-t.askedAt, succession.TrialTime)
 	}
 }
 
-// advanceTrial requests a rebalance to hand the partitions back, or to end
-// that.
+// advanceTrial requests a rebalance when the leader must learn of a change: the
+// member is failing and wants to hand its partitions back, or its rest is over.
 func (m *Machine) advanceTrial() {
 	handsBack := m.rollout.Role == protocol.RoleHandsBack
 	switch {
 	case m.pendingLeave != nil:
+		// A stopping member gives up its partitions anyway.
 	case !handsBack && m.health() == protocol.HealthFailing && m.now >= m.trial.askAt:
 		m.requestRejoin(Reason{MemberChanged, "the new revision keeps failing"})
 	case handsBack && m.trial.reported.AsksToHandBack() && !m.health().AsksToHandBack():
@@ -76,15 +96,18 @@ func (m *Machine) advanceTrial() {
 	}
 }
 
-// followTrial applies an assignment, which takes away the partitions in
-// outgoing.
+// followTrial applies the leader's decision on the trial. It comes with an
+// assignment, which takes away the partitions in outgoing.
 func (m *Machine) followTrial(outgoing set) {
 	t := &m.trial
 	switch {
 	case m.rollout.Role != protocol.RoleHandsBack:
+		// If the join reported a failure, the leader has refused the hand-back.
 		t.restUntil = 0
 		m.out.HandBackRefused = t.reported == protocol.HealthFailing && !m.draining
 	case len(outgoing) > 0:
+		// The rest counts from the last round that takes partitions away, and
+		// is reported once. The next trial may ask for a hand-back at once.
 		if t.restUntil == 0 {
 			m.out.Rest = succession.Rest
 		}
@@ -95,10 +118,12 @@ func (m *Machine) followTrial(outgoing set) {
 	m.judgeTrial()
 }
 
-// judgeTrial keeps a failed member unready until it is proven. It would
-// otherwise be ready at the start of each trial, and a good member would be
-// stopped for it.
+// judgeTrial keeps a member unready from a hand-back until it is proven. It
+// would otherwise be ready at the start of each trial, and the orchestrator
+// would stop a good member for it.
 func (m *Machine) judgeTrial() {
+	// A member without partitions cannot prove itself. It is enough that
+	// another member has proven the revision.
 	idle := len(m.assigned) == 0 && !m.rollout.Unproven
 	switch {
 	case m.rollout.Role == protocol.RoleHandsBack:

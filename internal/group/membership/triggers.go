@@ -23,6 +23,8 @@ func (m *Machine) rejoin(in Rejoin) {
 // the first pending change. The rebalance gets the reason of that first change.
 func (m *Machine) gather(r Reason) { m.gatherFor(r, m.cfg.Gather) }
 
+// gatherFor is like gather, with the given wait. Later changes never postpone
+// the rebalance.
 func (m *Machine) gatherFor(r Reason, wait Time) {
 	if m.rejoinReason == (Reason{}) {
 		m.rejoinReason, m.gatherBy = r, Never
@@ -48,7 +50,9 @@ func (m *Machine) drain() {
 	}
 }
 
-// setCapacity changes the capacity, unless the member is shutting down.
+// setCapacity changes the capacity, where 0 means draining. A member that is
+// shutting down ignores it, as a capacity would undo the draining for its
+// hand-over.
 func (m *Machine) setCapacity(to int32) {
 	switch {
 	case m.pendingLeave != nil || m.state == Leaving:
@@ -68,7 +72,8 @@ func (m *Machine) setLabels(to map[string]string) {
 }
 
 // describable reports whether every assignor's user data can carry these labels
-// and this capacity. If not, it sets Output.Refused.
+// and this capacity. If not, it sets Output.Refused. The check cannot wait for
+// the next join, where an encoding error would shut the member down.
 func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
 		m.out.Refused = ErrSticky
@@ -87,6 +92,8 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	return true
 }
 
+// subscribe applies a [Subscribe] input. The leader sees topics and user data
+// only in a join, so a change of either requests a rebalance.
 func (m *Machine) subscribe(in Subscribe) {
 	changed := m.setTopics(in)
 	m.baselines = in.Baselines
@@ -96,6 +103,7 @@ func (m *Machine) subscribe(in Subscribe) {
 	}
 
 	if changed {
+		// An assignor's user data may depend on the topics.
 		m.awaitUserData()
 		m.gather(Reason{Subscribed, "the subscription changed"})
 	}
@@ -110,10 +118,12 @@ func (m *Machine) applyMetadata(topics []TopicCount) {
 	m.checkTopics()
 }
 
-// checkTopics requests a rebalance if topics have changed since the assignment.
-// Every member compares the current metadata with its metadata at the last
-// join. The leader also compares the current metadata with the assignor's
-// input, skipping topics that no [Metadata] input has listed yet.
+// checkTopics requests a rebalance if topics have changed since the assignment,
+// because the coordinator does not watch them. Every member compares the
+// current metadata with its metadata at the last join. The leader also compares
+// it with the assignor's input, which covers the other members' topics. It
+// skips topics that no [Metadata] input has listed yet, as their absence is no
+// deletion.
 func (m *Machine) checkTopics() {
 	if !slices.Equal(m.subscribed(), m.baseline) {
 		m.gather(Reason{TopicsChanged, "topics changed"})

@@ -18,6 +18,8 @@ type dataCollection struct {
 func (m *Machine) awaitUserData() {
 	if m.cfg.UserData > 0 {
 		m.dataBy = m.now + m.cfg.UserData
+
+		// The first join follows at once, so its data needs no refresh.
 		m.data = dataCollection{changing: m.data.changing, settled: m.state == Down, rejoins: m.rejoins.asked}
 	}
 }
@@ -44,8 +46,9 @@ func (m *Machine) keepUserData(byName map[string][]byte) {
 }
 
 // needsRefresh reports whether to ask for user data before the join that is
-// due. A second round has the data from after the first, and partitions wait
-// for it.
+// due. It does not ask while an earlier request is overdue. Nor does it ask
+// before the second round of a move, for which partitions are waiting: the data
+// from after the first round will do, unless a Rejoin has come since.
 func (m *Machine) needsRefresh() bool {
 	late := m.dataBy > 0
 	second := m.reason.Cause == FollowUp || m.reason.Cause == Announced
