@@ -117,6 +117,7 @@ func TestEveryErrorCodeIsHandledByItsKind(t *testing.T) {
 // the membership, which codes_test.go tests one by one.
 func codesHandledByKind() []wire.Code {
 	var codes []wire.Code
+	// The range extends past Kafka's codes at both ends.
 	for code := wire.Code(-2); code < 200; code++ {
 		if code != wire.None && code != wire.GroupIDNotFound && code.Kind() != wire.OfMember {
 			codes = append(codes, code)
@@ -129,6 +130,7 @@ func codesHandledByKind() []wire.Code {
 // request, and names that action. It finishes callbacks on the way.
 func (r *rig) nextAction(heartbeatsCount bool) string {
 	r.t.Helper()
+	// The limit only ends a test whose member does nothing.
 	for range 50 {
 		switch {
 		case r.out.Ended != nil && r.out.Ended.Err != nil:

@@ -51,6 +51,8 @@ func TestRetriableJoinErrorStartsBackoff(t *testing.T) {
 			r.wantState(test.want)
 			r.wantNoRequest()
 			r.awaitRequest()
+			// The first backoff is 100 ms, less a jitter of at most 20%. A
+			// second one would take at least 160 ms.
 			if r.now < 80*time.Millisecond || r.now > 150*time.Millisecond {
 				t.Errorf("backoff = %v, want 80ms to 150ms", r.now)
 			}
@@ -110,7 +112,7 @@ func TestHeartbeatErrorLosesPartitionsOnlyIfMemberWasRemoved(t *testing.T) {
 		wire.RebalanceInProgress:     {wantState: Joining},
 		wire.NotCoordinator:          {wantState: Rediscovering},
 		wire.CoordinatorNotAvailable: {wantState: Rediscovering},
-		wire.Code(99):                {wantState: Rediscovering},
+		wire.Code(99):                {wantState: Rediscovering}, // a code without a handler
 		wire.IllegalGeneration:       {wantState: Joining, wantLost: true},
 		wire.UnknownMemberID:         {wantState: Joining, wantLost: true},
 	}

@@ -25,6 +25,7 @@ func TestCommitBackoffDoublesUntilCommitSucceeds(t *testing.T) {
 
 	r.commit(1, 0, 1)
 
+	// The backoff starts at 100 ms, and jitter may take a fifth off.
 	r.wantCommitBackoff(80 * time.Millisecond)
 	r.wantCommitBackoff(160 * time.Millisecond)
 	r.wantCommitBackoff(320 * time.Millisecond)

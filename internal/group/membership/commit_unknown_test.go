@@ -48,6 +48,8 @@ func TestCommitIsRepeatedIfUnansweredOneMayOverwriteIt(t *testing.T) {
 
 			if test.wantRepeat {
 				r.wantCommitOf(offsetAt(0, test.stored))
+				// The request timeout of 30 s counts from the disconnection,
+				// which was a backoff earlier.
 				if got, least := r.now-storedAt, 29*time.Second; got < least {
 					t.Errorf("time until the repetition = %v, want at least %v", got, least)
 				}

@@ -8,6 +8,9 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
+// The budget is 2 MiB for one description by each member. Within it, the pause
+// is the used share of a second, and at least 200 ms. Beyond it, hand-overs
+// pause for ten minutes for each multiple of the budget, up to four hours.
 func TestConsumerDescribesLargeGroupLessOften(t *testing.T) {
 	tests := map[string]struct {
 		members, bytes int

@@ -21,12 +21,14 @@ func TestConsumerHoldsRevokedPartitionUntilNextOwnerKnows(t *testing.T) {
 		wantHeld    time.Duration
 	}{
 		"next owner knows": {cfg: withHandOver, nextOwner: peerID, wantHeld: holdAfter},
+		// The owner describes the group every 200 ms, so it notices after 1 s.
 		"next owner learns later": {
 			cfg:         withHandOver,
 			nextOwner:   peerID,
 			learnsAfter: 900 * time.Millisecond,
 			wantHeld:    time.Second + holdAfter,
 		},
+		// The owner allows a heartbeat interval and 2 s of slack.
 		"next owner never learns": {
 			cfg:         withHandOver,
 			nextOwner:   peerID,
@@ -38,6 +40,7 @@ func TestConsumerHoldsRevokedPartitionUntilNextOwnerKnows(t *testing.T) {
 			nextOwner: peerID,
 			wantHeld:  time.Second,
 		},
+		// The default is a third of the rebalance timeout.
 		"default of MaxHold": {
 			cfg:         membership.Config{HandOver: true, Rebalance: 6 * time.Second},
 			nextOwner:   peerID,
@@ -71,6 +74,8 @@ func TestConsumerHoldsRevokedPartitionUntilNextOwnerKnows(t *testing.T) {
 			if got := r.heartbeatsAt[release] - start; got != test.wantHeld {
 				t.Errorf("time until a heartbeat releases the partition = %v, want %v", got, test.wantHeld)
 			}
+			// The owner describes the group at once, and then at most every 200
+			// ms.
 			if got, most := len(r.describesAt), int(test.wantHeld/(200*time.Millisecond))+1; got > most {
 				t.Errorf("number of describe requests = %d, want at most %d", got, most)
 			}
@@ -99,6 +104,7 @@ func TestConsumerHoldsAgainForAnotherNextOwner(t *testing.T) {
 }
 
 func TestConsumerPollsForIncomingPartitionAndBacksOff(t *testing.T) {
+	// Fast polling lasts for at least the broker's interval plus 2 s of slack.
 	const fastPause, fastFor = 50 * time.Millisecond, 7 * time.Second
 	r := newJoinedRig(t, withHandOver)
 
@@ -119,6 +125,9 @@ func TestConsumerPollsForIncomingPartitionAndBacksOff(t *testing.T) {
 	if previous != brokerInterval {
 		t.Errorf("last pause = %v, want %v", previous, brokerInterval)
 	}
+	// About 150 heartbeats are fast. The pause then grows by a tenth each time,
+	// so about 50 more reach the broker's interval, and 50 fill the remaining
+	// time.
 	if got, most := len(r.heartbeats), 260; got > most {
 		t.Errorf("number of heartbeats = %d, want at most %d", got, most)
 	}
@@ -126,6 +135,8 @@ func TestConsumerPollsForIncomingPartitionAndBacksOff(t *testing.T) {
 	r.wantComing("t[2]")
 }
 
+// The pause is 2 ms for each waiting member, or an eighth of the remaining
+// hold, up to a second.
 func TestConsumerPollsLessOftenIfFastPollingGainsLittle(t *testing.T) {
 	tests := map[string]struct {
 		holdAfter      time.Duration

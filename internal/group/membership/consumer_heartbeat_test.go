@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
+// In wantEpochs, 1 is an ordinary heartbeat, 0 joins and -1 leaves.
 func TestConsumerRecoversFromHeartbeatErrors(t *testing.T) {
 	const unknownServerError wire.Code = -1
 	tests := map[wire.Code]struct {
@@ -88,6 +89,8 @@ func TestConsumerSendsFullHeartbeatsForOneSessionAfterFailure(t *testing.T) {
 	for _, heartbeat := range r.heartbeats {
 		full = append(full, heartbeat.State != nil)
 	}
+	// The first heartbeat fails at 5 s. Its retry and the next three, which are
+	// 5 s apart, fall within the session of 18 s.
 	if want := []bool{false, true, true, true, true, false}; !slices.Equal(full, want) {
 		t.Errorf("full heartbeats = %v, want %v", full, want)
 	}
@@ -115,6 +118,7 @@ func TestConsumerHeartbeatSettingOnlyShortensBrokersInterval(t *testing.T) {
 }
 
 func TestConsumerObeysThrottlingForAtMostThirdOfSession(t *testing.T) {
+	// The default session timeout is 45 s.
 	tests := map[string]struct{ throttle, want time.Duration }{
 		"short throttle": {throttle: 7 * time.Second, want: 7 * time.Second},
 		"long throttle":  {throttle: time.Hour, want: 15 * time.Second},

@@ -36,6 +36,8 @@ func TestConsumerMemberIDIsUniqueUUIDThatShowsHandOver(t *testing.T) {
 }
 
 // joinRetryLimits says for how long a member retries a join after each error.
+// The first outlasts the default session of a crashed instance by a quarter.
+// The second outlasts a hand-over in a classic group.
 var joinRetryLimits = map[wire.Code]time.Duration{
 	wire.UnreleasedInstanceID: 45 * time.Second * 5 / 4,
 	wire.GroupIDNotFound:      10 * time.Second,

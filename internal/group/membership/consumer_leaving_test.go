@@ -9,6 +9,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// Epoch -1 leaves the group, and -2 keeps a static member's place in it.
 func TestConsumerRevokesAndLeavesWithEpochOfItsKind(t *testing.T) {
 	tests := map[string]struct {
 		instance   string

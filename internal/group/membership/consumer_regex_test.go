@@ -65,6 +65,7 @@ func TestConsumerDropsRegexThatItCannotUse(t *testing.T) {
 			r := newRegexRig(t)
 
 			test.event(r)
+			// After 30 s, the member would name the topic anyway.
 			r.run(20 * time.Second)
 
 			r.wantSubscription(test.wantTopics, "")

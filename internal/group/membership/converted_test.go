@@ -38,6 +38,8 @@ func newConvertedRig(t *testing.T, cfg Config) *rig {
 	return r
 }
 
+// The member goes from epoch 5 to 9. In a classic group, that would mean missed
+// rounds. Here it does so only after the rebalance timeout, which is a minute.
 func TestSkippedEpochsLosePartitionsOnlyAfterRebalanceTimeout(t *testing.T) {
 	tests := map[string]struct {
 		code      wire.Code // of the heartbeat
@@ -142,14 +144,30 @@ func TestRestartedStaticMemberRejoinsIfItsConversionSettingChanged(t *testing.T)
 	}
 }
 
+// A restarted static member gets the assignment of its previous instance, and
+// must rejoin if it differs from that instance. A leader that omits the
+// checksum to allow a conversion describes the instance in two other ways:
+//
+//   - The assignment lists every subscribed topic, even without partitions.
+//   - Its user data is null if the instance was plain, and empty otherwise.
+//
+// A member is "plain" if it has no labels, has the default capacity and is not
+// draining. It stays stable only if both instances are plain, the topics are
+// the same, and it still allows the conversion.
 func TestRestartedStaticMemberWithoutChecksumRejoinsIfItMayHaveChanged(t *testing.T) {
-	// These are the parts of an encoded assignment without partitions.
+	// An encoded assignment has a version, topics and user data. assignkit
+	// writes version 3, so version 0 shows that another client leads.
 	const (
-		version0, version3  = "\x00\x00", "\x00\x03"
-		noTopics, topicT    = "\x00\x00\x00\x00", "\x00\x00\x00\x01\x00\x01t\x00\x00\x00\x00"
-		nullData, emptyData = "\xff\xff\xff\xff", "\x00\x00\x00\x00"
+		version0 = "\x00\x00"
+		version3 = "\x00\x03"
 
-		usual = version3 + topicT + nullData
+		noTopics = "\x00\x00\x00\x00"
+		topicT   = "\x00\x00\x00\x01" + "\x00\x01t" + "\x00\x00\x00\x00" // one topic, its name, no partitions
+
+		nullData  = "\xff\xff\xff\xff" // length -1
+		emptyData = "\x00\x00\x00\x00" // length 0
+
+		usual = version3 + topicT + nullData // the previous instance was plain, and subscribed to t
 	)
 	plain := Config{Conversion: protocol.ConversionIfPlain}
 	tests := map[string]struct {
@@ -157,17 +175,26 @@ func TestRestartedStaticMemberWithoutChecksumRejoinsIfItMayHaveChanged(t *testin
 		assignment string
 		want       State
 	}{
-		"unchanged":            {cfg: plain, assignment: usual, want: Stable},
-		"new topic":            {cfg: plain, assignment: version3 + noTopics + nullData, want: Joining},
+		"unchanged":     {cfg: plain, assignment: usual, want: Stable},
+		"new topic":     {cfg: plain, assignment: version3 + noTopics + nullData, want: Joining},
+		"newly allowed": {cfg: Config{Conversion: protocol.ConversionAllowed}, assignment: usual, want: Stable},
+		"newly refused": {cfg: Config{Conversion: protocol.ConversionRefused}, assignment: usual, want: Joining},
+
+		// Such a leader's assignment shows nothing to compare with.
 		"another client leads": {cfg: plain, assignment: version0 + noTopics + nullData, want: Stable},
-		"was not plain":        {cfg: plain, assignment: version3 + topicT + emptyData, want: Joining},
-		"newly allowed":        {cfg: Config{Conversion: protocol.ConversionAllowed}, assignment: usual, want: Stable},
-		"newly refused":        {cfg: Config{Conversion: protocol.ConversionRefused}, assignment: usual, want: Joining},
-		"capacity": {
+
+		"previous instance had labels or a capacity": {
+			cfg:        plain,
+			assignment: version3 + topicT + emptyData,
+			want:       Joining,
+		},
+		"new instance has a capacity": {
 			cfg:        Config{Conversion: protocol.ConversionAllowed, Capacity: 2},
 			assignment: usual,
 			want:       Joining,
 		},
+
+		// Such assignors may use the rack, which the assignment does not show.
 		"own assignors": {
 			cfg:        Config{Conversion: protocol.ConversionAllowed, OwnAssignors: true},
 			assignment: usual,

@@ -12,6 +12,8 @@ import (
 
 const ms = time.Millisecond
 
+// The caps are a half and a quarter of the rebalance timeout, which is a
+// minute.
 func TestFollowUpDelaysAreCapped(t *testing.T) {
 	const now = time.Minute
 	tests := map[string]struct {
@@ -106,6 +108,9 @@ func TestOwnerKeepsItsGracePeriodIfFollowUpBeginsEarly(t *testing.T) {
 // Revoke before it joins, to avoid a third rebalance.
 func TestSlowSyncLengthensOwnersWaits(t *testing.T) {
 	const after = 400 * ms
+	// After a slow sync, both waits are four times its duration, up to
+	// maxRoundCost. After a fast one, they are the leader's grace period and
+	// shortRevoke.
 	tests := map[string]struct{ syncTakes, wantGrace, wantRevokeWait time.Duration }{
 		"fast":      {syncTakes: 5 * ms, wantGrace: 60 * ms, wantRevokeWait: 10 * ms},
 		"slow":      {syncTakes: 200 * ms, wantGrace: 800 * ms, wantRevokeWait: 800 * ms},

@@ -67,6 +67,8 @@ func TestIllegalGenerationWhileAssigningKeepsPartitions(t *testing.T) {
 	r.wantJoinClaiming("t[0-1]")
 }
 
+// The delay is 1% of the time since the announcement, between minHeartbeatDelay
+// and the default interval of 3 s.
 func TestHeartbeatsStartFrequentWhileRebalanceIsExpected(t *testing.T) {
 	tests := map[string]struct {
 		next announcedRound

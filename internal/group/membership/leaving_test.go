@@ -185,6 +185,7 @@ func TestJoinResponseAfterShutdownDeadlineCausesNoSync(t *testing.T) {
 	r.step(Leave{Prompt: true})
 	revoke := r.wantCallback(Revoke, "t[0-1]")
 
+	// Config.Leave defaults to 30 s.
 	r.now += 31 * time.Second
 	r.replyTo(join, asFollower(2))
 

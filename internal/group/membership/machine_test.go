@@ -54,6 +54,7 @@ func TestJoiningMemberSleepsUntilJoinTimesOut(t *testing.T) {
 
 	r.rejoin()
 
+	// This is the default rebalance timeout plus roundSlack.
 	r.wantWakeAt(r.now + 65*time.Second)
 }
 
@@ -64,5 +65,6 @@ func TestRediscoveringMemberSleepsUntilLookupTimesOut(t *testing.T) {
 	r.wake()
 
 	wantRequest[wire.FindCoordinator](r)
+	// This is the default request timeout.
 	r.wantWakeAt(r.now + 30*time.Second)
 }

@@ -165,6 +165,8 @@ func TestPreviousPartitionsFillFreeSpaceInUserData(t *testing.T) {
 }
 
 func TestReleasingAndExpectedPartitionsShareUserData(t *testing.T) {
+	// A partition takes four bytes. The other fields and the lists' headers
+	// take the space of fewer than 30 partitions.
 	const whole, half = protocol.MaxUserData/4 - 30, protocol.MaxUserData/8 - 30
 	tests := map[string]struct {
 		coming                     int32
@@ -172,6 +174,7 @@ func TestReleasingAndExpectedPartitionsShareUserData(t *testing.T) {
 	}{
 		"none coming": {coming: 0, minExpecting: 0, minReleasing: whole},
 		"one coming":  {coming: 1, minExpecting: 1, minReleasing: half},
+		// These alone would take more than half of the space.
 		"many coming": {coming: 16_000, minExpecting: half, minReleasing: half},
 	}
 	for name, test := range tests {

@@ -18,6 +18,8 @@ func (r *rig) wantRevokeWait(want time.Duration) {
 	}
 }
 
+// The wait is shortRevoke (10 ms) plus an estimate of at most longRevoke (100
+// ms). A fast commit lowers that estimate by only a quarter.
 func TestJoinWaitsForRevokeAboutAsLongAsRecentCommitsTook(t *testing.T) {
 	tests := map[string]struct {
 		commitsTake []time.Duration
@@ -64,6 +66,7 @@ func TestJoinWaitsForRevokeOnlyIfLastOneWasFast(t *testing.T) {
 	}
 }
 
+// The wait is mixedGroupRevoke, but at most an eighth of the rebalance timeout.
 func TestJoinWaitsLongerForRevokeIfSomeMemberIgnoresHints(t *testing.T) {
 	tests := map[string]struct{ rebalance, revokeTook, want time.Duration }{
 		"no Revoke yet":           {want: time.Second},

@@ -88,6 +88,7 @@ func TestSessionOutlastsSlowJoin(t *testing.T) {
 	r := newStableRig(t, Config{})
 	r.rejoin()
 
+	// The default session timeout is 45 s, and the rebalance timeout 60 s.
 	r.now += 50 * time.Second
 	r.reply(asLeader(2))
 
@@ -95,6 +96,8 @@ func TestSessionOutlastsSlowJoin(t *testing.T) {
 	r.wantState(Assigning)
 }
 
+// The join takes longer than the default session of 45 s. The assignor and the
+// sync together take just under that.
 func TestSessionOutlastsSlowAssignorAndSync(t *testing.T) {
 	tests := map[string]struct{ leaves bool }{
 		"member stays":  {},

@@ -114,6 +114,7 @@ func TestAssignmentResetsBackoff(t *testing.T) {
 	failed := r.now
 	r.awaitRequest()
 
+	// The first backoff is 100 ms, plus a jitter of at most 20%.
 	if got, most := r.now-failed, 120*time.Millisecond; got > most {
 		t.Errorf("backoff = %v, want at most %v", got, most)
 	}
