@@ -9,6 +9,19 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// advanceRevoking joins once revocation and its commits have finished, so that
+// the next owners start from the last offsets. A cooperative member joins at
+// m.joinAt at the latest, and lists the unfinished partitions as owned. An
+// eager member cannot, as its join gives up all partitions. Heartbeats keep the
+// session alive meanwhile.
+func (m *Machine) advanceRevoking() {
+	if m.released() || m.now >= m.joinAt && m.cfg.cooperative() {
+		m.becomeJoining()
+		return
+	}
+	m.maybeHeartbeat()
+}
+
 // roundSlack is added to the rebalance timeout to get the timeout of a join or
 // sync.
 const roundSlack = 5 * time.Second
