@@ -1,9 +1,13 @@
 package membership
 
 import (
+	"maps"
+	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/strategy"
 )
 
 // newPartlyCommittedRig returns a member that has stored offset 1 of t-0. Of
@@ -193,5 +197,130 @@ func TestJoinWaitsOnlyForCommitsOfRevokedPartitions(t *testing.T) {
 				r.wantJoinClaiming("t[0]")
 			}
 		})
+	}
+}
+
+// wantCommitBackoff fails the commit in flight, and waits for its retry. Jitter
+// may add half to the least backoff.
+func (r *rig) wantCommitBackoff(least time.Duration) {
+	r.t.Helper()
+	failed := r.now
+	r.reply(commitReply(wire.CoordinatorLoading))
+	r.awaitRequest()
+
+	if got, most := r.now-failed, least*3/2; got < least || got > most {
+		r.t.Errorf("backoff = %v, want %v to %v", got, least, most)
+	}
+}
+
+func TestCommitBackoffDoublesUntilCommitSucceeds(t *testing.T) {
+	r := newStableRig(t, Config{Heartbeat: 20 * time.Second})
+
+	r.commit(1, 0, 1)
+
+	// The backoff starts at 100 ms, and jitter may take a fifth off.
+	r.wantCommitBackoff(80 * time.Millisecond)
+	r.wantCommitBackoff(160 * time.Millisecond)
+	r.wantCommitBackoff(320 * time.Millisecond)
+
+	r.reply(commitReply(wire.None))
+	r.commit(2, 0, 2)
+
+	r.wantCommitBackoff(80 * time.Millisecond)
+}
+
+func TestNewGenerationRetriesCommitWithoutBackoff(t *testing.T) {
+	r := newStableRig(t, Config{RetryMin: 20 * time.Second, RetryMax: 20 * time.Second})
+	r.commit(1, 0, 5)
+	r.reply(commitReply(wire.CoordinatorLoading))
+
+	r.rejoin()
+	r.completeRound(2, 0, 1)
+
+	r.wantCommitIn(2)
+}
+
+func TestSingleAttemptReportsFailureWithoutBackoff(t *testing.T) {
+	for _, code := range []wire.Code{wire.CoordinatorLoading, wire.RequestTimedOut, wire.GroupAuthorizationFailed} {
+		t.Run(code.String(), func(t *testing.T) {
+			r := newStableRig(t, Config{SingleAttempt: true, OutlastsDenial: true})
+
+			for _, id := range []uint64{1, 2, 3} {
+				r.commit(id, 0, 5)
+				r.reply(commitReply(code))
+
+				r.wantAnswer(id, code)
+			}
+		})
+	}
+}
+
+func TestUnansweredRenewalTimesOut(t *testing.T) {
+	r := newStableRig(t, longSession)
+	start := r.now
+
+	r.step(Commit{ID: 1, Offsets: withMetadata(9, ""), Renewals: 1})
+	r.wake()
+
+	r.wantAnswer(1, wire.RequestTimedOut)
+	r.wantElapsed(start, RenewalPatience)
+}
+
+// openOffsets counts the pending offsets without a result, by partition.
+func (r *rig) openOffsets() map[strategy.TopicPartition]int {
+	open := map[strategy.TopicPartition]int{}
+	for _, c := range r.m.commits.pending {
+		for i, o := range c.Offsets {
+			if c.open[i] {
+				open[o.TopicPartition]++
+			}
+		}
+	}
+	return open
+}
+
+// drawCommit returns a commit of any kind. The member does not own partition 7.
+func drawCommit(random *rand.Rand) Commit {
+	var commit Commit
+	for _, partition := range []int32{0, 1, 7} {
+		if random.IntN(2) == 0 {
+			commit.Offsets = append(commit.Offsets, offsetAt(partition, random.Int64N(6)))
+		}
+	}
+
+	switch random.IntN(6) {
+	case 0:
+		commit.Starts = true
+	case 1:
+		commit.Rewind = true
+	case 2:
+		commit.Renewals = min(1, len(commit.Offsets))
+	}
+	return commit
+}
+
+// A step reads only a summary of the pending commits. That must not keep a
+// shutdown waiting for the coordinator.
+func TestLeavingMemberNeverWaitsForAStoredOffset(t *testing.T) {
+	codes := []wire.Code{wire.None, wire.None, wire.TopicAuthorizationFailed, wire.CoordinatorLoading}
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 1))
+		r := newStableRig(t, Config{})
+		r.step(Leave{}) // its callback never returns
+
+		for range 40 {
+			if request := r.m.inFlight[slotCommit]; request != nil && random.IntN(4) == 0 {
+				reply := commitReply(codes[random.IntN(len(codes))], codes[random.IntN(len(codes))])
+				r.step(Replied{ID: request.id, Body: reply})
+			} else {
+				r.step(drawCommit(random))
+			}
+
+			got := maps.Clone(r.m.commits.open)
+			r.m.due()
+			if want := r.openOffsets(); !maps.Equal(got, want) {
+				t.Fatalf("seed %d: open offsets after Step() = %v, want %v", seed, got, want)
+			}
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/group/wire"
+	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
 // retryOutputs returns the outputs of five failed searches for the coordinator.
@@ -67,4 +68,9 @@ func TestRediscoveringMemberSleepsUntilLookupTimesOut(t *testing.T) {
 	wantRequest[wire.FindCoordinator](r)
 	// This is the default request timeout.
 	r.wantWakeAt(r.now + 30*time.Second)
+}
+
+func TestMain(m *testing.M) {
+	tune.LessGC()
+	m.Run()
 }
