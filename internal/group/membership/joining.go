@@ -16,7 +16,7 @@ import (
 // session alive meanwhile.
 func (m *Machine) advanceRevoking() {
 	if m.released() || m.now >= m.joinAt && m.cfg.cooperative() {
-		m.becomeJoining()
+		m.state = Joining
 		return
 	}
 	m.maybeHeartbeat()
@@ -187,7 +187,7 @@ func (m *Machine) refuseInheritance() {
 }
 
 // handleError handles the error codes that all group requests share. It may
-// change the state. The argument what begins the reason of a resulting join.
+// change the state. If the member must rejoin, its reason begins with what.
 func (m *Machine) handleError(code wire.Code, what string) {
 	switch {
 	case code.Kind() == wire.Moved:

@@ -37,6 +37,7 @@ func (s State) String() string {
 }
 
 // Each transition sets every field that belongs to the state it enters.
+// Joining, Assigning and Syncing have no such fields, and so no function.
 
 // becomeDiscovering finds the coordinator in order to join.
 func (m *member) becomeDiscovering(reason Reason) {
@@ -70,18 +71,6 @@ func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
 			m.cancel() // the running Assign callback's partitions are about to be revoked
 		}
 	}
-}
-
-func (m *Machine) becomeJoining() {
-	m.state = Joining
-}
-
-func (m *Machine) becomeAssigning() {
-	m.state = Assigning
-}
-
-func (m *Machine) becomeSyncing() {
-	m.state = Syncing
 }
 
 func (m *Machine) becomeStable() {

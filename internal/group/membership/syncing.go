@@ -36,7 +36,7 @@ func (m *Machine) compute(r *wire.JoinReply) {
 	m.led = c
 	m.out.Compute = &c
 	if m.state != Leaving {
-		m.becomeAssigning()
+		m.state = Assigning
 	}
 }
 
@@ -89,7 +89,7 @@ func (m *Machine) sendSync(s wire.Sync) {
 
 	m.send(slotGroup, Group, m.round, m.cfg.Rebalance+roundSlack, s)
 	if m.state != Leaving {
-		m.becomeSyncing()
+		m.state = Syncing
 	}
 }
 
