@@ -129,7 +129,7 @@ func (c *Collector) Assigned(p *Result) {
 	defer c.mu.Unlock()
 	c.stable, c.lastRound = nil, nil
 	c.assignedAt = time.Now()
-	c.trigger.Settled()
+	c.trigger.Reassigned()
 	c.asked.Store(false)
 
 	switch {

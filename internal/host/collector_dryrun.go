@@ -58,16 +58,16 @@ func (c *Collector) dryRun(
 	before, after := &stable.Assignment, &decision.Assignment
 	moved := max(countMoved(before, after), countMoved(after, before))
 	dryRun := signals.DryRun{
-		Moves:  moved > 0,
-		Meant:  activeChanged(stable.Group, group),
-		Lag:    highestLag(group),
-		ByLoad: slices.ContainsFunc(stable.uses, workload.IsSignal),
-		Slowed: slices.ContainsFunc(group.Members, hasSlowedDown),
+		Moves:      moved > 0,
+		Deliberate: activeChanged(stable.Group, group),
+		Lag:        highestLag(group),
+		ByLoad:     slices.ContainsFunc(stable.uses, workload.IsSignal),
+		Slowed:     slices.ContainsFunc(group.Members, hasSlowedDown),
 	}
 
 	// The result is obsolete if a rebalance began while the assignor ran.
 	c.mu.Lock()
-	due := c.stable == stable && c.trigger.Tried(c.now(), dryRun)
+	due := c.stable == stable && c.trigger.RecordDryRun(c.now(), dryRun)
 	c.mu.Unlock()
 	if due {
 		c.asked.Store(true)

@@ -81,11 +81,12 @@ func (s *Store) Apply(now Time, group *strategy.Group) []Missing {
 	return out
 }
 
-// topic returns a signal's values for a topic, or nil if fewer than half are
-// known. It also reports whether it replaced missing values with the mean.
+// topic returns a signal's values for a topic, with the mean in place of those
+// that are unknown or stale, and reports whether there were such. It returns
+// nil if fewer than half are known, as the values would then be mostly a guess.
 func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float64, partly bool) {
 	readings := s.partitions[signal][t.Name]
-	if len(readings) != int(t.Partitions) {
+	if len(readings) != int(t.Partitions) { // it was never measured, or with another partition count
 		return nil, false
 	}
 
@@ -98,7 +99,7 @@ func (s *Store) topic(now Time, signal string, t *strategy.Topic) (list []float6
 		}
 	}
 
-	if 2*known < len(readings) || known == 0 && len(readings) > 0 {
+	if 2*known < len(readings) {
 		return nil, false
 	}
 

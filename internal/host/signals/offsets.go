@@ -1,7 +1,6 @@
 package signals
 
 import (
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/strategy"
@@ -18,6 +17,7 @@ type Rates struct {
 }
 
 // ends holds two samples of a log end offset, taken at least Rates.span apart.
+// old is known only if recent is.
 type ends struct{ old, recent end }
 
 type end struct {
@@ -30,22 +30,13 @@ type end struct {
 // over which a rate is measured, because shorter periods are too noisy.
 func NewRates(span time.Duration) *Rates { return &Rates{span: span, topics: map[string][]ends{}} }
 
-// Narrow forgets all partitions except those of the given topics.
+// Narrow sets the partitions to those of the given topics. Partitions that stay
+// keep their samples.
 func (r *Rates) Narrow(topics []strategy.Topic) {
-	scope := Scope{Topics: topics}
-	counts := scope.counts()
-	for name, list := range r.topics {
-		if n := int(counts[name]); n == 0 {
-			delete(r.topics, name)
-		} else if n < len(list) {
-			r.topics[name] = slices.Clone(list[:n])
-		}
-	}
-
-	for name, n := range counts {
-		if list := r.topics[name]; int(n) > len(list) {
-			r.topics[name] = append(slices.Clone(list), make([]ends, int(n)-len(list))...)
-		}
+	was := r.topics
+	r.topics = make(map[string][]ends, len(topics))
+	for i := range topics {
+		r.topics[topics[i].Name] = resized(was[topics[i].Name], int(topics[i].Partitions))
 	}
 }
 
@@ -61,23 +52,18 @@ func (r *Rates) Add(now Time, p strategy.TopicPartition, offset int64) (rate flo
 
 	e := &list[p.Partition]
 	this := end{offset, now, true}
-	if e.recent.known && offset < e.recent.offset {
+	if !e.recent.known || offset < e.recent.offset {
 		*e = ends{recent: this}
 		return 0, false
 	}
 
-	base := e.old
-	if e.recent.known && now-e.recent.at >= r.span {
-		base = e.recent
-	}
-	if !e.recent.known {
-		e.recent = this
-	} else if now-e.recent.at >= r.span {
+	// Rebalances measure at any time. A sample that follows the last one closely
+	// is not kept, so that the period never gets shorter than the span.
+	if now-e.recent.at >= r.span {
 		e.old, e.recent = e.recent, this
 	}
-
-	if !base.known || now <= base.at {
+	if !e.old.known || now <= e.old.at { // a span of 0 must not divide by zero
 		return 0, false
 	}
-	return float64(offset-base.offset) / (now - base.at).Seconds(), true
+	return float64(offset-e.old.offset) / (now - e.old.at).Seconds(), true
 }

@@ -8,13 +8,15 @@ import (
 
 // A Scope lists the signals, topics and members to measure.
 type Scope struct {
-	OfPartitions []string // names of partition signals, sorted
-	OfMembers    []string // names of member signals, sorted; disjoint from OfPartitions
+	OfPartitions []string // names of partition signals
+	OfMembers    []string // names of member signals; disjoint from OfPartitions
 	Topics       []strategy.Topic
 	Members      []strategy.Member
 }
 
-// Has reports whether s includes everything in other.
+// Has reports whether a measurement of s yields every value that other needs.
+// Topics matter only if other has partition signals, and members only if it has
+// member signals.
 func (s *Scope) Has(other *Scope) bool {
 	for _, name := range other.OfPartitions {
 		if !slices.Contains(s.OfPartitions, name) {

@@ -9,8 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Complete validates a member's settings and fills in their defaults. Its errors
-// begin with the name of the host's package.
+// Complete validates a member's settings and fills in their defaults. Its
+// errors begin with the name of the host's package. rebalance is the time that
+// the group allows for a rebalance, of which the wait for signals takes only a
+// small part.
 func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 	var errs []error
 	seen := map[string]bool{}
@@ -37,6 +39,8 @@ func Complete(s *strategy.Signals, host string, rebalance time.Duration) error {
 	if s.Interval == 0 {
 		s.Interval = 30 * time.Second
 	}
+
+	// By default, a value stays usable until the second measurement after it.
 	twoIntervals := s.Interval + min(s.Interval, math.MaxInt64-s.Interval) // capped, so that it cannot overflow
 	for _, field := range []struct {
 		name   string

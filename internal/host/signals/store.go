@@ -11,7 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Store holds the latest measurements within its [Scope].
+// A Store holds the latest measurements within its [Scope], and none outside
+// it. A topic's list of readings is either nil or has one for each partition.
+// The scope, counts and ids are replaced together and never modified, so clones
+// share them.
 type Store struct {
 	maxAge     time.Duration
 	scope      Scope
@@ -51,8 +54,8 @@ func (s *Store) Narrow(scope Scope) {
 		for topic, list := range topics {
 			if n := int(counts[topic]); n == 0 {
 				delete(topics, topic)
-			} else if n != len(list) {
-				topics[topic] = append(slices.Clone(list[:min(n, len(list))]), make([]reading, max(0, n-len(list)))...)
+			} else {
+				topics[topic] = resized(list, n)
 			}
 		}
 	}
@@ -64,6 +67,16 @@ func (s *Store) Narrow(scope Scope) {
 		}
 		maps.DeleteFunc(members, func(id string, _ reading) bool { return !ids[id] })
 	}
+}
+
+// resized returns list, or a copy that is cut or padded with zeros to length n.
+func resized[T any](list []T, n int) []T {
+	if len(list) == n {
+		return list
+	}
+	next := make([]T, n)
+	copy(next, list)
+	return next
 }
 
 // Clone returns an independent copy of s.
@@ -86,8 +99,12 @@ func (s *Store) Clone() *Store {
 }
 
 // Follow is like Narrow, but also fills in values from another store for the
-// signals, topics and members that are new to the scope. Values that were in
-// the old scope but unknown stay unknown.
+// signals, topics and members that are new to the scope. A topic with another
+// partition count is new.
+//
+// It carries one round's values over to the next round of a rebalance. Values
+// that were in the old scope but unknown stay unknown, as any change could make
+// the assignor choose other moves.
 func (s *Store) Follow(scope Scope, other *Store) {
 	was := s.scope
 	counts := s.counts
@@ -95,11 +112,11 @@ func (s *Store) Follow(scope Scope, other *Store) {
 	s.Narrow(scope)
 
 	for _, name := range scope.OfPartitions {
-		named := slices.Contains(was.OfPartitions, name)
+		wasInScope := slices.Contains(was.OfPartitions, name)
 		for i := range scope.Topics {
 			t := &scope.Topics[i]
 			before, had := counts[t.Name]
-			if named && had && before == t.Partitions {
+			if wasInScope && had && before == t.Partitions {
 				continue
 			}
 			if list := other.partitions[name][t.Name]; len(list) == int(t.Partitions) && len(list) > 0 {
@@ -109,9 +126,9 @@ func (s *Store) Follow(scope Scope, other *Store) {
 	}
 
 	for _, name := range scope.OfMembers {
-		named := slices.Contains(was.OfMembers, name)
+		wasInScope := slices.Contains(was.OfMembers, name)
 		for id, r := range other.members[name] {
-			if named && ids[id] || !s.ids[id] {
+			if wasInScope && ids[id] || !s.ids[id] {
 				continue
 			}
 			if s.members[name] == nil {
@@ -128,6 +145,7 @@ var (
 	errLength = errors.New("expected one value per partition")
 )
 
+// check refuses a value that would make an assignor's group invalid.
 func check(x float64) error {
 	if math.IsNaN(x) || x < -strategy.MaxWeight || x > strategy.MaxWeight {
 		return fmt.Errorf("%v %w", x, errNumber)
@@ -147,6 +165,7 @@ func (s *Store) PutPartition(now Time, signal string, p strategy.TopicPartition,
 	s.list(signal, p.Topic)[p.Partition] = reading{value, now, true}
 }
 
+// list returns a topic's readings for writing, and creates them if necessary.
 func (s *Store) list(signal, topic string) []reading {
 	topics := s.partitions[signal]
 	if topics == nil {
@@ -160,9 +179,10 @@ func (s *Store) list(signal, topic string) []reading {
 }
 
 // PutTopics stores the values of whole topics, ignoring those outside the
-// scope. The error names invalid and missing topics; the others are still
+// scope, which may have changed during the measurement. The error names invalid
+// and missing topics, which keep their earlier values. The others are still
 // stored.
-func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) error {
+func (s *Store) PutTopics(now Time, signal string, values map[string][]float64) error {
 	if !slices.Contains(s.scope.OfPartitions, signal) {
 		return nil
 	}
@@ -170,7 +190,7 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 	var errs []error
 	for i := range s.scope.Topics {
 		t := &s.scope.Topics[i]
-		list, ok := answer[t.Name]
+		list, ok := values[t.Name]
 		switch {
 		case !ok:
 			errs = append(errs, fmt.Errorf("no values for topic %s", t.Name))
@@ -193,9 +213,10 @@ func (s *Store) PutTopics(now Time, signal string, answer map[string][]float64) 
 	return errors.Join(few(errs)...)
 }
 
-// PutMembers stores the values of members, ignoring those outside the scope.
-// The error names invalid values and missing members.
-func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) error {
+// PutMembers stores the values of members, ignoring those outside the scope,
+// which may have changed during the measurement. The error names invalid values
+// and missing members. The others are still stored.
+func (s *Store) PutMembers(now Time, signal string, values map[string]float64) error {
 	if !slices.Contains(s.scope.OfMembers, signal) {
 		return nil
 	}
@@ -206,7 +227,7 @@ func (s *Store) PutMembers(now Time, signal string, answer map[string]float64) e
 	var errs []error
 	for i := range s.scope.Members {
 		id := s.scope.Members[i].ID
-		x, ok := answer[id]
+		x, ok := values[id]
 		if !ok {
 			errs = append(errs, fmt.Errorf("no value for member %s", id))
 			continue
@@ -233,7 +254,8 @@ func few(errs []error) []error {
 // fresh reports whether r has a value that is not too old.
 func (s *Store) fresh(now Time, r reading) bool { return r.known && now-r.at <= s.maxAge }
 
-// Covers reports whether every value in the scope is known and fresh.
+// Covers reports whether every value in the scope is known and fresh, so that
+// an assignment need not wait for a measurement.
 func (s *Store) Covers(now Time) bool {
 	for _, name := range s.scope.OfPartitions {
 		for i := range s.scope.Topics {

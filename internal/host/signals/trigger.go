@@ -15,12 +15,12 @@ const (
 	// has grown by this factor since the last rebalance, the next rebalance
 	// waits only for the initial HoldDown.
 	worsening = 1.5
-	// calmTime is how long no dry run by load must propose moves, to undo one
-	// doubling.
-	calmTime = 2 * time.Minute
-	// needless is how many doublings a rebalance adds if it was for a slowdown
-	// that then passed. The next slowdown will probably pass too.
-	needless = 3
+	// decayTime is how long dry runs with load signals must propose no moves, to
+	// undo one doubling.
+	decayTime = 2 * time.Minute
+	// passedSlowdownDoublings is how many doublings a rebalance adds if it was
+	// for a slowdown that then passed. The next slowdown will probably pass too.
+	passedSlowdownDoublings = 3
 )
 
 // A Trigger decides when measurements justify a rebalance. It enforces a
@@ -28,35 +28,43 @@ const (
 // each rebalance, because an assignor may propose moves in every [DryRun]. It
 // resets when a dry run finds nothing to move.
 //
-// Load comes and goes, so one calm dry run does not show that a rebalance has
-// helped. With load signals, the hold-down therefore shrinks only slowly, and
-// dry runs must propose moves for all of it.
+// Load comes and goes, so one dry run without moves does not show that a
+// rebalance has helped. With load signals, the hold-down therefore shrinks only
+// slowly, and dry runs must propose moves for all of it.
 type Trigger struct {
 	HoldDown time.Duration // the minimum time between rebalances; a negative value disables them
 
-	asked   bool
-	last    Time    // time of the last rebalance
-	lastLag float64 // the highest lag of any member at the last rebalance
-	showing int     // number of consecutive assignor dry runs that would move partitions
-	since   Time    // time of the first of those dry runs
-	calm    Time    // time from which the dry runs without moves count
-	slowed  bool    // a member has been slow ever since the last rebalance
-	vain    int     // number of rebalances since the wait was last reset to HoldDown
+	// The last rebalance that the trigger requested. The other three fields are
+	// valid only if requested is true.
+	requested   bool
+	requestedAt Time
+	lagThen     float64 // the highest lag of any member at that time
+	stillSlowed bool    // a member was slow then, and in every dry run since
+
+	// The streak is the latest run of consecutive dry runs that propose moves.
+	// A request or a new assignment ends it too.
+	streak      int
+	streakBegan Time // valid if streak > 0
+
+	// The hold-down is HoldDown at levels 0 and 1, and doubles with each further
+	// level. 0 <= level <= maxDoublings+1.
+	level     int
+	decayFrom Time // the last dry run that proposed moves, or that lowered the level
 }
 
 // A DryRun is the result of running the assignor on a stable group.
 type DryRun struct {
-	Moves  bool
-	Meant  bool    // a signal was changed deliberately, so the change is not noise
-	ByLoad bool    // the assignor uses load signals
-	Slowed bool    // a member has slowed down
-	Lag    float64 // the highest lag of any member; 0 if it is not measured
+	Moves      bool    // the result differs from the assignment in effect
+	Deliberate bool    // a signal was changed on purpose, so the change is not noise
+	ByLoad     bool    // the assignor uses load signals
+	Slowed     bool    // a member has slowed down
+	Lag        float64 // the highest lag of any member; 0 if it is not measured
 }
 
 // confirmations returns how many dry runs in a row must propose moves.
 func (d DryRun) confirmations() int {
 	switch {
-	case d.Meant:
+	case d.Deliberate:
 		return 1
 	case d.Slowed: // a slowdown is more likely to pass than a change of traffic
 		return 4
@@ -64,71 +72,83 @@ func (d DryRun) confirmations() int {
 	return 2
 }
 
-// Tried records a dry run of the assignor, and reports whether to request a
-// rebalance.
-func (t *Trigger) Tried(now Time, dryRun DryRun) bool {
-	if t.slowed && !dryRun.Slowed {
-		t.slowed = false
-		t.double(needless)
+// RecordDryRun records a dry run of the assignor, and reports whether to request
+// a rebalance. If so, the next hold-down begins.
+func (t *Trigger) RecordDryRun(now Time, dryRun DryRun) bool {
+	// The slowdown behind the last request has passed, so waiting would have
+	// done as well. A member that slows down now and then must not cause a
+	// rebalance each time.
+	if t.stillSlowed && !dryRun.Slowed {
+		t.stillSlowed = false
+		t.raiseLevel(passedSlowdownDoublings)
 	}
 
 	if !dryRun.Moves {
-		t.showing = 0
-		t.relax(now, dryRun)
+		t.streak = 0
+		t.lowerLevel(now, dryRun)
 		return false
 	}
 
-	if t.showing == 0 {
-		t.since = now
+	if t.streak == 0 {
+		t.streakBegan = now
 	}
-	t.showing++
-	t.calm = now
-	if t.HoldDown < 0 || t.showing < dryRun.confirmations() {
+	t.streak++
+	t.decayFrom = now
+
+	// A single measurement may be a spike that is over before the partitions
+	// have moved.
+	if t.HoldDown < 0 || t.streak < dryRun.confirmations() {
 		return false
 	}
-	if t.asked && !t.waited(now, dryRun) {
+	// An assignor that is never satisfied would otherwise keep the group
+	// rebalancing. The first request has no earlier one to wait for.
+	if t.requested && !t.holdDownIsOver(now, dryRun) {
 		return false
 	}
 
-	t.asked = true
-	t.last = now
-	t.lastLag = dryRun.Lag
-	t.showing = 0
-	t.slowed = dryRun.Slowed
-	t.double(1)
+	t.requested = true
+	t.requestedAt = now
+	t.lagThen = dryRun.Lag
+	t.stillSlowed = dryRun.Slowed
+	t.streak = 0
+	t.raiseLevel(1)
 	return true
 }
 
-func (t *Trigger) double(times int) { t.vain = min(t.vain+times, maxDoublings+1) }
+func (t *Trigger) raiseLevel(by int) { t.level = min(t.level+by, maxDoublings+1) }
 
-// relax shortens the wait after a dry run without moves.
-func (t *Trigger) relax(now Time, dryRun DryRun) {
+// lowerLevel shortens the hold-down after a dry run without moves: at once, or
+// with load signals by one level in each decayTime.
+func (t *Trigger) lowerLevel(now Time, dryRun DryRun) {
 	switch {
 	case !dryRun.ByLoad:
-		t.vain = 0
-	case now-t.calm >= calmTime:
-		t.vain = max(0, t.vain-1)
-		t.calm = now
+		t.level = 0
+	case now-t.decayFrom >= decayTime:
+		t.level = max(0, t.level-1)
+		t.decayFrom = now
 	}
 }
 
-// waited reports whether the wait after the last rebalance is over.
-func (t *Trigger) waited(now Time, dryRun DryRun) bool {
+// holdDownIsOver reports whether the last request is long enough ago for
+// another.
+func (t *Trigger) holdDownIsOver(now Time, dryRun DryRun) bool {
 	switch {
-	case t.lastLag > 0 && dryRun.Lag >= worsening*t.lastLag:
-		return now-t.last >= t.HoldDown
-	case dryRun.ByLoad && !dryRun.Meant && t.vain > 0:
-		return now-t.since >= t.wait()
+	case t.lagThen > 0 && dryRun.Lag >= worsening*t.lagThen:
+		// The group is falling behind, and must not wait for hours.
+		return now-t.requestedAt >= t.HoldDown
+	case dryRun.ByLoad && !dryRun.Deliberate && t.level > 0:
+		// Counted from the last request, the time would run out between two
+		// bursts of load, and each burst would cause a rebalance.
+		return now-t.streakBegan >= t.currentHoldDown()
 	}
-	return now-t.last >= t.wait()
+	return now-t.requestedAt >= t.currentHoldDown()
 }
 
-// Settled discards the results of earlier dry runs. Call it when the group has
-// a new assignment.
-func (t *Trigger) Settled() { t.showing = 0 }
+// Reassigned ends the streak, whose dry runs were compared with an earlier
+// assignment. Call it when the group has a new one.
+func (t *Trigger) Reassigned() { t.streak = 0 }
 
-// wait returns the current minimum time between rebalances, which grows
-// exponentially from HoldDown.
-func (t *Trigger) wait() time.Duration {
-	return delay.Doubled(t.HoldDown, math.MaxInt64, t.vain-1)
+// currentHoldDown returns HoldDown with the doublings of the level.
+func (t *Trigger) currentHoldDown() time.Duration {
+	return delay.Doubled(t.HoldDown, math.MaxInt64, t.level-1)
 }

@@ -19,28 +19,28 @@ func TestTrigger(t *testing.T) {
 		want     string
 	}{
 		{"twice in a row", time.Minute, "m.m.mm", ".....A"},
-		{"at once if it is meant", time.Minute, "..M", "..A"},
-		{"what is meant has to move something", time.Minute, "...", "..."},
-		{"not again while it holds down", 5 * time.Second, "mmmmmmmm", ".A....A."},
-		{"what is meant, neither", 5 * time.Second, "MMMMMMMM", "A....A.."},
-		{"what ended meanwhile", 5 * time.Second, "mmmmm..mm", ".A......A"},
+		{"at once after a deliberate change", time.Minute, "..M", "..A"},
+		{"never without moves", time.Minute, "...", "..."},
+		{"not again during the hold-down", 5 * time.Second, "mmmmmmmm", ".A....A."},
+		{"not even after a deliberate change", 5 * time.Second, "MMMMMMMM", "A....A.."},
+		{"a streak that ends during the hold-down", 5 * time.Second, "mmmmm..mm", ".A......A"},
 		{"no hold-down", 0, "mmmm", ".A.A"},
-		{"never", -1, "mmMM", "...."},
-		{"moves whatever is done", 2 * time.Second, "mmmmmmmmmmmmmmmmmm", ".A.A...A.......A.."},
-		{"moves again, and not in between", 2 * time.Second, "mmmmm.mmmmmmmm", ".A.A...A.A...A"},
-		{"another assignment", time.Minute, "m|mm", ".|.A"},
+		{"a negative hold-down", -1, "mmMM", "...."},
+		{"endless moves double the hold-down", 2 * time.Second, "mmmmmmmmmmmmmmmmmm", ".A.A...A.......A.."},
+		{"a dry run without moves resets it", 2 * time.Second, "mmmmm.mmmmmmmm", ".A.A...A.A...A"},
+		{"a new assignment ends the streak", time.Minute, "m|mm", ".|.A"},
 	} {
 		trigger := Trigger{HoldDown: c.holdDown}
 		var answers []byte
 		now := Time(0)
 		for _, x := range c.tries {
 			if x == '|' {
-				trigger.Settled()
+				trigger.Reassigned()
 				answers = append(answers, '|')
 				continue
 			}
 			now += time.Second
-			if trigger.Tried(now, DryRun{Moves: x != '.', Meant: x == 'M'}) {
+			if trigger.RecordDryRun(now, DryRun{Moves: x != '.', Deliberate: x == 'M'}) {
 				answers = append(answers, 'A')
 			} else {
 				answers = append(answers, '.')
@@ -52,23 +52,26 @@ func TestTrigger(t *testing.T) {
 	}
 }
 
-// Doubling a very large HoldDown must not overflow.
+// Doubling a very large HoldDown must not overflow. The test spans eleven
+// twelfths of the clock's range. The requests come at once and after a third of
+// it, and the next would come two thirds later.
 func TestTriggerDoublesNoTimeBeyondAll(t *testing.T) {
 	trigger := Trigger{HoldDown: math.MaxInt64 / 3}
 	now, asked := Time(0), 0
 	for range 12 {
 		for range 2 {
-			if trigger.Tried(now, DryRun{Moves: true}) {
+			if trigger.RecordDryRun(now, DryRun{Moves: true}) {
 				asked++
 			}
 		}
 		now += math.MaxInt64 / 12
 	}
 	if asked != 2 {
-		t.Errorf("it asks %d times", asked)
+		t.Errorf("requests = %d, want 2", asked)
 	}
 }
 
+// Each case has one dry run a second, and a HoldDown of 10 s.
 func TestTriggerWaits(t *testing.T) {
 	const second = time.Second
 	byLoad := func(moves bool) DryRun { return DryRun{Moves: moves, ByLoad: true} }
@@ -76,13 +79,20 @@ func TestTriggerWaits(t *testing.T) {
 		dryRun func(s int) DryRun
 		want   []int // times of the expected rebalances, in seconds
 	}{
+		// The second dry run confirms the first. The waits are 10 s and 20 s.
 		"steady": {func(s int) DryRun { return DryRun{Moves: s < 50, Lag: 100} }, []int{1, 11, 31}},
+		// The lag grows by far more than half in 10 s, so the wait never
+		// doubles.
 		"growing lag": {
 			func(s int) DryRun { return DryRun{Moves: s < 50, Lag: math.Exp(float64(s) / 10)} },
 			[]int{1, 11, 21, 31, 41},
 		},
+		// After two requests, a streak must last 20 s, and these last 15 s.
 		"load that comes and goes": {func(s int) DryRun { return byLoad(s%60 < 15) }, []int{1, 12}},
-		"load after calm minutes":  {func(s int) DryRun { return byLoad(s%300 < 15) }, []int{1, 12, 301, 312}},
+		// Four minutes without moves undo both levels.
+		"load after quiet minutes": {func(s int) DryRun { return byLoad(s%300 < 15) }, []int{1, 12, 301, 312}},
+		// The fourth dry run confirms a slowdown. It passes, which makes the
+		// wait 80 s, counted from the next streak at 100 s.
 		"slowdowns that pass": {
 			func(s int) DryRun {
 				return DryRun{Moves: s < 5 || s >= 100 && s < 200, ByLoad: true, Slowed: s%100 < 50}
@@ -92,7 +102,7 @@ func TestTriggerWaits(t *testing.T) {
 	} {
 		trigger, got := Trigger{HoldDown: 10 * second}, []int(nil)
 		for s := range 400 {
-			if trigger.Tried(time.Duration(s)*second, c.dryRun(s)) {
+			if trigger.RecordDryRun(time.Duration(s)*second, c.dryRun(s)) {
 				got = append(got, s)
 			}
 		}
