@@ -132,9 +132,9 @@ func (h *Host) reportFailure(f describe.Failure) {
 	if h.opts.OnFailure != nil {
 		h.opts.OnFailure(f.Failure)
 	}
-	if f.Tell != nil {
+	if f.OnFailure != nil {
 		h.Guard("calling OnFailure", func() error {
-			f.Tell(f.Failure)
+			f.OnFailure(f.Failure)
 			return nil
 		})
 	}

@@ -27,9 +27,11 @@ type Chain struct {
 	// Links are the assignors that are tried, in order.
 	Links []Link
 
+	// root and the keys of copies are the original fallbacks, which are never
+	// modified. They identify a fallback in all chains derived from this one.
 	root    *fallback
-	copies  map[*fallback]*fallback // what runs in each one's place
-	sources func() []Source
+	copies  map[*fallback]*fallback // what runs in each one's place; itself until a chain is derived
+	sources func() []Source         // computed once, on first use
 }
 
 type fallback = strategy.FallbackAssignor
@@ -64,8 +66,10 @@ func Assignor(a strategy.Assignor) *Chain {
 	return c
 }
 
-// rootOf returns the fallback that validates all of a's results. It moves an
-// outer Cooperative inside, so that each assignor withholds by its own units.
+// rootOf returns the fallback that validates all of a's results: a itself, or a
+// new one around it. It turns Cooperative(Fallback(x, y)) into
+// Fallback(Cooperative(x), y), which makes y cooperative too. Each assignor
+// then withholds by its own units.
 func rootOf(a strategy.Assignor) *fallback {
 	if f, ok := a.(*fallback); ok {
 		return f
@@ -86,7 +90,9 @@ func WithoutCooperative(a strategy.Assignor) strategy.Assignor {
 	return a
 }
 
-// walk adds the links in a. The link has what surrounds a.
+// walk unwraps a, and adds its links to the chain. link has the parts and the
+// route that surround a. A fallback branches into a link for each of its
+// assignors. One that was met before does not, as it may contain itself.
 func (c *Chain) walk(a strategy.Assignor, link Link, depth int) {
 	for ; a != nil && depth < maxDepth; a, depth = unwrap(a), depth+1 {
 		link.parts = append(link.parts, a)
@@ -101,9 +107,11 @@ func (c *Chain) walk(a strategy.Assignor, link Link, depth int) {
 	c.Links = append(c.Links, link)
 }
 
+// walkFallback adds the links of each of f's assignors. The wrappers around f
+// go to the first alone, so that their plugins and policies are listed once.
 func (c *Chain) walkFallback(f *fallback, outer Link, depth int) {
 	c.copies[f] = f
-	for i, a := range membersOf(f) {
+	for i, a := range assignorsOf(f) {
 		link := Link{Assignor: a, route: append(slices.Clip(outer.route), Position{f, i})}
 		if i == 0 {
 			link.parts = outer.parts
@@ -112,7 +120,7 @@ func (c *Chain) walkFallback(f *fallback, outer Link, depth int) {
 	}
 }
 
-func membersOf(f *fallback) []strategy.Assignor {
+func assignorsOf(f *fallback) []strategy.Assignor {
 	return append([]strategy.Assignor{f.First}, f.Then...)
 }
 

@@ -59,7 +59,9 @@ func shareOf(f *fallback, timeout time.Duration) time.Duration {
 }
 
 // Only returns a chain that tries one link, inside the wrappers that surround
-// it. The link gets its time as in [Chain.Within].
+// it. Each fallback on the way to the link keeps only the assignor that leads
+// there, so no other hides its failure. The link gets its time as in
+// [Chain.Within].
 func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 	only := c.derive(func(_, _ *fallback) {})
 	only.Links = c.Links[link : link+1]
@@ -68,7 +70,9 @@ func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 		own := only.copies[at.in]
 		timeout = shareOf(own, timeout)
 
-		chosen := membersOf(own)[at.index]
+		chosen := assignorsOf(own)[at.index]
+		// A fallback gives its later assignors the protocol of its first. As
+		// the new first, the chosen one must have that protocol itself.
 		if at.index > 0 {
 			chosen = WithoutCooperative(chosen)
 			if own.Protocol() == strategy.ProtocolCooperative {
@@ -77,7 +81,7 @@ func (c *Chain) Only(link int, timeout time.Duration) *Chain {
 		}
 		own.First, own.Then = chosen, nil
 		own.Timeout = timeout
-		timeout = cmp.Or(timeout, call.DefaultTimeout) // for the fallbacks inside
+		timeout = cmp.Or(timeout, call.DefaultTimeout) // the fallbacks inside share this assignor's time
 	}
 	return only
 }
@@ -89,6 +93,8 @@ func (c *Chain) WithoutFallbacks() strategy.Assignor {
 	return strict{Assignor: c.Root().First, only: only}
 }
 
+// A strict runs a chain's first link, and returns its error where the chain
+// would use the last resort.
 type strict struct {
 	strategy.Assignor
 	only *Chain
@@ -96,6 +102,8 @@ type strict struct {
 
 func (s strict) Unwrap() strategy.Assignor { return s.Assignor }
 
+// Assign bypasses the outermost fallback. One inside a wrapper still runs and
+// uses its last resort, so the failure that it reports becomes the error.
 func (s strict) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 	first := func(f *fallback, ctx context.Context, g *strategy.Group) (strategy.Assignment, error) {
 		return f.First.Assign(ctx, g)
@@ -107,8 +115,9 @@ func (s strict) Assign(ctx context.Context, g *strategy.Group) (strategy.Assignm
 	return outcome.Assignment, err
 }
 
-// Failing returns a chain in which the assignor at a position fails at once. It
-// still has that assignor's constraints.
+// Failing returns a chain in which the assignor at a position fails at once, so
+// that a round does not wait twice for one that hangs. The chain still has that
+// assignor's constraints.
 func (c *Chain) Failing(at Position, err error) *Chain {
 	return c.derive(func(original, own *fallback) {
 		switch {
@@ -124,6 +133,7 @@ func (c *Chain) Failing(at Position, err error) *Chain {
 // IsFirst reports whether a position has the chain's first link.
 func (c *Chain) IsFirst(at Position) bool { return slices.Contains(c.Links[0].route, at) }
 
+// A failed stands in for an assignor, and returns err without calling it.
 type failed struct {
 	strategy.Assignor
 	err error

@@ -41,14 +41,15 @@ func (f Format) DecodeJoin(members []protocol.JoinMember) *protocol.Join {
 }
 
 // ReceivedData returns a copy of the assignor's part of an assignment's user
-// data.
+// data. Data without an envelope, as another client's leader sends it, is all
+// the assignor's.
 func (f Format) ReceivedData(data []byte) ([]byte, error) {
 	if f.Raw {
 		return slices.Clone(data), nil
 	}
 
 	switch u, ours, err := protocol.DecodeUserData(data); {
-	case f.Name == protocol.StickyName:
+	case f.Name == protocol.StickyName: // the data only repeats the assignment
 		return nil, nil
 	case err != nil:
 		return nil, err

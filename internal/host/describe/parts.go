@@ -71,6 +71,10 @@ type Source struct {
 // the list.
 func (c *Chain) Sources() []Source { return c.sources() }
 
+// findSources lists the versioned parts of each link: built-in policies, whose
+// versions can be pinned, and the application's [strategy.Versioned] types. A
+// wrapper that embeds a built-in policy looks like both, and must not make it
+// count twice.
 func (c *Chain) findSources() (list []Source) {
 	for i, link := range c.Links {
 		var seen []call.Policy
@@ -92,12 +96,13 @@ func (c *Chain) findSources() (list []Source) {
 
 // isInherited reports whether own only reports the version of a built-in
 // policy, which may be nil. Go does not say whether a wrapper overrides a
-// method, so only the answers can tell.
+// method, so only the results can tell.
 func isInherited(own strategy.Versioned, policy call.Policy) bool {
 	if policy == nil {
 		return false
 	}
 
+	// The policy is read before and after, as its file may change in between.
 	var version string
 	before, _, _ := policy.PolicyVersion()
 	err := guard.Call(func() error {

@@ -16,9 +16,9 @@ import (
 type Failure struct {
 	strategy.Failure
 	At Position
-	// Tell is the OnFailure of that fallback, which a run leaves to its caller.
-	// It may be nil.
-	Tell func(strategy.Failure)
+	// OnFailure is that of the fallback. A run leaves it to its caller, which
+	// can guard the call or omit it. It may be nil.
+	OnFailure func(strategy.Failure)
 }
 
 // An Outcome is the result of running a chain.
@@ -42,14 +42,16 @@ func (c *Chain) Run(ctx context.Context, g *strategy.Group, report func(Failure)
 	return c.run(ctx, g, report, (*fallback).Assign)
 }
 
-// Try is like Run, but fails where [strategy.FallbackAssignor.Try] does.
+// Try is like Run, but fails if no assignor works, as
+// [strategy.FallbackAssignor.Try] does.
 func (c *Chain) Try(ctx context.Context, g *strategy.Group, report func(Failure)) (Outcome, error) {
 	outcome, err := c.run(ctx, g, report, (*fallback).Try)
 	if err != nil || outcome.By != nil || slices.ContainsFunc(outcome.Failures, isOverruled) {
 		return outcome, err
 	}
 
-	// The last resort of an inner fallback has assigned.
+	// A fallback inside a wrapper has used its last resort, which the outermost
+	// one takes for a success.
 	var errs []error
 	for _, f := range outcome.Failures {
 		errs = append(errs, fmt.Errorf("assignor %s failed: %w", f.Assignor, f.Err))
@@ -57,7 +59,8 @@ func (c *Chain) Try(ctx context.Context, g *strategy.Group, report func(Failure)
 	return outcome, errors.Join(errs...)
 }
 
-// isOverruled reports whether a fallback works, but breaks the constraints.
+// isOverruled reports whether a later assignor of a fallback works, but breaks
+// the constraints. Try then accepts the last resort in its place.
 func isOverruled(f Failure) bool {
 	invalid, ok := errors.AsType[*strategy.InvalidError](f.Err)
 	return ok && f.Position > 0 && invalid.Breaks(strategy.RuleConstraint)
@@ -65,12 +68,15 @@ func isOverruled(f Failure) bool {
 
 type method func(*fallback, context.Context, *strategy.Group) (strategy.Assignment, error)
 
+// run calls the assign method of the outermost fallback. It observes every
+// fallback through a copy of its own, so that concurrent runs do not mix their
+// failures.
 func (c *Chain) run(ctx context.Context, g *strategy.Group, report func(Failure), assign method) (Outcome, error) {
 	record := &record{report: report, outcome: Outcome{By: c.Root().First}}
 	observed := c.derive(func(original, own *fallback) {
-		tell := own.OnFailure
+		onFailure := own.OnFailure
 		own.OnFailure = func(f strategy.Failure) {
-			record.add(own, Failure{Failure: f, At: Position{original, f.Position}, Tell: tell})
+			record.add(own, Failure{Failure: f, At: Position{original, f.Position}, OnFailure: onFailure})
 		}
 	})
 
@@ -99,6 +105,9 @@ type record struct {
 	closed  bool
 }
 
+// add records a failure of an assignor in the given fallback, and reports it.
+// The next assignor counts as the one that decided, until that fails too. After
+// the last one, the last resort decides.
 func (r *record) add(in *fallback, f Failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,7 +122,8 @@ func (r *record) add(in *fallback, f Failure) {
 		r.outcome.By = in.Then[f.Position]
 	}
 
-	if _, arranged := membersOf(in)[f.Position].(failed); r.report != nil && !arranged {
+	// A failure that Failing has arranged was reported when it really happened.
+	if _, arranged := assignorsOf(in)[f.Position].(failed); r.report != nil && !arranged {
 		r.report(f)
 	}
 }
