@@ -98,23 +98,27 @@ type Adapter struct {
 	stop     context.CancelFunc // ends the collector's work
 	client   atomic.Pointer[Client]
 	watch    atomic.Pointer[edit.Watch] // nil without a client
-	restart  sync.Once
-	starting atomic.Bool // from Start until the first join
-	joining  atomic.Bool // from a join until the member knows who leads
+	restart  sync.Once                  // runs checkRestart after the first assignment
+	starting atomic.Bool                // from Start until the first join
+	joining  atomic.Bool                // from a join until the member knows who leads
 
-	mu       sync.Mutex
+	mu       sync.Mutex        // guards the fields below
 	topics   []string          // subscribed topics at the last join, sorted
 	previous protocol.Previous // the member's last assignment
 	supplied []byte            // the latest valid result of the UserData hook
 }
 
-// NewAdapter returns an adapter for the assignor.
+// NewAdapter returns an adapter for the assignor. It refuses settings that no
+// join could carry, and an assignor whose signals the adapter can never
+// measure.
 func NewAdapter(assignor strategy.Assignor, o AdapterOptions) (*Adapter, error) {
 	switch conversion, known := protocol.Conversions[cmp.Or(o.Conversion, "auto")]; {
 	case assignor == nil:
 		return nil, errors.New("the assignor is nil")
 	case !known:
 		return nil, fmt.Errorf(`invalid Conversion %q; use "auto", "allow" or "refuse"`, o.Conversion)
+	// The broker converts no group whose assignments have user data, as those
+	// of "sticky" do.
 	case conversion == protocol.ConversionAllowed && assignor.Name() == protocol.StickyName:
 		return nil, errors.New(`the protocol name "sticky" cannot allow conversion; use sticky?cooperative`)
 	case o.Timeout < 0:
@@ -123,6 +127,9 @@ func NewAdapter(assignor strategy.Assignor, o AdapterOptions) (*Adapter, error) 
 		return nil, ErrSticky
 	}
 
+	// A logger in the options overrides those of the fallbacks. Without one,
+	// the host and the fallbacks that lack a logger use the first that the
+	// chain has.
 	chain := describe.Assignor(assignor)
 	preferred := o.Logger
 	o.Logger = cmp.Or(preferred, chain.Logger())
@@ -140,7 +147,7 @@ func NewAdapter(assignor strategy.Assignor, o AdapterOptions) (*Adapter, error) 
 	// A trial encoding checks the labels, capacity and rack once, so that no
 	// join fails on them.
 	if _, err := a.description().AppendBinary(nil); err != nil {
-		return nil, errors.Unwrap(err)
+		return nil, errors.Unwrap(err) // without the encoder's prefix
 	}
 	if err := a.checkSignals(a.Signals(nil)); err != nil {
 		return nil, err

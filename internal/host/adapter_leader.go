@@ -11,7 +11,8 @@ import (
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 )
 
-// Assign is like [Host.Assign], and logs the outcome. The request needs a watch
+// Assign is like [Host.Assign]. It also logs the outcome, and records with
+// [Adapter.SetLead] whether this member now leads. The request needs a watch
 // only if the adapter has no client.
 func (a *Adapter) Assign(ctx context.Context, req Request) (*Result, error) {
 	if watch := a.watch.Load(); watch != nil {
@@ -34,7 +35,9 @@ func (a *Adapter) Assign(ctx context.Context, req Request) (*Result, error) {
 }
 
 // SetLead says which assignment is in effect: r, or another member's if r is
-// nil. Assign and OnAssignment call it. So must a client that shares the adapter
+// nil. Measuring and the leader's dry runs go on only while r is.
+//
+// Assign and OnAssignment call it. So must a client that shares the adapter
 // among members, as a follower's join may leave the group stable while another
 // of them leads.
 func (a *Adapter) SetLead(r *Result) {
@@ -46,8 +49,10 @@ func (a *Adapter) SetLead(r *Result) {
 		return
 	}
 
+	// Without a client, nothing would stop the measuring when the member closes.
+	// Nor can the adapter ask for a rebalance once a failed assignor recovers.
 	if client == nil {
-		a.StandDown() // nothing would stop the measuring when the client closes
+		a.StandDown()
 		if len(r.Failures) > 0 && a.settings.Fix != "" {
 			a.Logger().Warn("the fallback's assignment stays until the next rebalance",
 				"assignor", a.Name(), "fix", a.settings.Fix)
@@ -62,7 +67,8 @@ func (a *Adapter) SetLead(r *Result) {
 	}
 }
 
-// StandDown says that no assignment by the member's assignors is in effect.
+// StandDown says that no assignment by the member's assignors is in effect,
+// which stops the measuring.
 func (a *Adapter) StandDown() {
 	a.observe(func(o Observer) { o.Assigned(nil) })
 	if c := a.opts.Collector; c != nil {
@@ -71,7 +77,8 @@ func (a *Adapter) StandDown() {
 }
 
 // Encode returns each member's assignment for the SyncGroup request. If the
-// assignor's user data for a member is too large, it is logged and left out.
+// assignor's user data for a member is too large, it is logged and left out, so
+// that the partitions are still assigned.
 func (a *Adapter) Encode(r *Result) ([]protocol.MemberAssignment, error) {
 	sent := r.Assignment
 	sent.UserData = make(map[string][]byte, len(sent.UserData))
@@ -131,6 +138,8 @@ func (a *Adapter) Warning(r *Result) string {
 	return strings.Join(slices.DeleteFunc(list, func(s string) bool { return s == "" }), "; ")
 }
 
+// unassigned summarizes the partitions that r leaves without an owner, with
+// their likely causes.
 func (a *Adapter) unassigned(r *Result) diagnose.Unassigned {
 	var suspects diagnose.Suspects
 	a.Guard("listing an assignor's inputs", func() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// description returns the fields of the user data that never change.
 func (a *Adapter) description() *protocol.UserData {
 	return &protocol.UserData{
 		Labels: a.settings.Labels, Capacity: a.settings.Capacity, Rack: a.settings.Rack,
@@ -22,11 +23,13 @@ func (a *Adapter) description() *protocol.UserData {
 // A Joining is what a client knows of a join.
 type Joining struct {
 	Topics []string
-	// Undated says that the subscription lacks the generation, which a leader
-	// without access to it needs from the members.
+	// Undated asks for the generation in the user data, as the subscription
+	// lacks it. A leader whose client does not reveal the generation derives it
+	// from those of the members.
 	Undated bool
 	// Asked says that the member has given up its partitions to start a
-	// rebalance. The broker starts none for a follower's join that equals its last.
+	// rebalance. Its join must then differ from its last, or the broker starts
+	// none for a follower.
 	Asked bool
 	// Shared says that several members use the adapter, and that the client does
 	// not say which is joining. Siblings has the last assignments of those that
@@ -40,16 +43,18 @@ type Joining struct {
 func (a *Adapter) JoinData(j Joining) []byte {
 	a.joining.Store(true)
 	a.watch.Load().Joining()
-	collector := a.opts.Collector
-	if collector != nil {
-		collector.Joining()
+	if c := a.opts.Collector; c != nil {
+		c.Joining()
 	}
 
-	topics := slices.Sorted(slices.Values(j.Topics))
+	j.Topics = slices.Sorted(slices.Values(j.Topics))
 	a.mu.Lock()
-	a.topics = topics
+	a.topics = j.Topics
 	last := a.previous
 	a.mu.Unlock()
+
+	// A shared adapter's last assignment may be another member's. Only a single
+	// sibling is certain to be the member that joins.
 	if j.Shared {
 		last.Partitions = nil
 	}
@@ -57,18 +62,32 @@ func (a *Adapter) JoinData(j Joining) []byte {
 		last = protocol.Previous{Generation: j.Siblings[0].Generation, Partitions: j.Siblings[0].Partitions}
 	}
 
-	// Java's sticky format has room only for the last assignment.
 	if a.Name() == protocol.StickyName {
-		if last.Generation == strategy.NoGeneration || j.Shared && len(j.Siblings) != 1 && !j.Undated {
-			return nil
-		}
-		data, err := protocol.AppendSticky(nil, last.Partitions, last.Generation)
-		a.Skipped("owned partitions", err)
-		return data
+		return a.stickyData(j, last)
+	}
+	return a.envelopeData(j, last)
+}
+
+// stickyData encodes Java's sticky format, which has room only for the last
+// assignment and its generation.
+func (a *Adapter) stickyData(j Joining, last protocol.Previous) []byte {
+	// A new member has nothing to report. If it is unknown which member joins,
+	// only the generation is left, which is sent on request.
+	if last.Generation == strategy.NoGeneration || j.Shared && len(j.Siblings) != 1 && !j.Undated {
+		return nil
 	}
 
+	data, err := protocol.AppendSticky(nil, last.Partitions, last.Generation)
+	a.Skipped("owned partitions", err)
+	return data
+}
+
+// envelopeData encodes a [protocol.UserData]. The member's settings and the
+// assignor's data always fit. The rest is added in two steps, and one that
+// exceeds the size limit is left out, so that the member can still join.
+func (a *Adapter) envelopeData(j Joining, last protocol.Previous) []byte {
 	envelope := a.description()
-	envelope.Assignor = a.assignorData(topics)
+	envelope.Assignor = a.assignorData(j.Topics)
 	SetPolicy(envelope, a.watch.Load())
 	data, _ := envelope.AppendBinary(nil) // cannot fail, as each field was checked
 	extend := func(part string) {
@@ -80,16 +99,20 @@ func (a *Adapter) JoinData(j Joining) []byte {
 	}
 
 	envelope.Reassign = j.Asked
-	if collector != nil && slices.Contains(a.Signals(a.watch.Load()), strategy.SignalUptime) {
+	if a.opts.Collector != nil && slices.Contains(a.Signals(a.watch.Load()), strategy.SignalUptime) {
 		envelope.Started = a.started
 	}
 
-	// A member that owns nothing when it joins reports its last assignment in the
-	// user data.
+	// A cooperative member's subscription lists what it owns. Any other has
+	// revoked its partitions, and reports them here so that it can get them
+	// back.
 	if a.Cooperative() && !a.settings.Eager && !j.Asked {
 		last.Partitions, j.Siblings = nil, nil
 	}
-	const others = 4 + 5 + 13 // the generation, and the items of Reassign and Started
+
+	// The list is only a hint, so it is cut to fit. Without partitions, the
+	// generation goes alone if it is wanted; see [Joining].
+	const others = 4 + 5 + 13 // the bytes of the generation, Reassign and Started
 	last.Partitions = protocol.Fit(last.Partitions, protocol.MaxUserData-len(data)-others)
 	if len(last.Partitions) > 0 || last.Generation != strategy.NoGeneration && (j.Undated || j.Asked) {
 		envelope.Previous = &last
@@ -113,11 +136,11 @@ func (a *Adapter) assignorData(topics []string) []byte {
 	return a.supplied
 }
 
-// refreshAssignorData calls the UserData hook. No group waits for a first join,
-// so that one also waits for the plugin's start.
+// refreshAssignorData calls the UserData hook, and waits for it until the
+// timeout. The first join also waits for the plugin to start, which may take
+// longer than a hook may. No group is waiting for the member yet.
 func (a *Adapter) refreshAssignorData(topics []string) {
-	first := a.starting.Swap(false)
-	if first {
+	if a.starting.Swap(false) {
 		_, err := a.StartSupplier(context.Background())
 		if err != nil {
 			a.Skipped("assignor", err)
@@ -135,7 +158,8 @@ func (a *Adapter) refreshAssignorData(topics []string) {
 }
 
 // SetAssignorData sets the data that joins send until the UserData hook
-// supplies other data. It refuses data that is too large.
+// supplies other data. It refuses data that is too large beside the member's
+// settings, so that no join fails on it.
 func (a *Adapter) SetAssignorData(data []byte) error {
 	envelope := a.description()
 	envelope.Assignor = data
@@ -160,6 +184,7 @@ func SetPolicy(u *protocol.UserData, watch *edit.Watch) {
 
 // OnAssignment records the member's assignment and notifies the assignor.
 func (a *Adapter) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
+	// Assign would have cleared the flag, so another member has led.
 	if a.joining.Load() {
 		a.SetLead(nil)
 	}
@@ -205,12 +230,15 @@ func (a *Adapter) SetGeneration(generation int32) {
 // its old assignment without asking the leader.
 func (a *Adapter) checkRestart(topics []string, userData []byte) {
 	c, self := cmp.Or(a.client.Load(), &Client{}), a.description()
+	// The assignment's user data either shows other settings, or has no
+	// checksum of them. Empty data that is not nil says that the leader dropped
+	// the checksum of a static member with settings; see [protocol.Conversion].
 	changed := protocol.Contradicts(userData, topics, c.Rack, self) ||
 		c.Static && protocol.Unconfirmed(userData, self) ||
 		userData != nil && len(userData) == 0 && self.Conversion == protocol.ConversionAllowed
 
 	switch {
-	case !changed || a.Name() == protocol.StickyName:
+	case !changed || a.Name() == protocol.StickyName: // that format carries neither settings nor a checksum
 	case c.Rebalance != nil:
 		c.Rebalance(membership.MemberChanged, "the static member has restarted with other settings")
 	default:

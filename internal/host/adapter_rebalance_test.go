@@ -42,6 +42,8 @@ func assign(t *testing.T, hosts ...*host.Adapter) *host.Result {
 
 var quiet = host.AdapterOptions{Logger: slog.New(slog.DiscardHandler), Eager: true}
 
+// Three members have 16 partitions. A sticky assignor must give the newcomer
+// four and move no other, although eager members own nothing when they join.
 func TestFourthEagerMemberMovesFour(t *testing.T) {
 	had := [][]int32{nil, {0, 5, 6, 7, 11, 15}, {1, 2, 8, 12, 14}, {3, 4, 9, 10, 13}}
 	var hosts []*host.Adapter

@@ -13,7 +13,9 @@ import (
 var errNoLoad = errors.New("only packages consumer and saramagroup time handlers for the load signals; " +
 	"use one of those, or an assignor without them")
 
-// newCollector returns nil if the adapter does not measure.
+// newCollector returns the collector that the adapter uses: its own, which ends
+// with a.stop, or that of the adapter beside it. It returns nil if the adapter
+// does not measure.
 func (a *Adapter) newCollector() *Collector {
 	switch o := &a.settings; {
 	case o.Signals == nil:
@@ -26,11 +28,13 @@ func (a *Adapter) newCollector() *Collector {
 	a.stop = stop
 	return NewCollector(ctx, CollectorOptions{
 		Signals: *a.settings.Signals, Connect: a.connect, NoLoad: errNoLoad, Call: guard.Call,
-		Missing: a.reportMissing, Trouble: a.reportTrouble,
+		Missing: a.reportMissing, Trouble: a.reportMeasuring,
 	})
 }
 
-// checkSignals refuses an assignor that would never get a signal that it needs.
+// checkSignals refuses an assignor that needs a load signal, unless the
+// application measures that. An adapter sees no handlers, so it has no load
+// reports.
 func (a *Adapter) checkSignals(names []string) error {
 	c := a.opts.Collector
 	for _, name := range names {
@@ -48,6 +52,7 @@ func (a *Adapter) connect() (Cluster, error) {
 	return nil, fmt.Errorf("the assignor has no access to the brokers; %s", a.settings.Fix)
 }
 
+// reportMissing counts and logs a signal that an assignment had to do without.
 func (a *Adapter) reportMissing(m MissingSignal) {
 	a.observe(Observer.SignalMissing)
 	args := []any{
@@ -60,7 +65,9 @@ func (a *Adapter) reportMissing(m MissingSignal) {
 	a.groupLogger().Warn("assigning without a signal", args...)
 }
 
-func (a *Adapter) reportTrouble(signal string, err error) {
+// reportMeasuring logs that measuring a signal has begun to fail, or has
+// recovered if err is nil.
+func (a *Adapter) reportMeasuring(signal string, err error) {
 	if err == nil {
 		a.groupLogger().Info("measuring a signal recovered", "signal", signal)
 		return

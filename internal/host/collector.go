@@ -49,29 +49,35 @@ type Collector struct {
 	opts    CollectorOptions
 	custom  map[string]*customSignal
 	began   time.Time
-	asked   atomic.Bool    // it has asked for the next rebalance, so its values are new
+	asked   atomic.Bool    // a dry run has asked for the next rebalance, so the stored values are recent
 	working sync.WaitGroup // tracks the measuring goroutine and the calls of custom signal functions
 
+	// mu guards all fields below. It is never held during a request or a call
+	// of the application's code.
 	mu       sync.Mutex
-	leads    bool
+	leads    bool               // measuring starts only while this is true
 	stop     context.CancelFunc // stops the measuring goroutine; nil if it is not running
-	wake     chan struct{}      // requests an immediate measurement
-	scope    signals.Scope      // what to measure
-	assignor watched
+	wake     chan struct{}      // requests an immediate measurement from that goroutine
+	scope    signals.Scope      // what to measure; setScopeLocked keeps store and rates in step with it
+	assignor hostedAssignor     // that of the latest round, whose signals the scope has
 	store    *signals.Store
 	rates    *signals.Rates
-	troubles map[string]error // the current error of each failing signal
+	failing  map[string]error // the current error of each failing signal
 	changed  chan struct{}    // closed and replaced when a value arrives or a measurement ends
 
-	sightings  map[workload.Writer]sighting
-	assignedAt time.Time
-	reading    chan struct{} // closed when the running read of load reports ends; nil if there is none
+	slowMembers map[workload.Writer]slowMember
+	assignedAt  time.Time
+	reading     chan struct{} // closed when the running read of load reports ends; nil if there is none
 
-	begun, ended int                // how many measurements have begun and ended
-	measuring    *signals.Scope     // scope of the running measurement, or nil
-	cancel       context.CancelFunc // cancels the running measurement
+	// Measurements are numbered from 1, and ended <= begun. A stopped goroutine
+	// may end its measurement after its successor has begun one.
+	begun, ended int                // the highest numbers that have begun and ended
+	measuring    *signals.Scope     // the scope of measurement begun, or nil once that has ended
+	cancel       context.CancelFunc // cancels measurement begun
 
-	stable    *Result         // the assignment in effect while the group is stable
+	// At most one of stable and lastRound is set. Both are nil on a follower,
+	// and for an assignor without signals.
+	stable    *Result         // the assignment in effect while the group is stable; dry runs compare with it
 	lastRound *signalSnapshot // signal values to reuse in the rebalance's next round
 	trigger   signals.Trigger
 }
@@ -82,7 +88,7 @@ func NewCollector(ctx context.Context, opts CollectorOptions) *Collector {
 	o := &opts.Signals
 	c := &Collector{
 		ctx: ctx, opts: opts, custom: map[string]*customSignal{}, began: time.Now(), changed: make(chan struct{}),
-		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), troubles: map[string]error{},
+		store: signals.New(o.MaxAge), rates: signals.NewRates(o.Interval / 2), failing: map[string]error{},
 		trigger: signals.Trigger{HoldDown: o.HoldDown},
 	}
 	for _, s := range o.Measure {
@@ -101,8 +107,8 @@ func (c *Collector) Lead() {
 	c.leads = true
 }
 
-// followLocked stops measuring and discards all signal values.
-func (c *Collector) followLocked() {
+// standDownLocked stops measuring and discards all signal values.
+func (c *Collector) standDownLocked() {
 	c.leads = false
 	c.stable = nil
 	c.lastRound = nil
@@ -110,8 +116,9 @@ func (c *Collector) followLocked() {
 	c.stopLocked()
 }
 
-// Joining is called when a rebalance begins. It starts a measurement, because
-// the member may have to compute the next assignment.
+// Joining is called when a rebalance begins. It ends the dry runs. A member
+// that led starts a measurement, because it may have to compute the next
+// assignment too.
 func (c *Collector) Joining() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,8 +141,8 @@ func (c *Collector) Assigned(p *Result) {
 
 	switch {
 	case p == nil:
-		c.followLocked()
-	case len(p.uses) == 0:
+		c.standDownLocked()
+	case len(p.uses) == 0: // there is nothing to measure, and no signal can move a partition
 	case p.Assignment.Withholds():
 		c.lastRound = p.snapshot
 	default:
@@ -146,6 +153,7 @@ func (c *Collector) Assigned(p *Result) {
 // Wait waits for the application's functions, after Assigned(nil).
 func (c *Collector) Wait() { c.working.Wait() }
 
+// startLocked starts the measuring goroutine, unless it is running.
 func (c *Collector) startLocked() {
 	if c.stop == nil {
 		ctx, cancel := context.WithCancel(c.ctx)
@@ -166,7 +174,7 @@ func (c *Collector) stopLocked() {
 	if c.stop != nil {
 		c.stop()
 		c.stop = nil
-		c.reading = nil
+		c.reading = nil // a read that is still running then discards its reports
 	}
 }
 
@@ -191,6 +199,7 @@ func (c *Collector) update(change func()) {
 func (c *Collector) setSignals(scope *signals.Scope, names []string) (unmeasured []string) {
 	scope.OfPartitions, scope.OfMembers = nil, nil
 	for _, name := range names {
+		// The application's signal replaces a built-in one of the same name.
 		switch custom := c.custom[name]; {
 		case custom != nil && custom.Members != nil:
 			scope.OfMembers = append(scope.OfMembers, name)
@@ -200,14 +209,15 @@ func (c *Collector) setSignals(scope *signals.Scope, names []string) (unmeasured
 			scope.OfPartitions = append(scope.OfPartitions, name)
 		case c.opts.LoadReports != nil && workload.MemberSignals[name] != nil:
 			scope.OfMembers = append(scope.OfMembers, name)
-		case name != strategy.SignalUptime:
+		case name != strategy.SignalUptime: // members report that when they join
 			unmeasured = append(unmeasured, name)
 		}
 	}
 	return unmeasured
 }
 
-// run measures at intervals and on request, until ctx ends.
+// run measures at intervals and on request, until ctx ends. After each
+// measurement, a dry run shows whether the new values would move partitions.
 func (c *Collector) run(ctx context.Context, wake <-chan struct{}) {
 	cluster := &lazyCluster{connect: c.opts.Connect}
 	defer cluster.close()
@@ -222,12 +232,14 @@ func (c *Collector) run(ctx context.Context, wake <-chan struct{}) {
 		}
 		next.Reset(c.opts.Signals.Interval)
 		c.measure(ctx, cluster)
-		c.measured()
+		c.requestDryRun()
 	}
 }
 
-// measure measures every signal in c.scope once. Each value is stored as it
-// arrives, so one slow source does not delay the other sources.
+// measure measures every signal in c.scope once. The three kinds of source run
+// concurrently: the application's functions, load reports, and offsets. Each
+// value is stored as it arrives, so one slow source does not delay the others.
+// leading ends when the member stops measuring.
 func (c *Collector) measure(leading context.Context, cluster *lazyCluster) {
 	timeout := MeasureTimeout(&c.opts.Signals)
 	ctx, cancel := withTimeout(leading, timeout)
@@ -247,8 +259,8 @@ func (c *Collector) measure(leading context.Context, cluster *lazyCluster) {
 		}
 	}
 
-	// The read of load reports may outlast this measurement. Only the wait for
-	// it ends with ctx.
+	// An overloaded leader reads slowly, so the read of load reports may
+	// outlast this measurement. Only the wait for it ends with ctx.
 	if len(c.loadSignals(&scope)) > 0 {
 		measuring.Go(func() {
 			select {
@@ -284,7 +296,7 @@ func (c *Collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	c.mu.Lock()
 	assignor := c.assignor
 	c.mu.Unlock()
-	names := assignor.signals()
+	names := assignor.signals() // it runs the application's code, so the lock is released
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -302,18 +314,19 @@ func (c *Collector) begin(cancel context.CancelFunc) (number int, scope signals.
 	return c.begun, scope
 }
 
-// report calls Trouble when a signal starts to fail or recovers. It
-// ignores cancelled measurements.
+// report records a signal's error, and calls Trouble only when the signal
+// starts to fail or recovers. A cancelled measurement says nothing about its
+// source, so it is ignored. One that timed out counts.
 func (c *Collector) report(ctx context.Context, name string, err error) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
 
 	c.mu.Lock()
-	before := c.troubles[name]
-	c.troubles[name] = err
+	before := c.failing[name]
+	c.failing[name] = err
 	if err == nil {
-		delete(c.troubles, name)
+		delete(c.failing, name)
 	}
 	c.mu.Unlock()
 

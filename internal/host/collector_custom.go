@@ -12,15 +12,18 @@ import (
 // A customSignal is a signal that the application measures.
 type customSignal struct {
 	strategy.Signal
-	running chan struct{} // a lock, held while the signal's function runs
-	overdue atomic.Bool   // the latest call has timed out
+	// running is a lock that the call of the signal's function holds, so that
+	// calls never overlap. It is a channel, so that a wait for it can time out.
+	running chan struct{}
+	overdue atomic.Bool // the latest call has timed out
 }
 
 var errStillRunning = errors.New("the signal's function has not returned from its previous call")
 
 // measureCustom calls the application's function, and stores its values.
 func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, scope *signals.Scope) (err error) {
-	// A call that has ignored its timeout is not waited for again.
+	// A call that has ignored its timeout may never return. Waiting for it
+	// would make every measurement take the whole timeout.
 	if signal.overdue.Load() && len(signal.running) > 0 {
 		return errStillRunning
 	}
@@ -71,7 +74,8 @@ func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, sco
 }
 
 // giveUp abandons the running call of the signal's function, and returns the
-// reason as an error.
+// reason as an error. Only a timeout marks the call as overdue. A cancelled one
+// has not had its time, so the next measurement waits for it.
 func (s *customSignal) giveUp(ctx context.Context) error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.running) > 0 {
 		s.overdue.Store(true)

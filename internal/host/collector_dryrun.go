@@ -15,8 +15,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// measured asks the watch for a dry run with the new values.
-func (c *Collector) measured() {
+// requestDryRun asks the watch for a dry run with the new values, if the group
+// is stable. The watch then calls [Collector.dryRun].
+func (c *Collector) requestDryRun() {
 	c.mu.Lock()
 	stable := c.stable
 	c.mu.Unlock()
@@ -25,16 +26,16 @@ func (c *Collector) measured() {
 	}
 }
 
-// dryRun runs the assignor on a stable group with the latest signals, and asks
-// for a rebalance if the result would move partitions. It does nothing while
-// more signals are missing than at the last assignment, as the result would be
-// unreliable. A threshold for the signals' values would be wrong for most
-// assignors.
+// dryRun runs the assignor on a stable group with the latest signals. If the
+// result would move partitions, the trigger decides whether to ask for a
+// rebalance. Only the assignor knows which change of a signal matters, so a
+// threshold for the values could not replace this.
 func (c *Collector) dryRun(
 	ctx context.Context, try func(context.Context, *round.Round) *round.Decision, rebalance Rebalance,
 ) {
 	c.mu.Lock()
 	stable := c.stable
+	// A rebalance has begun since the measurement, or signals may start none.
 	if stable == nil || c.opts.Signals.HoldDown < 0 {
 		c.mu.Unlock()
 		return
@@ -42,6 +43,8 @@ func (c *Collector) dryRun(
 	group := stable.next(time.Now())
 	missing := c.store.Apply(c.now(), group)
 	c.mu.Unlock()
+	// With fewer values than the assignment had, moves would show an outage of
+	// the source, and no change in the group.
 	if signals.Worse(missing, stable.missing) {
 		return
 	}
@@ -49,7 +52,7 @@ func (c *Collector) dryRun(
 	ctx, cancel := stable.host.withTimeout(ctx)
 	defer cancel()
 	decision := try(ctx, stable.roundOf(group))
-	if decision == nil {
+	if decision == nil { // the assignor has failed, hangs or was interrupted
 		return
 	}
 
@@ -88,7 +91,7 @@ func activeChanged(was, is *strategy.Group) bool {
 }
 
 // countMoved counts the partitions in assignment a that have a different owner,
-// or no owner, in assignment b.
+// or no owner, in assignment b. The lists may be in any order.
 func countMoved(a, b *strategy.Assignment) (moved int) {
 	for id, list := range a.Members {
 		other := b.Members[id]

@@ -22,7 +22,8 @@ const (
 )
 
 // SettledTopics returns the topics that the leader measures, or nil soon after
-// an assignment. Until then, a member's reports may be in unexpected places.
+// an assignment. Until then, a member may still write its reports for
+// partitions that it has lost.
 func (c *Collector) SettledTopics() []strategy.Topic {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -32,13 +33,14 @@ func (c *Collector) SettledTopics() []strategy.Topic {
 	return c.scope.Topics
 }
 
-// A sighting is a member's last reported load. A member without partitions
-// cannot write reports, and would otherwise look like a new member.
-type sighting struct {
+// A slowMember is the last reported load of a member that was clearly slower
+// than usual. A member without partitions cannot write reports, and would
+// otherwise look like a new member and get a full share again.
+type slowMember struct {
 	workload.Member
-	at     time.Time // when a report from the member was last seen
-	absent bool
-	retry  time.Duration
+	at     time.Time     // when a report from the member was last seen
+	absent bool          // it has stopped reporting, and retry has doubled for that
+	retry  time.Duration // the time in which its assumed speed doubles
 }
 
 // loadSignals returns the scope's signals that come from load reports.
@@ -48,8 +50,9 @@ func (c *Collector) loadSignals(scope *signals.Scope) []string {
 	})
 }
 
-// readLoad starts a read of the load reports, unless one is running. It returns
-// a channel that is closed when that read ends.
+// readLoad starts a read of the load reports, unless one is running or ctx has
+// ended. It returns a channel that is closed when that read ends, or nil if
+// there is none.
 //
 // A read may outlast its measurement. An overloaded leader reads slowly, and
 // would otherwise lose the reports just when it needs them.
@@ -67,8 +70,9 @@ func (c *Collector) readLoad(ctx context.Context) <-chan struct{} {
 	return c.reading
 }
 
-// measureLoad reads the members' reports. It stores the signals for the scope
-// as that is afterwards, because a rebalance may have changed it.
+// measureLoad reads the members' reports, and derives the load signals from
+// them. It uses the scope that applies after the read, because a rebalance may
+// have changed it meanwhile. read is this call's value of c.reading.
 func (c *Collector) measureLoad(ctx context.Context, read chan struct{}) {
 	ctx, cancel := withTimeout(ctx, max(c.opts.Signals.Timeout, longestMeasurement))
 	defer cancel()
@@ -81,13 +85,13 @@ func (c *Collector) measureLoad(ctx context.Context, read chan struct{}) {
 		}
 		c.reading = nil
 		names = c.loadSignals(&c.scope)
-		if reports == nil {
+		if reports == nil { // the earlier values stay until they are too old
 			return
 		}
 
 		survey := workload.NewSurvey(reports, c.scope.Members, time.Now())
 		g := &strategy.Group{Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members)}
-		c.recall(survey, g.Members)
+		c.addSlowMembers(survey, g.Members)
 		survey.Apply(g)
 		err = errors.Join(err, c.storeLoad(g, names))
 	})
@@ -97,36 +101,39 @@ func (c *Collector) measureLoad(ctx context.Context, read chan struct{}) {
 	}
 }
 
-// recall adds the last known load of slow members that have stopped reporting.
-// It gradually raises their assumed speed, until the assignor gives them
-// partitions again.
-func (c *Collector) recall(s *workload.Survey, members []strategy.Member) {
+// addSlowMembers adds to s the last known load of slow members that have
+// stopped reporting. It gradually raises their assumed speed, until the
+// assignor gives them partitions again. It forgets members that have recovered
+// or left. The caller holds c.mu.
+func (c *Collector) addSlowMembers(s *workload.Survey, members []strategy.Member) {
 	now := time.Now()
-	sightings := make(map[workload.Writer]sighting, len(members))
+	slowMembers := make(map[workload.Writer]slowMember, len(members))
 	for i := range members {
 		w := workload.WriterOf(members[i].ID, members[i].InstanceID)
-		last := c.sightings[w]
+		last := c.slowMembers[w]
 		m, reports := s.Members[w]
 		switch {
-		case reports && m.Slowdown < workload.ClearlySlower:
+		case reports && m.Slowdown < workload.ClearlySlower: // it is healthy
 			continue
-		case reports:
-			last = sighting{Member: m, at: now, retry: last.retry}
-		case last.at.IsZero():
+		case reports: // it is slow; keep retry, so that a repeated loss of its partitions doubles that
+			last = slowMember{Member: m, at: now, retry: last.retry}
+		case last.at.IsZero(): // it is silent, but was not slow
 			continue
-		default:
+		default: // it was slow, and is silent now
 			if !last.absent {
 				last.absent = true
 				last.retry = min(maxRetry, max(firstRetry, 2*last.retry))
 			}
 			s.Members[w] = last.Recovering(now.Sub(last.at).Seconds() / last.retry.Seconds())
 		}
-		sightings[w] = last
+		slowMembers[w] = last
 	}
 
-	c.sightings = sightings
+	c.slowMembers = slowMembers
 }
 
+// storeLoad copies the named signals from g's topics and members to the store.
+// The caller holds c.mu.
 func (c *Collector) storeLoad(g *strategy.Group, names []string) error {
 	var errs []error
 	for _, name := range names {
@@ -148,8 +155,8 @@ func hasSlowedDown(m strategy.Member) bool {
 	return m.Signals[strategy.SignalLoadSlowdown] >= workload.ClearlySlower
 }
 
-// highestLag returns the highest lag of any member under the current
-// assignment.
+// highestLag returns the highest total lag of the partitions that one member
+// owns, or 0 if lag is not measured.
 func highestLag(g *strategy.Group) (highest float64) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

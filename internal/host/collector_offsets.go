@@ -67,18 +67,19 @@ func (l *lazyCluster) close() {
 	}
 }
 
-// An offsetSurvey is one measurement of lag and rate.
+// An offsetSurvey is one measurement of lag and rate. It has one goroutine for
+// each partition leader, and one that fetches the committed offsets.
 type offsetSurvey struct {
 	*Collector
 	cluster   Cluster
-	lag, rate bool
+	lag, rate bool // which signals are wanted
 
 	fetched   chan struct{} // closed when the next three fields are set
 	committed Offsets
 	fetchErr  error
 	refused   Failures // per-partition errors from the offset fetch, or nil
 
-	results sync.Mutex
+	results sync.Mutex                // guards the fields below while askLeaders runs
 	moved   []strategy.TopicPartition // partitions whose leader must be looked up again
 	failed  map[string]int            // the number of failed partitions for each error message
 	// recent counts the records produced in the last Interval, for partitions
@@ -127,23 +128,32 @@ func (c *Collector) measureOffsets(ctx context.Context, lazy *lazyCluster, scope
 	survey.storeFirstRates()
 	<-survey.fetched
 
-	if len(survey.moved) > 0 {
-		survey.failed[ErrMoved.Error()] += len(survey.moved) // includes partitions of deleted topics
-	}
-
-	var errs []error
-	for _, why := range slices.Sorted(maps.Keys(survey.failed)) {
-		errs = append(errs, fmt.Errorf("the log end offsets of %d partitions are unknown: %s", survey.failed[why], why))
-	}
+	// Both signals need the log ends, and only lag needs the committed offsets.
+	err = survey.listingError()
 	if survey.rate {
-		c.report(ctx, strategy.SignalRate, errors.Join(errs...))
+		c.report(ctx, strategy.SignalRate, err)
 	}
 	if survey.lag {
-		c.report(ctx, strategy.SignalLag, errors.Join(survey.fetchErr, errors.Join(errs...)))
+		c.report(ctx, strategy.SignalLag, errors.Join(survey.fetchErr, err))
 	}
 }
 
-// askLeaders queries the partitions' leaders for offsets, concurrently.
+// listingError sums up the partitions whose offsets could not be listed, with
+// one error for each cause, as there may be thousands of partitions.
+func (s *offsetSurvey) listingError() error {
+	if len(s.moved) > 0 {
+		s.failed[ErrMoved.Error()] += len(s.moved) // includes partitions of deleted topics
+	}
+
+	var errs []error
+	for _, why := range slices.Sorted(maps.Keys(s.failed)) {
+		errs = append(errs, fmt.Errorf("the log end offsets of %d partitions are unknown: %s", s.failed[why], why))
+	}
+	return errors.Join(errs...)
+}
+
+// askLeaders queries the partitions' leaders for offsets, concurrently, so that
+// a broker that hangs delays only its own partitions. For stale, see [Cluster].
 func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPartition, stale bool) {
 	byLeader, err := s.cluster.ByLeader(ctx, parts, stale)
 	led := map[strategy.TopicPartition]bool{}
@@ -157,13 +167,14 @@ func (s *offsetSurvey) askLeaders(ctx context.Context, parts []strategy.TopicPar
 
 	for _, p := range parts {
 		if !led[p] { // an election may be under way
-			s.note(p, cmp.Or(err, ErrMoved))
+			s.noteFailure(p, cmp.Or(err, ErrMoved))
 		}
 	}
 	asking.Wait()
 }
 
-// askLeader measures the partitions that one broker leads.
+// askLeader measures the partitions that one broker leads. It stores their
+// rates and lags, and counts their recent records where no rate is known yet.
 func (s *offsetSurvey) askLeader(ctx context.Context, node int32, parts []strategy.TopicPartition) {
 	queries := make(Offsets, len(parts))
 	for _, p := range parts {
@@ -190,8 +201,8 @@ func (s *offsetSurvey) askLeader(ctx context.Context, node int32, parts []strate
 		s.storeLags(ctx, node, ends)
 	}
 
-	// The search comes last, so that it does not delay the lags. Its result is
-	// negative if no record is that recent.
+	// The search by timestamp comes last, so that it does not delay the lags.
+	// Its result is negative if no record is that recent.
 	firsts := s.listOffsets(ctx, node, unknown)
 	s.results.Lock()
 	defer s.results.Unlock()
@@ -221,6 +232,8 @@ func (s *offsetSurvey) storeFirstRates() {
 // partitions that one broker leads.
 func (s *offsetSurvey) storeLags(ctx context.Context, node int32, ends Offsets) {
 	<-s.fetched // the channel is closed at the latest when ctx ends
+	// If the whole fetch has failed, every partition would look uncommitted,
+	// and get a false lag. The same goes for a single refused partition below.
 	if s.fetchErr != nil && s.refused == nil {
 		return
 	}
@@ -271,14 +284,16 @@ func (s *offsetSurvey) listOffsets(ctx context.Context, node int32, queries Offs
 	found, failed, err := s.cluster.ListOffsets(ctx, node, queries)
 	for p := range queries {
 		if err := cmp.Or(err, failed[p]); err != nil {
-			s.note(p, err)
+			s.noteFailure(p, err)
 			delete(found, p)
 		}
 	}
 	return found
 }
 
-func (s *offsetSurvey) note(p strategy.TopicPartition, err error) {
+// noteFailure queues a partition for another try if its leader has moved, and
+// otherwise counts its error.
+func (s *offsetSurvey) noteFailure(p strategy.TopicPartition, err error) {
 	s.results.Lock()
 	defer s.results.Unlock()
 	if errors.Is(err, ErrMoved) {

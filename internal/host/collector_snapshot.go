@@ -29,13 +29,14 @@ var (
 		"members do not report their uptime; they run an older version, or assignors that do not use it")
 )
 
-// A watched is an assignor's host with the watch on its policy, which may be nil.
-type watched struct {
+// A hostedAssignor is an assignor's host with the watch on its policy, which
+// may be nil.
+type hostedAssignor struct {
 	host  *Host
 	watch *edit.Watch
 }
 
-func (w watched) signals() []string { return w.host.Signals(w.watch) }
+func (a hostedAssignor) signals() []string { return a.host.Signals(a.watch) }
 
 // A signalSnapshot holds the signal values used in every round of one
 // rebalance. With fresh values, each round could move more partitions, and the
@@ -48,7 +49,9 @@ type signalSnapshot struct {
 }
 
 // addSignals adds signal values to the group of a result's request, measuring
-// them first if necessary. It returns the signals that are missing.
+// them first if necessary. It notes in r which values it used, and returns the
+// signals that are missing. reassign says that a member asked for the
+// rebalance.
 func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []MissingSignal {
 	g := r.request.Group
 	r.uses = r.assignor().signals()
@@ -56,12 +59,13 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 	unmeasured := c.setSignals(&scope, r.uses)
 
 	// An application asks for a rebalance when its outside data has changed, so
-	// earlier values of its signals would undo the request.
+	// earlier values of its signals would undo the request. That does not hold
+	// if the collector asked, which it does just after a measurement.
 	isCustom := func(name string) bool { return c.custom[name] != nil }
-	anew := reassign && slices.ContainsFunc(r.uses, isCustom) && !c.asked.Load()
-	number, needed := c.request(ctx, scope, r, anew)
-	if needed {
-		c.await(ctx, number, anew)
+	refresh := reassign && slices.ContainsFunc(r.uses, isCustom) && !c.asked.Load()
+	number, wait := c.request(ctx, scope, r, refresh)
+	if wait {
+		c.await(ctx, number, refresh)
 	}
 
 	// All rounds of a rebalance share one snapshot, including its time.
@@ -73,7 +77,7 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 	var missing []MissingSignal
 	for _, m := range r.missing {
 		missing = append(missing, MissingSignal{
-			Signal: m.Signal, Topics: m.Topics, Partly: m.Partly, Members: m.Members, Err: c.troubles[m.Signal],
+			Signal: m.Signal, Topics: m.Topics, Partly: m.Partly, Members: m.Members, Err: c.failing[m.Signal],
 		})
 	}
 	c.mu.Unlock()
@@ -97,13 +101,16 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 	return missing
 }
 
-// request sets the signals, topics and members that future measurements cover.
-// If values are missing or are wanted anew, it returns the sequence number of
-// the measurement to wait for.
-func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result, anew bool) (number int, needed bool) {
+// request sets the signals, topics and members that future measurements cover,
+// and starts or stops the measuring goroutine. If values are missing, or if
+// refresh rules out the stored ones, it returns the number of the measurement
+// to wait for.
+func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result, refresh bool) (number int, wait bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if errors.Is(ctx.Err(), context.Canceled) { // a rebalance has overtaken a dry run
+	// A rebalance has overtaken this dry run, which must not overwrite its
+	// scope.
+	if errors.Is(ctx.Err(), context.Canceled) {
 		return 0, false
 	}
 
@@ -115,15 +122,21 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result,
 	}
 
 	c.startLocked()
-	if anew {
+	if refresh {
 		c.lastRound = nil
 	}
-	if last := c.lastRoundLocked(); !anew && c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
+
+	// No wait is needed if the store has every value, or if this is a later
+	// round whose values the previous one has fixed.
+	if last := c.lastRoundLocked(); !refresh && c.store.Covers(c.now()) || last != nil && last.scope.Has(&scope) {
 		return 0, false
 	}
 
+	// A running measurement serves if it covers the scope, unless it may have
+	// read the application's data before that changed. Otherwise it would only
+	// delay the next one.
 	if c.measuring != nil {
-		if !anew && c.measuring.Has(&scope) {
+		if !refresh && c.measuring.Has(&scope) {
 			return c.begun, true
 		}
 		c.cancel()
@@ -133,13 +146,14 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result,
 }
 
 // await waits until the measurement with the given number has ended, or
-// Signals.Timeout expires. Unless anew is true, known values suffice.
-func (c *Collector) await(ctx context.Context, number int, anew bool) {
+// Signals.Timeout expires, as the whole group is waiting for the assignment.
+// Unless refresh is true, it returns as soon as the store has every value.
+func (c *Collector) await(ctx context.Context, number int, refresh bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
 	defer cancel()
 	for {
 		c.mu.Lock()
-		done, changed := c.ended >= number || !anew && c.store.Covers(c.now()), c.changed
+		done, changed := c.ended >= number || !refresh && c.store.Covers(c.now()), c.changed
 		c.mu.Unlock()
 		if done {
 			return
@@ -154,8 +168,8 @@ func (c *Collector) await(ctx context.Context, number int, anew bool) {
 }
 
 // snapshotLocked returns the signal values for a round. A later round of a
-// rebalance reuses the previous round's values, and adds current values for new
-// topics and members.
+// rebalance reuses the previous round's values and time, so that none expires
+// in between. It adds current values for new topics and members.
 func (c *Collector) snapshotLocked(scope signals.Scope) *signalSnapshot {
 	last := c.lastRoundLocked()
 	if last == nil {

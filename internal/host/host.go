@@ -71,6 +71,7 @@ type Host struct {
 // New returns a host for an assignor.
 func New(chain *describe.Chain, opts Options) *Host {
 	h := &Host{Chain: chain, Format: describe.FormatOf(chain), opts: opts}
+	// Other hosts wrap every assignor's user data in an envelope.
 	h.Format.Raw = h.Format.Raw && opts.RunsForeign
 	return h
 }
@@ -84,6 +85,8 @@ func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
 	watch := edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
 		return h.opts.Log().With(attrs...).With("assignor", h.Name())
 	})
+
+	// A negative HoldDown forbids rebalances for edits too.
 	if c := h.opts.Collector; c != nil && c.opts.Signals.HoldDown < 0 {
 		watch.SkipDryRuns()
 	}
@@ -98,6 +101,8 @@ func (h *Host) Signals(watch *edit.Watch) (names []string) {
 		return nil
 	})
 
+	// Rounds use the accepted policy while an edit is pending or rejected, so
+	// its signals must still be measured.
 	for _, signal := range watch.Signals() {
 		if !slices.Contains(names, signal) {
 			names = append(names, signal)
@@ -113,7 +118,8 @@ func (h *Host) Guard(operation string, f func() error) {
 	}
 }
 
-// report logs a problem that may recur.
+// report logs a problem that may recur, unless [Options.Limit] suppresses it.
+// It adds the stack of a panic.
 func (h *Host) report(level slog.Level, message string, err error) {
 	var attrs []any
 	if h.opts.Limit != nil {

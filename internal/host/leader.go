@@ -57,6 +57,8 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 		result.Problems = append(result.Problems, err.Error())
 	}
 
+	// Choose the policy's version. Signals and the dry run of an edit come
+	// before the timeout, which is for the assignment alone.
 	if req.Watch != nil {
 		req.Watch.Prepare(ctx, r)
 	} else {
@@ -76,6 +78,8 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	}
 	result.Took = time.Since(began)
 
+	// The guarded steps call the application's code too. Their panics are only
+	// logged, as the assignment is valid without them.
 	h.Guard("listing an assignor's inputs", func() error {
 		result.Missing = h.inputs.Missing(h.reads(), req.Group)
 		return nil
@@ -93,6 +97,7 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 	return result, nil
 }
 
+// withTimeout applies [Options.Timeout], if that is set.
 func (h *Host) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
 	if h.opts.Timeout == 0 {
 		return ctx, func() {}
@@ -100,6 +105,8 @@ func (h *Host) withTimeout(ctx context.Context) (context.Context, context.Cancel
 	return context.WithTimeout(ctx, h.opts.Timeout)
 }
 
+// decide runs the round. It turns the error of another client's strategy into a
+// failed rebalance, unless the application has given that strategy a fallback.
 func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, error) {
 	// A strategy written for another client returns an error to reject a group,
 	// for example if the topics are not co-partitioned. The last resort would
@@ -119,7 +126,7 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 // reads returns the inputs whose lack a result reports.
 func (h *Host) reads() []string {
 	names := diagnose.Reads(h.Chain)
-	if h.opts.Collector != nil {
+	if h.opts.Collector != nil { // it reports missing signals itself
 		names = strategy.InputsOf(h.Chain)
 	}
 	if h.Chain.Name() == protocol.StickyName { // its user data has no room for labels
@@ -128,6 +135,8 @@ func (h *Host) reads() []string {
 	return names
 }
 
+// reportFailure passes a failure to the host's observer, and to the
+// application's [strategy.FallbackAssignor.OnFailure].
 func (h *Host) reportFailure(f describe.Failure) {
 	if h.opts.OnFailure != nil {
 		h.opts.OnFailure(f.Failure)

@@ -51,13 +51,14 @@ func (h *Host) ReportStartFailure(ctx context.Context, err error) (stalls bool) 
 }
 
 // lacksConstraints reports whether the first link is a plugin that cannot state
-// its constraints, and no fallback has any; see
-// [strategy.FallbackAssignor.ConstrainedBy].
+// its constraints, and no fallback has any. No member is then known to be
+// eligible for a partition; see [strategy.FallbackAssignor.ConstrainedBy].
 func lacksConstraints(ctx context.Context, links []describe.Link) bool {
 	if len(links[0].Plugins()) == 0 {
 		return false
 	}
 
+	// Constraints are stated for a group, and the member has none yet.
 	t, err := strategy.Tabulate(&strategy.Group{
 		Topics:  []strategy.Topic{{Name: "probe", Partitions: 1}},
 		Members: []strategy.Member{{ID: "probe", Topics: []string{"probe"}}},
@@ -90,8 +91,8 @@ func (h *Host) StartSupplier(ctx context.Context) (version string, err error) {
 // either. Call it from the queue of hooks.
 func (h *Host) UserData(topics []string, keep func([]byte) error) {
 	h.Guard("getting an assignor's user data", func() error {
-		// An assignor with a hook would take other bytes for its own, even
-		// while it has none to send.
+		// The configured data is only for an assignor without the hook. One
+		// with the hook would mistake those bytes for its own.
 		if len(h.opts.UserData) > 0 {
 			if own, _ := describe.HasHooks(h.Chain); !own {
 				return keep(h.opts.UserData)
@@ -107,7 +108,8 @@ func (h *Host) UserData(topics []string, keep func([]byte) error) {
 }
 
 // Notify queues the OnAssignment hook. r has the user data of the SyncGroup
-// response. For the returned channel, see [Queue.Add].
+// response, of which the hook gets the assignor's part. For the returned
+// channel, see [Queue.Add].
 func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
 	var err error
 	r.UserData, err = h.Format.ReceivedData(r.UserData)

@@ -16,9 +16,9 @@ type Queue struct {
 	Timeout time.Duration       // a hook that runs this long counts as hanging
 	Log     func() *slog.Logger // gets an error for such a hook
 
-	mu      sync.Mutex
-	queue   []hook
-	running bool
+	mu      sync.Mutex    // guards the fields below
+	queue   []hook        // without the running hook; empty unless running is true
+	running bool          // the goroutine of run exists; there is at most one
 	began   time.Time     // when the latest hook began or returned
 	idle    chan struct{} // closed when the queue has run empty
 	closed  bool
@@ -42,6 +42,7 @@ func (q *Queue) Add(name string, call func()) (done <-chan struct{}) {
 		return next.done
 	}
 
+	// The latest calls describe the member's present state, so they stay.
 	if len(q.queue) == maxQueued {
 		close(q.queue[0].done)
 		q.queue = q.queue[1:]
@@ -50,7 +51,7 @@ func (q *Queue) Add(name string, call func()) (done <-chan struct{}) {
 	q.queue = append(q.queue, next)
 	if !q.running {
 		q.running = true
-		q.began = time.Now()
+		q.began = time.Now() // Await may look before the goroutine has started
 		q.idle = make(chan struct{})
 		go q.run()
 	}
@@ -64,6 +65,8 @@ func (q *Queue) Hangs() bool {
 	return q.running && time.Since(q.began) >= q.Timeout
 }
 
+// run calls the queued hooks, and returns when none is left. It cannot
+// interrupt a hook that hangs, so it only logs that.
 func (q *Queue) run() {
 	for {
 		q.mu.Lock()
@@ -86,13 +89,14 @@ func (q *Queue) run() {
 		close(next.done)
 
 		q.mu.Lock()
-		q.began = time.Now()
+		q.began = time.Now() // a hook that was late no longer counts as hanging
 		q.mu.Unlock()
 	}
 }
 
 // Await waits until the done channel is closed. It returns false if a hook
-// hangs.
+// hangs. The timeout applies to each hook, so it starts again whenever one
+// returns.
 func (q *Queue) Await(done <-chan struct{}) bool {
 	for {
 		q.mu.Lock()

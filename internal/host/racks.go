@@ -6,7 +6,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// SetRacks sets the racks of one partition of t, given each broker's rack.
+// SetRacks sets the racks of one partition of t, given each broker's rack. Each
+// of t's lists stays nil until it has a rack to hold.
 func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, racks map[int32]string) {
 	if partition < 0 || partition >= t.Partitions {
 		return // the partition was added after t's partition count was read

@@ -40,9 +40,9 @@ type Result struct {
 // A Rebalance asks for a rebalance. It must not block.
 type Rebalance func(cause membership.Cause, reason string)
 
-// Lead describes the result to the watch of its request. That calls rebalance
-// for an edit or for signals that would move partitions, and if a failed
-// assignor works again.
+// Lead returns what the request's watch needs for dry runs while the result is
+// in effect. The watch calls rebalance for an edit or for signals that would
+// move partitions, and if a failed assignor works again.
 func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	lead := &edit.Lead{
 		Decision:  r.Decision,
@@ -55,11 +55,16 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 		return lead
 	}
 
-	confirmed := *r // with the signals that the edited policy uses
+	// An edited policy may use other signals, so its dry run measures them. If
+	// the edit keeps the assignment, no rebalance tells the collector of those
+	// signals. Confirm does, with this copy of the result.
+	confirmed := *r
 	lead.Next = func(ctx context.Context) *round.Round {
 		dryRun := *r
 		dryRun.request.Group = r.next(time.Now())
 		for _, missing := range c.addSignals(ctx, &dryRun, false) {
+			// Dry runs repeat, so only a signal that is new is reported. A
+			// cancelled one has not waited for its values.
 			if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
 				c.opts.Missing(missing)
 			}
@@ -74,7 +79,7 @@ func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
 	return lead
 }
 
-func (r *Result) assignor() watched { return watched{r.host, r.request.Watch} }
+func (r *Result) assignor() hostedAssignor { return hostedAssignor{r.host, r.request.Watch} }
 
 // roundOf returns a round for g, which remembers nothing and reports no failure,
 // as in a dry run.
@@ -96,6 +101,7 @@ func (r *Result) setUptimes(g *strategy.Group, now time.Time) {
 	}
 }
 
+// withoutUptime returns the ids of the members that report no start time.
 func (r *Result) withoutUptime() (ids []string) {
 	for i, at := range r.request.Join.Started {
 		if at.IsZero() {
