@@ -15,13 +15,13 @@ type Origin int
 const (
 	SamePolicy Origin = iota
 	OtherPolicy
-	UnknownPolicy // another member has led
+	UnknownPolicy // another member has led, or this one is new
 )
 
-// withAnnouncedMoves decides for the round's group. That shows the announced
-// moves, so that a sticky assignor confirms them. But an edit of the policy
-// cancels them. If their origin is unknown, they are cancelled if that saves
-// moves.
+// withAnnouncedMoves calls decide for the round's group, with or without the
+// moves that an earlier round has announced. A sticky assignor that sees those
+// moves confirms them, so the members' preparation is not wasted. After an edit
+// of the policy they are hidden, or the old policy's moves would still be made.
 func (r *Round) withAnnouncedMoves(
 	join *protocol.Join, decide func(*strategy.Group) (*Decision, error),
 ) (*Decision, error) {
@@ -34,6 +34,9 @@ func (r *Round) withAnnouncedMoves(
 		return decide(withoutExpectations(r.Group))
 	}
 
+	// Another leader has announced the moves, by a policy that may have
+	// differed. They are cancelled if fewer partitions then move. That takes a
+	// second run, for which a failure may have left no time.
 	d, err := decide(announced)
 	if err != nil || len(d.Failures) > 0 || d.withheld() == 0 {
 		return d, err
@@ -56,6 +59,8 @@ func (d *Decision) withheld() (n int) {
 	return n
 }
 
+// withoutExpectations returns a copy of g in which no member expects a
+// partition.
 func withoutExpectations(g *strategy.Group) *strategy.Group {
 	plain := &strategy.Group{
 		Name: g.Name, Generation: g.Generation, Leader: g.Leader, Topics: g.Topics, Members: slices.Clone(g.Members),

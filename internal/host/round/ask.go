@@ -12,16 +12,18 @@ import (
 )
 
 const (
-	// askTime is the usual limit on a question for units or constraints.
+	// askTime is the usual limit on a [question].
 	askTime = 2 * time.Second
-	// overtime is how far a round may run past its deadline.
-	// [strategy.Fallback] may have used it up.
+	// overtime is how far a question may run past the round's deadline. An
+	// assignor that timed out may have left no time before it.
 	overtime = time.Second
 
 	noTimeout time.Duration = math.MaxInt64
 )
 
-// deployConstraints returns the constraints by which successors are chosen.
+// deployConstraints returns the constraints by which a deploy's successors are
+// chosen. It runs before Assign, so it takes at most a quarter of the time that
+// is left.
 func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	timeout := askTime
 	if deadline, ok := ctx.Deadline(); ok {
@@ -39,11 +41,14 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 // policy returns the units and constraints that hold for a decision. If they
 // are unknown, it returns an error and a policy that is safe for any assignor.
 func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (handover.Policy, error) {
+	// The first assignor's constraints hold even if it has failed.
 	first, err := r.policyOf(ctx, r.first(), t, d)
 	if len(d.Failures) == 0 || d.By == nil {
 		return first, err
 	}
 
+	// A fallback has decided, so its policy holds too. It holds alone if the
+	// first one's is unknown. If its own is unknown, it is the safe one.
 	fallback, fallbackErr := r.policyOf(ctx, d.By, t, d)
 	if err != nil || fallbackErr != nil {
 		return fallback, fallbackErr
@@ -51,6 +56,9 @@ func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (han
 	return both(first, fallback), nil
 }
 
+// policyOf asks one assignor for its units and constraints. For what it cannot
+// learn, it returns an error and assumes the strictest: a postponed move or a
+// temporary owner could break a rule that it does not know.
 func (r *Round) policyOf(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (p handover.Policy, err error) {
@@ -69,7 +77,9 @@ func (r *Round) policyOf(
 	return p, nil
 }
 
-// both returns a policy with the conditions of a and b.
+// both returns a policy with the conditions of a and b: a member must be
+// eligible under each, and the lower limit applies. Units are not merged, so
+// where both name one, a's counts. A nil function means no constraint.
 func both(a, b handover.Policy) handover.Policy {
 	p := a
 	p.Units = unitFunc(func(g *strategy.Group, t *strategy.Topic, partition int32) string {
@@ -100,8 +110,10 @@ func (f unitFunc) Unit(g *strategy.Group, t *strategy.Topic, partition int32) st
 	return f(g, t, partition)
 }
 
-// askUnits returns an assignor's units, in a form that runs none of its code.
-// If they are unknown, all partitions are one unit.
+// askUnits returns an assignor's units as a table of names. Callers can then
+// look them up without running code that may hang or panic. If the units are
+// unknown, it returns an error and makes all partitions one unit, which can
+// split no real one.
 func (r *Round) askUnits(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (strategy.UnitProvider, error) {
@@ -121,7 +133,10 @@ func (r *Round) askUnits(
 	}), nil
 }
 
-// timeAfter returns the time for a question that follows a decision.
+// timeAfter returns the time limit for a question that follows the decision d.
+// That is askTime, or half of the remaining time if that is more and the
+// assignor has not failed. It never ends later than overtime after ctx's
+// deadline.
 func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 	if r.NoTimeouts {
 		return noTimeout
@@ -140,7 +155,8 @@ func (r *Round) timeAfter(ctx context.Context, d *Decision) time.Duration {
 	return min(timeout, left)
 }
 
-// A question runs an assignor's code on a group.
+// A question runs an assignor's code other than Assign on a group, for example
+// to get its units or constraints. That code may hang or panic; see [ask].
 type question[T any] func(context.Context, *strategy.Table) (T, error)
 
 // ConstraintsOf returns the constraints of an assignor outside a round. It
@@ -163,11 +179,12 @@ func StatesConstraints(ctx context.Context, a strategy.Assignor, t *strategy.Tab
 	return stated
 }
 
-// askConstraints spares an assignor without constraints the copy of the group.
+// askConstraints returns an assignor's constraints, or an error after the
+// timeout.
 func askConstraints(
 	ctx context.Context, timeout time.Duration, t *strategy.Table, a strategy.Assignor,
 ) (strategy.Constraints, error) {
-	if strategy.ConstrainerOf(a) == nil {
+	if strategy.ConstrainerOf(a) == nil { // saves the copy of the group that ask makes
 		return strategy.Constraints{}, nil
 	}
 
@@ -178,7 +195,8 @@ func askConstraints(
 	})
 }
 
-// unitNamesOf asks for each partition's unit. The answer is nil without units.
+// unitNamesOf returns a question for each partition's unit, indexed as in the
+// table. Its result is nil for an assignor without units.
 func unitNamesOf(a strategy.Assignor) question[[]string] {
 	return func(ctx context.Context, t *strategy.Table) ([]string, error) {
 		provider, err := strategy.UnitsOf(ctx, a, t.Group)
@@ -195,7 +213,9 @@ func unitNamesOf(a strategy.Assignor) question[[]string] {
 	}
 }
 
-// ask abandons a question after the timeout, which may outlast ctx.
+// ask runs a question on another goroutine, and abandons it after the timeout.
+// It returns a panic as an error. With noTimeout, it waits until ctx ends
+// instead.
 func ask[T any](ctx context.Context, timeout time.Duration, t *strategy.Table, q question[T]) (T, error) {
 	if timeout == noTimeout {
 		return guard.Await(ctx, func() (T, error) { return q(ctx, t) })
@@ -206,9 +226,10 @@ func ask[T any](ctx context.Context, timeout time.Duration, t *strategy.Table, q
 		return none, context.DeadlineExceeded
 	}
 
+	// The end of ctx does not count, as Assign may have used up its time.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	own := t.Group.Clone() // the call may outlast the timeout
+	own := t.Group.Clone() // an abandoned call goes on using its group
 	return guard.Await(ctx, func() (T, error) {
 		t, err := strategy.Tabulate(own)
 		if err != nil {

@@ -44,7 +44,8 @@ func withEager(
 }
 
 // restoreClaims returns a copy of g in which each eager member owns its last
-// assignment, except for partitions that cooperative members own.
+// assignment. It leaves out partitions that cooperative members own, as those
+// are really reading them.
 func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
 	g, held := g.Clone(), partitionSet{}
 	for i := range g.Members {
@@ -66,6 +67,8 @@ func restoreClaims(join *protocol.Join, g *strategy.Group) *strategy.Group {
 	return g
 }
 
+// dropClaims removes the given partitions from those that g's eager members
+// own, and reports whether there were any. Cooperative members keep theirs.
 func dropClaims(join *protocol.Join, g *strategy.Group, drop partitionSet) (dropped bool) {
 	for i := range g.Members {
 		m := &g.Members[i]

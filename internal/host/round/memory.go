@@ -37,10 +37,13 @@ import (
 // anyway.
 type Memory struct{ last atomic.Pointer[pastRound] }
 
+// A pastRound is the latest round. It does not change once it is stored.
 type pastRound struct {
-	group    *strategy.Group
+	group    *strategy.Group // as the members joined; a deploy shows the assignor another
 	decision *Decision
-	source   *Decision // the first one of the rebalance with these destinations
+	// source is the rebalance's first decision with these destinations. The
+	// assignor chose them for its group; later rounds may only have kept them.
+	source *Decision
 }
 
 // A plan is an assignment whose moves are under way. Its slices are indexed by
@@ -52,7 +55,9 @@ type plan struct {
 	moved  []bool    // in any round so far
 }
 
-// unfinished returns the plan that r should complete, or nil.
+// unfinished returns the plan that r should complete. It returns nil if there
+// is none, or if the policy or the assignor's inputs have changed since, as
+// another result is then to be expected.
 func (m *Memory) unfinished(r *Round) *plan {
 	if m == nil {
 		return nil
@@ -68,18 +73,21 @@ func (m *Memory) unfinished(r *Round) *plan {
 	return planOf(last.decision, last.source)
 }
 
-// remember records the decision for a group. A leader that is asked again for
-// one generation sends its first decision, so that one counts.
+// remember records the decision for a group.
 func (m *Memory) remember(g *strategy.Group, d *Decision) {
 	if m == nil {
 		return
 	}
 
 	last := m.last.Load()
+	// A leader that is asked again for one generation sends its first decision,
+	// so that one counts. Kafka's generations start at 1, so a lower one is
+	// unknown, and does not identify a round.
 	if last != nil && g.Generation > 0 && g.Generation == last.group.Generation && sameInputs(last.group, g) {
 		return
 	}
 
+	// A later round with the same destinations keeps the source.
 	source := d
 	if last != nil && d.moved != nil && slices.Equal(d.destinations(), last.source.destinations()) {
 		source = last.source
@@ -96,7 +104,8 @@ func (d *Decision) destinations() []int32 {
 	return handover.Destinations(t, &d.Assignment)
 }
 
-// sameInputs reports whether two groups differ only in what a round changes.
+// sameInputs reports whether two groups differ only in what a round itself
+// changes: ownership, announced moves, generations and user data.
 func sameInputs(a, b *strategy.Group) bool {
 	input := func(m strategy.Member) strategy.Member {
 		m.Owned = nil
@@ -122,8 +131,9 @@ func hasStoppedWaiting(d *Decision, rollouts map[string]protocol.Rollout) bool {
 	return false
 }
 
-// planOf returns nil if a decision needs no further round, or does not say
-// where its withheld partitions go.
+// planOf returns the plan that a decision leaves for the next round. It returns
+// nil if the decision needs no further round, or does not say where its
+// withheld partitions go.
 func planOf(d, source *Decision) *plan {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || !namesNextOwners(&d.Assignment) {
@@ -135,6 +145,8 @@ func planOf(d, source *Decision) *plan {
 	}
 	copy(p.moved, d.moved)
 
+	// A partition is moving if this round takes it from its owner, or does not
+	// yet give it to its destination.
 	unfinished := false
 	for i, now := range t.Owners(&d.Assignment) {
 		from := t.Owner(i)
@@ -154,14 +166,17 @@ var errChangedAssignment = errors.New("the assignor chose other moves for an unc
 	"if its outside data has changed, rebalance again once the group is stable; " +
 	"it should not depend on the order of a map, on chance or on the time")
 
-// complete returns the decision of a later round. The assignor has made d for
-// g.
+// complete returns the decision of a later round: either d, which the assignor
+// has just made for g, or the next step of the plan p. [Memory] says when d
+// wins.
 func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Decision) *Decision {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || !sameInputs(p.Group, d.Group) { // a deploy may present the same group differently
 		return d
 	}
 
+	// A better assignor than the plan's always wins, and a worse one does not.
+	// The same one wins if it repeats or extends the plan.
 	d.moved = p.moved
 	next := handover.Destinations(t, &d.Assignment)
 	recovered := len(d.Failures) < len(p.Failures)
@@ -170,8 +185,8 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 		return d
 	}
 
-	// The earlier assignment stands only if it is valid for this round's
-	// owners.
+	// The plan stands only if it is valid for this round's owners and
+	// constraints. Constraints that are unknown do not overturn it.
 	policy, unknown := r.policy(ctx, t, &Decision{By: p.By, Failures: d.Failures})
 	a := withhold(ctx, t, &p.Assignment, policy.Units)
 	err = t.Validate(&a, strategy.ProtocolCooperative)
@@ -182,13 +197,15 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 		return d
 	}
 
+	// Warn only if the difference is more than another way to break a tie.
 	if sameAssignor && (p.wouldLose(t, next) && !r.wouldKeep(ctx, p) || r.contradicts(ctx, p)) {
 		r.warn("the assignor changed its result between rounds; completing the first one", errChangedAssignment)
 	}
 	return &Decision{Group: d.Group, Assignment: a, Roles: p.Roles, Failures: p.Failures, By: p.By, moved: p.moved}
 }
 
-func assigned(owners []int32) (n int) {
+// countAssigned counts the partitions that have an owner.
+func countAssigned(owners []int32) (n int) {
 	for _, m := range owners {
 		if m >= 0 {
 			n++
@@ -197,10 +214,13 @@ func assigned(owners []int32) (n int) {
 	return n
 }
 
-// extends reports whether next keeps all of the plan's moves, and differs for a
-// better reason than chance.
+// extends reports whether the destinations in next keep all of the plan's
+// moves, and add to them for a better reason than chance. An assignor that
+// moves a few partitions in each round does that.
 func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *strategy.Table, next []int32) bool {
-	more := assigned(next) > assigned(p.owners)
+	// A partition that has moved must keep its destination. One that the plan
+	// leaves without an owner may get one, if next assigns more in all.
+	more := countAssigned(next) > countAssigned(p.owners)
 	for i, moved := range p.moved {
 		if moved && next[i] != p.owners[i] && (p.owners[i] >= 0 || !more) {
 			return false
@@ -213,6 +233,8 @@ func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *stra
 	if len(p.Failures) > 0 { // a second run could miss the deadline
 		return false
 	}
+
+	// An assignor that depends on chance is unlikely to repeat itself.
 	again, err := r.assign(ctx, g)
 	return err == nil && slices.Equal(handover.Destinations(t, &again.Assignment), next)
 }
@@ -232,7 +254,9 @@ func (p *plan) wouldLose(t *strategy.Table, next []int32) bool {
 // complete. It may then have two results that are as good, as [strategy.Choose]
 // has if it places the revoked partitions in another order.
 func (r *Round) wouldKeep(ctx context.Context, p *plan) bool {
-	if r.Warn == nil || len(p.Failures) > 0 { // another run could miss the deadline
+	// The run only decides on a warning. After a failure, it could miss the
+	// deadline.
+	if r.Warn == nil || len(p.Failures) > 0 {
 		return false
 	}
 	owners, ok := r.rerun(ctx, p.Next(p.Group.Members))
@@ -253,8 +277,9 @@ func (r *Round) contradicts(ctx context.Context, p *plan) bool {
 	return ok && !slices.Equal(owners, p.owners)
 }
 
-// rerun returns the assignor's destinations for a group, unless it fails. It
-// reports no failure to the application.
+// rerun runs the assignor only to compare its destinations, and so reports no
+// failure to the application. ok is false if the assignor fails, as a
+// fallback's result says nothing about it.
 func (r *Round) rerun(ctx context.Context, g *strategy.Group) (owners []int32, ok bool) {
 	quiet := *r
 	quiet.OnFailure = nil

@@ -7,9 +7,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// Next returns the group once the decision's moves are complete. joined has the
-// members as they joined, because a deploy shows them differently to the
-// assignor.
+// Next returns the group once the decision's moves are complete, as the input
+// of a dry run. joined has the members as they joined. Their draining flags are
+// restored from it, because a deploy shows the assignor other flags.
 func (d *Decision) Next(joined []strategy.Member) *strategy.Group {
 	was := d.Group
 	g := &strategy.Group{

@@ -52,7 +52,8 @@ type Round struct {
 	// Warn reports a problem that the round works around. It may be nil.
 	Warn func(message string, err error)
 
-	// timedOut is where the first assignor has timed out in this rebalance.
+	// timedOut is the position at which the first assignor has timed out in this
+	// rebalance, or nil. Later calls make it fail at once.
 	timedOut *describe.Position
 }
 
@@ -81,12 +82,15 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	p := strategy.ProtocolOf(r.Assignor)
 	ctx = r.context(ctx)
 
+	// Only a cooperative rebalance has later rounds. An application that asks
+	// for a rebalance wants the assignor's present result.
 	var earlier *plan
 	if p == strategy.ProtocolCooperative && !join.Reassign {
 		earlier = r.Memory.unfinished(r)
 	}
 
-	// Revoked partitions are idle in a later round, so it does not wait again.
+	// Revoked partitions are idle during a later round, so that one does not
+	// wait again for an assignor that timed out in an earlier one.
 	r.timedOut = nil
 	if earlier != nil {
 		r.timedOut = earlier.timedOut
@@ -103,7 +107,8 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	return d, nil
 }
 
-// context returns the context for calls of the assignor.
+// context returns the context for calls of the assignor, which carries the
+// chain's settings and the policy's version.
 func (r *Round) context(ctx context.Context) context.Context {
 	if chain, ok := r.Assignor.(*describe.Chain); ok {
 		ctx = chain.Context(ctx)
@@ -114,7 +119,10 @@ func (r *Round) context(ctx context.Context) context.Context {
 	return ctx
 }
 
-// decideFor decides for one view of the group. earlier is nil in a first round.
+// decideFor decides for g, which is the round's group with or without its
+// announced moves. It runs the assignor, reconciles the result with the earlier
+// round's, and keeps units together. withEager may repeat these steps, and the
+// last result counts. earlier is nil in a first round.
 func (r *Round) decideFor(
 	ctx context.Context, join *protocol.Join, g *strategy.Group, earlier *plan,
 ) (d *Decision, err error) {
@@ -134,7 +142,9 @@ func (r *Round) decideFor(
 	return d, err
 }
 
-// assign runs the assignor on g as a rolling deploy presents it.
+// assign runs the assignor on g. If members report revisions, a planner first
+// pairs leaving members with their successors, and may show the assignor a
+// changed group.
 func (r *Round) assign(ctx context.Context, g *strategy.Group) (*Decision, error) {
 	d := &Decision{Group: g}
 	if len(r.Rollouts) == 0 {
@@ -156,7 +166,8 @@ func (r *Round) assign(ctx context.Context, g *strategy.Group) (*Decision, error
 
 var errTimedOut = fmt.Errorf("%w earlier in this rebalance", strategy.ErrUnanswered)
 
-// call runs the assignor once, and notes in d which assignor decided.
+// call runs the assignor once, and notes in d which assignor decided and which
+// failed. It notes in r if the first one timed out.
 func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strategy.Assignment, error) {
 	stop := guard.Watch(ctx, "Assign")
 	defer stop()
@@ -200,7 +211,8 @@ func (r *Round) first() strategy.Assignor {
 }
 
 // Arrange returns the assignment to send, in which partitions with postponed
-// moves stay with their owners, and each member's hints. The hints are not nil.
+// moves stay with their owners. It also returns each member's hints about moves
+// and about its role in a deploy. The hints are not nil.
 func (r *Round) Arrange(ctx context.Context, d *Decision) (*strategy.Assignment, map[string]protocol.UserData) {
 	sent, hints := &d.Assignment, map[string]protocol.UserData(nil)
 	if r.HandOver != nil && (sent.Withholds() || handover.IsPreparing(r.Join)) {
@@ -209,12 +221,15 @@ func (r *Round) Arrange(ctx context.Context, d *Decision) (*strategy.Assignment,
 	return sent, succession.AddRoles(r.Join, &d.Assignment, d.Roles, hints)
 }
 
+// handOver announces or postpones the decision's moves; see [handover.Arrange].
 func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment, map[string]protocol.UserData) {
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil {
 		return &d.Assignment, nil // unreachable, as the assignor has accepted the group
 	}
 
+	// Units and constraints cost calls of the assignor, so they are asked for
+	// only if they can matter. After an error, the policy is a safe one.
 	var policy handover.Policy
 	if handover.NeedsPolicy(r.Join, t, &d.Assignment) {
 		policy, err = r.policy(ctx, t, d)

@@ -7,8 +7,8 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// NewSplit returns the units that a decision splits, unless seen has them from
-// the group's last rebalance.
+// NewSplit returns the units that a decision splits among members, for a
+// warning. It returns none if seen has as many from the group's last rebalance.
 //
 // Only a rebalance's last round counts, and only if no assignor has failed. A
 // failure has its own report, and the assignor may not respond.

@@ -8,18 +8,24 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// keepUnits withholds whole units for an assignor that withholds by itself,
-// such as a cooperative plugin.
+// keepUnits changes d so that no member gets part of a unit while another part
+// is withheld for it. The unit's old and new owners would otherwise read it at
+// the same time. [strategy.Cooperative] sees to that, but an assignor that
+// withholds by itself, such as a cooperative plugin, may not.
 func (r *Round) keepUnits(ctx context.Context, d *Decision) {
+	// Without the next owners, the assignment cannot be withheld anew.
 	if !d.Assignment.Withholds() || !namesNextOwners(&d.Assignment) {
 		return
 	}
+
+	// Asking for units costs calls of the assignor, so cheaper tests come
+	// first. The last resort has no assignor to ask.
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || d.By == nil || !getsAndAwaits(t, &d.Assignment) {
 		return
 	}
 	if t.Validate(&d.Assignment, strategy.ProtocolCooperative) != nil {
-		return // a preview reports that
+		return // a preview must get the invalid assignment, to report it
 	}
 
 	units, err := r.askUnits(ctx, d.By, t, d)
@@ -31,7 +37,8 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 }
 
 // getsAndAwaits reports whether a member gets an unowned partition while
-// another is withheld for it.
+// another is withheld for it. Only then can it get part of a unit early, as a
+// valid assignment withholds every partition that another member owns.
 func getsAndAwaits(t *strategy.Table, a *strategy.Assignment) bool {
 	if !slices.Contains(t.Keepers(), strategy.NoOwner) {
 		return false
@@ -56,8 +63,9 @@ func namesNextOwners(a *strategy.Assignment) bool {
 	})
 }
 
-// withhold returns an assignment with the destinations of a, which withholds
-// whatever must wait in t.
+// withhold returns an assignment with the same destinations as a, but works out
+// anew which partitions must wait for their owners in t. It lets
+// [strategy.Cooperative] do that, so that there is one rule for it.
 func withhold(
 	ctx context.Context, t *strategy.Table, a *strategy.Assignment, units strategy.UnitProvider,
 ) strategy.Assignment {
