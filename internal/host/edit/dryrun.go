@@ -16,15 +16,16 @@ import (
 )
 
 // A dryRun is one use of the assignor outside a rebalance, with the watch's
-// state at its beginning.
+// state at its beginning. It runs without the watch's lock, so the watch checks
+// that lead is unchanged before it acts on the result.
 type dryRun struct {
 	chain    *describe.Chain
 	calls    *atomic.Int32
 	timeout  time.Duration
 	lead     *Lead
-	accepted version
-	decided  string
-	failures int // in the assignment in effect
+	accepted version // what a round would use
+	decided  string  // the version that made or confirmed the assignment in effect
+	failures int     // in the assignment in effect
 	rejected rejections
 	check    func(signals []string) error // may be nil
 
@@ -43,7 +44,9 @@ func (w *Watch) newDryRun() *dryRun {
 	return dry
 }
 
-// quiet returns a chain that logs nothing, and counts its calls.
+// quiet returns a chain that logs nothing, as a dry run's failure is not the
+// group's. It counts its calls of Assign, because a fallback abandons a call
+// that times out, and only the count shows that it still hangs.
 func (dr *dryRun) quiet(chain *describe.Chain) *describe.Chain {
 	return chain.With(func(f *strategy.FallbackAssignor) {
 		f.Logger = slog.New(slog.DiscardHandler)
@@ -81,7 +84,8 @@ func (c counted) Assign(ctx context.Context, g *strategy.Group) (strategy.Assign
 	return c.Assignor.Assign(ctx, g)
 }
 
-// decide runs a copy of a round, which reports nothing.
+// decide runs a copy of a round with the given chain and version. It reports no
+// failures and no warnings.
 func (dr *dryRun) decide(
 	ctx context.Context, r *round.Round, chain *describe.Chain, v version,
 ) (*round.Decision, error) {
@@ -92,7 +96,10 @@ func (dr *dryRun) decide(
 	return quiet.Decide(ctx)
 }
 
-// trySignals implements the function that [Lead.Signals] gets.
+// trySignals runs the accepted policy on a group with new signal values; it is
+// the function that [Lead.Signals] gets. It returns nil if the dry run was
+// skipped or interrupted. It also does if more assignors fail than for the
+// assignment in effect, as the moves would then be a fallback's.
 func (w *Watch) trySignals(ctx context.Context, dry *dryRun, r *round.Round) (d *round.Decision) {
 	err := dry.run(ctx, func(ctx context.Context) (err error) {
 		d, err = dry.decide(ctx, r, dry.chain, dry.accepted)
@@ -102,6 +109,8 @@ func (w *Watch) trySignals(ctx context.Context, dry *dryRun, r *round.Round) (d 
 		return nil
 	}
 
+	// An assignor that times out would otherwise run again after each
+	// measurement. The warning comes once for each assignment.
 	timedOut := slices.ContainsFunc(d.Failures, func(f strategy.Failure) bool {
 		return f.Cause == strategy.CauseDeadline
 	})

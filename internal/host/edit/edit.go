@@ -18,7 +18,8 @@ const roundPatience = 5 * time.Second
 // ErrNoGroup says that a follower will never get its group's description.
 var ErrNoGroup = errors.New("the group cannot be described")
 
-// tryEdit judges a version, and acts on the result.
+// tryEdit gives a version a dry run between rebalances, and records the
+// verdict. A leader then asks for a rebalance if the version needs one.
 func (w *Watch) tryEdit(ctx context.Context, dry *dryRun, v version) {
 	if dry.lead == nil {
 		w.tryAsFollower(ctx, dry, v)
@@ -28,13 +29,15 @@ func (w *Watch) tryEdit(ctx context.Context, dry *dryRun, v version) {
 	var d *round.Decision
 	var rejected rejections
 	err := dry.run(ctx, func(ctx context.Context) (err error) {
+		// An undone edit needs no verdict. It still needs the call of Next, on
+		// which [Lead.Confirm] depends.
 		next := dry.lead.Next(ctx)
 		if v.name != dry.decided {
 			d, rejected, err = dry.judgeAsLeader(ctx, next, v)
 		}
 		return err
 	})
-	if errors.Is(err, errHangs) {
+	if errors.Is(err, errHangs) { // the edit has not run, so there is no verdict
 		return
 	}
 	if err != nil {
@@ -44,24 +47,25 @@ func (w *Watch) tryEdit(ctx context.Context, dry *dryRun, v version) {
 	concluded := w.conclude(ctx, dry, v, rejected)
 	switch {
 	case !concluded || err != nil:
-	case v.name == dry.decided:
+	case v.name == dry.decided: // the edit was undone
 		w.confirm(dry.lead, nil)
-	case d != nil && len(d.Failures) <= dry.failures:
+	case d != nil && len(d.Failures) <= dry.failures: // never rebalance to a later fallback than the group has
 		w.applyEdit(dry, d)
 	}
 }
 
-// judgeAsLeader also returns what the group would get from the parts that pass.
-// That is nil if they have decided already.
+// judgeAsLeader judges the changed parts of v. It also returns the decision
+// that a rebalance would now make, with the parts that pass and the accepted
+// versions of the others. That is nil if the edit is no reason to rebalance.
 func (dr *dryRun) judgeAsLeader(ctx context.Context, r *round.Round, v version) (*round.Decision, rejections, error) {
 	d, rejected := dr.judge(ctx, r, v)
 	next := rejected.apply(dr.accepted, v)
 	switch {
-	case len(rejected.of(next)) > 0: // the member has nothing in its place
+	case len(rejected.of(next)) > 0: // a rebalance would use a rejected part, for want of an older version
 		return nil, rejected, nil
-	case next.name == dr.decided:
+	case next.name == dr.decided: // these parts made the assignment in effect
 		return nil, rejected, nil
-	case d != nil && d.Version == next.name:
+	case d != nil && d.Version == next.name: // judge has run exactly these parts
 		return d, rejected, nil
 	}
 
@@ -70,6 +74,7 @@ func (dr *dryRun) judgeAsLeader(ctx context.Context, r *round.Round, v version) 
 }
 
 // applyEdit asks for a rebalance if the decision of an accepted edit needs one.
+// Otherwise the edit takes over the assignment in effect.
 func (w *Watch) applyEdit(dry *dryRun, d *round.Decision) {
 	log := w.log().With("policy", d.Version, "decided", dry.decided)
 	switch was, moves := dry.lead.Decision, movesOf(d); {
@@ -79,7 +84,8 @@ func (w *Watch) applyEdit(dry *dryRun, d *round.Decision) {
 	case moves > 0:
 		log.Info("the new policy moves partitions; rebalancing", "count", moves)
 		dry.lead.Rebalance(fmt.Sprintf("by policy %s, %d partitions are to move", d.Version, moves))
-	case len(unintended(&d.Assignment)) != len(unintended(&was.Assignment)): // only a rebalance counts them again
+	case len(unintended(&d.Assignment)) != len(unintended(&was.Assignment)):
+		// Only a rebalance updates the reported number of unread partitions.
 		log.Info("the new policy changes which partitions may stay unread; rebalancing")
 		dry.lead.Rebalance(fmt.Sprintf("policy %s replaces %s", d.Version, dry.decided))
 	default:
@@ -88,12 +94,12 @@ func (w *Watch) applyEdit(dry *dryRun, d *round.Decision) {
 	}
 }
 
-// confirm records that a dry run keeps the assignment. d is nil if the policy
-// that decided is back.
+// confirm records that a dry run keeps l's assignment, so that its policy
+// counts as having made it. d is nil if the policy that did make it is back.
 func (w *Watch) confirm(l *Lead, d *round.Decision) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.lead != l {
+	if w.lead != l { // a rebalance has begun since the dry run
 		return
 	}
 
@@ -106,9 +112,12 @@ func (w *Watch) confirm(l *Lead, d *round.Decision) {
 	}
 }
 
-// tryAsFollower judges a version now, while the group is as the edit found it.
-// The member may become the leader just when the last eligible member has gone.
-// It must not take that for the edit's fault, and return to older constraints.
+// tryAsFollower judges a version on the broker's description of the group.
+//
+// A follower could leave that until it leads, but the group may have changed by
+// then. It may become the leader just when the last eligible member has gone.
+// It would blame the edit for the unread partitions, and return to older
+// constraints.
 func (w *Watch) tryAsFollower(ctx context.Context, dry *dryRun, v version) {
 	var g *Description
 	err := ErrNoGroup
@@ -125,9 +134,9 @@ func (w *Watch) tryAsFollower(ctx context.Context, dry *dryRun, v version) {
 			}
 		}
 		w.tryUnmeasured(ctx, dry, &round.Round{Group: g.Group}, v)
-	case errors.Is(err, ErrNoGroup):
+	case errors.Is(err, ErrNoGroup): // no dry run is possible, so only earlier rejections stand
 		w.conclude(ctx, dry, v, dry.rejected)
-	default:
+	default: // the request may work later
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.edits.postpone(time.Now(), v.name)
@@ -144,8 +153,9 @@ func (w *Watch) tryUnmeasured(ctx context.Context, dry *dryRun, r *round.Round, 
 	w.conclude(ctx, dry, v, rejected)
 }
 
-// conclude accepts the parts of a version that are not rejected. It returns
-// false if the dry run no longer counts.
+// conclude accepts the parts of a version that are not rejected, and logs each
+// new rejection with what follows from it. It returns false, and changes
+// nothing, if the dry run no longer counts.
 func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejected rejections) bool {
 	// Keep the version's plugins running, in case an upgrade replaces them
 	// between the check below and keepLocked.
@@ -189,14 +199,18 @@ func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejec
 	return true
 }
 
-// AwaitComplete delays a round while the policy in effect may be that of a
-// half-written file. If the file changes again, the earlier policy applies.
+// AwaitComplete delays a round while the latest policy may be that of a
+// half-written file. It returns once that version is complete, or the latest is
+// again the one that the watch has recorded, which is complete too. It waits no
+// longer than the limit.
 func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 	if w == nil {
 		return
 	}
 
-	// The first read may start the file's own wait, which the limit must cover.
+	// Reading may be what notices the edit and starts the wait for it to be
+	// complete. The limit starts afterwards, or an equal one would end too
+	// early.
 	v := w.read()
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -216,10 +230,12 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 	}
 }
 
-// Prepare makes a round use the accepted policy. It first judges an edit that
-// has had no dry run, which may take half of ctx's remaining time.
+// Prepare makes a round use the accepted policy, and tells it which policy has
+// announced the moves under way. If an edit still needs a dry run, Prepare
+// first runs that on the round's group. That may take half of ctx's remaining
+// time, so that the rest is left for the assignment.
 func (w *Watch) Prepare(ctx context.Context, r *round.Round) {
-	v, complete := w.look()
+	v, complete := w.observe()
 	w.mu.Lock()
 	unjudged := complete && w.edits.isDueInRound()
 	w.mu.Unlock()

@@ -68,7 +68,8 @@ type edits struct {
 
 func newEdits(first version) edits { return edits{seen: first, accepted: first, tried: first.name} }
 
-// state returns the state of a part of the latest version.
+// state returns the state of part i of the latest version. It is not stored,
+// but follows from the accepted version and the rejections.
 func (e *edits) state(i int) editState {
 	name, inUse := e.seen.parts[i].name, e.accepted.part(i)
 	switch {
@@ -97,13 +98,17 @@ func (e *edits) has(s editState) bool {
 // pins reports whether the member can keep using the accepted version.
 func (e *edits) pins() bool { return !e.unjudged && e.accepted.canPin() }
 
-// see records the latest version.
+// see records the latest version. Rejections stay for the parts that have not
+// changed.
 func (e *edits) see(v version) {
 	if v.name != e.seen.name {
 		e.rejected = e.rejected.of(v)
 	}
 	e.seen = v
 
+	// A part that cannot be pinned has no older version to use, so its edit is
+	// in effect at once. If none can be, the accepted version is not used at
+	// all.
 	if !e.accepted.canPin() {
 		return
 	}
@@ -154,6 +159,8 @@ func (e *edits) noteFollowed() {
 	}
 }
 
+// noteRebalance applies rule 4 of [edits]. The rebalance has used every part
+// that had no older version, so those now count as accepted.
 func (e *edits) noteRebalance() {
 	e.tried = "" // a rejected edit may suit the changed group
 	if !e.pins() {
@@ -169,24 +176,29 @@ func (e *edits) noteRebalance() {
 	}
 }
 
-// isDue reports whether a version is to be tried now, between rebalances.
+// isDue reports whether a version is to be tried now, between rebalances. These
+// are rules 5 and 6 of [edits].
 func (e *edits) isDue(now time.Time, name string, leads bool) bool {
 	untried, again := name != e.tried, now.Sub(e.triedAt) >= dryRunInterval
 	switch {
 	case e.unjudged || name == "":
 		return false
 	case !leads:
+		// An edit that is still pending after a try is one whose request failed.
 		edited := e.pins() && name != e.accepted.name
 		retryPending := again && e.has(editPending)
 		return edited && (untried || retryPending)
-	case name == e.decided: // an edit may have been undone
+	case name == e.decided:
+		// The version made the assignment. It is due only to confirm that an edit
+		// was undone, or if it has decided without being accepted.
 		triedAnother := untried && e.tried != ""
 		return triedAnother || name != e.accepted.name
 	}
 	return untried || again
 }
 
-// isDueInRound reports whether a round must try the latest version first.
+// isDueInRound reports whether a round must try the latest version first. This
+// is rule 7 of [edits].
 func (e *edits) isDueInRound() bool {
 	return e.pins() && (e.has(editPending) || e.has(editDormant) || !e.led && e.hasFailure())
 }
@@ -202,15 +214,15 @@ func (e *edits) hasFailure() bool {
 	return false
 }
 
-// originFor says which policy has announced the moves that a round finds under
-// way, if that round uses a version.
+// originFor says which policy has announced the moves that are under way,
+// compared with the named version, which the next round uses.
 func (e *edits) originFor(name string) round.Origin {
 	switch {
-	case name == "":
+	case name == "": // the policy cannot change
 		return round.SamePolicy
 	case e.previous != "" && e.previous != name:
 		return round.OtherPolicy
-	case !e.led:
+	case !e.led: // the last leader may have had another version than this member
 		return round.UnknownPolicy
 	}
 	return round.SamePolicy

@@ -15,7 +15,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// judge runs each changed part of a version in a round. It also returns the
+// judge gives each changed or forced part of a version its own dry run on r's
+// group, and returns the rejections. Each part runs without the edits that were
+// rejected before it, so that it is not blamed for them. judge also returns the
 // first assignor's decision, if that has changed and passes.
 func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *round.Decision, rejected rejections) {
 	rejected = rejections{}
@@ -37,8 +39,10 @@ func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *
 			return err
 		})
 
+		// A part that reads signals may fail only because this group has none.
+		// That proves nothing, so the earlier verdict stands, if there is one.
 		if dr.unmeasured && errors.Is(err, errFails) && len(p.signals) > 0 {
-			err = dr.rejected[p.name] // the failure proves nothing
+			err = dr.rejected[p.name]
 		}
 		if err != nil {
 			rejected[p.name] = err
@@ -49,8 +53,9 @@ func (dr *dryRun) judge(ctx context.Context, r *round.Round, v version) (first *
 	return first, rejected
 }
 
-// judgingOrder puts the parts that cannot be pinned last. They are then tried
-// without the rejected edits of the others, as a round would use them.
+// judgingOrder returns the indexes of the parts, with those that cannot be
+// pinned last. They are then tried without the rejected edits of the others, as
+// a round would use them.
 func (v *version) judgingOrder() []int {
 	var pinned, others []int
 	for i, p := range v.parts {
@@ -63,10 +68,12 @@ func (v *version) judgingOrder() []int {
 	return append(pinned, others...)
 }
 
-// judgePart fails if the part's assignor does, or if it leaves a partition
-// unread that the accepted policy reads. A part that was rejected must also
-// read those that it dropped then: the old policy may do no better only because
-// a member is away. A rollback may drop any.
+// judgePart runs the assignor of one edited part, and returns an error that
+// rejects the edit if the assignor fails, or if it drops partitions: leaves
+// them unread although the accepted policy reads them.
+//
+// A part that was rejected must also read those that it dropped then. The old
+// policy may now do no better only because a member is away.
 func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version, index int) (*round.Decision, error) {
 	changed := edited.parts[index]
 	if dr.check != nil {
@@ -75,6 +82,9 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 		}
 	}
 
+	// The part's link runs alone, so that no fallback hides its failure. As the
+	// judged policy, it also returns errors that it would otherwise work
+	// around.
 	old := dr.accepted.part(index)
 	assignor := dr.chain.Only(changed.link, dr.timeout)
 	judging := call.With(ctx, func(c *call.Call) { c.Judged = changed.policy })
@@ -86,6 +96,7 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 		return nil, failureOf(decision.Failures)
 	}
 
+	// A rollback may drop any partition, so that an edit can always be undone.
 	earlier, droppedBefore := errors.AsType[dropError](dr.rejected[changed.name])
 	dropsNothing := len(unintended(&decision.Assignment)) == 0 && !droppedBefore
 	isRollback := changed.name == old.replaced && !old.forced
@@ -119,7 +130,7 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 	}
 
 	dropped := Dropped(table, &decision.Assignment, func(i int) bool {
-		if before[i] >= 0 && needed[i] < 0 {
+		if before[i] >= 0 && needed[i] < 0 { // the first assignor does not read it either
 			return false
 		}
 		return before[i] >= 0 && dr.isAssigned(table, i) || earlier.dropped[table.Name(i)]
@@ -148,14 +159,17 @@ func (dr *dryRun) ownersBy(
 	return handover.Destinations(table, &d.Assignment), nil
 }
 
-// isAssigned is false if a follower sees that the group does not read a
+// isAssigned reports whether the group reads partition i, as far as the dry run
+// knows. It is false only if a follower sees that nobody has or owns the
 // partition. An edit cannot drop that one, and the leader may use the edit
-// already. Between two cooperative rounds, a moving partition has only its
-// earlier owner.
+// already. The owner counts because between two cooperative rounds, a moving
+// partition has only its earlier owner.
 func (dr *dryRun) isAssigned(table *strategy.Table, i int) bool {
 	return dr.assigned == nil || dr.assigned[table.Name(i)] || table.Owner(i) != strategy.NoOwner
 }
 
+// dropError adds to err how to drop the partitions on purpose, and records them
+// for the part's next dry run.
 func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
 	advice := "name them in the rule allow_unread"
 	if p.plugin != nil {

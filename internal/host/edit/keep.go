@@ -18,9 +18,9 @@ func (w *Watch) setKeeping(keeping bool) {
 	w.keepLocked()
 }
 
-// keepLocked keeps the accepted plugins in place of those kept so far. If one
-// has ended, as when it was withdrawn, the member has only the latest version
-// left.
+// keepLocked keeps the processes of the accepted plugins running, in place of
+// those kept so far. If one has ended, as when it was withdrawn, the member has
+// only the latest version left, which becomes the accepted one.
 func (w *Watch) keepLocked() {
 	// The old plugins are released last, so that one which stays accepted is
 	// kept throughout.
@@ -30,6 +30,8 @@ func (w *Watch) keepLocked() {
 		return
 	}
 
+	// The first call finds the plugins that have ended, and holds the others
+	// until the second has kept the version that results.
 	release, ended := w.edits.accepted.keep()
 	defer release()
 	for _, i := range ended {
@@ -38,7 +40,8 @@ func (w *Watch) keepLocked() {
 	w.release, _ = w.edits.accepted.keep()
 }
 
-// keep keeps the version's plugins, and lists the parts that have ended.
+// keep keeps the processes of the version's plugins running until release is
+// called. It also returns the indexes of the parts whose process has ended.
 func (v *version) keep() (release func(), ended []int) {
 	var releases []func()
 	for i, p := range v.parts {

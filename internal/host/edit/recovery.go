@@ -13,6 +13,7 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// The bounds of the wait before a failed assignor is retried.
 const minRetry, maxRetry = 2 * time.Second, time.Minute
 
 // A Retry is a rebalance in which an assignor failed.
@@ -22,8 +23,10 @@ type Retry struct {
 	Timeout  time.Duration // of the whole chain in a round; 0 for none
 }
 
-// Attempt runs the assignor once, and judges it as a round does. It reports
-// whether the result differs from the decision.
+// Attempt runs the first assignor once, with the time limit and the validation
+// of a round. Anything laxer could start a rebalance in which the assignor
+// fails again. Attempt reports whether the result differs from the decision,
+// and so is worth a rebalance.
 func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 	g := r.Decision.Group
 	t, err := strategy.Tabulate(g)
@@ -39,6 +42,7 @@ func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 		return false, cmp.Or(err, ctx.Err())
 	}
 
+	// User data counts as a difference, as only a rebalance delivers it.
 	a, used := &outcome.Assignment, &r.Decision.Assignment
 	return len(a.UserData) > 0 || slices.ContainsFunc(g.Members, func(m strategy.Member) bool {
 		return !partitionlist.Equal(a.Members[m.ID], used.Members[m.ID])
@@ -46,7 +50,8 @@ func (r Retry) Attempt(ctx context.Context) (differs bool, err error) {
 }
 
 // retry runs a failed assignor again, so that the group does not keep the
-// fallback's assignment for ever.
+// fallback's assignment for ever. If it works and assigns differently, retry
+// asks for a rebalance. If it fails, the next retry waits twice as long.
 func (w *Watch) retry(ctx context.Context, dry *dryRun) {
 	var differs bool
 	err := dry.run(ctx, func(ctx context.Context) (err error) {
@@ -59,7 +64,7 @@ func (w *Watch) retry(ctx context.Context, dry *dryRun) {
 	w.mu.Lock()
 	current := w.lead == dry.lead && ctx.Err() == nil
 	switch {
-	case !current:
+	case !current: // a rebalance has overtaken the retry, or the watch has stopped
 	case err == nil:
 		w.failures = nil
 	default:

@@ -20,7 +20,7 @@ func rejectAll(v version, err error) rejections {
 	return r
 }
 
-// of returns those that concern a version.
+// of returns the rejections that concern a part of v.
 func (r rejections) of(v version) rejections {
 	kept := rejections{}
 	for _, p := range v.parts {
@@ -31,7 +31,8 @@ func (r rejections) of(v version) rejections {
 	return kept
 }
 
-// err joins the errors that someone must correct.
+// err joins the errors that someone must correct, which a dormant edit's is
+// not. A file that several parts use is named once.
 func (r rejections) err(v version) error {
 	var errs []error
 	for i, p := range v.parts {
@@ -45,7 +46,7 @@ func (r rejections) err(v version) error {
 
 // apply returns the accepted version with the parts of v that are not rejected.
 func (r rejections) apply(accepted, v version) version {
-	if len(accepted.parts) != len(v.parts) {
+	if len(accepted.parts) != len(v.parts) { // an unpinned version has only a name; see [Watch.inUse]
 		return v
 	}
 	for i, p := range v.parts {

@@ -11,15 +11,16 @@ import (
 )
 
 // Dropped returns the partitions for which an edit is rejected: those that were
-// read, and that its assignment leaves unread without meaning to. read takes a
-// partition's number in t. A limit may leave out any partition, so it drops
-// none if it only exchanges them.
+// read, and that its assignment a leaves unread without meaning to. read takes
+// a partition's number in t.
 func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []strategy.Unassigned {
 	dropped := slices.DeleteFunc(unintended(a), func(u strategy.Unassigned) bool {
 		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
 		return i < 0 || !read(i)
 	})
 
+	// Under a limit on partitions, it is arbitrary which ones are left out.
+	// Those do not count if the edit reads at least as many others as it drops.
 	gained := 0
 	for i, owner := range handover.Destinations(t, a) {
 		if owner >= 0 && !read(i) {

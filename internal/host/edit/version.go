@@ -19,11 +19,11 @@ func Version(chain *describe.Chain) string { return versionOf(chain).name }
 
 // A version describes the policy of an assignor and its fallbacks.
 type version struct {
-	name     string // "" if the policy cannot change
-	complete time.Time
-	refused  error
-	unlogged error  // the part of refused that no assignor has logged
-	parts    []part // never changed in place
+	name     string    // the parts' names, joined; "" if the policy cannot change
+	complete time.Time // until then, a source may be half written
+	refused  error     // why sources have not adopted a later change
+	unlogged error     // the part of refused that no assignor has logged
+	parts    []part    // never changed in place
 }
 
 // A part is the version of one [describe.Source]. Each is accepted or rejected
@@ -34,9 +34,9 @@ type part struct {
 	replaced string // the version that was accepted before
 	link     int    // 0 for the first assignor
 	signals  []string
-	pin      func(context.Context) context.Context
-	policy   call.Policy // nil if pin is
-	plugin   call.Plugin // may be nil
+	pin      func(context.Context) context.Context // makes the assignor use this version; nil if it cannot
+	policy   call.Policy                           // nil if pin is
+	plugin   call.Plugin                           // may be nil
 	// forced is true if the part is in use only because the accepted one is
 	// gone. It must still pass a dry run to start a rebalance.
 	forced bool
@@ -81,12 +81,15 @@ func nameOf(parts []part) string {
 	return strings.Join(names, ",")
 }
 
+// versionOf reads the latest version of each of a chain's sources.
 func versionOf(chain *describe.Chain) (v version) {
 	for _, source := range chain.Sources() {
 		v.add(source)
 	}
 
 	v.name = nameOf(v.parts)
+	// Parts that cannot be pinned cannot be tried apart, so they get one
+	// verdict.
 	if len(v.parts) > 1 && !v.canPin() {
 		v.parts = []part{{name: v.name}}
 	}
@@ -96,8 +99,9 @@ func versionOf(chain *describe.Chain) (v version) {
 // maxName is the length of the longest version that serves as its own name.
 const maxName = 64
 
-// shortName returns a name that fits a join, a log line and a metric's label.
-// It is never empty, which would mean that the policy cannot change.
+// shortName returns a name that fits a join, a log line and a metric's label:
+// the version itself, or else a hash of it. It is never empty, which would mean
+// that the policy cannot change.
 func shortName(version string) string {
 	isOdd := func(r rune) bool { return r < ' ' || r > '~' }
 	if version != "" && len(version) <= maxName && !strings.ContainsFunc(version, isOdd) {
@@ -107,7 +111,8 @@ func shortName(version string) string {
 	return hex.EncodeToString(sum[:6])
 }
 
-// add includes the latest version of a source.
+// add appends the latest version of a source as a part. v is complete only when
+// all its sources are. A panic in PolicyVersion counts as a refusal.
 func (v *version) add(source describe.Source) {
 	p := part{link: source.Link, policy: source.Policy, plugin: source.Plugin}
 	var complete time.Time

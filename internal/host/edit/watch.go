@@ -40,24 +40,33 @@ type Watch struct {
 	log     func() *slog.Logger
 	wake    chan struct{}
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards all fields below; it is never held during a dry run
 	edits   edits
-	keeping bool
+	keeping bool   // between Keep and Release
 	release func() // releases the accepted plugins
 
 	// The assignment in effect. Dry runs that confirm it update these fields.
-	lead     *Lead // nil on a follower, and during a rebalance
-	joining  bool
-	failures []strategy.Failure // of the assignors before the one that decided
-	unread   error
+	// Each rebalance replaces lead, so a dry run that began with another is stale.
+	lead     *Lead              // nil on a follower, and during a rebalance
+	joining  bool               // between Joining and Assigned
+	failures []strategy.Failure // of the assignors before the one that decided; nil on a follower
+	unread   error              // lists the partitions that it leaves unread by mistake
 
-	calls  *atomic.Int32      // the calls of Assign that dry runs have not got back
+	// calls counts the dry runs' calls of Assign that have not returned. Each
+	// assignment and each version gets a new counter, so that a call that hangs
+	// for ever does not block their dry runs too.
+	calls  *atomic.Int32
 	cancel context.CancelFunc // ends a running dry run
-	// backoff grows with each failed rebalance. That limits the rebalances
-	// caused by an assignor that succeeds only in dry runs.
-	backoff, pause     time.Duration
-	retryAt, signalsAt time.Time
-	measured           bool
+
+	// These schedule the retries of a failed assignor. backoff is the wait for
+	// the first, and grows with each rebalance in which the assignor fails. That
+	// limits the rebalances caused by one that succeeds only in dry runs. pause
+	// starts at backoff, and grows with each retry that fails.
+	backoff, pause time.Duration
+	retryAt        time.Time
+
+	measured  bool      // signals have new values since the last Check
+	signalsAt time.Time // the earliest dry run for signals; zero until one times out
 }
 
 // A Description is a stable group, and the partitions that its leader has
@@ -103,7 +112,8 @@ func (w *Watch) SkipDryRuns() { w.edits.unjudged = true }
 
 func (w *Watch) read() version { return versionOf(w.chain) }
 
-// inUse returns the version that a round would use.
+// inUse returns the version that a round would use: the accepted one if that
+// can be pinned, and otherwise the latest, of which it has only the name.
 func (w *Watch) inUse() version {
 	w.mu.Lock()
 	v, pinned := w.edits.accepted, w.edits.pins()
@@ -125,7 +135,8 @@ func (w *Watch) Pin(ctx context.Context) context.Context {
 }
 
 // Signals returns the signals of the accepted policy, which an edit may no
-// longer name.
+// longer name. It returns nil if rounds use the latest policy, as the assignor
+// itself names those.
 func (w *Watch) Signals() []string {
 	if w == nil {
 		return nil
@@ -171,10 +182,16 @@ func (w *Watch) Status() *Status {
 		return nil
 	}
 
+	// An error about the latest version comes first. Decided is empty if a
+	// fallback has assigned.
 	s := &Status{Version: e.seen.name, Decided: e.decided, Err: cmp.Or(e.seen.refused, e.rejected.err(e.seen))}
 	if len(w.failures) > 0 {
 		s.Decided = ""
 	}
+
+	// A fault of the policy in use is shown unless an edit that may correct it
+	// is on its way. A dormant edit is not, although it has no error of its
+	// own.
 	fault := cmp.Or(failureOf(w.failures), w.unread)
 	if s.Err == nil && fault != nil && (e.seen.name == e.decided || len(e.rejected) > 0) {
 		s.Err = InUseError{fault}
@@ -207,8 +224,9 @@ func (w *Watch) Joining() {
 	w.cancel()
 }
 
-// Assigned records the outcome of a rebalance. l is nil if another member has
-// led.
+// Assigned records the outcome of a rebalance, and cancels the dry run that
+// began before it. l is nil if another member has led. If an assignor has
+// failed, Assigned schedules its first retry.
 func (w *Watch) Assigned(l *Lead) {
 	if w == nil {
 		return
@@ -243,6 +261,9 @@ func (w *Watch) Assigned(l *Lead) {
 	w.retryAt = time.Now().Add(w.pause)
 }
 
+// recordLocked notes what is wrong with the assignment in effect. It leaves out
+// partitions that are unread only because all their eligible members are
+// draining.
 func (w *Watch) recordLocked(d *round.Decision) {
 	w.failures = d.Failures
 	isDraining := func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonDraining }
@@ -268,7 +289,8 @@ func (w *Watch) notify() {
 	}
 }
 
-// Run calls Check until ctx ends.
+// Run calls Check until ctx ends: at intervals, and after each assignment or
+// measurement. Meanwhile it keeps the accepted plugins running.
 func (w *Watch) Run(ctx context.Context) {
 	w.Keep()
 	defer w.Release()
@@ -283,8 +305,8 @@ func (w *Watch) Run(ctx context.Context) {
 	}
 }
 
-// tick returns nil if there is neither a version to follow nor an assignor to
-// retry.
+// tick returns a channel for the next interval. It returns nil, which blocks
+// for ever, if there is neither a version to follow nor an assignor to retry.
 func (w *Watch) tick() <-chan time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -294,12 +316,14 @@ func (w *Watch) tick() <-chan time.Time {
 	return time.After(watchInterval)
 }
 
-// Check runs the dry runs that are due. Calls must not overlap.
+// Check runs the dry runs that are due: for an edit, for a failed assignor, and
+// for new signal values. Only a leader has the last two. A rebalance cancels
+// them all. Calls must not overlap.
 func (w *Watch) Check(ctx context.Context) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	v, complete := w.look()
+	v, complete := w.observe()
 	w.mu.Lock()
 	w.cancel = cancel
 	due := complete && !w.joining && w.edits.isDue(time.Now(), v.name, w.lead != nil)
@@ -310,7 +334,10 @@ func (w *Watch) Check(ctx context.Context) {
 
 	dry := w.newDryRun()
 	w.mu.Lock()
-	// An edit that has not decided yet would otherwise skip its own dry run.
+	// An accepted edit that has not made or confirmed the assignment is left to
+	// tryEdit. Its moves would otherwise pass for a recovery or for a change of
+	// signals. Without dry runs for edits, a retry is what notices a
+	// correction.
 	unchanged := dry.lead != nil && (w.edits.unjudged || dry.accepted.name == w.edits.decided)
 	retries := unchanged && len(w.failures) > 0 && dry.lead.Recovered != nil && !time.Now().Before(w.retryAt)
 	measured := unchanged && w.measured && dry.lead.Signals != nil && !time.Now().Before(w.signalsAt)
@@ -327,9 +354,9 @@ func (w *Watch) Check(ctx context.Context) {
 	}
 }
 
-// look reads the policy's version. If that is complete, it records the version
-// and logs what is new about it.
-func (w *Watch) look() (v version, complete bool) {
+// observe reads the policy's latest version. Unless that may be half written,
+// it records the version, and logs a change or a new refusal once.
+func (w *Watch) observe() (v version, complete bool) {
 	v = w.read()
 	if time.Now().Before(v.complete) {
 		return v, false
