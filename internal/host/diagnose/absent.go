@@ -15,7 +15,7 @@ import (
 // first argument is the result of [Reads]. Absent omits optional inputs,
 // and "member.labels" if it can name a label instead.
 func Absent(reads []string, states ...*strategy.Group) []string {
-	states = slices.DeleteFunc(slices.Clone(states), isEmpty)
+	states = slices.DeleteFunc(slices.Clone(states), isEmpty) // Has finds every input in those
 	if len(states) == 0 {
 		return nil
 	}
@@ -34,9 +34,15 @@ func Absent(reads []string, states ...*strategy.Group) []string {
 	return names
 }
 
-// isOptional reports whether the assignor has a default for a signal of the
-// application, or whether a signal only refines the measured work that it reads
-// too. No default excuses a signal that a live leader would measure.
+// isOptional reports whether an input that the assignor reads may be absent
+// without a warning. Two kinds of signal may:
+//
+//   - a load signal that only refines the measured work, if the assignor reads
+//     that too, as the lack of the work is then reported;
+//   - a signal of the application for which the assignor has a default.
+//
+// No default excuses a signal that a live leader would measure, as a preview
+// without it would differ from the live group.
 func isOptional(name string, reads []string) bool {
 	signal, isSignal := strings.CutPrefix(name, signalPrefix)
 	switch signal {
@@ -54,13 +60,14 @@ const topicPrefix = "topic "
 // IsOfTopic reports whether a missing input is a result of [AbsentOfTopics].
 func IsOfTopic(input string) bool { return strings.Contains(input, topicPrefix) }
 
-// AbsentOfTopics is like [Absent], for the topics that an assignor's policy
-// names, and for its signals that only some topics have.
+// AbsentOfTopics complements [Absent]. It returns the topics that an assignor's
+// policy names but no state has. It also names each signal that some topics
+// have and another never has, with one such topic.
 func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
 	names := absentTopics(a, states)
 	reads := Reads(a)
 	for _, signal := range strategy.SignalsOf(a) {
-		// These have defaults.
+		// These have defaults, so a topic may do without them.
 		if signal == strategy.SignalActive || workload.IsSignal(signal) || isOptional(signalPrefix+signal, reads) {
 			continue
 		}
@@ -72,7 +79,7 @@ func AbsentOfTopics(a strategy.Assignor, states ...*strategy.Group) []string {
 }
 
 // topicWithout returns the first topic that never has a signal which others
-// have, or "".
+// have, or "". A signal that no topic has is left to [Absent].
 func topicWithout(signal string, states []*strategy.Group) string {
 	has := map[string]bool{}
 	for _, g := range states {
@@ -93,6 +100,8 @@ func topicHas(t *strategy.Topic, signal string) bool {
 	return len(t.Signals[signal]) > 0 || signal == strategy.SignalLag && len(t.Weights) > 0
 }
 
+// absentTopics returns the topics that the assignor's policy names, but that no
+// state has. Such a name may be misspelt.
 func absentTopics(a strategy.Assignor, states []*strategy.Group) (names []string) {
 	named := describe.Trait(a, func(t call.Traits) bool { return t.NamedTopics != nil }).NamedTopics
 	if named == nil {

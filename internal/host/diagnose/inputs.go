@@ -97,9 +97,10 @@ func hasRack(racks []string) bool {
 type Inputs struct{ reported sync.Map }
 
 // Missing returns the assignor inputs that g lacks, and that no earlier call
-// returned. The first argument is the result of [Reads]. Inputs in the variadic
-// argument always count as missing. Pass an input there if its absence cannot
-// be detected from g, as with [strategy.InputDraining].
+// returned, so that each is logged once and not at every rebalance. reads is
+// the result of [Reads]. The inputs in unknown always count as missing. Pass an
+// input there if its absence cannot be detected from g, as with
+// [strategy.InputDraining].
 func (in *Inputs) Missing(reads []string, g *strategy.Group, unknown ...string) (names []string) {
 	for _, name := range reads {
 		if Has(g, name) && !slices.Contains(unknown, name) {

@@ -15,7 +15,8 @@ const repeats = 8
 type Probe func(*strategy.Group) (strategy.Assignment, error)
 
 // Undeclared returns the signals of g that change the result, but are not
-// declared.
+// declared. A live leader measures only declared signals, so it would assign
+// differently.
 func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 	others := OtherSignals(g, declared)
 	live := WithoutSignals(g, others...)
@@ -23,7 +24,8 @@ func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 		return nil
 	}
 
-	// Drop each signal without which the result stays the same.
+	// Drop each signal without which the result stays the same. It stays dropped,
+	// so of two signals that can replace each other, one is still named.
 	var needed []string
 	want := p.owners(g)
 	for _, name := range others {
@@ -40,8 +42,10 @@ func (p Probe) Undeclared(g *strategy.Group, declared []string) []string {
 // results.
 func (p Probe) Differs(a, b *strategy.Group) bool { return p.DiffersFromAny(a, b) }
 
-// DiffersFromAny is [Probe.Differs] for the first variant of g that gets
-// another result.
+// DiffersFromAny reports whether a variant of g reliably gets another result
+// than g. Only the first variant that differs is run again. If that difference
+// does not recur, the assignor depends on chance, and the others would prove
+// nothing either.
 func (p Probe) DiffersFromAny(g *strategy.Group, variants ...*strategy.Group) bool {
 	want := p.owners(g)
 	for _, variant := range variants {

@@ -10,7 +10,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// missOdds bounds the chance that a hash picks the same member in all variants.
+// An assignor that hashes member ids may pick the same member in every variant
+// by chance. Restarts makes enough variants to keep that chance to one in
+// missOdds.
 const missOdds = 256
 
 // Restarts returns variants of g in which the static members have new ids, as
@@ -24,19 +26,24 @@ func Restarts(g *strategy.Group) []*strategy.Group {
 }
 
 // withNewIDs returns g with the ids that a broker could give its static
-// members. The ids keep their order, because sorting by them is harmless: real
-// ones begin with the instance id.
+// members. The ids keep their order, so that an assignor that only sorts by
+// them is not blamed. Real ones begin with the instance id, and so keep their
+// order too.
 func withNewIDs(g *strategy.Group, seed int) *strategy.Group {
 	renewed := renew(g, seed, func(m *strategy.Member) string { return m.InstanceID + "-" })
 	if slices.Equal(orderOfIDs(renewed), orderOfIDs(g)) {
 		return renewed
 	}
 
-	// This separator sorts before every other printable character.
+	// g's ids sort otherwise than its instance ids, so they become the prefix.
+	// The space sorts before every other printable character, which keeps their
+	// order.
 	return renew(g, seed, func(m *strategy.Member) string { return m.ID + " " })
 }
 
-// renew gives each static member an id that is a prefix and a UUID.
+// renew returns a copy of g in which each static member's id is a prefix and a
+// UUID, as a broker forms it. The UUID depends only on the seed and the
+// instance id, so that a probe is repeatable.
 func renew(g *strategy.Group, seed int, prefix func(*strategy.Member) string) *strategy.Group {
 	renewed := *g
 	renewed.Members = slices.Clone(g.Members)

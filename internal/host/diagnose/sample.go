@@ -21,8 +21,9 @@ const (
 // runs. It returns g if that is small, or if the assignor fails on the part.
 //
 // A policy may act only above a threshold, or only on some members. So the part
-// has the extremes of each signal and of the weights, their owners, and each
-// value of a label that has few. Its partitions are renumbered.
+// has the extremes of each signal and of the weights, the owners of those
+// partitions, and a member for each value of a label that has few values. Its
+// partitions are renumbered.
 func (p Probe) Sample(g *strategy.Group) *strategy.Group {
 	t, err := strategy.Tabulate(g)
 	if err != nil || t.Len() <= maxProbed {
@@ -70,6 +71,8 @@ type reading struct {
 	value float64
 }
 
+// add notes an input's values, which have consecutive indexes from firstIndex
+// on.
 func (e extremes) add(input string, firstIndex int, values ...float64) {
 	for i, value := range values {
 		r := reading{firstIndex + i, value}
@@ -100,6 +103,10 @@ func (s *sample) topic(i int) indexSet {
 	return s.partitions[i]
 }
 
+// addExtremePartitions selects the partitions with the lowest and highest
+// weight and value of each signal, as a policy with a threshold acts on those.
+// Their owners come too, so that the assignor can be seen to move them. A topic
+// without subscribers is never assigned, so it is skipped.
 func (s *sample) addExtremePartitions() {
 	found := extremes{}
 	for i, t := range s.table.Group.Topics {
@@ -121,6 +128,8 @@ func (s *sample) addExtremePartitions() {
 	}
 }
 
+// addExtremeMembers selects the members with the lowest and highest uptime and
+// value of each signal.
 func (s *sample) addExtremeMembers() {
 	found := extremes{}
 	for i, m := range s.table.Group.Members {
@@ -132,6 +141,9 @@ func (s *sample) addExtremeMembers() {
 	maps.Copy(s.members, found.indexes())
 }
 
+// addLabels selects a member for each value of each label, as a policy may act
+// only on members with one value. It skips a label with many values, such as a
+// host name, which would select most of the group.
 func (s *sample) addLabels() {
 	holders := map[string]map[string]int{} // a member, by label and value
 	for i, m := range s.table.Group.Members {
@@ -153,7 +165,9 @@ func (s *sample) addLabels() {
 	}
 }
 
-// fillTopics adds ordinary partitions, and a subscriber for each topic.
+// fillTopics adds evenly spaced topics and partitions, up to the sample's size.
+// It selects a subscriber for each topic that has none among the selected
+// members, as the topic would otherwise not be assigned.
 func (s *sample) fillTopics() {
 	topics := indexSet{}
 	for i := range s.partitions {
@@ -171,7 +185,10 @@ func (s *sample) fillTopics() {
 	}
 }
 
-// group returns the selection as a group.
+// group returns the selection as a group, with the leader among its members.
+// Each topic's partitions are renumbered from 0, and ownership and
+// subscriptions are cut to match. Announced moves are dropped, as they have the
+// old numbers.
 func (s *sample) group() *strategy.Group {
 	whole := s.table.Group
 	g := &strategy.Group{Name: whole.Name, Generation: whole.Generation, Leader: whole.Leader}
@@ -218,6 +235,8 @@ func cutTopic(t strategy.Topic, kept []int) strategy.Topic {
 	return t
 }
 
+// pick returns the values at the indexes. An optional list that is empty stays
+// so.
 func pick[T any](values []T, indexes []int) (picked []T) {
 	for _, i := range indexes {
 		if i < len(values) {

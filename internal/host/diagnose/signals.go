@@ -15,6 +15,7 @@ const DeclareAdvice = "declare signals with strategy.WithSignals, in Python with
 	"and in rules by literal names"
 
 // OtherSignals returns the sorted names of g's signals that are not declared.
+// The members' uptime counts as a signal.
 func OtherSignals(g *strategy.Group, declared []string) []string {
 	found := map[string]bool{}
 	for i := range g.Topics {
@@ -23,8 +24,9 @@ func OtherSignals(g *strategy.Group, declared []string) []string {
 		}
 	}
 
-	// Members tend to have the same signals, and lookups cost less than
-	// iterating over a map.
+	// A member whose signals are all among those of the last one that was
+	// listed adds nothing. Most are such, and lookups cost less than iterating
+	// over a map.
 	var last []string
 	uptime := false
 	for i := range g.Members {
@@ -49,13 +51,14 @@ func OtherSignals(g *strategy.Group, declared []string) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-// WithoutSignals returns g without the named signals. It does not change g.
+// WithoutSignals returns g without the named signals, which may include uptime.
+// It does not change g, but shares memory with it.
 func WithoutSignals(g *strategy.Group, names ...string) *strategy.Group {
 	if len(names) == 0 {
 		return g
 	}
 
-	names = slices.Compact(slices.Sorted(slices.Values(names)))
+	names = slices.Compact(slices.Sorted(slices.Values(names))) // withoutKeys needs distinct names
 	rest := *g
 	rest.Topics, rest.Members = slices.Clone(g.Topics), slices.Clone(g.Members)
 	for i := range rest.Topics {

@@ -33,18 +33,19 @@ func WantsSplitCheck(a strategy.Assignor) bool {
 	return strategy.ConstrainerOf(a) != nil
 }
 
-// SplitOf finds the units that an assignment splits. Unlike [strategy.UnitsOf],
-// it assumes no units, and evaluates no other constraint. It runs the
-// assignor's code, once for each partition.
-func SplitOf(ctx context.Context, a strategy.Assignor, t *strategy.Table, answer *strategy.Assignment) (Split, error) {
+// SplitOf finds the units whose partitions an assignment gives to different
+// members. Only units that the assignor states count: unlike
+// [strategy.UnitsOf], SplitOf assumes none, and evaluates no other constraint.
+// It runs the assignor's code, once for each partition.
+func SplitOf(ctx context.Context, a strategy.Assignor, t *strategy.Table, result *strategy.Assignment) (Split, error) {
 	unitOf, err := statedUnits(ctx, a, t)
 	if unitOf == nil || err != nil {
 		return Split{}, err
 	}
 
-	const counted = -1
+	const counted = -1 // in firstOf, for a unit that is known to be split
 	var split Split
-	owner := t.Owners(answer)
+	owner := t.Owners(result)
 	firstOf := map[string]int{} // each unit's first partition with an owner
 	for i, member := range owner {
 		if member < 0 {
@@ -64,7 +65,9 @@ func SplitOf(ctx context.Context, a strategy.Assignor, t *strategy.Table, answer
 	return split, nil
 }
 
-// statedUnits returns a function that names a partition's unit, or nil.
+// statedUnits returns a function that names a partition's unit, from the
+// assignor's [strategy.UnitProvider] or else its constraints. It returns nil if
+// neither states any.
 func statedUnits(ctx context.Context, a strategy.Assignor, t *strategy.Table) (func(int) string, error) {
 	if provider, ok := strategy.As[strategy.UnitProvider](a); ok {
 		return func(i int) string {
@@ -81,7 +84,8 @@ func statedUnits(ctx context.Context, a strategy.Assignor, t *strategy.Table) (f
 	return within.Together, err
 }
 
-// add counts a unit whose partitions i and j have different owners.
+// add counts a unit whose partitions i and j have different owners. The first
+// becomes the example, with a hint if no member could own both.
 func (s *Split) add(t *strategy.Table, i, j int) {
 	s.Units++
 	if s.Units > 1 {

@@ -18,8 +18,8 @@ type Suspects struct {
 	inputs  []string
 }
 
-// SuspectsOf returns the inputs that an assignor declares. Any other would be a
-// guess.
+// SuspectsOf returns the inputs that an assignor declares. To name any other
+// would be a guess. One that reads a single label counts as reading labels.
 func SuspectsOf(a strategy.Assignor) Suspects {
 	names := strategy.InputsOf(a)
 	if slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, labelPrefix) }) {
@@ -40,7 +40,8 @@ func (s Suspects) After(failures []strategy.Failure) Suspects {
 	return s
 }
 
-// hint names the failure, and the inputs that g lacks.
+// hint names the assignor's failure, and the inputs that it reads and g lacks.
+// It returns "" if there are none.
 func (s Suspects) hint(g *strategy.Group) string {
 	var hints []string
 	if s.failure != nil {

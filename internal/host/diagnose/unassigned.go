@@ -35,6 +35,7 @@ func UnassignedOf(g *strategy.Group, a *strategy.Assignment, suspects Suspects) 
 	}
 	slices.SortFunc(u.Partitions, strategy.TopicPartition.Compare)
 
+	// A failure or a missing input can explain only why no member is eligible.
 	if u.Reasons[strategy.ReasonIneligible] > 0 {
 		u.Hint = suspects.hint(g)
 	}

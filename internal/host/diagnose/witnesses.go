@@ -2,16 +2,18 @@ package diagnose
 
 import "github.com/assignkit/assignkit/strategy"
 
-// Witnesses reduces a long series of a group's states to the few that first
-// show an input, a topic or a topic's signal. The zero value is ready.
+// Witnesses reduces a long series of a group's states to the few that matter
+// for finding absent inputs, so that a simulation need not keep them all. A
+// witness is the first state that has an input, a topic or a topic's signal.
+// The zero value is ready.
 type Witnesses struct {
 	// States gives the same results in [Absent] and [AbsentOfTopics] as all
 	// states that were added.
 	States []*strategy.Group
 
-	hasMembers bool // States has a group with something to assign
-	inputs     map[string]bool
-	topics     map[topicSignal]bool
+	hasMembers bool                 // States has a group with something to assign
+	inputs     map[string]bool      // those that States has
+	topics     map[topicSignal]bool // likewise
 }
 
 // A topicSignal is a signal of a topic, or with an empty signal the topic
@@ -29,13 +31,16 @@ func (w *Witnesses) Add(a strategy.Assignor, g *strategy.Group) {
 		w.States = append(w.States, g)
 	}
 
-	// Absent ignores a state without members.
+	// Only the new topics are kept, in a group without members. AbsentOfTopics
+	// reads that, and Absent ignores it.
 	if topics := w.addTopics(strategy.SignalsOf(a), g.Topics); topics != nil {
 		w.States = append(w.States, &strategy.Group{Topics: topics})
 	}
 }
 
 // addInputs notes the inputs that g has, and reports whether g is a witness.
+// The first state with something to assign always is, because [Absent] reports
+// nothing without one.
 func (w *Witnesses) addInputs(reads []string, g *strategy.Group) bool {
 	if isEmpty(g) {
 		return false
