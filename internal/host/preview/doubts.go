@@ -9,7 +9,9 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A doubt about a hook has the hook's name between these, and then the error.
+// A doubt is a remark in a preview's report that its result may not hold in a
+// live group. One about a hook has the hook's name between these strings, and
+// then the error.
 const (
 	beforeHook = "its hook "
 	afterHook  = " failed: "
@@ -48,8 +50,9 @@ func (h *Hooks) doubt(ctx context.Context, hook, operation string, err error) {
 	}
 }
 
-// Finish runs the hooks that follow the last assignment, as live members do.
-// Without it, they would run only if another rebalance followed.
+// Finish runs the hooks that follow the last assignment, as live members do, so
+// that their failures show. Without it, they would run only if another
+// rebalance followed.
 func (h *Hooks) Finish(ctx context.Context, members []strategy.Member) error {
 	if !h.Exist() {
 		return nil
@@ -64,6 +67,8 @@ func (h *Hooks) Finish(ctx context.Context, members []strategy.Member) error {
 	return nil
 }
 
+// finish makes sure that one member's last assignment reaches the assignor. It
+// then calls the UserData hook, if there is one.
 func (h *Hooks) finish(ctx context.Context, m *strategy.Member) error {
 	if h.provides {
 		_, err := h.UserData(ctx, m)

@@ -28,6 +28,9 @@ type Exchange struct {
 }
 
 // Join begins a round with the members of g, which must be in canonical order.
+// If they have hooks or expect partitions, their subscriptions are encoded and
+// decoded. The assignor then sees only what the format and its size limit
+// carry, as in a live group.
 func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Group) (*Exchange, error) {
 	e := &Exchange{Group: g, hooks: hooks, protocol: p, members: g.Members}
 	expects := slices.ContainsFunc(g.Members, func(m strategy.Member) bool { return len(m.Expecting) > 0 })
@@ -50,6 +53,9 @@ func Join(ctx context.Context, hooks *Hooks, p strategy.Protocol, g *strategy.Gr
 	return e, nil
 }
 
+// decodeJoin sets e.join to what the leader reads from the members'
+// subscriptions. It does so once, as a round calls each UserData hook only
+// once.
 func (e *Exchange) decodeJoin(ctx context.Context) error {
 	if e.join != nil {
 		return nil
@@ -73,12 +79,17 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 	return nil
 }
 
+// subscription encodes m's JoinGroup metadata with the assignor's user data. It
+// omits topics and owned partitions, which the leader takes from the scenario.
 func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []byte) ([]byte, error) {
 	joiner := protocol.Joiner{
 		Name: f.Name, Raw: f.Raw, Expecting: m.Expecting,
 		Self:     protocol.UserData{Assignor: data, Follows: e.protocol == strategy.ProtocolCooperative},
 		Previous: protocol.Previous{Generation: m.Generation},
 	}
+
+	// Java's sticky format carries the owned partitions, but only with a
+	// generation, which a scenario may omit.
 	if f.Name == protocol.StickyName && len(m.Owned) > 0 {
 		joiner.Previous = protocol.Previous{Generation: max(m.Generation, 0), Partitions: m.Owned}
 	}
@@ -99,8 +110,10 @@ func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round)
 	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
 }
 
-// input returns the assignor's input. Eager members report their last
-// assignment only if their format has room for it.
+// input returns the assignor's input. An eager member owns nothing when it
+// joins, and reports its last assignment in our envelope or in Java's sticky
+// format. Another client's strategy has neither, so it sees no owned
+// partitions.
 func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	g := Subscribed(t.Group)
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {
@@ -115,9 +128,12 @@ func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 }
 
 // Sync sends a valid decision to the members, and returns the hand-over hints
-// by member id.
+// by member id. The assignments are encoded and decoded as in a live group, so
+// that user data that is too large shows.
 func (e *Exchange) Sync(ctx context.Context, d *round.Decision) (map[string]protocol.UserData, error) {
 	a, generation := &d.Assignment, d.Group.Generation
+	// Encoding is needless if no hook receives it and it has no user data.
+	// Hints exist only for withheld partitions.
 	sendsData := e.hooks.listens || len(a.UserData) > 0
 	if !sendsData && !a.Withholds() {
 		return nil, nil

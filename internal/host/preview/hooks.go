@@ -30,7 +30,7 @@ type Hooks struct {
 	assignor          strategy.Assignor
 	format            describe.Format
 	group             string
-	provides, listens bool
+	provides, listens bool       // whether the assignor has the UserData and the OnAssignment hook
 	factory           *PerMember // nil if members share the assignor
 	members           map[string]*member
 	recorded          map[string]bool // by member id; see Record
@@ -38,17 +38,20 @@ type Hooks struct {
 	log               *slog.Logger
 	warned            map[string]bool // by operation
 
-	// configured maps the ids of a probe to the members as the factory knows
-	// them. It is nil outside a probe.
+	// configured is set only while [DependsOnIDs] tries other member ids. It maps
+	// them to the original members, from which the factory creates instances.
 	configured map[string]*strategy.Member
 }
 
+// A member is the state of one simulated member's hooks.
 type member struct {
-	instance strategy.Assignor // nil until it is needed
-	last     strategy.Received
-	assigned bool // last comes from a simulated round
+	instance strategy.Assignor // nil until it is needed, and after a restart
+	last     strategy.Received // its last assignment
+	assigned bool              // last comes from a simulated round, and not from the scenario
 
-	sampled bool // see sampleBlank
+	// blank is the hook's data without any assignment. It is valid if sampled is
+	// true; see [Hooks.sampleBlank].
+	sampled bool
 	blank   []byte
 }
 
@@ -70,6 +73,8 @@ func NewHooks(group string, a strategy.Assignor) *Hooks {
 	h.provides, h.listens = describe.HasHooks(a)
 	if p, ok := strategy.As[*PerMember](a); ok {
 		h.log = cmp.Or(p.logger, h.log)
+		// Calling the instances directly would bypass a wrapper's hooks, so
+		// members then share the whole assignor.
 		if p.New != nil && !hooksAround(p, a) {
 			h.factory = p
 		}
@@ -104,6 +109,8 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+
+	// The scenario's data may reflect a past that this instance has not seen.
 	if (m.UserData != nil || h.recorded[m.ID]) && !own.assigned {
 		return m.UserData, nil
 	}
@@ -115,7 +122,8 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 	return data, nil
 }
 
-// ask calls the UserData hook with the state of own.
+// ask calls the UserData hook, after giving a shared instance the state of own.
+// A hook that fails yields nil data and no error; see [Hooks].
 func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byte, error) {
 	release, err := h.takeTurn(ctx, own)
 	if err != nil {
@@ -130,12 +138,14 @@ func (h *Hooks) ask(ctx context.Context, m *strategy.Member, own *member) ([]byt
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return nil, err // the abandoned hook may still write data
 	}
 	return data, nil
 }
 
 // Receive gives m an assignment, with the user data of the SyncGroup response.
+// A member's own instance gets OnAssignment at once. A shared one gets it in
+// the member's next turn, as other members' calls would overwrite its state.
 func (h *Hooks) Receive(
 	ctx context.Context, m *strategy.Member, generation int32, partitions []strategy.TopicPartitions, userData []byte,
 ) error {
@@ -154,12 +164,14 @@ func (h *Hooks) Receive(
 	h.warn("decoding the assignment's user data", err)
 
 	if h.factory == nil {
-		return nil // the member's next turn delivers it
+		return nil
 	}
 	return h.notify(ctx, own)
 }
 
-// Lead returns the context in which Assign has the state of g's leader.
+// Lead prepares the assignor to run as g's leader, and returns the context for
+// Assign. In a live group, Assign runs on the instance that has got the
+// leader's OnAssignment calls, and may depend on them.
 func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, error) {
 	i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == g.Leader })
 	if i < 0 || h.factory == nil && !h.listens {
@@ -175,6 +187,7 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 		return call.Pin(ctx, h.factory, own.instance), nil
 	}
 
+	// The turn leaves the shared instance with the leader's last assignment.
 	release, err := h.takeTurn(ctx, own)
 	if err != nil {
 		return nil, err
@@ -183,8 +196,9 @@ func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, e
 	return ctx, nil
 }
 
-// Restart closes a static member's instance. The next one begins with the
-// member's last assignment, which the coordinator sends again.
+// Restart closes a static member's instance, whose state a real restart would
+// lose. The next one begins with the member's last assignment, which the
+// coordinator sends again. A shared instance stays, as other members use it.
 func (h *Hooks) Restart(ctx context.Context, id string) {
 	own := h.members[id]
 	if own == nil || own.instance == nil || h.factory == nil {
@@ -194,7 +208,7 @@ func (h *Hooks) Restart(ctx context.Context, id string) {
 	instance := own.instance
 	own.instance = nil
 	_, err := guard.AwaitWatched(ctx, "Close", func() (any, error) { return nil, strategy.Close(instance) })
-	if ctx.Err() == nil {
+	if ctx.Err() == nil { // otherwise the error is the context's, and not the assignor's
 		h.warn("closing an assignor", err)
 	}
 }
@@ -220,8 +234,9 @@ func (h *Hooks) Close(ctx context.Context) {
 	}
 }
 
-// member returns a member's state, with an instance. Partitions that a member
-// owns from the start count as its last assignment.
+// member returns a member's state, and creates that and its instance if
+// necessary. Partitions that a member owns from the start count as its last
+// assignment.
 func (h *Hooks) member(ctx context.Context, joined *strategy.Member) (*member, error) {
 	h.startPlugin(ctx)
 
@@ -281,7 +296,9 @@ func (h *Hooks) startPlugin(ctx context.Context) {
 	}
 }
 
-// takeTurn gives a shared instance the state of one member, until release.
+// takeTurn locks a shared instance for one member until release, and gives it
+// that member's state by calling OnAssignment. It does nothing if each member
+// has its own instance.
 func (h *Hooks) takeTurn(ctx context.Context, own *member) (release func(), err error) {
 	if h.factory != nil {
 		return func() {}, nil
@@ -308,8 +325,9 @@ func (h *Hooks) notify(ctx context.Context, own *member) error {
 	})
 }
 
-// call runs a hook and reports its failure. If ctx ends first, call abandons
-// the hook's goroutine and returns ctx's error.
+// call runs a hook and reports its failure, which it does not return, as a live
+// member goes on too. If ctx ends first, call abandons the hook's goroutine and
+// returns ctx's error.
 func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
 	stop := guard.Watch(ctx, name)
 	defer stop()

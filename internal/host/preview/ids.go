@@ -22,7 +22,8 @@ func DependsOnIDs(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 		return false // the user cannot change how the broker breaks ties
 	}
 
-	// A hook that fails for these groups is no doubt about the user's.
+	// Discard the doubts: a hook that fails for these made-up groups says
+	// nothing about the user's.
 	ctx, _ = call.CollectDoubts(ctx)
 	g = withoutHistory(g, a)
 	return probeWithHooks(ctx, a, g).DiffersFromAny(g, diagnose.Restarts(g)...)
@@ -40,6 +41,8 @@ func withoutHistory(g *strategy.Group, a strategy.Assignor) *strategy.Group {
 		member.Owned = nil
 		member.Releasing = nil
 		member.Expecting = nil
+		// Without the hook, the data is the scenario's, and nothing would
+		// replace it.
 		if provides {
 			member.UserData = nil
 		}
@@ -47,8 +50,9 @@ func withoutHistory(g *strategy.Group, a strategy.Assignor) *strategy.Group {
 	return &fresh
 }
 
-// probeWithHooks returns a probe of variants of the original group. Their
-// members join anew, so that user data holds the ids of the variant.
+// probeWithHooks returns a probe of variants of the original group, which must
+// have their members in the same order. Each run has new hooks, and its members
+// join anew, so that user data holds the ids of the variant.
 func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy.Group) diagnose.Probe {
 	return func(g *strategy.Group) (strategy.Assignment, error) {
 		hooks := NewHooks(g.Name, a)

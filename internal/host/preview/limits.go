@@ -1,8 +1,9 @@
 package preview
 
 // MaxRounds limits the rounds of a cooperative rebalance that make no progress.
-// Most assignors need two rounds in all. One that moves a few partitions at a
-// time may take many more, while each withholds a partition for the first time.
+// A round makes progress if it withholds a partition for the first time. Most
+// assignors need two rounds in all, but one that moves a few partitions at a
+// time may need many more.
 const MaxRounds = 5
 
 // DeployTooLarge is the problem of a deploy that a preview has not run with

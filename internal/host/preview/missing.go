@@ -21,18 +21,23 @@ type Survey struct {
 	assignor  strategy.Assignor
 	witnesses diagnose.Witnesses
 
-	// Undeclared probes the middle state, which is known only at the end. So
-	// spaced holds every stride-th state that can be probed.
-	spaced []*strategy.Group
-	stride int
-	count  int // the states that can be probed
-	last   *strategy.Group
+	// [Undeclared] runs the assignor on the first, the middle and the last of the
+	// states that have undeclared signals. Which is the middle one is known only
+	// at the end, and keeping them all would take too much memory. So the survey
+	// keeps evenly spaced ones, and doubles the spacing when they get too many.
+	// The fields count only states for which [CanProbe] is true.
+	spaced []*strategy.Group // spaced[i] is state number i*stride
+	stride int               // a power of two
+	count  int               // how many states were added
+	last   *strategy.Group   // state number count-1
 }
 
 // NewSurvey returns a survey without any state.
 func NewSurvey(a strategy.Assignor) *Survey { return &Survey{assignor: a, stride: 1} }
 
 // Add adds the group's next state, which the caller must not modify afterwards.
+// The survey keeps it if it is the first with some input, or if Missing may
+// have to run the assignor on it.
 func (s *Survey) Add(g *strategy.Group) {
 	s.witnesses.Add(s.assignor, g)
 	if !CanProbe(g, strategy.SignalsOf(s.assignor)) {
@@ -45,6 +50,7 @@ func (s *Survey) Add(g *strategy.Group) {
 	s.count++
 	s.last = g
 
+	// This state's size stands for that of the others.
 	size := len(g.Members)
 	for i := range g.Topics {
 		size += int(g.Topics[i].Partitions)
@@ -54,7 +60,7 @@ func (s *Survey) Add(g *strategy.Group) {
 	}
 }
 
-// thin drops every other state of s.spaced.
+// thin drops every other state of s.spaced, and doubles the stride to match.
 func (s *Survey) thin() {
 	var kept []*strategy.Group
 	for pair := range slices.Chunk(s.spaced, 2) {
@@ -65,12 +71,13 @@ func (s *Survey) thin() {
 }
 
 // Missing names the inputs that no state has, and the signals that the assignor
-// uses without declaring them. In a long series of large states, it probes one
-// near the middle in place of the middle one.
+// uses without declaring them.
 func (s *Survey) Missing(ctx context.Context) []string {
 	names := diagnose.Absent(diagnose.Reads(s.assignor), s.witnesses.States...)
 	names = append(names, diagnose.AbsentOfTopics(s.assignor, s.witnesses.States...)...)
 
+	// Once states were dropped, the middle one may be gone. The nearest earlier
+	// one takes its place.
 	probed := s.spaced
 	if s.stride > 1 {
 		probed = []*strategy.Group{s.spaced[0], s.spaced[s.count/2/s.stride], s.last}

@@ -82,6 +82,8 @@ func TestSurveyOfLargeStatesProbesNearTheMiddle(t *testing.T) {
 	}
 
 	survey.Missing(t.Context())
+	// The survey keeps 99 states of this size, so the stride grows to 16. The
+	// last multiple of that before the middle is 496.
 	const want = "map[0:true 496:true 1000:true]"
 	if got := fmt.Sprint(reader.probed); got != want {
 		t.Errorf("probed generations = %s, want %s", got, want)

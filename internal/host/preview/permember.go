@@ -54,7 +54,7 @@ func (p *PerMember) shareLogger(a strategy.Assignor) {
 }
 
 // Map returns a copy of p in which f has converted the assignor, and converts
-// each new instance.
+// each new instance. The shared assignor and the instances thus stay alike.
 func (p *PerMember) Map(f func(strategy.Assignor) (strategy.Assignor, error)) (strategy.Assignor, error) {
 	a, err := f(p.Assignor)
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 )
 
 // Reads reports whether a can read the user data that members sent under a
-// protocol name.
+// protocol name. The eager and the cooperative form of an assignor have the
+// same data.
 func Reads(a strategy.Assignor, name string) bool {
 	const prefix = "cooperative-"
 	return name != "" && strings.TrimPrefix(a.Name(), prefix) == strings.TrimPrefix(name, prefix)
@@ -20,7 +21,10 @@ func Reads(a strategy.Assignor, name string) bool {
 // So its data counts only once it shows that it depends on the assignment.
 func (h *Hooks) Record(id string) { h.recorded[id] = true }
 
-// sampleBlank notes a recorded member's hook data before its first assignment.
+// sampleBlank notes what the UserData hook returns for a recorded member
+// without any assignment, once. Later data that differs shows that the hook
+// depends on the assignment; see [Hooks.Record]. Without OnAssignment, it
+// cannot.
 func (h *Hooks) sampleBlank(ctx context.Context, m *strategy.Member, own *member) error {
 	if !h.recorded[m.ID] || !h.provides || !h.listens || own.sampled {
 		return nil
@@ -33,7 +37,8 @@ func (h *Hooks) sampleBlank(ctx context.Context, m *strategy.Member, own *member
 	return err
 }
 
-// keepsRecorded reports whether recorded data overrides the hook's.
+// keepsRecorded reports whether recorded data overrides the hook's data. That
+// ends for good once the hook's differs from the sample without an assignment.
 func (h *Hooks) keepsRecorded(m *strategy.Member, own *member, data []byte) bool {
 	if !bytes.Equal(data, own.blank) {
 		delete(h.recorded, m.ID)

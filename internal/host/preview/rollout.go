@@ -14,11 +14,12 @@ import (
 type Rollout struct {
 	closeTimeout, now time.Duration
 
+	// The maps are keyed by member id.
 	updated    map[string]bool             // the members of the new revision
 	reports    map[string]protocol.Rollout // for the last round
 	size       succession.RecentSize
 	stopping   map[string]bool
-	waitsUntil map[string]time.Duration
+	waitsUntil map[string]time.Duration       // when a new or stopping member gives up waiting for a partner
 	roles      map[string]protocol.Succession // from the last round
 }
 
@@ -50,8 +51,9 @@ func (r *Rollout) Leave(id string) {
 	delete(r.waitsUntil, id)
 }
 
-// Advance sets the time. If a member's wait ends earlier, Advance stops there
-// and returns true: that member rejoins.
+// Advance sets the time. If a member gives up waiting for its partner earlier,
+// Advance stops there and returns true: that member rejoins, so the caller must
+// run a round first.
 func (r *Rollout) Advance(to time.Duration) (rejoins bool) {
 	for id, until := range r.waitsUntil {
 		if r.roles[id].Role.Waits() && until < to {
@@ -62,7 +64,8 @@ func (r *Rollout) Advance(to time.Duration) (rejoins bool) {
 	return rejoins
 }
 
-// Note records the outcome of a round.
+// Note records the outcome of a round, as members learn it from their
+// assignments: their roles and the group's size.
 func (r *Rollout) Note(d *round.Decision) {
 	r.roles = d.Roles
 	r.size.Note(r.now, r.closeTimeout, succession.SizeOf(&d.Assignment, r.reports))
@@ -74,7 +77,9 @@ func (r *Rollout) Note(d *round.Decision) {
 	}
 }
 
-// Reports returns what the members of g report in their next join.
+// Reports returns what the members of g report in their next join: revision,
+// remaining time to wait, and the group's recent size. Static members report
+// nothing, as they restart in place and need no successor.
 func (r *Rollout) Reports(g *strategy.Group) map[string]protocol.Rollout {
 	reports := make(map[string]protocol.Rollout, len(g.Members))
 	for i := range g.Members {

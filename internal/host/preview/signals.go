@@ -12,7 +12,8 @@ import (
 )
 
 // Declared returns g with only the signals that the assignor declares, as a
-// live leader measures no others.
+// live leader measures no others. A preview could otherwise show an assignment
+// that no live group gets.
 func Declared(a strategy.Assignor, g *strategy.Group) *strategy.Group {
 	others := diagnose.OtherSignals(g, strategy.SignalsOf(a))
 	if len(others) == 0 {
@@ -43,8 +44,8 @@ func Undeclared(ctx context.Context, a strategy.Assignor, states ...*strategy.Gr
 	return nil
 }
 
-// Probed returns the first, the middle and the last of the states that can be
-// probed.
+// Probed returns the first, the middle and the last of the states, which are
+// those that are worth the cost of a probe.
 func Probed[State any](states []State) []State {
 	if n := len(states); n > 3 {
 		return []State{states[0], states[n/2], states[n-1]}
@@ -72,7 +73,9 @@ func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group,
 	return fmt.Errorf("undeclared signal %s (%s): %w", strings.Join(names, ", "), diagnose.DeclareAdvice, err)
 }
 
-// ProbeOf returns a probe of an assignor, which reports no failures.
+// ProbeOf returns a probe of an assignor. Its fallbacks neither log nor report
+// failures, as the groups are made up. It fails at once after ctx has ended, so
+// that a series of runs starts no more calls.
 func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
 	ctx = withFallbacks(ctx, func(f *strategy.FallbackAssignor) {
 		f.Logger, f.OnFailure = slog.New(slog.DiscardHandler), nil

@@ -88,6 +88,7 @@ func TestUndeclaredSamplesALargeGroup(t *testing.T) {
 	}
 }
 
+// 1,100 partitions are just enough for a sample, which has too few members.
 func TestUndeclaredTakesTheWholeGroupIfTheSampleFails(t *testing.T) {
 	g := largeGroup(1)
 	g.Topics[0] = strategy.Topic{Name: "t0", Partitions: 1100}
