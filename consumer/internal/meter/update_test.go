@@ -7,13 +7,16 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/tune"
 )
 
+// Each test's member begins with four partitions, each with 15 records a second
+// that take 10 ms. Its utilisation is thus 0.6. Here 130 records a second make
+// that 1.3, so the backlog grows by 0.3 s each second.
 func TestOverloadIsABacklogAfterOneWindow(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.partitions[0].rate = 85
 		_, early := m.run(shortestWindow - 1)
 		got, _ := m.run(3)
 		if early > 0 || got.backlog < 0.2 || got.Delay == 0 {
-			t.Errorf("the backlog is %.2f s at first, and then %.2f s with a delay of %.2f s",
+			t.Errorf("backlog = %.2f s, then %.2f s with a delay of %.2f s, want 0, then at least 0.2 with a delay",
 				early, got.backlog, got.Delay)
 		}
 		expectNear(t, "the utilisation", got.utilisation, 1.3)
@@ -21,6 +24,10 @@ func TestOverloadIsABacklogAfterOneWindow(t *testing.T) {
 	})
 }
 
+// The batch is 10 s of work, and 9 s of work arrive during the stall. The meter
+// must note most of either as a burst, hence the limit of 8 s. Spread over the
+// minute, that work raises the utilisation from 0.6 to at most 0.77. A figure
+// above 0.8 would take the disturbance for lasting traffic.
 func TestWhatClearsByItselfIsNoBacklog(t *testing.T) {
 	for name, disturb := range map[string]func(*member){
 		"a batch": func(m *member) { m.partitions[0].produce(1000) },
@@ -31,7 +38,7 @@ func TestWhatClearsByItselfIsNoBacklog(t *testing.T) {
 				disturb(m)
 				got, largest := m.run(60)
 				if largest > 0 || got.Burst < 8 || got.utilisation > 0.8 {
-					t.Errorf("a backlog of %.2f s, a burst of %.2f s and a utilisation of %.2f",
+					t.Errorf("backlog, burst, utilisation = %.2f s, %.2f s, %.2f, want 0, at least 8, at most 0.8",
 						largest, got.Burst, got.utilisation)
 				}
 			})
@@ -44,9 +51,11 @@ func TestWhatClearsByItselfIsNoBacklog(t *testing.T) {
 func TestABacklogThatCameWithAPartitionIsNoBurst(t *testing.T) {
 	withMember(t, func(t *testing.T, m *member) {
 		m.add(0, 10*time.Millisecond).produce(1000)
+		// The 10 s of work shrink by 0.4 s each second, so over half is left
+		// after the first window.
 		got, largest := m.run(40)
 		if got.Burst > 0 || largest < 5 {
-			t.Errorf("a burst of %.2f s, and a backlog of %.2f s", got.Burst, largest)
+			t.Errorf("burst, backlog = %.2f s, %.2f s, want 0 and at least 5", got.Burst, largest)
 		}
 	})
 }
@@ -71,7 +80,7 @@ func TestHeldUpRecordsAreNoBacklogButAFailure(t *testing.T) {
 		if early.Failing || !got.Failing || largest > 0 {
 			t.Errorf("failing is %v and then %v, with a backlog of %.2f s", early.Failing, got.Failing, largest)
 		}
-		expectNear(t, "the utilisation", got.utilisation, 0.45)
+		expectNear(t, "the utilisation", got.utilisation, 0.45) // of the other three partitions
 	})
 }
 
