@@ -4,15 +4,18 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/call"
 	"github.com/assignkit/assignkit/internal/group/handover"
+	"github.com/assignkit/assignkit/internal/group/membership"
 	"github.com/assignkit/assignkit/internal/group/protocol"
 	"github.com/assignkit/assignkit/internal/host/describe"
 	"github.com/assignkit/assignkit/internal/host/diagnose"
 	"github.com/assignkit/assignkit/internal/host/edit"
 	"github.com/assignkit/assignkit/internal/host/round"
+	"github.com/assignkit/assignkit/internal/host/signals"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -150,3 +153,129 @@ func (h *Host) reportFailure(f describe.Failure) {
 }
 
 func (h *Host) warn(message string, err error) { h.report(slog.LevelWarn, message, err) }
+
+// A Result is a valid assignment. It must not be changed.
+type Result struct {
+	*round.Decision
+	Took time.Duration
+
+	// Sent is the assignment to send, in which partitions with postponed moves
+	// stay with their owners. Hints has each member's user data for that.
+	Sent  *strategy.Assignment
+	Hints map[string]protocol.UserData
+
+	Missing  []string       // inputs that the assignor lacks, unless an earlier result had them
+	Split    diagnose.Split // unless the group's last result had it too
+	Problems []string       // what the round has worked around
+
+	host    *Host
+	request Request
+
+	// The collector sets these fields.
+	uses     []string // names of the signals that the assignor uses
+	missing  []signals.Missing
+	snapshot *signalSnapshot
+}
+
+// A Rebalance asks for a rebalance. It must not block.
+type Rebalance func(cause membership.Cause, reason string)
+
+// Lead returns what the request's watch needs for dry runs while the result is
+// in effect. The watch calls rebalance for an edit or for signals that would
+// move partitions, and if a failed assignor works again.
+func (r *Result) Lead(rebalance Rebalance) *edit.Lead {
+	lead := &edit.Lead{
+		Decision:  r.Decision,
+		Next:      func(context.Context) *round.Round { return r.roundOf(r.Next(r.request.Join.Members)) },
+		Rebalance: func(reason string) { rebalance(membership.PolicyChanged, reason) },
+		Recovered: func() { rebalance(membership.Asked, "the assignor works again") },
+	}
+	c := r.host.opts.Collector
+	if c == nil {
+		return lead
+	}
+
+	// An edited policy may use other signals, so its dry run measures them. If
+	// the edit keeps the assignment, no rebalance tells the collector of those
+	// signals. Confirm does, with this copy of the result.
+	confirmed := *r
+	lead.Next = func(ctx context.Context) *round.Round {
+		dryRun := *r
+		dryRun.request.Group = r.next(time.Now())
+		for _, missing := range c.addSignals(ctx, &dryRun, false) {
+			// Dry runs repeat, so only a signal that is new is reported. A
+			// cancelled one has not waited for its values.
+			if ctx.Err() == nil && !slices.Contains(confirmed.uses, missing.Signal) {
+				c.opts.Missing(missing)
+			}
+		}
+		confirmed.uses, confirmed.missing = dryRun.uses, dryRun.missing
+		return r.roundOf(dryRun.request.Group)
+	}
+	lead.Confirm = func() { c.Assigned(new(confirmed)) }
+	lead.Signals = func(ctx context.Context, try func(context.Context, *round.Round) *round.Decision) {
+		c.dryRun(ctx, try, rebalance)
+	}
+	return lead
+}
+
+func (r *Result) assignor() hostedAssignor { return hostedAssignor{r.host, r.request.Watch} }
+
+// roundOf returns a round for g, which remembers nothing and reports no failure,
+// as in a dry run.
+func (r *Result) roundOf(g *strategy.Group) *round.Round {
+	return &round.Round{Assignor: r.host.Chain, Group: g, Rollouts: r.request.Rollouts, HandOver: r.request.HandOver}
+}
+
+// next returns the group once the result is applied, without new signal values.
+func (r *Result) next(now time.Time) *strategy.Group {
+	g := r.Next(r.request.Join.Members)
+	r.setUptimes(g, now)
+	return g
+}
+
+// setUptimes sets the uptime of members that report their start time.
+func (r *Result) setUptimes(g *strategy.Group, now time.Time) {
+	for i, at := range r.request.Join.Started {
+		g.Members[i].Uptime = protocol.Uptime(at, now)
+	}
+}
+
+// withoutUptime returns the ids of the members that report no start time.
+func (r *Result) withoutUptime() (ids []string) {
+	for i, at := range r.request.Join.Started {
+		if at.IsZero() {
+			ids = append(ids, r.request.Join.Members[i].ID)
+		}
+	}
+	return ids
+}
+
+// SetRacks sets the racks of one partition of t, given each broker's rack. Each
+// of t's lists stays nil until it has a rack to hold.
+func SetRacks(t *strategy.Topic, partition, leader int32, replicas []int32, racks map[int32]string) {
+	if partition < 0 || partition >= t.Partitions {
+		return // the partition was added after t's partition count was read
+	}
+
+	var list []string
+	for _, replica := range replicas {
+		if rack := racks[replica]; rack != "" {
+			list = append(list, rack)
+		}
+	}
+	slices.Sort(list)
+	if len(list) > 0 {
+		if t.Racks == nil {
+			t.Racks = make([][]string, t.Partitions)
+		}
+		t.Racks[partition] = slices.Compact(list)
+	}
+
+	if rack := racks[leader]; rack != "" {
+		if t.LeaderRacks == nil {
+			t.LeaderRacks = make([]string, t.Partitions)
+		}
+		t.LeaderRacks[partition] = rack
+	}
+}

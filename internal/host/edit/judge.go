@@ -182,3 +182,122 @@ func (p *part) dropError(err error, dropped []strategy.Unassigned) error {
 	}
 	return e
 }
+
+// Dropped returns the partitions for which an edit is rejected: those that were
+// read, and that its assignment a leaves unread without meaning to. read takes
+// a partition's number in t.
+func Dropped(t *strategy.Table, a *strategy.Assignment, read func(int) bool) []strategy.Unassigned {
+	dropped := slices.DeleteFunc(unintended(a), func(u strategy.Unassigned) bool {
+		i := handover.PartitionNumber(t, strategy.TopicPartition{Topic: u.Topic, Partition: u.Partition})
+		return i < 0 || !read(i)
+	})
+
+	// Under a limit on partitions, it is arbitrary which ones are left out.
+	// Those do not count if the edit reads at least as many others as it drops.
+	gained := 0
+	for i, owner := range handover.Destinations(t, a) {
+		if owner >= 0 && !read(i) {
+			gained++
+		}
+	}
+
+	if len(dropped) > gained {
+		return dropped
+	}
+	return slices.DeleteFunc(dropped, func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonLimit })
+}
+
+// unintended returns the partitions that a leaves without an owner, unless the
+// policy means to.
+func unintended(a *strategy.Assignment) []strategy.Unassigned {
+	return slices.DeleteFunc(slices.Clone(a.Unassigned), func(u strategy.Unassigned) bool {
+		return u.Intended || u.Reason == strategy.ReasonWithheld
+	})
+}
+
+// unreadError returns an error that lists the partitions, or nil if there are
+// none.
+func unreadError(verb string, d *round.Decision, list []strategy.Unassigned, suspects diagnose.Suspects) error {
+	if len(list) == 0 {
+		return nil
+	}
+	u := diagnose.UnassignedOf(d.Group, &strategy.Assignment{Unassigned: list}, suspects)
+	return fmt.Errorf("it %s %s", verb, u.Warning())
+}
+
+// rejections says why parts of a version are not accepted, by their names. It
+// does not change once a watch has it.
+type rejections map[string]error
+
+func rejectAll(v version, err error) rejections {
+	r := rejections{}
+	for _, p := range v.parts {
+		r[p.name] = err
+	}
+	return r
+}
+
+// of returns the rejections that concern a part of v.
+func (r rejections) of(v version) rejections {
+	kept := rejections{}
+	for _, p := range v.parts {
+		if err := r[p.name]; err != nil {
+			kept[p.name] = err
+		}
+	}
+	return kept
+}
+
+// err joins the errors that someone must correct, which a dormant edit's is
+// not. A file that several parts use is named once.
+func (r rejections) err(v version) error {
+	var errs []error
+	for i, p := range v.parts {
+		first := slices.IndexFunc(v.parts, func(other part) bool { return other.name == p.name })
+		if i == first && !isDormant(r[p.name]) {
+			errs = append(errs, r[p.name])
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// apply returns the accepted version with the parts of v that are not rejected.
+func (r rejections) apply(accepted, v version) version {
+	if len(accepted.parts) != len(v.parts) { // an unpinned version has only a name; see [Watch.inUse]
+		return v
+	}
+	for i, p := range v.parts {
+		if r[p.name] == nil && p.name != accepted.parts[i].name {
+			accepted = accepted.with(i, p)
+		}
+	}
+	return accepted
+}
+
+type partitionSet map[strategy.TopicPartition]bool
+
+// A dropError rejects an edit for the partitions that it would leave unread.
+type dropError struct {
+	error
+	dropped partitionSet
+	// dormant is true while nobody subscribes to them, and the edit changes
+	// nothing else. There is nothing to correct if their topic is retired. The
+	// edit still waits, because their subscriber may only be restarting.
+	dormant bool
+}
+
+func isDormant(err error) bool {
+	e, _ := errors.AsType[dropError](err)
+	return e.dormant
+}
+
+// lacksPartitions reports whether a dropped partition is no longer in the
+// group.
+func (e dropError) lacksPartitions(t *strategy.Table) bool {
+	for p := range e.dropped {
+		if handover.PartitionNumber(t, p) < 0 {
+			return true
+		}
+	}
+	return false
+}
