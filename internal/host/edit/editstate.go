@@ -132,11 +132,10 @@ func (e *edits) postpone(now time.Time, name string) { e.tried, e.triedAt = name
 // confirm records that a version keeps the assignment, and needs no rebalance.
 func (e *edits) confirm(name string) { e.decided = name }
 
-// force records that the accepted version of a part can no longer be used.
+// force records that the accepted version of a part can no longer be used, so
+// that the latest takes its place. Some part must be one that can be pinned:
+// only then do both versions have a part for each source.
 func (e *edits) force(i int) {
-	if !e.seen.canPin() {
-		return
-	}
 	latest := e.seen.part(i)
 	latest.forced = true
 	e.accepted = e.accepted.with(i, latest)
