@@ -60,7 +60,7 @@ func TestFourthEagerMemberMovesFour(t *testing.T) {
 		got := a.Members[strconv.Itoa(i)][0].Partitions
 		gained := slices.ContainsFunc(got, func(p int32) bool { return !slices.Contains(had[i], p) })
 		if len(got) != 4 || gained != (i == 0) {
-			t.Errorf("the member that had %v got %v", had[i], got)
+			t.Errorf("the member that had %v got %v, want four, and new ones only if it had none", had[i], got)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func TestMissingInputsAreNamedOnce(t *testing.T) {
 	h, _ := host.NewAdapter(sticky.Assignor{Locality: true}, quiet)
 	first, second := h.Warning(assign(t, h)), h.Warning(assign(t, h))
 	if !strings.HasSuffix(first, ": member.rack, partition.racks") || second != "" {
-		t.Errorf("warned %q, then %q", first, second)
+		t.Errorf("warned %q, then %q, want the two rack inputs, then nothing", first, second)
 	}
 }
 
@@ -79,7 +79,7 @@ func TestRetriesBackOffAndEnd(t *testing.T) {
 		broken := assignFunc(func(*strategy.Group) strategy.Assignment { calls.Add(1); panic("no") })
 		h, _ := host.NewAdapter(strategy.Cooperative(strategy.Fallback(broken, sticky.Assignor{})), quiet)
 		h.Attach(&host.Client{Context: t.Context(), Rebalance: func(membership.Cause, string) {
-			t.Error("rebalanced")
+			t.Error("got a rebalance, want none while the assignor fails")
 		}})
 		assign(t, h)
 		time.Sleep(time.Minute)
@@ -119,16 +119,16 @@ func TestAssignorMethodsAreGuarded(t *testing.T) {
 		h.OnAssignment(1, map[string][]int32{"t": {0}}, nil)
 		data := h.JoinData(host.Joining{Topics: []string{"t"}})
 		if u, _, _ := protocol.DecodeUserData(data); u.Previous.Partitions[0].Partitions[0] != 0 {
-			t.Errorf("the assignor changed the previous partitions to %v", u.Previous)
+			t.Errorf("the assignor changed the previous partitions to %v, want partition 0", u.Previous)
 		}
 		join := subscribers(h, []string{"t"})
 		r, err := h.Assign(t.Context(), request(join, strategy.Topic{Name: "t", Partitions: 1}))
 		if err != nil || h.Warning(r) == "" {
-			t.Fatalf("Assign returned %v", err)
+			t.Fatalf("Assign returned %v, want no error, and a warning", err)
 		}
 		for _, operation := range []string{"notifying an assignor", "user data", "calling OnFailure", "inputs"} {
 			if !strings.Contains(log.String(), operation+" failed") {
-				t.Errorf("the failure of %s is not logged", operation)
+				t.Errorf("the failure of %s is not logged, want a message", operation)
 			}
 		}
 	}
