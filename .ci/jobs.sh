@@ -20,4 +20,5 @@ declare -A lanes_of=(
 	[search]='histories fuzz'
 	[newest]='newest_libraries'
 	[kubernetes]='deploys'
+	[bounds]='feature_bounds'
 )

@@ -2,8 +2,6 @@ package meter
 
 import (
 	"cmp"
-	"math"
-	"runtime"
 	"slices"
 	"time"
 
@@ -194,99 +192,4 @@ func (m *Meter) result(dt float64, r Reading, report workload.Report) Result {
 		a.hotFor = 0
 	}
 	return Result{Report: report, Known: a.arrivals.added >= knownAfter, TooHot: a.hotFor >= hotAfter}
-}
-
-// saturated is the CPU utilisation at which a process counts as CPU-bound.
-const saturated = 0.8
-
-// A cpuLimit detects a CPU-bound handler. The [limit] estimator cannot detect
-// such a handler, because most calls finish within one scheduler time slice and
-// so do not appear to wait.
-type cpuLimit struct {
-	quota     float64       // the container's CPU limit; 0 if there is none
-	used      time.Duration // the process's CPU time
-	saturated bool          // the CPU was saturated at the last update
-	limits    bool
-}
-
-// update returns the number of processors if the handler is CPU-bound, and 0 if
-// not. The handler counts as CPU-bound after two consecutive updates with a
-// saturated CPU. It stops counting as CPU-bound when its calls mostly wait for
-// something else. The calls parameter is the mean number of calls in flight.
-func (c *cpuLimit) update(dt, used time.Duration, calls float64) int {
-	processors := float64(runtime.GOMAXPROCS(0))
-	busy := (used - c.used).Seconds() / dt.Seconds()
-	if c.quota > 0 {
-		processors = min(processors, c.quota)
-	}
-
-	full := c.used > 0 && busy >= saturated*processors
-	computing := calls <= 2*busy/min(1, processors)+0.1
-	c.limits = full && c.saturated || c.limits && (full || c.saturated || computing)
-	c.used = used
-	c.saturated = full
-
-	if c.limits {
-		return int(math.Ceil(processors))
-	}
-	return 0
-}
-
-const maxSlowdown = 1e6
-
-// updateSlowdown returns how many times slower than normal the member is, given
-// the previous result. It also updates the partitions' normal costs.
-//
-// A slowdown becomes normal only while the member keeps up. Until then, the
-// leader must know that its partitions would cost less elsewhere.
-func updateSlowdown(dt, slowdown float64, accounts []*Account, window int, behind bool) float64 {
-	if len(accounts) == 0 { // an emptied member is still slow when it is tried again
-		return slowdown
-	}
-
-	// The previous result fades towards 1. The new one is a median, as a slow
-	// member raises the cost of most partitions, not just of one.
-	keep := fade(dt, fadeTime)
-	slowdown = math.Pow(slowdown, keep)
-	var ratios []float64
-	for _, a := range accounts {
-		if a.normal > 0 && a.showsCost() && a.costs.sum(0, window).units > 0 {
-			ratios = append(ratios, a.measuredCost()/a.normal)
-		}
-	}
-	slowdown = min(maxSlowdown, medianNear(ratios, slowdown))
-
-	// A member is never faster than normal. Otherwise one that has recovered
-	// would seem to have room for everything.
-	faster := min(1, slowdown)
-	slowdown = max(1, slowdown)
-
-	// Normal costs drift towards the measured ones. While the member is behind,
-	// its slowdown is divided out first.
-	remembered := 1.0
-	if behind {
-		remembered = slowdown
-	}
-	for _, account := range accounts {
-		account.normal *= faster
-		switch {
-		case !account.showsCost():
-		case account.normal == 0:
-			account.normal = account.measuredCost() / slowdown
-		default:
-			account.normal *= math.Pow(account.measuredCost()/remembered/account.normal, 1-keep)
-		}
-	}
-	return slowdown
-}
-
-// medianNear returns the median. For an even count, any value between the two
-// middle elements is a median, so it picks the value closest to the previous
-// estimate.
-func medianNear(list []float64, last float64) float64 {
-	if len(list)%2 == 0 {
-		list = append(list, last)
-	}
-	slices.Sort(list)
-	return list[len(list)/2]
 }

@@ -89,7 +89,7 @@ func writeOverlay(t *testing.T, mutants []mutant) string {
 		patched := strings.Replace(string(data), before, after, 1)
 		copies[source] = write(strings.ReplaceAll(file, "/", "_"), []byte(patched))
 	}
-	for _, file := range []string{"membership/config.go", "coordinator/config.go"} {
+	for _, file := range []string{"membership/config.go", "coordinator/machine.go"} {
 		patch(file, "type Config struct {", "type Config struct { Bug string")
 	}
 	for _, m := range mutants {
