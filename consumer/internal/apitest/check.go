@@ -12,6 +12,7 @@ import (
 
 	"github.com/assignkit/assignkit/consumer"
 	"github.com/assignkit/assignkit/internal/kafka/embedded"
+	"github.com/assignkit/assignkit/internal/testkit/deliveries"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/membertest"
 )
@@ -23,18 +24,17 @@ type Recorder interface{ Handled() []string }
 // that none was repeated.
 func OnceEach[R Recorder](t *testing.T, n int, members ...R) {
 	t.Helper()
-	var all []string
+	var history deliveries.History
 	embeddedtest.Eventually(t, fmt.Sprintf("%d records", n), func() bool {
-		all = nil
-		for _, m := range members {
-			all = append(all, m.Handled()...)
+		history = nil
+		for i, m := range members {
+			history.Add(deliveries.Handled, fmt.Sprint(i), m.Handled()...)
 		}
-		return len(all) >= n
+		return len(history) >= n
 	})
 
-	slices.Sort(all)
-	if unique := slices.Compact(slices.Clone(all)); len(all) != n || len(unique) != n {
-		t.Errorf("%d records were handled, %d of them different; want %d", len(all), len(unique), n)
+	if err := history.CheckRepeats(); err != nil || len(history) != n {
+		t.Errorf("%d records were handled, want %d, each once; repeats: %v", len(history), n, err)
 	}
 }
 
@@ -42,18 +42,10 @@ func OnceEach[R Recorder](t *testing.T, n int, members ...R) {
 // gaps or repeats.
 func InOrder(t *testing.T, records []string) {
 	t.Helper()
-	next := map[string]int64{}
-	for _, r := range records {
-		partition, at, _ := strings.Cut(r, "@")
-		var offset int64
-		if _, err := fmt.Sscan(at, &offset); err != nil {
-			t.Fatal(err)
-		}
-
-		if want, ok := next[partition]; ok && offset != want {
-			t.Errorf("handled %s, want %s@%d next", r, partition, want)
-		}
-		next[partition] = offset + 1
+	var history deliveries.History
+	history.Add(deliveries.Handled, "", records...)
+	if err := history.CheckOrder(); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -4,9 +4,11 @@ package compat
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,6 +19,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/deliveries"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/internal/testkit/poll"
 	"github.com/assignkit/assignkit/strategy"
@@ -55,10 +58,9 @@ func TestCompatibility(t *testing.T) {
 			for _, check := range checks {
 				t.Run(check.name, func(t *testing.T) {
 					client.Create(t, check.name, partitions)
-					check.run(&probe{
-						T: t, name: check.name, version: version, brokers: cluster.Addrs(), client: client,
-						handled: map[string]int{}, owners: map[strategy.TopicPartition]*member{},
-					})
+					p := &probe{T: t, name: check.name, version: version, brokers: cluster.Addrs(), client: client}
+					t.Cleanup(p.checkOwners) // runs last, when all members have stopped
+					check.run(p)
 				})
 			}
 		})
@@ -78,10 +80,11 @@ type probe struct {
 	brokers []string
 	client  *kafkatest.Client
 	written []string
+	joined  int // members so far
 
-	mu      sync.Mutex
-	handled map[string]int // how often each record value was handled
-	owners  map[strategy.TopicPartition]*member
+	mu        sync.Mutex
+	handled   deliveries.History // records are named by their values, which outlast a copy to another topic
+	callbacks deliveries.History
 }
 
 func (t *probe) must(err error) {
@@ -128,7 +131,7 @@ func (t *probe) write() {
 func (t *probe) handle(_ context.Context, m *consumer.Message) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.handled[string(m.Value)]++
+	t.handled.Add(deliveries.Handled, "", string(m.Value))
 	return nil
 }
 
@@ -137,13 +140,21 @@ func (t *probe) handle(_ context.Context, m *consumer.Message) error {
 func (t *probe) handledOnce() {
 	t.Helper()
 	t.await("all records", func() bool { return len(t.handled) >= len(t.written) })
-	want := map[string]int{}
-	for _, v := range t.written {
-		want[v] = 1
-	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.equal("times handled", t.handled, want)
+	history := slices.Clone(t.handled)
+	history.Add(deliveries.Produced, "", t.written...)
+	if err := errors.Join(history.CheckLosses(), history.CheckRepeats()); err != nil {
+		t.Error(err)
+	}
+	t.equal("records handled", len(t.handled), len(t.written))
+}
+
+func (t *probe) checkOwners() {
+	if err := t.callbacks.CheckOwners(); err != nil {
+		t.Error(err)
+	}
 }
 
 // config returns the default configuration with a test logger.
@@ -162,13 +173,15 @@ type member struct {
 // assigned a partition that still has an owner.
 func (t *probe) join(cfg consumer.Config) *member {
 	m := &member{}
+	t.joined++
+	name := fmt.Sprint("member ", t.joined)
 	cfg.Callbacks = callbacks.Funcs{
 		OnAssign: func(_ context.Context, a *callbacks.Assignment) error {
-			m.owned.Add(t.move(a.Added, nil, m))
+			m.owned.Add(t.note(deliveries.Assigned, name, a.Added))
 			return nil
 		},
 		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
-			n := t.move(r.Removed, m, nil)
+			n := t.note(deliveries.Revoked, name, r.Removed)
 			m.revoked.Add(n)
 			m.owned.Add(-n)
 			return nil
@@ -199,14 +212,12 @@ func (t *probe) join(cfg consumer.Config) *member {
 	return m
 }
 
-func (t *probe) move(list []strategy.TopicPartitions, from, to *member) (n int32) {
+// note records a member's callback, and returns the number of its partitions.
+func (t *probe) note(kind deliveries.Kind, member string, list []strategy.TopicPartitions) (n int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p := range callbacks.Each(list) {
-		if t.owners[p] != from {
-			t.Errorf("%v has two owners", p)
-		}
-		t.owners[p] = to
+		t.callbacks.Add(kind, member, fmt.Sprint(p))
 		n++
 	}
 	return n

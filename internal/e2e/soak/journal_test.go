@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/testkit/deliveries"
 	"github.com/assignkit/assignkit/internal/testkit/jsonlines"
 )
 
@@ -25,6 +26,7 @@ type entry struct {
 	Record     int64         `json:"record,omitempty"` // the serial number in the record's value
 	Began      time.Duration `json:"began,omitempty"`  // when the handler was called
 	Generation int32         `json:"generation,omitempty"`
+	Instance   string        `json:"instance,omitempty"` // of a static member
 	Key        string        `json:"key,omitempty"`
 	Parallel   bool          `json:"parallel,omitempty"` // the member has workers
 	Deferred   bool          `json:"deferred,omitempty"`
@@ -34,15 +36,16 @@ type entry struct {
 
 // Kinds of entries.
 const (
-	produced   = "produced"   // the brokers acknowledged a record
-	handled    = "handled"    // a handler is about to return nil, or to acknowledge
-	cancelled  = "cancelled"  // a handler is about to return because its context ended
+	produced  = string(deliveries.Produced) // the brokers acknowledged a record
+	handled   = string(deliveries.Handled)  // a handler is about to return nil, or to acknowledge
+	cancelled = string(deliveries.Cancelled)
+	assigned  = string(deliveries.Assigned)
+	revoked   = string(deliveries.Revoked)
+	lost      = string(deliveries.Lost)
+	killed    = string(deliveries.Killed)
+
 	prepared   = "prepared"   // OnPrepare has begun
 	discarded  = "discarded"  // OnDiscard
-	assigned   = "assigned"   // OnAssign, one entry per partition
-	revoked    = "revoked"    // OnRevoke
-	lost       = "lost"       // OnLost
-	killed     = "killed"     // a member's process is gone after SIGKILL
 	rebalanced = "rebalanced" // a member completed a generation
 	sampled    = "sampled"    // a long-lived member measured its resource usage
 	noted      = "noted"      // an event that the report counts; Text names it

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/deliveries"
 )
 
 // Names of the values that a long-lived member measures about itself.
@@ -55,9 +58,8 @@ func judge(entries []entry) *verdict {
 		v.counts["seconds run"] = int((e.At - entries[0].At).Seconds())
 	}
 	v.counts["generations"] = len(generations)
-	v.checkDelivery(entries)
-	v.checkRepeats(entries)
-	v.checkOwners(entries)
+	v.measureDeliveries(entries)
+	v.checkDeliveries(entries)
 	v.checkKeyOrder(entries)
 	v.checkPreparations(entries)
 	v.checkGrowth(entries)
@@ -68,25 +70,22 @@ func (v *verdict) fault(e entry, format string, args ...any) {
 	v.faults = append(v.faults, fmt.Sprintf("at %d %s: ", e.At, e.Member)+fmt.Sprintf(format, args...))
 }
 
-// checkDelivery checks that every acknowledged record was handled, with the
-// value, partition and offset that the producer recorded.
-func (v *verdict) checkDelivery(entries []entry) {
-	key := func(e entry) [3]int64 { return [3]int64{int64(e.Partition), e.Offset, e.Record} }
-	first := map[[3]int64]time.Duration{}
+// measureDeliveries counts the repeated records, and finds the longest wait of
+// a record for its handler.
+func (v *verdict) measureDeliveries(entries []entry) {
+	key := func(e entry) [2]int64 { return [2]int64{int64(e.Partition), e.Offset} }
+	first := map[[2]int64]time.Duration{}
 	for _, e := range slices.Backward(entries) {
 		if e.Kind == handled {
 			first[key(e)] = e.At
 		}
 	}
+	v.counts["records repeated"] = v.counts["records handled"] - len(first)
+
 	var waits []time.Duration
 	for _, e := range entries {
-		if e.Kind != produced {
-			continue
-		}
-		if at, ok := first[key(e)]; ok {
+		if at, ok := first[key(e)]; ok && e.Kind == produced {
 			waits = append(waits, at-e.At)
-		} else {
-			v.fault(e, "record %d, offset %d of partition %d, was never handled", e.Record, e.Offset, e.Partition)
 		}
 	}
 	if len(waits) == 0 {
@@ -96,96 +95,28 @@ func (v *verdict) checkDelivery(entries []entry) {
 	v.counts["seconds that a record waited at most"] = int(slices.Max(waits).Round(time.Second).Seconds())
 }
 
-// checkRepeats reports records that were handled twice without good reason. A
-// repeat is allowed if the previous owner could not commit, because it was
-// killed or lost the partition. It is also allowed if workers finished the
-// record out of order and a later owner has no workers. Such an owner ignores
-// the out-of-order records listed in a commit.
-func (v *verdict) checkRepeats(entries []entry) {
-	type tenure struct {
-		member  string
-		unclean bool
-		ignored bool // a later owner without workers ignored these out-of-order records
-	}
-	ends, afterGap := map[int32]int64{}, map[int32][]*tenure{}
-	current, last := map[int32]*tenure{}, map[[2]int64]*tenure{}
-	for _, e := range entries {
-		switch e.Kind {
-		case assigned:
-			current[e.Partition] = &tenure{member: e.Member}
-			for _, t := range afterGap[e.Partition] {
-				t.ignored = t.ignored || !e.Parallel
-			}
-		case revoked:
-			beyond, gap := &tenure{member: e.Member}, false
-			for offset := range ends[e.Partition] {
-				key := [2]int64{int64(e.Partition), offset}
-				if t := last[key]; t == nil {
-					gap = true
-				} else if gap && t == current[e.Partition] {
-					last[key] = beyond
-					v.counts["records finished after a gap at a revocation"]++
-				}
-			}
-			afterGap[e.Partition] = append(afterGap[e.Partition], beyond)
-			delete(current, e.Partition)
-		case killed, lost:
-			for p, t := range current {
-				t.unclean = t.unclean || t.member == e.Member && (e.Kind == killed || p == e.Partition)
-			}
-		case handled:
-			key := [2]int64{int64(e.Partition), e.Offset}
-			if t := last[key]; t != nil && t.unclean {
-				v.counts["records repeated after a kill or loss"]++
-			} else if t != nil && t.ignored {
-				v.counts["records repeated after a move to a member without workers"]++
-			} else if t != nil {
-				v.fault(e, "offset %d of partition %d is repeated, though %s could commit it", e.Offset, e.Partition, t.member)
-			}
-			last[key], ends[e.Partition] = current[e.Partition], max(ends[e.Partition], e.Offset+1)
+// checkDeliveries checks for lost, repeated and reordered records, and for
+// second owners.
+func (v *verdict) checkDeliveries(entries []entry) {
+	h := historyOf(entries)
+	for _, err := range []error{h.CheckLosses(), h.CheckRepeats(), h.CheckOrder(), h.CheckOwners()} {
+		if err != nil {
+			v.faults = append(v.faults, err.Error())
 		}
 	}
 }
 
-// checkOwners checks that a partition has at most one owner at any time.
-// Ownership lasts from OnAssign until OnRevoke, OnLost or the member's death.
-// Every handler call must fall within that period. A member without workers
-// must handle records in offset order.
-func (v *verdict) checkOwners(entries []entry) {
-	owners, next := map[int32]entry{}, map[int32]int64{}
+// historyOf converts entries to events. The checks ignore the kinds that only
+// journals have.
+func historyOf(entries []entry) (h deliveries.History) {
 	for _, e := range entries {
-		owner, owned := owners[e.Partition]
-		switch e.Kind {
-		case assigned:
-			if owned {
-				v.fault(e, "partition %d is assigned while %s owns it", e.Partition, owner.Member)
-			}
-			owners[e.Partition] = e
-			delete(next, e.Partition)
-		case revoked, lost:
-			if owner.Member != e.Member {
-				v.fault(e, "partition %d is %s but was not owned", e.Partition, e.Kind)
-				continue
-			}
-			delete(owners, e.Partition)
-		case killed:
-			maps.DeleteFunc(owners, func(_ int32, o entry) bool { return o.Member == e.Member })
-		case handled, cancelled:
-			if owner.Member != e.Member || e.Began < owner.At {
-				v.fault(e, "a handler ran without owning partition %d", e.Partition)
-				continue
-			}
-			if want, ok := next[e.Partition]; ok && e.Offset != want && !e.Parallel {
-				v.fault(e, "partition %d is out of order: offset %d, want %d", e.Partition, e.Offset, want)
-			}
-			if e.Kind == handled {
-				next[e.Partition] = e.Offset + 1
-			}
-		}
+		h = append(h, deliveries.Event{
+			Kind: deliveries.Kind(e.Kind), Member: e.Member, Partition: strconv.Itoa(int(e.Partition)),
+			Offset: e.Offset, Value: strconv.FormatInt(e.Record, 10), At: e.At, Began: e.Began,
+			Generation: e.Generation, Instance: e.Instance, Workers: e.Parallel,
+		})
 	}
-	for _, p := range slices.Sorted(maps.Keys(owners)) {
-		v.fault(owners[p], "partition %d was never given up", p)
-	}
+	return h
 }
 
 // checkGrowth checks for resource leaks. It compares medians, so that a brief

@@ -192,7 +192,8 @@ func (r role) callbacks(j journal) callbacks.Funcs {
 	add := func(kind string, e callbacks.Event, list []strategy.TopicPartitions) error {
 		for p := range callbacks.Each(list) {
 			j.add(entry{
-				Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation, Parallel: r.Workers > 0,
+				Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation,
+				Instance: r.Instance, Parallel: r.Workers > 0,
 			})
 		}
 		return nil

@@ -11,7 +11,7 @@ import (
 // checkKeyOrder checks that records with the same partition and key are handled
 // one at a time in offset order, even across owners. Only a new owner may
 // return to a lower offset, and only to a record that was handled before.
-// checkRepeats decides whether such a repeat is allowed.
+// checkDeliveries decides whether such a repeat is allowed.
 func (v *verdict) checkKeyOrder(entries []entry) {
 	type key struct {
 		partition int32
@@ -74,15 +74,13 @@ func (v *verdict) checkPreparations(entries []entry) {
 
 func TestJudgeWorkersAndPreparations(t *testing.T) {
 	keyOrder, preparations := (*verdict).checkKeyOrder, (*verdict).checkPreparations
-	repeats := (*verdict).checkRepeats
 	record := func(key string, offset int64) entry { return entry{Kind: handled, Key: key, Offset: offset} }
 	a0 := record("a", 0)
 	a1 := record("a", 1)
 	a2 := record("a", 2)
 	b1 := record("b", 1)
 	prepare, discard := entry{Kind: prepared}, entry{Kind: discarded}
-	assign, revoke := entry{Kind: assigned, Parallel: true}, entry{Kind: revoked}
-	serial := entry{Kind: assigned}
+	assign := entry{Kind: assigned, Parallel: true}
 	for _, test := range []struct {
 		name  string
 		check func(*verdict, []entry)
@@ -94,9 +92,6 @@ func TestJudgeWorkersAndPreparations(t *testing.T) {
 		{"owner goes back", keyOrder, []entry{assign, a0, a1, a0}, "out of key order"},
 		{"new owner fills a gap", keyOrder, []entry{assign, a1, assign, a0}, "out of key order"},
 		{"overlap", keyOrder, []entry{assign, a0, {Kind: handled, Key: "a", Offset: 1, Began: 1}}, "overlap"},
-		{"no workers, after a gap", repeats, []entry{assign, b1, revoke, serial, a0, b1}, ""},
-		{"no workers, no gap", repeats, []entry{assign, b1, a0, revoke, serial, b1}, "is repeated"},
-		{"workers, after a gap", repeats, []entry{assign, b1, revoke, assign, a0, b1}, "is repeated"},
 		{"all endings", preparations, []entry{prepare, assign, prepare, discard, prepare, {Kind: killed}}, ""},
 		{"no ending", preparations, []entry{prepare}, "neither"},
 		{"two endings", preparations, []entry{prepare, assign, discard}, "without an open"},

@@ -82,7 +82,7 @@ func TestJudge(t *testing.T) {
 
 func TestReport(t *testing.T) {
 	report := judge(cleanRun()).report()
-	for _, row := range []string{"| records produced | 3 |", "| records handled | 4 |", "| records repeated after a kill or loss | 1 |"} {
+	for _, row := range []string{"| records produced | 3 |", "| records handled | 4 |", "| records repeated | 1 |"} {
 		if !strings.Contains(report, row) {
 			t.Errorf("%q is missing from\n%s", row, report)
 		}

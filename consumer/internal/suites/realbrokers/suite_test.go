@@ -4,11 +4,11 @@ package realbrokers_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +16,7 @@ import (
 	"github.com/IBM/sarama"
 
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/testkit/deliveries"
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 	"github.com/assignkit/assignkit/internal/testkit/poll"
@@ -278,17 +279,15 @@ func (m *member) rounds() []consumer.RebalanceEnded {
 // topic-partition@offset.
 type tally struct {
 	mu   sync.Mutex
-	read map[string][]string // record -> members
+	read deliveries.History
 }
 
-func newTally() *tally { return &tally{read: map[string][]string{}} }
+func newTally() *tally { return &tally{} }
 
 func (y *tally) add(who string, records ...string) {
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	for _, r := range records {
-		y.read[r] = append(y.read[r], who)
-	}
+	y.read.Add(deliveries.Handled, who, records...)
 }
 
 // once checks that each record of a topic was read exactly once. A record may
@@ -297,18 +296,22 @@ func (y *tally) once(t *testing.T, topic string, ends map[int32]int64, repeats .
 	t.Helper()
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	var wrong []string
-	for p, end := range ends {
-		for offset := range end {
-			r := recordName(topic, p, offset)
-			if who := y.read[r]; len(who) != 1 && !slices.ContainsFunc(who, func(m string) bool { return slices.Contains(repeats, m) }) {
-				wrong = append(wrong, fmt.Sprintf("%s by %q", r, who))
+
+	var history deliveries.History
+	for _, p := range slices.Sorted(maps.Keys(ends)) {
+		for offset := range ends[p] {
+			history.Add(deliveries.Produced, "", recordName(topic, p, offset))
+		}
+		partition := fmt.Sprintf("%s-%d", topic, p)
+		for _, e := range y.read {
+			if e.Partition == partition {
+				history = append(history, e)
 			}
 		}
 	}
-	slices.Sort(wrong)
-	if len(wrong) > 0 {
-		t.Errorf("%d records not once: %s", len(wrong), strings.Join(wrong[:min(20, len(wrong))], "; "))
+
+	if err := errors.Join(history.CheckLosses(), history.CheckRepeats(repeats...)); err != nil {
+		t.Error(err)
 	}
 }
 
