@@ -30,6 +30,7 @@ type entry struct {
 	Key        string        `json:"key,omitempty"`
 	Parallel   bool          `json:"parallel,omitempty"` // the member has workers
 	Deferred   bool          `json:"deferred,omitempty"`
+	CutOff     bool          `json:"cutOff,omitempty"` // the member has no network
 
 	Gauges map[string]int64 `json:"gauges,omitempty"`
 }
@@ -46,6 +47,8 @@ const (
 
 	prepared   = "prepared"   // OnPrepare has begun
 	discarded  = "discarded"  // OnDiscard
+	committed  = "committed"  // a commit in __consumer_offsets, which the stage reads after the run
+	logEnd     = "log end"    // a partition's end offset after the run
 	rebalanced = "rebalanced" // a member completed a generation
 	sampled    = "sampled"    // a long-lived member measured its resource usage
 	noted      = "noted"      // an event that the report counts; Text names it

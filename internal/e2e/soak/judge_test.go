@@ -48,6 +48,8 @@ func judge(entries []entry) *verdict {
 			v.counts["partitions "+e.Kind]++
 		case produced, handled, cancelled:
 			v.counts["records "+e.Kind]++
+		case committed:
+			v.counts["commits"]++
 		}
 		if e.Kind == handled && e.Parallel {
 			v.counts["records handled by workers"]++
@@ -60,6 +62,7 @@ func judge(entries []entry) *verdict {
 	v.counts["generations"] = len(generations)
 	v.measureDeliveries(entries)
 	v.checkDeliveries(entries)
+	v.checkCommits(entries)
 	v.checkKeyOrder(entries)
 	v.checkPreparations(entries)
 	v.checkGrowth(entries)
@@ -110,13 +113,63 @@ func (v *verdict) checkDeliveries(entries []entry) {
 // journals have.
 func historyOf(entries []entry) (h deliveries.History) {
 	for _, e := range entries {
-		h = append(h, deliveries.Event{
+		event := deliveries.Event{
 			Kind: deliveries.Kind(e.Kind), Member: e.Member, Partition: strconv.Itoa(int(e.Partition)),
 			Offset: e.Offset, Value: strconv.FormatInt(e.Record, 10), At: e.At, Began: e.Began,
 			Generation: e.Generation, Instance: e.Instance, Workers: e.Parallel,
-		})
+		}
+		switch {
+		case e.Kind == logEnd:
+			// The log also has records whose acknowledgement never arrived.
+			for offset := range e.Offset {
+				h = append(h, deliveries.Event{Kind: deliveries.Produced, Partition: event.Partition, Offset: offset})
+			}
+		case e.CutOff && (e.Kind == lost || e.Kind == revoked):
+			event.Kind = deliveries.Lost // a revocation that the cut interrupts cannot commit either
+			h = slices.Insert(h, takeOver(h, event), event)
+		default:
+			h = append(h, event)
+		}
 	}
 	return h
+}
+
+// takeOver returns the index at which another member was assigned a lost
+// partition, or len(h). A member without a network notices its session's expiry
+// at about the same time as the coordinator, so OnLost may follow the next
+// owner's OnAssign. Its handlers must still have ended before that.
+func takeOver(h deliveries.History, loss deliveries.Event) int {
+	index := len(h)
+	for i, e := range slices.Backward(h) {
+		if e.Kind != deliveries.Assigned || e.Partition != loss.Partition {
+			continue
+		}
+		if e.Member == loss.Member {
+			break
+		}
+		index = i
+	}
+	return index
+}
+
+// checkCommits checks that no commit lowers a partition's offset, and that the
+// last one is the end of the log.
+func (v *verdict) checkCommits(entries []entry) {
+	last, ends := map[int32]int64{}, map[int32]int64{}
+	for _, e := range entries {
+		switch e.Kind {
+		case committed:
+			if e.Offset < last[e.Partition] {
+				v.fault(e, "partition %d: committed %d after %d", e.Partition, e.Offset, last[e.Partition])
+			}
+			last[e.Partition] = e.Offset
+		case logEnd:
+			ends[e.Partition] = e.Offset
+		}
+	}
+	if len(ends) == 0 || !maps.Equal(last, ends) {
+		v.faults = append(v.faults, fmt.Sprintf("the last commits are %v, want the log ends %v", last, ends))
+	}
 }
 
 // checkGrowth checks for resource leaks. It compares medians, so that a brief

@@ -11,11 +11,14 @@ import (
 	"io"
 	"log"
 	"math/rand/v2"
+	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"runtime"
 	"runtime/pprof"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -24,6 +27,7 @@ import (
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
+	"github.com/assignkit/assignkit/internal/kafka/conn"
 	"github.com/assignkit/assignkit/plugin"
 	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
@@ -38,6 +42,9 @@ const (
 	trapFile     = "plugin.trap" // if this file exists, the next Assign removes it and kills the plugin
 
 	revokeTimeout = 10 * time.Second
+
+	cutSignal     = unix.SIGUSR1 // cuts a member's network
+	restoreSignal = unix.SIGUSR2
 )
 
 // TestMain lets the test binary serve as a member and as the plugin.
@@ -126,11 +133,13 @@ func (r role) consume(dir string) error {
 	}
 	conf := sarama.NewConfig()
 	conf.ClientID, conf.Consumer.MaxWaitTime = r.Name, 5*time.Second
+	network := newNetwork(conn.DialerOf(conf))
+	conf.Net.Proxy.Enable, conf.Net.Proxy.Dialer = true, network
 	c, err := consumer.New(consumer.Config{
 		Brokers: r.Brokers, Group: group, Topics: []string{topic}, InstanceID: r.Instance, Sarama: conf,
 		GroupProtocol: r.Protocol, Assignors: assignors,
 		CommitInterval: 5 * time.Second, RevokeTimeout: revokeTimeout, Workers: r.Workers,
-		Callbacks: r.callbacks(j), Observer: r.observer(j),
+		Callbacks: r.callbacks(j, network), Observer: r.observer(j),
 	})
 	if err != nil {
 		return err
@@ -144,6 +153,36 @@ func (r role) consume(dir string) error {
 	}
 	return c.Run(context.Background(), r.handler(j))
 }
+
+// A network is a member's dialer, which the stage cuts and restores with
+// signals. A cut closes all connections, and makes dials fail.
+type network struct{ gate atomic.Pointer[conn.Gate] }
+
+func newNetwork(dialer conn.Dialer) *network {
+	n := &network{}
+	n.gate.Store(conn.NewGate(dialer))
+
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, cutSignal, restoreSignal)
+	go func() {
+		for s := range signals {
+			if s == cutSignal {
+				n.gate.Load().Shut(errors.New("the network is cut"))
+			} else {
+				n.gate.Store(conn.NewGate(dialer))
+			}
+		}
+	}()
+	return n
+}
+
+func (n *network) Dial(kind, addr string) (net.Conn, error) { return n.gate.Load().Dial(kind, addr) }
+
+func (n *network) DialContext(ctx context.Context, kind, addr string) (net.Conn, error) {
+	return n.gate.Load().DialContext(ctx, kind, addr)
+}
+
+func (n *network) isCut() bool { return n.gate.Load().Cause() != nil }
 
 // handler returns a handler that waits for the duration given in the record's
 // value.
@@ -188,12 +227,12 @@ func (j journal) addDeferred(ctx context.Context, e entry) error {
 	return nil
 }
 
-func (r role) callbacks(j journal) callbacks.Funcs {
+func (r role) callbacks(j journal, network *network) callbacks.Funcs {
 	add := func(kind string, e callbacks.Event, list []strategy.TopicPartitions) error {
 		for p := range callbacks.Each(list) {
 			j.add(entry{
 				Kind: kind, Member: r.Name, Partition: p.Partition, Generation: e.Generation,
-				Instance: r.Instance, Parallel: r.Workers > 0,
+				Instance: r.Instance, Parallel: r.Workers > 0, CutOff: network.isCut(),
 			})
 		}
 		return nil

@@ -92,7 +92,7 @@ func (s *stage) run(d time.Duration) {
 		s.start(slot)
 	}
 	steps := []func(round int){
-		s.rollMembers, s.moveBacklog, s.grow, s.killMember, s.slowHandlers, s.callOffMoves,
+		s.rollMembers, s.moveBacklog, s.grow, s.killMember, s.cutNetwork, s.slowHandlers, s.callOffMoves,
 	}
 	if s.protocol == consumer.GroupProtocolClassic {
 		steps = append(steps, s.killPlugin)
@@ -104,10 +104,14 @@ func (s *stage) run(d time.Duration) {
 		time.Sleep(time.Until(began.Add(d * time.Duration(i+1) / time.Duration(n))))
 	}
 	stop()
-	client := s.cluster.Client() // a new client has no stale connections to restarted brokers
-	s.await("the group to commit the end of every partition", func() bool { return s.drained(client) })
+	for p, end := range s.awaitCommits() {
+		s.journal.add(entry{Kind: logEnd, Partition: p, Offset: end})
+	}
 	for _, slot := range slots {
 		s.stop(slot)
+	}
+	if err := s.journalCommits(s.cluster.Client()); err != nil {
+		s.fail("reading the commits: %v", err)
 	}
 }
 
@@ -148,6 +152,22 @@ func (s *stage) killMember(int) {
 		s.kill(slot)
 		s.start(slot)
 	}
+}
+
+// cutNetwork cuts a member off until the others have taken over its partitions
+// and committed later offsets. The member must then rejoin, and must not commit
+// its stale offsets.
+func (s *stage) cutNetwork(int) {
+	s.note("member cut off")
+	p := s.members["dynamic-b"]
+	losses := s.countEntries(p, lost)
+	s.signal(p, cutSignal)
+	s.awaitEntry(p, lost, losses)
+	s.awaitCommits()
+
+	assignments := s.countEntries(p, assigned)
+	s.signal(p, restoreSignal)
+	s.awaitEntry(p, assigned, assignments)
 }
 
 // slowHandlers moves partitions while all handlers are busy. In even rounds the

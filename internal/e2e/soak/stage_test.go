@@ -138,10 +138,18 @@ func (s *stage) launch(slot string, r role, kind string) {
 	must(p.Start())
 	s.t.Cleanup(func() { p.Kill() })
 	s.members[slot] = p
-	s.await("partitions "+kind+" on "+p.name, func() bool {
-		text, _ := os.ReadFile(filepath.Join(s.dir, p.name+".jsonl"))
-		return bytes.Contains(text, []byte(kind))
-	})
+	s.awaitEntry(p, kind, 0)
+}
+
+// countEntries counts the entries of a kind in a member's journal.
+func (s *stage) countEntries(p *process, kind string) int {
+	text, _ := os.ReadFile(filepath.Join(s.dir, p.name+".jsonl"))
+	return bytes.Count(text, fmt.Appendf(nil, `"kind":%q`, kind))
+}
+
+// awaitEntry waits until a member's journal has more than n entries of a kind.
+func (s *stage) awaitEntry(p *process, kind string, n int) {
+	s.await("partitions "+kind+" on "+p.name, func() bool { return s.countEntries(p, kind) > n })
 }
 
 func (s *stage) stop(slot string) {
@@ -159,6 +167,12 @@ func (s *stage) kill(slot string) {
 	p := s.members[slot]
 	p.Kill()
 	s.journal.add(entry{Kind: killed, Member: p.name})
+}
+
+func (s *stage) signal(p *process, signal os.Signal) {
+	if err := p.Cmd.Process.Signal(signal); err != nil {
+		s.fail("signalling %s: %v", p.name, err)
+	}
 }
 
 // produce writes records until stop is called. It writes in bursts, because
@@ -212,21 +226,6 @@ func (s *stage) replicated() bool {
 			if replicas, _ := s.client.InSyncReplicas(name, p); len(replicas) < 3 {
 				return false
 			}
-		}
-	}
-	return true
-}
-
-// drained reports whether the group has committed the end of every partition.
-func (s *stage) drained(client *kafkatest.Client) bool {
-	offsets, err := client.Admin.ListConsumerGroupOffsets(group, nil)
-	if err != nil {
-		return false
-	}
-	for p := range s.partitions.Load() {
-		end, err := client.GetOffset(topic, p, sarama.OffsetNewest)
-		if block := offsets.GetBlock(topic, p); err != nil || block == nil || block.Offset != end {
-			return false
 		}
 	}
 	return true

@@ -3,11 +3,14 @@
 package realbrokers_test
 
 import (
+	"flag"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 )
+
+var rollingTime = flag.Duration("rolling", 20*time.Second, "how long TestKafkaBrokers/rolling restarts members")
 
 // kafkaRolling restarts members one at a time on three brokers, while records
 // are written. A replacement starts alternately before and after the old member
@@ -36,7 +39,7 @@ func kafkaRolling(t *testing.T, c *realCluster) {
 	c.waitShared(t, topic, size, partitions)
 	w := c.write(t, topic, partitions, 25*time.Millisecond)
 	lives := 1
-	for until := time.Now().Add(*soakTime); time.Now().Before(until); lives++ {
+	for until := time.Now().Add(*rollingTime); time.Now().Before(until); lives++ {
 		n := lives % size
 		surge := lives/size%2 == 0
 		next := running[n]

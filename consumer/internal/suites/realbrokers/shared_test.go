@@ -46,6 +46,6 @@ func TestKafka(t *testing.T) {
 // all brokers running.
 func TestKafkaBrokers(t *testing.T) {
 	startKafka(t, kafkatest.Config{Brokers: 3}).try(t, []sharedTest{
-		{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers}, {"soak", kafkaSoak},
+		{"rolling", kafkaRolling}, {"reader", kafkaReaderBrokers},
 	})
 }
