@@ -354,7 +354,7 @@ func compare(t *testing.T, run func(t *testing.T, kind string, test func(*testin
 	all := maps.Clone(comparisons)
 	for _, more := range []map[string]comparison{
 		startComparisons, cancelComparisons, bufferComparisons, hangComparisons, clientComparisons,
-		settingsComparisons, errorComparisons,
+		settingsComparisons, errorComparisons, sessionComparisons(),
 	} {
 		maps.Copy(all, more)
 	}
