@@ -33,9 +33,9 @@ func newPipe(t *testing.T) (reader, writer *os.File) {
 }
 
 // closeReader closes the reading end of a pipe, and waits until writes fail.
-// Close alone is not enough: each process that a parallel test starts has a copy
-// of that end between its fork and its exec. A command's last write could then
-// succeed, and the command would never learn that the pipe is closed.
+// Close alone is not enough: each process that a parallel test starts has a
+// copy of that end between its fork and its exec. A command's last write could
+// then succeed, and the command would never learn that the pipe is closed.
 func closeReader(t *testing.T, reader, writer *os.File) {
 	t.Helper()
 	_ = reader.Close()

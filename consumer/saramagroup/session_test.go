@@ -179,7 +179,7 @@ func rebalanceComparison(cooperative bool) comparison {
 	play := func(r *rig, owner *handler) {
 		r.commitEarlier(4)
 
-		// Each Setup marks an offset in the old sessions, which must have no effect.
+		// Each Setup marks an offset in the old sessions. That must do nothing.
 		var sessions []session
 		owner.setup = func(s session) error {
 			for _, old := range sessions {

@@ -87,9 +87,10 @@ func (h History) CheckLosses() error {
 
 // CheckRepeats checks that no record is handled again, except in three cases:
 //
-//   - Its previous owner could not commit, as it was killed or lost the partition.
-//   - Workers finished it after a gap, and a later owner has no workers. Such an
-//     owner ignores the finished records that a commit lists.
+//   - Its previous owner could not commit, as it was killed or lost the
+//     partition.
+//   - Workers finished it after a gap, and a later owner has no workers. Such
+//     an owner ignores the finished records that a commit lists.
 //   - One of the members that handled it is excused.
 func (h History) CheckRepeats(excused ...string) error {
 	exempt := map[record]bool{}
