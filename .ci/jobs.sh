@@ -13,7 +13,7 @@ declare -A lanes_of=(
 	[integrations]='databases | pages alerts'
 	[release]='protocol api licences dry_run installs | vet builds benchmarks'
 
-	[long]='long_tests'
+	[long]='long_tests short_soak'
 	[sweep]='whole_sweep'
 	[long-race]='long_race'
 	[suites-race]='suites_race'

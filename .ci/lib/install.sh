@@ -8,7 +8,7 @@ python_version=$(<.python-version)
 declare -A needs=(
 	[one_broker]=java [consumer_brokers]=java [other_brokers]=java [recorded]=java [deploys]=java [other_modules]=java
 	[java]=java [rebalances]=java [peers]=java [dry_run]=java [python]='java venv' [fleet]='java venv' [python_lint]=python
-	[feature_bounds]='java venv' [databases]=postgresql [pages]=browser [protocol]=npm
+	[short_soak]=java [feature_bounds]='java venv' [databases]=postgresql [pages]=browser [protocol]=npm
 )
 
 tools() { # STEP...

@@ -22,10 +22,7 @@ other_brokers() {
 }
 
 # short_soak plays one round of faults in a classic group. It runs alone: on a busy machine, sessions could expire.
-short_soak() {
-	install_java
-	gotest -tags 'kafka soak' -timeout 20m -run '^TestSoak$' ./internal/e2e/soak -protocol classic -duration 0
-}
+short_soak() { gotest -tags 'kafka soak' -timeout 20m -run '^TestSoak$' ./internal/e2e/soak -protocol classic -duration 0; }
 
 # recorded is about Kafka itself, and what starts and stops it: no other code of ours can change what it finds.
 recorded() { gotest -tags 'e2e kafka' -timeout 15m -parallel 4 ./internal/testkit/kafkatest ./internal/group/coordinator/recorded; }

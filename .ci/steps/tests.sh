@@ -32,7 +32,6 @@ long_tests() {
 	long
 	gotest -timeout 30m -p 3 -skip '^TestSweep$' ./...
 	gotest ./consumer/internal/suites/brokerfaults -run 'Seeded|Start|Newcomer|Topic' -many=0
-	short_soak
 }
 
 whole_sweep() {
