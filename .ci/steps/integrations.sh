@@ -7,7 +7,7 @@ java() {
 	mvn -B -q -f java/pom.xml -Dassignctl="$work/assignctl" verify
 }
 
-rebalances() { go -C internal/measure/rebalance run . -quick >/dev/null; }
+rebalances() { go -C internal/measure/rebalance run . -quick -check >/dev/null; }
 
 peers() { go -C internal/measure/peers run . -quick -require-java >/dev/null; }
 

@@ -1,8 +1,11 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"time"
+
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // An application describes what a member's program does besides reading
@@ -18,44 +21,56 @@ type application struct {
 // applicationScenarios compare assignkit with franz-go in programs that load
 // state, have slow handlers, end on a signal, or run on an overloaded machine.
 var applicationScenarios = []scenario{
-	compared(3, 16*time.Second, scenario{
-		name: "crowd", title: "a member joins fifty others on an overloaded machine", play: crowd, adapt: crowdSettings,
-	}),
-	compared(2, 16*time.Second, warm(2*time.Second)),
-	compared(1, 44*time.Second, warm(30*time.Second)),
-	compared(2, 15*time.Second, scenario{
-		name: "signal", title: "one of three members ends by its context", play: signalled,
-	}),
-	compared(2, 22*time.Second, workers("workers", "even keys", 0)),
-	compared(2, 22*time.Second, workers("workers-zipf", "Zipf keys", 1)),
+	{name: "crowd", adapt: crowdSettings, play: crowd},
+	{name: "warm-30s", play: warm},
+	{name: "signal", play: signalled},
+	{name: "workers", adapt: backlogSettings(0), play: playWorkers},
+	{name: "workers-zipf", adapt: backlogSettings(1), play: playWorkers},
 }
 
-// compared configures a scenario to run with assignkit and with franz-go, the
-// same number of times each.
-func compared(runs int, takes time.Duration, sc scenario) scenario {
-	sc.application = true
-	sc.ours = effort{runs, takes}
-	sc.others = effort{runs, takes}
-	return sc
+func (r *runner) measureApplications(ctx context.Context, cluster *kafkatest.Cluster) ([]table, error) {
+	t := table{{"scenario", "figure", ours, "franz-go"}}
+	for _, sc := range applicationScenarios {
+		if !r.scenario.MatchString(sc.name) {
+			continue
+		}
+		results, err := r.takeTurns(ctx, cluster.Addrs(), sc, []client{assignkitClient, franzClient})
+		if err != nil {
+			return nil, err
+		}
+		t = append(t, applicationRows(sc.name, results[0], results[1])...)
+	}
+	return []table{t}, nil
 }
 
-// warm returns a scenario in which a joining member needs time to load state.
-func warm(warmUp time.Duration) scenario {
-	play := func(g *stage, run int) error {
-		g.app.stateful = true // the first members load state without delay, to shorten the run
-		if err := g.start("a", "b"); err != nil {
-			return err
-		}
-		if err := g.ready(run); err != nil {
-			return err
-		}
-		g.app.warmUp = warmUp
-		return g.watch(func() error { return g.start("c") })
+// applicationRows returns the median pause of moved partitions. With workers,
+// it adds the throughput and the number of repeated records.
+func applicationRows(scenario string, own, peer []result) (rows table) {
+	add := func(figure string, cell func([]result) string) {
+		rows = append(rows, []string{scenario, figure, cell(own), cell(peer)})
 	}
-	return scenario{
-		name: fmt.Sprint("warm-", warmUp), title: fmt.Sprint("a third member joins and loads state for ", warmUp),
-		play: play,
+	add("pause, moved", func(runs []result) string { return multiple(gapsOf(runs).moved, gapsOf(own).moved) })
+	if own[0].rate == 0 {
+		return rows
 	}
+	add("share of the bound", func(runs []result) string {
+		share := median(runs, func(r result) float64 { return r.rate / r.bound })
+		return fmt.Sprintf("%.2f (%.0f records/s)", share, median(runs, func(r result) float64 { return r.rate }))
+	})
+	add("repeated records", func(runs []result) string {
+		return fmt.Sprintf("%.0f", median(runs, func(r result) float64 { return float64(r.repeated) }))
+	})
+	return rows
+}
+
+// warm adds a member that needs 30 s to load a partition's state.
+func warm(g *stage, run int) error {
+	g.app.stateful = true // the first members load state without delay, to shorten the run
+	if err := g.form(run, "a", "b"); err != nil {
+		return err
+	}
+	g.app.warmUp = 30 * time.Second
+	return g.watch(func() error { return g.start("c") })
 }
 
 func signalled(g *stage, run int) error {

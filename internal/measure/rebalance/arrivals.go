@@ -22,8 +22,8 @@ func stamp(value []byte, sequence uint64) []byte {
 
 // A latency holds percentiles of the time from the producer to the handler.
 type latency struct {
-	P50 time.Duration `json:"p50"`
-	P99 time.Duration `json:"p99"`
+	P50 time.Duration
+	P99 time.Duration
 }
 
 // arrivals holds the latency of each stamped record. It is safe for concurrent
@@ -31,7 +31,8 @@ type latency struct {
 type arrivals struct {
 	latencies  []atomic.Int64 // by sequence number; 0 until the record arrives
 	started    []atomic.Bool  // by partition
-	unexpected atomic.Int64   // records that repeat or have no valid stamp
+	arrived    atomic.Int64
+	unexpected atomic.Int64 // records that repeat or have no valid stamp
 }
 
 func newArrivals(l load) *arrivals {
@@ -51,6 +52,52 @@ func (a *arrivals) add(partition int32, value []byte) {
 	if !a.started[partition].Load() {
 		a.started[partition].Store(true)
 	}
+	a.arrived.Add(1)
+}
+
+// A reader has fallen behind if it passes either limit.
+const (
+	minRateShare = 0.95
+	maxP99       = time.Second
+)
+
+// measure returns the process's usage in one window. It fails if the reader
+// falls behind, or loses or repeats a record.
+func (a *arrivals) measure(l load) (usage, error) {
+	a.awaitPartitions()
+	time.Sleep(l.WarmUp)
+	first := a.next()
+	cpu, err := processorTime()
+	if err != nil {
+		return usage{}, err
+	}
+
+	began := time.Now()
+	before := a.arrived.Load()
+	time.Sleep(l.Window)
+	// A stall can leave the window empty, so extend it until a record arrives.
+	// The caller gives up after loadPatience.
+	for a.arrived.Load() == before {
+		time.Sleep(10 * time.Millisecond)
+	}
+	u := usage{Took: time.Since(began), Records: a.arrived.Load() - before}
+	u.CPU, err = processorTime()
+	if err != nil {
+		return usage{}, err
+	}
+	u.CPU -= cpu
+
+	u.Latency, err = a.since(first)
+	if err != nil {
+		return usage{}, err
+	}
+	least := minRateShare * float64(l.Rate)
+	// The short window of -quick says nothing about speed.
+	if l.Window > time.Second && (u.rate() < least || u.Latency.P99 > maxP99) {
+		return usage{}, fmt.Errorf("fell behind: %.0f records/s with a p99 of %v, want at least %.0f and at most %v",
+			u.rate(), u.Latency.P99, least, maxP99)
+	}
+	return u, nil
 }
 
 // awaitPartitions waits for a record from every partition. Until then, a reader

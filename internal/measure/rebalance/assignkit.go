@@ -2,28 +2,21 @@ package main
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/assignkit/assignkit/callbacks"
 	"github.com/assignkit/assignkit/consumer"
-	"github.com/assignkit/assignkit/consumer/sentinel"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// assignkitClient returns our consumer with its default, cooperative sticky
+// startAssignkit starts our consumer with its default, cooperative sticky
 // assignor.
-func assignkitClient() client {
-	return client{ours, []commits{commitAuto, commitAsync, commitSync}, startAssignkit}
-}
-
-func startAssignkit(_ context.Context, self *member) (running, error) {
+func startAssignkit(self *member) (stop func() error, err error) {
 	conf := consumer.Config{
-		Brokers: self.brokers, Group: self.group, Topics: []string{self.topic},
-		InstanceID: self.instance, HeartbeatInterval: self.heartbeat,
-		Callbacks: assignkitCallbacks(self), Observer: assignkitObserver(self), Logger: slog.New(slog.DiscardHandler),
+		Brokers: self.brokers, Group: self.topic, Topics: []string{self.topic}, HeartbeatInterval: self.heartbeat,
+		Callbacks: assignkitCallbacks(self), Logger: slog.New(slog.DiscardHandler),
 	}
 	if self.link != nil {
 		conf.Sarama = saramaConfig()
@@ -32,25 +25,16 @@ func startAssignkit(_ context.Context, self *member) (running, error) {
 	if self.consumerProtocol {
 		conf.GroupProtocol = consumer.GroupProtocolConsumer
 	}
-	if self.commits == commitAsync {
-		conf.Commits = consumer.CommitManual
-	}
 	if self.stateful {
 		conf.Callbacks = callbacks.Chain(assignkitState(self.warmUp), conf.Callbacks)
 	}
 	if self.work != nil {
 		conf.Workers = workerCount
 	}
-	if self.Sentinel {
-		conf.Sentinel = &sentinel.Sentinel{}
-	}
-	if self.Nudge {
-		conf.Nudge.Listen = "127.0.0.1:0"
-	}
 
 	client, err := consumer.New(conf)
 	if err != nil {
-		return running{}, err
+		return nil, err
 	}
 
 	// Cancelling this context stands in for SIGTERM, which would reach all
@@ -63,12 +47,12 @@ func startAssignkit(_ context.Context, self *member) (running, error) {
 	go func() {
 		defer close(done)
 		defer signal()
-		if err := client.Run(ctx, assignkitHandler(client, self)); err != nil {
+		if err := client.Run(ctx, assignkitHandler(self)); err != nil {
 			self.fail(err)
 		}
 	}()
 
-	stop := func() (err error) {
+	return func() (err error) {
 		if self.signals {
 			signal()
 		} else {
@@ -76,25 +60,16 @@ func startAssignkit(_ context.Context, self *member) (running, error) {
 		}
 		<-done
 		return err
-	}
-	return running{stop: stop, drain: client.Drain}, nil
+	}, nil
 }
 
-func assignkitHandler(c *consumer.Consumer, m *member) consumer.Handler {
-	return func(ctx context.Context, r *consumer.Message) error {
+func assignkitHandler(m *member) consumer.Handler {
+	return func(_ context.Context, r *consumer.Message) error {
 		if m.work != nil {
 			m.work()
 		}
 		m.deliver(r.Partition, r.Offset)
-		switch {
-		case m.commits == commitAsync:
-			m.committing()
-			c.CommitAsync(map[strategy.TopicPartition]callbacks.Offset{r.At(): {Offset: r.Offset + 1}}, m.committed)
-		case m.commits == commitSync && r.Partition == syncPartition:
-			m.committing()
-			m.committed(r.Commit(ctx))
-		}
-		return nil // the record counts as processed even if the commit failed
+		return nil
 	}
 }
 
@@ -104,20 +79,12 @@ func assignkitCallbacks(m *member) callbacks.Callbacks {
 			m.assign(numbers(a.Added)...)
 			return nil
 		},
-		OnRevoke: func(ctx context.Context, r *callbacks.Revocation) error {
-			var err error
-			if m.commits == commitAsync && len(r.Positions) > 0 {
-				offsets := make(map[strategy.TopicPartition]callbacks.Offset, len(r.Positions))
-				for p, next := range r.Positions {
-					offsets[p] = callbacks.Offset{Offset: next}
-				}
-				err = r.Commit(ctx, offsets)
-			}
+		OnRevoke: func(_ context.Context, r *callbacks.Revocation) error {
 			m.revoke(numbers(r.Removed)...)
-			return err
+			return nil
 		},
 		OnLost: func(_ context.Context, l *callbacks.Loss) error {
-			m.gone(numbers(l.Removed)...)
+			m.revoke(numbers(l.Removed)...)
 			return nil
 		},
 	}
@@ -152,26 +119,6 @@ func assignkitState(warmUp time.Duration) callbacks.Callbacks {
 			return nil
 		},
 	}
-}
-
-func assignkitObserver(m *member) consumer.Observer {
-	return consumer.ObserverFunc(func(e consumer.Event) {
-		switch e := e.(type) {
-		case consumer.RebalanceEnded:
-			m.generation(e.Generation)
-			m.leads(e.Leader)
-		case consumer.CommitFailed:
-			if m.commits == commitAuto {
-				m.commitFailed(e.Err)
-			}
-		case consumer.SentinelTrouble:
-			if e.Err != nil {
-				m.fail(e.Err)
-			}
-		case consumer.HandlerFailed:
-			m.fail(errors.New("a handler failed that cannot"))
-		}
-	})
 }
 
 // numbers returns the partition numbers in list, which has only one topic.

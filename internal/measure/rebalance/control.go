@@ -15,12 +15,10 @@ import (
 type control struct {
 	end     context.CancelFunc
 	readers sync.WaitGroup
-	mu      sync.Mutex
-	err     error
 }
 
 // startControl starts a reader for each partition leader. Leaders must not
-// move.
+// move. The readers write their deliveries and failures to the journal.
 func startControl(client sarama.Client, topic string, partitions int32, j *journal) (*control, error) {
 	led := map[string][]int32{}
 	for p := range partitions {
@@ -34,25 +32,18 @@ func startControl(client sarama.Client, topic string, partitions int32, j *journ
 	c := &control{end: cancel}
 	for addr, list := range led {
 		c.readers.Go(func() {
-			err := readPartitions(ctx, addr, topic, list, func(p int32, r *sarama.Record, offset int64) {
-				j.deliver(delivery{time.Now(), "", p, offset})
-			})
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			if err != nil {
-				c.err = fmt.Errorf("the control reader of broker %s: %w", addr, err)
+			if err := readPartitions(ctx, addr, topic, list, j); err != nil {
+				j.end(fmt.Errorf("the control reader of broker %s: %w", addr, err))
 			}
 		})
 	}
 	return c, nil
 }
 
-// stop stops the readers and returns any earlier failure. Calling stop more
-// than once is safe.
-func (c *control) stop() error {
+// stop stops the readers. Calling it more than once is safe.
+func (c *control) stop() {
 	c.end()
 	c.readers.Wait()
-	return c.err
 }
 
 // fetchSize is Sarama's default fetch size per partition.
@@ -60,10 +51,7 @@ const fetchSize = 1 << 20
 
 // readPartitions reads one broker's partitions from offset 0 until ctx ends. It
 // supports neither old message formats nor transactions.
-func readPartitions(
-	ctx context.Context, addr, topic string, partitions []int32,
-	each func(partition int32, r *sarama.Record, offset int64),
-) error {
+func readPartitions(ctx context.Context, addr, topic string, partitions []int32, j *journal) error {
 	broker := sarama.NewBroker(addr)
 	if err := broker.Open(saramaConfig()); err != nil {
 		return err
@@ -96,22 +84,22 @@ func readPartitions(
 				return fmt.Errorf("reading %s-%d: %w", topic, partition, block.Err)
 			}
 			for _, set := range block.RecordsSet {
-				next[partition] = readBatch(set.RecordBatch, partition, next[partition], each)
+				next[partition] = readBatch(set.RecordBatch, partition, next[partition], j)
 			}
 		}
 	}
 	return nil
 }
 
-// readBatch passes a batch's records to the callback, starting at the given
+// readBatch writes a batch's records to the journal, starting at the given
 // offset. It returns the next offset to fetch.
-func readBatch(batch *sarama.RecordBatch, p int32, next int64, each func(int32, *sarama.Record, int64)) int64 {
+func readBatch(batch *sarama.RecordBatch, p int32, next int64, j *journal) int64 {
 	if batch == nil {
 		return next
 	}
 	for _, r := range batch.Records {
 		if offset := batch.FirstOffset + r.OffsetDelta; offset >= next {
-			each(p, r, offset)
+			j.deliver(delivery{time.Now(), "", p, offset})
 			next = offset + 1
 		}
 	}

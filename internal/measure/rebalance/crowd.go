@@ -17,19 +17,22 @@ import (
 // many threads to keep busy.
 const overloadVariable = "ASSIGNKIT_REBALANCE_OVERLOAD"
 
-func crowdSettings(s settings) settings {
-	s.Members = 50
-	s.Partitions = 200
-	s.Every = 50 * time.Millisecond
-	s.Quiet = time.Second
-	return s
+const (
+	crowdMembers   = 50
+	threadsPerCore = 8 // of the overload
+)
+
+func crowdSettings(s *settings) {
+	s.partitions = 200
+	s.every = 50 * time.Millisecond
+	s.quiet = time.Second
 }
 
 // crowd adds a member to a large group while the CPU is overloaded. The
 // overload starts only once the initial group is stable, which keeps a run
 // short.
 func crowd(g *stage, run int) (err error) {
-	for i := range g.settings.Members {
+	for i := range crowdMembers {
 		if err := g.start(fmt.Sprint("m", i+1)); err != nil {
 			return err
 		}
@@ -37,7 +40,7 @@ func crowd(g *stage, run int) (err error) {
 	if err := g.settle(); err != nil {
 		return err
 	}
-	stop, err := startOverload(g.settings.Overload * runtime.NumCPU())
+	stop, err := startOverload(threadsPerCore * runtime.NumCPU())
 	if err != nil {
 		return fmt.Errorf("starting the overload: %w", err)
 	}

@@ -11,7 +11,31 @@ import (
 
 	"github.com/IBM/sarama"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
+
+// prepare creates a load's topics and writes its backlog. If the load has a
+// Rate, it produces for one window, so that the first reader does not wait for
+// a cold JVM.
+func prepare(ctx context.Context, l load) error {
+	if err := fill(ctx, l); err != nil {
+		return err
+	}
+	if l.Memory || l.Keyed {
+		return fill(ctx, l.copies())
+	}
+	if l.Rate == 0 {
+		return nil
+	}
+
+	stop, err := startTrickle(ctx, l)
+	if err != nil {
+		return err
+	}
+	err = poll.Sleep(ctx, l.Window)
+	return errors.Join(err, stop())
+}
 
 // fill creates the topic that l describes, unless the topic exists. It then
 // produces the records that the benchmark will read.
@@ -73,7 +97,7 @@ func newLoadWriter(l load, more ...kgo.Opt) (*loadWriter, error) {
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(100),
 	}
 	if l.Memory || l.Keyed {
-		opts = append(opts, kgo.ProducerBatchMaxBytes(memoryBatch))
+		opts = append(opts, kgo.ProducerBatchMaxBytes(64<<10)) // before compression
 	}
 	var err error
 	w.client, err = kgo.NewClient(append(opts, more...)...)
@@ -107,29 +131,26 @@ func (w *loadWriter) flush(ctx context.Context) error {
 	return err
 }
 
-// startTrickle produces at the load's rate, to one partition after the other,
-// until stop is called. Stamped records go to their keys' partitions instead.
+// startTrickle produces stamped records at the load's rate, each to its key's
+// partition, until stop is called.
 func startTrickle(ctx context.Context, l load) (stop func() error, err error) {
-	opts := []kgo.Opt{kgo.ProducerLinger(0)}
-	if l.Stamped {
-		opts = []kgo.Opt{kgo.ProducerLinger(logEndLinger), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil))}
-	}
-	w, err := newLoadWriter(l, opts...)
+	w, err := newLoadWriter(l,
+		kgo.ProducerLinger(5*time.Millisecond), kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil)))
 	if err != nil {
 		return nil, err
 	}
-	w.stamped = l.Stamped
+	w.stamped = true
 	quit, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
 		next := time.Now()
-		for p := int32(0); ; p = (p + 1) % l.Partitions {
+		for {
 			next = next.Add(time.Second / time.Duration(l.Rate))
 			select {
 			case <-quit:
 				return
 			case <-time.After(time.Until(next)):
-				w.write(ctx, p)
+				w.write(ctx, 0) // the partitioner ignores this partition
 			}
 		}
 	}()

@@ -3,35 +3,25 @@ package main
 import (
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-const franzName = "franz-go/cooperative-sticky"
-
 // franzPrefetch is the number of batches queued per partition. It is large, so
-// that a partition that waits for a commit does not block the poll loop.
+// that a partition that loads its state does not block the poll loop.
 const franzPrefetch = 1000
 
-// franzClient returns franz-go with its cooperative balancer. As in franz-go's
+// startFranz starts franz-go with its cooperative balancer. As in franz-go's
 // examples, it has a poll loop and a goroutine per partition, and auto-commits
 // the records that are marked as processed.
-func franzClient() client {
-	return client{franzName, []commits{commitAuto, commitAsync, commitSync}, startFranz}
-}
-
-func startFranz(_ context.Context, self *member) (running, error) {
+func startFranz(self *member) (stop func() error, err error) {
 	franz := &franzMember{member: self, workers: map[int32]*franzWorker{}, slots: make(chan struct{}, workerCount)}
 	opts := []kgo.Opt{
-		kgo.SeedBrokers(self.brokers...), kgo.ConsumerGroup(self.group), kgo.ConsumeTopics(self.topic),
+		kgo.SeedBrokers(self.brokers...), kgo.ConsumerGroup(self.topic), kgo.ConsumeTopics(self.topic),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Balancers(kgo.CooperativeStickyBalancer()),
 		kgo.OnPartitionsAssigned(franz.assigned), kgo.OnPartitionsRevoked(franz.revoked),
-		kgo.OnPartitionsLost(franz.lost),
-		kgo.AutoCommitMarks(), kgo.AutoCommitCallback(franz.autoCommitted),
+		kgo.OnPartitionsLost(franz.release), kgo.AutoCommitMarks(),
 	}
 	if self.link != nil {
 		opts = append(opts, self.link.franzOptions()...)
@@ -42,14 +32,10 @@ func startFranz(_ context.Context, self *member) (running, error) {
 	if self.heartbeat > 0 {
 		opts = append(opts, kgo.HeartbeatInterval(self.heartbeat))
 	}
-	if self.instance != "" {
-		opts = append(opts, kgo.InstanceID(self.instance))
-	}
 
-	var err error
 	franz.client, err = kgo.NewClient(opts...)
 	if err != nil {
-		return running{}, err
+		return nil, err
 	}
 
 	done := make(chan struct{})
@@ -57,11 +43,11 @@ func startFranz(_ context.Context, self *member) (running, error) {
 		defer close(done)
 		franz.poll()
 	}()
-	return running{stop: func() error {
+	return func() error {
 		franz.client.Close()
 		<-done
 		return nil
-	}}, nil
+	}, nil
 }
 
 type franzMember struct {
@@ -77,7 +63,6 @@ type franzMember struct {
 type franzWorker struct {
 	batches    chan []*kgo.Record
 	quit, done chan struct{}
-	committing atomic.Bool // an asynchronous commit is in flight
 }
 
 // poll passes fetched records to the workers until the client is closed.
@@ -87,8 +72,6 @@ func (f *franzMember) poll() {
 		if fetches.IsClientClosed() {
 			return
 		}
-		_, generation := f.client.GroupMetadata()
-		f.generation(generation)
 		fetches.EachPartition(func(p kgo.FetchTopicPartition) {
 			f.mu.Lock()
 			w := f.workers[p.Partition]
@@ -147,78 +130,24 @@ func (f *franzMember) consume(worker *franzWorker) {
 
 				f.deliver(record.Partition, record.Offset)
 				f.client.MarkCommitRecords(record)
-				if f.commits == commitSync && record.Partition == syncPartition {
-					f.committing()
-					// Automatic commits pause during this call.
-					err := f.client.CommitMarkedOffsets(context.Background())
-					f.committed(err)
-				}
-			}
-
-			if f.commits == commitAsync {
-				f.commitAsync(worker, records[len(records)-1])
 			}
 		}
 	}
-}
-
-// commitAsync commits up to r, unless the partition has a commit in flight.
-// franz-go would queue the commits, which delays the next rebalance. Skipped
-// records are marked, so a later commit covers them.
-func (f *franzMember) commitAsync(w *franzWorker, r *kgo.Record) {
-	if !w.committing.CompareAndSwap(false, true) {
-		return
-	}
-	offsets := map[string]map[int32]kgo.EpochOffset{r.Topic: {r.Partition: {Epoch: r.LeaderEpoch, Offset: r.Offset + 1}}}
-	f.committing()
-	f.client.CommitOffsets(context.Background(), offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, answer *kmsg.OffsetCommitResponse, err error) {
-		w.committing.Store(false)
-		f.committed(commitError(answer, err))
-	})
-}
-
-func (f *franzMember) autoCommitted(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, answer *kmsg.OffsetCommitResponse, err error) {
-	if err := commitError(answer, err); err != nil {
-		f.commitFailed(err)
-	}
-}
-
-// commitError is the first error of a commit.
-func commitError(answer *kmsg.OffsetCommitResponse, err error) error {
-	if err != nil || answer == nil {
-		return err
-	}
-	for _, t := range answer.Topics {
-		for _, p := range t.Partitions {
-			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 func (f *franzMember) revoked(ctx context.Context, c *kgo.Client, removed map[string][]int32) {
 	if len(removed[f.topic]) == 0 { // franz-go also calls this at the end of a group session
 		return
 	}
-	f.end(removed[f.topic])
-	f.revoke(removed[f.topic]...)
-	if err := c.CommitMarkedOffsets(ctx); err != nil {
-		f.commitFailed(err)
-	}
+	f.release(ctx, c, removed)
+	_ = c.CommitMarkedOffsets(ctx) // a failure shows as repeated records
 }
 
-func (f *franzMember) lost(_ context.Context, _ *kgo.Client, removed map[string][]int32) {
-	f.end(removed[f.topic])
-	f.gone(removed[f.topic]...)
-}
-
-// end stops the partitions' workers after their current record.
-func (f *franzMember) end(partitions []int32) {
+// release stops the partitions' workers after their current record.
+func (f *franzMember) release(_ context.Context, _ *kgo.Client, removed map[string][]int32) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, p := range partitions {
+	for _, p := range removed[f.topic] {
 		w := f.workers[p]
 		if w == nil {
 			continue
@@ -227,4 +156,5 @@ func (f *franzMember) end(partitions []int32) {
 		close(w.quit)
 		<-w.done
 	}
+	f.revoke(removed[f.topic]...)
 }

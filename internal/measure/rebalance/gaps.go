@@ -9,12 +9,31 @@ import (
 // again.
 type window struct{ from, to time.Time }
 
-// A silence is a partition's longest gap between deliveries in one window.
-type silence struct {
-	longest time.Duration
-	moved   bool   // the partition changed owner
-	from    string // the partition's owner before the move, if it moved
+// gaps holds partitions' longest times between deliveries, in milliseconds.
+type gaps struct {
+	kept, moved []float64 // by whether the partition changed its owner
+	control     []float64 // the longest of the control reader, one for each window
 }
+
+func joinGaps(list []gaps) (all gaps) {
+	for _, g := range list {
+		all.kept = append(all.kept, g.kept...)
+		all.moved = append(all.moved, g.moved...)
+		all.control = append(all.control, g.control...)
+	}
+	return all
+}
+
+// gapsOf returns the gaps in all windows of some runs.
+func gapsOf(runs []result) gaps {
+	var windows []gaps
+	for _, r := range runs {
+		windows = append(windows, r.windows...)
+	}
+	return joinGaps(windows)
+}
+
+func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }
 
 // byPartition returns the deliveries of each partition, in order of time.
 func byPartition(deliveries []delivery, partitions int32) [][]delivery {
@@ -28,59 +47,42 @@ func byPartition(deliveries []delivery, partitions int32) [][]delivery {
 	return lists
 }
 
-// silences returns each partition's longest delivery gap. A gap that begins
-// before the window counts in full.
-func silences(lists [][]delivery, w window) []silence {
-	result := make([]silence, len(lists))
-	for p, list := range lists {
-		result[p] = silenceOf(list, w)
+// gaps returns the gaps in the window. Its arguments hold the deliveries to
+// members and to the control reader, by partition.
+func (w window) gaps(members, control [][]delivery) (g gaps) {
+	for _, list := range members {
+		if longest, moved := w.longestGap(list); moved {
+			g.moved = append(g.moved, ms(longest))
+		} else {
+			g.kept = append(g.kept, ms(longest))
+		}
 	}
-	return result
+
+	var noise time.Duration
+	for _, list := range control {
+		longest, _ := w.longestGap(list)
+		noise = max(noise, longest)
+	}
+	g.control = []float64{ms(noise)}
+	return g
 }
 
-func silenceOf(list []delivery, w window) silence {
-	var s silence
+// longestGap returns one partition's longest time between deliveries, and
+// whether its owner changed. A gap that begins before the window counts in
+// full.
+func (w window) longestGap(list []delivery) (longest time.Duration, moved bool) {
 	last, owner := w.from, ""
 	for _, d := range list {
 		if d.at.After(w.to) {
 			break
 		}
 		if d.at.After(w.from) {
-			s.longest = max(s.longest, d.at.Sub(last))
-			if !s.moved && owner != "" && owner != d.member {
-				s.moved, s.from = true, owner
-			}
+			longest = max(longest, d.at.Sub(last))
+			moved = moved || owner != "" && owner != d.member
 		}
 		last, owner = d.at, d.member
 	}
-	s.longest = max(s.longest, w.to.Sub(last))
-	return s
-}
-
-func longest(list []silence) time.Duration {
-	var most time.Duration
-	for _, s := range list {
-		most = max(most, s.longest)
-	}
-	return most
-}
-
-// beyond sums the time by which each of a partition's delivery gaps exceeds the
-// usual gap. Gaps are clipped to the window, so that no time counts in two
-// windows.
-func beyond(list []delivery, w window, usual time.Duration) time.Duration {
-	var total time.Duration
-	last := w.from
-	for _, d := range list {
-		if d.at.After(w.to) {
-			break
-		}
-		if d.at.After(w.from) {
-			total += max(0, d.at.Sub(last)-usual)
-			last = d.at
-		}
-	}
-	return total + max(0, w.to.Sub(last)-usual)
+	return max(longest, w.to.Sub(last)), moved
 }
 
 // repeated counts deliveries of records that any member had already received.

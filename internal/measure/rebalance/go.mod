@@ -6,7 +6,6 @@ require (
 	github.com/IBM/sarama v1.63.0
 	github.com/assignkit/assignkit v0.0.0
 	github.com/twmb/franz-go v1.22.6
-	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 )
 
 require (
@@ -24,6 +23,7 @@ require (
 	github.com/pierrec/lz4/v4 v4.2.1 // indirect
 	github.com/rcrowley/go-metrics v0.0.0-20250401214520-65e299d6c5c9 // indirect
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c // indirect
+	github.com/twmb/franz-go/pkg/kmsg v1.15.3 // indirect
 	github.com/xdg-go/scram v1.4.1 // indirect
 	github.com/xdg-go/stringprep v1.0.5 // indirect
 	go.uber.org/goleak v1.3.0 // indirect

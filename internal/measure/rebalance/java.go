@@ -1,68 +1,65 @@
 package main
 
 import (
-	"context"
+	"bytes"
 	_ "embed"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
+	"github.com/assignkit/assignkit/internal/testkit/subprocess"
 )
 
 //go:embed driver/Member.java
 var memberSource []byte
 
-// errNoJava means that the Java client cannot be run, and so is not measured.
-var errNoJava = errors.New("java's client cannot be run")
-
-// A javaLibrary holds the compiled driver/Member.java. Its open method compiles
-// that file against the brokers' jars.
-type javaLibrary struct{ classes, classPath string }
-
-// open compiles driver/Member.java.
-func (j *javaLibrary) open(ctx context.Context) (err error) {
-	j.classes, j.classPath, err = kafkatest.Compile(ctx, "Member.java", memberSource)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errNoJava, err)
-	}
-	return nil
+// javaClient returns Java's consumer. Each member is a JVM that runs
+// driver/Member.java.
+func (r *runner) javaClient(name string) client {
+	return client{name, func(m *member) (func() error, error) { return startJava(r.classPath, m) }}
 }
 
-// close removes the compiled classes.
-func (j *javaLibrary) close() {
-	if j.classes != "" {
-		_ = os.RemoveAll(j.classes)
+func startJava(classPath string, m *member) (stop func() error, err error) {
+	protocol := "classic"
+	if m.consumerProtocol {
+		protocol = "consumer"
 	}
+	cmd := exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-Xshare:auto",
+		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", classPath, "Member",
+		strings.Join(m.brokers, ","), m.topic, protocol, strconv.FormatInt(m.heartbeat.Milliseconds(), 10))
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	explain := func(err error) error { return fmt.Errorf("its process: %w: %s", err, bytes.TrimSpace(stderr.Bytes())) }
+
+	process := &subprocess.Process{Cmd: cmd, OnLine: m.forward, OnUnexpectedExit: func(err error) {
+		m.fail(explain(errors.Join(errors.New("it has ended"), err)))
+	}}
+	stop = func() error {
+		if err := process.Stop(leavePatience); err != nil {
+			return explain(err)
+		}
+		return nil
+	}
+	return stop, process.Start()
 }
 
-// javaPrefix begins the name of every Java client.
-const javaPrefix = "java/"
-
-// clients returns Java's consumer with the cooperative sticky assignor, and
-// with KIP-848. Both process records in the poll loop.
-func (j *javaLibrary) clients() []client {
-	start := func(protocol string) func(context.Context, *member) (running, error) {
-		return func(_ context.Context, m *member) (running, error) { return j.start(m, protocol) }
-	}
-	return []client{
-		{javaPrefix + "cooperative-sticky", []commits{commitAuto, commitAsync, commitSync}, start("classic")},
-		{javaPrefix + "consumer", []commits{commitAuto, commitAsync, commitSync}, start("consumer")},
+// forward reports the event in a line of driver/Member.java's output.
+func (m *member) forward(line string) {
+	var kind string
+	var partition int32
+	var offset, micros int64
+	fields, _ := fmt.Sscan(line, &kind, &partition, &offset, &micros) // only a delivery has all four
+	switch {
+	case kind == "D" && fields == 4:
+		m.journal.deliver(delivery{time.UnixMicro(micros), m.name, partition, offset})
+	case kind == "A" && fields == 2:
+		m.assign(partition)
+	case kind == "R" && fields == 2:
+		m.revoke(partition)
+	default:
+		m.fail(fmt.Errorf("its process printed %q", line))
 	}
 }
-
-func (j *javaLibrary) start(m *member, protocol string) (running, error) {
-	if j.classPath == "" {
-		return running{}, errNoJava
-	}
-	cmd := exec.Command("java", "-Xmx256m", "-XX:+UseSerialGC", "-Xshare:auto", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-		"-cp", j.classPath, "Member", strings.Join(m.brokers, ","), m.group, m.topic, string(m.commits),
-		milliseconds(m.heartbeat), milliseconds(m.revokes), strconv.Itoa(syncPartition), protocol, m.instance)
-	return startProcess(cmd, m)
-}
-
-func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }

@@ -27,13 +27,7 @@ type journal struct {
 	last       []delivery                // latest delivery to a member, by partition
 	owned      map[string]map[int32]bool // the set of partitions that each member owns
 	changed    time.Time                 // when partition ownership last changed
-	callbacks  int
-	generation int32  // the highest generation that any member reported
-	led        string // the leader, or "" if unknown
-	sent       int    // the number of commits sent that expect a response
-	answered   int
-	failures   []error // errors of failed commits
-	broken     error   // the first unexpected exit of a member
+	broken     error                     // the first failure of a member or of the control reader
 }
 
 func newJournal(partitions int32) *journal {
@@ -55,7 +49,6 @@ func (j *journal) deliver(d delivery) {
 func (j *journal) own(member string, partitions []int32, mine bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.callbacks++
 	if j.owned[member] == nil {
 		j.owned[member] = map[int32]bool{}
 	}
@@ -69,48 +62,7 @@ func (j *journal) own(member string, partitions []int32, mine bool) {
 	}
 }
 
-// reach records that a member has joined the given generation.
-func (j *journal) reach(generation int32) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.generation = max(j.generation, generation)
-}
-
-// lead records whether a member is the group leader.
-func (j *journal) lead(member string, does bool) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	switch {
-	case does:
-		j.led = member
-	case j.led == member:
-		j.led = ""
-	}
-}
-
-func (j *journal) commitSent() {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.sent++
-}
-
-func (j *journal) commitAnswered(err error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.answered++
-	if err != nil {
-		j.failures = append(j.failures, err)
-	}
-}
-
-// commitFailed records the failure of a commit that commitSent did not count.
-func (j *journal) commitFailed(err error) {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.failures = append(j.failures, err)
-}
-
-// end records that a member exited unexpectedly.
+// end records that a member or the control reader has failed.
 func (j *journal) end(err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -146,20 +98,6 @@ func (j *journal) settled(members []string, since time.Duration) bool {
 	return true
 }
 
-// reads reports whether the member received the latest record of any partition.
-func (j *journal) reads(member string) bool {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return slices.ContainsFunc(j.last, func(d delivery) bool { return d.member == member })
-}
-
-// leader returns the group's leader, or "" if no member has reported leading.
-func (j *journal) leader() string {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.led
-}
-
 // owners returns each member's partitions, for error messages.
 func (j *journal) owners() map[string][]int32 {
 	j.mu.Lock()
@@ -169,17 +107,6 @@ func (j *journal) owners() map[string][]int32 {
 		list[m] = slices.Sorted(maps.Keys(partitions))
 	}
 	return list
-}
-
-// positions returns each partition's highest delivered offset plus one.
-func (j *journal) positions() []int64 {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	next := make([]int64, j.partitions)
-	for _, d := range j.deliveries {
-		next[d.partition] = max(next[d.partition], d.offset+1)
-	}
-	return next
 }
 
 // delivered counts the deliveries to members.
@@ -197,20 +124,7 @@ func (j *journal) deliveredSince(n int) []delivery {
 	return slices.Clone(j.deliveries[n:])
 }
 
-// counters is a snapshot of a journal's counts.
-type counters struct {
-	callbacks, sent, answered int
-	generation                int32
-	failures                  []error
-}
-
-func (j *journal) counters() counters {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return counters{j.callbacks, j.sent, j.answered, j.generation, slices.Clone(j.failures)}
-}
-
-// err returns the error of the first member that exited unexpectedly.
+// err returns the first error that end has recorded.
 func (j *journal) err() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()

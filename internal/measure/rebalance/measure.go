@@ -1,195 +1,125 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
+	"log"
+	"os"
 	"slices"
 	"strings"
-	"time"
 
+	"github.com/assignkit/assignkit/internal/stats"
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
-// throughputName is the name of the first throughput workload. The other
-// throughput workloads use it as a name prefix.
-const throughputName = "throughput"
-
-// measure runs the selected scenarios. A client's failures are in the report;
-// an error means that the benchmark itself failed.
-func measure(ctx context.Context, o options, progress io.Writer) (*Report, error) {
-	lib := &javaLibrary{}
-	defer lib.close()
-	list := choose(clients(lib), o.client)
-	if len(list) == 0 {
-		return nil, fmt.Errorf("-client %s: no such client; there are\n%s", o.client, names(clients(lib)))
-	}
-	r := &Report{Settings: o.settings, Deploys: o.deploys, Records: o.records}
-	m := &runner{options: &o, report: r, java: lib, clients: list, progress: progress}
-	legs, err := m.plan()
-	if err != nil {
-		return nil, err
-	}
-	m.announce(legs)
-	for _, kind := range []clusterKind{{brokers: 1}, {brokers: 3}, {brokers: networkBrokers, sasl: true}} {
-		here := slices.DeleteFunc(slices.Clone(legs), func(l leg) bool {
-			return clusterKind{l.brokers, l.sasl} != kind
-		})
-		if len(here) == 0 {
-			continue
-		}
-		if err := withCluster(ctx, kind, func(c *kafkatest.Cluster) error { return m.run(ctx, c, here) }); err != nil {
-			return nil, err
-		}
-	}
-	r.Verdicts = r.check()
-	return r, nil
+// A benchmark is a set of scenarios that share a cluster and their tables.
+type benchmark struct {
+	scenarios []string
+	brokers   int  // 0 leaves the number to -brokers
+	sasl      bool // the brokers accept connections from a [link]
+	measure   func(r *runner, ctx context.Context, cluster *kafkatest.Cluster) ([]table, error)
 }
 
-func names(list []client) string {
-	var all []string
-	for _, c := range list {
-		all = append(all, c.name)
+var benchmarks = []benchmark{
+	{scenarios: stringsOf(pauseScenarios), measure: (*runner).measurePauses},
+	{scenarios: []string{protocolName}, brokers: 1, measure: (*runner).measureProtocol},
+	{scenarios: stringsOf(applicationScenarios), brokers: 1, measure: (*runner).measureApplications},
+	{scenarios: []string{networkName}, brokers: 3, sasl: true, measure: (*runner).measureNetwork},
+	readingBenchmark(throughputShapes, 1, throughputTables),
+	readingBenchmark(deliveriesShapes, 1, deliveriesTables),
+	readingBenchmark(dropInShapes, 1, dropInTables),
+	readingBenchmark(logEndShapes, 1, logEndTables),
+	readingBenchmark(memoryShapes, 3, memoryTables),
+}
+
+func scenarioNames() (names []string) {
+	for _, b := range benchmarks {
+		names = append(names, b.scenarios...)
 	}
-	return strings.Join(all, "\n")
+	return names
+}
+
+func stringsOf[T fmt.Stringer](list []T) (texts []string) {
+	for _, item := range list {
+		texts = append(texts, item.String())
+	}
+	return texts
 }
 
 // A runner holds the state of one invocation.
 type runner struct {
-	options  *options
-	report   *Report
-	java     *javaLibrary
-	clients  []client
-	progress io.Writer
+	*options
+	progress  *log.Logger
+	classPath string // of the compiled driver/Member.java
 }
 
-// run runs the given parts of the benchmark on one cluster.
-func (m *runner) run(ctx context.Context, cluster *kafkatest.Cluster, legs []leg) error {
-	if slices.ContainsFunc(legs, func(l leg) bool { return l.java }) {
-		if err := m.openJava(ctx); err != nil {
-			return err
-		}
-	}
-	for i := range legs {
-		started := time.Now()
-		if err := legs[i].run(ctx, cluster); err != nil {
-			return err
-		}
-		m.logf("%v took %v", &legs[i], time.Since(started).Round(time.Second))
-	}
-	return nil
-}
-
-// openJava compiles the Java member. The jars were downloaded when the brokers
-// started.
-func (m *runner) openJava(ctx context.Context) error {
-	if m.java.classes != "" {
-		return nil
-	}
-	if err := m.java.open(ctx); err != nil {
-		if m.options.requireJava || !errors.Is(err, errNoJava) {
-			return err
-		}
-		m.logf("%v", err)
-	}
-	return ctx.Err()
-}
-
-func (m *runner) logf(format string, args ...any) {
-	fmt.Fprintf(m.progress, "%s "+format+"\n", append([]any{time.Now().Format(time.TimeOnly)}, args...)...)
-}
-
-// scenario runs a scenario with each client. Clients take turns, so that
-// changes in machine load affect them alike.
-func (m *runner) scenario(ctx context.Context, cluster *kafkatest.Cluster, scene *scenario, list []client) error {
-	// A scenario that mixes two libraries in a group uses Java's as the second.
-	var other *client
-	if scene.beside {
-		if m.java.classes == "" {
-			m.logf("%s is left out: %v", scene.name, errNoJava)
-			return nil
-		}
-		other = &m.java.clients()[0]
-	}
-
-	settings := m.options.settings
-	switch {
-	case scene.deploy:
-		settings = m.options.deploys
-	case scene.crash != nil:
-		settings = scene.crash.adapt(settings)
-	case scene.adapt != nil:
-		settings = scene.adapt(settings)
-	}
-
-	rows := make([]Row, len(list))
-	mostRuns := 0
-	for i, c := range list {
-		rows[i] = Row{Scenario: scene.name, Brokers: len(cluster.Addrs()), Client: c.name, Commits: commitAuto}
-		mostRuns = max(mostRuns, m.options.repeats(scene.effortFor(c.name).runs))
-	}
-
-	for run := range mostRuns {
-		for i := range list {
-			if run >= m.options.repeats(scene.effortFor(list[i].name).runs) {
-				continue
-			}
-			err := m.once(ctx, &rows[i], run, func() (Run, error) {
-				return scene.runOnce(ctx, cluster.Addrs(), &list[i], other, settings, run)
-			})
-			if err != nil {
-				return err
-			}
-		}
-	}
-
-	m.report.Rows = append(m.report.Rows, rows...)
-	return nil
-}
-
-// failovers runs the failover scenario for each client and commit mode.
-func (m *runner) failovers(ctx context.Context, cluster *kafkatest.Cluster) error {
-	three := &trio{Cluster: cluster}
-	for i := range m.clients {
-		c := &m.clients[i]
-		for _, how := range c.commits[:m.commitModes(c)] {
-			row := Row{Scenario: failoverName, Brokers: failoverBrokers, Client: c.name, Commits: how}
-			for run := range m.failoverRepeats(c) {
-				if err := m.once(ctx, &row, run, func() (Run, error) { return failover(ctx, three, c, how, m.options.settings, run) }); err != nil {
-					return err
-				}
-			}
-			m.report.Rows = append(m.report.Rows, row)
-		}
-	}
-	return nil
-}
-
-// once calls the given function and adds its result to a row of the report. It
-// does nothing if an earlier run for that row failed.
-func (m *runner) once(ctx context.Context, row *Row, run int, do func() (Run, error)) error {
-	if row.Problem != "" {
-		return nil
-	}
-	started := time.Now()
-	r, err := do()
-	if ctx.Err() != nil {
-		return ctx.Err()
-	}
-	what := fmt.Sprintf("%s, %s, %s commits, run %d", row.Scenario, row.Client, row.Commits, run+1)
+// measure runs the selected benchmarks, each on a new cluster, and prints their
+// tables. It stops at the first failure, so that no table silently lacks a
+// client.
+func (r *runner) measure(ctx context.Context, out io.Writer) error {
+	classes, classPath, err := kafkatest.Compile(ctx, "Member.java", memberSource)
+	defer func() { _ = os.RemoveAll(classes) }()
 	if err != nil {
-		row.Problem = err.Error()
-		m.logf("%s: %v", what, err)
-		return nil
+		return err
 	}
-	row.Runs = append(row.Runs, r)
-	if r.Restart > 0 {
-		m.logf("%s: first record %.0f ms after the restart", what, r.Restart)
+	r.classPath = classPath
+
+	var texts []string
+	for _, b := range benchmarks {
+		if !slices.ContainsFunc(b.scenarios, r.scenario.MatchString) {
+			continue
+		}
+		err := kafkatest.Run(ctx, r.clusterConfig(b), func(cluster *kafkatest.Cluster) error {
+			tables, err := b.measure(r, ctx, cluster)
+			texts = append(texts, stringsOf(tables)...)
+			return err
+		})
+		if err != nil {
+			return err
+		}
 	}
-	m.logf("%s: stay %s ms, move %s ms, apart %s ms, control %s ms, worst that stays %.0f ms above it; "+
-		"%.1f partition-seconds, %d rounds; "+
-		"%d twice, %d lost, %d not committed (%v)", what, spread(r.Kept), spread(r.Moved), spread(r.Apart), spread(r.Control), r.Excess,
-		r.Ownerless, r.Rounds, r.Repeated, r.Lost, r.Uncommitted, time.Since(started).Round(time.Second/10))
-	return nil
+	_, err = io.WriteString(out, strings.Join(texts, "\n"))
+	return err
+}
+
+func (r *runner) clusterConfig(b benchmark) kafkatest.Config {
+	config := kafkatest.Config{Brokers: cmp.Or(b.brokers, r.brokers), Properties: map[string]string{
+		"auto.leader.rebalance.enable": "false", // keeps coordinators from moving during a run
+	}}
+	if b.sasl {
+		config.Users = map[string]string{linkUser: linkPassword}
+		// The proxy ends TLS, so the secure listener has only SASL.
+		const protocols = "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT,MUTUAL:SSL"
+		config.Properties["listener.security.protocol.map"] = protocols
+	}
+	return config
+}
+
+// A table holds rows of cells. The first row is the head.
+type table [][]string
+
+// none fills a cell whose figure was not measured.
+const none = "–"
+
+// String formats the table as Markdown.
+func (t table) String() string {
+	var b strings.Builder
+	for i, cells := range t {
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(cells, " | "))
+		if i == 0 {
+			fmt.Fprintf(&b, "|%s\n", strings.Repeat("---|", len(cells)))
+		}
+	}
+	return b.String()
+}
+
+// median returns the median of one figure of each item.
+func median[T any](list []T, figure func(T) float64) float64 {
+	var figures []float64
+	for _, item := range list {
+		figures = append(figures, figure(item))
+	}
+	return stats.Median(figures)
 }

@@ -22,19 +22,20 @@ type producer struct {
 }
 
 func startProducer(brokers []string, topic string, s settings) (*producer, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
+	client, err := kgo.NewClient(
+		kgo.SeedBrokers(brokers...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &producer{client: client, end: cancel, done: make(chan struct{}), produced: make([]int64, s.Partitions)}
+	p := &producer{client: client, end: cancel, done: make(chan struct{}), produced: make([]int64, s.partitions)}
 	go p.run(ctx, topic, s)
 	return p, nil
 }
 
 func (p *producer) run(ctx context.Context, topic string, s settings) {
 	defer close(p.done)
-	ticks := time.NewTicker(s.Every)
+	ticks := time.NewTicker(s.every)
 	defer ticks.Stop()
 	for offset := int64(0); ctx.Err() == nil; offset++ {
 		if offset >= s.backlog {
@@ -45,7 +46,7 @@ func (p *producer) run(ctx context.Context, topic string, s settings) {
 			}
 		}
 		value := fmt.Appendf(nil, "%d %s", offset, time.Now().Format(time.RFC3339Nano))
-		for n := range s.Partitions {
+		for n := range s.partitions {
 			r := &kgo.Record{Topic: topic, Partition: n, Value: value}
 			if s.keys != nil {
 				r.Key = fmt.Append(nil, s.keys.at(n, offset))

@@ -7,17 +7,11 @@ import (
 	"github.com/IBM/sarama"
 )
 
-// saramaClients returns Sarama's ConsumerGroup with a cooperative and an eager
-// strategy. Sarama's Commit method returns no result, so failed commits are
-// counted from the group's error channel.
-func saramaClients() []client {
-	start := func(strategy func() sarama.BalanceStrategy) func(context.Context, *member) (running, error) {
-		return func(_ context.Context, m *member) (running, error) { return startSarama(m, strategy()) }
-	}
-	return []client{
-		{"sarama/cooperative-sticky", []commits{commitAuto, commitSync}, start(sarama.NewBalanceStrategyCooperativeSticky)},
-		{"sarama/sticky", []commits{commitAuto}, start(sarama.NewBalanceStrategySticky)},
-	}
+// saramaClient returns Sarama's ConsumerGroup with a strategy. Strategies keep
+// state, so each member gets a new one.
+func saramaClient(newStrategy func() sarama.BalanceStrategy) client {
+	start := func(m *member) (func() error, error) { return startSarama(m, newStrategy()) }
+	return client{"sarama/" + newStrategy().Name(), start}
 }
 
 func saramaConfig() *sarama.Config {
@@ -27,11 +21,9 @@ func saramaConfig() *sarama.Config {
 	return conf
 }
 
-func startSarama(self *member, strategy sarama.BalanceStrategy) (running, error) {
+func startSarama(self *member, strategy sarama.BalanceStrategy) (stop func() error, err error) {
 	conf := saramaConfig()
-	conf.Consumer.Return.Errors = true
 	conf.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{strategy}
-	conf.Consumer.Group.InstanceId = self.instance
 	if self.link != nil {
 		self.link.install(conf)
 	}
@@ -39,23 +31,10 @@ func startSarama(self *member, strategy sarama.BalanceStrategy) (running, error)
 		conf.Consumer.Group.Heartbeat.Interval = self.heartbeat
 	}
 
-	group, err := sarama.NewConsumerGroup(self.brokers, self.group, conf)
+	group, err := sarama.NewConsumerGroup(self.brokers, self.topic, conf)
 	if err != nil {
-		return running{}, err
+		return nil, err
 	}
-
-	// Sarama's commits return no error. Their failures arrive on this channel,
-	// which Close closes.
-	listening := make(chan struct{})
-	go func() {
-		defer close(listening)
-		for err := range group.Errors() {
-			var consumerErr *sarama.ConsumerError
-			if errors.As(err, &consumerErr) && consumerErr.Topic != "" { // errors without a topic concern the group
-				self.commitFailed(err)
-			}
-		}
-	}()
 
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})
@@ -69,13 +48,11 @@ func startSarama(self *member, strategy sarama.BalanceStrategy) (running, error)
 		}
 	}()
 
-	return running{stop: func() error {
+	return func() error {
 		cancel()
 		<-done
-		err := group.Close()
-		<-listening
-		return err
-	}}, nil
+		return group.Close()
+	}, nil
 }
 
 // A saramaHandler reports the start and end of each claim as assign and revoke
@@ -89,11 +66,7 @@ func (h saramaHandler) ConsumeClaim(s sarama.ConsumerGroupSession, claim sarama.
 	h.m.assign(claim.Partition())
 	for message := range claim.Messages() {
 		h.m.deliver(message.Partition, message.Offset)
-		h.m.generation(s.GenerationID())
 		s.MarkMessage(message, "")
-		if h.m.commits == commitSync && message.Partition == syncPartition {
-			s.Commit()
-		}
 	}
 	h.m.revoke(claim.Partition())
 	return nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -10,384 +11,321 @@ import (
 	"time"
 
 	"github.com/assignkit/assignkit/internal/stats"
+	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 // A shape is a kind of traffic for which the cost of reading is measured.
 type shape struct {
 	name, title string
-	partitions  int32
-	size        int     // bytes per value
-	zstd        bool    // values are JSON, and batches are compressed
-	share       float64 // number of records in the backlog, relative to shapes[0]
-	run         int64   // records that are produced to one partition in a row
-	rate        int     // records a second that arrive during the measurement; 0 for a backlog
-	dropIn      bool    // the readers are dropInReaders
-	logEnd      bool    // the results are in logEndTable
-	memory      bool    // the results are in memoryTable
-	keyed       bool    // the readers are those of deliveryColumns
-
-	round time.Duration // estimated time to run every reader once
+	readers     []string // in the order of their turns
+	records     int64    // in the backlog
+	load        load     // without the fields that [runner.loadOf] sets
 }
 
-// shapes lists the throughput workloads in the order in which they are
-// measured. The wide and trickle workloads share a topic, because creating it
-// is slow.
-var shapes = []shape{
+func (s shape) String() string { return s.name }
+
+var backlogReaders = []string{
+	franzReader, batchReader, recordReader, franzValueReader, valueReader,
+	franzPoolsReader, reuseReader, reuseBatchReader,
+}
+
+var throughputShapes = []shape{
 	{
-		name: throughputName, title: "100 B, 8 partitions",
-		partitions: loadPartitions, size: loadSize, share: 1, run: 1, round: 11 * time.Second,
+		"throughput", "100 B, 8 partitions",
+		[]string{
+			franzReader, franzValueReader, saramaReader, batchReader, recordReader, loadReader, valueReader,
+			franzPoolsReader, reuseReader, reuseBatchReader,
+		},
+		3_000_000, load{Partitions: 8, Size: 100},
+	},
+	{"throughput-1k", "1 KiB, 8 partitions", backlogReaders, 1_000_000, load{Partitions: 8, Size: 1024}},
+	{
+		"throughput-zstd", "1 KiB, zstd, 8 partitions", backlogReaders,
+		500_000, load{Partitions: 8, Size: 1024, Zstd: true},
 	},
 	{
-		name: throughputName + "-1k", title: "1 KiB, 8 partitions",
-		partitions: loadPartitions, size: 1024, share: 1.0 / 3, run: 1, round: 15 * time.Second,
+		"throughput-wide", "200 B, 2,000 partitions", backlogReaders,
+		2_000_000, load{Partitions: 2000, Size: 200, Run: 100},
 	},
+}
+
+func throughputTables(results []shapeResult) []table {
+	return []table{
+		shapeTable("records", results,
+			ratioColumn("CPU: Run ÷ franz-go", recordReader, franzReader, usage.cpu),
+			ratioColumn("throughput: Run ÷ franz-go", recordReader, franzReader, usage.rate),
+			ratioColumn("CPU: RunBatches ÷ franz-go", batchReader, franzReader, usage.cpu),
+			ratioColumn("CPU: Run ÷ Sarama", recordReader, saramaReader, usage.cpu),
+			ratioColumn("CPU: MeasureLoad ÷ Run", loadReader, recordReader, usage.cpu)),
+		shapeTable("records", results,
+			ratioColumn("CPU, reading values: Run ÷ franz-go", valueReader, franzValueReader, usage.cpu),
+			ratioColumn("with ReuseMessages: Run ÷ franz-go", reuseReader, franzValueReader, usage.cpu),
+			ratioColumn("RunBatches ÷ franz-go", reuseBatchReader, franzValueReader, usage.cpu),
+			ratioColumn("Run ÷ franz-go with pools", reuseReader, franzPoolsReader, usage.cpu)),
+	}
+}
+
+// deliveriesShapes read a backlog of keyed records with transact, Workers and
+// Poll, each beside franz-go doing the same work.
+var deliveriesShapes = []shape{deliveriesShape(12), deliveriesShape(600)}
+
+func deliveriesShape(partitions int32) shape {
+	return shape{
+		name: fmt.Sprint("deliveries-", partitions), title: fmt.Sprintf("200 B, %d partitions", partitions),
+		readers: []string{
+			franzTransactReader, transactReader, franzPlainPoolReader, workersReader, franzPollReader, pollReader,
+		},
+		records: 1_200_000, load: load{Partitions: partitions, Size: 190, Run: 250, Keyed: true},
+	}
+}
+
+func deliveriesTables(results []shapeResult) []table {
+	return []table{shapeTable("records", results,
+		ratioColumn("CPU: transact ÷ franz-go", transactReader, franzTransactReader, usage.cpu),
+		ratioColumn("Workers ÷ franz-go pool", workersReader, franzPlainPoolReader, usage.cpu),
+		ratioColumn("Poll ÷ franz-go", pollReader, franzPollReader, usage.cpu))}
+}
+
+// dropInShapes run one program with Sarama's consumer group and with
+// saramagroup's. Only the constructor differs.
+var dropInShapes = []shape{dropInShape(1), dropInShape(8), dropInShape(64)}
+
+func dropInShape(partitions int32) shape {
+	return shape{
+		name: fmt.Sprint("drop-in-", partitions), title: strconv.Itoa(int(partitions)),
+		readers: []string{dropInBaseline, dropInReader},
+		records: 2_000_000, load: load{Partitions: partitions, Size: 100, FromFirst: true},
+	}
+}
+
+func dropInTables(results []shapeResult) []table {
+	return []table{shapeTable("partitions", results,
+		ratioColumn("CPU per record ÷ Sarama", dropInReader, dropInBaseline, usage.cpu),
+		ratioColumn("throughput ÷ Sarama", dropInReader, dropInBaseline, usage.rate))}
+}
+
+// logEndShapes measure a consumer that keeps up with its producer.
+var logEndShapes = []shape{
+	logEndShape(500, "500 records/s"),
+	logEndShape(5000, "5,000 records/s", fetchMinReader),
 	{
-		name: throughputName + "-zstd", title: "1 KiB, zstd, 8 partitions",
-		partitions: loadPartitions, size: 1024, zstd: true, share: 1.0 / 6, run: 1, round: 12 * time.Second,
+		"log-end-backlog", "short backlog", []string{franzReader, recordReader},
+		1_000_000, load{Partitions: 2000, Size: 500},
 	},
-	{
-		name: throughputName + "-wide", title: "200 B, 2,000 partitions",
-		partitions: 2000, size: 200, share: 2.0 / 3, run: 100, round: 19 * time.Second,
-	},
-	{
-		name: throughputName + "-trickle", title: "100 records/s, 2,000 partitions",
-		partitions: 2000, size: 200, rate: 100, round: 28 * time.Second,
-	},
-	deliveriesShape(12), deliveriesShape(600),
-	dropInShape(1), dropInShape(8), dropInShape(64),
-	{
-		name: logEndName + "-500", title: "500 records/s", logEnd: true,
-		partitions: 48, size: 500, rate: 500, round: 38 * time.Second,
-	},
-	{
-		name: fetchMinShape, title: "5,000 records/s", logEnd: true,
-		partitions: 48, size: 500, rate: 5000, round: 44 * time.Second,
-	},
-	{
-		name: logEndName + "-backlog", title: "short backlog", logEnd: true,
-		partitions: 2000, size: 500, share: 1.0 / 3, run: 1, round: 5 * time.Second,
-	},
+}
+
+func logEndShape(rate int, title string, more ...string) shape {
+	first := []string{franzReader, franzPartitionReader, recordReader, franzPoolReader, workersReader}
+	return shape{
+		name: fmt.Sprint("log-end-", rate), title: title,
+		readers: slices.Concat(first, more, []string{dropInBaseline, dropInReader}),
+		// The window is a multiple of every client's commit interval.
+		load: load{Partitions: 48, Size: 500, Rate: rate, WarmUp: 500 * time.Millisecond, Window: 5 * time.Second},
+	}
+}
+
+// logEndTables has a row for each reader of each shape.
+func logEndTables(results []shapeResult) []table {
+	t := table{{"records", "reader", "rounds", "CPU per record, µs", "CPU ÷ peer", "p50, ms", "p99, ms"}}
+	for _, s := range results {
+		for _, reader := range s.readers {
+			rounds := s.rounds[reader]
+			p50, p99 := none, none
+			if s.load.Rate > 0 {
+				p50 = fmt.Sprintf("%.1f", median(rounds, func(u usage) float64 { return ms(u.Latency.P50) }))
+				p99 = fmt.Sprintf("%.1f", median(rounds, func(u usage) float64 { return ms(u.Latency.P99) }))
+			}
+			cpu := fmt.Sprintf("%.1f", median(rounds, usage.cpu)/1e3)
+			t = append(t, []string{s.title, reader, strconv.Itoa(len(rounds)), cpu, s.peerRatio(reader), p50, p99})
+		}
+	}
+	return []table{t}
+}
+
+// peerRatio formats a reader's CPU time as a multiple of its peer's.
+func (s shapeResult) peerRatio(reader string) string {
+	peer, label := franzReader, "franz-go"
+	switch reader {
+	case dropInReader, dropInBaseline:
+		peer, label = dropInBaseline, "Sarama"
+	case workersReader:
+		peer, label = franzPoolReader, franzPoolReader
+	}
+	if reader == peer || s.rounds[peer] == nil {
+		return none
+	}
+	return s.ratio(reader, peer, usage.cpu) + " " + label
+}
+
+// memoryShapes read a backlog more slowly than the brokers deliver it, so every
+// client fills its buffers.
+var memoryShapes = []shape{
 	memoryShape(12, false), memoryShape(64, false), memoryShape(300, false),
 	memoryShape(12, true), memoryShape(64, true), memoryShape(300, true),
 }
 
-// Readers that the tables compare.
-const (
-	franzReader  = "franz-go group"
-	batchReader  = "assignkit batches"
-	recordReader = "assignkit records"
-	loadReader   = "assignkit measuring load"
+var memoryColumns = []struct{ reader, head string }{
+	{dropInBaseline, "Sarama"},
+	{franzReader, "franz-go"},
+	{dropInReader, "saramagroup"},
+	{recordReader, "Run"},
+	{reuseReader, "Run, reusing"},
+	{batchReader, "RunBatches"},
+	{reuseBatchReader, "RunBatches, reusing"},
+	{transactReader, "transact"},
+	{unlimitedReader, "Run without a limit"},
+}
 
-	// These are franzReader and recordReader, but they read each value.
-	franzValueReader = "franz-go values"
-	valueReader      = "assignkit values"
-)
+func memoryShape(partitions int32, zstd bool) shape {
+	s := shape{
+		name: fmt.Sprint("memory-", partitions), title: strconv.Itoa(int(partitions)),
+		records: 600_000, load: load{Partitions: partitions, Size: 1024, Zstd: zstd, Run: 56, Memory: true},
+	}
+	if zstd {
+		s.name += "-zstd"
+		s.title += ", zstd"
+	}
+	for _, c := range memoryColumns {
+		s.readers = append(s.readers, c.reader)
+	}
+	return s
+}
+
+// memoryTables has each reader's highest peak.
+func memoryTables(results []shapeResult) []table {
+	var columns []column
+	for _, c := range memoryColumns {
+		columns = append(columns, column{c.head, func(s shapeResult) string {
+			if s.rounds[c.reader] == nil {
+				return none
+			}
+			highest := slices.MaxFunc(s.rounds[c.reader], func(a, b usage) int { return cmp.Compare(a.Peak, b.Peak) })
+			return fmt.Sprintf("%.0f", highest.Peak)
+		}})
+	}
+	return []table{shapeTable("partitions", results, columns...)}
+}
+
+// A shapeResult holds a shape, with only the readers that ran, and each one's
+// usage in each round.
+type shapeResult struct {
+	shape
+	rounds map[string][]usage
+}
+
+// ratio divides one reader's figure by another's in each round, and formats the
+// median of these ratios.
+func (s shapeResult) ratio(reader, peer string, figure func(usage) float64) string {
+	if s.rounds[reader] == nil || s.rounds[peer] == nil {
+		return none
+	}
+	var ratios []float64
+	for round, u := range s.rounds[reader] {
+		ratios = append(ratios, figure(u)/figure(s.rounds[peer][round]))
+	}
+	return fmt.Sprintf("%.2f ×", stats.Median(ratios))
+}
+
+// A column is part of a table that has a row for each shape.
+type column struct {
+	head string
+	cell func(shapeResult) string
+}
+
+func ratioColumn(head, reader, peer string, figure func(usage) float64) column {
+	return column{head, func(s shapeResult) string { return s.ratio(reader, peer, figure) }}
+}
+
+func shapeTable(head string, results []shapeResult, columns ...column) table {
+	t := table{{head}}
+	for _, c := range columns {
+		t[0] = append(t[0], c.head)
+	}
+	for _, s := range results {
+		row := []string{s.title}
+		for _, c := range columns {
+			row = append(row, c.cell(s))
+		}
+		t = append(t, row)
+	}
+	return t
+}
+
+// readingBenchmark returns a benchmark that measures shapes one after the
+// other.
+func readingBenchmark(shapes []shape, brokers int, tables func([]shapeResult) []table) benchmark {
+	measure := func(r *runner, ctx context.Context, cluster *kafkatest.Cluster) ([]table, error) {
+		var results []shapeResult
+		for _, s := range shapes {
+			if !r.scenario.MatchString(s.name) {
+				continue
+			}
+			measured, err := r.measureShape(ctx, cluster.Addrs(), s)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", s, err)
+			}
+			results = append(results, measured)
+		}
+		return tables(results), nil
+	}
+	return benchmark{scenarios: stringsOf(shapes), brokers: brokers, measure: measure}
+}
+
+// measureShape writes a shape's records, and runs each selected reader once per
+// round.
+func (r *runner) measureShape(ctx context.Context, brokers []string, s shape) (shapeResult, error) {
+	measured := shapeResult{s, map[string][]usage{}}
+	measured.readers = slices.DeleteFunc(slices.Clone(s.readers), func(name string) bool {
+		return !r.reader.MatchString(name)
+	})
+	if len(measured.readers) == 0 {
+		return measured, fmt.Errorf("-reader %s: no such reader; there are %s",
+			&r.reader, strings.Join(s.readers, ", "))
+	}
+
+	workload := r.loadOf(s, brokers)
+	if err := prepare(ctx, workload); err != nil {
+		return measured, err
+	}
+
+	for round := range r.runs {
+		for i, name := range measured.readers {
+			// A new group has no committed offsets from an earlier run.
+			workload.Group = fmt.Sprintf("%s-%d-%d", s, round, i)
+			workload.Reader = name
+			if r.profiles != "" {
+				workload.Profile = filepath.Join(r.profiles, s.name+"-"+strings.ReplaceAll(name, " ", "-")+".pprof")
+			}
+			used, err := isolate(ctx, workload)
+			if err != nil {
+				return measured, fmt.Errorf("%s: %w", name, err)
+			}
+			measured.rounds[name] = append(measured.rounds[name], used)
+			r.progress.Printf("%s, %s, %d of %d: %v", s, name, round+1, r.runs, used)
+		}
+	}
+	return measured, nil
+}
 
 // serviceHeap stands for a service's own data, in MiB. Without it, the collector
 // would run far more often for the client that keeps less memory.
 const serviceHeap = 128
 
-// quickPartitions limits a throughput workload's partition count when -quick is
-// set.
-const quickPartitions = 50
-
-// A Shape holds the results of one throughput workload.
-type Shape struct {
-	Name       string        `json:"name"`
-	Partitions int32         `json:"partitions"`
-	Size       int           `json:"size"`              // bytes per value
-	Records    int64         `json:"records,omitempty"` // records in the backlog
-	Window     time.Duration `json:"window,omitempty"`  // measuring time, if there is no backlog
-	Loads      []Load        `json:"loads"`
-}
-
-// readers returns the names of the readers that are measured on this workload.
-func (s *shape) readers() []string {
-	switch {
-	case s.memory:
-		var names []string
-		for _, c := range memoryColumns {
-			names = append(names, c.reader)
-		}
-		return names
-	case s.keyed:
-		var names []string
-		for _, c := range deliveryColumns {
-			names = append(names, c.against, c.reader)
-		}
-		return names
-	case s.dropIn:
-		return []string{dropInBaseline, dropInReader}
-	case s.logEnd && s.rate > 0:
-		names := []string{franzReader, franzPartitionReader, recordReader, franzPoolReader, workersReader}
-		if s.name == fetchMinShape {
-			names = append(names, fetchMinReader)
-		}
-		return append(names, dropInBaseline, dropInReader)
-	case s.logEnd || s.rate > 0:
-		return []string{franzReader, recordReader}
-	case s.name != throughputName:
-		return []string{
-			franzReader, batchReader, recordReader, franzValueReader, valueReader,
-			franzPoolsReader, reuseReader, reuseBatchReader,
-		}
+// loadOf completes a shape's load, except for the fields that differ between
+// readers.
+func (r *runner) loadOf(s shape, brokers []string) load {
+	l := s.load
+	l.Brokers = brokers
+	l.Topic = s.name
+	if !l.Memory { // there, only the client's own memory counts
+		l.LiveHeap = int(r.liveHeap) << 20
 	}
-	var all []string
-	for _, r := range readers {
-		all = append(all, r.name)
+	if r.quick {
+		s.records /= 200
+		l.Partitions = min(l.Partitions, 50)
+		l.WarmUp = 0
+		l.Window = 200 * time.Millisecond
 	}
-	return all
-}
-
-// load describes the records to read in this workload. It leaves the Reader and
-// Group fields unset.
-func (s *shape) load(opts *options, brokers []string) load {
-	workload := load{Brokers: brokers, Partitions: s.partitions, Size: s.size, Zstd: s.zstd, Run: s.run, Rate: s.rate}
-	workload.LiveHeap = int(opts.liveHeap) << 20
-	if opts.quick {
-		workload.Partitions = min(workload.Partitions, quickPartitions)
-	}
-
-	// By default, workloads with the same layout share a topic.
-	workload.Topic = fmt.Sprintf("load-%d-%d-%t", workload.Partitions, workload.Size, workload.Zstd)
-	if s.dropIn {
-		workload.Topic = s.name
-		workload.FromFirst = true
-	}
-	if s.keyed {
-		workload.Topic = s.name
-		workload.Keyed = true
-	}
-	if s.memory {
-		workload.Topic = s.name
-		workload.Memory = true
-		workload.LiveHeap = 0
-	}
-	workload.Each = int64(float64(opts.records)*s.share+0.5) / int64(workload.Partitions)
-
-	workload.Stamped = s.logEnd && s.rate > 0
-	switch {
-	case workload.Stamped && opts.quick:
-		workload.Window = 200 * time.Millisecond
-	case workload.Stamped:
-		// The window is a multiple of every client's commit interval.
-		workload.WarmUp = 500 * time.Millisecond
-		workload.Window = 5 * time.Second
-	case s.rate > 0 && opts.quick:
-		workload.WarmUp, workload.Window = 500*time.Millisecond, time.Second
-	case s.rate > 0:
-		// The window is a multiple of both clients' commit intervals and of
-		// assignkit's TopicInterval.
-		workload.WarmUp, workload.Window = 3*time.Second, 10*time.Second
-	}
-	return workload
-}
-
-// wantedShapes returns the throughput workloads that the command line selects.
-func (o *options) wantedShapes() []shape {
-	return slices.DeleteFunc(slices.Clone(shapes), func(s shape) bool { return !o.wants(s.name) })
-}
-
-// wantedReaders returns the readers of a workload that -reader selects.
-func (o *options) wantedReaders(s *shape) []string {
-	return slices.DeleteFunc(s.readers(), func(name string) bool {
-		return o.reader != nil && !o.reader.MatchString(name)
-	})
-}
-
-// throughput measures the given workloads one after the other.
-func (m *runner) throughput(ctx context.Context, brokers []string, list []shape, rounds int) error {
-	for i := range list {
-		spec := &list[i]
-		workload := spec.load(m.options, brokers)
-		if err := fill(ctx, workload); err != nil {
-			return err
-		}
-		if workload.Memory || workload.Keyed {
-			if err := fill(ctx, workload.copies()); err != nil {
-				return err
-			}
-		}
-		if workload.Stamped {
-			if err := warmBroker(ctx, workload); err != nil {
-				return err
-			}
-		}
-
-		result := Shape{
-			Name: spec.name, Partitions: workload.Partitions, Size: workload.Size,
-			Records: workload.Each * int64(workload.Partitions), Window: workload.Window,
-		}
-		m.logf("%s: %d records are there", spec.name, result.Records)
-		var err error
-		result.Loads, err = m.takeTurns(ctx, spec, workload, rounds)
-		if err != nil {
-			return err
-		}
-
-		m.report.Shapes = append(m.report.Shapes, result)
-		if spec.name == throughputName {
-			m.report.Loads = result.Loads
-		}
-	}
-	return nil
-}
-
-// takeTurns runs each reader of a throughput workload once per round.
-func (m *runner) takeTurns(ctx context.Context, spec *shape, workload load, rounds int) ([]Load, error) {
-	names := m.options.wantedReaders(spec)
-	loads := make([]Load, len(names))
-	for round := range rounds {
-		for i, name := range names {
-			result := &loads[i]
-			result.Client = name
-			if result.Problem != "" {
-				continue
-			}
-
-			// A new group has no committed offsets from an earlier run.
-			workload.Group = fmt.Sprintf("%s-%d-%d", spec.name, round, i)
-			workload.Reader = name
-			workload.Profile = m.options.profileFile(spec, name)
-			measured, err := isolate(ctx, workload)
-			if ctx.Err() != nil {
-				return nil, ctx.Err()
-			}
-			if err != nil {
-				result.Problem = err.Error()
-				m.logf("%s, %s: %v", spec.name, name, err)
-				continue
-			}
-
-			result.CPU = append(result.CPU, measured.cpu)
-			result.Rate = append(result.Rate, measured.rate)
-			details := ""
-			if spec.rate > 0 {
-				result.Sent = append(result.Sent, measured.sent)
-				details = fmt.Sprintf(", %.0f bytes/s sent", measured.sent)
-			}
-			if workload.Stamped {
-				result.P50 = append(result.P50, ms(measured.latency.P50))
-				result.P99 = append(result.P99, ms(measured.latency.P99))
-				details += fmt.Sprintf(", p50 %.1f ms, p99 %.1f ms", ms(measured.latency.P50), ms(measured.latency.P99))
-			}
-			if workload.Memory {
-				result.Peak = append(result.Peak, measured.peak)
-				details = fmt.Sprintf(", %.0f MiB", measured.peak)
-			}
-
-			m.logf("%s, %s, %d of %d: %.0f ns a record, %.0f records/s%s",
-				spec.name, name, round+1, rounds, measured.cpu, measured.rate, details)
-		}
-	}
-	return loads, nil
-}
-
-// profileFile returns the file for a reader's CPU profile, or "" for none.
-func (o *options) profileFile(s *shape, reader string) string {
-	switch {
-	case o.profiles == "":
-	case s.logEnd, s.keyed:
-		return filepath.Join(o.profiles, s.name+"-"+strings.ReplaceAll(reader, " ", "-")+".pprof")
-	case reader == dropInReader || reader == recordReader:
-		return filepath.Join(o.profiles, s.name+".pprof")
-	case reader == reuseReader:
-		return filepath.Join(o.profiles, s.name+"-reusing.pprof")
-	}
-	return ""
-}
-
-// shape returns the results of the named throughput workload. The results are
-// empty if the workload was not measured.
-func (r *Report) shape(name string) Shape {
-	if i := slices.IndexFunc(r.Shapes, func(s Shape) bool { return s.Name == name }); i >= 0 {
-		return r.Shapes[i]
-	}
-	return Shape{}
-}
-
-// shapeTables returns a table for each throughput workload except the first.
-// loadTable prints the first workload, which includes Sarama's readers.
-func (r *Report) shapeTables() []table {
-	var all []table
-	for _, s := range shapes[1:] {
-		switch {
-		case s.dropIn, s.logEnd, s.memory: // each of these kinds shares one table
-		case s.rate > 0:
-			all = append(all, trickleTable(&s, r.shape(s.name)))
-		default:
-			all = append(all, backlogTable(&s, r.shape(s.name)))
-		}
-	}
-	return append(all, r.dropInTable(), r.logEndTable(), r.memoryTable())
-}
-
-func backlogTable(s *shape, result Shape) table {
-	t := table{
-		title: fmt.Sprintf("One process reads %d records of %d bytes from %d partitions",
-			result.Records, result.Size, result.Partitions),
-		head: []string{"reader", "rounds", "µs a record", "fastest", "to franz-go", "records/s"},
-	}
-	if s.zstd {
-		t.title += ", compressed with zstd"
-		t.note = "Values are JSON that zstd compresses to about a fifth."
-	}
-	for _, l := range result.Loads {
-		cells := []string{
-			l.Client, strconv.Itoa(len(l.CPU)), none, none, ratioCell(result.Loads, l.Client, ofCPU), none,
-		}
-		if len(l.CPU) > 0 {
-			cells[2] = fmt.Sprintf("%.3f", stats.Median(l.CPU)/1e3)
-			cells[3] = fmt.Sprintf("%.3f", slices.Min(l.CPU)/1e3)
-			cells[5] = fmt.Sprintf("%.2f M", stats.Median(l.Rate)/1e6)
-		}
-		t.add(cells, l.Client, l.Problem)
-	}
-	return t
-}
-
-func trickleTable(s *shape, result Shape) table {
-	t := table{
-		title: fmt.Sprintf("One process reads %d records a second from %d partitions", s.rate, result.Partitions),
-		note: fmt.Sprintf("Measured for %v in the steady state. Bytes are those written to all connections, "+
-			"commits and heartbeats included.", result.Window),
-		head: []string{"reader", "rounds", "% of a core", "to franz-go", "KB/s sent", "to franz-go"},
-	}
-	for _, l := range result.Loads {
-		cells := []string{
-			l.Client, strconv.Itoa(len(l.CPU)),
-			none, ratioCell(result.Loads, l.Client, ofCPU), none, ratioCell(result.Loads, l.Client, ofSent),
-		}
-		if len(l.CPU) > 0 {
-			cells[2] = fmt.Sprintf("%.1f", stats.Median(l.CPU)*stats.Median(l.Rate)/1e7)
-			cells[4] = fmt.Sprintf("%.1f", stats.Median(l.Sent)/1e3)
-		}
-		t.add(cells, l.Client, l.Problem)
-	}
-	return t
-}
-
-// franzPeer returns the franz-go reader whose handler does the same work.
-func franzPeer(reader string) string {
-	for _, c := range deliveryColumns {
-		if reader == c.reader || reader == c.against {
-			return c.against
-		}
-	}
-	if readsValues(reader) {
-		return franzValueReader
-	}
-	return franzReader
-}
-
-func readsValues(reader string) bool {
-	return reader == valueReader || reader == franzValueReader || reader == franzPoolsReader || reusesMessages(reader)
-}
-
-// ratioCell formats a reader's figure as a multiple of franz-go's figure.
-func ratioCell(loads []Load, reader string, figure func(*Load) []float64) string {
-	if ratio, ok := medianRatio(loads, reader, franzPeer(reader), figure); ok {
-		return fmt.Sprintf("%.2f ×", ratio)
-	}
-	return none
+	l.Each = s.records / int64(l.Partitions)
+	return l
 }

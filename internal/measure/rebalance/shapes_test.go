@@ -5,7 +5,6 @@ package main
 import (
 	"bytes"
 	"hash/crc32"
-	"io"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -19,40 +18,84 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/embeddedtest"
 )
 
-// The throughput workloads run on an in-process cluster. Speed is not checked.
+// Every reader runs on an in-process cluster. Speed is not checked.
 func TestShapes(t *testing.T) {
 	cluster := embeddedtest.Start(t, embedded.Options{})
-	m := &runner{options: &options{quick: true, records: 2400}, report: &Report{}, progress: io.Discard}
-	list := slices.DeleteFunc(slices.Clone(shapes[1:]), func(s shape) bool {
-		return s.memory && (s.name != "memory-12-zstd" || runtime.GOOS != "linux")
-	})
-	if err := m.throughput(t.Context(), cluster.Addrs(), list, 1); err != nil {
-		t.Fatal(err)
+	list := slices.Concat(throughputShapes, deliveriesShapes, dropInShapes, logEndShapes)
+	if runtime.GOOS == "linux" {
+		list = append(list, memoryShape(12, true))
 	}
+	r := newRunner(t, "-quick", "-live-heap", "0")
 	for _, s := range list {
-		loads := m.report.shape(s.name).Loads
-		if len(loads) != len(s.readers()) {
-			t.Errorf("%s: results of %d readers, want %d", s.name, len(loads), len(s.readers()))
+		got, err := r.measureShape(t.Context(), cluster.Addrs(), s)
+		if err != nil {
+			t.Fatalf("%s: %v", s, err)
 		}
-		for _, l := range loads {
-			if l.Problem != "" || l.CPU[0] <= 0 || l.Rate[0] <= 0 || s.rate > 0 && l.Sent[0] <= 0 {
-				t.Errorf("%s: %+v", s.name, l)
-			}
-			if s.memory && (len(l.Peak) != 1 || l.Peak[0] < 1) {
-				t.Errorf("%s: %+v, want the peak memory of one round", s.name, l)
-			}
-			if s.logEnd && s.rate > 0 && (len(l.P50) != 1 || len(l.P99) != 1) {
-				t.Errorf("%s: %+v, want the latencies of one round", s.name, l)
+		for _, reader := range s.readers {
+			u := got.rounds[reader][0]
+			hasExtras := s.load.Memory == (u.Peak > 1) && (s.load.Rate > 0) == (u.Latency.P50 > 0)
+			if u.cpu() <= 0 || u.rate() <= 0 || !hasExtras {
+				t.Errorf("%s, %s: %v, want each figure of this shape", s, reader, u)
 			}
 		}
 	}
 }
 
-func TestShapeSelection(t *testing.T) {
-	for scenario, want := range map[string]int{"throughput": 5, "throughput$": 1, "throughput-wide": 1, "join": 0} {
-		o, err := parse([]string{"-scenario", scenario}, io.Discard)
-		if got := len(o.wantedShapes()); err != nil || got != want {
-			t.Errorf("%s selects %d shapes, want %d: %v", scenario, got, want, err)
+func TestUnknownReader(t *testing.T) {
+	_, err := newRunner(t, "-reader", "nobody").measureShape(t.Context(), nil, throughputShapes[0])
+	if want := "no such reader; there are franz-go group, "; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("error = %v, want %q", err, want)
+	}
+}
+
+func TestLiveHeap(t *testing.T) {
+	for want, args := range map[int][]string{128 << 20: nil, 0: {"-live-heap", "0"}} {
+		r := newRunner(t, args...)
+		if got := r.loadOf(throughputShapes[0], nil).LiveHeap; got != want {
+			t.Errorf("%v: a live heap of %d bytes, want %d", args, got, want)
+		}
+		if got := r.loadOf(memoryShapes[0], nil).LiveHeap; got != 0 {
+			t.Errorf("%v: a live heap of %d bytes while memory is measured, want none", args, got)
+		}
+	}
+}
+
+// roundsOf returns rounds that read one record in the given microseconds.
+func roundsOf(micros ...time.Duration) (rounds []usage) {
+	for _, n := range micros {
+		took := n * time.Microsecond
+		rounds = append(rounds, usage{
+			Records: 1, CPU: took, Took: took, Peak: float64(n), Latency: latency{100 * took, 200 * took},
+		})
+	}
+	return rounds
+}
+
+// A ratio is the median of the rounds' ratios, here 2, and not the ratio of the
+// medians, here 1.5.
+func TestShapeTables(t *testing.T) {
+	rounds := map[string][]usage{
+		franzReader: roundsOf(10, 20, 40), recordReader: roundsOf(30, 10, 80),
+		franzPoolReader: roundsOf(20, 20, 20), workersReader: roundsOf(30, 30, 30),
+		dropInBaseline: roundsOf(40, 40, 40), dropInReader: roundsOf(10, 10, 10),
+	}
+	logEnd := logEndShapes[0]
+	logEnd.readers = []string{franzReader, recordReader, workersReader, dropInReader}
+	for _, test := range []struct {
+		tables func([]shapeResult) []table
+		shape  shape
+		want   string
+	}{
+		{throughputTables, throughputShapes[0], "| 100 B, 8 partitions | 2.00 × | 0.50 × | – | – | – |"},
+		{dropInTables, dropInShapes[1], "| 8 | 0.25 × | 4.00 × |"},
+		{memoryTables, memoryShapes[3], "| 12, zstd | 40 | 40 | 10 | 80 | – |"},
+		{logEndTables, logEnd, "| 500 records/s | franz-go group | 3 | 20.0 | – | 2.0 | 4.0 |"},
+		{logEndTables, logEnd, "| assignkit records | 3 | 30.0 | 2.00 × franz-go |"},
+		{logEndTables, logEnd, "| assignkit workers | 3 | 30.0 | 1.50 × franz-go pool |"},
+		{logEndTables, logEnd, "| assignkit saramagroup | 3 | 10.0 | 0.25 × Sarama |"},
+	} {
+		if got := test.tables([]shapeResult{{test.shape, rounds}})[0]; !strings.Contains(got.String(), test.want) {
+			t.Errorf("want %q in:\n%s", test.want, got)
 		}
 	}
 }
@@ -82,34 +125,6 @@ func TestValuesCompress(t *testing.T) {
 	}
 	packed, _ := compressor.Compress(new(bytes.Buffer), batch)
 	if ratio := float64(len(batch)) / float64(len(packed)); ratio < 4 || ratio > 6.5 {
-		t.Errorf("values compress %.1f to 1", ratio)
-	}
-}
-
-func TestShapeVerdictsAndTables(t *testing.T) {
-	rate := []float64{100, 100, 100}
-	r := &Report{Shapes: []Shape{
-		{Name: "throughput-zstd", Loads: []Load{{Client: recordReader, Problem: "it hangs"}}},
-		{Name: "throughput-wide", Records: 9, Size: 200, Partitions: 3, Loads: []Load{
-			{Client: franzReader, CPU: []float64{100, 200, 400}, Rate: rate},
-			{Client: recordReader, CPU: []float64{90, 100, 800}, Rate: rate},
-		}},
-		{Name: "throughput-trickle", Window: time.Second, Loads: []Load{
-			{Client: franzReader, CPU: []float64{2e6, 2e6, 2e6}, Rate: rate, Sent: []float64{1e4, 1e4, 1e4}},
-			{Client: recordReader, CPU: []float64{1e6, 1e6, 1e6}, Rate: rate, Sent: []float64{16e3, 16e3, 1e3}},
-		}},
-	}}
-	r.Verdicts = r.check()
-	var page bytes.Buffer
-	if err := r.writeMarkdown(&page, ""); err != nil {
-		t.Fatal(err)
-	}
-	for _, want := range []string{
-		"reads 9 records of 200 bytes from 3 partitions\n", "| assignkit records | 3 | 0.100 | 0.090 | 0.90 × |",
-		"| assignkit records | 3 | 10.0 | 0.50 × | 16.0 | 1.60 × |", "| **missed** | it hangs |",
-	} {
-		if !strings.Contains(page.String(), want) {
-			t.Errorf("%q is not in the page:\n%s", want, &page)
-		}
+		t.Errorf("values compress %.1f to 1, want about 5", ratio)
 	}
 }

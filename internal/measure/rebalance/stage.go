@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,43 +15,39 @@ import (
 	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
+const (
+	usualPartitions = 12
+	usualInterval   = 10 * time.Millisecond // between a partition's records
+	patience        = 90 * time.Second      // for each wait of a stage
+)
+
 // settings are the same for all runs of a scenario.
 type settings struct {
-	Partitions int32         `json:"partitions"`
-	Every      time.Duration `json:"every"`             // interval between a partition's records
-	Heartbeat  time.Duration `json:"heartbeat"`         // 0 selects the client's default interval
-	Slow       time.Duration `json:"slow,omitempty"`    // how long a slow revoke callback takes
-	Members    int           `json:"members,omitempty"` // group size, in scenarios that vary it
-	Quiet      time.Duration `json:"quiet,omitempty"`   // time without changes until a group counts as stable
-	Patience   time.Duration `json:"patience"`          // timeout for a group to settle
-
-	Overload int `json:"overload,omitempty"` // busy threads per core in the scenario "crowd"
-
-	backlog int64    // records per partition that are produced up front
-	keys    keySpace // the distribution of record keys; nil if records have no keys
+	partitions int32
+	every      time.Duration // interval between a partition's records
+	heartbeat  time.Duration // 0 selects the client's default interval
+	quiet      time.Duration // time without changes until a group has settled; 0 selects the default
+	backlog    int64         // records per partition that are produced up front
+	keys       keySpace      // the distribution of record keys; nil if records have no keys
 
 	consumerProtocol bool // members use KIP-848, with the broker's timings
 }
 
-// heartbeat returns the members' heartbeat interval.
-func (s settings) heartbeat() time.Duration {
+// interval returns the members' heartbeat interval.
+func (s settings) interval() time.Duration {
 	if s.consumerProtocol {
-		return brokerInterval
+		return 5 * time.Second // the default of group.consumer.heartbeat.interval.ms
 	}
-	if s.Heartbeat > 0 {
-		return s.Heartbeat
-	}
-	return 3 * time.Second
+	return cmp.Or(s.heartbeat, 3*time.Second)
 }
 
-// quiet returns how long a group must stay unchanged to count as stable. The
-// default exceeds a heartbeat interval, so that members have time to notice a
-// pending rebalance.
-func (s settings) quiet() time.Duration {
-	if s.Quiet > 0 {
-		return s.Quiet
-	}
-	return s.heartbeat() + 500*time.Millisecond
+// A result holds the figures of one run.
+type result struct {
+	windows                    []gaps
+	lost, repeated, disordered int // records
+
+	rate, bound float64       // records a second with workers: the measured and the highest possible
+	restart     time.Duration // from a restart to the first record
 }
 
 // A stage holds one run's topic, producer, control reader and consumer group.
@@ -58,170 +55,111 @@ func (s settings) quiet() time.Duration {
 type stage struct {
 	ctx      context.Context
 	settings settings
-	client   *client
-	other    *client // the second client library, if the group mixes two
-	commits  commits
-	static   bool // members have instance ids
-	outside  bool // each member runs in its own process
-	guards   guards
-	app      application // the simulated application for members that start from now on
-	roles    roles
+	client   client
 	brokers  []string
-	link     *link  // if set, members that start from now on use it
-	topic    string // also used as the group's name
+	topic    string      // also the group's name
+	app      application // of the members that start from now on
+	link     *link       // if set, members that start from now on use it
 
-	kafka      sarama.Client
-	admin      sarama.ClusterAdmin
-	journal    *journal
-	producer   *producer
-	control    *control
-	members    []*actor
-	windows    []window
-	generation int32 // the generation when measuring began
-	pool       *Pool // worker pool results; nil if the scenario uses no workers
+	kafka    sarama.Client
+	admin    sarama.ClusterAdmin
+	journal  *journal
+	producer *producer
+	control  *control
+	members  []*member
+	windows  []window
+	result   result // complete after finish
 }
 
-// An actor is a running member.
-type actor struct {
-	name string
-	running
-}
+// stages counts the stages of this process, so that each gets its own topic.
+var stages atomic.Int64
 
-// runs counts the benchmark runs of this process, so that each gets its own
-// number.
-var runs atomic.Int64
-
-// openStage connects to the brokers for one run. The caller must close the
-// stage.
-func openStage(ctx context.Context, brokers []string, c *client, how commits, s settings) (*stage, error) {
-	g := &stage{
-		ctx: ctx, settings: s, client: c, commits: how, brokers: brokers,
-		topic: fmt.Sprintf("run-%d-%d", time.Now().Unix(), runs.Add(1)), journal: newJournal(s.Partitions),
-		roles: roles{waits: how == commitSync},
+// newStage returns a stage for one run. The caller must open and close it.
+func newStage(ctx context.Context, brokers []string, c client, s settings) *stage {
+	return &stage{
+		ctx: ctx, settings: s, client: c, brokers: brokers,
+		topic: fmt.Sprintf("run-%d-%d", time.Now().Unix(), stages.Add(1)), journal: newJournal(s.partitions),
 	}
-	var err error
-	g.kafka, err = sarama.NewClient(brokers, saramaConfig())
+}
+
+// open creates the topic, and starts the producer and the control reader.
+func (s *stage) open() (err error) {
+	s.kafka, err = sarama.NewClient(s.brokers, saramaConfig())
 	if err != nil {
-		return nil, err
+		return err
 	}
-	g.admin, err = sarama.NewClusterAdminFromClient(g.kafka)
+	s.admin, err = sarama.NewClusterAdminFromClient(s.kafka)
 	if err != nil {
-		return nil, errors.Join(err, g.kafka.Close())
+		return errors.Join(err, s.kafka.Close())
 	}
-	return g, nil
-}
 
-// create creates the topic, and starts the producer and the control reader.
-// replicas lists each partition's brokers; nil means all brokers.
-func (s *stage) create(replicas map[int32][]int32) error {
-	detail := &sarama.TopicDetail{NumPartitions: s.settings.Partitions, ReplicationFactor: int16(len(s.brokers))}
-	if replicas != nil {
-		detail = &sarama.TopicDetail{NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: replicas}
-	}
+	detail := &sarama.TopicDetail{NumPartitions: s.settings.partitions, ReplicationFactor: int16(len(s.brokers))}
 	if err := s.admin.CreateTopic(s.topic, detail, false); err != nil {
 		return fmt.Errorf("creating topic %s: %w", s.topic, err)
 	}
 	if err := s.until("the new topic has leaders", func() bool {
 		partitions, err := s.kafka.Partitions(s.topic)
-		return s.kafka.RefreshMetadata(s.topic) == nil && err == nil && len(partitions) == int(s.settings.Partitions)
+		return s.kafka.RefreshMetadata(s.topic) == nil && err == nil && len(partitions) == int(s.settings.partitions)
 	}); err != nil {
 		return err
 	}
-	var err error
+
 	s.producer, err = startProducer(s.brokers, s.topic, s.settings)
 	if err != nil {
 		return err
 	}
-	s.control, err = startControl(s.kafka, s.topic, s.settings.Partitions, s.journal)
+	s.control, err = startControl(s.kafka, s.topic, s.settings.partitions, s.journal)
 	return err
 }
 
-func (s *stage) start(names ...string) error {
-	for _, name := range names {
-		if err := s.launch(s.client, &member{name: name, instance: s.instance(name), commits: s.commits}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// launch fills in the member's remaining settings from s, and starts the
-// member.
-func (s *stage) launch(c *client, m *member) error {
-	m.brokers = s.brokers
-	if s.link != nil {
-		m.link, m.brokers = s.link, s.link.brokers
-	}
-	m.group = s.topic
-	m.topic = s.topic
-	m.heartbeat = s.settings.Heartbeat
-	m.listener = s.journal
-	m.guards, m.application = s.guards, s.app
-	m.consumerProtocol = s.settings.consumerProtocol
-	start := c.start
-	if s.outside {
-		start = c.outside
-	}
-	started, err := start(s.ctx, m)
-	if err != nil {
-		return fmt.Errorf("starting member %s: %w", m.name, err)
-	}
-	s.members = append(s.members, &actor{m.name, started})
-	return nil
-}
-
-func (s *stage) member(name string) (*actor, error) {
-	for _, a := range s.members {
-		if a.name == name {
-			return a, nil
-		}
-	}
-	return nil, fmt.Errorf("there is no member %s", name)
-}
-
-// stop shuts a member down cleanly.
-func (s *stage) stop(name string) error {
-	leaving, err := s.member(name)
-	if err != nil {
+// form starts members, waits until the group has settled, and then sleeps for
+// part of a heartbeat interval.
+func (s *stage) form(run int, names ...string) error {
+	if err := s.start(names...); err != nil {
 		return err
 	}
-	s.members = slices.DeleteFunc(s.members, func(a *actor) bool { return a == leaving })
+	if err := s.settle(); err != nil {
+		return fmt.Errorf("before anything has happened: %w", err)
+	}
+	return s.phase(run)
+}
+
+func (s *stage) start(names ...string) (err error) {
+	for _, name := range names {
+		m := &member{
+			name: name, brokers: s.brokers, link: s.link, topic: s.topic, journal: s.journal,
+			consumerProtocol: s.settings.consumerProtocol, heartbeat: s.settings.heartbeat, application: s.app,
+		}
+		if s.link != nil {
+			m.brokers = s.link.brokers
+		}
+		m.stop, err = s.client.start(m)
+		if err != nil {
+			return fmt.Errorf("starting member %s: %w", name, err)
+		}
+		s.members = append(s.members, m)
+	}
+	return nil
+}
+
+// stop shuts a running member down cleanly.
+func (s *stage) stop(name string) error {
+	i := slices.IndexFunc(s.members, func(m *member) bool { return m.name == name })
+	leaving := s.members[i]
+	s.members = slices.Delete(s.members, i, i+1)
 	return leaving.leave()
 }
 
-// kill kills a member's process.
-func (s *stage) kill(name string) error {
-	victim, err := s.member(name)
-	if err != nil {
-		return err
-	}
-	s.members = slices.DeleteFunc(s.members, func(a *actor) bool { return a == victim })
-	return victim.kill()
-}
-
-// leave stops the member and waits for it. After a timeout, it abandons the
-// member.
-func (a *actor) leave() error {
-	left := make(chan error, 1)
-	go func() { left <- a.stop() }()
-	select {
-	case err := <-left:
-		if err != nil {
-			err = fmt.Errorf("member %s, leaving: %w", a.name, err)
-		}
-		return err
-	case <-time.After(patience + 5*time.Second):
-		return fmt.Errorf("member %s has not left in %v", a.name, patience)
-	}
-}
-
-// settle waits until the members share the partitions and nothing changes any more.
+// settle waits until the members share the partitions and nothing changes any
+// more. By default it waits for longer than a heartbeat interval, so that
+// members have time to notice a pending rebalance.
 func (s *stage) settle() error {
+	quiet := cmp.Or(s.settings.quiet, s.settings.interval()+500*time.Millisecond)
 	names := make([]string, len(s.members))
-	for i, a := range s.members {
-		names[i] = a.name
+	for i, m := range s.members {
+		names[i] = m.name
 	}
-	err := s.until("the group settles", func() bool { return s.journal.settled(names, s.settings.quiet()) })
+	err := s.until("the group settles", func() bool { return s.journal.settled(names, quiet) })
 	if err != nil {
 		err = fmt.Errorf("%w; its members have %v", err, s.journal.owners())
 	}
@@ -233,24 +171,20 @@ func (s *stage) settle() error {
 func (s *stage) phase(run int) error {
 	const golden = 0.618 // multiples of the golden ratio have evenly spread fractional parts
 	part := golden * float64(run+1)
-	return s.sleep(time.Duration((part - float64(int(part))) * float64(s.settings.heartbeat())))
+	return s.sleep(time.Duration((part - float64(int(part))) * float64(s.settings.interval())))
 }
 
 // watch calls a function that changes the group. It records the time window
 // from that call until the group is stable again.
 func (s *stage) watch(do func() error) error {
-	if len(s.windows) == 0 {
-		s.generation = s.journal.counters().generation
-	}
-	w := window{from: time.Now()}
+	from := time.Now()
 	if err := do(); err != nil {
 		return err
 	}
 	if err := s.settle(); err != nil {
 		return err
 	}
-	w.to = time.Now()
-	s.windows = append(s.windows, w)
+	s.windows = append(s.windows, window{from, time.Now()})
 	return nil
 }
 
@@ -258,13 +192,13 @@ func (s *stage) sleep(d time.Duration) error { return poll.Sleep(s.ctx, d) }
 
 // until waits for a condition. It fails after a timeout, or if a member fails.
 func (s *stage) until(what string, is func() bool) error {
-	deadline := time.Now().Add(s.settings.Patience)
+	deadline := time.Now().Add(patience)
 	for !is() {
 		if err := s.journal.err(); err != nil {
 			return err
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("waited %v and still not: %s", s.settings.Patience, what)
+			return fmt.Errorf("waited %v and still not: %s", patience, what)
 		}
 		if err := s.sleep(20 * time.Millisecond); err != nil {
 			return err
@@ -274,100 +208,57 @@ func (s *stage) until(what string, is func() bool) error {
 }
 
 // finish stops the producer and waits until all produced records are delivered.
-// It then stops the members and returns the results. Missing records count as
+// It then stops the members and completes the result. Missing records count as
 // lost, and cause no error.
-func (s *stage) finish() (Run, error) {
-	result := Run{Rounds: int(s.journal.counters().generation - s.generation)}
+func (s *stage) finish() error {
 	produced, err := s.producer.stop(s.ctx)
 	if err != nil {
-		return result, err
+		return err
 	}
 
 	// A timeout is no error here: records that never arrive count as lost
 	// below.
-	_ = s.until("all is delivered, and commits are answered", func() bool {
+	_ = s.until("all is delivered", func() bool {
 		deliveries, _ := s.journal.read()
-		c := s.journal.counters()
-		return lost(deliveries, produced) == 0 && c.sent == c.answered
+		return lost(deliveries, produced) == 0
 	})
-	if err := s.stopAll(); err != nil {
-		return result, err
-	}
-	if err := errors.Join(s.control.stop(), s.journal.err(), s.ctx.Err()); err != nil {
-		return result, err
-	}
-
-	// Members commit as they stop, so the offsets are final only now.
-	committed, err := s.committed()
-	if err != nil {
-		return result, err
-	}
-	for p, n := range produced {
-		result.Uncommitted += int(n - committed[p])
+	err = s.stopAll()
+	s.control.stop()
+	if err := errors.Join(err, s.journal.err(), s.ctx.Err()); err != nil {
+		return err
 	}
 
 	deliveries, control := s.journal.read()
-	result.Repeated = repeated(deliveries)
-	result.Lost = lost(deliveries, produced)
+	s.result.repeated = repeated(deliveries)
+	s.result.lost = lost(deliveries, produced)
 
-	// The control reads outside the group, so rebalances do not cause its gaps.
-	inside := byPartition(deliveries, s.settings.Partitions)
-	outside := byPartition(control, s.settings.Partitions)
+	inside := byPartition(deliveries, s.settings.partitions)
+	outside := byPartition(control, s.settings.partitions)
 	for _, w := range s.windows {
-		result.add(w, inside, outside, s.roles)
+		s.result.windows = append(s.result.windows, w.gaps(inside, outside))
 	}
-
-	result.Pool = s.pool
-	if result.Pool != nil {
+	if s.settings.keys != nil {
 		for _, list := range inside {
-			result.Pool.Disordered += s.settings.keys.disordered(list)
+			s.result.disordered += s.settings.keys.disordered(list)
 		}
 	}
-	return result, nil
+	return nil
 }
 
 // stopAll has all members leave at the same time.
 func (s *stage) stopAll() error {
 	errs := make([]error, len(s.members))
 	var wait sync.WaitGroup
-	for i, a := range s.members {
-		wait.Go(func() { errs[i] = a.leave() })
+	for i, m := range s.members {
+		wait.Go(func() { errs[i] = m.leave() })
 	}
 	wait.Wait()
 	s.members = nil
 	return errors.Join(errs...)
 }
 
-// committed fetches the group's offsets from its current coordinator. A
-// partition without a commit has offset 0.
-func (s *stage) committed() ([]int64, error) {
-	if err := s.kafka.RefreshCoordinator(s.topic); err != nil {
-		return nil, err
-	}
-	all := make([]int32, s.settings.Partitions)
-	for p := range all {
-		all[p] = int32(p)
-	}
-	answer, err := s.admin.ListConsumerGroupOffsets(s.topic, map[string][]int32{s.topic: all})
-	if err != nil {
-		return nil, err
-	}
-	if answer.Err != sarama.ErrNoError {
-		return nil, answer.Err
-	}
-	offsets := make([]int64, len(all))
-	for p := range all {
-		block := answer.GetBlock(s.topic, int32(p))
-		if block == nil || block.Err != sarama.ErrNoError {
-			return nil, fmt.Errorf("the committed offset of partition %d is not told", p)
-		}
-		offsets[p] = max(0, block.Offset)
-	}
-	return offsets, nil
-}
-
 // close stops the members, the producer and the control reader, and deletes the
-// topic.
+// topic. The stage may be only partly open.
 func (s *stage) close() {
 	_ = s.stopAll() // finish has already returned any relevant error
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -376,10 +267,10 @@ func (s *stage) close() {
 		_, _ = s.producer.stop(ctx)
 	}
 	if s.control != nil {
-		_ = s.control.stop()
+		s.control.stop()
 	}
-	if s.producer != nil {
+	if s.admin != nil {
 		_ = s.admin.DeleteTopic(s.topic) // the brokers are temporary anyway
+		_ = s.admin.Close()              // also closes s.kafka
 	}
-	_ = s.admin.Close() // also closes s.kafka
 }
