@@ -9,7 +9,7 @@ java() {
 
 rebalances() { go -C internal/measure/rebalance run . -quick -check >/dev/null; }
 
-peers() { go -C internal/measure/peers run . -quick -require-java >/dev/null; }
+peers() { go -C internal/measure/peers run . -quick >/dev/null; }
 
 databases() {
 	long

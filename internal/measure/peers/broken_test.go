@@ -20,7 +20,7 @@ func brokenPeers() []Peer {
 	peer := func(name string, cooperative bool, answer func(g *strategy.Group) (plan, error)) Peer {
 		return Peer{
 			Library: "broken", Assignor: name, Cooperative: cooperative,
-			Prepare: func(_ context.Context, g *strategy.Group) (Call, error) {
+			Prepare: func(g *strategy.Group) (Call, error) {
 				return func(context.Context) (plan, time.Duration, error) {
 					p, err := answer(g)
 					return p, time.Microsecond, err
@@ -28,20 +28,10 @@ func brokenPeers() []Peer {
 			},
 		}
 	}
-	var kept [][]byte
 	return []Peer{
 		peer("hangs", false, func(*strategy.Group) (plan, error) { select {} }),
 		peer("spins", false, func(*strategy.Group) (plan, error) {
 			for { //nolint:staticcheck // this assignor loops forever and ignores its context
-			}
-		}),
-		peer("eats", false, func(*strategy.Group) (plan, error) {
-			for {
-				b := make([]byte, 4<<20)
-				for i := range b {
-					b[i] = 1
-				}
-				kept = append(kept, b)
 			}
 		}),
 		peer("panics", false, func(*strategy.Group) (plan, error) { panic("no members today") }),
@@ -107,35 +97,29 @@ func TestBrokenPeersAreReported(t *testing.T) {
 		status Status
 		says   string
 	}{
-		"hangs":     {Late, "no answer in"},
-		"spins":     {Late, "no answer in"},
-		"eats":      {Memory, "more than 150 MB"},
-		"panics":    {Panicked, "no members today"},
-		"crashes":   {Panicked, "panic: elsewhere"},
+		"hangs":     {Late, ""},
+		"spins":     {Late, ""},
+		"panics":    {Failed, "no members today"},
+		"crashes":   {Failed, "panic: elsewhere"},
 		"fails":     {Failed, "cannot do it"},
-		"forgets":   {Invalid, "invalid assignment (12 violations); complete: topic-00000-0: has no owner"},
-		"doubles":   {Invalid, "once: topic-00000-0"},
-		"grabs":     {Invalid, "owned: topic-0000"},
-		"withholds": {Unsettled, "6 partitions are still withheld after 5 rounds"},
+		"forgets":   {Failed, "complete: topic-00000-0: has no owner"},
+		"doubles":   {Failed, "once: topic-00000-0"},
+		"grabs":     {Failed, "owned: topic-0000"},
+		"withholds": {Failed, "6 partitions are still withheld after 5 rounds"},
 	}
 	for _, p := range brokenPeers() {
 		t.Run(p.Assignor, func(t *testing.T) {
 			t.Parallel()
-			l := limits{Time: time.Minute, Calls: 2, Megabytes: 150}
+			l := limits{Time: time.Minute, Calls: 2}
 			if want[p.Assignor].status == Late {
 				l.Time = 200 * time.Millisecond
 			}
-			r, err := isolate(t.Context(), &p, tiny, l)
+			r, err := runPeer(t.Context(), &p, tiny, l)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if r.Status != want[p.Assignor].status || !strings.Contains(r.Detail, want[p.Assignor].says) || r.String() != p.String() {
+			if r.Status != want[p.Assignor].status || !strings.Contains(r.Detail, want[p.Assignor].says) {
 				t.Errorf("got %+v, want %v", r, want[p.Assignor])
-			}
-			var page strings.Builder
-			err = (&markdownPrinter{w: &page}).checks(&report{Tables: []table{{tiny, []Result{r}}}})
-			if err != nil || !strings.Contains(page.String(), string(r.Status)+" | "+cell(r.Detail)) {
-				t.Errorf("the failure is not printed: %v, %s", err, &page)
 			}
 		})
 	}
@@ -146,7 +130,7 @@ func TestInterrupted(t *testing.T) {
 	p := brokenPeers()[0]
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
-	if _, err := isolate(ctx, &p, tiny, limits{Time: time.Minute, Calls: 1, Megabytes: 150}); err == nil {
-		t.Error("no error")
+	if _, err := runPeer(ctx, &p, tiny, limits{Time: time.Minute, Calls: 1}); err == nil {
+		t.Error("no error, want one")
 	}
 }

@@ -1,27 +1,26 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/host/preview"
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// limits bounds a peer's time, memory and number of calls.
+// limits bounds a peer's time and number of calls.
 type limits struct {
-	Time  time.Duration `json:"time_ns"` // timeout of one call
-	Calls int           `json:"calls"`
-	Least time.Duration `json:"least_ns"` // minimum total time of all calls, because short timings are noisy
+	Time  time.Duration // timeout of one call
+	Calls int
+	Least time.Duration // minimum total time of all calls, because short timings are noisy
 	// Once the calls have taken Most in total, two calls are enough, even if
 	// Calls is higher. Zero disables this limit.
-	Most      time.Duration `json:"most_ns"`
-	Megabytes int           `json:"megabytes"`
-	Warm      time.Duration `json:"warm_ns"` // how long to make untimed calls that warm up the JIT compiler
+	Most time.Duration
+	Warm time.Duration // how long to make untimed calls that warm up the JIT compiler
 }
 
 // overheadFactor limits how long calls are repeated to reach [limits.Least].
@@ -33,12 +32,47 @@ const overheadFactor = 4
 // assignor needs two rounds.
 const maxRounds = 5
 
+// Status is the outcome of running a peer on a group.
+type Status string
+
+// Values of Status.
+const (
+	Valid   Status = "valid"   // every assignment was valid
+	Failed  Status = "failed"  // an error, a crash, an invalid assignment or an endless rebalance
+	Late    Status = "late"    // a call exceeded the time limit
+	Skipped Status = "skipped" // not run, because the peer was late on a smaller group
+)
+
+// A Result holds the measurements of one peer on one group.
+type Result struct {
+	Status  Status
+	Detail  string        // why the peer failed
+	Fastest time.Duration // of the timed calls
+
+	// These fields cover all assignments. For a cooperative peer, only the last
+	// round counts.
+	Distinct    int // number of different assignments
+	Best, Worst Quality
+	Minimum     int // the fewest voluntary moves that a balanced assignment needs
+	Rounds      int // rounds until no partition was withheld
+}
+
+// Quality scores an assignment. Lower is better, and Regret takes precedence.
+type Quality struct {
+	Regret    float64 // sum of squared loads, minus the optimum
+	Voluntary int     // partitions taken from live, subscribed owners
+}
+
+// compare is negative if q is better.
+func (q Quality) compare(other Quality) int {
+	return cmp.Or(cmp.Compare(q.Regret, other.Regret), cmp.Compare(q.Voluntary, other.Voluntary))
+}
+
 // examine calls a peer repeatedly, and validates and scores each distinct
-// assignment. Failures are reported in the result. The last argument is an
-// optional callback, which receives true before each call and false after it.
-func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling func(bool)) Result {
-	e := examination{peer: p, limits: l, calling: calling, seen: map[uint64]bool{}}
-	e.result = Result{Library: p.Library, Assignor: p.Assignor, Status: Valid, Rounds: 1}
+// assignment. Failures are reported in the result. If onTimeout is not nil, it
+// runs on its own goroutine when a call times out.
+func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, onTimeout func()) Result {
+	e := examination{peer: p, limits: l, onTimeout: onTimeout, result: Result{Status: Valid}}
 	t, err := strategy.Tabulate(g)
 	if err == nil {
 		err = e.warm(ctx, t.Group)
@@ -46,70 +80,23 @@ func examine(ctx context.Context, p *Peer, g *strategy.Group, l limits, calling 
 	if err == nil {
 		err = e.repeat(ctx, t)
 	}
-	if err != nil {
-		e.result.Status, e.result.Detail = statusOf(err), err.Error()
-		if e.result.Status == Late {
-			e.result.Detail = timeoutDetail(l)
-		}
+	switch {
+	case errors.Is(err, context.DeadlineExceeded):
+		return Result{Status: Late}
+	case err != nil:
+		return Result{Status: Failed, Detail: err.Error()}
 	}
-	if n := len(e.times); n > 0 {
-		slices.Sort(e.times)
-		e.result.Took, e.result.Fastest = e.times[n/2], e.times[0]
-	}
-	e.result.Calls, e.result.Distinct = len(e.times), len(e.seen)
 	return e.result
 }
 
 type examination struct {
-	peer    *Peer
-	limits  limits
-	calling func(bool)
+	peer      *Peer
+	limits    limits
+	onTimeout func()
 
 	result Result
-	times  []time.Duration
-	spent  time.Duration // total duration of the timed calls
-	seen   map[uint64]bool
-	known  bool // whether the result's quality and loads have been set
-}
-
-// statusOf maps each of these errors to its own Status.
-var (
-	errMissing = errors.New("missing")
-	errMemory  = errors.New("out of memory")
-)
-
-type (
-	panicError     struct{ value any }
-	unsettledError struct{ withheld int }
-)
-
-func (e panicError) Error() string { return fmt.Sprint(e.value) }
-func (e unsettledError) Error() string {
-	return fmt.Sprintf("%d partitions are still withheld after %d rounds", e.withheld, maxRounds)
-}
-
-// timeoutDetail returns the Detail of a [Late] result.
-func timeoutDetail(l limits) string { return fmt.Sprintf("no answer in %v", l.Time) }
-
-func statusOf(err error) Status {
-	var invalid *strategy.InvalidError
-	var panicked panicError
-	var unsettled unsettledError
-	switch {
-	case errors.As(err, &invalid):
-		return Invalid
-	case errors.As(err, &panicked):
-		return Panicked
-	case errors.As(err, &unsettled):
-		return Unsettled
-	case errors.Is(err, context.DeadlineExceeded):
-		return Late
-	case errors.Is(err, errMemory):
-		return Memory
-	case errors.Is(err, errMissing):
-		return Missing
-	}
-	return Failed
+	calls  int           // that were timed
+	spent  time.Duration // their total duration
 }
 
 // warm makes untimed calls of a Java peer, so that the JVM compiles it.
@@ -127,76 +114,63 @@ func (e *examination) warm(ctx context.Context, g *strategy.Group) error {
 	return nil
 }
 
-// repeat makes the timed calls. It continues after an invalid assignment, but
-// stops at any other error.
+// repeat makes the timed calls.
 func (e *examination) repeat(ctx context.Context, t *strategy.Table) error {
-	var faulty error
+	seen := map[uint64]bool{}
 	started := time.Now()
 	for !e.enough(time.Since(started)) {
 		p, took, err := e.call(ctx, t.Group)
 		if err != nil {
 			return err
 		}
-		e.times = append(e.times, took)
+		if e.calls == 0 || took < e.result.Fastest {
+			e.result.Fastest = took
+		}
+		e.calls++
 		e.spent += took
+
 		a := p.assignment(t, e.peer.protocol())
 		d := digest(&a)
-		if e.seen[d] {
+		if seen[d] {
 			continue
 		}
-		e.seen[d] = true
+		seen[d] = true
 		if err := e.evaluate(ctx, t, &a); err != nil {
-			var invalid *strategy.InvalidError
-			if !errors.As(err, &invalid) {
-				return err
-			}
-			if faulty == nil {
-				faulty = first(invalid)
-			}
+			return err
 		}
 	}
-	return faulty
+	return nil
 }
 
 // enough reports whether the peer has been called often enough. The argument is
 // the time since the first call.
 func (e *examination) enough(ago time.Duration) bool {
 	switch {
-	case len(e.times) == 0:
+	case e.calls == 0:
 		return false
 	case ago >= e.limits.Time/2:
 		return true
-	case e.limits.Most > 0 && ago >= e.limits.Most && len(e.times) > 1:
+	case e.limits.Most > 0 && ago >= e.limits.Most && e.calls > 1:
 		return true
-	case len(e.times) < e.limits.Calls:
+	case e.calls < e.limits.Calls:
 		return false
 	}
 	return e.spent >= e.limits.Least || ago >= overheadFactor*e.limits.Least
 }
 
-// first shortens an error to its first violation and a count of the others.
-func first(e *strategy.InvalidError) *strategy.InvalidError {
-	return &strategy.InvalidError{Violations: e.Violations[:1], More: e.More + len(e.Violations) - 1}
-}
-
 // call prepares the assignor's input and runs the assignor once.
-func (e *examination) call(ctx context.Context, g *strategy.Group) (p plan, took time.Duration, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = panicError{v}
-		}
-	}()
-	call, err := e.peer.Prepare(ctx, g)
+func (e *examination) call(ctx context.Context, g *strategy.Group) (plan, time.Duration, error) {
+	call, err := e.peer.Prepare(g)
 	if err != nil {
 		return nil, 0, err
 	}
-	if e.calling != nil {
-		e.calling(true)
-		defer e.calling(false)
-	}
-	runtime.GC() // keeps Prepare's garbage out of the timed call
 	ctx, cancel := context.WithTimeout(ctx, e.limits.Time)
 	defer cancel()
+	if e.onTimeout != nil {
+		stop := context.AfterFunc(ctx, e.onTimeout)
+		defer stop() // runs before cancel
+	}
+	runtime.GC() // keeps Prepare's garbage out of the timed call
 	return call(ctx)
 }
 
@@ -204,12 +178,12 @@ func (e *examination) call(ctx context.Context, g *strategy.Group) (p plan, took
 // more rebalance rounds, until it has assigned every partition.
 func (e *examination) evaluate(ctx context.Context, t *strategy.Table, a *strategy.Assignment) error {
 	if err := t.Validate(a, e.peer.protocol()); err != nil {
-		return errors.Join(err, e.score(t, a))
+		return err
 	}
 	last, rounds := a, 1
 	for before := t.Group; len(last.Unassigned) > 0; rounds++ {
 		if rounds == maxRounds {
-			return unsettledError{len(last.Unassigned)}
+			return fmt.Errorf("%d partitions are still withheld after %d rounds", len(last.Unassigned), rounds)
 		}
 		next, err := strategy.Tabulate(preview.Own(before, last))
 		if err != nil {
@@ -229,27 +203,20 @@ func (e *examination) evaluate(ctx context.Context, t *strategy.Table, a *strate
 	return e.score(t, last)
 }
 
-// score adds an assignment's quality and loads to the result.
+// score adds a new assignment's quality to the result.
 func (e *examination) score(t *strategy.Table, a *strategy.Assignment) error {
 	m, err := t.Measure(a)
 	if err != nil {
 		return err
 	}
 	r, q := &e.result, Quality{m.Regret, m.Voluntary}
-	if !e.known {
-		r.Best = q
-		r.Worst = q
-		r.Min = m.Min
-		r.Max = m.Max
-		r.Minimum = m.VoluntaryMinimum
-		e.known = true
-	}
-	if q.compare(r.Best) < 0 {
+	if r.Distinct == 0 || q.compare(r.Best) < 0 {
 		r.Best = q
 	}
-	if q.compare(r.Worst) > 0 {
+	if r.Distinct == 0 || q.compare(r.Worst) > 0 {
 		r.Worst = q
 	}
-	r.Min, r.Max = min(r.Min, m.Min), max(r.Max, m.Max)
+	r.Distinct++
+	r.Minimum = m.VoluntaryMinimum
 	return nil
 }

@@ -16,7 +16,9 @@ import (
 // franzPeers are the balancers of github.com/twmb/franz-go.
 func franzPeers() []Peer {
 	var list []Peer
-	for _, b := range []kgo.GroupBalancer{kgo.CooperativeStickyBalancer(), kgo.StickyBalancer(), kgo.RangeBalancer(), kgo.RoundRobinBalancer()} {
+	for _, b := range []kgo.GroupBalancer{
+		kgo.CooperativeStickyBalancer(), kgo.StickyBalancer(), kgo.RangeBalancer(), kgo.RoundRobinBalancer(),
+	} {
 		list = append(list, franzPeer(b, false))
 	}
 	return list
@@ -27,7 +29,7 @@ func franzPeers() []Peer {
 func franzPeer(b kgo.GroupBalancer, racks bool) Peer {
 	return Peer{
 		Library: "franz-go", Assignor: b.ProtocolName(), Cooperative: b.IsCooperative(),
-		Prepare: func(_ context.Context, g *strategy.Group) (Call, error) { return prepareFranz(b, g, racks) },
+		Prepare: func(g *strategy.Group) (Call, error) { return prepareFranz(b, g, racks) },
 	}
 }
 

@@ -1,126 +1,47 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"log"
 	"os"
 	"os/exec"
-	"runtime/metrics"
+	"slices"
 	"strings"
-	"sync"
-	"time"
 )
 
-// childVariable is the environment variable that marks a child process. Each
-// child process measures one assignor.
+// childVariable is the environment variable that passes a [request], as JSON,
+// to a child process. Each child process measures one assignor.
 const childVariable = "ASSIGNKIT_PEERS_CHILD"
 
-func isChild() bool { return os.Getenv(childVariable) != "" }
+// exitLate is the exit code of a child whose call has timed out.
+const exitLate = 3
 
-// A request is the JSON line that a child reads from stdin.
 type request struct {
-	Peer   string `json:"peer"`
-	Case   Case   `json:"case"`
-	Limits limits `json:"limits"`
+	Peer   string
+	Case   Case
+	Limits limits
 }
 
-// A message is a JSON line from a child. It marks the start or end of a call,
-// or carries the final result.
-type message struct {
-	Calling *bool   `json:"calling,omitempty"`
-	Result  *Result `json:"result,omitempty"`
-}
-
-// child is the main function of a child process. It measures one assignor and
-// returns the exit code.
-func child(in io.Reader, out io.Writer, peers []Peer) int {
-	var req request
-	decoder := json.NewDecoder(in)
-	if err := decoder.Decode(&req); err != nil {
-		fmt.Fprintln(os.Stderr, "reading the request:", err)
-		return exitUsage
+// runPeer examines a peer in a child process, unless the peer already has its
+// own process. The peer's failures are in the result. An error means that the
+// peer could not be run, or that ctx ended.
+func runPeer(ctx context.Context, p *Peer, c Case, l limits) (Result, error) {
+	if !p.Outside {
+		return isolate(ctx, request{p.String(), c, l})
 	}
-
-	// The parent keeps the pipe open for as long as it lives, so the child
-	// does not outlive it.
-	go func() {
-		_, _ = io.Copy(io.Discard, in)
-		os.Exit(exitFailed)
-	}()
-
-	var writing sync.Mutex // watchMemory sends concurrently
-	send := func(m message) {
-		writing.Lock()
-		defer writing.Unlock()
-		if json.NewEncoder(out).Encode(m) != nil {
-			os.Exit(exitFailed) // the parent has exited
-		}
+	g, err := c.Group(ctx)
+	if err != nil {
+		return Result{}, err
 	}
-
-	for i := range peers {
-		peer := &peers[i]
-		if peer.String() != req.Peer {
-			continue
-		}
-
-		group, err := req.Case.Group(context.Background())
-		if err != nil {
-			fmt.Fprintln(os.Stderr, "making the group:", err)
-			return exitFailed
-		}
-
-		go watchMemory(req.Limits.Megabytes, func() {
-			err := memoryError(req.Limits.Megabytes)
-			send(message{Result: &Result{
-				Library: peer.Library, Assignor: peer.Assignor, Status: Memory, Detail: err.Error(),
-			}})
-			os.Exit(exitOK)
-		})
-
-		// The parent enforces the time limit, so it must know when a call runs.
-		reportCalling := func(on bool) { send(message{Calling: &on}) }
-		result := examine(context.Background(), peer, group, req.Limits, reportCalling)
-		send(message{Result: &result})
-		return exitOK
-	}
-
-	fmt.Fprintf(os.Stderr, "there is no peer %s\n", req.Peer)
-	return exitUsage
+	result := examine(ctx, p, g, l, nil)
+	return result, ctx.Err() // an interrupted result is meaningless
 }
 
-func memoryError(megabytes int) error {
-	return fmt.Errorf("%w: more than %d MB; -memory allows more", errMemory, megabytes)
-}
-
-// watchMemory calls the callback once if the process exceeds the memory limit.
-func watchMemory(megabytes int, exceeded func()) {
-	sample := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
-	for range time.Tick(50 * time.Millisecond) {
-		metrics.Read(sample)
-		if (sample[0].Value.Uint64()-sample[1].Value.Uint64())>>20 > uint64(megabytes) {
-			exceeded()
-			return
-		}
-	}
-}
-
-// errLate is the cancellation cause that distinguishes a peer's timeout from an
-// interrupted run.
-var errLate = errors.New("late")
-
-// isolate examines a peer in a child process, and kills the child if a call
-// times out. The peer's failures are in the result. An error means that the
-// child could not start, or that ctx ended.
-func isolate(ctx context.Context, peer *Peer, c Case, allowed limits) (Result, error) {
-	result := Result{Library: peer.Library, Assignor: peer.Assignor}
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-
-	req, err := json.Marshal(request{Peer: peer.String(), Case: c, Limits: allowed})
+func isolate(ctx context.Context, req request) (result Result, err error) {
+	text, err := json.Marshal(req)
 	if err != nil {
 		return result, err
 	}
@@ -129,84 +50,52 @@ func isolate(ctx context.Context, peer *Peer, c Case, allowed limits) (Result, e
 		return result, err
 	}
 
-	cmd := exec.CommandContext(ctx, program) // killed when ctx ends
-	cmd.Env = append(os.Environ(), childVariable+"=1", "GOTRACEBACK=single")
-	var stderr firstBytes
-	cmd.Stderr = &stderr
-	in, err := cmd.StdinPipe()
-	if err != nil {
-		return result, err
-	}
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return result, err
-	}
-	if err := cmd.Start(); err != nil {
-		return result, fmt.Errorf("starting a child process: %w", err)
-	}
-
-	// The child exits when its input closes, so that stays open until the
-	// result has arrived.
-	req = append(req, '\n')
-	_, sendErr := in.Write(req)
-	reported := listen(out, allowed.Time, cancel)
-	_ = in.Close()
-	waitErr := cmd.Wait()
-
-	// A timeout also cancels ctx, so look for it before a cancellation by the
-	// caller.
+	cmd := exec.CommandContext(ctx, program)
+	cmd.Env = append(os.Environ(), childVariable+"="+string(text))
+	out, err := cmd.Output()
+	exit, exited := errors.AsType[*exec.ExitError](err)
 	switch {
-	case reported != nil:
-		return *reported, nil
-	case errors.Is(context.Cause(ctx), errLate):
-		result.Status, result.Detail = Late, timeoutDetail(allowed)
 	case ctx.Err() != nil:
 		return result, ctx.Err()
-	default:
-		result.Status, result.Detail = Panicked, stderr.line(errors.Join(sendErr, waitErr))
+	case exited && exit.ExitCode() == exitLate:
+		return Result{Status: Late}, nil
+	case exited:
+		return Result{Status: Failed, Detail: fmt.Sprintf("%v: %s", err, firstLine(exit.Stderr))}, nil
+	case err != nil:
+		return result, fmt.Errorf("starting a child process: %w", err)
 	}
-	return result, nil
+	err = json.Unmarshal(out, &result)
+	return result, err
 }
 
-// listen reads a child's messages until the result arrives or the child exits.
-// It calls cancel if an assignor call exceeds limit.
-func listen(out io.Reader, limit time.Duration, cancel context.CancelCauseFunc) *Result {
-	late := time.AfterFunc(limit, func() { cancel(errLate) })
-	late.Stop()
-	defer late.Stop()
-	for d := json.NewDecoder(out); ; {
-		var m message
-		if d.Decode(&m) != nil {
-			return nil
-		}
-		switch {
-		case m.Result != nil:
-			return m.Result
-		case m.Calling != nil && *m.Calling:
-			late.Reset(limit)
-		default:
-			late.Stop()
-		}
-	}
-}
-
-// firstBytes keeps the start of a process's stderr, where a crash names its
+// firstLine returns the start of a process's stderr, where a crash names its
 // cause.
-type firstBytes struct{ kept bytes.Buffer }
-
-func (f *firstBytes) Write(b []byte) (int, error) {
-	const most = 4096
-	f.kept.Write(b[:min(len(b), most-f.kept.Len())])
-	return len(b), nil
+func firstLine(stderr []byte) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(string(stderr)), "\n")
+	return line
 }
 
-// line returns the first line written, or else err's message.
-func (f *firstBytes) line(err error) string {
-	if text, _, _ := strings.Cut(strings.TrimSpace(f.kept.String()), "\n"); text != "" {
-		return text
+// runIfChild examines the requested peer, prints the result and exits. In the
+// parent process, it returns at once.
+func runIfChild(peers []Peer) {
+	text := os.Getenv(childVariable)
+	if text == "" {
+		return
 	}
+	var req request
+	if err := json.Unmarshal([]byte(text), &req); err != nil {
+		log.Fatal("reading the request: ", err)
+	}
+	group, err := req.Case.Group(context.Background())
 	if err != nil {
-		return err.Error()
+		log.Fatal("making the group: ", err)
 	}
-	return "its process ended without a result"
+
+	// The other libraries take no context, so only an exit ends a slow call.
+	i := slices.IndexFunc(peers, func(p Peer) bool { return p.String() == req.Peer })
+	result := examine(context.Background(), &peers[i], group, req.Limits, func() { os.Exit(exitLate) })
+	if err := json.NewEncoder(os.Stdout).Encode(result); err != nil {
+		log.Fatal("writing the result: ", err)
+	}
+	os.Exit(0)
 }

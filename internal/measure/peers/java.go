@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
@@ -17,14 +16,11 @@ import (
 var driverSource []byte
 
 // A javaLibrary runs Kafka's assignors in a JVM. Call the open method before
-// using these assignors. If open fails, their results have the status
-// [Missing]. A javaLibrary is not safe for concurrent use.
+// using these assignors. A javaLibrary is not safe for concurrent use.
 type javaLibrary struct {
-	megabytes int  // heap limit
-	racks     bool // send member and replica racks to the client-side assignors
+	racks bool // send member and replica racks to the client-side assignors
 
-	problem   error  // the error that the open method returned
-	classes   string // the directory of the compiled AssignDriver.java; "" until open succeeds
+	classes   string // the directory of the compiled AssignDriver.java
 	classPath string
 	process   *javaProcess
 }
@@ -33,37 +29,28 @@ type javaLibrary struct {
 // broker assignor returns the complete target assignment in one round.
 func (j *javaLibrary) peers() []Peer {
 	var list []Peer
-	for _, name := range []string{"cooperative-sticky", "sticky", "range", "roundrobin", "server-uniform", "server-range"} {
+	names := []string{"cooperative-sticky", "sticky", "range", "roundrobin", "server-uniform", "server-range"}
+	for _, name := range names {
 		list = append(list, Peer{
 			Library: "java", Assignor: name, Cooperative: name == "cooperative-sticky", Outside: true,
-			Prepare: func(ctx context.Context, g *strategy.Group) (Call, error) { return j.prepare(ctx, name, g) },
+			Prepare: func(g *strategy.Group) (Call, error) { return j.prepare(name, g) },
 		})
 	}
 	return list
 }
 
-func wantsJava(peers []Peer) bool {
-	return slices.ContainsFunc(peers, func(p Peer) bool { return p.Library == "java" })
-}
-
 // open downloads any missing jars and compiles the driver.
-func (j *javaLibrary) open(ctx context.Context) error {
-	j.classes, j.classPath, j.problem = kafkatest.Compile(ctx, "AssignDriver.java", driverSource)
-	return j.problem
+func (j *javaLibrary) open(ctx context.Context) (err error) {
+	j.classes, j.classPath, err = kafkatest.Compile(ctx, "AssignDriver.java", driverSource)
+	return err
 }
 
 // prepare starts the JVM if necessary, and sends it the group.
-func (j *javaLibrary) prepare(ctx context.Context, name string, g *strategy.Group) (Call, error) {
-	switch {
-	case j.problem != nil:
-		return nil, fmt.Errorf("%w: %w", errMissing, j.problem)
-	case j.classes == "":
-		return nil, fmt.Errorf("%w: %w", errMissing, errors.New("the library is not open"))
-	}
+func (j *javaLibrary) prepare(name string, g *strategy.Group) (Call, error) {
 	if j.process == nil {
-		p, err := startJava(ctx, j.classPath, j.megabytes)
+		p, err := startJava(j.classPath)
 		if err != nil {
-			return nil, fmt.Errorf("%w: %w", errMissing, err)
+			return nil, err
 		}
 		j.process = p
 	}

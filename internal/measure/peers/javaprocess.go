@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -20,7 +21,7 @@ type javaProcess struct {
 	stdin  io.Closer
 	out    *bufio.Writer // writes to the JVM's stdin
 	in     *bufio.Reader
-	stderr firstBytes
+	stderr bytes.Buffer
 	loaded *strategy.Group // the last group sent; groups are immutable
 }
 
@@ -29,18 +30,9 @@ type thrownError string
 
 func (e thrownError) Error() string { return string(e) }
 
-// Is matches an OutOfMemoryError with errMemory.
-func (e thrownError) Is(target error) bool {
-	return target == errMemory && strings.Contains(string(e), "OutOfMemoryError")
-}
-
-// startJava starts a JVM that runs until the close method is called. ctx limits
-// only the startup.
-func startJava(ctx context.Context, classpath string, megabytes int) (*javaProcess, error) {
-	if err := ctx.Err(); err != nil {
-		return nil, err
-	}
-	p := &javaProcess{cmd: exec.Command("java", fmt.Sprintf("-Xmx%dm", megabytes), "-cp", classpath, "AssignDriver")}
+// startJava starts a JVM that runs until the close method is called.
+func startJava(classpath string) (*javaProcess, error) {
+	p := &javaProcess{cmd: exec.Command("java", "-Xmx4096m", "-cp", classpath, "AssignDriver")}
 	p.cmd.Stderr = &p.stderr
 	stdin, err := p.cmd.StdinPipe()
 	if err != nil {
@@ -61,7 +53,7 @@ func (p *javaProcess) close() string {
 	_ = p.stdin.Close()
 	_ = p.cmd.Process.Kill()
 	_ = p.cmd.Wait()
-	return p.stderr.line(nil)
+	return firstLine(p.stderr.Bytes())
 }
 
 // group sends a group, unless the process already has it.

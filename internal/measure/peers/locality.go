@@ -3,9 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,42 +25,21 @@ var localitySpecs = []string{
 	"sticky?cooperative&locality&racks=leader&locality_moves=10",
 }
 
-// compareLocality prints each assignor's rack locality and partition moves on
-// the workload "leaders". It runs it first with one replica of each
+// compareLocality returns a table of each assignor's rack locality and partition
+// moves on the workload "leaders". It runs it first with one replica of each
 // partition, then with a replica in every rack.
-func compareLocality(ctx context.Context, opts options, out io.Writer) error {
-	java := &javaLibrary{megabytes: opts.limits.Megabytes, racks: true}
-	defer java.close()
-
+func compareLocality(ctx context.Context, java *javaLibrary) (string, error) {
 	var strategies []bench.Strategy
 	for _, spec := range localitySpecs {
 		a, err := strategy.Parse(spec)
 		if err != nil {
-			return err
+			return "", err
 		}
 		strategies = append(strategies, bench.Strategy{Spec: "`" + spec + "`", Assignor: a})
 	}
 
-	known := []Peer{franzPeer(kgo.CooperativeStickyBalancer(), true), java.peers()[0]}
-	peers := choose(slices.Clone(known), opts.peers)
-	if len(peers) == 0 {
-		return fmt.Errorf("-peers %s: no such assignor with -locality; there are\n%s", opts.peers, names(known))
-	}
-
-	// Unless Java is required, a JVM that does not start only costs its rows.
-	footnote := ""
-	for _, peer := range peers {
-		if peer.Outside {
-			err := java.open(ctx)
-			if err != nil && (opts.requireJava || ctx.Err() != nil) {
-				return fmt.Errorf("java: %w", err)
-			}
-			if err != nil {
-				footnote = fmt.Sprintf("\n%s is left out: %v\n", peer, err)
-				continue
-			}
-		}
-		strategies = append(strategies, bench.Strategy{Spec: peer.String(), Assignor: peerAssignor{peer, opts.limits}})
+	for _, peer := range []Peer{franzPeer(kgo.CooperativeStickyBalancer(), true), java.peers()[0]} {
+		strategies = append(strategies, bench.Strategy{Spec: peer.String(), Assignor: peerAssignor{peer}})
 	}
 
 	var text strings.Builder
@@ -70,15 +49,13 @@ func compareLocality(ctx context.Context, opts options, out io.Writer) error {
 		for _, candidate := range strategies {
 			figures, err := measureLocality(ctx, candidate, replicas > 1, localitySeeds)
 			if err != nil {
-				return err
+				return "", err
 			}
 			fmt.Fprintf(&text, "| %d | %s | %.0f | %.0f | %.0f | %.0f | %.0f |\n",
 				replicas, candidate.Spec, figures.end, figures.mean, figures.moves, figures.rebalances, figures.skew)
 		}
 	}
-
-	_, err := io.WriteString(out, text.String()+footnote)
-	return err
+	return text.String(), nil
 }
 
 // locality holds one assignor's results. The skew is the worst over all seeds,
@@ -137,10 +114,7 @@ func (r replicated) Assign(ctx context.Context, g *strategy.Group) (strategy.Ass
 }
 
 // peerAssignor lets a simulation run a peer.
-type peerAssignor struct {
-	peer   Peer
-	limits limits
-}
+type peerAssignor struct{ peer Peer }
 
 func (a peerAssignor) Name() string                { return a.peer.Assignor }
 func (a peerAssignor) Protocol() strategy.Protocol { return a.peer.protocol() }
@@ -150,7 +124,7 @@ func (a peerAssignor) Assign(ctx context.Context, g *strategy.Group) (strategy.A
 	if err != nil {
 		return strategy.Assignment{}, err
 	}
-	e := examination{peer: &a.peer, limits: a.limits}
+	e := examination{peer: &a.peer, limits: limits{Time: 20 * time.Second}}
 	p, _, err := e.call(ctx, t.Group)
 	if err != nil {
 		return strategy.Assignment{}, err

@@ -13,13 +13,13 @@ import (
 // comparison would be unfair.
 func checkLocality(t *testing.T, p Peer, everyRack, lasts bool) {
 	t.Helper()
-	s := bench.Strategy{Spec: p.String(), Assignor: peerAssignor{p, inTest}}
+	s := bench.Strategy{Spec: p.String(), Assignor: peerAssignor{p}}
 	l, err := measureLocality(t.Context(), s, everyRack, 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if l.end > 320 != lasts || l.moves > 0 != lasts || l.skew != 0 {
-		t.Errorf("%s, a replica in every rack %v: %+v", p, everyRack, l)
+		t.Errorf("%s, a replica in every rack %v: %+v, want lasting locality: %v", p, everyRack, l, lasts)
 	}
 }
 

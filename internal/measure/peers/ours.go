@@ -18,7 +18,7 @@ func ourPeers() []Peer {
 	for _, a := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
 		list = append(list, Peer{
 			Library: ours, Assignor: a.Name(), Cooperative: strategy.ProtocolOf(a) == strategy.ProtocolCooperative,
-			Prepare: func(_ context.Context, g *strategy.Group) (Call, error) {
+			Prepare: func(g *strategy.Group) (Call, error) {
 				return func(ctx context.Context) (plan, time.Duration, error) { return assignOurs(ctx, a, g) }, nil
 			},
 		})

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"time"
 
@@ -24,7 +23,7 @@ type Peer struct {
 	// Prepare converts a group to the library's input, without changing the
 	// group. It is not timed. It runs before every call, because libraries
 	// modify their input.
-	Prepare func(ctx context.Context, g *strategy.Group) (Call, error)
+	Prepare func(g *strategy.Group) (Call, error)
 }
 
 // A Call runs the assignor once. The duration excludes converting its input and
@@ -43,14 +42,10 @@ func (p *Peer) protocol() strategy.Protocol {
 	return strategy.ProtocolEager
 }
 
-// all lists all assignors to compare, starting with assignkit's own.
+// all lists all assignors, starting with assignkit's own. The program times the
+// cooperative ones. The tests compare all.
 func all(java *javaLibrary) []Peer {
-	return slices.Concat(ourPeers(), franzPeers(), saramaPeers(), kafkagoPeers(), java.peers())
-}
-
-// choose returns our assignors and the peers whose names match.
-func choose(list []Peer, match *regexp.Regexp) []Peer {
-	return slices.DeleteFunc(list, func(p Peer) bool { return p.Library != ours && !match.MatchString(p.String()) })
+	return slices.Concat(ourPeers(), franzPeers(), saramaPeers(), java.peers())
 }
 
 // ownedMap copies a partition list into a map by topic.

@@ -2,9 +2,10 @@ package main
 
 import (
 	"context"
-	"errors"
+	"flag"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"reflect"
 	"regexp"
 	"slices"
@@ -20,15 +21,23 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-var inTest = limits{Time: time.Minute, Calls: 3, Megabytes: 1024}
+var inTest = limits{Time: time.Minute, Calls: 3}
+
+var requireJava = flag.Bool("require-java", false, "fail where Java's assignors cannot be run, instead of skipping")
+
+// The test binary also serves as the child process, with the broken peers
+// added.
+func TestMain(m *testing.M) {
+	runIfChild(append(all(nil), brokenPeers()...))
+	code := m.Run()
+	sharedJava.close()
+	os.Exit(code)
+}
 
 // sharedJava is opened by the first test that needs it, and closed by TestMain.
 var sharedJava javaLibrary
 
-var openShared = sync.OnceValue(func() error {
-	sharedJava = javaLibrary{megabytes: 256}
-	return sharedJava.open(context.Background())
-})
+var openShared = sync.OnceValue(func() error { return sharedJava.open(context.Background()) })
 
 // openJava returns the shared Java library. If Java is missing, it skips the
 // test, or fails it with -require-java.
@@ -57,41 +66,47 @@ func goPeers() []Peer {
 	return slices.DeleteFunc(all(nil), func(p Peer) bool { return p.Outside })
 }
 
+// choose returns our assignors and the peers whose names match.
+func choose(list []Peer, match *regexp.Regexp) []Peer {
+	return slices.DeleteFunc(list, func(p Peer) bool { return p.Library != ours && !match.MatchString(p.String()) })
+}
+
+// examineAll also checks that no peer's best assignment beats our worst. Our
+// assignors must come first.
 func examineAll(t *testing.T, peers []Peer) {
-	var r report
 	for _, c := range quickCases() {
 		g, err := c.Group(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		before := g.Clone()
-		tab := table{Case: c}
-		for i := range peers {
-			p := &peers[i]
-			result := examine(t.Context(), p, g, inTest, nil)
-			tab.Results = append(tab.Results, result)
-			switch exact := p.Library == ours || p.Library == "franz-go" && strings.HasSuffix(p.Assignor, "sticky"); {
-			case result.Status != Valid || result.Calls != inTest.Calls || result.Took <= 0 || result.Distinct < 1:
-				t.Errorf("%s, %s: %+v", c, p, result)
+		var ourWorst Quality
+		for _, p := range peers {
+			result := examine(t.Context(), &p, g, inTest, nil)
+			if p.Library == ours && result.Worst.compare(ourWorst) > 0 {
+				ourWorst = result.Worst
+			}
+			exact := p.Library == ours || p.Library == "franz-go" && strings.HasSuffix(p.Assignor, "sticky")
+			switch {
+			case result.Status != Valid || result.Fastest <= 0 || result.Distinct < 1:
+				t.Errorf("%s, %s: %+v, want a valid, timed assignment", c, p, result)
 			case exact && result.Worst.Regret != 0:
-				t.Errorf("%s, %s: %v, and its loads are the best there are", c, p, result.Worst)
+				t.Errorf("%s, %s: %+v, want the most even loads", c, p, result.Worst)
 			case p.Library == ours && (result.Distinct != 1 || result.Worst.Voluntary != result.Minimum):
-				t.Errorf("%s, %s: %+v", c, p, result)
+				t.Errorf("%s, %s: %+v, want one assignment, with the fewest moves", c, p, result)
 			case p.Cooperative && c.Phase == "join" && result.Rounds != 2:
-				t.Errorf("%s, %s: %d rounds", c, p, result.Rounds)
+				t.Errorf("%s, %s: %d rounds, want 2", c, p, result.Rounds)
+			case result.Best.compare(ourWorst) < 0:
+				t.Errorf("%s, %s: %+v, want no better than our %+v", c, p, result.Best, ourWorst)
 			}
 			if !reflect.DeepEqual(g, before) {
-				t.Fatalf("%s: %s changed the group", c, p)
+				t.Fatalf("%s: %s changed the group, want it unchanged", c, p)
 			}
 		}
-		r.Tables = append(r.Tables, tab)
-	}
-	if v := checkQuality(&r); v.Outcome != outcomeReached {
-		t.Error(v)
 	}
 }
 
-// Range and roundrobin give the same result in every library except kafka-go.
+// Range and roundrobin give the same result in every library.
 func TestRangeAndRoundRobinAgree(t *testing.T) {
 	equal := map[string]strategy.Assignor{
 		"franz-go/range": rangeassign.Assignor{Even: true}, "franz-go/roundrobin": roundrobin.Assignor{},
@@ -124,7 +139,7 @@ func agree(t *testing.T, peers []Peer, equal map[string]strategy.Assignor, stati
 			if err != nil {
 				t.Fatal(err)
 			}
-			call, err := peers[i].Prepare(t.Context(), tab.Group)
+			call, err := peers[i].Prepare(tab.Group)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -200,24 +215,17 @@ func TestStaleClaims(t *testing.T) {
 	l.Calls = 20
 	for _, p := range choose(goPeers(), regexp.MustCompile("^(sarama|franz-go)/sticky$")) {
 		result := examine(context.Background(), &p, g, l, nil)
-		if wrong := p.Library == "sarama"; wrong != (result.Status == Invalid && strings.Contains(result.Detail, "subscription: t0")) {
+		if wrong := p.Library == "sarama"; wrong != (result.Status == Failed && strings.Contains(result.Detail, "subscription: t0")) {
 			t.Errorf("%s: %+v", p, result)
 		}
 	}
 }
 
-// A JVM is replaced after a timeout. Without Java, its assignors report
-// Missing.
-func TestJavaIsReplacedOrMissing(t *testing.T) {
+// A JVM is replaced after a timeout.
+func TestJavaIsReplaced(t *testing.T) {
 	g, err := tiny.Group(t.Context())
 	if err != nil {
 		t.Fatal(err)
-	}
-	gone := &javaLibrary{problem: errors.New("no JDK")}
-	for _, p := range gone.peers() {
-		if r := examine(t.Context(), &p, g, inTest, nil); r.Status != Missing || r.Detail != "missing: no JDK" {
-			t.Errorf("%+v", r)
-		}
 	}
 	j := openJava(t)
 	p := j.peers()[0]

@@ -15,12 +15,13 @@ import (
 func saramaPeers() []Peer {
 	var list []Peer
 	for _, create := range []func() sarama.BalanceStrategy{
-		sarama.NewBalanceStrategyCooperativeSticky, sarama.NewBalanceStrategySticky, sarama.NewBalanceStrategyRange, sarama.NewBalanceStrategyRoundRobin,
+		sarama.NewBalanceStrategyCooperativeSticky, sarama.NewBalanceStrategySticky,
+		sarama.NewBalanceStrategyRange, sarama.NewBalanceStrategyRoundRobin,
 	} {
 		name := create().Name()
 		list = append(list, Peer{
 			Library: "sarama", Assignor: name, Cooperative: name == sarama.CooperativeStickyBalanceStrategyName,
-			Prepare: func(_ context.Context, g *strategy.Group) (Call, error) { return prepareSarama(create, g) },
+			Prepare: func(g *strategy.Group) (Call, error) { return prepareSarama(create, g) },
 		})
 	}
 	return list
@@ -65,7 +66,8 @@ func saramaMember(s sarama.BalanceStrategy, m *strategy.Member) (sarama.Consumer
 		return joined, err
 	}
 	for _, tp := range m.Owned {
-		joined.OwnedPartitions = append(joined.OwnedPartitions, &sarama.OwnedPartition{Topic: tp.Topic, Partitions: slices.Clone(tp.Partitions)})
+		joined.OwnedPartitions = append(joined.OwnedPartitions,
+			&sarama.OwnedPartition{Topic: tp.Topic, Partitions: slices.Clone(tp.Partitions)})
 	}
 	if told, ok := s.(sarama.OnAssignmentBalanceStrategy); ok {
 		told.OnAssignment(&sarama.ConsumerGroupMemberAssignment{Topics: ownedMap(m.Owned)}, m.Generation)
