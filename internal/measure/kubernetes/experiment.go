@@ -36,7 +36,7 @@ type experiment struct {
 	// Only the goroutine that performs the steps uses these.
 	trigger      time.Time // when the scenario's first step began
 	workload     workload
-	replicaRange replicaRange
+	mostReplicas int
 	events       []journal.Event
 	result       result
 }
@@ -126,8 +126,7 @@ func (t *experiment) begin(ctx context.Context) error {
 	}
 	t.timeline.Print("the measurement begins")
 	t.trigger = time.Now()
-	replicas := t.workload.Spec.Replicas
-	t.replicaRange = replicaRange{first: replicas, fewest: replicas, most: replicas}
+	t.mostReplicas = t.workload.Spec.Replicas
 	t.producer.take()
 	return nil
 }
@@ -140,8 +139,8 @@ func (t *experiment) measure(ctx context.Context) error {
 	}
 	t.timeline.Print("the measurement ends")
 	t.result.Figures = journal.Measure(t.events, t.trigger, stored)
-	t.result.podFigures = measurePods(t.kubelet.Pods())
-	t.result.replicaRange = t.replicaRange
+	t.result.stop = longestStop(t.kubelet.Pods())
+	t.result.mostReplicas = t.mostReplicas
 	t.result.slowestWrite = slowest
 	return nil
 }

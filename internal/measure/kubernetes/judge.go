@@ -10,14 +10,12 @@ import (
 // no experiment may lose a record or have the wrong alerts. Most controls have no other
 // limit.
 type limits struct {
-	loads         float64       // the most state loads per partition
-	warm          bool          // no move is cold
-	stop          time.Duration // the longest that a pod takes to stop
-	delay         time.Duration // the longest that a record waits
-	plainToo      bool          // the plain control has these limits too
-	replicas      int           // the most replicas, until an undo
-	keepsReplicas bool          // the replicas never fall below their first value
-	keepsGoodPods bool          // no good pod is stopped before the undo
+	loads    float64       // the most state loads per partition
+	warm     bool          // no move is cold
+	stop     time.Duration // the longest that a pod takes to stop
+	delay    time.Duration // the longest that a record waits
+	plainToo bool          // the plain control has these limits too
+	replicas int           // the most replicas, until an undo
 	// noWorseThanPlain allows no more stopped good pods than the plain control
 	// has, and a delay of at most extraDelay more.
 	noWorseThanPlain bool
@@ -51,7 +49,6 @@ func judge(results []*result) {
 }
 
 func (r *result) checkLimits(l limits) {
-	replicas := r.replicaRange
 	r.require(l.loads == 0 || r.Loads <= l.loads, "%.2f loads per partition; want at most %.2f", r.Loads, l.loads)
 	r.require(!l.warm || r.Cold == 0, "%d cold moves; want none", r.Cold)
 	r.require(l.stop == 0 || r.stop <= l.stop,
@@ -59,11 +56,6 @@ func (r *result) checkLimits(l limits) {
 	r.require(l.delay == 0 || r.Delay <= l.delay,
 		"a delay of %s s; want at most %s s", inSeconds(r.Delay), inSeconds(l.delay))
 	r.require(l.replicas == 0 || r.peak() <= l.replicas, "%d replicas; want at most %d", r.peak(), l.replicas)
-	r.require(!l.keepsReplicas || replicas.fewest >= replicas.first,
-		"the replicas fell to %d; want at least %d, as before", replicas.fewest, replicas.first)
-	if l.keepsGoodPods {
-		r.require(r.undo.stopped == 0, "%d good pods stopped; want none", r.undo.stopped)
-	}
 }
 
 // checkAlerts applies to controls too. Scenarios in which moves must be warm are

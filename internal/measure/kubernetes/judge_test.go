@@ -47,15 +47,13 @@ func TestLimits(t *testing.T) {
 		{"restart/franz", result{Loads: 2, Cold: 48}, ""},
 		{"restart/franz", result{Lost: 1}, "restart/franz: 1 records were lost"},
 		{"sidecar", result{stop: time.Minute}, "took 60.0 s to stop"},
-		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 4}, replicaRange: replicaRange{most: 11}}, ""},
+		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 4}, mostReplicas: 11}, ""},
 		{"hpa-stuck-rollout", result{undo: &undoFigures{peakBefore: 5}}, "5 replicas; want at most 4"},
 		{"sigkill/plain", result{Delay: 16 * time.Second}, "a delay of 16.0 s; want at most 15.0 s"},
 		{"restart/plain", result{alerts: []string{"GroupDown"}}, "the alerts [GroupDown] fired; want none"},
 		{"crash-loop", result{Delay: 2 * time.Minute}, "no alert fired for a delay of 120.0 s"},
 		{"crash-loop", result{Delay: 2 * time.Minute, alerts: []string{"GroupDown"}}, ""},
 		{"sigkill/franz", result{Delay: 16 * time.Second}, ""},
-		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 4, most: 5}}, ""},
-		{"hpa-apply", result{replicaRange: replicaRange{first: 4, fewest: 3, most: 4}}, "fell to 3; want at least 4"},
 	} {
 		checkFailure(t, c.want, named(t, c.name, c.result))
 	}
@@ -84,14 +82,12 @@ func TestPodFigures(t *testing.T) {
 	at := func(second int64) time.Time { return time.Unix(second, 0) }
 	pods := []kubelet.Pod{
 		{Image: "good"},
-		{Image: "good", Deleted: at(10), Gone: at(40), Killed: true},
+		{Image: "good", Deleted: at(10), Gone: at(40)},
 		{Image: "good", Deleted: at(20)},
-		{Image: "bad", Deleted: at(50), Gone: at(51), Restarts: 3},
+		{Image: "bad", Deleted: at(50), Gone: at(51)},
 	}
-	got := measurePods(pods)
-	want := podFigures{stop: 30 * time.Second, kills: 1, restarts: 3}
-	if got != want {
-		t.Errorf("got %+v, want %+v", got, want)
+	if got := longestStop(pods); got != 30*time.Second {
+		t.Errorf("the longest stop took %v, want 30 s", got)
 	}
 	if countStoppedGoodPods(pods) != 2 || countPresentPods(pods) != 2 {
 		t.Errorf("%d good pods stopped and %d are present; want 2", countStoppedGoodPods(pods), countPresentPods(pods))

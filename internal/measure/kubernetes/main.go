@@ -23,10 +23,10 @@ const (
 )
 
 type options struct {
-	list, controls, markdown bool
-	manual, alerts, keep     string
-	parallel                 int
-	seed                     uint64
+	controls bool
+	keep     string
+	parallel int
+	seed     uint64
 }
 
 func main() {
@@ -51,8 +51,6 @@ func command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return exitOK
 	case err != nil:
 		return exitUsage
-	case o.list:
-		return exitCode(printScenarios(stdout), stderr)
 	case flags.NArg() == 0:
 		flags.Usage()
 		return exitUsage
@@ -67,7 +65,7 @@ func command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	}
 	results, err := runAll(ctx, o, setups, stderr)
 	judge(results)
-	printErr := printResults(stdout, results, o.markdown)
+	printErr := printResults(stdout, results)
 	return exitCode(errors.Join(err, printErr, failures(results)), stderr)
 }
 
@@ -78,12 +76,7 @@ func (o *options) flags(output io.Writer) *flag.FlagSet {
 		fmt.Fprintln(output, "usage: go run ./internal/measure/kubernetes [flags] all | SCENARIO[/CONTROL]...")
 		flags.PrintDefaults()
 	}
-	flags.BoolVar(&o.list, "list", false, "list the scenarios and their controls")
 	flags.BoolVar(&o.controls, "controls", true, "run all controls, and not only those that a limit needs")
-	flags.BoolVar(&o.markdown, "markdown", false, "print the results as a Markdown table")
-	flags.StringVar(&o.manual, "manual", "docs/guide/production.md,docs/operate/run-on-kubernetes.md",
-		"the `pages` that have the manifests, separated by commas")
-	flags.StringVar(&o.alerts, "alerts", "examples/alerts/assignkit.yaml", "the `file` of alerting rules")
 	flags.StringVar(&o.keep, "keep", "", "keep timelines, journals and logs below this `directory`")
 	flags.IntVar(&o.parallel, "parallel", 8, "how many experiments run side by side")
 	flags.Uint64Var(&o.seed, "seed", 1, "the seed for the pods' start-up times")

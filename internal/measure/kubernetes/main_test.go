@@ -21,14 +21,13 @@ func TestCommandWithoutServers(t *testing.T) {
 		code int
 		want string
 	}{
-		{"-list", exitOK, "/static /franz"},
 		{"", exitUsage, "usage:"},
 		{"nothing", exitUsage, `no scenario or control "nothing"`},
-		{"hpa-apply/franz", exitUsage, `no scenario or control "hpa-apply/franz"`},
-		{"restart -markdown", exitUsage, "must come before"},
+		{"crash-loop/franz", exitUsage, `no scenario or control "crash-loop/franz"`},
+		{"restart -controls=false", exitUsage, "must come before"},
 		{"-parallel 0 restart", exitUsage, "-parallel is 0"},
 		{"restart", exitFailed, missing},
-		{"hpa-apply", exitFailed, missingMetrics},
+		{"hpa-stuck-rollout", exitFailed, missingMetrics},
 	} {
 		var output strings.Builder
 		code := command(t.Context(), strings.Fields(c.args), &output, &output)
@@ -41,21 +40,20 @@ func TestCommandWithoutServers(t *testing.T) {
 func TestMarkdown(t *testing.T) {
 	results := []*result{
 		named(t, "restart", result{
-			Loads: 1.5, Cold: 2, Delay: 3 * time.Second, Repeated: 4, MostOwned: 5,
-			stop: 7 * time.Second, kills: 8, restarts: 9,
+			Loads: 1.5, Cold: 2, Delay: 3 * time.Second, stop: 7 * time.Second,
 			rollout: 6 * time.Second, slowestWrite: 100 * time.Millisecond,
 		}),
 		named(t, "restart/plain", result{err: errors.New("no rollout")}),
 	}
 	const want = `
-| experiment | limits | loads | cold | delay | lost | repeated | most owned | rollout | stop | kills | restarts | slowest write |
-|---|---|---|---|---|---|---|---|---|---|---|---|---|
-| restart | missed | 1.50 | 2 | 3.0 s | 0 | 4 | 5 | 6 s | 7.0 s | 8 | 9 | 0.1 s |
-| restart/plain | failed | - | - | - | - | - | - | - | - | - | - | - |
+| experiment | limits | loads | cold | delay | lost | rollout | stop | slowest write |
+|---|---|---|---|---|---|---|---|---|
+| restart | missed | 1.50 | 2 | 3.0 s | 0 | 6 s | 7.0 s | 0.1 s |
+| restart/plain | failed | - | - | - | - | - | - | - |
 `
 	judge(results)
 	var got strings.Builder
-	err := printResults(&got, results, true)
+	err := printResults(&got, results)
 	if err != nil || got.String() != want[1:] {
 		t.Errorf("got %v and\n%s\nwant%s", err, &got, want)
 	}

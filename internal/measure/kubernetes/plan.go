@@ -83,6 +83,6 @@ func resolve(arg string, allControls bool) ([]setup, error) {
 	case strings.HasPrefix(arg, "-"):
 		return nil, fmt.Errorf("the flag %s must come before the scenarios", arg)
 	default:
-		return nil, fmt.Errorf("there is no scenario or control %q; -list names them", arg)
+		return nil, fmt.Errorf("no scenario or control %q; see internal/measure/kubernetes/README.md", arg)
 	}
 }

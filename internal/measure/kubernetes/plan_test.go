@@ -7,8 +7,6 @@ import (
 	"testing"
 )
 
-const manualPath = "../../../docs/guide/production.md,../../../docs/operate/run-on-kubernetes.md"
-
 func TestPlan(t *testing.T) {
 	for _, c := range []struct {
 		args     string
@@ -32,7 +30,8 @@ func TestAllSetupsFitTheManual(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := readPage(manualPath, setups)
+	t.Chdir("../../..")
+	page, err := readPage(setups)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 	"time"
 )
 
@@ -25,12 +24,8 @@ var columns = []column{
 	{"cold", func(r *result) string { return strconv.Itoa(r.Cold) }},
 	{"delay", func(r *result) string { return inSeconds(r.Delay) + " s" }},
 	{"lost", func(r *result) string { return strconv.Itoa(r.Lost) }},
-	{"repeated", func(r *result) string { return strconv.Itoa(r.Repeated) }},
-	{"most owned", func(r *result) string { return strconv.Itoa(r.MostOwned) }},
 	{"rollout", func(r *result) string { return fmt.Sprintf("%.0f s", r.rollout.Seconds()) }},
 	{"stop", func(r *result) string { return inSeconds(r.stop) + " s" }},
-	{"kills", func(r *result) string { return strconv.Itoa(r.kills) }},
-	{"restarts", func(r *result) string { return strconv.Itoa(r.restarts) }},
 	{"good pods stopped", func(r *result) string {
 		if r.undo == nil {
 			return none
@@ -41,13 +36,13 @@ var columns = []column{
 		if !r.setup.autoscaled {
 			return none
 		}
-		return fmt.Sprintf("%d to %d", r.replicaRange.fewest, r.peak())
+		return strconv.Itoa(r.peak())
 	}},
 	{"peak after undo", func(r *result) string {
 		if !r.setup.autoscaled || r.undo == nil {
 			return none
 		}
-		return strconv.Itoa(r.replicaRange.most)
+		return strconv.Itoa(r.mostReplicas)
 	}},
 	{"alerts", func(r *result) string { return cmp.Or(strings.Join(r.alerts, " "), none) }},
 	{"slowest write", func(r *result) string { return inSeconds(r.slowestWrite) + " s" }},
@@ -90,8 +85,9 @@ func (r *result) verdict() string {
 	}
 }
 
-// printResults prints a table, without the columns that apply to no result.
-func printResults(w io.Writer, results []*result, markdown bool) error {
+// printResults prints a Markdown table, without the columns that apply to no
+// result.
+func printResults(w io.Writer, results []*result) error {
 	if len(results) == 0 {
 		return nil
 	}
@@ -108,33 +104,7 @@ func printResults(w io.Writer, results []*result, markdown bool) error {
 			rows[i+1] = append(rows[i+1], r.cell(c))
 		}
 	}
-	if markdown {
-		return printMarkdown(w, rows)
-	}
-	return printAligned(w, rows)
-}
 
-func printScenarios(w io.Writer) error {
-	rows := [][]string{{"scenario", "controls", "what happens"}}
-	for _, sc := range scenarios {
-		var controls []string
-		for _, c := range sc.controls {
-			controls = append(controls, "/"+string(c))
-		}
-		rows = append(rows, []string{sc.name, strings.Join(controls, " "), sc.about})
-	}
-	return printAligned(w, rows)
-}
-
-func printAligned(w io.Writer, rows [][]string) error {
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, row := range rows {
-		fmt.Fprintln(table, strings.Join(row, "\t"))
-	}
-	return table.Flush()
-}
-
-func printMarkdown(w io.Writer, rows [][]string) error {
 	var text strings.Builder
 	for i, row := range rows {
 		fmt.Fprintf(&text, "| %s |\n", strings.Join(row, " | "))

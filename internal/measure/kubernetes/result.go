@@ -13,9 +13,9 @@ type result struct {
 	err   error // why the experiment has no figures
 
 	journal.Figures
-	podFigures
+	stop         time.Duration // the longest from a deletion to the exit
 	rollout      time.Duration
-	replicaRange replicaRange // its maximum restarts at an undo
+	mostReplicas int          // since the undo, if there is one
 	undo         *undoFigures // nil without a bad image
 	slowestWrite time.Duration
 	alerts       []string // those that fired
@@ -34,26 +34,16 @@ func (r *result) peak() int {
 	if r.undo != nil {
 		return r.undo.peakBefore
 	}
-	return r.replicaRange.most
+	return r.mostReplicas
 }
 
-type podFigures struct {
-	stop            time.Duration // the longest from a deletion to the exit
-	kills, restarts int
-}
-
-func measurePods(pods []kubelet.Pod) podFigures {
-	var f podFigures
+func longestStop(pods []kubelet.Pod) (longest time.Duration) {
 	for _, p := range pods {
-		f.restarts += p.Restarts
-		if p.Killed {
-			f.kills++
-		}
 		if !p.Gone.IsZero() {
-			f.stop = max(f.stop, p.Gone.Sub(p.Deleted))
+			longest = max(longest, p.Gone.Sub(p.Deleted))
 		}
 	}
-	return f
+	return longest
 }
 
 // countStoppedGoodPods counts the deleted pods that have the first pod's image.

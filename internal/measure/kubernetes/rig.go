@@ -8,7 +8,6 @@ import (
 	"log"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -43,13 +42,13 @@ func runAll(ctx context.Context, opts options, setups []setup, progress io.Write
 		return nil, err
 	}
 	testRig := &rig{seed: opts.seed, progress: log.New(progress, "", log.Ltime)}
-	testRig.page, err = readPage(opts.manual, setups)
+	testRig.page, err = readPage(setups)
 	if err != nil {
 		return nil, err
 	}
-	alerts, err := os.ReadFile(opts.alerts)
+	alerts, err := os.ReadFile("examples/alerts/assignkit.yaml")
 	if err != nil {
-		return nil, fmt.Errorf("%w; run this at the top of the repository, or set -alerts", err)
+		return nil, fmt.Errorf("%w; run this at the top of the repository", err)
 	}
 
 	testRig.logs, err = createLogDirectory(opts.keep)
@@ -78,14 +77,15 @@ func runAll(ctx context.Context, opts options, setups []setup, progress io.Write
 	return results, err
 }
 
-// readPage reads the manual from pages that are separated by commas, and checks
-// that each setup's changes fit it.
-func readPage(paths string, setups []setup) (*manual.Page, error) {
+// readPage reads the manifests from the manual, and checks that each setup's
+// changes fit them.
+func readPage(setups []setup) (*manual.Page, error) {
+	paths := []string{"docs/guide/production.md", "docs/operate/run-on-kubernetes.md"}
 	var text []byte
-	for path := range strings.SplitSeq(paths, ",") {
+	for _, path := range paths {
 		part, err := os.ReadFile(path)
 		if err != nil {
-			return nil, fmt.Errorf("%w; run this at the top of the repository, or set -manual", err)
+			return nil, fmt.Errorf("%w; run this at the top of the repository", err)
 		}
 		text = append(append(text, part...), '\n')
 	}

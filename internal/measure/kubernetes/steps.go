@@ -68,8 +68,8 @@ func drain(node int) step {
 
 // undoBadImage notes what the bad image has done, and undoes its rollout.
 func (t *experiment) undoBadImage(ctx context.Context) error {
-	t.result.undo = &undoFigures{stopped: countStoppedGoodPods(t.kubelet.Pods()), peakBefore: t.replicaRange.most}
-	t.replicaRange.most = 0
+	t.result.undo = &undoFigures{stopped: countStoppedGoodPods(t.kubelet.Pods()), peakBefore: t.mostReplicas}
+	t.mostReplicas = 0
 	return t.perform(ctx, rollout("undo"))
 }
 
@@ -85,15 +85,6 @@ func pause(d time.Duration) step {
 		end := time.Now().Add(d)
 		return t.await(ctx, "the end of a pause", func() bool { return time.Now().After(end) })
 	}
-}
-
-// awaitMidway waits until half of the pods are new and ready.
-func (t *experiment) awaitMidway(ctx context.Context) error {
-	return t.await(ctx, "half of the rollout", func() bool {
-		status := t.workload.Status
-		allReady := status.ReadyReplicas == status.Replicas
-		return t.workload.isObserved() && status.UpdatedReplicas >= t.replicas/2 && allReady
-	})
 }
 
 // awaitRollout waits until all pods are up to date and available, and the

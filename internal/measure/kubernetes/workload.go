@@ -6,22 +6,16 @@ import "context"
 type workload struct {
 	Metadata struct{ Generation int }
 	Spec     struct{ Replicas int }
-	Status   struct{ ObservedGeneration, Replicas, UpdatedReplicas, ReadyReplicas, AvailableReplicas int }
+	Status   struct{ ObservedGeneration, Replicas, UpdatedReplicas, AvailableReplicas int }
 }
-
-// isObserved reports whether the status reflects the latest change.
-func (w workload) isObserved() bool { return w.Status.ObservedGeneration >= w.Metadata.Generation }
 
 // isRolledOut reports whether all pods are up to date and available.
 func (w workload) isRolledOut() bool {
 	wanted := w.Spec.Replicas
 	status := w.Status
-	return w.isObserved() &&
+	return status.ObservedGeneration >= w.Metadata.Generation &&
 		status.Replicas == wanted && status.UpdatedReplicas == wanted && status.AvailableReplicas == wanted
 }
-
-// A replicaRange holds the values that a workload's replicas have had.
-type replicaRange struct{ first, fewest, most int }
 
 // workloadName returns the name for kubectl and for the API's paths.
 func (t *experiment) workloadName() string {
@@ -42,7 +36,6 @@ func (t *experiment) readWorkload(ctx context.Context) error {
 		t.timeline.Print("replicas: ", replicas)
 	}
 	t.workload = w
-	t.replicaRange.fewest = min(t.replicaRange.fewest, replicas)
-	t.replicaRange.most = max(t.replicaRange.most, replicas)
+	t.mostReplicas = max(t.mostReplicas, replicas)
 	return nil
 }

@@ -16,8 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/assignkit/assignkit/internal/testkit/kafkatest"
 )
 
 const pattern = "tenant-[0-9]+"
@@ -38,10 +36,7 @@ func serve(in io.Reader, out io.Writer) error {
 
 // withCluster runs an empty cluster in another process, so that its work does not
 // count as the clients'.
-func withCluster(ctx context.Context, realBroker bool, use func(brokers []string) error) error {
-	if realBroker {
-		return kafkatest.Run(ctx, kafkatest.Config{}, func(c *kafkatest.Cluster) error { return use(c.Addrs()) })
-	}
+func withCluster(ctx context.Context, use func(brokers []string) error) error {
 	self, err := os.Executable()
 	if err != nil {
 		return err

@@ -6,7 +6,7 @@
 //
 // All members run in this process. They subscribe by pattern to topics of 20
 // partitions, and start at the latest records. The cluster is kfake in a child
-// process, or with -real one Kafka broker, which needs Java and Maven.
+// process.
 package main
 
 import (
@@ -47,14 +47,12 @@ type options struct {
 	runs   int
 	idle   time.Duration
 	settle time.Duration
-	real   bool
 }
 
 func main() {
 	o := options{settle: 6 * time.Second}
 	flag.IntVar(&o.runs, "n", 3, "the runs of each client, whose median is printed")
 	flag.DurationVar(&o.idle, "idle", 50*time.Second, "how long the idle group is watched, in the last run")
-	flag.BoolVar(&o.real, "real", false, "use a real broker")
 	only := flag.String("shapes", "", "measure the shapes that match this `regex`")
 	child := flag.Bool("serve", false, "run kfake until standard input ends; the command starts itself this way")
 	flag.Parse()
@@ -85,7 +83,7 @@ func report(ctx context.Context, out io.Writer, only string, o options) error {
 	}
 	_, _ = fmt.Fprint(out, "| members × partitions | measure | franz-go | assignkit | ratio |\n|---|---|--:|--:|--:|\n")
 	for _, s := range chosen {
-		err = withCluster(ctx, o.real, func(brokers []string) error { return compare(ctx, out, brokers, s, o) })
+		err = withCluster(ctx, func(brokers []string) error { return compare(ctx, out, brokers, s, o) })
 		if err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}

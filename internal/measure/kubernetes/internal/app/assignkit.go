@@ -48,9 +48,6 @@ func (a *app) runAssignkit(ctx context.Context) error {
 		if string(m.Value) == BadRecord && !a.hasTag(Skips) {
 			return errors.New("no image can decode this record")
 		}
-		if a.hasTag(Pauses) {
-			member.PauseAll()
-		}
 		return a.handle(m.Partition, m.Offset, m.Timestamp())
 	})
 }
@@ -69,7 +66,7 @@ func (a *app) config(history *health.History) consumer.Config {
 		cfg.Workers = 2
 		cfg.Assignors = []strategy.Assignor{strategy.Cooperative(load.Assignor{})}
 	}
-	if a.hasTag(Retries) || a.hasTag(Pauses) {
+	if a.hasTag(Retries) {
 		cfg.Failure.Retries = -1
 	}
 	cfg.RetryAssign = a.hasTag(CannotLoad)

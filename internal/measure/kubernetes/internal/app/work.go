@@ -16,7 +16,6 @@ const (
 	OutOfMemory = "oom"         // is killed while it loads state
 	Fails       = "fails"       // exits at its first record
 	Retries     = "retries"     // retries its first record for ever
-	Pauses      = "pauses"      // pauses at its first record, which fails
 	CannotLoad  = "cannot-load" // retries OnAssign for ever
 )
 
@@ -58,7 +57,7 @@ func killSelf() error {
 
 // handle processes one record.
 func (a *app) handle(partition int32, offset int64, produced time.Time) error {
-	if a.hasTag(Fails) || a.hasTag(Retries) || a.hasTag(Pauses) {
+	if a.hasTag(Fails) || a.hasTag(Retries) {
 		return errors.New("this image cannot decode the record")
 	}
 	time.Sleep(a.Work)

@@ -4,12 +4,10 @@ import "time"
 
 // Figures sum up a journal.
 type Figures struct {
-	Loads     float64       // state loads that began, per partition
-	Cold      int           // assignments whose state was not loaded
-	Delay     time.Duration // the longest time until a record was first handled
-	Repeated  int           // times that a record was handled again
-	Lost      int           // stored records that were never handled
-	MostOwned int           // the most partitions that one process had at once
+	Loads float64       // state loads that began, per partition
+	Cold  int           // assignments whose state was not loaded
+	Delay time.Duration // the longest time until a record was first handled
+	Lost  int           // stored records that were never handled
 }
 
 type position struct {
@@ -23,32 +21,23 @@ func Measure(events []Event, from time.Time, stored []int64) Figures {
 	var figures Figures
 	loads := 0
 	handled := map[position]int{}
-	owned := map[int]int{}
 	for _, event := range events {
 		// Earlier events count here too: they decide whether a record is a
-		// repeat, and how many partitions a process has.
+		// repeat.
 		record := position{event.Partition, event.Offset}
-		switch event.Kind {
-		case Record:
+		if event.Kind == Record {
 			handled[record]++
-		case Assign:
-			owned[event.Process]++
-		case Release:
-			owned[event.Process]--
 		}
 		if event.At.Before(from) {
 			continue
 		}
 
-		figures.MostOwned = max(figures.MostOwned, owned[event.Process])
 		switch {
 		case event.Kind == Load:
 			loads++
 		case event.Kind == Cold:
 			figures.Cold++
-		case event.Kind == Record && handled[record] > 1:
-			figures.Repeated++
-		case event.Kind == Record:
+		case event.Kind == Record && handled[record] == 1:
 			figures.Delay = max(figures.Delay, event.Delay)
 		}
 	}

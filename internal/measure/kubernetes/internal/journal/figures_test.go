@@ -18,7 +18,7 @@ func record(second int64, process int, partition int32, offset int64, delay time
 
 func TestMeasure(t *testing.T) {
 	events := []Event{
-		// Before the measurement, only ownership and handled records count.
+		// Before the measurement, only handled records count.
 		event(1, 1, Load, 0), event(1, 1, Cold, 0), event(1, 1, Assign, 0), event(1, 1, Assign, 1),
 		event(1, 1, Assign, 2), event(2, 1, Release, 2),
 		record(3, 1, 0, 0, time.Minute), record(3, 1, 0, 0, time.Minute),
@@ -30,7 +30,7 @@ func TestMeasure(t *testing.T) {
 		record(15, 2, 0, 3, 0), // produced after the count of stored records
 	}
 	got := Measure(events, time.Unix(10, 0), []int64{3, 1, 2, 0})
-	want := Figures{Loads: 0.25, Cold: 1, Delay: 4 * time.Second, Repeated: 1, Lost: 3, MostOwned: 2}
+	want := Figures{Loads: 0.25, Cold: 1, Delay: 4 * time.Second, Lost: 3}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -64,19 +64,19 @@ func (p *pod) startProcess(ctx context.Context, address string) (*exec.Cmd, erro
 }
 
 // supervise probes a process until it exits. If the pod is deleted or fails its
-// liveness probe, it runs the preStop sleep, and sends SIGTERM and SIGKILL.
+// liveness probe, it sends SIGTERM, and SIGKILL after the grace period.
 func (p *pod) supervise(ctx context.Context, process *os.Process, address string, exited <-chan struct{}) error {
 	readiness := p.container.ReadinessProbe.watch(ctx, address, false)
 	liveness := p.container.LivenessProbe.watch(ctx, address, true)
 
-	// Termination begins only once, so it disables both of its triggers. As in
-	// Kubernetes, the preStop sleep counts against the grace period.
+	// Termination begins only once, so it disables both of its triggers.
 	deleted := p.deleted
-	var term, kill <-chan time.Time
+	var kill <-chan time.Time
 	terminate := func(grace time.Duration) {
 		deleted = nil
 		liveness = nil
-		term = time.After(p.container.Lifecycle.PreStop.Sleep.Seconds.duration())
+		p.log("gets SIGTERM")
+		_ = process.Signal(syscall.SIGTERM) // it may just have exited
 		kill = time.After(grace)
 	}
 
@@ -91,12 +91,8 @@ func (p *pod) supervise(ctx context.Context, process *os.Process, address string
 			terminate(p.object.gracePeriod())
 		case <-deleted:
 			terminate(p.grace)
-		case <-term:
-			p.log("gets SIGTERM")
-			_ = process.Signal(syscall.SIGTERM) // it may just have exited
 		case <-kill:
 			p.log("gets SIGKILL")
-			p.update(func(state *Pod) { state.Killed = true })
 			_ = process.Kill()
 		case <-exited:
 			return nil

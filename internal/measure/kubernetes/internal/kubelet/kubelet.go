@@ -48,14 +48,12 @@ type Kubelet struct {
 
 // A Pod is what a kubelet knows about a pod at one moment.
 type Pod struct {
-	Name     string
-	Image    string
-	Node     string // empty until the pod is bound
-	Address  string // empty unless its process runs
-	Restarts int
-	Killed   bool      // its process outlasted a grace period
-	Deleted  time.Time // zero until its deletion is requested
-	Gone     time.Time // zero until it has been deleted and its process has ended
+	Name    string
+	Image   string
+	Node    string    // empty until the pod is bound
+	Address string    // empty unless its process runs
+	Deleted time.Time // zero until its deletion is requested
+	Gone    time.Time // zero until it has been deleted and its process has ended
 }
 
 // New returns a kubelet, which does nothing before Run.

@@ -62,7 +62,6 @@ func (p *pod) bind(ctx context.Context) error {
 func (p *pod) keepRunning(ctx context.Context) error {
 	wait := p.startUp
 	for restarts := 0; p.survives(ctx, wait); restarts++ {
-		p.update(func(state *Pod) { state.Restarts = restarts })
 		err := p.runContainer(ctx)
 		if err != nil {
 			return err

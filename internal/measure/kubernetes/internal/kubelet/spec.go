@@ -27,9 +27,6 @@ type container struct {
 		ValueFrom   *struct{ FieldRef struct{ FieldPath string } }
 	}
 	LivenessProbe, ReadinessProbe *probe
-	Lifecycle                     struct {
-		PreStop struct{ Sleep struct{ Seconds seconds } }
-	}
 }
 
 type seconds int
