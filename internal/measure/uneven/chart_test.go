@@ -62,7 +62,7 @@ func drawChart(rows []row) (string, error) {
 	chartText(&body, "text", 24, 32, `font-size="16" font-weight="600"`, chartTitle)
 	chartText(&body, "faint", 24, 54, "", fmt.Sprintf(
 		"Simulated: %d members, %d partitions, %.0f s. Medians of %d runs.",
-		rows[0].strength, partitions, rows[0].length.Seconds(), len(rows[0].results)))
+		fleet, partitions, rows[0].length.Seconds(), len(rows[0].results)))
 	y := chartTop - chartGap
 	for i, b := range bars {
 		if i == 0 || b.workload != bars[i-1].workload {

@@ -8,8 +8,7 @@
 //
 //	go test -tags e2e ./internal/measure/uneven -run TestReport -v -timeout 0 -report
 //
-// It runs the real consumer against an in-memory broker. With the tag kafka it
-// starts a real broker, and all runs go side by side in real time.
+// It runs the real consumer against an in-memory broker.
 //
 // The report has a row for each workload, mode and setup, with medians over the
 // seeds. Repeated and lost records are totals. If a record is unfinished when
@@ -20,12 +19,9 @@
 //
 //	-workloads, -modes, -setups REGEX  select by whole name
 //	-seeds N     runs per row
-//	-for D       how long records arrive
-//	-members N   members at full strength
 //	-each        also print each seed
-//	-timeline    print each second and each move; also -args -trace
+//	-timeline    print each second and each move
 //	-chart FILE  draw the mode one-slot as SVG
-//	-fewest      find the fewest members that keep the p99 under 1 s
 //
 // TestDrawn compares load with sticky on workloads that seeds draw:
 //

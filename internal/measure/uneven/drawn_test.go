@@ -134,7 +134,7 @@ func TestDrawn(t *testing.T) {
 		runs.Go(func() {
 			defer func() { <-cores }()
 			s := drawScenario(*firstFlag + uint64(i))
-			s.trace = *timelineFlag || *traceFlag
+			s.trace = *timelineFlag
 			list[i] = compare(t, s)
 		})
 	}

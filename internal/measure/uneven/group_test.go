@@ -120,7 +120,6 @@ func (g *group) assigned(m *member, added []int32) {
 		if g.measuring && l.owner != m {
 			g.result.moves++
 			l.warmAt = g.now() + coldTime
-			g.result.lastMove = g.now()
 			g.tracef("move partition %d (work %.2f, lag %d) from member %d to %d",
 				p, g.load.work(g.now(), l.number), l.lag, l.owner.number, m.number)
 		}

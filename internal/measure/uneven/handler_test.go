@@ -11,10 +11,6 @@ import (
 	"github.com/assignkit/assignkit/consumer"
 )
 
-// realSlack is the longest scheduling delay, in seconds, that runs on a real
-// broker compensate for. Shorter delays do not reduce a member's throughput.
-const realSlack = 0.05
-
 // A limit is a first-in, first-out semaphore. It holds the time at which each
 // of its slots becomes free.
 type limit []float64
@@ -80,11 +76,9 @@ func (g *group) schedule(m *member, partition int32, offsets []int64) time.Durat
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	now := g.now()
-	cost := g.load.batchCost
-	produced := 0.0
+	cost := 0.0
 	for _, offset := range offsets {
-		r := g.logs[partition].records[offset]
-		cost, produced = cost+r.cost, max(produced, r.produced)
+		cost += g.logs[partition].records[offset].cost
 	}
 	cost *= g.load.slowness(now, m.number)
 	if now < g.logs[partition].warmAt {
@@ -96,12 +90,8 @@ func (g *group) schedule(m *member, partition int32, offsets []int64) time.Durat
 	switch {
 	case g.load.downstream != nil:
 		return duration(g.downstream.reserve(now+stall, cost*g.load.downstream(now)) - now)
-	case g.load.unlimited:
-		return duration(stall + cost)
 	case g.mode.workers:
 		return duration(stall + stretched)
-	case g.cluster != nil && stall == 0 && len(m.limit) == 1 && produced <= m.limit[0] && now-m.limit[0] < realSlack:
-		return duration(m.limit.reserve(produced, stretched) - now)
 	default:
 		return duration(m.limit.reserve(now+stall, stretched) - now)
 	}

@@ -7,23 +7,15 @@ import (
 	"slices"
 )
 
-const (
-	needsFrom = 15.0 // seconds until sampling of the required member count begins
-	window    = 20.0 // length in seconds of a run's first and last periods
-)
+const window = 20.0 // length in seconds of a run's last period
 
 // A result is what one run measured. Times are in seconds.
 type result struct {
-	p99      float64
-	p99Late  float64 // p99 latency of the records that were produced after the first 20 s
-	p99Last  float64 // p99 latency of the records that were unfinished 20 s before the end
-	moves    int
-	lastMove float64 // time of the last partition move; 0 if nothing moved
+	p99     float64
+	p99Last float64 // p99 latency of the records that were unfinished 20 s before the end
+	moves   int
 
-	needs     []float64 // required member count that the group reported each second; 0 if there was no report
-	trueNeeds []float64
-
-	commits, reports int64 // partitions written to __consumer_offsets; 0 on a real broker
+	commits, reports int64 // partitions written to __consumer_offsets
 
 	memberHours float64
 	mostMembers int
@@ -33,16 +25,11 @@ type result struct {
 	timeline       string // empty unless scenario.trace is set
 }
 
-// sample records how many members the group needs, and adds each member's state
-// to the timeline.
+// sample counts the members, and adds each one's state to the timeline.
 func (g *group) sample(t float64) {
-	need, values := 0.0, make([]any, len(g.members))
+	values := make([]any, len(g.members))
 	for i, m := range g.members {
-		if m.consumer == nil || m.left {
-			continue
-		}
-		need = max(need, reportedNeed(m.consumer))
-		if g.trace {
+		if g.trace && m.consumer != nil && !m.left {
 			values[i] = traceValue(m.consumer)
 		}
 	}
@@ -50,10 +37,6 @@ func (g *group) sample(t float64) {
 	defer g.mu.Unlock()
 	g.result.memberHours += float64(len(g.live())) / 3600
 	g.result.mostMembers = max(g.result.mostMembers, len(g.live()))
-	if t >= needsFrom {
-		g.result.needs = append(g.result.needs, need)
-		g.result.trueNeeds = append(g.result.trueNeeds, g.load.membersNeeded(t))
-	}
 	for i, m := range g.members {
 		if g.trace && !m.left {
 			g.traceMember(t, m, values[i])
@@ -95,7 +78,7 @@ func (g *group) finish() {
 	defer g.mu.Unlock()
 	g.measuring = false
 	end := g.now()
-	var all, late, last []float64
+	var all, last []float64
 	for _, l := range g.logs {
 		for _, r := range l.records {
 			if r.produced > end {
@@ -106,16 +89,12 @@ func (g *group) finish() {
 			}
 			latency := r.finished - r.produced
 			all = append(all, latency)
-			if r.produced >= window {
-				late = append(late, latency)
-			}
 			if r.finished > end-window {
 				last = append(last, latency)
 			}
 		}
 	}
 	g.result.p99 = quantile(all, 0.99)
-	g.result.p99Late = quantile(late, 0.99)
 	g.result.p99Last = quantile(last, 0.99)
 	g.result.timeline = g.timeline.String()
 }

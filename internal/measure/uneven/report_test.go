@@ -3,7 +3,6 @@
 package uneven
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -20,13 +19,9 @@ var (
 	setupsFlag    = flag.String("setups", "sticky|franz-go|true-weights|load|rules|lag",
 		"a regular expression for whole setup names")
 	seedsFlag    = flag.Int("seeds", 5, "runs per row")
-	forFlag      = flag.Duration("for", 0, "how long records arrive; 0: as the workload says")
-	membersFlag  = flag.Int("members", fleet, "members at full strength")
 	eachFlag     = flag.Bool("each", false, "also print each seed")
 	timelineFlag = flag.Bool("timeline", false, "print the members each second, and each move")
-	traceFlag    = flag.Bool("trace", false, "the same as -timeline; go test passes it on only after -args")
 	chartFlag    = flag.String("chart", "", "write an SVG chart of the mode one-slot to this file")
-	fewestFlag   = flag.Bool("fewest", false, "find the fewest members that keep the p99 under 1 s")
 )
 
 const mostMembers = 24
@@ -46,19 +41,11 @@ func TestReport(t *testing.T) {
 	if !*reportFlag {
 		return
 	}
-	if *seedsFlag < 1 || *membersFlag < 1 || *forFlag < 0 {
-		t.Fatal("-seeds, -members and -for must be positive")
-	}
-	if *fewestFlag && *forFlag > 0 && forFlag.Seconds() <= window {
-		t.Fatalf("-fewest needs -for above %v s", window)
-	}
-	if *fewestFlag {
-		fmt.Print(fewestHeader)
-		measureRows(t, scenarios, findFewest, printFewest)
-		return
+	if *seedsFlag < 1 {
+		t.Fatalf("-seeds is %d, want 1 or more", *seedsFlag)
 	}
 	fmt.Print(tableHeader)
-	rows := measureRows(t, scenarios, runSeeds, printRow)
+	rows := measureRows(t, scenarios)
 	if *chartFlag != "" {
 		svg, err := drawChart(rows)
 		if err == nil {
@@ -75,17 +62,10 @@ func selectScenarios(t *testing.T) (list []scenario) {
 		for _, m := range selectByName(t, modes, *modesFlag) {
 			for _, s := range selectByName(t, setups, *setupsFlag) {
 				if canRun(p, m, s) {
-					list = append(list, scenario{
-						profile: p, mode: m, setup: s,
-						length: *forFlag, strength: *membersFlag, trace: *timelineFlag || *traceFlag,
-					})
+					list = append(list, scenario{profile: p, mode: m, setup: s, trace: *timelineFlag})
 				}
 			}
 		}
-	}
-	c := reportCluster(t)
-	for i := range list {
-		list[i].cluster = c
 	}
 	return list
 }
@@ -120,24 +100,23 @@ func selectByName[T fmt.Stringer](t *testing.T, all []T, pattern string) (list [
 	return list
 }
 
-// measureRows measures rows in parallel and prints them in order. On virtual
-// time, it measures only two rows at once, so that the first results are
-// printed early.
-func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenario) row, show func(row)) []row {
+// measureRows measures rows in parallel and prints them in order. It measures
+// only two rows at once, so that the first results are printed early.
+func measureRows(t *testing.T, list []scenario) []row {
 	rows := make([]row, len(list))
 	done := make([]chan struct{}, len(list))
 	started := 0
 	for i := range list {
-		for ; started < len(list) && (list[i].cluster != nil || started <= i+1); started++ {
+		for ; started < len(list) && started <= i+1; started++ {
 			j := started
 			done[j] = make(chan struct{})
 			go func() {
 				defer close(done[j])
-				rows[j] = measure(t, list[j])
+				rows[j] = runSeeds(t, list[j])
 			}()
 		}
 		<-done[i]
-		show(rows[i])
+		printRow(rows[i])
 	}
 	return rows
 }
@@ -147,15 +126,13 @@ func measureRows(t *testing.T, list []scenario, measure func(*testing.T, scenari
 var cores = make(chan struct{}, runtime.GOMAXPROCS(0))
 
 func runSeeds(t *testing.T, s scenario) row {
-	s.length = cmp.Or(s.length, s.profile.workload(1).length)
+	s.length = s.profile.workload(1).length
 	results := make([]result, *seedsFlag)
 	var runs sync.WaitGroup
 	for i := range results {
 		runs.Go(func() {
-			if s.cluster == nil {
-				cores <- struct{}{}
-				defer func() { <-cores }()
-			}
+			cores <- struct{}{}
+			defer func() { <-cores }()
 			seeded := s
 			seeded.seed = uint64(i + 1)
 			results[i] = run(t, seeded)
@@ -164,16 +141,3 @@ func runSeeds(t *testing.T, s scenario) row {
 	runs.Wait()
 	return row{s, results}
 }
-
-// findFewest adds members until the group keeps up, or has mostMembers.
-func findFewest(t *testing.T, s scenario) row {
-	for ; ; s.strength++ {
-		if r := runSeeds(t, s); r.keepsUp() || s.strength >= mostMembers {
-			return r
-		}
-	}
-}
-
-func (r row) p99Late() float64 { return median(r.results, func(r result) float64 { return r.p99Late }) }
-
-func (r row) keepsUp() bool { return r.p99Late() < 1 }

@@ -19,21 +19,12 @@ import (
 
 // A scenario describes one run.
 type scenario struct {
-	profile  profile
-	mode     mode
-	setup    setup
-	seed     uint64
-	length   time.Duration // defaults to the workload's
-	strength int           // the normal number of members; defaults to 6
-	trace    bool          // fills result.timeline
-	cluster  *cluster      // nil: an in-memory broker, on virtual time
-}
-
-// A cluster is a real Kafka cluster that is shared by all runs.
-type cluster struct {
-	brokers []string
-	create  func(topic string)
-	topics  atomic.Int32
+	profile profile
+	mode    mode
+	setup   setup
+	seed    uint64
+	length  time.Duration // defaults to the workload's
+	trace   bool          // fills result.timeline
 }
 
 // newScenario returns the scenario with the named workload, mode and setup. Its
@@ -52,23 +43,17 @@ func (s scenario) String() string {
 	return fmt.Sprintf("%v, %v, %v, seed %d", s.profile, s.mode, s.setup, s.seed)
 }
 
-// run runs a scenario once. An error of a member fails the test. Call it
-// outside a synctest bubble.
+// run runs a scenario once, on virtual time. An error of a member fails the
+// test. Call it outside a synctest bubble.
 func run(t *testing.T, s scenario) (r result) {
 	t.Helper()
 	var err error
-	if s.cluster != nil {
-		topic := fmt.Sprint("uneven-", s.cluster.topics.Add(1))
-		s.cluster.create(topic)
-		r, err = runOn(t.Context(), s, s.cluster.brokers, topic)
-	} else {
-		embeddedtest.Virtual(t, func(t *testing.T) {
-			c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "uneven", Partitions: partitions})
-			commits, reports := countCommits(c)
-			r, err = runOn(t.Context(), s, c.Addrs(), "uneven")
-			r.commits, r.reports = commits.Load(), reports.Load()
-		})
-	}
+	embeddedtest.Virtual(t, func(t *testing.T) {
+		c := embeddedtest.Start(t, embedded.Options{}, embedded.Topic{Name: "uneven", Partitions: partitions})
+		commits, reports := countCommits(c)
+		r, err = runOn(t.Context(), s, c.Addrs(), "uneven")
+		r.commits, r.reports = commits.Load(), reports.Load()
+	})
 	if err != nil {
 		t.Errorf("%v: %v", s, err)
 	}
@@ -94,7 +79,6 @@ func countCommits(c *embedded.Cluster) (commits, reports *atomic.Int64) {
 func runOn(ctx context.Context, s scenario, brokers []string, topic string) (result, error) {
 	load := s.profile.workload(s.seed)
 	s.length = cmp.Or(s.length, load.length)
-	s.strength = cmp.Or(s.strength, fleet)
 	g := &group{
 		scenario: s, load: load, brokers: brokers, topic: topic,
 		draining: make(chan struct{}), byID: map[string]*member{}, downstream: make(limit, fleet),
@@ -105,7 +89,7 @@ func runOn(ctx context.Context, s scenario, brokers []string, topic string) (res
 }
 
 func (g *group) measure(ctx context.Context) error {
-	if err := g.join(max(1, g.strength+g.load.extra), ""); err != nil {
+	if err := g.join(fleet+g.load.extra, ""); err != nil {
 		return err
 	}
 	if err := g.settle(); err != nil {

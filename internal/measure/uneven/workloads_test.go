@@ -16,10 +16,6 @@ const (
 	meanCost   = 0.010 // seconds per record
 	slowMember = 2
 	coldTime   = 20 // seconds
-
-	// targetUtilisation is the utilisation per member that is assumed when
-	// computing how many members are needed.
-	targetUtilisation = 0.8
 )
 
 // A workload defines the actual load of a run. Times are seconds since the
@@ -31,12 +27,6 @@ type workload struct {
 	cost     func(t float64, p int) float64      // mean processing time per record, in seconds
 	slowness func(t float64, member int) float64 // multiplies the cost
 
-	// batchCost is extra processing time per batch, in seconds. Without batches
-	// it is added to each record. The work and membersNeeded methods ignore it.
-	batchCost float64
-	// unlimited removes the handler's concurrency limit. A record's processing
-	// time is then the same in every mode.
-	unlimited bool
 	// downstream, if set, models a shared service that handles six calls at
 	// once. It replaces each member's own concurrency limit. It returns the
 	// factor by which the service is slowed at time t.
@@ -88,50 +78,14 @@ var skewedProfiles = []profile{
 	}},
 	{"noise", func(w *workload, d draw) { w.rate = d.noisy }},
 	{"slowstays", func(w *workload, _ draw) { w.slowness = slowBetween(3, 20, math.Inf(1)) }},
-	{"slow20", func(w *workload, _ draw) { w.slowness = slowBetween(20, 20, math.Inf(1)) }},
-	{"flap", func(w *workload, _ draw) {
-		slow := slowBetween(3, 20, 25)
-		w.slowness = func(t float64, member int) float64 { return slow(math.Mod(t, 25), member) }
-	}},
-	{"bornslow", func(w *workload, d draw) { w.cost, w.slowness = d.costly, slowBetween(3, 0, math.Inf(1)) }},
 	{"shared", func(w *workload, _ draw) {
 		slow := slowBetween(2, 20, 50)
 		w.downstream = func(t float64) float64 { return slow(t, slowMember) }
-	}},
-	{"nolimit", func(w *workload, d draw) {
-		w.rate = d.skewed
-		w.cost = constant(0.015)
-		w.unlimited = true
-	}},
-
-	// These profiles cover cases that the ones above do not.
-	{"bursts", func(w *workload, _ draw) { // five seconds' worth of records arrive within one second
-		w.rate = func(t float64, _ int) float64 { return step(math.Mod(t, 5) < 1, 5, 0) * totalRate / partitions }
 	}},
 	{"wave", func(w *workload, _ draw) { // each rate swings by 80 % in a minute
 		w.rate = func(t float64, p int) float64 {
 			return (1 + 0.8*math.Sin(2*math.Pi*(t/60+float64(p/8)/fleet))) * totalRate / partitions
 		}
-	}},
-	{"tenant", func(w *workload, d draw) { // after 30 s, two partitions take six times the mean processing time
-		w.cost = func(t float64, p int) float64 { return step(t >= 30 && d.rank[p] < 2, 6, 0.8) * meanCost }
-	}},
-	{"rolling", func(w *workload, d draw) {
-		w.rate = d.skewed
-		for m := range fleet {
-			at := float64(15 + 10*m)
-			w.changes = append(w.changes, change{at: at, join: 1}, change{at: at + 5, leave: []int{m}})
-		}
-	}},
-	{"sparse", func(w *workload, d draw) { // few records arrive, and each takes 200 ms
-		w.rate, w.cost = func(t float64, p int) float64 { return d.skewed(t, p) / 20 }, constant(20*meanCost)
-	}},
-	{"flush", func(w *workload, d draw) { w.rate, w.batchCost = d.skewed, meanCost/5 }},
-	{"idleflush", func(w *workload, _ draw) { // the members always work, but only because their batches are small
-		w.cost, w.batchCost = constant(meanCost/4), 5*meanCost
-	}},
-	{"sharedzipf", func(w *workload, d draw) {
-		w.rate, w.downstream = d.skewed, func(t float64) float64 { return step(t >= 20, 2, 1) }
 	}},
 	{"zipfcold", func(w *workload, d draw) {
 		w.rate = d.skewed
@@ -140,9 +94,6 @@ var skewedProfiles = []profile{
 	}},
 	{"twohot", func(w *workload, _ draw) { // one member has two partitions, of which no other has room for one
 		w.rate = func(_ float64, p int) float64 { return step(p < 2, 58, step(p < 8, 0, 8.4)) }
-	}},
-	{"toohot", func(w *workload, d draw) { // one partition needs 1.5 members
-		w.rate = func(_ float64, p int) float64 { return step(d.rank[p] == 0, 150, 5) }
 	}},
 }
 
@@ -160,15 +111,6 @@ func (p profile) workload(seed uint64) workload {
 
 // work returns how many seconds of processing a partition needs per second.
 func (w workload) work(t float64, p int) float64 { return w.rate(t, p) * w.cost(t, p) }
-
-// membersNeeded returns how many members the workload actually needs. A
-// partition counts for at most one member.
-func (w workload) membersNeeded(t float64) (sum float64) {
-	for p := range partitions {
-		sum += min(1, w.work(t, p)/targetUtilisation)
-	}
-	return sum
-}
 
 // A draw holds the random choices of one seed.
 type draw struct {
