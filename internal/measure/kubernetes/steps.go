@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/journal"
 	"github.com/assignkit/assignkit/internal/measure/kubernetes/internal/manual"
+	"github.com/assignkit/assignkit/internal/testkit/poll"
 )
 
 // perform runs steps until one fails.
@@ -95,4 +97,91 @@ func (t *experiment) awaitRollout(ctx context.Context) error {
 	})
 	t.result.rollout = time.Since(t.trigger)
 	return err
+}
+
+const (
+	// patience limits each wait for the workload.
+	patience = 8 * time.Minute
+	// lossPatience is how long a record may remain unhandled after the experiment.
+	lossPatience = 2 * time.Minute
+)
+
+// await reads the workload and the journal each second, until done holds.
+func (t *experiment) await(ctx context.Context, what string, done func() bool) error {
+	deadline := time.Now().Add(patience)
+	for time.Now().Before(deadline) {
+		err := t.readWorkload(ctx)
+		if err != nil {
+			return err
+		}
+		t.events, err = t.journal.All()
+		if err != nil {
+			return err
+		}
+		if done() {
+			return nil
+		}
+		err = poll.Sleep(ctx, time.Second)
+		if err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("waited %v in vain for %s", patience, what)
+}
+
+// awaitStable waits until partitions have stopped moving and have caught up.
+func (t *experiment) awaitStable(ctx context.Context) error {
+	return t.await(ctx, "a stable group without a backlog", func() bool {
+		members := t.workload.Spec.Replicas
+		if t.autoscaled {
+			members = 1 // the load assignor may leave a spare member idle
+		}
+		return journal.IsStable(t.events, time.Now(), t.partitions, members)
+	})
+}
+
+// awaitRecords waits until all stored records are handled, or count as lost.
+func (t *experiment) awaitRecords(ctx context.Context, stored []int64) error {
+	deadline := time.Now().Add(lossPatience)
+	return t.await(ctx, "the last records", func() bool {
+		return journal.Measure(t.events, t.trigger, stored).Lost == 0 || time.Now().After(deadline)
+	})
+}
+
+// A workload has the fields that a Deployment and a StatefulSet share.
+type workload struct {
+	Metadata struct{ Generation int }
+	Spec     struct{ Replicas int }
+	Status   struct{ ObservedGeneration, Replicas, UpdatedReplicas, AvailableReplicas int }
+}
+
+// isRolledOut reports whether all pods are up to date and available.
+func (w workload) isRolledOut() bool {
+	wanted := w.Spec.Replicas
+	status := w.Status
+	return status.ObservedGeneration >= w.Metadata.Generation &&
+		status.Replicas == wanted && status.UpdatedReplicas == wanted && status.AvailableReplicas == wanted
+}
+
+// workloadName returns the name for kubectl and for the API's paths.
+func (t *experiment) workloadName() string {
+	if t.statefulSet {
+		return "statefulsets/" + t.page.Name
+	}
+	return "deployments/" + t.page.Name
+}
+
+func (t *experiment) readWorkload(ctx context.Context) error {
+	var w workload
+	err := t.cluster.Get(ctx, "/apis/apps/v1/namespaces/"+t.namespace+"/"+t.workloadName(), &w)
+	if err != nil {
+		return err
+	}
+	replicas := w.Spec.Replicas
+	if replicas != t.workload.Spec.Replicas {
+		t.timeline.Print("replicas: ", replicas)
+	}
+	t.workload = w
+	t.mostReplicas = max(t.mostReplicas, replicas)
+	return nil
 }

@@ -2,9 +2,13 @@ package main
 
 import (
 	"context"
+	"encoding/binary"
+	"hash/maphash"
+	"maps"
 	"slices"
 	"time"
 
+	"github.com/assignkit/assignkit/strategies/sticky"
 	"github.com/assignkit/assignkit/strategy"
 )
 
@@ -55,4 +59,96 @@ func ownedMap(list []strategy.TopicPartitions) map[string][]int32 {
 		m[tp.Topic] = append(m[tp.Topic], tp.Partitions...)
 	}
 	return m
+}
+
+// ours names this project's library, with which all other libraries are
+// compared.
+const ours = "assignkit"
+
+// ourPeers returns our eager and cooperative sticky assignors, the baselines.
+func ourPeers() []Peer {
+	var list []Peer
+	for _, a := range []strategy.Assignor{sticky.Assignor{}, strategy.Cooperative(sticky.Assignor{})} {
+		list = append(list, Peer{
+			Library: ours, Assignor: a.Name(), Cooperative: strategy.ProtocolOf(a) == strategy.ProtocolCooperative,
+			Prepare: func(g *strategy.Group) (Call, error) {
+				return func(ctx context.Context) (plan, time.Duration, error) { return assignOurs(ctx, a, g) }, nil
+			},
+		})
+	}
+	return list
+}
+
+// assignOurs times one call of an assignkit assignor. The time includes
+// converting topic and member names, as it does for the other libraries.
+func assignOurs(ctx context.Context, a strategy.Assignor, g *strategy.Group) (plan, time.Duration, error) {
+	fresh := *g // a copy has no cached strategy.Table, so building the table is timed too
+	started := time.Now()
+	answer, err := a.Assign(ctx, &fresh)
+	took := time.Since(started)
+	if err != nil {
+		return nil, took, err
+	}
+	p := make(plan, len(answer.Members))
+	for id, list := range answer.Members {
+		p[id] = ownedMap(list)
+	}
+	return p, took, nil
+}
+
+// A plan is an assignment in most libraries' form: partitions by member and
+// topic.
+type plan map[string]map[string][]int32
+
+// assignment converts the plan for [strategy.Validate]. It normalizes only
+// differences that Kafka ignores: order, empty topics and omitted members. If a
+// cooperative peer leaves an owned partition unassigned, that partition counts
+// as withheld.
+func (p plan) assignment(t *strategy.Table, protocol strategy.Protocol) strategy.Assignment {
+	a := strategy.Assignment{Members: make(map[string][]strategy.TopicPartitions, len(p))}
+	for i := range t.Group.Members {
+		a.Members[t.Group.Members[i].ID] = nil
+	}
+	for id, topics := range p {
+		list := make([]strategy.TopicPartitions, 0, len(topics))
+		for _, topic := range slices.Sorted(maps.Keys(topics)) {
+			if partitions := topics[topic]; len(partitions) > 0 {
+				slices.Sort(partitions)
+				list = append(list, strategy.TopicPartitions{Topic: topic, Partitions: partitions})
+			}
+		}
+		a.Members[id] = list
+	}
+	if protocol == strategy.ProtocolCooperative {
+		for i, owner := range t.Owners(&a) {
+			if owner < 0 && t.Owner(i) != strategy.NoOwner {
+				name := t.Name(i)
+				a.Unassigned = append(a.Unassigned,
+					strategy.Unassigned{Topic: name.Topic, Partition: name.Partition, Reason: strategy.ReasonWithheld})
+			}
+		}
+	}
+	return a
+}
+
+var seed = maphash.MakeSeed()
+
+// digest hashes an assignment. Hashes are comparable only within one process.
+func digest(a *strategy.Assignment) uint64 {
+	var h maphash.Hash
+	h.SetSeed(seed)
+	var number [4]byte
+	for _, id := range slices.Sorted(maps.Keys(a.Members)) {
+		h.WriteString(id)
+		h.WriteByte(0)
+		for _, tp := range a.Members[id] {
+			h.WriteString(tp.Topic)
+			h.WriteByte(0)
+			for _, p := range tp.Partitions {
+				binary.LittleEndian.PutUint32(number[:], uint32(p))
+				h.Write(number[:])
+			}
+		}
+	}
+	return h.Sum64()
 }

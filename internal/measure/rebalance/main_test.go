@@ -68,7 +68,8 @@ func TestReadmeNamesAllScenarios(t *testing.T) {
 
 func wantTable(t *testing.T, got table, want string) {
 	t.Helper()
-	if want = strings.TrimPrefix(want, "\n"); got.String() != want {
+	want = strings.TrimPrefix(want, "\n")
+	if got.String() != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }

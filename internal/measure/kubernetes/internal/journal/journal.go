@@ -5,6 +5,7 @@ package journal
 import (
 	"encoding/json"
 	"os"
+	"slices"
 	"time"
 )
 
@@ -48,4 +49,89 @@ func (w *Writer) Write(e Event) error {
 	e.At = time.Now()
 	e.Process = os.Getpid()
 	return json.NewEncoder(w.file).Encode(e)
+}
+
+// Figures sum up a journal.
+type Figures struct {
+	Loads float64       // state loads that began, per partition
+	Cold  int           // assignments whose state was not loaded
+	Delay time.Duration // the longest time until a record was first handled
+	Lost  int           // stored records that were never handled
+}
+
+type position struct {
+	partition int32
+	offset    int64
+}
+
+// Measure sums up the events from a given time on. Stored has the number of
+// records in each partition. Lost covers all of those, whatever their time.
+func Measure(events []Event, from time.Time, stored []int64) Figures {
+	var figures Figures
+	loads := 0
+	handled := map[position]int{}
+	for _, event := range events {
+		// Earlier events count here too: they decide whether a record is a
+		// repeat.
+		record := position{event.Partition, event.Offset}
+		if event.Kind == Record {
+			handled[record]++
+		}
+		if event.At.Before(from) {
+			continue
+		}
+
+		switch {
+		case event.Kind == Load:
+			loads++
+		case event.Kind == Cold:
+			figures.Cold++
+		case event.Kind == Record && handled[record] == 1:
+			figures.Delay = max(figures.Delay, event.Delay)
+		}
+	}
+
+	figures.Loads = float64(loads) / float64(len(stored))
+	figures.Lost = countLost(handled, stored)
+	return figures
+}
+
+func countLost(handled map[position]int, stored []int64) int {
+	lost := 0
+	for partition, records := range stored {
+		for offset := range records {
+			if handled[position{int32(partition), offset}] == 0 {
+				lost++
+			}
+		}
+	}
+	return lost
+}
+
+const (
+	// quietTime is longer than a warm-up and its rebalances, during which the
+	// journal shows no move.
+	quietTime = 12 * time.Second
+	// promptDelay is the longest delay in a partition without a backlog.
+	promptDelay = 3 * time.Second
+)
+
+// IsStable reports whether no partition has moved lately, all have caught up,
+// and at least the given number of members handle records.
+func IsStable(events []Event, now time.Time, partitions, members int) bool {
+	caughtUp := map[int32]bool{}
+	working := map[int]bool{}
+	for _, e := range slices.Backward(events) {
+		if now.Sub(e.At) > quietTime {
+			break
+		}
+		if e.Kind != Record {
+			return false
+		}
+		working[e.Process] = true
+		if e.Delay <= promptDelay {
+			caughtUp[e.Partition] = true
+		}
+	}
+	return len(caughtUp) == partitions && len(working) >= members
 }

@@ -20,7 +20,7 @@ func TestPlan(t *testing.T) {
 	} {
 		got, err := plan(strings.Fields(c.args), c.controls)
 		if err != nil || fmt.Sprint(got) != c.want {
-			t.Errorf("%+v: got %v, %v", c, got, err)
+			t.Errorf("%s: got %v, %v; want %s", c.args, got, err, c.want)
 		}
 	}
 }
@@ -43,7 +43,7 @@ func TestAllSetupsFitTheManual(t *testing.T) {
 		has := func(text string) bool { return strings.Contains(string(manifest), text) }
 		if has(revisionVariable) != (s.control != plain && !s.statefulSet) ||
 			has("ASSIGNKIT_INSTANCE_ID") != (s.control == static) || has("StatefulSet") != s.statefulSet {
-			t.Errorf("%s has the manifest %s", s, manifest)
+			t.Errorf("%s has the manifest %s, want the changes of its setup", s, manifest)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func TestReadmeNamesAllScenariosAndFigures(t *testing.T) {
 	}
 	for _, name := range names {
 		if !strings.Contains(string(readme), "`"+name+"`") {
-			t.Errorf("README.md lacks `%s`", name)
+			t.Errorf("README.md lacks `%s`, want it described", name)
 		}
 	}
 }
