@@ -48,3 +48,6 @@ fleet() {
 }
 
 python() { ASSIGNKIT_PYTHON=$venv/bin gotest -tags 'e2e kafka python' -timeout 10m ./plugin/python ./examples/plugins/tenants ./examples/plugins/lag; }
+
+# feature_bounds runs alone, as other work adds to a process's CPU time.
+feature_bounds() { PATH=$venv/bin:$PATH go run ./internal/measure/bounds; }

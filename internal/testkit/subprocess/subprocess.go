@@ -62,13 +62,10 @@ func (p *Process) watch(stdout io.Reader) {
 		p.OnLine(lines.Text())
 	}
 	p.err = p.Cmd.Wait()
-	if !p.Stopping() && p.OnUnexpectedExit != nil {
+	if !p.stopping.Load() && p.OnUnexpectedExit != nil {
 		p.OnUnexpectedExit(p.err)
 	}
 }
-
-// Stopping reports whether Stop or Kill has been called.
-func (p *Process) Stopping() bool { return p.stopping.Load() }
 
 // Stop closes the standard input, waits for the process, and returns its exit
 // error. After the timeout, it kills the process and returns [ErrKilled].
