@@ -118,8 +118,8 @@ func refuse(x *faultnet.Exchange, deny bool) {
 }
 
 // keepWhileWaiting forwards a JoinGroup or SyncGroup, and sends heartbeats for
-// its member until the response comes. Kafka never expires a member that waits
-// for others. kfake does, and then leaves the request without a response.
+// its member until the response comes. Kafka's session timeout spares a member
+// that waits for others. kfake's does not, and the request gets no response.
 func (r *rig) keepWhileWaiting(x *faultnet.Exchange) {
 	var member string
 	switch request := x.Request.(type) {

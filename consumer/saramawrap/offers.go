@@ -22,8 +22,9 @@ var errJoinAgain = errors.New("saramawrap: joining again")
 // and decides what each join sends.
 //
 // In a stable group, Kafka rebalances for any join of the leader, but for a
-// follower's only if its user data has changed. So a follower repeats its last
-// user data to avoid a rebalance, and changes it to get one.
+// follower's only if its subscription has changed, user data included. So a
+// follower repeats its last user data to avoid a rebalance, and changes it to
+// get one.
 //
 // Any goroutine may use requested and rebalance. The other fields change only
 // within Sarama's Consume, which holds Sarama's lock.

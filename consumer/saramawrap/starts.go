@@ -16,8 +16,9 @@ import (
 )
 
 // applyStarts turns the starts that OnAssign has set into offsets, the only
-// kind that Sarama's session takes, and moves the marks there. Sarama commits
-// its marks even if Setup fails, so applyStarts moves none unless it finds all.
+// kind that Sarama's session takes, and moves the marks there. With AutoCommit,
+// Sarama commits its marks even if Setup fails, so applyStarts moves none
+// unless it finds all.
 func (o *ownership) applyStarts(
 	ctx context.Context, starts map[strategy.TopicPartition]callbacks.Start,
 	committed map[strategy.TopicPartition]callbacks.Offset,

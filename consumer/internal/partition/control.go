@@ -18,8 +18,8 @@ type control struct {
 	interrupted atomic.Bool // the partition is paused, or a seek is pending
 	changed     wait.Signal
 
-	// mu guards the rest. Whoever changes paused or target updates interrupted
-	// under it.
+	// mu guards the rest. Whoever changes paused or target of a running worker
+	// updates interrupted under it.
 	mu          sync.Mutex
 	paused      bool
 	target      *callbacks.Start // a seek that the partition's goroutine has not applied yet

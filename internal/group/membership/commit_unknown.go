@@ -26,7 +26,8 @@ const alwaysRepair = -1
 // markInDoubt records the offsets of a commit that will get no response, and
 // schedules their repair.
 func (m *member) markInDoubt(f *inFlightRequest) {
-	// The broker rejects the commits of a lost membership.
+	// The member has lost the commit's partitions, so it cannot repair their
+	// offsets.
 	if f.void {
 		return
 	}

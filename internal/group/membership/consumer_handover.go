@@ -321,10 +321,10 @@ func (m *ConsumerMachine) trackIncoming(group *groupSummary) {
 }
 
 // trackOutdatedTarget records whether the member waits for the broker to
-// compute new targets. The broker does that only while it handles a heartbeat,
-// so a waiting member sends more of them. Only two kinds of member wait: one
-// that has no partitions, and one that retains partitions until their next
-// owners are known.
+// compute new targets. Only a heartbeat makes the broker start on that, so a
+// waiting member sends more of them. Only two kinds of member wait: one that
+// has no partitions, and one that retains partitions until their next owners
+// are known.
 func (m *ConsumerMachine) trackOutdatedTarget(outdated bool) {
 	waits := outdated && (len(m.granted) == 0 || len(m.retained) > 0)
 	if !waits {

@@ -233,7 +233,9 @@ func (m *ConsumerMachine) enterEpoch(epoch int32) {
 func (m *ConsumerMachine) applyGrant(assignment *[]wire.TopicPartitions) {
 	// The member must release each partition that it has listed as owned, and
 	// that is no longer granted. The broker's rebalance timeout starts with the
-	// heartbeat that first takes one away, and runs until all are released.
+	// heartbeat that first takes one away, and ends once all are released. A
+	// change of the subscription may restart it, which the member does not rely
+	// on.
 	owned := byID(m.acked.Owned)
 	if len(m.unreleased.and(owned)) == 0 {
 		m.rebalanceFrom = m.unackedSince // no earlier revocation has started the rebalance timeout

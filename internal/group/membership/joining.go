@@ -98,8 +98,8 @@ func (m *Machine) handleJoin(reply wire.JoinReply) {
 		m.memberID = reply.MemberID
 		m.countQuickRejoin()
 	case wire.RebalanceInProgress, wire.IllegalGeneration:
-		// The coordinator still knows the member, which keeps its partitions
-		// and joins again.
+		// Neither code says that the member was removed, so it keeps its
+		// partitions and joins again.
 		m.retry()
 	default:
 		m.handleError(reply.Code, "join refused")

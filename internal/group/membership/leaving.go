@@ -81,8 +81,9 @@ func (m *Machine) awaitsMemberID() bool {
 // join again, which a leaving member must not do.
 func (m *Machine) handleLeavingSync(f *inFlightRequest, code wire.Code) bool {
 	if code == wire.RebalanceInProgress {
-		// The coordinator has accepted the round's generation and waits for
-		// joins, so it accepts commits in that generation.
+		// The coordinator normally waits for joins now, and accepts commits in
+		// the round's generation. One that is loading its groups sends this
+		// code too.
 		m.contact = max(m.contact, f.sent)
 		m.adoptGeneration(m.round)
 		return true

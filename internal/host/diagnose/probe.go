@@ -193,8 +193,8 @@ func Restarts(g *strategy.Group) []*strategy.Group {
 
 // withNewIDs returns g with the ids that a broker could give its static
 // members. The ids keep their order, so that an assignor that only sorts by
-// them is not blamed. Real ones begin with the instance id, and so keep their
-// order too.
+// them is not blamed. Real ones begin with the instance id, and so nearly
+// always keep their order too.
 func withNewIDs(g *strategy.Group, seed int) *strategy.Group {
 	renewed := renew(g, seed, func(m *strategy.Member) string { return m.InstanceID + "-" })
 	if slices.Equal(orderOfIDs(renewed), orderOfIDs(g)) {
