@@ -22,6 +22,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A host is what runs the assignor, such as a group member. It keeps a version
+// of the plugin running until it accepts an upgrade; see [Assignor.Keep]. A
+// context can pin a version, which then gets its calls.
+
 // An Assignor is one user's handle on a plugin. It implements plugin.Assignor,
 // whose comments have the rules for callers, and the traits [call.Plugin] and
 // [call.Policy]. It is safe for concurrent use.
@@ -123,8 +127,9 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignmen
 
 	defer a.Supervisor.recordAssign(time.Now())
 
-	// Fetch the constraints first, so that a fallback can keep them even if
-	// Assign crashes or hangs.
+	// The constraints say which members may own each partition. Cache them
+	// first, so that a fallback assignor can obey them even if Assign crashes
+	// or hangs. cached is nil if the plugin states none, or the fetch fails.
 	cached, err := a.rememberConstraints(ctx, table)
 	if err == nil {
 		// A failed call may have partial results in its trailer.
@@ -136,8 +141,10 @@ func (a *Assignor) Assign(ctx context.Context, group *strategy.Group) (assignmen
 		err = withDecided(err, table, trailer)
 	}
 
-	// constraintCache.find needs the outcome. A plugin that states no
-	// constraints may have reasons of its own to leave partitions unassigned.
+	// After a failed Assign, a fallback may get these constraints even for a
+	// group with other owners; see [constraintCache.find]. A plugin that states
+	// none may have reasons of its own to leave partitions unassigned. The
+	// excuse keeps strategytest from failing it for that.
 	if cached != nil {
 		cached.assigned.Store(err == nil)
 	} else {
@@ -162,7 +169,9 @@ func askAssign(
 	}
 
 	// Say why partitions may be unassigned, so that a check such as
-	// strategytest does not take that for a fault.
+	// strategytest does not take that for a fault. Declined means that the
+	// plugin may have chosen no owner on purpose. If it is unset, the plugin
+	// has not said either way.
 	switch unassigned := response.GetUnassigned(); {
 	case unassigned.GetDeclined():
 		call.NoteExcuse(ctx, call.ExcuseDeclined)

@@ -13,6 +13,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// The hooks are UserData and OnAssignment, each limited by Timeouts.Notice.
+// They go to the kept version: the one that the hosts (the group members that
+// run the assignor) still use. A host accepts another version after a dry run,
+// a trial Assign on the current group. A rollback is a return to the version
+// before the last upgrade. A context pins the version that gets its calls.
+
 // UserData returns the plugin's user data for a join, or nil if it sends none.
 //
 // After a rollback, the older version supplies the data even while the hosts
@@ -61,6 +67,7 @@ func (a *Assignor) UserData(topics []string) ([]byte, error) {
 // to start. It does not wait for a rollback, or for a version whose last start
 // has failed.
 func (a *Assignor) StartSupplier(ctx context.Context) (version string, err error) {
+	// As after Start, a failed start is from now on retried in the background.
 	if err := a.keepRunning(); err != nil {
 		return "", err
 	}

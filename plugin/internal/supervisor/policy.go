@@ -20,6 +20,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A plugin's constraints say which members may own each partition. A fallback,
+// the assignor that takes over when the plugin fails, must obey them. A context
+// pins the version of the plugin that gets its calls.
+
 // maxInputs limits the inputs that a plugin can declare.
 const maxInputs = 1000
 
@@ -97,8 +101,9 @@ func (a *Assignor) Constraints(ctx context.Context, table *strategy.Table) (stra
 	defer cancel()
 	constraints, err := a.callConstraints(ctx, table)
 	if errors.Is(err, pluginerr.ErrBackoff) {
-		// Without the constraints, unowned partitions may stay unread, so the
-		// restart is worth waiting for.
+		// The plugin has failed repeatedly, and its restart is delayed. Wait
+		// for that, as a fallback without the constraints may leave unowned
+		// partitions unread.
 		a.Supervisor.awaitBackoff(ctx)
 		constraints, err = a.callConstraints(ctx, table)
 	}
@@ -147,6 +152,7 @@ func askConstraints(ctx context.Context, c wire.Client, table *strategy.Table) (
 		return strategy.Constraints{}, err
 	}
 
+	// ErrAnswer marks an invalid response, for which the process is replaced.
 	stated, err := wire.Constraints(table, response)
 	if err != nil {
 		err = fmt.Errorf("%w: %w", pluginerr.ErrAnswer, err)
@@ -242,9 +248,12 @@ func (c *constraintCache) add(key groupKey, constraints strategy.Constraints) *c
 }
 
 // find returns the constraints of a group. Without an exact match, it accepts
-// an entry that differs only in the members' claims, unless its Assign
-// succeeded. After a failed Assign the claims may differ, because
-// [strategy.Cooperative] shows promised partitions as owned.
+// an entry that differs only in the members' claims. A fallback needs that: its
+// group may differ from the plugin's, to which [strategy.Cooperative] shows the
+// partitions that are moving to a member as owned already.
+//
+// Constraints can depend on the claims. So an entry whose Assign has succeeded,
+// and needed no fallback, must match exactly.
 func (c *constraintCache) find(key groupKey) (strategy.Constraints, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

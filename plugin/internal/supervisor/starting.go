@@ -12,6 +12,9 @@ import (
 	"github.com/assignkit/assignkit/plugin/internal/logs"
 )
 
+// An image is one version of the plugin, and img.current is its process that
+// gets new calls. A context pins the version that its caller wants.
+
 // An attempt is one try at starting the plugin. Several callers may wait for
 // it. They may read err once done is closed.
 type attempt struct {
@@ -81,7 +84,7 @@ func (s *Supervisor) enter(ctx context.Context) (*instance, *attempt, error) {
 	}
 	img := s.imageFor(ctx)
 	if img == nil {
-		return nil, nil, s.fail("start", s.gone)
+		return nil, nil, s.fail("start", s.gone) // the plugin has left the lock file
 	}
 
 	if img.current != nil {
@@ -108,7 +111,8 @@ func (s *Supervisor) enter(ctx context.Context) (*instance, *attempt, error) {
 func (s *Supervisor) attempt(pending *attempt) {
 	proc, err := s.start(s.closed, "start", pending.image, pending.out)
 	if errors.Is(err, pluginerr.ErrChanged) && s.relock != nil {
-		// A deployment may have replaced both the executable and the lock file.
+		// The executable does not match its lock file entry. A deployment may
+		// have replaced both, so reread the lock file and upgrade.
 		relockErr := s.relock(s.closed)
 		err = cmp.Or(relockErr, err)
 	}
@@ -137,16 +141,20 @@ func (s *Supervisor) attempt(pending *attempt) {
 	if proc != nil {
 		s.discard(proc)
 	}
+
+	// If an upgrade has ended this version, remove its copy of the executable.
+	// That had to wait for this start.
 	s.dropUnused(pending.image)
 	close(pending.done)
 }
 
-// start starts a process from a verified copy, and checks its description. The
-// caller must adopt or discard it. ctx must be cancelled when the supervisor
-// closes.
+// start starts a process from a verified copy of the executable, and checks
+// that it describes itself as expected; see [image.check]. The caller must
+// adopt or discard it. ctx must be cancelled when the supervisor closes.
 func (s *Supervisor) start(ctx context.Context, op string, img *image, out *logs.Output) (*instance, error) {
-	// Statistics and callers tell failures apart by their sentinels. An error
-	// that has none, as from copying the file, counts as a failed start.
+	// Statistics and callers tell failures apart by their sentinel errors, such
+	// as the refusals: the executable is missing or may not run. An error that
+	// has none, as from copying the file, counts as a failed start.
 	params, err := img.launch(ctx)
 	if err != nil && !isAny(err, refusals...) && !isAny(err, pluginerr.ErrStart, pluginerr.ErrClosed) {
 		err = fmt.Errorf("%w: %w", pluginerr.ErrStart, err)
@@ -195,12 +203,17 @@ func (s *Supervisor) discard(proc *instance) {
 	s.tasks.Go(proc.CleanUp)
 }
 
-// restartLater starts a process in the background after the backoff delay.
-// Starting the process during the next call could exceed that call's deadline,
-// and a broker does not retry a failed call. The caller holds s.mu.
+// restartLater starts a process in the background after the backoff delay. The
+// caller holds s.mu.
+//
+// Starting the process during the next call could exceed that call's deadline.
+// That is worst for the broker-side assignor in java/, which runs plugins
+// through assignctl. The broker asks it again only when the group or its topics
+// change.
 func (s *Supervisor) restartLater(img *image) {
-	// A plugin that has never run is retried only after Start. One loop serves
-	// each version, and a closed supervisor takes no new tasks.
+	// keepRunning is false until the plugin has run, or Start or StartSupplier
+	// was called. Until then, only a call starts it. One loop serves each
+	// version, and a closed supervisor takes no new tasks.
 	if !s.keepRunning || img.restarting || s.closed.Err() != nil {
 		return
 	}

@@ -3,7 +3,9 @@
 // Each user of the plugin has an [Assignor], which calls it within deadlines.
 //
 // An image is one version of the executable, and an instance is one process of
-// an image. Several images run while members keep an earlier version.
+// an image. A host is what runs an assignor, such as a group member. It keeps
+// an earlier version running until it accepts an upgrade, so several images may
+// run. A call goes to the version that its context pins, or else to the latest.
 package supervisor
 
 import (
@@ -138,7 +140,7 @@ func (s *Supervisor) callHook(
 	s.mu.Unlock()
 
 	// Hooks that keep timing out would cost the whole limit each time, and a
-	// preview calls them for every member.
+	// simulated rebalance calls them for every member.
 	if left := hookBackoff.left(time.Now()); left > 0 {
 		return s.fail(op, fmt.Errorf("%w: its hooks are skipped for %s after %d timeouts",
 			pluginerr.ErrUnresponsive, left.Round(time.Millisecond), hookBackoff.failures))

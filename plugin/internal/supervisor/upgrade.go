@@ -15,6 +15,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// An image is one version of the plugin. A host, such as a group member, can
+// keep a replaced version running until it has accepted the new one; see
+// [Assignor.Keep].
+
 // Upgrade switches to the executable at path, which must match entry; see
 // [Supervisor.replace].
 func (s *Supervisor) Upgrade(ctx context.Context, path string, entry *pluginfile.Locked) error {
@@ -55,7 +59,7 @@ func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 		err = s.fail("upgrade", pluginerr.ErrClosed)
 	}
 	if err != nil {
-		s.dropUnused(next)
+		s.dropUnused(next) // remove its private copy of the executable
 		return err
 	}
 
@@ -64,8 +68,13 @@ func (s *Supervisor) replace(ctx context.Context, next *image, timeout time.Dura
 		s.replaced = append(s.replaced, s.image)
 	}
 	s.image = next
+
+	// The new version runs, so stop reporting that the plugin has left the lock
+	// file, or that a reload has failed.
 	s.gone = nil
 	s.refused = nil
+
+	// New calls go to the process that has passed the self-test.
 	s.adopt(proc)
 	s.retireUnkept()
 	return nil

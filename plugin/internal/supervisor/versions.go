@@ -8,8 +8,15 @@ import (
 	"github.com/assignkit/assignkit/internal/call"
 )
 
-// PolicyVersion returns the latest version, and why the last reload or start
-// was refused. It implements strategy.Versioned, and complete is always zero.
+// An image is one version of the plugin. A host is what runs an assignor, such
+// as a group member. It keeps its version across an upgrade until the new one
+// passes a dry run: a trial Assign on the current group.
+
+// PolicyVersion implements strategy.Versioned. It returns the latest version,
+// and why the last reload of the lock file, or the last start, was refused.
+//
+// complete is the time until which hosts wait for a policy that may be half
+// written. It is always zero, as a plugin runs only if its checksum matches.
 func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused error) {
 	supervisor := a.Supervisor
 	supervisor.mu.Lock()
@@ -19,9 +26,11 @@ func (a *Assignor) PolicyVersion() (version string, complete time.Time, refused 
 	version = latest.version()
 	switch {
 	case latest == nil:
-		return version, complete, supervisor.gone
+		return version, complete, supervisor.gone // the plugin has left the lock file
 	case supervisor.refused == nil && latest.current == nil && isAny(latest.cause, refusals...):
-		// No reload was refused, but the last start was.
+		// No reload was refused, but no process runs because the last start
+		// was. refusals has the errors for an executable that is missing or may
+		// not run. A crash is not one of them.
 		return version, complete, latest.cause
 	}
 	return version, complete, supervisor.refused
@@ -199,8 +208,9 @@ func (s *Supervisor) isKept(img *image) bool {
 		return false
 	}
 
-	// A version that has never run may have no private copy, and the upgrade
-	// may have replaced its file.
+	// Only a process confirms the description. A version that has never run may
+	// have no private copy of its executable, and the upgrade may have replaced
+	// the original.
 	if !img.description().policy.confirmed {
 		return false
 	}
