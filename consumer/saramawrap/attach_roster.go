@@ -12,6 +12,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// An attachment serves all members that a library creates in this process; see
+// [Attachment]. A join is repeated if it has the user data of the one before,
+// for which Kafka does not rebalance unless the member leads. A request for a
+// rebalance is served by a join with new user data.
+
 // A receipt records an assignment that a member of an attachment has received.
 // Its partitions are sorted. Member is empty until Setup or this process's plan
 // reveals it.

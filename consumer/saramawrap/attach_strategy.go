@@ -17,6 +17,11 @@ import (
 	"github.com/assignkit/assignkit/internal/host"
 )
 
+// An attachment serves all members that a library creates in this process. Its
+// roster records their assignments, and whether a rebalance is requested or
+// under way. A plan is Sarama's name for the assignment that the leader
+// computes. The host is the [host.Adapter] that runs the assignor.
+
 // errEcho makes Sarama send the user data of the member's own last assignment,
 // as it does after any error from SubscriptionUserData.
 var errEcho = errors.New("saramawrap: several members have these topics, and each sends back what it has got")
@@ -72,6 +77,8 @@ func (s *sharedStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 	// Sarama itself reports what a cooperative member owns, so no join is
 	// repeated.
 	if s.Cooperative {
+		// While joining is set, the attachment makes no member leave; see
+		// [Attachment.interruptIfRequested].
 		s.attachment.joining.Store(true)
 		s.asked = roster.noteServed()
 		data, err := s.newUserData(topics)
@@ -129,7 +136,8 @@ func (s *sharedStrategy) newUserData(topics []string) ([]byte, error) {
 }
 
 // isUndated reports whether a join's user data must name the latest generation,
-// because nothing else in the join does.
+// because nothing else in the join does. Sarama does not pass the generation to
+// Plan, so the leader derives it from those of the members.
 func (s *sharedStrategy) isUndated(topics []string, siblings []protocol.Sibling) bool {
 	a := s.attachment
 	switch {
@@ -245,7 +253,8 @@ func (s *sharedStrategy) OnAssignment(a *sarama.ConsumerGroupMemberAssignment, g
 	s.attachment.synced(got)
 	s.attachment.offered.assigned(s.Strategy, a, s.plan != nil)
 
-	// The host assumes that it no longer leads once an assignment follows a
+	// The host measures signals and rebalances for an edited policy only while
+	// it leads. It assumes that it no longer does once an assignment follows a
 	// JoinData call. That is wrong if a follower of this process has joined
 	// while its leader stays. And the host misses a lost lead after a repeated
 	// join, which has no such call.

@@ -98,6 +98,9 @@ func (b brokers) isGenerationOver(e callbacks.Event) bool {
 	if err != nil && !responded {
 		balance.Reconnect(b.client, coordinator)
 	}
+
+	// Any reason but LossFailed means that the member is unknown or fenced, or
+	// has an old generation.
 	return code == sarama.ErrRebalanceInProgress || lossReason(code) != callbacks.LossFailed
 }
 

@@ -30,7 +30,7 @@ func (b brokers) listOffsets(
 		l := b.lookUp(partitions, at)
 		var topics []string
 		for p, err := range l.failed {
-			if !transport.Lasts(err) {
+			if !transport.Lasts(err) { // a retry may succeed
 				topics = append(topics, p.Topic)
 			}
 		}

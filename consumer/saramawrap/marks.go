@@ -10,9 +10,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A markingSession notes the handler's marks, which Sarama does not reveal, for
-// the Positions of OnRevoke. It follows Sarama's rules: a mark moves only
-// forward, and a reset only back. It is safe for concurrent use.
+// A markingSession notes the handler's marks: the offsets that it has told
+// Sarama to commit. Sarama does not reveal them, and the Positions of OnRevoke
+// need them. It follows Sarama's rules: a mark moves only forward, and a reset
+// only back. It is safe for concurrent use.
 type markingSession struct {
 	sarama.ConsumerGroupSession
 	// marks has a topic's marks by partition number, and nil for those of other

@@ -76,6 +76,8 @@ func (m *meter) end(generation int32) {
 	if m.generation == 0 {
 		m.cause = membership.FirstJoin
 	}
+
+	// An unknown cause is recorded as Asked, whose label is "other".
 	if m.recorder != nil && generation != m.generation {
 		m.recorder.Rebalanced(string(cmp.Or(m.cause, membership.Asked)), time.Since(cmp.Or(m.began, time.Now())))
 	}

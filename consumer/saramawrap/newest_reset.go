@@ -14,6 +14,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// Under OffsetNewest, Sarama replaces an offset that is out of range with the
+// log's end. If retention has passed the offset, that skips the whole log. This
+// file moves such offsets to the log's start instead. A mark is the offset that
+// Sarama's session will commit for a partition. Marks that precede a claim also
+// decide where it opens.
+
 // A clamp is the combined effect of marks and resets on a commit that is not
 // known yet. A mark raises an offset to at least its own, and a reset lowers it
 // to at most its own. So any series of them confines the commit to a range.
@@ -97,7 +103,7 @@ func (s *resumingSession) checkClaim(claim sarama.ConsumerGroupClaim) (readable 
 		return true, nil
 	}
 	s.raw.MarkOffset(p.Topic, p.Partition, log.start, wanted.Metadata)
-	s.mustCheck.Store(true)
+	s.mustCheck.Store(true) // the next session's endSetup checks all claims
 	return false, nil
 }
 
@@ -129,8 +135,9 @@ func (s *resumingSession) endSetup() {
 		}
 	}
 
-	// The check goes on while it finds any, or two members that do not commit
-	// would end each other's sessions for ever.
+	// Check in the next session too, unless all offsets were in range.
+	// Otherwise two members that do not commit would end each other's sessions
+	// for ever.
 	s.mustCheck.Store(raised || err != nil)
 	s.commitStarts()
 }

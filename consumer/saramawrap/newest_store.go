@@ -14,6 +14,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// Under OffsetNewest, a partition without a commit starts at the log's end. To
+// store that start is to commit it, so that the next session skips no records.
+// Until then it is pending. Only a program that resumes, or goes on from its
+// commits after a restart, wants that; see [resumingSession]. A mark is the
+// offset that Sarama's session will commit for a partition.
+
 // lookups remembers the log ranges that Sarama has looked up to open a
 // session's claims. It tells where a claim under OffsetNewest has begun. The
 // claim's high watermark cannot, as the first fetch moves it. An attachment
@@ -71,6 +77,7 @@ func everyTopic(string) bool { return true }
 // store stores the pending starts of the selected topics, if the program
 // resumes in them. It only logs a failure, after which they stay pending.
 func (s *resumingSession) store(selected func(topic string) bool) {
+	// write may hand starts to Sarama as marks. Have Sarama commit those.
 	defer s.commitStarts()
 
 	// Do not hold up the handler's commits if there is nothing to store.

@@ -49,7 +49,8 @@ type offers struct {
 }
 
 // newOffers returns the strategies for one member: the assignors, and then the
-// bridges. Without assignors, it returns the configured strategies as they are.
+// bridges, which are the configured Sarama strategies under [Options.Bridge].
+// Without assignors, it returns the configured strategies as they are.
 func (o *Options) newOffers(b brokers) (*offers, error) {
 	hosted, err := o.newAssignors(b)
 	if err != nil {
@@ -111,9 +112,9 @@ func (o *offers) synced(generation int32) {
 // errJoinAgain instead for the first session of a static member that seems to
 // follow.
 func (o *offers) accept(session sarama.ConsumerGroupSession) error {
-	// A restarted static leader is not told that it leads, so nobody would
-	// watch the policy. Repeating the join finds out: Kafka rebalances for it
-	// only if this member is the leader.
+	// A restarted static leader is not told that it leads, so no member would
+	// rebalance for an edited policy. Repeating the join finds out: Kafka
+	// rebalances for it only if this member is the leader.
 	o.repeating = o.static && !o.joined && !o.led && o.deliver != nil
 	o.joined = true
 	o.endedQuietly = false
@@ -194,8 +195,9 @@ func (s *memberStrategy) SubscriptionUserData(topics []string) ([]byte, error) {
 		s.sent = s.JoinData(s.offers.joining(topics))
 	}
 
-	// Forget a plan whose SyncGroup has failed, or the member would take itself
-	// for the leader of this join.
+	// TakeLed clears the record that this member has computed an assignment.
+	// After a failed SyncGroup it is still set, and the member would take
+	// itself for the leader of this join.
 	s.TakeLed()
 	return s.sent, nil
 }

@@ -15,6 +15,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A start is the position at which OnAssign wants a partition to be read. A
+// mark is the offset that Sarama's session will commit for a partition. Sarama
+// opens the partition's claim there too, so a start is applied by moving the
+// mark.
+
 // applyStarts turns the starts that OnAssign has set into offsets, the only
 // kind that Sarama's session takes, and moves the marks there. With AutoCommit,
 // Sarama commits its marks even if Setup fails, so applyStarts moves none
@@ -53,8 +58,8 @@ func (o *ownership) applyStarts(
 	return nil
 }
 
-// moveMarks has the claims open at the offsets. The commits keep their
-// metadata.
+// moveMarks has the claims open at the offsets, and records those in o.starts.
+// Each offset keeps the metadata of the partition's commit.
 func (o *ownership) moveMarks(
 	offsets map[strategy.TopicPartition]int64, committed map[strategy.TopicPartition]callbacks.Offset,
 ) {
@@ -63,9 +68,11 @@ func (o *ownership) moveMarks(
 		found, ok := committed[p]
 		o.starts[p] = callbacks.Offset{Offset: offset, Metadata: found.Metadata}
 		if ok && found.Offset == offset {
-			// moveTo would make Sarama commit the same offset again. The mark
-			// is for a commit that arrived after Sarama's fetch, and otherwise
-			// does nothing.
+			// moveTo would make Sarama commit the unchanged offset later, which
+			// could undo a transaction's commit. MarkOffset does nothing if
+			// Sarama has this offset. It is needed if the commit arrived
+			// between Sarama's fetch and the wrapper's, as Sarama then has an
+			// earlier one.
 			o.session.MarkOffset(p.Topic, p.Partition, offset, found.Metadata)
 			continue
 		}
@@ -86,6 +93,7 @@ func (o *ownership) findStarts(
 	live, cancel := context.WithDeadline(live, deadline)
 	defer cancel()
 
+	// Lasts reports an error that no retry mends, such as a missing ACL.
 	retriable := func(err error) bool { return !transport.Lasts(err) && !errors.Is(err, sarama.ErrClosedClient) }
 	return o.retryWhile(live, "looking up starts", retriable, func(ctx context.Context) error {
 		// retryWhile gives its first attempt a context without the deadline.
@@ -157,9 +165,9 @@ func (o *ownership) listLogStarts(
 	return o.brokers.listOnce(ctx, led, earliest)
 }
 
-// refreshLeaders refreshes an attachment's metadata, as Sarama's Consume does
-// for the group's own client. It ignores a failure, which at worst leaves
-// starts unchecked.
+// refreshLeaders refreshes the metadata of an [Attachment]'s client, which no
+// group uses. Sarama's Consume does that only for the group's own client. It
+// ignores a failure, which at worst leaves starts unchecked.
 func (o *ownership) refreshLeaders(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()

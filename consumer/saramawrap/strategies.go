@@ -19,6 +19,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// An attachment serves the members that a library creates, with a Sarama client
+// of its own; see [Attachment]. A host adapter runs one assignor for a member.
+// It also collects the signals that the assignor reads, such as lag.
+
 // isCooperative reports whether Sarama would rebalance cooperatively with the
 // configured strategies.
 func isCooperative(config *sarama.Config) bool {
