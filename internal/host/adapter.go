@@ -163,6 +163,7 @@ func (a *Adapter) Start() {
 		return
 	}
 
+	// The first join then waits for the plugin that supplies its user data.
 	a.starting.Store(true)
 	go func() {
 		ctx := context.Background() // closing a plugin ends its start
@@ -230,8 +231,8 @@ func (a *Adapter) newCollector() *Collector {
 }
 
 // checkSignals refuses an assignor that needs a load signal, unless the
-// application measures that. An adapter sees no handlers, so it has no load
-// reports.
+// application measures that. Load signals come from timing the members'
+// handlers, which an adapter does not see.
 func (a *Adapter) checkSignals(names []string) error {
 	c := a.opts.Collector
 	for _, name := range names {

@@ -21,7 +21,7 @@ func (a *Adapter) Assign(ctx context.Context, req Request) (*Result, error) {
 		req.Watch = watch
 	}
 	if c := a.opts.Collector; c != nil {
-		c.Lead()
+		c.Lead() // a collector measures only for a leader
 	}
 
 	r, err := a.Host.Assign(ctx, req)
@@ -41,7 +41,7 @@ func (a *Adapter) Assign(ctx context.Context, req Request) (*Result, error) {
 // among members, as a follower's join may leave the group stable while another
 // of them leads.
 func (a *Adapter) SetLead(r *Result) {
-	a.joining.Store(false)
+	a.joining.Store(false) // the member knows who leads; see OnAssignment
 	client, watch := a.client.Load(), a.watch.Load()
 	if r == nil {
 		watch.Assigned(nil)
@@ -61,6 +61,9 @@ func (a *Adapter) SetLead(r *Result) {
 	}
 
 	a.observe(func(o Observer) { o.Assigned(&r.Assignment) })
+
+	// The watch and the collector compare their dry runs with r. They ask for a
+	// rebalance if an edited policy or new signal values would move partitions.
 	watch.Assigned(r.Lead(client.Rebalance))
 	if c := a.opts.Collector; c != nil {
 		c.Assigned(r)
@@ -90,6 +93,7 @@ func (a *Adapter) Encode(r *Result) ([]protocol.MemberAssignment, error) {
 		}
 	}
 
+	// There are no hints, as an adapter neither announces nor postpones moves.
 	return r.request.Join.EncodeAssignments(r.Group.Generation, &sent, nil)
 }
 

@@ -41,6 +41,8 @@ type Joining struct {
 // JoinData returns the user data for the member's next subscription. It logs and
 // omits any part that cannot be encoded.
 func (a *Adapter) JoinData(j Joining) []byte {
+	// A rebalance begins, so the dry runs on the stable group end. If this
+	// member leads it, Assign clears the flag.
 	a.joining.Store(true)
 	a.watch.Load().Joining()
 	if c := a.opts.Collector; c != nil {
@@ -53,8 +55,9 @@ func (a *Adapter) JoinData(j Joining) []byte {
 	last := a.previous
 	a.mu.Unlock()
 
-	// A shared adapter's last assignment may be another member's. Only a single
-	// sibling is certain to be the member that joins.
+	// A shared adapter's last assignment may be another member's. Siblings are
+	// the sharing members that may be joining, so the one that joins is known
+	// only if there is a single sibling.
 	if j.Shared {
 		last.Partitions = nil
 	}
@@ -82,7 +85,8 @@ func (a *Adapter) stickyData(j Joining, last protocol.Previous) []byte {
 	return data
 }
 
-// envelopeData encodes a [protocol.UserData]. The member's settings and the
+// envelopeData encodes a [protocol.UserData], the envelope that holds the
+// host's fields and the assignor's data. The member's settings and the
 // assignor's data always fit. The rest is added in two steps, and one that
 // exceeds the size limit is left out, so that the member can still join.
 func (a *Adapter) envelopeData(j Joining, last protocol.Previous) []byte {
@@ -98,6 +102,8 @@ func (a *Adapter) envelopeData(j Joining, last protocol.Previous) []byte {
 		}
 	}
 
+	// Reassign makes the leader take the assignor's present result, even while
+	// earlier moves are under way. From Started, it derives the uptime signal.
 	envelope.Reassign = j.Asked
 	if a.opts.Collector != nil && slices.Contains(a.Signals(a.watch.Load()), strategy.SignalUptime) {
 		envelope.Started = a.started
@@ -137,8 +143,9 @@ func (a *Adapter) assignorData(topics []string) []byte {
 }
 
 // refreshAssignorData calls the UserData hook, and waits for it until the
-// timeout. The first join also waits for the plugin to start, which may take
-// longer than a hook may. No group is waiting for the member yet.
+// timeout. The first join after Start also waits for the plugin to start, which
+// may take longer than a hook may. No group is waiting for the member yet. If
+// the start fails, the member joins with the data that it has.
 func (a *Adapter) refreshAssignorData(topics []string) {
 	if a.starting.Swap(false) {
 		_, err := a.StartSupplier(context.Background())
@@ -184,7 +191,8 @@ func SetPolicy(u *protocol.UserData, watch *edit.Watch) {
 
 // OnAssignment records the member's assignment and notifies the assignor.
 func (a *Adapter) OnAssignment(generation int32, topics map[string][]int32, userData []byte) {
-	// Assign would have cleared the flag, so another member has led.
+	// JoinData has set the flag, and Assign would have cleared it. So another
+	// member has led.
 	if a.joining.Load() {
 		a.SetLead(nil)
 	}
@@ -203,7 +211,10 @@ func (a *Adapter) OnAssignment(generation int32, topics map[string][]int32, user
 	a.previous = protocol.Previous{Generation: generation, Partitions: partitionlist.FromMap(topics)}
 	a.mu.Unlock()
 
+	// Wait, as the hook must precede the application's callbacks.
 	a.opts.Hooks.Await(a.Notify(r))
+
+	// Only the first assignment can date from before a restart.
 	a.restart.Do(func() { a.checkRestart(subscribed, userData) })
 }
 

@@ -14,6 +14,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A round is one JoinGroup and SyncGroup; a cooperative rebalance takes
+// several. A dry run calls the assignor on the stable group, to see whether new
+// signal values would move partitions. Custom signals are those that the
+// application measures. Load signals come from the reports in which members
+// time their handlers; see package workload.
+
 // CollectorOptions configure a [Collector]. Its functions must not be nil,
 // unless they say so.
 type CollectorOptions struct {
@@ -129,14 +135,15 @@ func (c *Collector) Joining() {
 }
 
 // Assigned records the result that is now in effect, or nil if another member
-// has led. If the result withholds partitions, its signal values are kept for
-// the next rebalance round.
+// has led. If the result withholds partitions until their owners revoke them,
+// another round follows. That reuses the signal values, as new ones could move
+// more partitions.
 func (c *Collector) Assigned(p *Result) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stable, c.lastRound = nil, nil
-	c.assignedAt = time.Now()
-	c.trigger.Reassigned()
+	c.assignedAt = time.Now() // for SettledTopics
+	c.trigger.Reassigned()    // earlier dry runs no longer count toward a rebalance
 	c.asked.Store(false)
 
 	switch {

@@ -34,8 +34,9 @@ func (c *Collector) measureCustom(ctx context.Context, signal *customSignal, sco
 		return signal.giveUp(ctx)
 	}
 
-	// The function runs on its own goroutine, as it may ignore ctx. It gets a
-	// copy of the scope, and its results are read only after it has returned.
+	// The function runs on its own goroutine, as it may ignore ctx;
+	// [Collector.Wait] waits for that. It gets a copy of the scope, and its
+	// results are read only after it has returned.
 	var (
 		group       = (&strategy.Group{Topics: scope.Topics, Members: scope.Members}).Clone()
 		byPartition map[string][]float64

@@ -26,10 +26,13 @@ func (c *Collector) requestDryRun() {
 	}
 }
 
-// dryRun runs the assignor on a stable group with the latest signals. If the
-// result would move partitions, the trigger decides whether to ask for a
-// rebalance. Only the assignor knows which change of a signal matters, so a
-// threshold for the values could not replace this.
+// dryRun runs the assignor with the latest signals, and compares the result
+// with c.stable, the assignment in effect. If partitions would move, the
+// trigger decides whether to ask for a rebalance. Only the assignor knows which
+// change of a signal matters, so a threshold for the values could not replace
+// this.
+//
+// try runs the assignor for a round, without sending the assignment.
 func (c *Collector) dryRun(
 	ctx context.Context, try func(context.Context, *round.Round) *round.Decision, rebalance Rebalance,
 ) {
@@ -60,6 +63,9 @@ func (c *Collector) dryRun(
 	// the assignments.
 	before, after := &stable.Assignment, &decision.Assignment
 	moved := max(countMoved(before, after), countMoved(after, before))
+
+	// The fields other than Moves decide how long the trigger waits before it
+	// asks for a rebalance; see [signals.Trigger].
 	dryRun := signals.DryRun{
 		Moves:      moved > 0,
 		Deliberate: activeChanged(stable.Group, group),
@@ -73,7 +79,7 @@ func (c *Collector) dryRun(
 	due := c.stable == stable && c.trigger.RecordDryRun(c.now(), dryRun)
 	c.mu.Unlock()
 	if due {
-		c.asked.Store(true)
+		c.asked.Store(true) // the rebalance need not measure the application's signals again
 		rebalance(membership.SignalsChanged,
 			fmt.Sprintf("by %s, %d partitions are to move", strings.Join(stable.uses, ", "), moved))
 	}

@@ -11,6 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// Each partition's owner writes a load report, with measurements of the
+// partition and of its own speed. The leader reads them all, and derives the
+// load signals; see package workload.
+
 const (
 	// A slow member without partitions cannot be measured, so its assumed speed
 	// doubles periodically. The period starts at firstRetry. It doubles, up
@@ -89,6 +93,8 @@ func (c *Collector) measureLoad(ctx context.Context, read chan struct{}) {
 			return
 		}
 
+		// Apply writes the signals into a group, so it gets a copy of the
+		// scope.
 		survey := workload.NewSurvey(reports, c.scope.Members, time.Now())
 		g := &strategy.Group{Topics: slices.Clone(c.scope.Topics), Members: slices.Clone(c.scope.Members)}
 		c.addSlowMembers(survey, g.Members)
@@ -109,6 +115,7 @@ func (c *Collector) addSlowMembers(s *workload.Survey, members []strategy.Member
 	now := time.Now()
 	slowMembers := make(map[workload.Writer]slowMember, len(members))
 	for i := range members {
+		// A static member keeps this key when it restarts.
 		w := workload.WriterOf(members[i].ID, members[i].InstanceID)
 		last := c.slowMembers[w]
 		m, reports := s.Members[w]
@@ -156,7 +163,8 @@ func hasSlowedDown(m strategy.Member) bool {
 }
 
 // highestLag returns the highest total lag of the partitions that one member
-// owns, or 0 if lag is not measured.
+// owns, or 0 if lag is not measured. If that grows much, [signals.Trigger]
+// allows the next rebalance sooner.
 func highestLag(g *strategy.Group) (highest float64) {
 	t, err := strategy.Tabulate(g)
 	if err != nil {

@@ -183,8 +183,9 @@ func (s *offsetSurvey) askLeader(ctx context.Context, node int32, parts []strate
 	ends := s.listOffsets(ctx, node, queries)
 	maps.DeleteFunc(ends, func(_ strategy.TopicPartition, end int64) bool { return end < 0 })
 
-	// A rate takes two samples of the log end. Until then, it is estimated from
-	// the offset of the first record in the last interval.
+	// A rate takes two samples of the log end, which s.rates keeps between
+	// measurements. Until then, it is estimated from the offset of the first
+	// record in the last interval.
 	since := time.Now().Add(-s.opts.Signals.Interval).UnixMilli()
 	unknown := Offsets{}
 	s.update(func() {

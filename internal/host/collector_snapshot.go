@@ -12,6 +12,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A round is one JoinGroup and SyncGroup; a cooperative rebalance takes
+// several. A scope lists the signals, topics and members to measure.
+// Measurements run on one goroutine of the [Collector], and are numbered as
+// they begin.
+
 // A MissingSignal describes a signal that was not measured in time for an
 // assignment. It has the same fields as consumer.SignalMissing.
 type MissingSignal struct {
@@ -108,22 +113,25 @@ func (c *Collector) addSignals(ctx context.Context, r *Result, reassign bool) []
 func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result, refresh bool) (number int, wait bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	// A rebalance has overtaken this dry run, which must not overwrite its
-	// scope.
+	// A dry run between rebalances is cancelled when one begins, and must not
+	// overwrite that one's scope.
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return 0, false
 	}
 
 	c.setScopeLocked(scope)
-	c.assignor = r.assignor()
-	if len(r.uses) == 0 || !c.leads { // the result is obsolete if another member has become the leader
+	c.assignor = r.assignor() // each measurement asks it for its signals again
+
+	// Stop if the assignor uses no signals, or another member has become the
+	// leader.
+	if len(r.uses) == 0 || !c.leads {
 		c.stopLocked()
 		return 0, false
 	}
 
 	c.startLocked()
 	if refresh {
-		c.lastRound = nil
+		c.lastRound = nil // or this round would reuse its values
 	}
 
 	// No wait is needed if the store has every value, or if this is a later
@@ -148,6 +156,7 @@ func (c *Collector) request(ctx context.Context, scope signals.Scope, r *Result,
 // await waits until the measurement with the given number has ended, or
 // Signals.Timeout expires, as the whole group is waiting for the assignment.
 // Unless refresh is true, it returns as soon as the store has every value.
+// After a timeout, the assignor runs without the missing values.
 func (c *Collector) await(ctx context.Context, number int, refresh bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Signals.Timeout)
 	defer cancel()

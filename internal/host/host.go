@@ -79,14 +79,17 @@ func New(chain *describe.Chain, opts Options) *Host {
 // Name returns the protocol name.
 func (h *Host) Name() string { return h.Format.Name }
 
-// NewWatch returns a watch on the policy for one group. The timeout is that of
-// an assignment, and the attributes go into its log messages.
+// NewWatch returns a watch on the policy for one group. The policy is the part
+// of an assignor that can be edited, such as a rules file. A watch tries each
+// edit in a dry run before rebalances use it. The timeout is that of an
+// assignment, and the attributes go into its log messages.
 func (h *Host) NewWatch(timeout time.Duration, attrs ...any) *edit.Watch {
 	watch := edit.NewWatch(h.Chain, timeout, func() *slog.Logger {
 		return h.opts.Log().With(attrs...).With("assignor", h.Name())
 	})
 
-	// A negative HoldDown forbids rebalances for edits too.
+	// A negative HoldDown forbids rebalances for signals and for edits, so an
+	// edit waits for the next rebalance.
 	if c := h.opts.Collector; c != nil && c.opts.Signals.HoldDown < 0 {
 		watch.SkipDryRuns()
 	}

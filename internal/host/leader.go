@@ -19,6 +19,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A round is one JoinGroup and SyncGroup of a rebalance. The policy is the part
+// of an assignor that can be edited, such as a rules file. Between rebalances,
+// an [edit.Watch] makes dry runs: calls of the assignor whose assignment is not
+// sent.
+
 // Decode reads the members' subscriptions, and logs those that are malformed.
 func (h *Host) Decode(members []protocol.JoinMember) *protocol.Join {
 	join := h.Format.DecodeJoin(members)
@@ -88,10 +93,14 @@ func (h *Host) Assign(ctx context.Context, req Request) (*Result, error) {
 		return nil
 	})
 	h.Guard("looking for an assignor's constraints", func() error {
+		// The encoded assignments can then block the group's conversion to the
+		// consumer protocol, whose assignor would replace this one.
 		req.Join.AssignedBy(h.Chain)
 		return nil
 	})
 
+	// Plan the hand-overs, and look for units (partitions that belong together)
+	// that have several owners.
 	result.Sent, result.Hints = r.Arrange(ctx, result.Decision)
 	h.Guard("looking for split units", func() error {
 		result.Split = r.NewSplit(ctx, result.Decision, &h.splits)
@@ -112,10 +121,13 @@ func (h *Host) withTimeout(ctx context.Context) (context.Context, context.Cancel
 // failed rebalance, unless the application has given that strategy a fallback.
 func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, error) {
 	// A strategy written for another client returns an error to reject a group,
-	// for example if the topics are not co-partitioned. The last resort would
-	// ignore that requirement.
+	// for example if the topics are not co-partitioned. The built-in last
+	// resort, which assigns when all assignors fail, would ignore that
+	// requirement.
 	rejects := h.opts.RunsForeign && len(h.Chain.Links) == 1 && describe.ForeignName(h.Chain) != ""
 	if rejects {
+		// The failure's log must not name the last resort, whose result is
+		// discarded below.
 		ctx = call.With(ctx, func(c *call.Call) { c.FinalErrors = true })
 	}
 
@@ -126,13 +138,16 @@ func (h *Host) decide(ctx context.Context, r *round.Round) (*round.Decision, err
 	return d, err
 }
 
-// reads returns the inputs whose lack a result reports.
+// reads returns the inputs, such as labels or signals, that the assignor reads
+// and whose lack a result reports.
 func (h *Host) reads() []string {
 	names := diagnose.Reads(h.Chain)
 	if h.opts.Collector != nil { // it reports missing signals itself
 		names = strategy.InputsOf(h.Chain)
 	}
-	if h.Chain.Name() == protocol.StickyName { // its user data has no room for labels
+	// The user data of "sticky" has no room for labels, so even optional inputs
+	// are reported: their defaults would always apply.
+	if h.Chain.Name() == protocol.StickyName {
 		return diagnose.WithoutDefaults(names)
 	}
 	return names

@@ -16,7 +16,8 @@ func (h *Host) HasPlugins() bool { return len(h.Chain.Plugins()) > 0 }
 
 // StartPlugins starts the plugins and waits for them, so that a broken one
 // shows before the member leads. Those that fail go on trying in the
-// background. usable is false if every link has a plugin that has failed.
+// background. usable is false if every link (the assignor and each fallback)
+// has a plugin that has failed.
 func (h *Host) StartPlugins(ctx context.Context) (usable bool, _ error) {
 	var errs []error
 	for _, link := range h.Chain.Links {
@@ -88,7 +89,8 @@ func (h *Host) StartSupplier(ctx context.Context) (version string, err error) {
 }
 
 // UserData calls that hook, and passes its data to keep. It logs an error of
-// either. Call it from the queue of hooks.
+// either. Call it from the queue of hooks, as a member's hooks must not
+// overlap.
 func (h *Host) UserData(topics []string, keep func([]byte) error) {
 	h.Guard("getting an assignor's user data", func() error {
 		// The configured data is only for an assignor without the hook. One
@@ -107,9 +109,13 @@ func (h *Host) UserData(topics []string, keep func([]byte) error) {
 	})
 }
 
-// Notify queues the OnAssignment hook. r has the user data of the SyncGroup
-// response, of which the hook gets the assignor's part. For the returned
-// channel, see [Queue.Add].
+// Notify queues the assignor's OnAssignment hook, and returns a channel that is
+// closed once the hook has run or the queue has dropped it.
+//
+// r has the whole user data of the SyncGroup response. The hook gets only the
+// part that the leader's assignor wrote, without the host's own fields. If the
+// data is malformed, the hook runs with none, as it must still learn the
+// member's partitions.
 func (h *Host) Notify(r strategy.Received) (done <-chan struct{}) {
 	var err error
 	r.UserData, err = h.Format.ReceivedData(r.UserData)
