@@ -67,15 +67,21 @@ func (h *Hooks) Finish(ctx context.Context, members []strategy.Member) error {
 	return nil
 }
 
-// finish makes sure that one member's last assignment reaches the assignor. It
-// then calls the UserData hook, if there is one.
+// finish makes sure that one member's last assignment reaches OnAssignment. It
+// then calls the UserData hook, if there is one, and discards the data: only a
+// failure matters.
+//
+// If members share one instance of the assignor, [Hooks.Receive] has only
+// stored the assignment. The member's turn delivers it: takeTurn locks the
+// instance and calls OnAssignment. A member's own instance has the assignment
+// already, so its turn does nothing.
 func (h *Hooks) finish(ctx context.Context, m *strategy.Member) error {
-	if h.provides {
-		_, err := h.UserData(ctx, m)
+	if h.provides { // the assignor has the UserData hook
+		_, err := h.UserData(ctx, m) // takes the turn first
 		return err
 	}
 
-	// A shared instance gets the assignment only in the member's turn.
+	// Take the turn only for its call of OnAssignment.
 	own, err := h.member(ctx, m)
 	if err != nil {
 		return err

@@ -13,6 +13,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// In a hand-over, the leader withholds a moving partition until its owner has
+// revoked it, and announces the move in hints: fields of the assignments' user
+// data. The next owner then reports in its join that it expects the partition.
+// The scenario is the user's description of the simulated group.
+
 // An Exchange is the JoinGroup and SyncGroup of one round, for members that use
 // hand-over. It encodes only what the scenario does not state: user data and
 // announced moves. A round that has neither encodes nothing.
@@ -82,6 +87,7 @@ func (e *Exchange) decodeJoin(ctx context.Context) error {
 // subscription encodes m's JoinGroup metadata with the assignor's user data. It
 // omits topics and owned partitions, which the leader takes from the scenario.
 func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []byte) ([]byte, error) {
+	// Follows tells the leader that the member takes part in hand-overs.
 	joiner := protocol.Joiner{
 		Name: f.Name, Raw: f.Raw, Expecting: m.Expecting,
 		Self:     protocol.UserData{Assignor: data, Follows: e.protocol == strategy.ProtocolCooperative},
@@ -105,15 +111,18 @@ func (e *Exchange) subscription(f describe.Format, m *strategy.Member, data []by
 // Decide runs the leader's round, given the table of e.Group. The caller sets
 // the round's assignor, memory and revisions.
 func (e *Exchange) Decide(ctx context.Context, t *strategy.Table, r round.Round) (*round.Decision, error) {
+	// The assignor gets only the signals that it declares, as from a live
+	// leader. Timeouts would make the result depend on the machine's speed.
 	r.Group, r.NoTimeouts = Declared(r.Assignor, e.input(t)), true
 	e.round = &r
 	return guard.Await(ctx, func() (*round.Decision, error) { return r.Decide(ctx) })
 }
 
-// input returns the assignor's input. An eager member owns nothing when it
-// joins, and reports its last assignment in our envelope or in Java's sticky
-// format. Another client's strategy has neither, so it sees no owned
-// partitions.
+// input returns the assignor's input, without the topics that a live leader
+// would not know, as nobody subscribes to them. An eager member owns nothing
+// when it joins, and reports its last assignment in our envelope or in Java's
+// sticky format. Another client's strategy (Raw) has neither, so it sees no
+// owned partitions.
 func (e *Exchange) input(t *strategy.Table) *strategy.Group {
 	g := Subscribed(t.Group)
 	if f := e.hooks.format; !f.Raw || e.protocol != strategy.ProtocolEager || f.Name == protocol.StickyName {

@@ -18,6 +18,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A scenario is the user's description of a simulated group. Its members may be
+// recorded from a live group, with the user data that they sent. A doubt is a
+// remark in a preview's report that its result may not hold in a live group.
+
 // Hooks runs an assignor's UserData and OnAssignment hooks for the members of
 // one simulated group. It is not safe for concurrent use.
 //
@@ -117,6 +121,7 @@ func (h *Hooks) UserData(ctx context.Context, m *strategy.Member) ([]byte, error
 		return m.UserData, nil
 	}
 
+	// If the hook fails or has no data, the scenario's data stays in use.
 	data, err := h.ask(ctx, m, own)
 	if err != nil || h.keepsRecorded(m, own, data) || data == nil {
 		return m.UserData, err
@@ -163,7 +168,7 @@ func (h *Hooks) Receive(
 	own.assigned = true
 	own.last.Generation, own.last.Partitions = generation, partitions
 	own.last.UserData, err = h.format.ReceivedData(userData)
-	h.warn("decoding the assignment's user data", err)
+	h.warn("decoding the assignment's user data", err) // the hook then gets none, as in a live group
 
 	if h.factory == nil {
 		return nil
@@ -175,6 +180,8 @@ func (h *Hooks) Receive(
 // Assign. In a live group, Assign runs on the instance that has got the
 // leader's OnAssignment calls, and may depend on them.
 func (h *Hooks) Lead(ctx context.Context, g *strategy.Group) (context.Context, error) {
+	// Nothing is needed without a leader, or if a shared instance has no
+	// OnAssignment hook.
 	i := slices.IndexFunc(g.Members, func(m strategy.Member) bool { return m.ID == g.Leader })
 	if i < 0 || h.factory == nil && !h.listens {
 		return ctx, nil
@@ -278,6 +285,8 @@ func (h *Hooks) member(ctx context.Context, joined *strategy.Member) (*member, e
 	if err != nil {
 		return nil, err
 	}
+
+	// A member that has never had an assignment gets no OnAssignment.
 	if state.assigned || len(state.last.Partitions) > 0 {
 		err = h.notify(ctx, state)
 	}
@@ -331,7 +340,7 @@ func (h *Hooks) notify(ctx context.Context, own *member) error {
 // member goes on too. If ctx ends first, call abandons the hook's goroutine and
 // returns ctx's error.
 func (h *Hooks) call(ctx context.Context, name, operation string, hook func() error) error {
-	stop := guard.Watch(ctx, name)
+	stop := guard.Watch(ctx, name) // tells the user of a slow call
 	defer stop()
 
 	done := make(chan error, 1)

@@ -22,8 +22,8 @@ func DependsOnIDs(ctx context.Context, a strategy.Assignor, g *strategy.Group) b
 		return false // the user cannot change how the broker breaks ties
 	}
 
-	// Discard the doubts: a hook that fails for these made-up groups says
-	// nothing about the user's.
+	// Discard the doubts, which would go into the preview's report: a hook that
+	// fails for these made-up groups says nothing about the user's.
 	ctx, _ = call.CollectDoubts(ctx)
 	g = withoutHistory(g, a)
 	return probeWithHooks(ctx, a, g).DiffersFromAny(g, diagnose.Restarts(g)...)
@@ -50,13 +50,17 @@ func withoutHistory(g *strategy.Group, a strategy.Assignor) *strategy.Group {
 	return &fresh
 }
 
-// probeWithHooks returns a probe of variants of the original group, which must
-// have their members in the same order. Each run has new hooks, and its members
-// join anew, so that user data holds the ids of the variant.
+// probeWithHooks returns a function that runs the assignor on a variant of the
+// original group, which must have its members in the same order. Each run has
+// new hooks, and its members join anew, so that user data holds the ids of the
+// variant.
 func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy.Group) diagnose.Probe {
 	return func(g *strategy.Group) (strategy.Assignment, error) {
 		hooks := NewHooks(g.Name, a)
 		defer hooks.Close(ctx)
+
+		// Each member's instance of the assignor is created from the original
+		// member, so that only its id differs.
 		hooks.configured = map[string]*strategy.Member{}
 		for i := range g.Members {
 			hooks.configured[g.Members[i].ID] = &original.Members[i]
@@ -71,6 +75,6 @@ func probeWithHooks(ctx context.Context, a strategy.Assignor, original *strategy
 			return strategy.Assignment{}, err
 		}
 		probe := ProbeOf(leading, a)
-		return probe(Declared(a, exchange.Group))
+		return probe(Declared(a, exchange.Group)) // with only the signals that a live leader measures
 	}
 }

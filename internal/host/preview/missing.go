@@ -11,6 +11,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// An assignor declares the signals, such as lag, that it reads. A live leader
+// measures no others, but a simulated group may have them. A probe runs the
+// assignor on variants of a group, to see which inputs change its result. A
+// state is the group at one step of a simulation.
+
 // A Survey retains states for [Undeclared] until they have maxSurveyed members
 // and partitions in all. It may retain minSurveyed states of any size.
 const (
@@ -42,7 +47,7 @@ func NewSurvey(a strategy.Assignor) *Survey { return &Survey{assignor: a, stride
 // The survey keeps it if it is the first with some input, or if Missing may
 // have to run the assignor on it.
 func (s *Survey) Add(g *strategy.Group) {
-	s.witnesses.Add(s.assignor, g)
+	s.witnesses.Add(s.assignor, g) // keeps the first state with each input
 	if !CanProbe(g, strategy.SignalsOf(s.assignor)) {
 		return
 	}
@@ -153,9 +158,13 @@ func NameUndeclared(ctx context.Context, a strategy.Assignor, g *strategy.Group,
 	return fmt.Errorf("undeclared signal %s (%s): %w", strings.Join(names, ", "), diagnose.DeclareAdvice, err)
 }
 
-// ProbeOf returns a probe of an assignor. Its fallbacks neither log nor report
-// failures, as the groups are made up. It fails at once after ctx has ended, so
-// that a series of runs starts no more calls.
+// ProbeOf returns a probe of an assignor. Like a live leader, it hides the
+// topics without a subscriber, which could change how ties are broken.
+//
+// The groups are made up, so a failure says nothing about the user's: the
+// assignor's fallbacks neither log it nor call OnFailure. Once ctx has ended,
+// the probe fails without calling the assignor. A series of runs goes on after
+// an error, and each would otherwise start a call only to abandon it.
 func ProbeOf(ctx context.Context, a strategy.Assignor) diagnose.Probe {
 	ctx = withFallbacks(ctx, func(f *strategy.FallbackAssignor) {
 		f.Logger, f.OnFailure = slog.New(slog.DiscardHandler), nil

@@ -9,8 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
-// A Rollout plays the members' part in a deploy with revisions. Its rebalances
-// take no time. It is not safe for concurrent use.
+// A Rollout plays the members' part in a deploy with revisions, which name the
+// application's versions. The leader pairs each stopping member with a new one,
+// its partner, so that partitions move only once; see package succession. The
+// rebalances take no time. A Rollout is not safe for concurrent use.
 type Rollout struct {
 	closeTimeout, now time.Duration
 
@@ -87,13 +89,13 @@ func (r *Rollout) Reports(g *strategy.Group) map[string]protocol.Rollout {
 		report := protocol.Rollout{Revision: "old", Patience: max(r.waitsUntil[m.ID]-r.now, 0), Size: r.size.At(r.now)}
 		if r.updated[m.ID] {
 			report.Revision = "new"
-			report.Proven = true // a preview has no bad images
+			report.Proven = true // the revision needs no trial, as it cannot fail in a preview
 		}
 		if m.InstanceID == "" {
 			reports[m.ID] = report
 		}
 	}
-	r.reports = reports
+	r.reports = reports // for Note
 	return reports
 }
 
