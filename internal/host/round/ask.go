@@ -11,6 +11,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A policy here is a [handover.Policy]: what a hand-over must respect of an
+// assignor. Its units are sets of partitions that must have one owner. Its
+// constraints say which members are eligible for a partition, and for how many.
+// They must hold even while a move is postponed, or a partition has a temporary
+// owner.
+
 const (
 	// askTime is the usual limit on a [question].
 	askTime = 2 * time.Second
@@ -21,9 +27,10 @@ const (
 	noTimeout time.Duration = math.MaxInt64
 )
 
-// deployConstraints returns the constraints by which a deploy's successors are
-// chosen. It runs before Assign, so it takes at most a quarter of the time that
-// is left.
+// deployConstraints returns the constraints by which a rolling deploy pairs
+// each stopping member with a successor. After an error, the round pairs none.
+// It runs before Assign, so it takes at most a quarter of the time that is
+// left.
 func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strategy.Constraints, error) {
 	timeout := askTime
 	if deadline, ok := ctx.Deadline(); ok {
@@ -41,7 +48,8 @@ func (r *Round) deployConstraints(ctx context.Context, t *strategy.Table) (strat
 // policy returns the units and constraints that hold for a decision. If they
 // are unknown, it returns an error and a policy that is safe for any assignor.
 func (r *Round) policy(ctx context.Context, t *strategy.Table, d *Decision) (handover.Policy, error) {
-	// The first assignor's constraints hold even if it has failed.
+	// The first assignor's constraints hold even if it has failed. By is nil if
+	// all assignors have, which leaves no other to ask.
 	first, err := r.policyOf(ctx, r.first(), t, d)
 	if len(d.Failures) == 0 || d.By == nil {
 		return first, err
@@ -117,7 +125,7 @@ func (f unitFunc) Unit(g *strategy.Group, t *strategy.Topic, partition int32) st
 func (r *Round) askUnits(
 	ctx context.Context, a strategy.Assignor, t *strategy.Table, d *Decision,
 ) (strategy.UnitProvider, error) {
-	stop := guard.Watch(ctx, "Unit")
+	stop := guard.Watch(ctx, "Unit") // reports a slow call, if ctx asks for that
 	names, err := ask(ctx, r.timeAfter(ctx, d), t, unitNamesOf(a))
 	stop()
 	if err != nil {

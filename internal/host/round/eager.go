@@ -11,10 +11,11 @@ type partitionSet = map[strategy.TopicPartition]bool
 
 // withEager lets a cooperative assignor serve eager members too. A member is
 // eager if any of its assignors is eager. Such a member owns nothing when it
-// joins, so withEager presents the member's last assignment as owned. The
-// assignor may hold some of those partitions back for a second rebalance, which
-// an eager member would never start. withEager therefore marks them as unowned
-// and reruns the assignor, until no such partition is held back.
+// joins, so withEager presents its last assignment, from join.Released, as
+// owned. The assignor may hold some of those partitions back for a second
+// rebalance, which an eager member would never start. withEager therefore marks
+// them as unowned and reruns the assignor, until no such partition is held
+// back.
 func withEager(
 	p strategy.Protocol, join *protocol.Join, g *strategy.Group,
 	assign func(*strategy.Group) (*strategy.Assignment, error),

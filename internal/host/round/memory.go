@@ -12,6 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A partition's destination is its owner once the moves are complete. Until its
+// present owner has revoked it, it is withheld. A decision's Failures are those
+// of the assignors that were tried before the one that decided.
+
 // A Memory carries a leader's assignment from one round of a cooperative
 // rebalance to the next. An assignor that never repeats itself would otherwise
 // move partitions for ever. The zero value is ready, and it is safe for
@@ -87,7 +91,8 @@ func (m *Memory) remember(g *strategy.Group, d *Decision) {
 		return
 	}
 
-	// A later round with the same destinations keeps the source.
+	// A later round, which alone has d.moved, keeps the source if it has the
+	// same destinations.
 	source := d
 	if last != nil && d.moved != nil && slices.Equal(d.destinations(), last.source.destinations()) {
 		source = last.source
@@ -175,8 +180,9 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 		return d
 	}
 
-	// A better assignor than the plan's always wins, and a worse one does not.
-	// The same one wins if it repeats or extends the plan.
+	// An assignor that precedes the plan's among the fallbacks always wins, and
+	// a later one does not. The same one wins if it repeats or extends the
+	// plan.
 	d.moved = p.moved
 	next := handover.Destinations(t, &d.Assignment)
 	recovered := len(d.Failures) < len(p.Failures)
@@ -186,7 +192,9 @@ func (r *Round) complete(ctx context.Context, p *plan, g *strategy.Group, d *Dec
 	}
 
 	// The plan stands only if it is valid for this round's owners and
-	// constraints. Constraints that are unknown do not overturn it.
+	// constraints. Constraints that are unknown do not overturn it. They come
+	// from the plan's assignor, with a time limit that depends on this round's
+	// failures.
 	policy, unknown := r.policy(ctx, t, &Decision{By: p.By, Failures: d.Failures})
 	a := withhold(ctx, t, &p.Assignment, policy.Units)
 	err = t.Validate(&a, strategy.ProtocolCooperative)
@@ -227,7 +235,9 @@ func (r *Round) extends(ctx context.Context, p *plan, g *strategy.Group, t *stra
 		}
 	}
 
-	if more { // it may have withheld partitions under another reason
+	// The assignor may have left partitions unassigned only until their owners
+	// revoked them, without marking them as withheld.
+	if more {
 		return true
 	}
 	if len(p.Failures) > 0 { // a second run could miss the deadline
@@ -267,8 +277,9 @@ func (r *Round) wouldKeep(ctx context.Context, p *plan) bool {
 // group that the plan was made for. A different result for a later round's
 // group proves nothing, because other owners may break a tie another way.
 func (r *Round) contradicts(ctx context.Context, p *plan) bool {
-	// After a failure, another run could miss the deadline. In a deploy, the
-	// plan is not the assignor's alone.
+	// After a failure, another run could miss the deadline. With roles, the
+	// plan also reflects how a deploy pairs its members, which the run would
+	// lack.
 	if r.Warn == nil || len(p.Failures) > 0 || len(p.Roles) > 0 {
 		return false
 	}

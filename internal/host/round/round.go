@@ -17,6 +17,16 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A chain is an assignor with its fallbacks; if all fail, a built-in last
+// resort assigns. The policy is the part of it that can be edited, such as a
+// rules file. A unit is a set of partitions that must have one owner.
+//
+// A moving partition is withheld until its owner has revoked it. Hints in the
+// assignments' user data announce the move, so that the next owner expects the
+// partition and can prepare. A move may also be postponed until that member is
+// ready. In a deploy, members report their application's revision; see package
+// succession.
+
 // A Round is the leader's work between one JoinGroup and its SyncGroup. Every
 // host and simulation calls [Round.Decide], and [Round.Arrange] if it sends
 // hints. Whatever the assignor does, a cooperative group then keeps these
@@ -104,7 +114,7 @@ func (r *Round) Decide(ctx context.Context) (*Decision, error) {
 	}
 
 	d.Version, d.timedOut = r.Version, r.timedOut
-	r.Memory.remember(r.Group, d)
+	r.Memory.remember(r.Group, d) // so that the next round completes d's moves
 	return d, nil
 }
 
@@ -122,8 +132,9 @@ func (r *Round) context(ctx context.Context) context.Context {
 
 // decideFor decides for g, which is the round's group with or without its
 // announced moves. It runs the assignor, reconciles the result with the earlier
-// round's, and keeps units together. withEager may repeat these steps, and the
-// last result counts. earlier is nil in a first round.
+// round's, and keeps units together. With eager members in a cooperative group,
+// these steps may repeat, and the last result counts. earlier is nil in a first
+// round.
 func (r *Round) decideFor(
 	ctx context.Context, join *protocol.Join, g *strategy.Group, earlier *plan,
 ) (d *Decision, err error) {
@@ -170,7 +181,7 @@ var errTimedOut = fmt.Errorf("%w earlier in this rebalance", strategy.ErrUnanswe
 // call runs the assignor once, and notes in d which assignor decided and which
 // failed. It notes in r if the first one timed out.
 func (r *Round) call(ctx context.Context, g *strategy.Group, d *Decision) (strategy.Assignment, error) {
-	stop := guard.Watch(ctx, "Assign")
+	stop := guard.Watch(ctx, "Assign") // reports a slow call, if ctx asks for that
 	defer stop()
 
 	d.By, d.Failures = r.first(), nil
@@ -229,13 +240,17 @@ func (r *Round) handOver(ctx context.Context, d *Decision) (*strategy.Assignment
 		return &d.Assignment, nil // unreachable, as the assignor has accepted the group
 	}
 
-	// Units and constraints cost calls of the assignor, so they are asked for
-	// only if they can matter. After an error, the policy is a safe one.
+	// A handover.Policy holds the assignor's units and constraints. They cost
+	// calls of the assignor, so they are asked for only if they can matter.
+	// After an error, it has strict ones that are safe for any assignor.
 	var policy handover.Policy
 	if handover.NeedsPolicy(r.Join, t, &d.Assignment) {
 		policy, err = r.policy(ctx, t, d)
 		r.warn("arranging hand-overs failed", err)
 	}
+
+	// A member that has prepared for the old policy's move must not get the
+	// partition as its temporary owner.
 	policy.Changed = r.Origin == OtherPolicy
 	return handover.Arrange(r.Join, t, &d.Assignment, policy, *r.HandOver)
 }
@@ -263,6 +278,7 @@ const (
 func (r *Round) withAnnouncedMoves(
 	join *protocol.Join, decide func(*strategy.Group) (*Decision, error),
 ) (*Decision, error) {
+	// Pin marks the partitions that members are preparing as expected too.
 	announced := handover.Pin(join, r.Group)
 	expects := func(m strategy.Member) bool { return len(m.Expecting) > 0 }
 	if r.Origin == SamePolicy || !slices.ContainsFunc(announced.Members, expects) {

@@ -9,6 +9,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A unit is a set of partitions that must have one owner, as for a stream join.
+// A moving partition is withheld, for its next owner, until its present one has
+// revoked it.
+
 // keepUnits changes d so that no member gets part of a unit while another part
 // is withheld for it. The unit's old and new owners would otherwise read it at
 // the same time. [strategy.Cooperative] sees to that, but an assignor that
@@ -20,7 +24,7 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 	}
 
 	// Asking for units costs calls of the assignor, so cheaper tests come
-	// first. The last resort has no assignor to ask.
+	// first. By is nil if all assignors have failed, which leaves none to ask.
 	t, err := strategy.Tabulate(d.Group)
 	if err != nil || d.By == nil || !getsAndAwaits(t, &d.Assignment) {
 		return
@@ -29,6 +33,8 @@ func (r *Round) keepUnits(ctx context.Context, d *Decision) {
 		return // a preview must get the invalid assignment, to report it
 	}
 
+	// After an error, all partitions count as one unit. The assignor's own
+	// result stays unless more must be withheld.
 	units, err := r.askUnits(ctx, d.By, t, d)
 	r.warn("reading the assignor's units failed; withholding more partitions", err)
 	a := withhold(ctx, t, &d.Assignment, units)
