@@ -119,7 +119,7 @@ func (w *Watch) trySignals(ctx context.Context, dry *dryRun, r *round.Round) (d 
 	w.mu.Lock()
 	first, worse := w.signalsAt.IsZero(), len(d.Failures) > len(w.failures)
 	if timedOut {
-		w.signalsAt = time.Now().Add(maxRetry)
+		w.signalsAt = time.Now().Add(maxRetry) // until then, Check starts no dry run for signals
 	}
 	w.mu.Unlock()
 
@@ -195,7 +195,7 @@ func (w *Watch) retry(ctx context.Context, dry *dryRun) {
 	switch {
 	case !current: // a rebalance has overtaken the retry, or the watch has stopped
 	case err == nil:
-		w.failures = nil
+		w.failures = nil // this ends the retries
 	default:
 		w.pause = min(2*w.pause, maxRetry)
 		w.retryAt = time.Now().Add(w.pause)

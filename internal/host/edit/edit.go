@@ -12,6 +12,15 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A version has a part for each source of the policy, such as a rules file or a
+// plugin. A part can be pinned if its old version stays usable after an edit.
+// Rounds use the accepted version, and an edit is accepted once it passes a dry
+// run, whose assignment is not sent.
+//
+// A dry run's lead is the assignment in effect if this member has computed it,
+// and otherwise nil. Its field decided names the version that made or confirmed
+// that assignment.
+
 // roundPatience is how long a round waits for the dry run of an edit.
 const roundPatience = 5 * time.Second
 
@@ -29,8 +38,9 @@ func (w *Watch) tryEdit(ctx context.Context, dry *dryRun, v version) {
 	var d *round.Decision
 	var rejected rejections
 	err := dry.run(ctx, func(ctx context.Context) (err error) {
-		// An undone edit needs no verdict. It still needs the call of Next, on
-		// which [Lead.Confirm] depends.
+		// If the deciding version is back, the edit was undone and needs no
+		// verdict. Next must still run, so that [Lead.Confirm] restores that
+		// version's signals.
 		next := dry.lead.Next(ctx)
 		if v.name != dry.decided {
 			d, rejected, err = dry.judgeAsLeader(ctx, next, v)
@@ -127,6 +137,8 @@ func (w *Watch) tryAsFollower(ctx context.Context, dry *dryRun, v version) {
 
 	switch {
 	case err == nil:
+		// An edit is not blamed for partitions that the leader leaves unread
+		// too.
 		dry.assigned = partitionSet{}
 		for _, tp := range g.Assigned {
 			for _, p := range tp.Partitions {
@@ -139,7 +151,7 @@ func (w *Watch) tryAsFollower(ctx context.Context, dry *dryRun, v version) {
 	default: // the request may work later
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.edits.postpone(time.Now(), v.name)
+		w.edits.postpone(time.Now(), v.name) // it is due again after dryRunInterval
 	}
 }
 
@@ -154,8 +166,9 @@ func (w *Watch) tryUnmeasured(ctx context.Context, dry *dryRun, r *round.Round, 
 }
 
 // conclude accepts the parts of a version that are not rejected, and logs each
-// new rejection with what follows from it. It returns false, and changes
-// nothing, if the dry run no longer counts.
+// new rejection with what follows from it. A dormant rejection, for topics that
+// nobody subscribes to now, needs no correction. conclude returns false, and
+// changes nothing, if the dry run no longer counts.
 func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejected rejections) bool {
 	// Keep the version's plugins running, in case an upgrade replaces them
 	// between the check below and keepLocked.
@@ -176,7 +189,7 @@ func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejec
 	earlier := w.edits.rejected
 	pinned := w.edits.pins()
 	w.edits.judge(time.Now(), edited, rejected)
-	w.keepLocked()
+	w.keepLocked() // the newly accepted plugins stay running, and those that they replace may end
 	kept := w.edits.accepted
 	w.mu.Unlock()
 
@@ -200,9 +213,9 @@ func (w *Watch) conclude(ctx context.Context, dry *dryRun, edited version, rejec
 }
 
 // AwaitComplete delays a round while the latest policy may be that of a
-// half-written file. It returns once that version is complete, or the latest is
-// again the one that the watch has recorded, which is complete too. It waits no
-// longer than the limit.
+// half-written file. It returns at the time from which that version counts as
+// complete, or once the latest is again the one that the watch has seen, which
+// is complete too. It waits no longer than the limit.
 func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 	if w == nil {
 		return
@@ -231,9 +244,10 @@ func (w *Watch) AwaitComplete(ctx context.Context, limit time.Duration) {
 }
 
 // Prepare makes a round use the accepted policy, and tells it which policy has
-// announced the moves under way. If an edit still needs a dry run, Prepare
-// first runs that on the round's group. That may take half of ctx's remaining
-// time, so that the rest is left for the assignment.
+// announced the moves under way, as those of an older one are cancelled. If an
+// edit still needs a dry run, Prepare first runs that on the round's group.
+// That may take half of ctx's remaining time, so that the rest is left for the
+// assignment.
 func (w *Watch) Prepare(ctx context.Context, r *round.Round) {
 	v, complete := w.observe()
 	w.mu.Lock()

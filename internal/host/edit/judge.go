@@ -15,6 +15,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A version has a part for each source of the policy, such as a rules file or a
+// plugin. A part can be pinned if its old version stays usable after an edit. A
+// part is forced if rounds use it without a verdict, as no accepted version of
+// it is left. Its link is its assignor's place in the chain: 0 for the first,
+// and more for a fallback.
+
 // judge gives each changed or forced part of a version its own dry run on r's
 // group, and returns the rejections. Each part runs without the edits that were
 // rejected before it, so that it is not blamed for them. judge also returns the
@@ -76,15 +82,15 @@ func (v *version) judgingOrder() []int {
 // policy may now do no better only because a member is away.
 func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version, index int) (*round.Decision, error) {
 	changed := edited.parts[index]
-	if dr.check != nil {
+	if dr.check != nil { // the host may be unable to measure the edit's signals
 		if err := dr.check(changed.signals); err != nil {
 			return nil, err
 		}
 	}
 
-	// The part's link runs alone, so that no fallback hides its failure. As the
-	// judged policy, it also returns errors that it would otherwise work
-	// around.
+	// The part's link runs alone, so that no fallback hides its failure. Judged
+	// makes the policy return errors that it would otherwise work around, such
+	// as that of a constraint's rule.
 	old := dr.accepted.part(index)
 	assignor := dr.chain.Only(changed.link, dr.timeout)
 	judging := call.With(ctx, func(c *call.Call) { c.Judged = changed.policy })
@@ -96,7 +102,8 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 		return nil, failureOf(decision.Failures)
 	}
 
-	// A rollback may drop any partition, so that an edit can always be undone.
+	// A rollback, which restores the version accepted before this one, may drop
+	// any partition, so that an edit can always be undone.
 	earlier, droppedBefore := errors.AsType[dropError](dr.rejected[changed.name])
 	dropsNothing := len(unintended(&decision.Assignment)) == 0 && !droppedBefore
 	isRollback := changed.name == old.replaced && !old.forced
@@ -108,7 +115,7 @@ func (dr *dryRun) judgePart(ctx context.Context, r *round.Round, edited version,
 	if err != nil {
 		return nil, err
 	}
-	suspects := diagnose.SuspectsOf(assignor)
+	suspects := diagnose.SuspectsOf(assignor) // inputs whose lack the error may name
 
 	// Without an accepted version to compare with, the partitions that have an
 	// owner now must keep one.

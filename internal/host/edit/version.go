@@ -121,6 +121,8 @@ func (v *version) add(source describe.Source) {
 		return refused
 	})
 
+	// Pin's name replaces the one above, so that it matches the pinned version
+	// even if the source has changed in between.
 	if source.Policy != nil {
 		p.name, p.signals, p.pin = source.Policy.Pin()
 	} else {

@@ -15,6 +15,12 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// The policy is the part of an assignor that can be edited, such as a rules
+// file. A dry run calls the assignor without sending its assignment. w.edits
+// has three versions of the policy: seen is the latest, accepted is for rounds
+// to use, and decided made or confirmed the assignment in effect. The accepted
+// one can be pinned if it stays usable after an edit.
+
 // watchInterval is the time between two looks at a policy's version.
 const watchInterval = 500 * time.Millisecond
 
@@ -190,8 +196,8 @@ func (w *Watch) Status() *Status {
 	}
 
 	// A fault of the policy in use is shown unless an edit that may correct it
-	// is on its way. A dormant edit is not, although it has no error of its
-	// own.
+	// is on its way. A rejected edit is not on its way, even a dormant one,
+	// which has no error of its own; see [dropError].
 	fault := cmp.Or(failureOf(w.failures), w.unread)
 	if s.Err == nil && fault != nil && (e.seen.name == e.decided || len(e.rejected) > 0) {
 		s.Err = InUseError{fault}
@@ -263,7 +269,7 @@ func (w *Watch) Assigned(l *Lead) {
 
 // recordLocked notes what is wrong with the assignment in effect. It leaves out
 // partitions that are unread only because all their eligible members are
-// draining.
+// draining, which is no fault of the policy.
 func (w *Watch) recordLocked(d *round.Decision) {
 	w.failures = d.Failures
 	isDraining := func(u strategy.Unassigned) bool { return u.Reason == strategy.ReasonDraining }
@@ -355,7 +361,8 @@ func (w *Watch) Check(ctx context.Context) {
 }
 
 // observe reads the policy's latest version. Unless that may be half written,
-// it records the version, and logs a change or a new refusal once.
+// it records the version, and logs a change once. It does the same if a source
+// begins to refuse a change, such as an invalid file.
 func (w *Watch) observe() (v version, complete bool) {
 	v = w.read()
 	if time.Now().Before(v.complete) {
@@ -366,15 +373,15 @@ func (w *Watch) observe() (v version, complete bool) {
 	was := w.edits.seen
 	w.edits.see(v)
 	if v.name != was.name {
-		w.calls = new(atomic.Int32)
+		w.calls = new(atomic.Int32) // a call that hangs in the old version must not block the new one's dry run
 	}
-	w.keepLocked()
+	w.keepLocked() // notices if an accepted plugin has ended
 	w.mu.Unlock()
 
 	if v.name != was.name {
 		w.log().Info("the policy has changed", "from", was.name, "policy", v.name)
 	}
-	if v.unlogged != nil && was.unlogged == nil {
+	if v.unlogged != nil && was.unlogged == nil { // a rules file logs its own refusals
 		w.log().Warn("a change of the policy was refused", "policy", v.name, "error", v.unlogged)
 	}
 	return v, true
