@@ -96,6 +96,8 @@ func WithoutCooperative(a strategy.Assignor) strategy.Assignor {
 func (c *Chain) walk(a strategy.Assignor, link Link, depth int) {
 	for ; a != nil && depth < maxDepth; a, depth = unwrap(a), depth+1 {
 		link.parts = append(link.parts, a)
+		// Unlike a type assertion, the trait also finds a fallback that a
+		// wrapper embeds.
 		if f, ok := call.TraitsOf(a).Fallback.(*fallback); ok && c.copies[f] == nil {
 			c.walkFallback(f, link, depth+1)
 			return

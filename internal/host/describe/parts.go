@@ -71,10 +71,10 @@ type Source struct {
 // the list.
 func (c *Chain) Sources() []Source { return c.sources() }
 
-// findSources lists the versioned parts of each link: built-in policies, whose
-// versions can be pinned, and the application's [strategy.Versioned] types. A
-// wrapper that embeds a built-in policy looks like both, and must not make it
-// count twice.
+// findSources lists the versioned parts of each link: rules files and plugins,
+// of which a host can keep using an older version, and the application's
+// [strategy.Versioned] types. A wrapper that embeds a rules file or a plugin
+// looks like both, and must not make it count twice.
 func (c *Chain) findSources() (list []Source) {
 	for i, link := range c.Links {
 		var seen []call.Policy

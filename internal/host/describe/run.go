@@ -12,6 +12,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A fallback is a [strategy.FallbackAssignor]: it tries First, then each of
+// Then, and at last a built-in last resort. One may be hidden inside a wrapper,
+// where only the context reaches it; see [Chain.Context].
+
 // A Failure is a failure in one of a chain's fallbacks.
 type Failure struct {
 	strategy.Failure
@@ -112,7 +116,7 @@ func (r *record) add(in *fallback, f Failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	again := slices.ContainsFunc(r.outcome.Failures, func(earlier Failure) bool { return earlier.At == f.At })
-	if r.closed || again { // a wrapper may call its assignor twice
+	if r.closed || again { // the run is over, or a wrapper has called its assignor twice
 		return
 	}
 
