@@ -45,7 +45,8 @@ func WithoutDefaults(reads []string) (names []string) {
 
 // Has reports whether any member or topic has an input that [Reads] named. It
 // inspects the group, because the inputs that a client supplies depend on its
-// version and settings. It returns true for a group with nothing to assign.
+// version and settings. It returns true for a group with nothing to assign,
+// which needs no input and so no warning.
 func Has(group *strategy.Group, input string) bool {
 	anyMember := func(has func(strategy.Member) bool) bool { return slices.ContainsFunc(group.Members, has) }
 	anyTopic := func(has func(strategy.Topic) bool) bool { return slices.ContainsFunc(group.Topics, has) }
@@ -126,9 +127,10 @@ func MissingWarning(names []string) string {
 	return MissingMessage + ": " + strings.Join(names, ", ")
 }
 
-// Absent returns the inputs that a group lacks in all of the given states. The
-// first argument is the result of [Reads]. Absent omits optional inputs,
-// and "member.labels" if it can name a label instead.
+// Absent returns the inputs that a group lacks in all of the given states, such
+// as the steps of a simulation. The first argument is the result of [Reads].
+// Absent omits optional inputs. It also omits "member.labels" if it names a
+// missing label, which says more.
 func Absent(reads []string, states ...*strategy.Group) []string {
 	states = slices.DeleteFunc(slices.Clone(states), isEmpty) // Has finds every input in those
 	if len(states) == 0 {

@@ -17,8 +17,9 @@ const (
 	sampleMembers    = 16
 )
 
-// Sample returns a small part of a large group, as a probe can take twenty
-// runs. It returns g if that is small, or if the assignor fails on the part.
+// Sample returns a small part of a large group, as probing it can take twenty
+// runs of the assignor. It returns g if that is small or invalid. It also does
+// if the assignor fails on the part, which would then show nothing.
 //
 // A policy may act only above a threshold, or only on some members. So the part
 // has the extremes of each signal and of the weights, the owners of those
@@ -187,8 +188,8 @@ func (s *sample) fillTopics() {
 
 // group returns the selection as a group, with the leader among its members.
 // Each topic's partitions are renumbered from 0, and ownership and
-// subscriptions are cut to match. Announced moves are dropped, as they have the
-// old numbers.
+// subscriptions are cut to match. Moves under way (Releasing and Expecting) are
+// dropped, as they have the old numbers.
 func (s *sample) group() *strategy.Group {
 	whole := s.table.Group
 	g := &strategy.Group{Name: whole.Name, Generation: whole.Generation, Leader: whole.Leader}

@@ -14,8 +14,9 @@ import (
 // SplitMessage is the log message for a [Split].
 const SplitMessage = "partitions that should stay together have different owners"
 
-// A Split summarizes the stated units that have more than one owner. The zero
-// value has none.
+// A Split summarizes the stated units that have more than one owner. A unit is
+// a set of partitions that an assignor wants on one member, as for a stream
+// join. The zero value has none.
 type Split struct {
 	Units int
 	// Example has two partitions of one unit that have different owners.

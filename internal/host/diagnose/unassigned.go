@@ -23,8 +23,8 @@ type Unassigned struct {
 }
 
 // UnassignedOf summarizes the partitions that an assignment of g leaves without
-// an owner, except withheld and intended ones. The hint names only the given
-// suspects.
+// an owner, except those that await a second round or are meant to stay unread.
+// The hint names only the given suspects.
 func UnassignedOf(g *strategy.Group, a *strategy.Assignment, suspects Suspects) Unassigned {
 	u := Unassigned{Reasons: map[strategy.Reason]int{}}
 	for _, p := range a.Unassigned {
@@ -104,9 +104,9 @@ func SuspectsOf(a strategy.Assignor) Suspects {
 	return Suspects{inputs: names}
 }
 
-// After adds the first of a round's failures, if the last resort has assigned.
-// That gives no partition a new owner unless the failed assignor can state its
-// constraints.
+// After adds the first of a round's failures, if all assignors have failed and
+// the built-in last resort has assigned. That gives no partition a new owner
+// unless the failed assignor can state its constraints.
 func (s Suspects) After(failures []strategy.Failure) Suspects {
 	if len(failures) == 0 || failures[len(failures)-1].Next != lastResort {
 		return s
