@@ -49,7 +49,9 @@ func (m *member) markInDoubt(f *inFlightRequest) {
 func (m *member) repairDue() bool { return len(m.commits.doubtful) > 0 && m.now >= m.commits.repairAt }
 
 // addRepairs adds an entry to the given map for each offset that a late commit
-// from a broken connection may have overwritten.
+// from a broken connection may have overwritten. It repeats the last offset
+// known to be stored (m.commits.high). There is nothing to repair if none is
+// known, or if the late commit would store the same.
 func (m *member) addRepairs(due map[strategy.TopicPartition]dueOffset) {
 	for p, abandoned := range m.commits.doubtful {
 		high, stored := m.commits.high[p]

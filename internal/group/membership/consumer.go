@@ -73,6 +73,9 @@ func NewConsumer(cfg Config) (*ConsumerMachine, error) {
 
 	m := &ConsumerMachine{interval: cfg.Heartbeat}
 	m.init(cfg, m)
+
+	// The end of the rebalance timeout is kept for the heartbeat that releases
+	// revoked partitions.
 	m.releaseTime = min(cfg.Rebalance/10, maxReleaseTime)
 
 	// Under this protocol, the member chooses its own id.
@@ -113,6 +116,8 @@ func (m *ConsumerMachine) Step(now Time, in Input) Output {
 			m.resolve()
 		}
 
+		// These may change the subscription, so they precede the heartbeat that
+		// settle sends. See consumer_subscription.go for deferrals and regexes.
 		m.followDeferral()
 		m.checkUnread()
 		m.followRegex()
@@ -233,8 +238,8 @@ func (m *ConsumerMachine) handleInput(in Input) {
 }
 
 // handleReply dispatches a response to its handler, unless its request was
-// abandoned. Hand-overs and the deferral of topics both describe the group, and
-// each gets the responses to its own requests.
+// abandoned. Hand-overs describe the group, and so does a new member that
+// defers subscribing to topics. Each gets the responses to its own requests.
 func (m *ConsumerMachine) handleReply(in Replied) {
 	f := m.takeInFlight(in.ID)
 	if f == nil {
@@ -263,6 +268,7 @@ func (m *ConsumerMachine) handleReply(in Replied) {
 // its steps has changed the partitions, as a callback may then be due.
 func (m *ConsumerMachine) settle() {
 	for again := true; again; again = m.callbacks.unsettled {
+		// A hold delays the revocation of partitions for their hand-over.
 		m.endHoldIfDue()
 		m.advanceLastHandOver()
 		m.reconcile()
@@ -272,8 +278,8 @@ func (m *ConsumerMachine) settle() {
 			m.locate()
 		case Joining, Stable:
 			// These requests share a connection, so the first one that is due
-			// gets it. The deferral comes first, as it decides which topics the
-			// join names.
+			// gets it. A new member's check on which topics to defer comes
+			// first, as it decides which topics the join names.
 			if m.describeForDeferral() {
 				break
 			}
@@ -296,7 +302,7 @@ func (m *ConsumerMachine) handleFindCoordinator(r wire.FindCoordinatorReply) {
 		return
 	}
 
-	// The session has kept running during the lookup.
+	// The session has kept running during the lookup, so a heartbeat is due.
 	m.urgent = true
 	switch m.state {
 	case Discovering:
@@ -355,8 +361,9 @@ func (m *ConsumerMachine) checkUnread() {
 					"not read: it has not subscribed to that topic, or gets no metadata for it",
 					base64.RawURLEncoding.EncodeToString(t.ID[:]))
 				m.out.Trouble = append(m.out.Trouble, m.unread)
-				// Stop using the regex. The broker may have resolved it with
-				// another member's ACLs.
+				// Stop sending the pattern as a regex, and subscribe only by
+				// name. The broker may have resolved it with another member's
+				// ACLs.
 				m.regex.dropped = m.regex.text
 				break
 			}

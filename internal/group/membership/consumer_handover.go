@@ -27,6 +27,12 @@ import (
 // A peer is another member that follows these steps. Peers recognize each other
 // by the prefix and length of their member ids.
 
+// A member's target is the assignment that the broker is moving it to.
+// m.granted has what the broker lets it own now, and m.unreleased what the
+// broker has taken back but heartbeats still list as owned. During a hold, the
+// member keeps processing such partitions, which are then in m.retained.
+// Setting m.urgent makes the next heartbeat due at once.
+
 const (
 	// A classic member's id may have the same prefix, but is longer.
 	peerPrefix = "assignkit-"
@@ -137,8 +143,9 @@ func (m *ConsumerMachine) describeGroup() {
 	case !m.mayDescribe():
 		v.describeNow, v.describeAt = false, 0
 	case v.failed && (m.urgent || m.unacked):
-		// A heartbeat must succeed before the retry. Otherwise a dead
-		// coordinator would fail both requests, and pause the hand-overs.
+		// A heartbeat is due or unanswered, and must succeed before the retry.
+		// Otherwise a dead coordinator would fail both requests, and pause the
+		// hand-overs.
 	case m.maySendToGroup() && (v.describeNow || v.describeAt > 0 && m.now >= v.describeAt):
 		v.describeNow, v.describeAt = false, 0
 		m.sendToGroup(wire.ConsumerDescribe{Group: m.cfg.Group})
@@ -426,9 +433,9 @@ func (m *ConsumerMachine) expectIncoming() {
 	}
 }
 
-// heartbeatDelay returns the time from the last heartbeat to the next. It is
-// shorter than the usual interval while the member waits for something that
-// only a heartbeat brings.
+// heartbeatDelay returns the time from the last successful heartbeat
+// (m.acceptedAt) to the next. It is shorter than the usual interval while the
+// member waits for something that only a heartbeat brings.
 func (m *ConsumerMachine) heartbeatDelay() Time {
 	v, d := &m.move, min(m.interval, m.cfg.Heartbeat)
 

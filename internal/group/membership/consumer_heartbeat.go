@@ -10,6 +10,13 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// m.granted has the partitions that the broker lets the member own.
+// m.unreleased has those that the broker has taken back, and that heartbeats
+// list as owned until they are revoked and committed. The first heartbeat
+// without them releases them. m.acked is the state in the last successful
+// heartbeat, and m.unacked says that the broker may have applied a later one.
+// Setting m.urgent makes the next heartbeat due at once.
+
 const (
 	// conversionPatience is how long a member retries joining a classic group
 	// that refuses conversion to the consumer protocol. A group of assignkit
@@ -39,7 +46,9 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 		return
 	}
 
-	// A release or a new subscription does not wait for the interval.
+	// A release or a new subscription does not wait for the interval. While
+	// m.metadataBy is set, the member has yet to apply the revocation; see
+	// suspectDeletion.
 	topics := m.subscription()
 	releases := len(m.unreleased) > 0 && m.metadataBy == 0 && m.released()
 	if !m.urgent && !m.unacked && !releases && m.now < m.heartbeatAt &&
@@ -72,7 +81,8 @@ func (m *ConsumerMachine) maybeHeartbeat() {
 		m.inGroup = true
 		m.fullUntil = m.now + m.cfg.Session
 	case m.now >= m.fullUntil && reflect.DeepEqual(request.State, m.acked):
-		// The broker takes omitted fields as unchanged.
+		// The broker takes omitted fields as unchanged. Until fullUntil they
+		// are all sent, as an abandoned heartbeat may still change them.
 		request.State = nil
 		fallthrough
 	default:
@@ -105,9 +115,10 @@ func (m *ConsumerMachine) sendToGroup(request wire.Request) {
 
 // subscription returns the topic names to send in heartbeats. It omits topics
 // that the user may not describe, because the broker would refuse the whole
-// heartbeat. It also omits deferred topics, and new topics that the regex
-// covers. A member that lingers at shutdown names even those new topics whose
-// partitions it wants to commit.
+// heartbeat. It also omits topics that a new member leaves to running members
+// at first, and new topics that the regex covers; see consumer_subscription.go.
+// A member that lingers at shutdown (linger.go) names even those new topics
+// whose partitions it wants to commit.
 func (m *ConsumerMachine) subscription() []string {
 	// A draining member subscribes to nothing, unless it lingers.
 	if m.draining {
@@ -171,8 +182,9 @@ func (m *ConsumerMachine) noteUnapplied(sent Time, code wire.Code) {
 		return
 	}
 
-	// An earlier heartbeat may still be in doubt. As after any error, the retry
-	// does not wait for the interval, and has all fields set.
+	// An earlier heartbeat is still in doubt if this one repeated it. As after
+	// any error, the retry does not wait for the interval, and has all fields
+	// set.
 	m.unacked = m.repeated
 	m.urgent = true
 	m.fullUntil = m.now + m.cfg.Session
@@ -223,7 +235,8 @@ func (m *ConsumerMachine) enterEpoch(epoch int32) {
 	m.commits.sendAt = m.now
 	m.commits.tries = 0
 
-	// A new epoch may have a new target, which only a describe request shows.
+	// A new epoch may have a new target assignment, which only a describe
+	// request shows. Hand-overs depend on it; see consumer_handover.go.
 	m.move.describeNow = true
 	m.move.outdatedAt = 0
 }
@@ -263,8 +276,9 @@ func (m *ConsumerMachine) applyGrant(assignment *[]wire.TopicPartitions) {
 // callback must report that to the application. Commits identify topics by
 // name, so a commit could also overwrite the offsets of a recreated topic.
 func (m *ConsumerMachine) suspectDeletion(before set) {
-	// A wait that is under way is not extended. A draining or leaving member
-	// expects to lose whole topics, as does one that has unsubscribed.
+	// A RefreshWait of 0 disables the wait, and one that is under way is not
+	// extended. A draining or leaving member expects to lose whole topics, as
+	// does one that has unsubscribed.
 	if m.cfg.RefreshWait == 0 || m.metadataBy > 0 || m.draining || m.state == Leaving {
 		return
 	}

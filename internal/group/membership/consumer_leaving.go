@@ -7,6 +7,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// m.pendingLeave holds a shutdown while the member hands its partitions over,
+// and m.leave from state Leaving on. m.announced has the partitions whose
+// Revoke or Lost has yet to return, and m.lost those of them that get Lost.
+
 // beginLastHandOver starts the hand-over before shutdown by subscribing to no
 // topics. The broker then chooses the next owners while this member is still in
 // the group.
@@ -25,12 +29,13 @@ func (m *ConsumerMachine) advanceLastHandOver() {
 		return
 	}
 
-	// The hand-over has ended once the broker has taken the partitions back,
-	// the member has applied that, and it holds none of them any longer. A
-	// member without partitions has nothing to hand over.
+	// The hand-over has ended once the broker has taken the partitions back, no
+	// metadata refresh delays applying that, and none is retained for its next
+	// owner. A member without partitions has nothing to hand over.
 	done := m.unsubscribed() && m.metadataBy == 0 && len(m.retained) == 0 || len(m.announced) == len(m.lost)
 	late := m.now >= m.handOverBy
 	if done || late || !m.mayHandOver() {
+		// readyIn is set once the next owners know of the move and can prepare.
 		m.out.HandOverLate, m.out.Unprepared = late, late && m.move.readyIn > 0 && m.cfg.Prepares
 		m.becomeLeaving(*m.pendingLeave)
 	}
@@ -55,14 +60,16 @@ func (m *ConsumerMachine) advanceLeaving() {
 	}
 	late = late || m.leave.cutOff
 
-	// Throttling must not use up the time that is left for leaving.
+	// Commits fail shortly before the deadline, to leave time for leaving.
+	// Throttling must not use that time up.
 	if m.endCommitWait() {
 		m.throttledUntil = 0
 	}
 
-	// The member notifies the broker only if the broker may know it. It does
-	// not after a fatal response, such as a fenced instance id or a missing
-	// ACL, which the broker would repeat.
+	// The member notifies the broker only if the broker may know it, even just
+	// from an unanswered heartbeat (m.unacked). It does not after a fatal
+	// response, such as a fenced instance id or a missing ACL, which the broker
+	// would repeat.
 	_, refused := errors.AsType[wire.Code](m.leave.err)
 	notify := (m.leave.leaveGroup || m.cfg.InstanceID != "") && (m.inGroup || m.unacked) && !refused
 	if notify && late {
@@ -74,14 +81,16 @@ func (m *ConsumerMachine) advanceLeaving() {
 	case m.node < 0 && (notify || !clean) && !late:
 		m.locate()
 	case !clean || m.lingering():
-		// Leaving would let the partitions move before their last commits.
-		// Heartbeats keep the session alive, but one without an epoch would
-		// join.
+		// Leaving would let the partitions move before their last commits. A
+		// lingering member may still commit others; see linger.go. Heartbeats
+		// keep the session alive, but one without an epoch would join.
 		if m.generation != strategy.NoGeneration {
 			m.maybeHeartbeat()
 		}
 	case notify:
 		if m.maySendToGroup() {
+			// A static member that keeps its assignment does not count as
+			// having left.
 			m.leave.requested = m.leave.leaveGroup
 			m.sendLeave(m.leaveEpoch(m.leave.leaveGroup))
 		}

@@ -150,6 +150,7 @@ func (m *ConsumerMachine) describeForDeferral() bool {
 	case !due && !d.describing:
 		return false
 	case !m.maySendToGroup():
+		// Only the first request holds the join back.
 		return d.until == 0
 	case d.describing: // the describe request got no response
 		d.describing = false
@@ -186,11 +187,11 @@ func (m *ConsumerMachine) handleDeferralDescribe(r *wire.ConsumerDescribeReply) 
 }
 
 // narrowDeferral keeps a topic deferred only if a running member may have yet
-// to start it. The response does not show members' patterns, so they are
-// assumed to equal this member's pattern. A member that is shutting down shows
-// no subscription, so it counts as subscribed to every topic. A restarted
-// static member does not defer the topics of its own partitions, or it would
-// lose them.
+// to start it, that is, to store its start offsets. The response does not show
+// members' patterns, so they are assumed to select the same topics as this
+// member's (m.matched). A member that is shutting down shows no subscription,
+// so it counts as subscribed to every topic. A restarted static member does not
+// defer the topics of its own partitions, or it would lose them.
 func (m *ConsumerMachine) narrowDeferral(reply *wire.ConsumerDescribeReply) {
 	deferred := &m.deferred
 

@@ -29,7 +29,7 @@ const maxEpochLag = 64
 // the classic protocol, and reports whether it handled the error. A cooperative
 // member rejoins with its partitions. An eager or leaving member must commit
 // first. No response names the current generation, so that member tries the
-// next higher number.
+// next higher number. m.round is the epoch in the last JoinGroup response.
 func (m *Machine) followDowngrade() bool {
 	reason := Reason{GroupRebalances, "the group became classic again"}
 	switch {

@@ -24,6 +24,10 @@ import (
 // A leaving member first reports that it is draining. It then sends LeaveGroup
 // in place of the second join.
 
+// The set m.announced has nothing to do with the leader's announcement. It has
+// each partition from the start of its Assign callback until its Revoke or Lost
+// returns. m.lost is the part of it that is due for Lost.
+
 // An announcedRound is the follow-up rebalance that the leader has announced.
 type announcedRound struct {
 	since Time          // when the leader announced the rebalance, or 0
@@ -32,28 +36,37 @@ type announcedRound struct {
 }
 
 // followAssignment makes the member stable with the given partitions, and
-// applies the hand-over hints in the assignment's user data. If the assignment
-// takes partitions away, it also decides when to revoke them and join again.
+// applies the leader's hints in the assignment's user data. If the assignment
+// omits partitions that the join claimed as owned, it also decides when to
+// revoke them and join again.
 func (m *Machine) followAssignment(given set, userData []byte) {
 	outgoing := m.claimed.minus(given)
 	m.becomeStable()
 
 	// All members get their assignments at once. A random first interval
-	// spreads their heartbeats out.
+	// spreads their heartbeats out. [Config.Steady] imitates other clients,
+	// which wait the full interval.
 	interval := m.heartbeatInterval()
 	m.heartbeatAt = m.now + interval/2 + m.cfg.randomPart(interval/2, m.requests)
 	if m.cfg.Steady {
 		m.heartbeatAt = m.now + interval
 	}
 
+	// The member prefetches the partitions that the second round will bring,
+	// unless it has them already or does not know them as subscribed.
 	hint := m.announcement(userData)
 	m.coming = newSet(hint.Coming).minus(given).minus(m.announced).filter(m.mayCome)
+
+	// An outgoing partition can be retained only if no Revoke or Lost was due
+	// for it under the old assignment, which assign replaces.
 	retainable := m.retainable(outgoing)
 	m.assign(given)
 	if hint.FollowUp != nil {
 		m.schedule(hint.FollowUp)
 	}
 
+	// The other hints concern moves that wait for their new owners to prepare
+	// (prepare.go), and the member's part in a rolling deploy (rollout.go).
 	m.followPostponed(hint.Postponed)
 	m.followRole(hint.Succession)
 	m.followTrial(outgoing)
@@ -99,7 +112,8 @@ func (m *Machine) schedule(f *protocol.FollowUp) {
 }
 
 // followUp joins the follow-up rebalance that the leader announced. A member
-// that is shutting down leaves the group instead.
+// that is shutting down leaves the group instead, unless the leader has asked
+// it to keep partitions until their next owner is ready.
 func (m *Machine) followUp() {
 	switch {
 	case m.pendingLeave != nil && m.drainReported && !m.keepsPartitions():
@@ -144,7 +158,8 @@ func (m *Machine) revokeWait() time.Duration {
 	}
 
 	// A callback that was too slow last time would probably outlast the wait,
-	// which would hold up the group for nothing.
+	// which would hold up the group for nothing. Only members that take part in
+	// hand-overs wait at all.
 	if !m.cfg.handsOver() || m.callbacks.revokeTook > max(long, m.roundCost()) {
 		return 0
 	}
@@ -200,8 +215,10 @@ func (m *Machine) mayHandOver() bool {
 	return m.generation != strategy.NoGeneration && m.state != Rediscovering && m.state != Discovering
 }
 
-// advanceLastHandOver starts leaving once the hand-over is complete, impossible
-// or out of time.
+// advanceLastHandOver starts leaving once the hand-over before a shutdown is
+// complete, impossible or out of time. m.pendingLeave holds the shutdown until
+// then. A timeout is reported, as Unprepared too if the next owners were still
+// preparing.
 func (m *Machine) advanceLastHandOver() {
 	if m.pendingLeave == nil {
 		return

@@ -9,6 +9,11 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A round is one JoinGroup and SyncGroup exchange. m.round is the generation in
+// the last JoinGroup response, and becomes m.generation when the assignment
+// arrives. m.completing is true in between. m.contact is the time from which
+// the session timeout counts.
+
 // advanceRevoking joins once revocation and its commits have finished, so that
 // the next owners start from the last offsets. A cooperative member joins at
 // m.joinAt at the latest, and lists the unfinished partitions as owned. An
@@ -34,12 +39,16 @@ func (m *Machine) advanceJoining() {
 	if m.inFlight[slotGroup] != nil || m.now < max(m.retryAt, m.dataBy, m.metadataBy) {
 		return
 	}
+
+	// The user data dates from the last assignment, and may have changed.
 	if m.needsRefresh() {
 		m.refreshUserData()
 		return
 	}
 
 	m.settleUserData()
+
+	// A subscription that cannot be encoded would fail every join.
 	offers, err := m.offers()
 	if err != nil {
 		m.leaveAfterError("bad subscription", err)
@@ -70,8 +79,11 @@ func (m *Machine) advanceJoining() {
 	m.joinedWith = m.topics
 	m.noteHealthReported()
 
-	// The coordinator may hold the response for the whole rebalance timeout.
+	// A stopping member asks for a short session, in case it is killed; see
+	// session.go.
 	m.shortenSession()
+
+	// The coordinator may hold the response for the whole rebalance timeout.
 	m.send(slotGroup, Group, m.generation, m.cfg.Rebalance+roundSlack, wire.Join{
 		Group: m.cfg.Group, MemberID: m.memberID, InstanceID: m.cfg.InstanceID, ClientID: m.cfg.ClientID,
 		Session: m.session(), Rebalance: m.cfg.Rebalance, Offers: offers, Reason: m.cfg.wording(m.reason),
@@ -116,7 +128,8 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 
 	// In a skipped generation, the partitions may have had other owners. After
 	// a conversion to the consumer protocol, though, there is no leader, and
-	// the generation is the member's epoch, which may skip numbers.
+	// the generation is the member's epoch, which may skip numbers. So may the
+	// first generation once the group is classic again; see converted.go.
 	skipped := m.seen != strategy.NoGeneration && reply.Generation > m.seen+1
 	m.missed = m.missed || skipped && reply.Leader != "" && !m.keepsThroughDowngrade()
 
@@ -126,8 +139,9 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 	m.leader = reply.Leader
 	m.hasPeers = reply.Leader != reply.MemberID || len(reply.Members) > 1
 	if m.drainsByBroker() && !wasDraining {
-		// The group turns out to be converted. The broker ignores the draining
-		// flag, so the member must join again without topics.
+		// The group turns out to use the consumer protocol. The broker then
+		// assigns, and ignores the draining flag, so the member must join again
+		// without topics.
 		m.requestRejoin(Reason{Draining, "draining"})
 	}
 
@@ -155,7 +169,8 @@ func (m *Machine) enterRound(reply *wire.JoinReply) {
 func (m *Machine) joinedAfterRestart(r *wire.JoinReply) {
 	// Kafka names the previous instance as the leader, if that instance led. A
 	// static member's id begins with its instance id. The member can lead with
-	// the old assignment if its assignor is [Offer.Plain].
+	// the old assignment if its assignor is [Offer.Plain]: eager, and with
+	// nothing but topics for the leader to watch.
 	wasLeader := strings.HasPrefix(r.Leader, m.cfg.InstanceID+"-") && r.Leader != r.MemberID
 	plain := slices.ContainsFunc(m.cfg.Offers, func(o Offer) bool { return o.Plain && o.Name == r.Protocol })
 	m.inherits = wasLeader && plain
@@ -193,6 +208,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	case code.Kind() == wire.Moved:
 		m.loseCoordinator()
 	case code.Kind() == wire.Transient, m.toleratesDenial(code):
+		// [Config.OutlastsDenial] makes a denied authorization transient.
 		m.retry()
 	// The group has removed the member, so its partitions are lost and its id
 	// is useless. A group that no longer exists does not know the member
@@ -215,6 +231,7 @@ func (m *Machine) handleError(code wire.Code, what string) {
 	// Rediscover the coordinator after other errors, such as
 	// UNKNOWN_SERVER_ERROR. A different coordinator may succeed.
 	default:
+		// m.unexpected lets the backoff keep growing if the error repeats.
 		m.out.Unexpected = code
 		m.unexpected = true
 		m.loseCoordinator()

@@ -18,6 +18,11 @@ import (
 // After an interrupted rebalance, the group may be in either generation. The
 // member tries to commit in the old generation, then in the new one.
 
+// m.generation is the generation in which the member commits, and m.round that
+// of the last JoinGroup response. m.completing is true from that response until
+// the assignment. m.announced has the partitions whose Revoke or Lost has yet
+// to return, and m.lost those of them that get Lost.
+
 // advanceLeaving waits for revocation and commits, sends LeaveGroup, and
 // completes the shutdown. After the shutdown deadline, it waits only for
 // callbacks.
@@ -30,6 +35,8 @@ func (m *Machine) advanceLeaving() {
 		m.lose()
 	}
 	late = late || m.leave.cutOff
+
+	// Commits fail shortly before the deadline, to leave time for LeaveGroup.
 	m.endCommitWait()
 
 	// Only revocations and commits need the round. Lost callbacks do not.
@@ -47,6 +54,7 @@ func (m *Machine) advanceLeaving() {
 
 	switch {
 	case m.node < 0 && (leaveGroup || len(m.commits.pending) > 0) && !late:
+		// LeaveGroup and commits need the coordinator.
 		m.locate()
 	case !clean || m.awaitsMemberID() && !late:
 		// LeaveGroup would let the partitions move before their last commits.

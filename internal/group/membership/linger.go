@@ -30,8 +30,8 @@ func (m *member) lingering() bool {
 }
 
 // mayReserve reports whether a leaving member has revoked and committed all its
-// partitions, and still lingers. While that work is unfinished, mayReserve asks
-// the event loop to repeat the [Reserve] input.
+// partitions, and still lingers. While that work or the hand-over before it is
+// unfinished, mayReserve asks the event loop to repeat the [Reserve] input.
 func (m *member) mayReserve() bool {
 	if m.state != Leaving {
 		m.out.ReserveAgain = true
@@ -78,6 +78,7 @@ func (m *ConsumerMachine) reserve(wanted set) {
 		m.linger.topics = append(m.linger.topics, t.Topic)
 	}
 
+	// The next heartbeat is due at once, as only its response can grant more.
 	m.setReserved(wanted.and(m.byName(m.granted)))
 	m.urgent, m.out.ReserveAgain = true, m.now < m.linger.until
 }
@@ -97,6 +98,8 @@ func (m *Machine) reserve(wanted set) {
 	if !m.mayReserve() || m.applied.generation != m.generation {
 		return
 	}
+
+	// m.previous is the last assignment, which outlives its revocation.
 	topics := m.applied.topics
 	m.setReserved(wanted.filter(func(p strategy.TopicPartition) bool {
 		return m.previous.has(p) || topics != nil && !slices.ContainsFunc(topics, func(t assignedTopic) bool {

@@ -124,6 +124,7 @@ func (m *Machine) handleInput(in Input) {
 	case Metadata:
 		m.applyMetadata(in.Topics)
 	case PatternRefreshed:
+		// The next join no longer waits for the refresh.
 		m.metadataBy = 0
 	case Capacity:
 		m.setCapacity(in.To)
@@ -160,6 +161,7 @@ func (m *Machine) handleInput(in Input) {
 		m.cutOff()
 
 	case StopWaiting:
+		// The wait is for a partner in a rolling deploy; see rollout.go.
 		m.rollout.stopWaiting = true
 	case Health:
 		m.setHealth(in)
@@ -175,10 +177,10 @@ func (m *Machine) handleInput(in Input) {
 	}
 }
 
-// settle emits callbacks and requests until the state stops changing, so that
-// nothing that is due waits for the next input. A few iterations suffice, as
-// each transition leads to a request, a callback or a wait. More would mean a
-// cycle of transitions, which is a bug.
+// settle emits callbacks and requests until the state and the partitions stop
+// changing, so that nothing that is due waits for the next input. A few
+// iterations suffice, as each transition leads to a request, a callback or a
+// wait. More would mean a cycle of transitions, which is a bug.
 func (m *Machine) settle() {
 	for range 20 {
 		before := m.state
@@ -305,9 +307,11 @@ func (m *Machine) wake() Time {
 		join = m.joinAt
 	}
 	if m.rollout.waits() {
+		// The member rejoins when its wait for a partner in a deploy ends.
 		partner = m.waitsUntil()
 	}
 	if m.health() == protocol.HealthFailing {
+		// A failing new revision asks again to hand its partitions back.
 		ask = m.trial.askAt
 	}
 

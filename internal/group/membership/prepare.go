@@ -36,8 +36,8 @@ const (
 	minPostponedDelay = time.Second
 )
 
-// followPostponed applies the leader's list of postponed moves. The caller must
-// update m.coming and m.assigned first.
+// followPostponed applies the leader's list of postponed moves, which is nil if
+// there are none. The caller must update m.coming and m.assigned first.
 func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	p := &m.preparation
 	p.since = 0
@@ -54,7 +54,9 @@ func (m *Machine) followPostponed(hint *protocol.Postponed) {
 	}
 
 	// A preparation stays valid while its partition is on the way: postponed,
-	// being handed over, or waiting for its Assign callback.
+	// being handed over (m.coming), or waiting for its Assign callback
+	// (assigned, but not in m.announced). A new one needs [Config.Prepares],
+	// and a partition that the member knows as subscribed.
 	expected := p.incoming.plus(m.coming).plus(m.assigned.minus(m.announced))
 	possible := p.incoming.filter(func(tp strategy.TopicPartition) bool { return m.cfg.Prepares && m.mayCome(tp) })
 	p.wanted = p.wanted.and(expected).plus(possible)
@@ -82,6 +84,7 @@ func (m *Machine) reportPrepared() {
 		return
 	}
 
+	// The usual delay lets one rebalance cover other changes too.
 	wait := m.cfg.Gather
 
 	// Other preparations are still running, and may finish in time for the same

@@ -28,7 +28,8 @@ type rollout struct {
 func (r *rollout) waits() bool { return r.offered && (r.Role.Waits() || !r.started) }
 
 // waitsUntil returns when the member stops waiting for a partner, or 0 if it
-// waits for none.
+// waits for none. Without a revision, which names its version of the
+// application, a member takes no part in deploys.
 func (m *Machine) waitsUntil() Time {
 	switch {
 	case m.cfg.Revision == "" || m.rollout.stopWaiting:
@@ -69,7 +70,8 @@ func (m *Machine) describeRollout() protocol.Rollout {
 
 // followRole applies the role in the deploy that came with an assignment. It
 // also notes when the member got its first assignment and whether it has had
-// partitions, which limit a new member's wait.
+// partitions, which limit a new member's wait. Later joins report the group's
+// recent size, so that a late replacement for a stopped member need not wait.
 func (m *Machine) followRole(s protocol.Succession) {
 	r := &m.rollout
 	r.Succession = s
@@ -79,8 +81,9 @@ func (m *Machine) followRole(s protocol.Succession) {
 		r.since = max(m.now, 1)
 	}
 
-	// A hand-over normally has the first third of the shutdown. The wait for a
-	// successor may use that up, so this one gets the second third too.
+	// A stopping member's hand-over normally has the first third of the
+	// shutdown. The wait for a successor may use that up, so a member that has
+	// or awaits one gets the second third too.
 	if m.pendingLeave != nil && s.Role.Outgoing() {
 		m.handOverBy = m.pendingLeave.deadline - m.cfg.Leave/3
 	}
@@ -115,6 +118,9 @@ type trial struct {
 // setHealth applies a [Health] input. Later joins report it.
 func (m *Machine) setHealth(h Health) {
 	t := &m.trial
+
+	// A member has passed once it has handled a record or been proven. Its
+	// later failures then cause no hand-back.
 	t.health = h.Is
 	t.passed = t.passed || h.Passed
 

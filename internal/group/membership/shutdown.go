@@ -6,6 +6,11 @@ import (
 	"github.com/assignkit/assignkit/internal/group/wire"
 )
 
+// A shutdown may begin with a hand-over, in which the member stays in the group
+// while its partitions move. m.pendingLeave holds the shutdown meanwhile, and
+// m.leave from state Leaving on. m.announced has the partitions whose Revoke or
+// Lost has yet to return, and m.lost those of them that get Lost.
+
 // LeaveShare sets the fraction (1/LeaveShare) of the shutdown timeout that is
 // reserved for leaving the group. The event loop must end callbacks before this
 // last part of [Config.Leave] begins.
@@ -36,6 +41,8 @@ func (m *member) handleLeaveInput(in Leave) {
 		m.becomeEnded()
 	case Leaving, Ended:
 	default:
+		// A static member keeps its place for its restart, unless it is
+		// draining or the input says to leave.
 		l := leaving{reason: in.Reason,
 			leaveGroup: !in.Stay && (in.AlwaysLeave || m.draining || m.cfg.InstanceID == "")}
 		// A member that does not leave the group keeps its assignment, so it
@@ -75,6 +82,8 @@ func (m *member) beginLeaving(l leaving) {
 		l.deadline = m.pendingLeave.deadline
 	}
 
+	// Without assigned or retained partitions, all become due for Revoke. None
+	// will arrive any more, so prefetching and preparation end.
 	m.leave = l
 	m.pendingLeave = nil
 	m.coming = nil
@@ -92,9 +101,12 @@ func (m *member) leaveBy() Time { return m.leave.deadline - m.cfg.Leave/LeaveSha
 // commits. It then also abandons the requests that would delay leaving, and
 // returns true. That happens only once.
 func (m *member) endCommitWait() bool {
+	// due completes the stored offsets as a side effect.
 	if m.commits.mayBeStored {
 		m.due()
 	}
+
+	// No broker can be reached, so waiting would not help.
 	if m.leave.cutOff {
 		m.failAllCommits(wire.RequestTimedOut)
 	}

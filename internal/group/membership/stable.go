@@ -8,7 +8,9 @@ import (
 )
 
 // advanceStable starts a rebalance if one is due, and otherwise sends
-// heartbeats.
+// heartbeats. The first three calls may request one by setting m.rejoinReason.
+// m.gatherBy delays it, so that one rebalance covers several changes. m.next.at
+// is the time that the leader has set for a move's second round, or 0.
 func (m *Machine) advanceStable() {
 	m.checkFollowUp()
 	m.advanceRollout()
@@ -32,16 +34,16 @@ func (m *Machine) advanceStable() {
 	}
 }
 
-// checkFollowUp makes the leader start the follow-up rebalance, if no other
+// checkFollowUp makes the leader start a move's second round, if no other
 // member has started it within the rebalance timeout. The partitions that the
-// leader has withheld would otherwise never move.
+// leader has withheld from their new owners would otherwise never move.
 func (m *Machine) checkFollowUp() {
 	switch {
 	case m.followUpBy == 0 || m.now < m.followUpBy:
 	case m.preparation.since > 0:
-		// Do not wait forever for a new owner to report that it is prepared. A
-		// static member may have restarted with an older build that sends no
-		// such report.
+		// The leader has postponed moves until their new owners report that
+		// they are prepared. Do not wait forever for that. A static member may
+		// have restarted with an older build that sends no such report.
 		m.requestRejoin(Reason{Preparing, "checking on postponed moves"})
 	default:
 		// The member that should have revoked and rejoined may be a static one
@@ -61,8 +63,8 @@ func (m *Machine) maybeHeartbeat() {
 	generation := m.heartbeatGeneration()
 	m.heartbeatAt = m.now + m.heartbeatDelay()
 
-	// This heartbeat checks the hint. The pause keeps false hints from flooding
-	// the coordinator.
+	// This heartbeat checks another member's hint that a rebalance has begun.
+	// The pause keeps false hints from flooding the coordinator.
 	if m.nudge && m.state == Stable {
 		m.nudge, m.nudgeAt = false, m.now+nudgePause
 	}
@@ -115,7 +117,8 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 	switch {
 	case code == wire.None:
 		// The coordinator handled the heartbeat some time after it was sent, so
-		// it is safe to count both timeouts from the sending.
+		// it is safe to count the session and rebalance timeouts from the
+		// sending.
 		m.contact = max(m.contact, request.sent)
 		m.rebalanceFrom = request.sent
 		m.confirmed = request.sent
@@ -123,6 +126,7 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		m.contact = max(m.contact, request.sent) // this response renews the session too
 		m.handleRebalanceInProgress(request)
 	case m.toleratesDenial(code):
+		// [Config.OutlastsDenial] keeps the member going without authorization.
 		// The session expires if this goes on.
 	case code.Kind() == wire.Transient:
 		// The backoff is capped, because the session keeps running.
@@ -133,7 +137,8 @@ func (m *Machine) handleHeartbeat(request *inFlightRequest, code wire.Code) {
 		// partitions. The JoinGroup response shows whether it missed a round.
 		m.becomeRevoking(interruptedReason, m.now)
 	case code == wire.IllegalGeneration && m.state == Leaving && m.tryOtherGeneration(request):
-		// The next heartbeat or commit uses that generation.
+		// After an interrupted rebalance, the group may be in the old or the
+		// new generation. The next heartbeat or commit tries the other one.
 	default:
 		m.handleError(code, "heartbeat refused")
 	}
@@ -145,11 +150,15 @@ func (m *Machine) handleRebalanceInProgress(request *inFlightRequest) {
 	switch m.state {
 	case Stable:
 		if len(m.retained) > 0 {
-			// A member with outgoing partitions joins last, even if another
+			// A member that still processes outgoing partitions joins last, so
+			// that they are idle only briefly. That holds even if another
 			// member started the rebalance early.
 			m.next.at = min(m.next.at, m.now+m.next.grace)
 			return
 		}
+
+		// A changed topic may be the cause. Joining with fresh metadata saves a
+		// second rebalance for it.
 		m.becomeRevoking(Reason{GroupRebalances, "the group is rebalancing"}, m.now+m.revokeWait())
 		m.awaitMetadata()
 	case Assigning:
@@ -158,7 +167,8 @@ func (m *Machine) handleRebalanceInProgress(request *inFlightRequest) {
 		m.awaitMetadata()
 	case Revoking:
 		// Other members are waiting now, so a slow revocation must not hold up
-		// the join.
+		// the join. It then needs a round of its own, which
+		// [Config.RevokesBeforeJoin] avoids by letting the group wait.
 		if !m.cfg.RevokesBeforeJoin {
 			m.joinAt = min(m.joinAt, m.now+m.revokeWait())
 		}

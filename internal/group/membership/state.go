@@ -55,7 +55,8 @@ func (m *member) becomeRediscovering() {
 	m.completing = false
 }
 
-// becomeRevoking prepares a join. An eager member revokes all partitions. A
+// becomeRevoking prepares a join, and ends the processing of partitions that
+// were kept for a hand-over. An eager member revokes all partitions. A
 // cooperative member revokes only the partitions that are no longer assigned,
 // and joins at joinAt at the latest.
 func (m *Machine) becomeRevoking(reason Reason, joinAt Time) {
@@ -97,6 +98,8 @@ func (m *Machine) lose() {
 		m.lostGeneration = m.generation
 	}
 
+	// With no partitions left, skipped generations no longer matter, and the
+	// next join reports no earlier assignment.
 	m.round = strategy.NoGeneration
 	m.seen = strategy.NoGeneration
 	m.missed = false

@@ -22,7 +22,8 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	m.claimed = nil
 	var releasing set
 	if m.cfg.cooperative() {
-		// A partition stays claimed until its commits end. Otherwise its next
+		// A partition stays claimed until its Revoke returns, which takes it
+		// out of m.announced, and until its commits end. Otherwise its next
 		// owner could start from an older offset.
 		m.claimed = m.announced.minus(m.lost).plus(m.assigned).plus(m.committing())
 		releasing = m.claimed.minus(m.assigned)
@@ -35,7 +36,8 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 	}
 	topics := m.topics
 
-	// The broker assigns in a converted group, and ignores the draining flag.
+	// In a group that was converted to the consumer protocol, the broker
+	// assigns, and ignores the draining flag.
 	if m.drainsByBroker() {
 		topics = nil
 	}
@@ -49,7 +51,8 @@ func (m *Machine) offers() ([]wire.Offer, error) {
 		subscription.UserData, err = m.userDataOf(&offer, releasing)
 
 		// A raw assignor is another client's, which would take an older
-		// generation's claims for stale.
+		// generation's claims for stale. So the member names the generation of
+		// its last JoinGroup response.
 		if offer.Raw && m.keptThroughRound() {
 			subscription.ClaimIn(m.round, offer.Name)
 		}
@@ -89,9 +92,10 @@ func (m *Machine) userDataOf(o *Offer, releasing set) ([]byte, error) {
 	u.Rollout = m.describeRollout()
 	u.Baselines = m.baselines
 
-	// The flag is repeated until a join with it has led to an assignment. It
-	// matters only if the leader has earlier moves to override, which needs the
-	// cooperative protocol, or signals to measure anew.
+	// Reassign tells the leader that the application asked for the rebalance.
+	// It is repeated until a join with it has led to an assignment. It matters
+	// only if the leader has earlier moves to override, which needs the
+	// cooperative protocol, or the application's signals to measure anew.
 	u.Reassign = m.rejoins.asked > m.rejoins.served && (o.Protocol == strategy.ProtocolCooperative || o.OwnSignals)
 
 	// The start time makes each restart of a static member cause a rebalance,

@@ -11,6 +11,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// A round is one JoinGroup and SyncGroup exchange. m.round is the generation in
+// the last JoinGroup response, and becomes m.generation when the assignment
+// arrives. m.completing is true in between.
+
 // An assignedTopic is a topic's metadata as the leader used it to compute the
 // assignment.
 type assignedTopic struct {
@@ -26,8 +30,8 @@ func (m *Machine) compute(r *wire.JoinReply) {
 	c := Compute{Generation: r.Generation, Protocol: r.Protocol, Leader: r.MemberID, Members: r.Members}
 
 	// A coordinator that takes over during a round uses its generation again,
-	// perhaps with other members. Reissue keeps the late result of the first
-	// round from being sent for the second.
+	// perhaps with other members. m.led is the last round that this member led.
+	// Reissue keeps its late result from being sent for the new one.
 	c.Reissue = m.led.Reissue
 	if c.Generation <= m.led.Generation && !reflect.DeepEqual(c, m.led) {
 		c.Reissue++
@@ -67,8 +71,9 @@ func (m *Machine) handleComputed(in Computed) {
 	}
 	m.checkTopics()
 
-	// The owners of withheld partitions start the follow-up rebalance. If they
-	// do not, the leader starts it at this time.
+	// A withheld partition stays unassigned until its owner has revoked it.
+	// That owner starts the follow-up rebalance. If it does not, the leader
+	// starts it at this time.
 	if in.Withheld {
 		m.followUpBy = m.now + m.cfg.Rebalance
 	}
@@ -96,6 +101,8 @@ func (m *Machine) sendSync(s wire.Sync) {
 // handleSync applies a SyncGroup response.
 func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 	m.completing = false
+
+	// A leaving member must not join again, as the cases below would.
 	if m.state == Leaving && m.handleLeavingSync(request, reply.Code) {
 		return
 	}
@@ -142,8 +149,9 @@ func (m *Machine) handleSync(request *inFlightRequest, reply wire.SyncReply) {
 		m.checkOldAssignment(given, &assignment, reply.Assignment)
 	}
 
-	// If the old assignment stays, partitions that were added since have no
-	// owner.
+	// A static leader that joined without a member id may have replaced its
+	// previous instance. If that one's assignment stays, partitions that were
+	// added since have no owner.
 	if m.mayHaveReplaced && mayBeIgnored(request.body.(wire.Sync), reply) {
 		m.requestRejoin(leaderRestarted)
 	}
@@ -187,10 +195,14 @@ func (m *Machine) apply(given set, userData []byte) {
 	m.enterGeneration(m.round)
 
 	if m.state != Leaving {
+		// An assignment inherited from the previous instance needs the event
+		// loop's check only if no rebalance is about to replace it.
 		m.out.Assigned = &Assigned{
 			Generation: m.round, Protocol: m.protocol, Leader: m.leader, Partitions: given, UserData: userData,
 			Topics: m.joinedWith, Inherited: m.inherits && m.rejoinReason == (Reason{}),
 		}
+
+		// The user data for the next join may depend on this assignment.
 		m.awaitUserData()
 	}
 
@@ -205,6 +217,9 @@ func (m *Machine) apply(given set, userData []byte) {
 	if m.state == Leaving {
 		return // a leaving member needs only the generation, to commit
 	}
+
+	// The [Rejoin] inputs before this round's join are now served, so later
+	// joins stop reporting them to the leader.
 	m.previous, m.applied = given, appliedRound{m.round, m.assignedTopics}
 	m.rejoins.served = m.rejoins.sent
 	m.followAssignment(given, userData)

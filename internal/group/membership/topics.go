@@ -8,6 +8,10 @@ import (
 	"github.com/assignkit/assignkit/strategy"
 )
 
+// m.known is the latest metadata. The member's partitions are those in
+// m.assigned, the group's assignment, and those in m.announced, whose Assign
+// callback has begun and whose Revoke or Lost has yet to return.
+
 // setTopics replaces the subscription, and reports whether it has changed.
 func (m *member) setTopics(in Subscribe) bool {
 	topics := slices.Compact(slices.Sorted(slices.Values(in.Topics)))

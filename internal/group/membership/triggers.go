@@ -72,8 +72,9 @@ func (m *Machine) setLabels(to map[string]string) {
 }
 
 // describable reports whether every assignor's user data can carry these labels
-// and this capacity. If not, it sets Output.Refused. The check cannot wait for
-// the next join, where an encoding error would shut the member down.
+// and this capacity, and otherwise sets Output.Refused. Java's sticky format
+// and raw ones carry neither. The check cannot wait for the next join, where an
+// encoding error would shut the member down.
 func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 	if m.cfg.sticky() && (len(labels) > 0 || capacity > 1) {
 		m.out.Refused = ErrSticky
@@ -96,6 +97,9 @@ func (m *Machine) describable(labels map[string]string, capacity int32) bool {
 // only in a join, so a change of either requests a rebalance.
 func (m *Machine) subscribe(in Subscribe) {
 	changed := m.setTopics(in)
+
+	// The next join tells the leader which partitions were added since the
+	// group subscribed. That alone needs no rebalance.
 	m.baselines = in.Baselines
 	if in.UserData != nil {
 		changed = changed || !maps.EqualFunc(in.UserData, m.userData, slices.Equal)
